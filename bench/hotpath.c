@@ -30,7 +30,7 @@
 #include "server/config/config.h"
 #include "server/driver.h"
 #include "server/run/server_run.h"
-#include "store/store_sqlite.h"
+#include "store/store_blocks.h"
 
 enum { NODES_MAX = 3, KEYS = 64, VALUE_BYTES = 100, ROUNDS = 4, DEPTH = 16, FIELDS = 500 };
 
@@ -310,12 +310,12 @@ static void commit_batches(struct store *store, struct blob *value, unsigned bat
 }
 
 static void measure_commit(const char *dir) {
-    struct store_sqlite_conf conf = {.dir = dir, .fsync = STORE_FSYNC_NO};
+    struct store_blocks_conf conf = {.dir = dir, .fsync = STORE_FSYNC_NO};
     struct store *store = NULL;
     struct blob *value = NULL;
     char reason[STORE_REASON_BYTES] = "";
     char bytes[VALUE_BYTES] = "";
-    if (mkdir(dir, 0700) != 0 || store_sqlite_open(&conf, &store, reason) != RD_OK ||
+    if (mkdir(dir, 0700) != 0 || store_blocks_open(&conf, &store, reason) != RD_OK ||
         blob_new(bytes, sizeof bytes, &value) != RD_OK) {
         die(reason);
     }
@@ -345,7 +345,7 @@ int main(int argc, char **argv) {
     measure(&rig, "set_1", SET, 1);
     measure(&rig, "set_16", SET, DEPTH);
     measure(&rig, "get_memtable_16", GET, DEPTH);
-    if (store_sqlite_merge(rig.servers[0]->store) != RD_OK) {
+    if (store_blocks_merge(rig.servers[0]->store) != RD_OK) {
         die("cannot merge");
     }
     measure(&rig, "get_cache_1", GET, 1);

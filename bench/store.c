@@ -37,7 +37,7 @@
 #include "replication/values/context.h"
 #include "replication/values/object.h"
 #include "replication/values/slot.h"
-#include "store/store_sqlite.h"
+#include "store/store_blocks.h"
 #include "store/timing.h"
 
 enum { VALUE = 100, KEY = 20, FILE_BYTES = 256 << 20, RECORD_ROW_BYTES = 24 };
@@ -118,11 +118,11 @@ static struct store_key key_of(uint64_t number, char text[KEY + 1]) {
 
 static void open_store(struct bench *bench, enum store_fsync fsync) {
     char reason[STORE_REASON_BYTES];
-    struct store_sqlite_conf conf = {.dir = bench->dir,
+    struct store_blocks_conf conf = {.dir = bench->dir,
                                      .fsync = fsync,
                                      .cache_bytes = 256 << 20,
                                      .journal_bytes = (uint64_t)192 << 20};
-    if (store_sqlite_open(&conf, &bench->store, reason) != RD_OK) {
+    if (store_blocks_open(&conf, &bench->store, reason) != RD_OK) {
         die(reason);
     }
 }
@@ -317,7 +317,7 @@ static bool wants(const struct bench *bench, int mode, unsigned batch, bool zipf
 static void blind_rounds(struct bench *bench, int fd, int mode, unsigned batch) {
     double ratios[20];
     printf("%-8s batch %3u %-7s:", mode_names[mode], batch, bench->zipf ? "zipfian" : "uniform");
-    if (store_sqlite_set_fsync(bench->store, (enum store_fsync)mode) != RD_OK) {
+    if (store_blocks_set_fsync(bench->store, (enum store_fsync)mode) != RD_OK) {
         die("cannot change the mode");
     }
     for (int round = 0; round < bench->rounds; round++) {
@@ -337,7 +337,7 @@ static void bench_blind(struct bench *bench) {
     int fd = plain_file(bench);
     open_store(bench, STORE_FSYNC_NO);
     load_blind(bench);
-    (void)store_sqlite_merge(bench->store);
+    (void)store_blocks_merge(bench->store);
     for (int mode = 0; mode < 3; mode++) {
         for (int i = 0; i < 6; i++) {
             bench->zipf = i % 2 == 1;
@@ -432,7 +432,7 @@ static void bench_rmw(struct bench *bench) {
         if (!wants(bench, i / 2, 50, bench->zipf)) {
             continue;
         }
-        (void)store_sqlite_set_fsync(bench->store, (enum store_fsync)(i / 2));
+        (void)store_blocks_set_fsync(bench->store, (enum store_fsync)(i / 2));
         for (int round = 0; round < bench->rounds; round++) {
             rmw_round(bench, i / 2);
         }
@@ -487,7 +487,7 @@ static void bench_overload(struct bench *bench) {
         if (bench->only_mode >= 0 && bench->only_mode != mode) {
             continue;
         }
-        (void)store_sqlite_set_fsync(bench->store, (enum store_fsync)mode);
+        (void)store_blocks_set_fsync(bench->store, (enum store_fsync)mode);
         for (int round = 0; round < bench->rounds; round++) {
             struct sleeper sleeper = {.fd = fd};
             struct store_stats before;
@@ -539,9 +539,9 @@ static uint64_t other_key(uint64_t i) {
 }
 
 /* Each key five times, so that a memtable of 128 MB has two million records. */
-static void fill_and_die(struct bench *bench, const struct store_sqlite_conf *conf) {
+static void fill_and_die(struct bench *bench, const struct store_blocks_conf *conf) {
     char reason[STORE_REASON_BYTES];
-    if (store_sqlite_open(conf, &bench->store, reason) != RD_OK) {
+    if (store_blocks_open(conf, &bench->store, reason) != RD_OK) {
         die(reason);
     }
     for (uint64_t i = 0; i < OTHER_KEYS; i++) {
@@ -550,7 +550,7 @@ static void fill_and_die(struct bench *bench, const struct store_sqlite_conf *co
             commit(bench);
         }
     }
-    if (store_sqlite_merge(bench->store) != RD_OK) {
+    if (store_blocks_merge(bench->store) != RD_OK) {
         die("cannot merge");
     }
     uint64_t records = bench->keys;
@@ -565,12 +565,12 @@ static void fill_and_die(struct bench *bench, const struct store_sqlite_conf *co
 }
 
 /* Killed before it can merge, so that the next one finds the same. */
-static void start_and_die(struct bench *bench, const struct store_sqlite_conf *conf) {
+static void start_and_die(struct bench *bench, const struct store_blocks_conf *conf) {
     char reason[STORE_REASON_BYTES];
     struct store_stats stats;
     double cpu = cpu_us(CLOCK_THREAD_CPUTIME_ID);
     uint64_t began = timing_now_us();
-    if (store_sqlite_open(conf, &bench->store, reason) != RD_OK) {
+    if (store_blocks_open(conf, &bench->store, reason) != RD_OK) {
         die(reason);
     }
     double seconds = (double)(timing_now_us() - began) / 1e6;
@@ -615,7 +615,7 @@ static void forget_files(const struct bench *bench) {
 }
 
 static void bench_restart(struct bench *bench) {
-    const struct store_sqlite_conf conf = {.dir = bench->dir,
+    const struct store_blocks_conf conf = {.dir = bench->dir,
                                            .fsync = STORE_FSYNC_NO,
                                            .cache_bytes = CACHE_BYTES,
                                            .memtable_bytes = (uint64_t)128 << 20};

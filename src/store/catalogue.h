@@ -42,7 +42,7 @@ struct catalogue_slot {
 };
 
 /* Opens the catalogue of `dir` in file `name` (CATALOGUE_FILE): to SERVE it is to be its writer, to SHARE one of its readers, to INSPECT to read it alone. `out` is to be
- * closed with catalogue_close. Errors as store_sqlite_open. */
+ * closed with catalogue_close. Errors as store_blocks_open. */
 enum rd_err catalogue_open(const char *dir, const char *name, const char *vfs,
                            enum sqlite_file_use use, struct catalogue *out,
                            char reason[STORE_REASON_BYTES]);

@@ -51,7 +51,7 @@ struct journal_conf {
 #define JOURNAL_MAX_BYTES ((size_t)999000000)
 
 /* Opens journal `index`, making it if it is not there. Before the first append what is in it must be read to its end, or it must be emptied. To be
- * closed with journal_close. `reason`: one sentence on error. Errors as store_sqlite_open. */
+ * closed with journal_close. `reason`: one sentence on error. Errors as store_blocks_open. */
 enum rd_err journal_open(const struct journal_conf *conf, struct journal *out,
                          char reason[STORE_REASON_BYTES]);
 

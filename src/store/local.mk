@@ -30,19 +30,19 @@ src_store_libstore_a_SOURCES = \
 	src/store/scan_order.c src/store/scan_order.h \
 	src/store/spare_memory.c src/store/spare_memory.h \
 	src/store/start_watch.h \
-	src/store/sqlite_check.c \
-	src/store/sqlite_engine.h \
+	src/store/blocks_check.c \
+	src/store/blocks_engine.h \
 	src/store/sqlite_file.c src/store/sqlite_file.h \
-	src/store/sqlite_pace.c \
-	src/store/sqlite_read.c \
-	src/store/sqlite_recount.c \
-	src/store/sqlite_recover.c \
-	src/store/sqlite_scan.c \
-	src/store/sqlite_stats.c \
+	src/store/blocks_pace.c \
+	src/store/blocks_read.c \
+	src/store/blocks_recount.c \
+	src/store/blocks_recover.c \
+	src/store/blocks_scan.c \
+	src/store/blocks_stats.c \
 	src/store/store.c src/store/store.h \
 	src/store/store_engine.h \
 	src/store/store_mem.c src/store/store_mem.h \
-	src/store/aside.c src/store/aside.h src/store/store_sqlite.c src/store/store_sqlite.h \
+	src/store/aside.c src/store/aside.h src/store/store_blocks.c src/store/store_blocks.h \
 	src/store/table.c src/store/table.h \
 	src/store/table_merge.c src/store/table_merge.h \
 	src/store/table_salvage.c src/store/table_salvage.h \
@@ -139,11 +139,11 @@ check_PROGRAMS += tests/unit/check_store_mem
 tests_unit_check_store_mem_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 tests_unit_check_store_mem_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_store_sqlite
-tests_unit_check_store_sqlite_SOURCES = tests/unit/check_store_sqlite.c \
+check_PROGRAMS += tests/unit/check_store_blocks
+tests_unit_check_store_blocks_SOURCES = tests/unit/check_store_blocks.c \
 	tests/lib/store_rig.c tests/lib/store_rig.h
-tests_unit_check_store_sqlite_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
-tests_unit_check_store_sqlite_LDFLAGS = $(OOM_LDFLAGS)
+tests_unit_check_store_blocks_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+tests_unit_check_store_blocks_LDFLAGS = $(OOM_LDFLAGS)
 
 check_PROGRAMS += tests/unit/check_store_room
 tests_unit_check_store_room_SOURCES = tests/unit/check_store_room.c \

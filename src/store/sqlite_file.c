@@ -1,4 +1,4 @@
-/* What the SQLite engine's files have in common; see sqlite_file.h.
+/* What the blocks engine's files have in common; see sqlite_file.h.
  *
  * 1. Whoever has the lock file locked (flock) is the only one to touch the folder. SQLite's own locks would do, but
  *    they are lost when this process closes any other descriptor of the database, and cannot say who holds them.

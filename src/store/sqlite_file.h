@@ -1,4 +1,4 @@
-/* What the SQLite engine's files have in common: the folder's lock, opening, settings, format; and what SQLite's errors mean
+/* What the blocks engine's files have in common: the folder's lock, opening, settings, format; and what SQLite's errors mean
  * to us. */
 #ifndef RD_STORE_SQLITE_FILE_H
 #define RD_STORE_SQLITE_FILE_H
@@ -39,7 +39,7 @@ struct sqlite_file_spec {
 enum rd_err sqlite_dir_lock(const char *dir, int *fd, char reason[STORE_REASON_BYTES]);
 
 /* Opens one file and verifies that it is ours. `*out` is to be closed with sqlite_file_close. `reason`: one sentence on error. Errors as
- * store_sqlite_open. */
+ * store_blocks_open. */
 enum rd_err sqlite_file_open(const struct sqlite_file_spec *spec, enum sqlite_file_use use,
                              sqlite3 **out, char reason[STORE_REASON_BYTES]);
 

@@ -45,7 +45,7 @@ struct store_handler {
                     size_t count, bool end);
 };
 
-struct store; /* opaque; made by store_sqlite_open or store_mem_new */
+struct store; /* opaque; made by store_blocks_open or store_mem_new */
 
 /* To be called some times a second: gives back memory that is of no use while nobody writes. */
 void store_tidy(struct store *store);

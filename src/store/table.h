@@ -29,7 +29,7 @@ struct table {
 };
 
 /* Opens the table of `dir`, whose catalogue must be there: to SHARE it with the one that writes it, or to INSPECT it. `out` is to be closed with table_close. Errors as
- * store_sqlite_open. */
+ * store_blocks_open. */
 enum rd_err table_open(const char *dir, const char *vfs, enum sqlite_file_use use,
                        struct table *out, char reason[STORE_REASON_BYTES]);
 

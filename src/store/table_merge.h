@@ -48,7 +48,7 @@ struct table_writer {
     uint8_t lost[SLOT_COUNT / 8]; /* a bit for each slot that may have lost some */
 };
 
-/* Opens the catalogue of `dir` as its writer, making it if it is not there. `out` is to be closed with table_writer_close. Errors as store_sqlite_open. */
+/* Opens the catalogue of `dir` as its writer, making it if it is not there. `out` is to be closed with table_writer_close. Errors as store_blocks_open. */
 enum rd_err table_writer_open(const char *dir, const char *vfs, struct table_writer *out,
                               char reason[STORE_REASON_BYTES]);
 

@@ -23,7 +23,7 @@ enum rd_err table_mark_damaged(const char *dir, bool damaged);
 bool table_is_salvaged(const char *dir);
 
 /* Writes the catalogue anew from the blocks that can be read, with counts and leaves of their rows, and puts it in the old one's place; nobody may have it open.
- * What it ends with counts whenever it is interrupted; called again it goes on from there. Then table_is_salvaged, if there is a mark. `watch` may be NULL. Errors as store_sqlite_open; RD_ECORRUPT: what every table must have is
+ * What it ends with counts whenever it is interrupted; called again it goes on from there. Then table_is_salvaged, if there is a mark. `watch` may be NULL. Errors as store_blocks_open; RD_ECORRUPT: what every table must have is
  * lost; RD_ECLOSED: `watch` wanted it to end. */
 enum rd_err table_salvage(const char *dir, const char *vfs, const struct start_watch *watch,
                           char reason[STORE_REASON_BYTES]);

@@ -11,8 +11,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "store/store_blocks.h"
 #include "store/store_mem.h"
-#include "store/store_sqlite.h"
 
 /* ---- SQLite's memory ------------------------------------------------------------------------------- */
 
@@ -69,7 +69,7 @@ enum rd_err rig_start(struct rig *rig, char reason[STORE_REASON_BYTES]) {
 #ifdef M_MMAP_THRESHOLD
     mallopt(M_MMAP_THRESHOLD, 128 << 10);
 #endif
-    struct store_sqlite_conf conf = {
+    struct store_blocks_conf conf = {
         .dir = rig->dir,
         .fsync = rig->fsync,
         .cache_bytes = 1 << 20,
@@ -85,7 +85,7 @@ enum rd_err rig_start(struct rig *rig, char reason[STORE_REASON_BYTES]) {
     if (rig->engine == RIG_COLLIDING) {
         conf.ignored_hash_bits = ~(uint64_t)1;
     }
-    return store_sqlite_open(&conf, &rig->store, reason);
+    return store_blocks_open(&conf, &rig->store, reason);
 }
 
 void rig_open(struct rig *rig, enum rig_engine engine) {
@@ -107,7 +107,7 @@ void rig_reopen(struct rig *rig) {
         return;
     }
     char reason[STORE_REASON_BYTES] = "";
-    store_sqlite_verify(rig->store);
+    store_blocks_verify(rig->store);
     store_close(&rig->store);
     enum rd_err err = rig_start(rig, reason);
     ck_assert_msg(err == RD_OK, "%s", reason);

@@ -14,9 +14,9 @@
 
 #define RIG_TOKEN 77
 
-/* SMALL: the SQLite engine with memtables so small that it merges all the time. COLLIDING: the same, and all rows in memory have one of two
+/* SMALL: the blocks engine with memtables so small that it merges all the time. COLLIDING: the same, and all rows in memory have one of two
  * hashes. */
-enum rig_engine { RIG_MEM = 0, RIG_SQLITE = 1, RIG_SMALL = 2, RIG_COLLIDING = 3, RIG_ENGINES };
+enum rig_engine { RIG_MEM = 0, RIG_BLOCKS = 1, RIG_SMALL = 2, RIG_COLLIDING = 3, RIG_ENGINES };
 
 struct rig {
     enum rig_engine engine;
@@ -38,10 +38,10 @@ void rig_sqlite_malloc(void);
 /* Opens an empty store. */
 void rig_open(struct rig *rig, enum rig_engine engine);
 
-/* Makes the folder of a store of the SQLite engine, without opening it. */
+/* Makes the folder of a store of the blocks engine, without opening it. */
 void rig_make_dir(struct rig *rig);
 
-/* Opens what is in the folder; returns the error, `reason` as store_sqlite_open. */
+/* Opens what is in the folder; returns the error, `reason` as store_blocks_open. */
 enum rd_err rig_start(struct rig *rig, char reason[STORE_REASON_BYTES]);
 
 /* Closes and opens again: SQLite from its files, memory as after a crash of the process. */

@@ -1,5 +1,5 @@
 /* store/store: what both engines must do alike. Every test runs with each of them (_i is the engine). A random
- * life is in check_store_random.c, what only one of them does in check_store_mem.c and check_store_sqlite.c. */
+ * life is in check_store_random.c, what only one of them does in check_store_mem.c and check_store_blocks.c. */
 #include "store/store.h"
 
 #include <stdio.h>

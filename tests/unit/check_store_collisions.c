@@ -1,4 +1,4 @@
-/* store/store_sqlite with rows whose hashes are equal: in one commit, in memtables, in the cache, in the journal of a process that died, in
+/* store/store_blocks with rows whose hashes are equal: in one commit, in memtables, in the cache, in the journal of a process that died, in
  * the table. All rows share one of two hashes; what check_store.c and check_store_random.c do is done under the same condition there. */
 #include <signal.h>
 #include <stdio.h>
@@ -8,7 +8,7 @@
 
 #include "replication/values/key_order.h"
 #include "store/row.h"
-#include "store/store_sqlite.h"
+#include "store/store_blocks.h"
 #include "tests/lib/crowd.h"
 #include "tests/lib/run.h"
 #include "tests/lib/store_rig.h"
@@ -76,13 +76,13 @@ static void look(const unsigned generation[ROWS]) {
     ck_assert_uint_eq(rows.count, objects);
     rig_rows_free(&rows);
     ck_assert_uint_eq(store_live_count(rig.store, 0, 16383), objects);
-    store_sqlite_verify(rig.store);
+    store_blocks_verify(rig.store);
 }
 
 static void sound(void) {
     char text[4096] = "";
     FILE *report = fmemopen(text, sizeof text, "w");
-    uint64_t problems = store_sqlite_check(rig.dir, report);
+    uint64_t problems = store_blocks_check(rig.dir, report);
     fclose(report);
     ck_assert_msg(problems == 0, "%s", text);
 }
@@ -127,7 +127,7 @@ START_TEST(equal_hashes_harm_nothing) {
     sound();
     ck_assert_msg(rig_start(&rig, reason) == RD_OK, "%s", reason);
     look(generation);
-    ck_assert_int_eq(store_sqlite_merge(rig.store), RD_OK);
+    ck_assert_int_eq(store_blocks_merge(rig.store), RD_OK);
     look(generation); /* from the table, into the cache */
     look(generation);
     change(generation, 3);
@@ -143,7 +143,7 @@ END_TEST
 START_TEST(a_crowded_block) {
     enum { KEYS = 300 };
     uint8_t keys[KEYS][CROWD_KEY_BYTES];
-    rig_open(&rig, RIG_SQLITE);
+    rig_open(&rig, RIG_BLOCKS);
     for (unsigned round = 0; round < 3; round++) {
         for (unsigned i = 0; i < KEYS; i++) {
             crowd_key(7, 1, i, keys[i]);
@@ -153,7 +153,7 @@ START_TEST(a_crowded_block) {
             }
         }
         ck_assert_int_eq(rig_commit(&rig), RD_OK);
-        ck_assert_int_eq(store_sqlite_merge(rig.store), RD_OK);
+        ck_assert_int_eq(store_blocks_merge(rig.store), RD_OK);
         for (unsigned i = 0; i < KEYS; i++) {
             struct store_key at = rig_key(STORE_OBJECTS, 7, keys[i], CROWD_KEY_BYTES, NULL, 0);
             if (i % 3 <= round) {
@@ -184,7 +184,7 @@ static void expect_missing(uint16_t slot, uint64_t hash, enum rd_err err) {
     struct store_key at = rig_key(STORE_OBJECTS, slot, key, sizeof key, NULL, 0);
     rig_expect_error(&rig, at, err);
     bool known = store_peek(rig.store, &at, &value, &digest);
-    ck_assert(known == (err == RD_ENOTFOUND && rig.engine == RIG_SQLITE));
+    ck_assert(known == (err == RD_ENOTFOUND && rig.engine == RIG_BLOCKS));
 }
 
 /* Whoever asks for a row that is not there hears whether its place is full, be the others in memory or in the table. Also of place 0. _i: the engine. */
@@ -200,7 +200,7 @@ START_TEST(a_full_place_is_told) {
         expect_missing(0, 0, RD_ECROWDED);
         expect_missing(0, (uint64_t)1 << 50, RD_ENOTFOUND);
         expect_missing(1, 0, RD_ENOTFOUND);
-        ck_assert(_i == RIG_MEM || store_sqlite_merge(rig.store) == RD_OK);
+        ck_assert(_i == RIG_MEM || store_blocks_merge(rig.store) == RD_OK);
     }
 }
 END_TEST
@@ -211,7 +211,7 @@ int main(void) {
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_loop_test(tcase, equal_hashes_harm_nothing, 0, 2);
     tcase_add_test(tcase, a_crowded_block);
-    tcase_add_loop_test(tcase, a_full_place_is_told, RIG_MEM, RIG_SQLITE + 1);
+    tcase_add_loop_test(tcase, a_full_place_is_told, RIG_MEM, RIG_BLOCKS + 1);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }

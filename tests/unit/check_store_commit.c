@@ -1,4 +1,4 @@
-/* store/commit_writer under the SQLite engine: commits that a disk has still to take. Here it takes them when a test says so. */
+/* store/commit_writer under the blocks engine: commits that a disk has still to take. Here it takes them when a test says so. */
 #include <errno.h>
 #include <poll.h>
 #include <pthread.h>
@@ -7,8 +7,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "store/store_blocks.h"
 #include "store/store_engine.h"
-#include "store/store_sqlite.h"
 #include "tests/lib/run.h"
 #include "tests/lib/store_rig.h"
 
@@ -65,8 +65,8 @@ static void setup(void) {
     stuck = broken = false;
     slow_ms = 0;
     loop = pthread_self();
-    rig_open(&rig, RIG_SQLITE);
-    ck_assert_int_eq(store_sqlite_set_fsync(rig.store, STORE_FSYNC_ALWAYS), RD_OK);
+    rig_open(&rig, RIG_BLOCKS);
+    ck_assert_int_eq(store_blocks_set_fsync(rig.store, STORE_FSYNC_ALWAYS), RD_OK);
     rig.new_digest = 1;
     put_all('a');
     ck_assert_int_eq(rig_commit(&rig), RD_OK);
@@ -239,11 +239,11 @@ static void see_by_counts(void) {
 }
 
 static void see_by_merge(void) {
-    ck_assert_int_eq(store_sqlite_merge(rig.store), RD_OK);
+    ck_assert_int_eq(store_blocks_merge(rig.store), RD_OK);
 }
 
 static void see_by_mode(void) {
-    ck_assert_int_eq(store_sqlite_set_fsync(rig.store, STORE_FSYNC_EVERYSEC), RD_OK);
+    ck_assert_int_eq(store_blocks_set_fsync(rig.store, STORE_FSYNC_EVERYSEC), RD_OK);
 }
 
 static void see_by_commit(void) {
@@ -325,7 +325,7 @@ START_TEST(a_large_row_is_not_the_loop_s) {
     unsigned large = MANY, small = MANY + 1, before;
     stuck = false;
     ck_assert_int_eq(rig_commit_answer(&rig), RD_OK);
-    ck_assert_int_eq(store_sqlite_set_fsync(rig.store, STORE_FSYNC_EVERYSEC), RD_OK);
+    ck_assert_int_eq(store_blocks_set_fsync(rig.store, STORE_FSYNC_EVERYSEC), RD_OK);
     for (uint8_t i = 1; i <= 3; i++) {
         memset(value, i, sizeof value);
         before = elsewhere;

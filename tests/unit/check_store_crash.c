@@ -1,4 +1,4 @@
-/* store/store_sqlite: processes that die at any point: in commits, merges, journal switches and resets, in a clean close. _i is the seed
+/* store/store_blocks: processes that die at any point: in commits, merges, journal switches and resets, in a clean close. _i is the seed
  * and, modulo 3, the mode. Ten kills; RD_LONG=yes makes them a hundred. */
 #include <fcntl.h>
 #include <signal.h>
@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "base/prng.h"
-#include "store/store_sqlite.h"
+#include "store/store_blocks.h"
 #include "store/table_salvage.h"
 #include "tests/lib/run.h"
 #include "tests/lib/store_rig.h"
@@ -27,7 +27,7 @@ static struct rig rig;
 static char reason[STORE_REASON_BYTES];
 
 static void setup(void) {
-    rig = (struct rig){.engine = RIG_SQLITE};
+    rig = (struct rig){.engine = RIG_BLOCKS};
 }
 
 static void teardown(void) {
@@ -120,7 +120,7 @@ static void commit_until_killed(struct model *model, uint64_t last, uint64_t see
             }
         }
         if (prng_chance(&prng, 1, 200)) {
-            (void)store_sqlite_set_fsync(rig.store, rig.fsync);
+            (void)store_blocks_set_fsync(rig.store, rig.fsync);
         }
     }
 }
@@ -163,7 +163,7 @@ static uint64_t run_and_kill(struct model *model, uint64_t last, uint64_t seed) 
 static void expect_sound(void) {
     char text[2000] = "";
     FILE *file = fmemopen(text, sizeof text, "w");
-    uint64_t problems = store_sqlite_check(rig.dir, file);
+    uint64_t problems = store_blocks_check(rig.dir, file);
     fclose(file);
     ck_assert_msg(problems == 0, "%s", text);
 }
@@ -216,12 +216,12 @@ START_TEST(kill_9_at_any_point_loses_nothing) {
         }
         ck_assert_int_eq(rig_start(&rig, reason), RD_OK);
         ck_assert(!table_is_damaged(rig.dir));
-        store_sqlite_verify(rig.store);
+        store_blocks_verify(rig.store);
         if (expect_model(&model, last)) {
             model_apply(&model, ++last);
         }
         if (i % 2 == 0) { /* the rest of the merge, and again */
-            ck_assert_int_eq(store_sqlite_merge(rig.store), RD_OK);
+            ck_assert_int_eq(store_blocks_merge(rig.store), RD_OK);
             expect_model(&model, last);
         }
         uint64_t live = 0;

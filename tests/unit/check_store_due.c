@@ -3,7 +3,7 @@
 
 #include "replication/core/store_port.h"
 #include "store/catalogue.h"
-#include "store/store_sqlite.h"
+#include "store/store_blocks.h"
 #include "tests/lib/run.h"
 #include "tests/lib/store_rig.h"
 
@@ -24,7 +24,7 @@ static void fill(struct rig *rig) {
         ck_assert_int_eq(rig_put_object(rig, key_of(i, key), "v", 1, 50, false, true), RD_OK);
     }
     ck_assert_int_eq(rig_commit(rig), RD_OK);
-    ck_assert_int_eq(store_sqlite_merge(rig->store), RD_OK);
+    ck_assert_int_eq(store_blocks_merge(rig->store), RD_OK);
 }
 
 /* Keys that clients let expire in the same millisecond, and a cursor in the midst of them. SQLite says how many steps of its machine it took. */
@@ -33,7 +33,7 @@ START_TEST(a_page_does_not_pass_over_those_before_it) {
     struct catalogue catalogue;
     char key[16], reason[STORE_REASON_BYTES];
     enum rd_err err;
-    rig_open(&rig, RIG_SQLITE);
+    rig_open(&rig, RIG_BLOCKS);
     fill(&rig);
     store_close(&rig.store);
     ck_assert_int_eq(
@@ -79,7 +79,7 @@ START_TEST(many_that_are_gone_are_passed_over_in_pieces) {
     struct rig rig = {0};
     char key[16];
     unsigned pages, pages_again;
-    rig_open(&rig, RIG_SQLITE);
+    rig_open(&rig, RIG_BLOCKS);
     fill(&rig);
     for (unsigned i = 0; i < ROWS; i++) {
         if (i != KEPT) {
@@ -100,7 +100,7 @@ START_TEST(many_that_are_gone_are_passed_over_in_pieces) {
     ck_assert_int_eq(rig_put_object(&rig, key_of(1, key), "v", 1, 50, false, true), RD_OK);
     ck_assert_int_eq(rig_commit(&rig), RD_OK);
     ck_assert_uint_eq(scan_all(&rig, &pages), 1);
-    ck_assert_int_eq(store_sqlite_merge(rig.store), RD_OK);
+    ck_assert_int_eq(store_blocks_merge(rig.store), RD_OK);
     ck_assert_uint_eq(scan_all(&rig, &pages), 1);
     rig_close(&rig);
 }
@@ -110,7 +110,7 @@ END_TEST
 START_TEST(names_alone_are_not_read) {
     struct rig rig = {0};
     char key[16];
-    rig_open(&rig, RIG_SQLITE);
+    rig_open(&rig, RIG_BLOCKS);
     fill(&rig);
     ck_assert_int_eq(rig_put_object(&rig, key_of(ROWS, key), "v", 1, 40, false, true), RD_OK);
     ck_assert_int_eq(rig_put_object(&rig, key_of(0, key), "v", 1, 0, true, true), RD_OK);
@@ -133,7 +133,7 @@ START_TEST(a_scan_by_address_stops_among_them_if_it_may) {
     struct store_range range = {STORE_OBJECTS, 0, 16383, _i == 1};
     struct rig rig = {0};
     char key[16];
-    rig_open(&rig, RIG_SQLITE);
+    rig_open(&rig, RIG_BLOCKS);
     fill(&rig);
     for (unsigned i = 0; i < ROWS; i++) {
         ck_assert_int_eq(rig_put_object(&rig, key_of(i, key), NULL, 0, 0, true, false), RD_OK);

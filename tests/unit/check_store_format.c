@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "store/catalogue.h"
-#include "store/store_sqlite.h"
+#include "store/store_blocks.h"
 #include "store/table_salvage.h"
 #include "tests/lib/run.h"
 #include "tests/lib/shim_vfs.h"
@@ -17,7 +17,7 @@ static struct rig rig;
 static char reason[STORE_REASON_BYTES];
 
 static void setup(void) {
-    rig = (struct rig){.engine = RIG_SQLITE};
+    rig = (struct rig){.engine = RIG_BLOCKS};
     rig_make_dir(&rig);
 }
 
@@ -77,14 +77,14 @@ static void live_and_die(void (*life)(void)) {
 
 static void store_what_needs_it(void) {
     put(1);
-    store_sqlite_set_level(rig.store, 1);
+    store_blocks_set_level(rig.store, 1);
     put(2);
 }
 
 START_TEST(it_rises_with_the_first_commit_that_may_need_it) {
     start();
     put(1);
-    store_sqlite_set_level(rig.store, 0);
+    store_blocks_set_level(rig.store, 0);
     put(2);
     stop();
     ck_assert_int_eq(swap_format(0), 8);
@@ -109,7 +109,7 @@ START_TEST(a_crash_in_between_loses_nothing) {
     ck_assert_int_eq(swap_format(9), 8);
     start();
     expect(1);
-    store_sqlite_set_level(rig.store, 1);
+    store_blocks_set_level(rig.store, 1);
     put(2);
     stop();
     start();
@@ -152,7 +152,7 @@ START_TEST(power_fails_while_it_rises) {
     start();
     put(1);
     shim_mark(1, true);
-    store_sqlite_set_level(rig.store, 1);
+    store_blocks_set_level(rig.store, 1);
     put(2);
     shim_mark(2, true);
     stop();

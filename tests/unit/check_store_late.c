@@ -1,4 +1,4 @@
-/* store/late and store/nowait under the SQLite engine: rows that a disk has to bring. Here the system says of as many pages as a test
+/* store/late and store/nowait under the blocks engine: rows that a disk has to bring. Here the system says of as many pages as a test
  * wants that they are not in memory. */
 #include <errno.h>
 #include <poll.h>
@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "store/memtable.h"
-#include "store/store_sqlite.h"
+#include "store/store_blocks.h"
 #include "tests/lib/oom.h"
 #include "tests/lib/run.h"
 #include "tests/lib/store_rig.h"
@@ -104,7 +104,7 @@ static void make_rows(enum rig_engine engine) {
         put(n, n);
     }
     ck_assert_int_eq(rig_commit(&rig), RD_OK);
-    ck_assert_int_eq(store_sqlite_merge(rig.store), RD_OK);
+    ck_assert_int_eq(store_blocks_merge(rig.store), RD_OK);
     rig_reopen(&rig);
     cold = true;
 }
@@ -152,7 +152,7 @@ static void collect(struct answers *answers) {
 
 START_TEST(each_row_comes_once) {
     struct answers answers = {0};
-    make_rows(RIG_SQLITE);
+    make_rows(RIG_BLOCKS);
     for (unsigned n = 0; n < ROWS; n++) {
         struct store_key at = key_of(&n);
         const struct blob *value;
@@ -170,7 +170,7 @@ START_TEST(each_row_comes_once) {
     }
     struct pollfd wake = {.fd = store_wake_fd(rig.store), .events = POLLIN};
     ck_assert_int_eq(poll(&wake, 1, 0), 0); /* nobody is woken for nothing */
-    store_sqlite_verify(rig.store);
+    store_blocks_verify(rig.store);
 }
 END_TEST
 
@@ -193,14 +193,14 @@ START_TEST(a_late_row_never_hides_a_newer_one) {
                       (round == 1 && answers.value[n] == n));
             rig_expect(&rig, key_of(&n), &now, sizeof now);
         }
-        store_sqlite_verify(rig.store);
+        store_blocks_verify(rig.store);
     }
     ck_assert_uint_gt(refused, 0);
 }
 END_TEST
 
 START_TEST(a_store_closes_with_rows_on_their_way) {
-    make_rows(RIG_SQLITE);
+    make_rows(RIG_BLOCKS);
     for (unsigned n = 0; n < ROWS; n++) {
         struct store_key at = key_of(&n);
         store_get(rig.store, &at, n);
@@ -218,7 +218,7 @@ END_TEST
 
 START_TEST(without_memory_the_loop_waits_itself) {
     struct answers answers = {0};
-    make_rows(RIG_SQLITE);
+    make_rows(RIG_BLOCKS);
     unsigned n = 7;
     struct store_key at = key_of(&n);
     oom_fail_at(1);
@@ -232,7 +232,7 @@ END_TEST
 /* A disk takes half a minute to find out that it cannot read a sector. That is for the thread that reads to wait for; the loop must not try the same again. */
 START_TEST(what_the_disk_cannot_read_stops_nobody) {
     struct answers answers = {0};
-    make_rows(RIG_SQLITE);
+    make_rows(RIG_BLOCKS);
     broken = true;
     for (unsigned n = 0; n < 5; n++) {
         struct store_key at = key_of(&n);
@@ -264,7 +264,7 @@ static void expect_peek(unsigned i) {
 START_TEST(rows_are_prefetched_and_looked_at) {
     char keys[40][16];
     struct store_key rows[40];
-    rig_open(&rig, RIG_SQLITE);
+    rig_open(&rig, RIG_BLOCKS);
     rig.new_digest = 3;
     for (unsigned i = 0; i < 40; i++) {
         snprintf(keys[i], sizeof keys[i], "key%u", i);
@@ -279,7 +279,7 @@ START_TEST(rows_are_prefetched_and_looked_at) {
         for (unsigned i = 0; i < 40; i++) {
             expect_peek(i);
         }
-        ck_assert_int_eq(store_sqlite_merge(rig.store), RD_OK);
+        ck_assert_int_eq(store_blocks_merge(rig.store), RD_OK);
     }
 }
 END_TEST
@@ -291,7 +291,7 @@ START_TEST(what_was_read_ahead_grows_old) {
     struct store_key rows[SOME];
     struct blob *value;
     setenv("TMPDIR", ".", 1); /* the build's: what lies in memory is never read ahead */
-    make_rows(RIG_SQLITE);
+    make_rows(RIG_BLOCKS);
     unsetenv("TMPDIR");
     cold = false;
     for (unsigned i = 0; i < SOME; i++) {
@@ -306,7 +306,7 @@ START_TEST(what_was_read_ahead_grows_old) {
         ck_assert_int_eq(rig_put(&rig, rows[i], NULL, 0), RD_OK);
     }
     ck_assert_int_eq(rig_commit(&rig), RD_OK);
-    ck_assert_int_eq(store_sqlite_merge(rig.store), RD_OK);
+    ck_assert_int_eq(store_blocks_merge(rig.store), RD_OK);
     for (unsigned i = 0; i < SOME; i++) {
         ck_assert_int_eq(rig_get(&rig, rows[i], &value), RD_ENOTFOUND);
     }
@@ -340,7 +340,7 @@ static void expect_in_memory(unsigned count) {
 START_TEST(what_was_merged_stays_in_memory) {
     struct store_stats stats = {0};
     char reason[STORE_REASON_BYTES];
-    rig = (struct rig){.engine = RIG_SQLITE, .memtable_bytes = 64 << 10};
+    rig = (struct rig){.engine = RIG_BLOCKS, .memtable_bytes = 64 << 10};
     rig_make_dir(&rig);
     ck_assert_int_eq(rig_start(&rig, reason), RD_OK);
     size_t row = memtable_room(sizeof(unsigned), 0, VALUE_BYTES);
@@ -370,7 +370,7 @@ START_TEST(a_slow_merge_does_not_fill_the_memory) {
     char reason[STORE_REASON_BYTES];
     enum rd_err errs[LARGE_ROWS];
     unsigned committed = 0;
-    rig = (struct rig){.engine = RIG_SQLITE, .fsync = STORE_FSYNC_NO, .memtable_bytes = 1 << 20};
+    rig = (struct rig){.engine = RIG_BLOCKS, .fsync = STORE_FSYNC_NO, .memtable_bytes = 1 << 20};
     rig_make_dir(&rig);
     ck_assert_int_eq(rig_start(&rig, reason), RD_OK);
     stuck = true;
@@ -394,7 +394,7 @@ START_TEST(a_slow_merge_does_not_fill_the_memory) {
             rig_expect_error(&rig, key_of(&n), RD_ENOTFOUND);
         }
     }
-    store_sqlite_verify(rig.store);
+    store_blocks_verify(rig.store);
 }
 END_TEST
 
@@ -403,7 +403,7 @@ START_TEST(a_start_does_not_wait_for_slow_merges) {
     static char value[LARGE_BYTES];
     char reason[STORE_REASON_BYTES];
     int status;
-    rig = (struct rig){.engine = RIG_SQLITE, .fsync = STORE_FSYNC_NO, .memtable_bytes = 1 << 20};
+    rig = (struct rig){.engine = RIG_BLOCKS, .fsync = STORE_FSYNC_NO, .memtable_bytes = 1 << 20};
     rig_make_dir(&rig);
     pid_t killed = fork();
     if (killed == 0) {

@@ -1,4 +1,4 @@
-/* store/store_sqlite on a disk that loses what was not synced, and on one that fails: over the steps of a scripted life. The life
+/* store/store_blocks on a disk that loses what was not synced, and on one that fails: over the steps of a scripted life. The life
  * has merges, journal switches and resets, a change of mode, a close and a new start. RD_LONG=yes: every step with every kind of loss, every
  * operation failing; else a part of them. */
 #include <dirent.h>
@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "base/prng.h"
-#include "store/store_sqlite.h"
+#include "store/store_blocks.h"
 #include "store/table_salvage.h"
 #include "store/timing.h"
 #include "tests/lib/run.h"
@@ -26,7 +26,7 @@ static struct rig rig;
 static char reason[STORE_REASON_BYTES];
 
 static void setup(void) {
-    rig = (struct rig){.engine = RIG_SQLITE, .vfs = SHIM_VFS, .memtable_bytes = 4500};
+    rig = (struct rig){.engine = RIG_BLOCKS, .vfs = SHIM_VFS, .memtable_bytes = 4500};
     shim_register();
     rig_make_dir(&rig);
 }
@@ -149,16 +149,16 @@ static void live(enum store_fsync mode) {
             shim_mark(n, true);
         }
         if (n % 16 == 0 && mode != STORE_FSYNC_ALWAYS) {
-            ck_assert_int_eq(store_sqlite_set_fsync(rig.store, STORE_FSYNC_ALWAYS), RD_OK);
+            ck_assert_int_eq(store_blocks_set_fsync(rig.store, STORE_FSYNC_ALWAYS), RD_OK);
             shim_mark(n, true);
-            ck_assert_int_eq(store_sqlite_set_fsync(rig.store, mode), RD_OK);
+            ck_assert_int_eq(store_blocks_set_fsync(rig.store, mode), RD_OK);
         }
         if (n == COMMITS / 2) {
             store_close(&rig.store);
             start();
         }
         if (n % 9 == 0) {
-            ck_assert_int_eq(store_sqlite_merge(rig.store), RD_OK);
+            ck_assert_int_eq(store_blocks_merge(rig.store), RD_OK);
             ck_assert(n != 9 || room_taken() > 100000);
         }
     }
@@ -180,7 +180,7 @@ static void empty_dir(void) {
 static void expect_sound(const char *when) {
     char text[2000] = "";
     FILE *file = fmemopen(text, sizeof text, "w");
-    uint64_t problems = store_sqlite_check(rig.dir, file);
+    uint64_t problems = store_blocks_check(rig.dir, file);
     fclose(file);
     ck_assert_msg(problems == 0, "%s: %s", when, text);
 }
@@ -232,13 +232,13 @@ static void die_in_a_merge(void) {
     enum { COMMIT = 3 }; /* the blocks are synced before, and the head of the log */
     start();
     for (unsigned n = 1; n <= 30; n++) {
-        if (commit(model, n) != RD_OK || (n == 20 && store_sqlite_merge(rig.store) != RD_OK)) {
+        if (commit(model, n) != RD_OK || (n == 20 && store_blocks_merge(rig.store) != RD_OK)) {
             _exit(1);
         }
         model_apply(model, n);
     }
     shim_fail(SHIM_SYNC, COMMIT, true, false);
-    _exit(store_sqlite_merge(rig.store) == RD_EIO ? 0 : 1);
+    _exit(store_blocks_merge(rig.store) == RD_EIO ? 0 : 1);
 }
 
 /* Begins a trace with the files as they are. `lost`: what the write-ahead log has will never get to
@@ -321,14 +321,14 @@ static unsigned live_on(enum store_fsync mode, unsigned last, uint64_t seed) {
         if (mode == STORE_FSYNC_ALWAYS) {
             shim_mark(n, true);
         }
-        if (prng_chance(&prng, 1, 12) && store_sqlite_merge(rig.store) != RD_OK) {
+        if (prng_chance(&prng, 1, 12) && store_blocks_merge(rig.store) != RD_OK) {
             /* the attempt that was under way may have met the flush that failed */
-            ck_assert_int_eq(store_sqlite_merge(rig.store), RD_OK);
+            ck_assert_int_eq(store_blocks_merge(rig.store), RD_OK);
         }
         if (prng_chance(&prng, 1, 12) &&
-            store_sqlite_set_fsync(rig.store, STORE_FSYNC_ALWAYS) == RD_OK) {
+            store_blocks_set_fsync(rig.store, STORE_FSYNC_ALWAYS) == RD_OK) {
             shim_mark(n, true);
-            ck_assert_int_eq(store_sqlite_set_fsync(rig.store, mode), RD_OK);
+            ck_assert_int_eq(store_blocks_set_fsync(rig.store, mode), RD_OK);
         }
         if (seed % 2 == 1 && prng_chance(&prng, 1, 25)) {
             store_close(&rig.store);
@@ -430,7 +430,7 @@ START_TEST(a_failing_disk_loses_nothing) {
             err = commit(model, done + 1);
         }
         ck_assert_int_eq(err, RD_OK);
-        store_sqlite_verify(rig.store);
+        store_blocks_verify(rig.store);
         store_close(&rig.store);
         expect_sound("after a failure");
         start();
@@ -477,10 +477,10 @@ START_TEST(a_merge_hears_early_that_blocks_are_lost) {
     start();
     put_kilobytes(COUNT);
     (void)shim_lose_early(errnos[_i]);
-    enum rd_err err = store_sqlite_merge(rig.store);
+    enum rd_err err = store_blocks_merge(rig.store);
     ck_assert_int_eq(shim_lose_early(0), 0);
     for (int tries = 0; tries < 100 && err != RD_OK; tries++) {
-        err = store_sqlite_merge(rig.store);
+        err = store_blocks_merge(rig.store);
     }
     ck_assert_int_eq(err, RD_OK);
     struct shim_image *image = shim_image_new();
@@ -558,7 +558,7 @@ START_TEST(damage_in_front_of_synced_commits) {
     flip_a_bit_of(COMMITS - 1);
     ck_assert_int_eq(rig_start(&rig, reason), RD_ECORRUPT);
     ck_assert_msg(strstr(reason, "a commit is damaged or missing") != NULL, "%s", reason);
-    ck_assert_uint_gt(store_sqlite_check(rig.dir, stderr), 0);
+    ck_assert_uint_gt(store_blocks_check(rig.dir, stderr), 0);
     flip_a_bit_of(COMMITS - 1); /* back */
     unsigned found[KEYS];
     start();
@@ -581,7 +581,7 @@ START_TEST(failing_reads_pass) {
         unsigned found[KEYS];
         store_close(&rig.store);
         start();
-        ck_assert_int_eq(store_sqlite_merge(rig.store), RD_OK);
+        ck_assert_int_eq(store_blocks_merge(rig.store), RD_OK);
         shim_fail(SHIM_READ, n, _i == 1, false);
         bool readable = look(found);
         failed = shim_stop();

@@ -1,4 +1,4 @@
-/* store/store_sqlite: what a start makes of what killed processes and failed commits have left, and what the next start makes of that. */
+/* store/store_blocks: what a start makes of what killed processes and failed commits have left, and what the next start makes of that. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -8,7 +8,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "store/store_sqlite.h"
+#include "store/store_blocks.h"
 #include "store/table_salvage.h"
 #include "tests/lib/run.h"
 #include "tests/lib/shim_vfs.h"
@@ -21,7 +21,7 @@ static struct rig rig;
 static char reason[STORE_REASON_BYTES];
 
 static void setup(void) {
-    rig = (struct rig){.engine = RIG_SQLITE, .vfs = SHIM_VFS, .memtable_bytes = 1 << 20};
+    rig = (struct rig){.engine = RIG_BLOCKS, .vfs = SHIM_VFS, .memtable_bytes = 1 << 20};
     shim_register();
     rig_make_dir(&rig);
 }
@@ -54,7 +54,7 @@ static void wait_for(pid_t pid) {
 static void first_life(void) {
     MUST(rig_start(&rig, reason) == RD_OK);
     MUST(put(1) == RD_OK);
-    MUST(store_sqlite_merge(rig.store) == RD_OK); /* journal0 is emptied, journal1 active */
+    MUST(store_blocks_merge(rig.store) == RD_OK); /* journal0 is emptied, journal1 active */
     MUST(put(2) == RD_OK);
     /* Fill the memtable so that it rotates by itself; then wait until that is merged. */
     static uint8_t large[1 << 20];
@@ -127,7 +127,7 @@ static void fail_and_go_on(void) {
     shim_fail_flushes(true);
     MUST(put(2) == RD_EIO);
     shim_fail_flushes(false);
-    MUST(store_sqlite_merge(rig.store) == RD_OK);
+    MUST(store_blocks_merge(rig.store) == RD_OK);
     MUST(put(3) == RD_OK);
     _exit(0);
 }
@@ -335,7 +335,7 @@ static void put_twice_and_die(void) {
     for (unsigned key = 0; key < KEYS; key++) {
         MUST(put(key) == RD_OK);
     }
-    MUST(store_sqlite_merge(rig.store) == RD_OK);
+    MUST(store_blocks_merge(rig.store) == RD_OK);
     for (unsigned key = 0; key < KEYS; key += 3) {
         rig.old_digest = key + 1;
         rig.new_digest = key + 2;
@@ -395,7 +395,7 @@ START_TEST(a_start_is_ended_behind_the_longest_part) {
     ck_assert_uint_eq(store_live_count(rig.store, 0, 16383), there);
     ck_assert(!table_is_damaged(rig.dir));
     store_close(&rig.store);
-    ck_assert_uint_eq(store_sqlite_check(rig.dir, stderr), 0);
+    ck_assert_uint_eq(store_blocks_check(rig.dir, stderr), 0);
 }
 END_TEST
 

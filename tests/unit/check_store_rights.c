@@ -9,7 +9,7 @@
 
 #include "store/aside.h"
 #include "store/peek.h"
-#include "store/store_sqlite.h"
+#include "store/store_blocks.h"
 #include "tests/lib/run.h"
 #include "tests/lib/store_rig.h"
 
@@ -17,7 +17,7 @@ static struct rig rig;
 static char reason[STORE_REASON_BYTES];
 
 static void setup(void) {
-    rig = (struct rig){.engine = RIG_SQLITE, .memtable_bytes = 1 << 20};
+    rig = (struct rig){.engine = RIG_BLOCKS, .memtable_bytes = 1 << 20};
     rig_make_dir(&rig);
 }
 
@@ -92,7 +92,7 @@ START_TEST(one_row_of_a_store_in_use) {
     put_meta("a", "1");
     put_meta("b", "1");
     expect_row("a", "1");
-    ck_assert_int_eq(store_sqlite_merge(rig.store), RD_OK);
+    ck_assert_int_eq(store_blocks_merge(rig.store), RD_OK);
     expect_row("a", "1");
     put_meta("a", "22");
     expect_row("a", "22");
@@ -109,7 +109,7 @@ START_TEST(blocks_without_a_catalogue_stay) {
     struct stat before, after;
     start();
     put_meta("a", "1");
-    ck_assert_int_eq(store_sqlite_merge(rig.store), RD_OK);
+    ck_assert_int_eq(store_blocks_merge(rig.store), RD_OK);
     store_close(&rig.store);
     ck_assert_int_eq(stat(path_of("data.blocks"), &before), 0);
     if (_i == 0) {
@@ -139,7 +139,7 @@ START_TEST(blocks_follow_their_catalogue) {
     char name[ASIDE_NAME_BYTES], moved[128];
     start();
     put_meta("a", "1");
-    ck_assert_int_eq(store_sqlite_merge(rig.store), RD_OK);
+    ck_assert_int_eq(store_blocks_merge(rig.store), RD_OK);
     store_close(&rig.store);
     ck_assert_msg(store_set_aside(rig.dir, 7, name, reason) == RD_OK, "%s", reason);
     snprintf(moved, sizeof moved, "%s/outdated-7/data.blocks", rig.dir);

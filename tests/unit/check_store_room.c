@@ -1,10 +1,10 @@
-/* store/store_sqlite: the room that its file of blocks takes. */
+/* store/store_blocks: the room that its file of blocks takes. */
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "store/sqlite_engine.h"
-#include "store/store_sqlite.h"
+#include "store/blocks_engine.h"
+#include "store/store_blocks.h"
 #include "tests/lib/run.h"
 #include "tests/lib/store_rig.h"
 
@@ -31,12 +31,12 @@ static void put_all(unsigned count, const char *value, size_t len) {
 START_TEST(it_goes_back_when_nobody_writes) {
     enum { MEMTABLE = 200000, ROOM = 2 * MEMTABLE / 512 };
     static const char value[4000];
-    rig = (struct rig){.engine = RIG_SQLITE, .memtable_bytes = MEMTABLE};
+    rig = (struct rig){.engine = RIG_BLOCKS, .memtable_bytes = MEMTABLE};
     rig_make_dir(&rig);
     ck_assert_int_eq(rig_start(&rig, reason), RD_OK);
-    struct store_sqlite *engine = (struct store_sqlite *)rig.store;
+    struct store_blocks *engine = (struct store_blocks *)rig.store;
     put_all(500, value, sizeof value);
-    ck_assert_int_eq(store_sqlite_merge(rig.store), RD_OK);
+    ck_assert_int_eq(store_blocks_merge(rig.store), RD_OK);
     put_all(500, NULL, 0);
     ck_assert_int_gt(blocks_taken(), 500 * 4000 / 512);
     for (unsigned waited = 0; waited < 20000 && blocks_taken() > ROOM; waited++) {

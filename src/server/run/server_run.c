@@ -35,7 +35,7 @@
 #include "server/table/command_table.h"
 #include "server/vitals.h"
 #include "store/aside.h"
-#include "store/store_sqlite.h"
+#include "store/store_blocks.h"
 
 #define MEET_MS 300 /* a member that is down keeps clients waiting no longer */
 #define TELL_US 10000000
@@ -81,7 +81,7 @@ static void on_commit(void *arg, uint64_t took_us) {
 
 static void on_level(void *arg, enum level level) {
     const struct clients *clients = arg;
-    store_sqlite_set_level(clients->server->store, level);
+    store_blocks_set_level(clients->server->store, level);
 }
 
 static bool nothing_in_flight(struct server *server) {
@@ -240,13 +240,13 @@ static enum rd_err make_driver(struct server *server, const struct config *confi
     char why[STORE_REASON_BYTES] = "";
     struct node_conf node;
     setup_node_conf(config, &node);
-    struct store_sqlite_conf store = {.dir = config->dir,
+    struct store_blocks_conf store = {.dir = config->dir,
                                       .fsync = setup_fsync(config),
                                       .cache_bytes = config->cache_bytes,
                                       .watch = {on_store_work, server}};
     server->told_us = clock_now().mono_us;
     hash_random_bytes(&store.secret, sizeof store.secret);
-    enum rd_err err = store_sqlite_open(&store, &server->store, why);
+    enum rd_err err = store_blocks_open(&store, &server->store, why);
     if (err == RD_OK) {
         const struct driver_conf driver = {
             .base = server->base,

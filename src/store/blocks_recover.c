@@ -1,4 +1,4 @@
-/* What the SQLite engine does with the journals that it finds; see sqlite_engine.h.
+/* What the blocks engine does with the journals that it finds; see blocks_engine.h.
  *
  * 1. Commits are numbered without a gap. The journals hold one run each, the older one's before the newer one's; what is not above
  *    `merged` is in the table already.
@@ -10,13 +10,13 @@
  */
 #include <string.h>
 
+#include "store/blocks_engine.h"
 #include "store/record.h"
-#include "store/sqlite_engine.h"
 
 struct replay {
     struct memtable *mem;
     struct store *store;
-    struct store_sqlite *ask;
+    struct store_blocks *ask;
 };
 
 /* The salvage has counted the rows that are there: what the journal says of those before is of a

@@ -1,9 +1,9 @@
-/* How the SQLite engine reads one row; see sqlite_engine.h. Where it looks, in this order, is invariant 2 of store_sqlite.c. */
+/* How the blocks engine reads one row; see blocks_engine.h. Where it looks, in this order, is invariant 2 of store_blocks.c. */
 #include <assert.h>
 #include <string.h>
 
 #include "replication/values/key_order.h"
-#include "store/sqlite_engine.h"
+#include "store/blocks_engine.h"
 #include "store/store.h"
 
 #define READ_BYTES ((size_t)1000)
@@ -13,7 +13,7 @@ static_assert(STORE_PREFETCHED <= BLOCK_BATCH_MAX, "blocks are read together");
 
 /* A value of a memtable, which may change, as a blob of its own. Most are forgotten before the next one is asked for: then no memory is
  * allocated. */
-static enum rd_err copy_value(struct store_sqlite *engine, struct blob *value, struct blob **out) {
+static enum rd_err copy_value(struct store_blocks *engine, struct blob *value, struct blob **out) {
     if (value->refs > 0) { /* a large one, which does not change */
         *out = blob_ref(value);
         return RD_OK;
@@ -31,14 +31,14 @@ static enum rd_err copy_value(struct store_sqlite *engine, struct blob *value, s
 }
 
 /* What is said of a row that is nowhere: RD_ECROWDED if a memtable has many others at its place. */
-static enum rd_err absent(struct store_sqlite *engine, uint64_t place) {
+static enum rd_err absent(struct store_blocks *engine, uint64_t place) {
     bool crowded = memtable_is_crowded(&engine_active(engine)->mem, place) ||
                    (engine->frozen && memtable_is_crowded(&engine_other(engine)->mem, place));
     return crowded ? RD_ECROWDED : RD_ENOTFOUND;
 }
 
 /* A row of the table. Without `wait` also RD_EINCOMPLETE: it is not in memory. */
-static enum rd_err read_table(struct store_sqlite *engine, const struct store_key *at,
+static enum rd_err read_table(struct store_blocks *engine, const struct store_key *at,
                               uint64_t place, bool wait, struct row_value *out) {
     if (!wait && engine->cold == place + 1) { /* it was just peeked at */
         engine->cold = 0;
@@ -49,7 +49,7 @@ static enum rd_err read_table(struct store_sqlite *engine, const struct store_ke
 
 enum rd_err engine_get(struct store *store, const struct store_key *at, bool wait,
                        struct blob **out) {
-    struct store_sqlite *engine = (struct store_sqlite *)store;
+    struct store_blocks *engine = (struct store_blocks *)store;
     uint64_t place = row_place(at);
     const struct mem_row *row = engine_find(engine, at, place);
     if (row != NULL) {
@@ -72,7 +72,7 @@ enum rd_err engine_get(struct store *store, const struct store_key *at, bool wai
 }
 
 enum rd_err engine_fetch(struct store *store, const struct store_key *at, uint64_t token) {
-    struct store_sqlite *engine = (struct store_sqlite *)store;
+    struct store_blocks *engine = (struct store_blocks *)store;
     uint64_t place = row_place(at);
     const struct block_ref *where = table_where(&engine->reader, at, place);
     return where == NULL ? RD_ENOTFOUND
@@ -80,7 +80,7 @@ enum rd_err engine_fetch(struct store *store, const struct store_key *at, uint64
 }
 
 /* Once more, since what was read may be of yesterday. RD_EINCOMPLETE: the disk has to bring that, too. */
-static enum rd_err read_again(struct store_sqlite *engine, const struct late_row *row,
+static enum rd_err read_again(struct store_blocks *engine, const struct late_row *row,
                               struct blob **out) {
     struct store *store = &engine->store;
     enum rd_err err = engine_get(store, &row->at, false, out);
@@ -92,7 +92,7 @@ static enum rd_err read_again(struct store_sqlite *engine, const struct late_row
 
 /* What was read is the newest there is if it is in no memtable, and none was let go since it was asked for: then all that was committed before
  * had been in the table already. The same is true of what the disk could not read, which may have taken it half a minute: the loop does not try that itself. */
-static enum rd_err take_late(struct store_sqlite *engine, const struct late_row *row,
+static enum rd_err take_late(struct store_blocks *engine, const struct late_row *row,
                              struct blob **out) {
     if (row->since != engine->settled || engine_find(engine, &row->at, row->place) != NULL ||
         cache_has(&engine->cache, &row->at, row->place)) {
@@ -110,7 +110,7 @@ static enum rd_err take_late(struct store_sqlite *engine, const struct late_row 
 
 /* Not more at a time than may wait: the rest comes when the loop is done with these. */
 void engine_collect(struct store *store) {
-    struct store_sqlite *engine = (struct store_sqlite *)store;
+    struct store_blocks *engine = (struct store_blocks *)store;
     struct late_row *row;
     size_t bytes = 0;
     while (bytes < LATE_MOST_BYTES && (row = late_take(engine->late)) != NULL) {
@@ -125,7 +125,7 @@ void engine_collect(struct store *store) {
 }
 
 /* A row of the table, kept until the next one is peeked at. What is wrong shows again when it is asked for. */
-static bool peek_table(struct store_sqlite *engine, const struct store_key *at, uint64_t place,
+static bool peek_table(struct store_blocks *engine, const struct store_key *at, uint64_t place,
                        const struct blob **out, uint64_t *digest) {
     struct row_value found = {0};
     enum rd_err err = read_table(engine, at, place, false, &found);
@@ -147,7 +147,7 @@ static bool peek_table(struct store_sqlite *engine, const struct store_key *at, 
 
 bool engine_peek(struct store *store, const struct store_key *at, const struct blob **out,
                  uint64_t *digest) {
-    struct store_sqlite *engine = (struct store_sqlite *)store;
+    struct store_blocks *engine = (struct store_blocks *)store;
     uint64_t place = row_place(at);
     const struct mem_row *row = engine_find(engine, at, place);
     if (row != NULL) {
@@ -164,7 +164,7 @@ bool engine_peek(struct store *store, const struct store_key *at, const struct b
 }
 
 /* Most rows are the first of their bucket, which was fetched a moment ago. */
-static bool in_memory(struct store_sqlite *engine, const struct store_key *at, uint64_t place) {
+static bool in_memory(struct store_blocks *engine, const struct store_key *at, uint64_t place) {
     return memtable_fetched(&engine_active(engine)->mem, place) ||
            cache_fetched(&engine->cache, place) || engine_find(engine, at, place) != NULL ||
            cache_has(&engine->cache, at, place);
@@ -172,7 +172,7 @@ static bool in_memory(struct store_sqlite *engine, const struct store_key *at, u
 
 /* Where reads miss the cache, the blocks that they need are read together. This looks for each row once more than needed, so it is done only while
  * some of them do. */
-static void expect_blocks(struct store_sqlite *engine, const struct store_key *rows,
+static void expect_blocks(struct store_blocks *engine, const struct store_key *rows,
                           const uint64_t *places, size_t count) {
     uint64_t missing[STORE_PREFETCHED];
     size_t missing_count = 0;
@@ -193,7 +193,7 @@ static void expect_blocks(struct store_sqlite *engine, const struct store_key *r
 
 /* Finding a row waits for memory twice, for its bucket and for the row; of many in a row each is asked for while the others are on their way. */
 void engine_prefetch(struct store *store, const struct store_key *rows, size_t count) {
-    struct store_sqlite *engine = (struct store_sqlite *)store;
+    struct store_blocks *engine = (struct store_blocks *)store;
     const struct memtable *active = &engine->sides[engine->active].mem;
     const struct memtable *frozen = engine->frozen ? &engine->sides[1 - engine->active].mem : NULL;
     uint64_t places[STORE_PREFETCHED];

@@ -1,4 +1,4 @@
-/* The SQLite engine; see store_sqlite.h and doc/storage.md.
+/* The blocks engine; see store_blocks.h and doc/storage.md.
  *
  * A side is a memtable and the journal that holds the same commits (merger.h). One side is active; the other one is empty, or frozen and
  * being merged, or being emptied.
@@ -17,7 +17,7 @@
  *    again before it syncs them. The rest was synced before anything said that it is there: blocks before the catalogue has them, the
  *    catalogue before its log is begun anew.
  */
-#include "store/store_sqlite.h"
+#include "store/store_blocks.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -25,10 +25,10 @@
 #include <sys/epoll.h>
 #include <unistd.h>
 
+#include "store/blocks_engine.h"
 #include "store/disk.h"
 #include "store/leftover.h"
 #include "store/record.h"
-#include "store/sqlite_engine.h"
 #include "store/table_salvage.h"
 #include "store/writable.h"
 
@@ -46,23 +46,23 @@
 #define MOST 3 /* memtables' limits: no more is taken until the merge is done */
 #define LEAST_MOST_BYTES ((uint64_t)32 << 20)
 
-static const struct store_ops sqlite_ops;
+static const struct store_ops blocks_ops;
 
-static struct store_sqlite *engine_of(struct store *store) {
-    assert(store->ops == &sqlite_ops);
-    return (struct store_sqlite *)store;
+static struct store_blocks *engine_of(struct store *store) {
+    assert(store->ops == &blocks_ops);
+    return (struct store_blocks *)store;
 }
 
 /* ---- sides ----------------------------------------------------------------------------------------- */
 
-static bool over_limit(struct store_sqlite *engine) {
+static bool over_limit(struct store_blocks *engine) {
     const struct merge_side *side = engine_active(engine);
     return side->mem.used_bytes >= engine->memtable_limit ||
            journal_bytes(&side->journal) >= engine->journal_limit;
 }
 
 /* Invariant 4. All of them are 2 MB, which is felt when memtables are small. */
-static void note_counts(struct store_sqlite *engine, struct merge_side *side) {
+static void note_counts(struct store_blocks *engine, struct merge_side *side) {
     enum store_space space;
     uint16_t slot;
     for (size_t i = 0; memtable_used(&side->mem, i, &space, &slot); i++) {
@@ -77,7 +77,7 @@ static void note_counts(struct store_sqlite *engine, struct merge_side *side) {
 }
 
 /* The side is the merger's from now on. */
-static void hand_over(struct store_sqlite *engine) {
+static void hand_over(struct store_blocks *engine) {
     struct merge_side *side = engine_other(engine);
     engine->frozen_journal_bytes = journal_bytes(&side->journal);
     engine->frozen_memory = memtable_memory(&side->mem);
@@ -89,7 +89,7 @@ static void hand_over(struct store_sqlite *engine) {
 }
 
 /* How much the active side may have. What a start has found there is no reason to refuse the first commits: the node waits for them. */
-static void set_most(struct store_sqlite *engine) {
+static void set_most(struct store_blocks *engine) {
     const struct merge_side *side = engine_active(engine);
     uint64_t most = MOST * engine->memtable_limit;
     most = most < LEAST_MOST_BYTES ? LEAST_MOST_BYTES : most;
@@ -101,7 +101,7 @@ static void set_most(struct store_sqlite *engine) {
 }
 
 /* Switches to the other side, which must be empty, and has the active one merged. */
-static void rotate(struct store_sqlite *engine) {
+static void rotate(struct store_blocks *engine) {
     assert(!engine->frozen && merger_state(engine->merger) == MERGE_IDLE);
     note_counts(engine, engine_active(engine));
     engine->active = 1 - engine->active;
@@ -111,7 +111,7 @@ static void rotate(struct store_sqlite *engine) {
 
 /* Waits until the other side is empty, at most so long. An attempt of the merger that fails is tried once more, since the first one may have
  * begun before what was in its way went. */
-static bool await_idle(struct store_sqlite *engine, uint64_t timeout_us) {
+static bool await_idle(struct store_blocks *engine, uint64_t timeout_us) {
     uint64_t until = timing_now_us() + timeout_us;
     unsigned failures = 0;
     engine_let_go(engine);
@@ -129,7 +129,7 @@ static bool await_idle(struct store_sqlite *engine, uint64_t timeout_us) {
 
 /* Rotates if the other side is empty; else has a failing merge tried again and waits a little for it. `*rotated`: it
  * was, now or in the end. */
-static enum rd_err try_rotate(struct store_sqlite *engine, uint64_t timeout_us, bool *rotated) {
+static enum rd_err try_rotate(struct store_blocks *engine, uint64_t timeout_us, bool *rotated) {
     *rotated = false;
     if (!await_idle(engine, timeout_us)) {
         return merger_trouble(engine->merger);
@@ -140,7 +140,7 @@ static enum rd_err try_rotate(struct store_sqlite *engine, uint64_t timeout_us, 
 }
 
 /* Invariant 6. The journal of a frozen side is merged anyway; the active one is now, too. */
-static enum rd_err heal_sync(struct store_sqlite *engine) {
+static enum rd_err heal_sync(struct store_blocks *engine) {
     bool rotated;
     if (!wal_sync_failed(engine->sides[0].journal.sync) &&
         !wal_sync_failed(engine->sides[1].journal.sync)) {
@@ -160,7 +160,7 @@ static enum rd_err heal_sync(struct store_sqlite *engine) {
 }
 
 /* A merge that has failed is tried again, and a commit waits a little for that. If an attempt takes longer only one commit does: others have reads to let through. */
-static enum rd_err await_retry(struct store_sqlite *engine) {
+static enum rd_err await_retry(struct store_blocks *engine) {
     struct merger_stats before;
     struct merger_stats after;
     bool rotated;
@@ -175,14 +175,14 @@ static enum rd_err await_retry(struct store_sqlite *engine) {
 }
 
 /* Whoever goes on now runs out of memory, or fills the disk with a journal, before a slow disk has what came before. */
-static bool is_full(struct store_sqlite *engine) {
+static bool is_full(struct store_blocks *engine) {
     const struct merge_side *side = engine_active(engine);
     return side->mem.used_bytes >= engine->most_bytes ||
            journal_bytes(&side->journal) >= engine->most_journal_bytes;
 }
 
-/* Sees to it that the active side may take another commit. RD_EINCOMPLETE: the merge may be done until `patience_us`, and is to be waited for. A merge that is merely slow is no reason to refuse, see sqlite_pace.c, as long as there is room. */
-static enum rd_err make_way(struct store_sqlite *engine) {
+/* Sees to it that the active side may take another commit. RD_EINCOMPLETE: the merge may be done until `patience_us`, and is to be waited for. A merge that is merely slow is no reason to refuse, see blocks_pace.c, as long as there is room. */
+static enum rd_err make_way(struct store_blocks *engine) {
     engine_settle(engine);
     enum rd_err err = heal_sync(engine);
     if (err != RD_OK || !over_limit(engine)) {
@@ -207,8 +207,8 @@ static enum rd_err make_way(struct store_sqlite *engine) {
     return now < engine->patience_us ? RD_EINCOMPLETE : full ? RD_ENOMEM : RD_OK;
 }
 
-static void sqlite_tidy(struct store *store) {
-    struct store_sqlite *engine = engine_of(store);
+static void blocks_tidy(struct store *store) {
+    struct store_blocks *engine = engine_of(store);
     if (store->committing) {
         return;
     }
@@ -220,7 +220,7 @@ static void sqlite_tidy(struct store *store) {
 
 /* ---- writing --------------------------------------------------------------------------------------- */
 
-static enum rd_err reserve(struct store_sqlite *engine, const struct batch *batch) {
+static enum rd_err reserve(struct store_blocks *engine, const struct batch *batch) {
     size_t bytes = 0, largest = 0;
     for (size_t i = 0; i < batch->count; i++) {
         const struct batch_row *row = &batch->rows[i];
@@ -233,24 +233,24 @@ static enum rd_err reserve(struct store_sqlite *engine, const struct batch *batc
                              : memtable_reserve(&engine_active(engine)->mem, bytes, largest);
 }
 
-static void note_append(struct store_sqlite *engine, uint64_t us) {
+static void note_append(struct store_blocks *engine, uint64_t us) {
     timing_add(&engine->appends, us);
     engine->usual_us = (7 * engine->usual_us + us) / 8;
 }
 
 /* Handing a record over, and hearing that it is done, takes 30 to 70 us: with a quick disk, and few clients who could be served meanwhile, it is better to
  * wait. */
-static bool is_worth_waiting(const struct store_sqlite *engine, const struct batch *batch) {
+static bool is_worth_waiting(const struct store_blocks *engine, const struct batch *batch) {
     return batch->count <= FEW_ROWS && engine->usual_us < QUICK_US;
 }
 
-static bool sqlite_waits(const struct store *store, const struct batch *batch) {
-    const struct store_sqlite *engine = (const struct store_sqlite *)store;
+static bool blocks_waits(const struct store *store, const struct batch *batch) {
+    const struct store_blocks *engine = (const struct store_blocks *)store;
     return engine->fsync == STORE_FSYNC_ALWAYS && is_worth_waiting(engine, batch);
 }
 
 /* A large record is left to the thread: the loop has others to serve meanwhile. RD_EINCOMPLETE: it is on its way. */
-static enum rd_err append_large(struct store_sqlite *engine, const struct batch *batch, size_t len,
+static enum rd_err append_large(struct store_blocks *engine, const struct batch *batch, size_t len,
                                 bool full) {
     struct journal *journal = &engine_active(engine)->journal;
     struct iovec *parts;
@@ -272,7 +272,7 @@ static enum rd_err append_large(struct store_sqlite *engine, const struct batch 
 }
 
 /* RD_EINCOMPLETE: the record is on its way. */
-static enum rd_err append(struct store_sqlite *engine, const struct batch *batch) {
+static enum rd_err append(struct store_blocks *engine, const struct batch *batch) {
     struct journal *journal = &engine_active(engine)->journal;
     size_t len = record_bytes(batch);
     uint8_t *record;
@@ -300,7 +300,7 @@ static enum rd_err append(struct store_sqlite *engine, const struct batch *batch
 }
 
 /* What was committed, where reads look first. */
-static void remember(struct store_sqlite *engine, const struct batch *batch) {
+static void remember(struct store_blocks *engine, const struct batch *batch) {
     struct memtable *mem = &engine_active(engine)->mem;
     for (size_t i = 0; i < batch->count; i++) {
         const struct batch_row *row = &batch->rows[i];
@@ -318,7 +318,7 @@ static void remember(struct store_sqlite *engine, const struct batch *batch) {
 }
 
 /* The record is in the journal. */
-static void conclude(struct store_sqlite *engine, const struct batch *batch) {
+static void conclude(struct store_blocks *engine, const struct batch *batch) {
     engine->seq++;
     uint64_t before = engine_active(engine)->mem.used_bytes;
     remember(engine, batch);
@@ -326,12 +326,12 @@ static void conclude(struct store_sqlite *engine, const struct batch *batch) {
     engine_pace(engine, engine_active(engine)->mem.used_bytes - before);
 }
 
-void store_sqlite_set_level(struct store *store, unsigned level) {
+void store_blocks_set_level(struct store *store, unsigned level) {
     engine_of(store)->needed_format = SQLITE_FILE_FORMAT + (int)level;
 }
 
 /* Once or twice in the life of a folder. A merge that is just being saved is waited for. */
-static enum rd_err raise_format(struct store_sqlite *engine) {
+static enum rd_err raise_format(struct store_blocks *engine) {
     sqlite3 *db = engine->reader.catalogue.db;
     sqlite3_busy_timeout(db, FORMAT_WAIT_MS);
     enum rd_err err = sqlite_file_raise_format(db, engine->needed_format);
@@ -343,12 +343,12 @@ static enum rd_err raise_format(struct store_sqlite *engine) {
 }
 
 /* Has the thread wait, so that the loop need not. True: it does. */
-static bool wait_elsewhere(struct store_sqlite *engine, struct merger *merger, uint64_t until_us) {
+static bool wait_elsewhere(struct store_blocks *engine, struct merger *merger, uint64_t until_us) {
     engine->waits = commit_writer_wait(engine->commits, merger, until_us) == RD_OK;
     return engine->waits;
 }
 
-static enum rd_err commit_now(struct store_sqlite *engine, const struct batch *batch) {
+static enum rd_err commit_now(struct store_blocks *engine, const struct batch *batch) {
     enum rd_err err = make_way(engine);
     while (err == RD_EINCOMPLETE) {
         if (wait_elsewhere(engine, engine->merger, engine->patience_us)) {
@@ -373,8 +373,8 @@ static enum rd_err commit_now(struct store_sqlite *engine, const struct batch *b
     return err;
 }
 
-static enum rd_err sqlite_commit(struct store *store, const struct batch *batch, bool probe) {
-    struct store_sqlite *engine = engine_of(store);
+static enum rd_err blocks_commit(struct store *store, const struct batch *batch, bool probe) {
+    struct store_blocks *engine = engine_of(store);
     engine->probe = probe;
     engine->patience_us = 0;
     return batch->count > 0 && engine->last_commit_us > timing_now_us() &&
@@ -384,7 +384,7 @@ static enum rd_err sqlite_commit(struct store *store, const struct batch *batch,
 }
 
 /* The record was written, or not. */
-static enum rd_err written(struct store_sqlite *engine, const struct batch *batch, enum rd_err err,
+static enum rd_err written(struct store_blocks *engine, const struct batch *batch, enum rd_err err,
                            uint64_t us) {
     if (engine->record.full && engine->record.parts == NULL) {
         note_append(engine, us);
@@ -396,8 +396,8 @@ static enum rd_err written(struct store_sqlite *engine, const struct batch *batc
     return err;
 }
 
-static enum rd_err sqlite_finish(struct store *store, const struct batch *batch, bool wait) {
-    struct store_sqlite *engine = engine_of(store);
+static enum rd_err blocks_finish(struct store *store, const struct batch *batch, bool wait) {
+    struct store_blocks *engine = engine_of(store);
     enum rd_err err;
     uint64_t us;
     do {
@@ -417,13 +417,13 @@ static enum rd_err sqlite_finish(struct store *store, const struct batch *batch,
 
 /* Both, whoever has them: the sync is anyone's. No record may be on disk before those in front of it; and it is now that the system finds
  * preallocated space its place, so that commits need not wait for that. */
-static enum rd_err sync_journals(struct store_sqlite *engine) {
+static enum rd_err sync_journals(struct store_blocks *engine) {
     enum rd_err err = wal_sync_now(engine->sides[0].journal.sync);
     return err == RD_OK ? wal_sync_now(engine->sides[1].journal.sync) : err;
 }
 
-enum rd_err store_sqlite_set_fsync(struct store *store, enum store_fsync mode) {
-    struct store_sqlite *engine = engine_of(store);
+enum rd_err store_blocks_set_fsync(struct store *store, enum store_fsync mode) {
+    struct store_blocks *engine = engine_of(store);
     enum rd_err err = RD_OK;
     store_await_commit(store);
     if (mode == STORE_FSYNC_ALWAYS && engine->fsync != STORE_FSYNC_ALWAYS) {
@@ -440,7 +440,7 @@ enum rd_err store_sqlite_set_fsync(struct store *store, enum store_fsync mode) {
 }
 
 /* Has all that was committed merged, and waits for it. */
-static enum rd_err merge_all(struct store_sqlite *engine) {
+static enum rd_err merge_all(struct store_blocks *engine) {
     bool rotated = false;
     for (;;) {
         engine_let_go(engine);
@@ -465,15 +465,15 @@ static enum rd_err merge_all(struct store_sqlite *engine) {
     }
 }
 
-enum rd_err store_sqlite_merge(struct store *store) {
+enum rd_err store_blocks_merge(struct store *store) {
     store_await_commit(store);
     return merge_all(engine_of(store));
 }
 
 /* ---- closing --------------------------------------------------------------------------------------- */
 
-static void sqlite_close(struct store *store) {
-    struct store_sqlite *engine = engine_of(store);
+static void blocks_close(struct store *store) {
+    struct store_blocks *engine = engine_of(store);
     late_free(&engine->late);
     commit_writer_free(&engine->commits);
     if (store->wake_fd >= 0) {
@@ -507,13 +507,13 @@ static void sqlite_close(struct store *store) {
 /* ---- opening --------------------------------------------------------------------------------------- */
 
 /* Rows in memory are found by hashes; equal ones must be harmless. */
-static void hide_hash_bits(struct store_sqlite *engine, uint64_t bits) {
+static void hide_hash_bits(struct store_blocks *engine, uint64_t bits) {
     engine->store.batch.ignored = engine->store.under_way.ignored = bits;
     engine->cache.index.hash_mask = ~bits;
     engine->sides[0].mem.index.hash_mask = engine->sides[1].mem.index.hash_mask = ~bits;
 }
 
-static enum rd_err make_sides(struct store_sqlite *engine, uint64_t secret) {
+static enum rd_err make_sides(struct store_blocks *engine, uint64_t secret) {
     for (int i = 0; i < 2; i++) {
         struct merge_side *side = &engine->sides[i];
         side->live = calloc(SLOT_COUNT, sizeof *side->live);
@@ -528,7 +528,7 @@ static enum rd_err make_sides(struct store_sqlite *engine, uint64_t secret) {
     return RD_OK;
 }
 
-static enum rd_err open_journal(struct store_sqlite *engine, const struct store_sqlite_conf *conf,
+static enum rd_err open_journal(struct store_blocks *engine, const struct store_blocks_conf *conf,
                                 unsigned i, char *reason) {
     const struct journal_conf journal = {
         .dir = conf->dir,
@@ -538,7 +538,7 @@ static enum rd_err open_journal(struct store_sqlite *engine, const struct store_
     return journal_open(&journal, &engine->sides[i].journal, reason);
 }
 
-static enum rd_err open_table(struct store_sqlite *engine, const struct store_sqlite_conf *conf,
+static enum rd_err open_table(struct store_blocks *engine, const struct store_blocks_conf *conf,
                               char *reason) {
     enum rd_err err = table_writer_open(conf->dir, conf->vfs, &engine->writer, reason);
     return err == RD_OK
@@ -548,7 +548,7 @@ static enum rd_err open_table(struct store_sqlite *engine, const struct store_sq
 
 /* `*looked`: through all blocks, in this start. One that was ended behind that need not do it
  * again. */
-static enum rd_err salvage(struct store_sqlite *engine, const struct store_sqlite_conf *conf,
+static enum rd_err salvage(struct store_blocks *engine, const struct store_blocks_conf *conf,
                            bool *looked, char *reason) {
     engine->salvaged = true;
     if (table_is_salvaged(conf->dir)) {
@@ -559,7 +559,7 @@ static enum rd_err salvage(struct store_sqlite *engine, const struct store_sqlit
     return err == RD_OK ? table_salvage(conf->dir, conf->vfs, &conf->watch, reason) : err;
 }
 
-static enum rd_err open_files(struct store_sqlite *engine, const struct store_sqlite_conf *conf,
+static enum rd_err open_files(struct store_blocks *engine, const struct store_blocks_conf *conf,
                               char *reason) {
     bool looked = false;
     enum rd_err err = sqlite_dir_lock(conf->dir, &engine->lock_fd, reason);
@@ -590,7 +590,7 @@ static enum rd_err open_files(struct store_sqlite *engine, const struct store_sq
 }
 
 /* Brings memtables, counts and leaves to where the last commit left them. `*pending`: the other side is to be merged. */
-static enum rd_err recover(struct store_sqlite *engine, bool *pending, char *reason) {
+static enum rd_err recover(struct store_blocks *engine, bool *pending, char *reason) {
     struct journal *journals[2] = {&engine->sides[0].journal, &engine->sides[1].journal};
     struct recovery plan = {.ask = engine->salvaged ? engine : NULL, .watch = &engine->watch};
     enum rd_err err = catalogue_merged(&engine->reader.catalogue, &engine->seq);
@@ -634,7 +634,7 @@ static enum rd_err recover(struct store_sqlite *engine, bool *pending, char *rea
 }
 
 /* One descriptor for all that somebody else may have done. */
-static enum rd_err make_wake_fd(struct store_sqlite *engine) {
+static enum rd_err make_wake_fd(struct store_blocks *engine) {
     const int fds[] = {late_fd(engine->late), commit_writer_fd(engine->commits)};
     struct epoll_event readable = {.events = EPOLLIN};
     engine->store.wake_fd = epoll_create1(EPOLL_CLOEXEC);
@@ -647,7 +647,7 @@ static enum rd_err make_wake_fd(struct store_sqlite *engine) {
 }
 
 /* Whoever waits for the disk, while others need not. */
-static enum rd_err start_threads(struct store_sqlite *engine) {
+static enum rd_err start_threads(struct store_blocks *engine) {
     enum rd_err err = late_new(engine->reader.fd, &engine->late);
     if (err == RD_OK) {
         err = commit_writer_new(&engine->commits);
@@ -663,12 +663,12 @@ static enum rd_err start_threads(struct store_sqlite *engine) {
 }
 
 /* Who has memory for a large cache has many keys, of which each merge writes most anew: the more it brings, the less that costs for each. */
-static uint64_t memtable_bytes(const struct store_sqlite_conf *conf) {
+static uint64_t memtable_bytes(const struct store_blocks_conf *conf) {
     uint64_t share = conf->cache_bytes / MEMTABLES_PER_CACHE;
     return share > MEMTABLE_BYTES ? share : MEMTABLE_BYTES;
 }
 
-static enum rd_err set_up(struct store_sqlite *engine, const struct store_sqlite_conf *conf,
+static enum rd_err set_up(struct store_blocks *engine, const struct store_blocks_conf *conf,
                           char *reason) {
     bool pending = false;
     engine->store.batch.secret = engine->store.under_way.secret = conf->secret;
@@ -721,10 +721,10 @@ static enum rd_err set_up(struct store_sqlite *engine, const struct store_sqlite
     return err;
 }
 
-enum rd_err store_sqlite_open(const struct store_sqlite_conf *conf, struct store **out,
+enum rd_err store_blocks_open(const struct store_blocks_conf *conf, struct store **out,
                               char reason[STORE_REASON_BYTES]) {
-    struct store_sqlite *engine = calloc(1, sizeof *engine);
-    enum rd_err err = engine == NULL ? RD_ENOMEM : store_init(&engine->store, &sqlite_ops);
+    struct store_blocks *engine = calloc(1, sizeof *engine);
+    enum rd_err err = engine == NULL ? RD_ENOMEM : store_init(&engine->store, &blocks_ops);
     if (err != RD_OK) {
         free(engine);
         snprintf(reason, STORE_REASON_BYTES, "out of memory");
@@ -745,7 +745,7 @@ enum rd_err store_sqlite_open(const struct store_sqlite_conf *conf, struct store
         }
     }
     if (err != RD_OK) {
-        sqlite_close(&engine->store);
+        blocks_close(&engine->store);
         return err;
     }
     *out = &engine->store;
@@ -754,8 +754,8 @@ enum rd_err store_sqlite_open(const struct store_sqlite_conf *conf, struct store
 
 /* ---- the rest -------------------------------------------------------------------------------------- */
 
-void store_sqlite_verify(struct store *store) {
-    struct store_sqlite *engine = engine_of(store);
+void store_blocks_verify(struct store *store) {
+    struct store_blocks *engine = engine_of(store);
     const struct merge_side *active = engine_active(engine);
     memtable_check(&active->mem);
     if (engine->frozen) {
@@ -776,19 +776,19 @@ void store_sqlite_verify(struct store *store) {
                             (engine->frozen || active->journal.empty || merged < engine->seq)));
 }
 
-static const struct store_ops sqlite_ops = {
+static const struct store_ops blocks_ops = {
     .get = engine_get,
     .fetch = engine_fetch,
     .collect = engine_collect,
-    .tidy = sqlite_tidy,
+    .tidy = blocks_tidy,
     .peek = engine_peek,
     .prefetch = engine_prefetch,
-    .commit = sqlite_commit,
-    .finish = sqlite_finish,
-    .waits = sqlite_waits,
+    .commit = blocks_commit,
+    .finish = blocks_finish,
+    .waits = blocks_waits,
     .scan = engine_scan,
     .scan_due = engine_scan_due,
     .look = engine_look,
     .stats = engine_stats,
-    .close = sqlite_close,
+    .close = blocks_close,
 };

@@ -1,14 +1,14 @@
-/* What the SQLite engine says of itself: bytes on disk and in memory, merges, waits. */
+/* What the blocks engine says of itself: bytes on disk and in memory, merges, waits. */
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 
-#include "store/sqlite_engine.h"
+#include "store/blocks_engine.h"
 
 void engine_stats(const struct store *store, struct store_stats *out) {
     static const char *const names[] = {CATALOGUE_FILE, (CATALOGUE_FILE "-wal"), BLOCK_FILE,
                                         "journal0", "journal1"};
-    const struct store_sqlite *engine = (const struct store_sqlite *)store;
+    const struct store_blocks *engine = (const struct store_blocks *)store;
     const struct merge_side *active = &engine->sides[engine->active];
     struct merger_stats merger;
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {

@@ -1,4 +1,4 @@
-/* Verifies a store that nobody has open: structure, addresses, checksums, journals, counts and leaves; see store_sqlite.h. */
+/* Verifies a store that nobody has open: structure, addresses, checksums, journals, counts and leaves; see store_blocks.h. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -6,8 +6,8 @@
 
 #include "base/hash.h"
 #include "replication/values/slot.h"
-#include "store/sqlite_engine.h"
-#include "store/store_sqlite.h"
+#include "store/blocks_engine.h"
+#include "store/store_blocks.h"
 
 struct check {
     FILE *report;
@@ -251,7 +251,7 @@ static void check_all(struct check *check) {
             (unsigned long long)check->problems);
 }
 
-uint64_t store_sqlite_check(const char *dir, FILE *report) {
+uint64_t store_blocks_check(const char *dir, FILE *report) {
     char reason[STORE_REASON_BYTES] = "";
     int lock_fd = -1;
     struct check *check = calloc(1, sizeof *check);

@@ -1,5 +1,5 @@
-/* store/store_sqlite: files, locks, damage, full disks, processes that die. What both engines do is in check_store.c. */
-#include "store/store_sqlite.h"
+/* store/store_blocks: files, locks, damage, full disks, processes that die. What both engines do is in check_store.c. */
+#include "store/store_blocks.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -24,7 +24,7 @@ static struct rig rig;
 static char reason[STORE_REASON_BYTES];
 
 static void setup(void) {
-    rig = (struct rig){.engine = RIG_SQLITE};
+    rig = (struct rig){.engine = RIG_BLOCKS};
     reason[0] = 0;
 }
 
@@ -52,12 +52,12 @@ static void shell(const char *sql) {
     ck_assert_int_eq(sqlite3_close(db), SQLITE_OK);
 }
 
-/* The report of store_sqlite_check; the count must be as given. */
+/* The report of store_blocks_check; the count must be as given. */
 static const char *check_report(uint64_t problems) {
     static char text[4096];
     FILE *file = fmemopen(text, sizeof text, "w");
     ck_assert_ptr_nonnull(file);
-    uint64_t found = store_sqlite_check(rig.dir, file);
+    uint64_t found = store_blocks_check(rig.dir, file);
     fclose(file);
     ck_assert_msg(found == problems, "%llu problems: %s", (unsigned long long)found, text);
     return text;
@@ -89,7 +89,7 @@ static void reopen_damaged(const char *text) {
 /* A value that has a block for itself is not read for keys that come behind it: it may be of many MB. Here it cannot be read. */
 START_TEST(large_values_are_nobody_elses_business) {
     static char value[100000] = "broken";
-    rig_open(&rig, RIG_SQLITE);
+    rig_open(&rig, RIG_BLOCKS);
     rig_put(&rig, obj("large"), value, sizeof value);
     ck_assert_int_eq(rig_commit(&rig), RD_OK);
     reopen_damaged("broken");
@@ -102,7 +102,7 @@ END_TEST
 /* ---- what is on disk ------------------------------------------------------------------------------- */
 
 START_TEST(a_person_can_read_the_file) {
-    rig_open(&rig, RIG_SQLITE);
+    rig_open(&rig, RIG_BLOCKS);
     rig.new_digest = 3;
     rig_put_object(&rig, obj("user:1"), BYTES("Ada"), 99, false, true);
     rig_put(&rig, rig_key(STORE_META, 0, BYTES("identity"), NULL, 0), BYTES("me"));
@@ -128,8 +128,8 @@ START_TEST(a_person_can_read_the_file) {
 END_TEST
 
 START_TEST(one_process_at_a_time) {
-    struct rig second = {.engine = RIG_SQLITE};
-    rig_open(&rig, RIG_SQLITE);
+    struct rig second = {.engine = RIG_BLOCKS};
+    rig_open(&rig, RIG_BLOCKS);
     snprintf(second.dir, sizeof second.dir, "%s", rig.dir);
     ck_assert_int_eq(rig_start(&second, reason), RD_EEXIST);
     ck_assert_ptr_nonnull(strstr(reason, "in use by another process"));
@@ -149,7 +149,7 @@ END_TEST
 
 START_TEST(the_shell_has_it_open) {
     sqlite3 *db;
-    rig_open(&rig, RIG_SQLITE);
+    rig_open(&rig, RIG_BLOCKS);
     store_close(&rig.store);
     ck_assert_int_eq(sqlite3_open(path_of("data.db"), &db), SQLITE_OK);
     ck_assert_int_eq(sqlite3_exec(db, "BEGIN IMMEDIATE", NULL, NULL, NULL), SQLITE_OK);
@@ -173,7 +173,7 @@ START_TEST(what_is_not_ours_is_refused) {
         {"PRAGMA user_version=0", RD_ECONF, "format 0"},
         {"DROP TABLE due", RD_EIO, "cannot read the store"},
     };
-    rig_open(&rig, RIG_SQLITE);
+    rig_open(&rig, RIG_BLOCKS);
     store_close(&rig.store);
     shell(cases[_i].sql);
     ck_assert_int_eq(rig_start(&rig, reason), cases[_i].err);
@@ -184,15 +184,15 @@ END_TEST
 
 START_TEST(folders_that_are_none) {
     rig_make_dir(&rig);
-    struct store_sqlite_conf conf = {.dir = path_of("nowhere")};
-    ck_assert_int_eq(store_sqlite_open(&conf, &rig.store, reason), RD_ECONF);
+    struct store_blocks_conf conf = {.dir = path_of("nowhere")};
+    ck_assert_int_eq(store_blocks_open(&conf, &rig.store, reason), RD_ECONF);
     ck_assert_ptr_nonnull(strstr(reason, "No such file"));
     int fd = open(path_of("data.db"), O_CREAT | O_WRONLY, 0600);
     char text[5000] = "plain text, certainly no database";
     ck_assert_int_eq(write(fd, text, sizeof text), sizeof text);
     close(fd);
     conf.dir = path_of("data.db");
-    ck_assert_int_eq(store_sqlite_open(&conf, &rig.store, reason), RD_ECONF);
+    ck_assert_int_eq(store_blocks_open(&conf, &rig.store, reason), RD_ECONF);
     ck_assert_ptr_nonnull(strstr(reason, "no folder"));
     ck_assert_int_eq(rig_start(&rig, reason), RD_ECORRUPT);
     ck_assert_ptr_nonnull(strstr(reason, "not a database"));
@@ -205,11 +205,11 @@ START_TEST(memory_runs_out_at_the_start) {
     bool fired = true;
     rig_make_dir(&rig);
     for (unsigned n = 1; fired; n += test_long() ? 1 : 3) {
-        struct store_sqlite_conf conf = {
+        struct store_blocks_conf conf = {
             .dir = rig.dir, .fsync = STORE_FSYNC_NO, .cache_bytes = 1, .journal_bytes = 16 << 10};
         reason[0] = 0;
         n % 2 == 0 ? oom_fail_from(n) : oom_fail_at(n);
-        enum rd_err err = store_sqlite_open(&conf, &rig.store, reason);
+        enum rd_err err = store_blocks_open(&conf, &rig.store, reason);
         fired = oom_stop();
         ck_assert_msg(err == RD_OK || (fired && err == RD_ENOMEM), "allocation %u: %s: %s", n,
                       rd_err_name(err), reason);
@@ -229,7 +229,7 @@ END_TEST
 /* Whatever it is that is damaged, a block is served as it was written or not at all. What it had is missing from then on, which counts and leaves show. */
 START_TEST(damaged_blocks_are_not_served) {
     static const char *const damages[] = {"Ada", "user:1", "user:2", "Cleo"};
-    rig_open(&rig, RIG_SQLITE);
+    rig_open(&rig, RIG_BLOCKS);
     rig.new_digest = 3;
     rig_put_object(&rig, obj("user:1"), BYTES("Ada"), 99, false, true);
     rig_put_object(&rig, obj("user:2"), BYTES("Bob"), 98, false, true);
@@ -259,7 +259,7 @@ START_TEST(damaged_blocks_are_not_served) {
     rig_put_object(&rig, obj("user:1"), BYTES("Ada"), 99, false, true); /* as a repair does */
     ck_assert_int_eq(rig_commit(&rig), RD_OK);
     rig_expect(&rig, obj("user:1"), BYTES("Ada"));
-    ck_assert_int_eq(store_sqlite_merge(rig.store), RD_OK); /* a new block takes its place */
+    ck_assert_int_eq(store_blocks_merge(rig.store), RD_OK); /* a new block takes its place */
     rig_expect(&rig, obj("user:1"), BYTES("Ada"));
     rig_expect_error(&rig, obj("user:2"), RD_ENOTFOUND);
     ck_assert_uint_eq(store_live_count(rig.store, 0, 16383), 2);
@@ -277,7 +277,7 @@ END_TEST
 
 /* Nobody has noticed the damage when a merge comes upon it: the counts of the slots are right all the same, now and after a start. */
 START_TEST(a_merge_finds_the_damage) {
-    rig_open(&rig, RIG_SQLITE);
+    rig_open(&rig, RIG_BLOCKS);
     rig.new_digest = 3;
     rig_put_object(&rig, obj("user:1"), BYTES("Ada"), 0, false, true);
     rig_put_object(&rig, rig_key(STORE_OBJECTS, 9, BYTES("b"), NULL, 0), BYTES("B"), 0, false,
@@ -286,7 +286,7 @@ START_TEST(a_merge_finds_the_damage) {
     reopen_damaged("Ada");
     rig_put_object(&rig, obj("user:2"), BYTES("Bob"), 0, false, true);
     ck_assert_int_eq(rig_commit(&rig), RD_OK);
-    ck_assert_int_eq(store_sqlite_merge(rig.store), RD_OK);
+    ck_assert_int_eq(store_blocks_merge(rig.store), RD_OK);
     for (int start = 0; start < 3; start++) {
         ck_assert_uint_eq(store_live_count(rig.store, 0, 16383), 1);
         rig_expect(&rig, obj("user:2"), BYTES("Bob"));
@@ -301,7 +301,7 @@ END_TEST
 /* A hot object is served from memory while its block on disk is damaged: a scan notices, and the row counts no more. The next write, on top of what
  * memory has, says that something was there; it counts all the same. */
 START_TEST(a_damaged_row_is_put_by_one_who_had_read_it) {
-    rig_open(&rig, RIG_SQLITE);
+    rig_open(&rig, RIG_BLOCKS);
     rig.new_digest = 3;
     rig_put_object(&rig, obj("user:1"), BYTES("Ada"), 0, false, true);
     rig_put_object(&rig, obj("user:2"), BYTES("Bob"), 0, false, true);
@@ -332,7 +332,7 @@ END_TEST
 
 START_TEST(other_spaces_are_guarded_too) {
     struct blob *value = NULL;
-    rig_open(&rig, RIG_SQLITE);
+    rig_open(&rig, RIG_BLOCKS);
     rig_put(&rig, rig_key(STORE_META, 0, BYTES("identity"), NULL, 0), BYTES("damage"));
     rig_put(&rig, rig_key(STORE_HINTS, 3, BYTES("h"), NULL, 0), BYTES("damage"));
     rig_put(&rig, rig_key(STORE_LEAVES, 3, BYTES("\0\0\0\1"), NULL, 0), BYTES("damage"));
@@ -352,7 +352,7 @@ END_TEST
 /* A start that looks through all blocks drops what it cannot read. But a node that finds no identity takes a new one, so it has to be told that there was one. */
 START_TEST(a_damaged_identity_is_not_forgotten) {
     struct blob *value = NULL;
-    rig_open(&rig, RIG_SQLITE);
+    rig_open(&rig, RIG_BLOCKS);
     rig_put(&rig, rig_key(STORE_META, 0, BYTES("identity"), NULL, 0), BYTES("damage"));
     ck_assert_int_eq(rig_commit(&rig), RD_OK);
     store_close(&rig.store);
@@ -380,7 +380,7 @@ START_TEST(damage_anywhere_is_never_served) {
     struct prng prng;
     struct stat st;
     prng_seed(&prng, (uint64_t)_i);
-    rig_open(&rig, RIG_SQLITE);
+    rig_open(&rig, RIG_BLOCKS);
     for (unsigned i = 0; i < FLIP_ROWS; i++) {
         struct store_key at = rig_key(STORE_OBJECTS, (uint16_t)i, &i, sizeof i, NULL, 0);
         flip_value(i, value);
@@ -444,7 +444,7 @@ static void damage_catalogue(const char *text) {
 
 /* The list of what is due cannot be read, where a merge has to change it. Rows are served, and writes go on; the next start makes the list anew from the rows. */
 START_TEST(a_damaged_catalogue) {
-    rig_open(&rig, RIG_SQLITE);
+    rig_open(&rig, RIG_BLOCKS);
     rig.new_digest = 3;
     rig_put_object(&rig, obj("user:1"), BYTES("Ada"), 99, false, true);
     rig_put_object(&rig, obj("user:2"), BYTES("Bob"), 98, false, true);
@@ -457,7 +457,7 @@ START_TEST(a_damaged_catalogue) {
     rig_put_object(&rig, obj("user:1"), BYTES("Eve"), 100, true, true);
     ck_assert_int_eq(rig_commit(&rig), RD_OK);
     rig_expect(&rig, obj("user:1"), BYTES("Eve"));
-    ck_assert_int_eq(store_sqlite_merge(rig.store), RD_ECORRUPT);
+    ck_assert_int_eq(store_blocks_merge(rig.store), RD_ECORRUPT);
     store_close(&rig.store);
     ck_assert_int_eq(access(path_of("data.db.damaged"), F_OK), 0);
     ck_assert_int_eq(rig_start(&rig, reason), RD_OK);
@@ -473,7 +473,7 @@ END_TEST
 
 /* The same page, and nobody writes: it is who asks what is due that finds out. */
 START_TEST(what_is_due_cannot_be_read) {
-    rig_open(&rig, RIG_SQLITE);
+    rig_open(&rig, RIG_BLOCKS);
     rig_put_object(&rig, obj("user:1"), BYTES("Ada"), 99, false, true);
     ck_assert_int_eq(rig_commit(&rig), RD_OK);
     store_close(&rig.store);
@@ -490,7 +490,7 @@ END_TEST
 
 /* Nobody knows where the blocks are: they are missing, which the counts show, and other replicas have what was in them. */
 START_TEST(a_damaged_map) {
-    rig_open(&rig, RIG_SQLITE);
+    rig_open(&rig, RIG_BLOCKS);
     rig.new_digest = 3;
     rig_put_object(&rig, obj("user:1"), BYTES("Ada"), 99, false, true);
     rig_put(&rig, rig_key(STORE_META, 0, BYTES("identity"), NULL, 0), BYTES("me"));
@@ -528,7 +528,7 @@ static void damage_all_maps(void) {
 
 /* Where the node's identity is nobody knows any more. It must not start as a new node, over old rows. _i: the list is damaged, or all are lost. */
 START_TEST(a_damaged_map_of_meta_rows) {
-    rig_open(&rig, RIG_SQLITE);
+    rig_open(&rig, RIG_BLOCKS);
     rig_put_object(&rig, obj("user:1"), BYTES("Ada"), 99, false, true);
     rig_put(&rig, rig_key(STORE_META, 0, BYTES("identity"), NULL, 0), BYTES("me"));
     ck_assert_int_eq(rig_commit(&rig), RD_OK);
@@ -548,12 +548,12 @@ END_TEST
 START_TEST(a_check_changes_nothing) {
     struct stat before;
     struct stat after;
-    rig_open(&rig, RIG_SQLITE);
+    rig_open(&rig, RIG_BLOCKS);
     rig_put(&rig, obj("a"), BYTES("1"));
     ck_assert_int_eq(rig_commit(&rig), RD_OK);
     pid_t child = fork();
     if (child == 0) { /* leave a WAL behind, as a process that died */
-        struct rig copy = {.engine = RIG_SQLITE};
+        struct rig copy = {.engine = RIG_BLOCKS};
         char command[300];
         rig_make_dir(&copy);
         snprintf(command, sizeof command, "cp %s/data* %s/journal* %s/", rig.dir, rig.dir,
@@ -563,7 +563,7 @@ START_TEST(a_check_changes_nothing) {
         snprintf(rig.dir, sizeof rig.dir, "%s", copy.dir);
         failed |= stat(path_of("journal0"), &before) != 0 || before.st_size == 0;
         FILE *null = fopen("/dev/null", "w");
-        failed |= store_sqlite_check(copy.dir, null) != 0;
+        failed |= store_blocks_check(copy.dir, null) != 0;
         failed |= stat(path_of("journal0"), &after) != 0;
         failed |= after.st_size != before.st_size;
         snprintf(command, sizeof command, "rm -r %s", copy.dir);
@@ -644,9 +644,9 @@ static void lift_limit(void) {
 
 START_TEST(files_may_not_grow) {
     struct rlimit limit;
-    rig_open(&rig, RIG_SQLITE);
+    rig_open(&rig, RIG_BLOCKS);
     rig.fsync = (enum store_fsync)_i;
-    ck_assert_int_eq(store_sqlite_set_fsync(rig.store, rig.fsync), RD_OK);
+    ck_assert_int_eq(store_blocks_set_fsync(rig.store, rig.fsync), RD_OK);
     signal(SIGXFSZ, SIG_IGN);
     getrlimit(RLIMIT_FSIZE, &limit);
     limit.rlim_cur = 1 << 20;
@@ -734,7 +734,7 @@ START_TEST(memory_runs_out_over_full_journals) {
         store_stats(rig.store, &stats);
         ck_assert_uint_eq(stats.live_keys, ROWS);
         ck_assert(stats.journal_bytes > 0 || stats.merges > 0);
-        store_sqlite_verify(rig.store);
+        store_blocks_verify(rig.store);
         oom_fail_at(n);
         store_close(&rig.store);
         closing = oom_stop();
@@ -756,10 +756,10 @@ END_TEST
 /* ---- modes ----------------------------------------------------------------------------------------- */
 
 START_TEST(the_mode_changes_at_run_time) {
-    rig_open(&rig, RIG_SQLITE);
+    rig_open(&rig, RIG_BLOCKS);
     for (unsigned i = 0; i < 12; i++) {
         enum store_fsync mode = (enum store_fsync)(i % 4 % 3);
-        ck_assert_int_eq(store_sqlite_set_fsync(rig.store, mode), RD_OK);
+        ck_assert_int_eq(store_blocks_set_fsync(rig.store, mode), RD_OK);
         ck_assert_int_eq(rig_put(&rig, obj("i"), &i, sizeof i), RD_OK);
         ck_assert_int_eq(rig_commit(&rig), RD_OK);
         rig_expect(&rig, obj("i"), &i, sizeof i);
@@ -769,8 +769,8 @@ END_TEST
 
 int main(void) {
     rig_sqlite_malloc();
-    Suite *suite = suite_create("store_sqlite");
-    TCase *tcase = tcase_create("store_sqlite");
+    Suite *suite = suite_create("store_blocks");
+    TCase *tcase = tcase_create("store_blocks");
     tcase_set_timeout(tcase, test_long() ? 600 : 60);
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, large_values_are_nobody_elses_business);

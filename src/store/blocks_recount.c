@@ -1,13 +1,13 @@
-/* Counting the rows of one slot anew; see sqlite_engine.h. */
+/* Counting the rows of one slot anew; see blocks_engine.h. */
 #include <stdio.h>
 #include <string.h>
 
-#include "store/sqlite_engine.h"
+#include "store/blocks_engine.h"
 #include "store/store.h"
 #include "store/table_salvage.h"
 
 struct recount {
-    struct store_sqlite *engine;
+    struct store_blocks *engine;
     uint32_t live, above;
     uint64_t leaves[STORE_LEAVES_PER_SLOT];
 };
@@ -46,7 +46,7 @@ static void add_memory(struct recount *recount, struct memtable *mem, const stru
     }
 }
 
-void engine_note_error(struct store_sqlite *engine, enum rd_err err) {
+void engine_note_error(struct store_blocks *engine, enum rd_err err) {
     if (err != RD_ECORRUPT || engine->marked) {
         return;
     }
@@ -55,7 +55,7 @@ void engine_note_error(struct store_sqlite *engine, enum rd_err err) {
             engine->dir);
 }
 
-static void count_anew(struct store_sqlite *engine, uint16_t slot) {
+static void count_anew(struct store_blocks *engine, uint16_t slot) {
     struct recount recount = {.engine = engine};
     struct store *store = &engine->store;
     enum rd_err err = add_table(&recount, slot);
@@ -78,13 +78,13 @@ static void count_anew(struct store_sqlite *engine, uint16_t slot) {
     memcpy(store_leaves_of(store, slot), recount.leaves, sizeof recount.leaves);
 }
 
-void engine_note_damage(struct store_sqlite *engine, uint16_t slot) {
+void engine_note_damage(struct store_blocks *engine, uint16_t slot) {
     if (!store_is_doubted(&engine->store, slot)) {
         count_anew(engine, slot);
     }
 }
 
-void engine_note_lost(struct store_sqlite *engine) {
+void engine_note_lost(struct store_blocks *engine) {
     const struct table_writer *writer = &engine->writer;
     for (unsigned slot = 0; writer->lost_any && slot < SLOT_COUNT; slot++) {
         if ((writer->lost[slot / 8] >> (slot % 8) & 1) != 0) {
@@ -98,7 +98,7 @@ void engine_note_lost(struct store_sqlite *engine) {
 
 void engine_look(struct store *store, const struct store_key *at, uint64_t hash, uint64_t *digest,
                  bool *live) {
-    struct store_sqlite *engine = (struct store_sqlite *)store;
+    struct store_blocks *engine = (struct store_blocks *)store;
     uint64_t place = key_place_of(at->slot, hash);
     const struct mem_row *known = engine_find(engine, at, place);
     struct row_value row = {0};
@@ -118,7 +118,7 @@ void engine_look(struct store *store, const struct store_key *at, uint64_t hash,
     blob_unref(row.value);
 }
 
-void engine_note_damaged_rows(struct store_sqlite *engine, const struct page *page) {
+void engine_note_damaged_rows(struct store_blocks *engine, const struct page *page) {
     for (size_t i = 0; i < page->count; i++) {
         if (page->rows[i].err == RD_ECORRUPT) {
             engine_note_damage(engine, page->rows[i].slot);

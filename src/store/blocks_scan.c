@@ -1,4 +1,4 @@
-/* Scans of the SQLite engine: the rows of the table and of the memtables as one ordered sequence; see sqlite_engine.h.
+/* Scans of the blocks engine: the rows of the table and of the memtables as one ordered sequence; see blocks_engine.h.
  *
  * All three are in order already, so a page costs what it shows, and what is hidden or erased between.
  */
@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "replication/core/store_port.h"
-#include "store/sqlite_engine.h"
+#include "store/blocks_engine.h"
 
 /* The rows of one memtable, in order. */
 struct walk {
@@ -16,7 +16,7 @@ struct walk {
 };
 
 struct scan {
-    struct store_sqlite *engine;
+    struct store_blocks *engine;
     const struct store_range *range;
     struct walk walks[2]; /* the active memtable; the frozen one, if any */
     unsigned walk_count;
@@ -265,7 +265,7 @@ static bool scan_one(struct scan *scan, enum rd_err *err) {
 enum rd_err engine_scan(struct store *store, const struct store_range *range,
                         const struct store_key *behind, size_t max_rows, size_t max_bytes,
                         struct page *page) {
-    struct store_sqlite *engine = (struct store_sqlite *)store;
+    struct store_blocks *engine = (struct store_blocks *)store;
     struct scan scan = {
         .engine = engine,
         .range = range,
@@ -323,7 +323,7 @@ static const struct mem_row *due_memory(struct scan *scan, uint64_t before_ms, s
 }
 
 /* How far the engine knows that there is nothing to be seen; false: not at all. */
-static bool due_passed(const struct store_sqlite *engine, struct store_due *out) {
+static bool due_passed(const struct store_blocks *engine, struct store_due *out) {
     const struct due_passed *passed = &engine->due_passed;
     *out = (struct store_due){.due_ms = passed->due_ms,
                               .at = {.space = STORE_OBJECTS,
@@ -417,7 +417,7 @@ static bool due_one(struct scan *scan, uint64_t before_ms, enum rd_err *err) {
 enum rd_err engine_scan_due(struct store *store, uint64_t before_ms, const struct store_due *behind,
                             size_t max_rows, size_t max_bytes, struct page *page) {
     static const struct store_range objects = {STORE_OBJECTS, 0, SLOT_COUNT - 1, false};
-    struct store_sqlite *engine = (struct store_sqlite *)store;
+    struct store_blocks *engine = (struct store_blocks *)store;
     struct store_due passed;
     enum rd_err err;
     bool known = due_passed(engine, &passed);

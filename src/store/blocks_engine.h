@@ -1,6 +1,6 @@
-/* The SQLite engine's own struct, shared by its files. */
-#ifndef RD_STORE_SQLITE_ENGINE_H
-#define RD_STORE_SQLITE_ENGINE_H
+/* The blocks engine's own struct, shared by its files. */
+#ifndef RD_STORE_BLOCKS_ENGINE_H
+#define RD_STORE_BLOCKS_ENGINE_H
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -28,7 +28,7 @@ struct due_passed {
     uint8_t key[DUE_PASSED_KEY];
 };
 
-struct store_sqlite {
+struct store_blocks {
     struct store store; /* first */
     int lock_fd;
     char *dir;                  /* owned */
@@ -65,7 +65,7 @@ struct store_sqlite {
     uint64_t frozen_memory;
     uint64_t frozen_rows;
     uint64_t merged_keys; /* live ones as of the last merge, or of the one under way */
-    /* Pacing, see sqlite_pace.c. */
+    /* Pacing, see blocks_pace.c. */
     uint64_t last_commit_us; /* or, later, from when on there may be another */
     double debt_us;
     uint64_t delayed_us;
@@ -78,17 +78,17 @@ struct store_sqlite {
 };
 
 /* The side that takes commits. */
-static inline struct merge_side *engine_active(struct store_sqlite *engine) {
+static inline struct merge_side *engine_active(struct store_blocks *engine) {
     return &engine->sides[engine->active];
 }
 
 /* The one that is empty, frozen, or being emptied. */
-static inline struct merge_side *engine_other(struct store_sqlite *engine) {
+static inline struct merge_side *engine_other(struct store_blocks *engine) {
     return &engine->sides[1 - engine->active];
 }
 
 /* The newest row in memory at `at`, whose row_place is `place`; NULL if there is none (the table may have one). */
-static inline const struct mem_row *engine_find(struct store_sqlite *engine,
+static inline const struct mem_row *engine_find(struct store_blocks *engine,
                                                 const struct store_key *at, uint64_t place) {
     const struct mem_row *row = memtable_find(&engine_active(engine)->mem, at, place);
     if (row == NULL && engine->frozen) {
@@ -117,25 +117,25 @@ enum rd_err engine_scan_due(struct store *store, uint64_t before_ms, const struc
 
 /* Gives up the frozen memtable if it has been merged: at once; or when its room is needed soon; or when nobody writes. Until then it is the fastest
  * place to read its rows from, and most of those that are written are soon written again. */
-void engine_let_go(struct store_sqlite *engine);
+void engine_let_go(struct store_blocks *engine);
 void engine_settle(
-    struct store_sqlite *engine); /* also has memory brought for the next memtable, in time */
-void engine_tidy(struct store_sqlite *engine); /* when nobody writes */
+    struct store_blocks *engine); /* also has memory brought for the next memtable, in time */
+void engine_tidy(struct store_blocks *engine); /* when nobody writes */
 
 /* Is there anything to merge that would give the disk much room back, and nobody who writes? */
-bool engine_has_room_to_give_back(struct store_sqlite *engine);
+bool engine_has_room_to_give_back(struct store_blocks *engine);
 
-/* Brings some rows of the frozen memtable to the cache, so that all of them are there before the active one is full: invariant 3 of store_sqlite.c. */
-void engine_move(struct store_sqlite *engine);
+/* Brings some rows of the frozen memtable to the cache, so that all of them are there before the active one is full: invariant 3 of store_blocks.c. */
+void engine_move(struct store_blocks *engine);
 
 /* Sleeps a little if commits are so fast that the active memtable would be full before the other one is merged. `bytes`: of the
  * commit that was just made. */
-void engine_pace(struct store_sqlite *engine, uint64_t bytes);
+void engine_pace(struct store_blocks *engine, uint64_t bytes);
 
 /* An object row of a slot turned out to be damaged. What it says of itself is lost, so the slot's live keys and leaves are counted anew without it, once: the
  * leaves then say to other replicas that something is missing, and the row that comes in its place counts as a new one. As long
  * as a page of the slot cannot be read nothing is changed. O(rows of the slot). */
-void engine_note_damage(struct store_sqlite *engine, uint16_t slot);
+void engine_note_damage(struct store_blocks *engine, uint16_t slot);
 
 /* As store_ops. */
 void engine_look(struct store *store, const struct store_key *at, uint64_t hash, uint64_t *digest,
@@ -145,13 +145,13 @@ void engine_look(struct store *store, const struct store_key *at, uint64_t hash,
 void engine_stats(const struct store *store, struct store_stats *out);
 
 /* If `err`, of reading or merging the table, says that a page of it is damaged: marks it, so that the next start writes it anew. */
-void engine_note_error(struct store_sqlite *engine, enum rd_err err);
+void engine_note_error(struct store_blocks *engine, enum rd_err err);
 
 /* A merge that was adopted has replaced damaged blocks: does the same for the slots that they had rows of. */
-void engine_note_lost(struct store_sqlite *engine);
+void engine_note_lost(struct store_blocks *engine);
 
 /* The same as engine_note_damage for the damaged rows of a page of objects. */
-void engine_note_damaged_rows(struct store_sqlite *engine, const struct page *page);
+void engine_note_damaged_rows(struct store_blocks *engine, const struct page *page);
 
 /* What the journals hold, and how far they have been replayed. */
 struct recovery {
@@ -160,7 +160,7 @@ struct recovery {
     uint64_t first[2]; /* the first one of each journal; 0: it is empty */
     unsigned older;
     uint64_t dropped; /* commits behind a gap that a power failure left */
-    struct store_sqlite *
+    struct store_blocks *
         ask; /* rows of the table were lost: what a row was before a commit it says, not the journal; else NULL */
     const struct start_watch *watch;
 };

@@ -1,11 +1,11 @@
 /* What the engine and the merger owe each other: letting go of what is merged, and backpressure: when commits come faster than the merge, each is made to take as long as merging its bytes does; see
- * sqlite_engine.h.
+ * blocks_engine.h.
  *
  * The measure is how far the active memtable has filled against how far the merge of the other one is. As long as the merge is ahead
  * nobody waits. What a commit owes is gathered until it is worth a wait, which is short and the next commit's: writers slow down, they do not stop, and whoever
  * reads goes on meanwhile.
  */
-#include "store/sqlite_engine.h"
+#include "store/blocks_engine.h"
 
 #define KEPT 0.75 /* so full is the active memtable when the other one has to be merged, and go */
 #define PREPARED 0.4     /* so full when memory is brought for the next one */
@@ -21,7 +21,7 @@
 #define LONGEST_US 10000
 #define LONGEST_FULL_US 30000 /* when the active memtable is beyond its limit */
 
-static double filled(struct store_sqlite *engine) {
+static double filled(struct store_blocks *engine) {
     const struct merge_side *active = engine_active(engine);
     double mem = (double)active->mem.used_bytes / (double)engine->memtable_limit;
     double wal = (double)journal_bytes(&active->journal) / (double)engine->journal_limit;
@@ -57,7 +57,7 @@ static void fetch_ahead(const struct cache *cache, const struct memtable *mem, s
     }
 }
 
-static void move_until(struct store_sqlite *engine, size_t bucket) {
+static void move_until(struct store_blocks *engine, size_t bucket) {
     const struct memtable *mem = &engine_other(engine)->mem;
     if (engine->cache.count == 0 && !cache_has_room(&engine->cache)) {
         engine->moved = bucket; /* there is none */
@@ -71,7 +71,7 @@ static void move_until(struct store_sqlite *engine, size_t bucket) {
     }
 }
 
-void engine_move(struct store_sqlite *engine) {
+void engine_move(struct store_blocks *engine) {
     if (engine->frozen) {
         size_t buckets = engine_other(engine)->mem.index.count;
         double share = filled(engine) / MOVED;
@@ -79,7 +79,7 @@ void engine_move(struct store_sqlite *engine) {
     }
 }
 
-void engine_let_go(struct store_sqlite *engine) {
+void engine_let_go(struct store_blocks *engine) {
     if (engine->frozen && merger_state(engine->merger) == MERGE_DONE) {
         move_until(engine, engine_other(engine)->mem.index.count);
         memtable_let_go(&engine_other(engine)->mem);
@@ -91,7 +91,7 @@ void engine_let_go(struct store_sqlite *engine) {
     }
 }
 
-void engine_settle(struct store_sqlite *engine) {
+void engine_settle(struct store_blocks *engine) {
     double full = filled(engine);
     if (engine->frozen && full >= KEPT) {
         engine_let_go(engine);
@@ -106,7 +106,7 @@ void engine_settle(struct store_sqlite *engine) {
 }
 
 /* A few pieces at a time: somebody may be reading. */
-static void trim(struct store_sqlite *engine) {
+static void trim(struct store_blocks *engine) {
     engine->prepared = false;
     struct memtable *active = &engine_active(engine)->mem;
     struct memtable *other = &engine_other(engine)->mem;
@@ -119,11 +119,11 @@ static void trim(struct store_sqlite *engine) {
 }
 
 /* For how long there has been no commit, and none has had to wait. */
-static uint64_t idle_us(const struct store_sqlite *engine, uint64_t now_us) {
+static uint64_t idle_us(const struct store_blocks *engine, uint64_t now_us) {
     return now_us > engine->last_commit_us ? now_us - engine->last_commit_us : 0;
 }
 
-void engine_tidy(struct store_sqlite *engine) {
+void engine_tidy(struct store_blocks *engine) {
     uint64_t idle = idle_us(engine, timing_now_us());
     if (idle <= IDLE_US) {
         return;
@@ -142,13 +142,13 @@ void engine_tidy(struct store_sqlite *engine) {
 }
 
 /* Most keys were deleted, and the memtable is not full: the disk would have to wait for its room until somebody writes much. */
-bool engine_has_room_to_give_back(struct store_sqlite *engine) {
+bool engine_has_room_to_give_back(struct store_blocks *engine) {
     return engine->store.stats.live_keys < engine->merged_keys / 2 && !engine->frozen &&
            idle_us(engine, timing_now_us()) > TRIM_US && !engine_active(engine)->journal.empty &&
            merger_state(engine->merger) == MERGE_IDLE;
 }
 
-void engine_pace(struct store_sqlite *engine, uint64_t bytes) {
+void engine_pace(struct store_blocks *engine, uint64_t bytes) {
     uint64_t now = timing_now_us();
     uint64_t spent = idle_us(engine, now);
     engine->last_commit_us = now;
