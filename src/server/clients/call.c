@@ -176,18 +176,6 @@ bool call_end_wait(struct client *client, enum wait_end why) {
     return true;
 }
 
-enum call_progress call_wait_ended(struct call *call, enum wait_end why) {
-    if (why == WAIT_ENDS_ERROR) {
-        return call_error(call, "UNBLOCKED client unblocked via CLIENT UNBLOCK");
-    }
-    if (why == WAIT_ENDS_STOP && call->client != NULL) {
-        call->client->doomed = true; /* it finds another node */
-        client_touch(call->client);
-    }
-    resp_write_null_array(call_reply(call));
-    return CALL_DONE;
-}
-
 enum rd_err call_arg_blob(const struct call *call, const struct resp_slice *arg,
                           struct blob **out) {
     struct blob *whole = call->client == NULL ? NULL : resp_command_long(&call->client->reader);

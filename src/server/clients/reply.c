@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/text.h"
+#include "server/clients/client.h"
 
 #define ERROR_TEXT_BYTES 1024
 
@@ -26,6 +27,18 @@ enum call_progress call_errorf(struct call *call, const char *format, ...) {
 
 enum call_progress call_ok(struct call *call) {
     resp_write_ok(call_reply(call));
+    return CALL_DONE;
+}
+
+enum call_progress call_wait_ended(struct call *call, enum wait_end why) {
+    if (why == WAIT_ENDS_ERROR) {
+        return call_error(call, "UNBLOCKED client unblocked via CLIENT UNBLOCK");
+    }
+    if (why == WAIT_ENDS_STOP && call->client != NULL) {
+        call->client->doomed = true; /* it finds another node */
+        client_touch(call->client);
+    }
+    resp_write_null_array(call_reply(call));
     return CALL_DONE;
 }
 

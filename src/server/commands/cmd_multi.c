@@ -15,6 +15,7 @@
 #include "server/commands/exec_reply.h"
 #include "server/commands/gather.h"
 #include "server/commands/options.h"
+#include "server/commands/slot_submit.h"
 #include "server/config/config.h"
 #include "server/driver.h"
 #include "server/server.h"
@@ -92,34 +93,13 @@ static enum call_progress compute_here(struct call *call, const struct transacti
     return err != RD_OK ? call_fail(call, err, NULL) : CALL_DONE;
 }
 
-enum rd_err multi_send(struct call *call, uint32_t part, const struct transaction_keys *keys,
-                       struct client_request *request) {
-    struct buf others = {0};
-    enum rd_err err = RD_OK;
-    for (size_t i = 1; i < keys->count && err == RD_OK; i++) {
-        err = client_reply_add_key(&others, keys->items[i]);
-    }
-    if (err == RD_OK) {
-        request->op = CLIENT_RMW;
-        request->w = keys->writes ? 0 : 1;
-        request->level = keys->level;
-        request->key = keys->items[0].data;
-        request->key_len = keys->items[0].len;
-        request->others = resp_slice_of(&others);
-        call->number = keys->writes;
-        err = call_submit(call, part, request);
-    }
-    buf_free(&others);
-    return err;
-}
-
 /* Sends the transaction to a home of its keys, which are of one slot. Errors: RD_ENOMEM,
  * RD_ETOOBIG. */
 static enum rd_err send(struct call *call, uint32_t part, const struct transaction *transaction,
                         const struct transaction_keys *keys, struct client_request *request) {
     enum rd_err err = transaction_pack(transaction, call->proto, &request->value);
     if (err == RD_OK) {
-        err = multi_send(call, part, keys, request);
+        err = slot_submit(call, part, keys, request);
     }
     blob_unref(request->value);
     if (err == RD_OK && keys->writes && call->client != NULL) {

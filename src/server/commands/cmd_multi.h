@@ -5,23 +5,15 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/err.h"
 #include "server/table/command.h"
 
 struct call;
-struct client_request;
 struct transaction;
-struct transaction_keys;
 
 /* Sends a transaction that has keys to a home of them. The answer comes to call->on_reply as part
  * `part`; its `reply` is EXEC's. An error is written. */
 enum call_progress multi_submit(struct call *call, uint32_t part,
                                 const struct transaction *transaction);
-
-/* Sends an order that was made of a transaction, request->value, to a home of its keys. `part` as
- * for call_submit. Error: RD_ENOMEM, nothing was sent. */
-enum rd_err multi_send(struct call *call, uint32_t part, const struct transaction_keys *keys,
-                       struct client_request *request);
 
 /* Carries the call out as a transaction of its own. Its row names a function on values. */
 enum call_progress multi_alone(struct call *call);

@@ -18,9 +18,9 @@
 #include "server/clients/channels.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
-#include "server/commands/cmd_multi.h"
 #include "server/commands/exec_reply.h"
 #include "server/commands/options.h"
+#include "server/commands/slot_submit.h"
 #include "server/compute.h"
 #include "server/config/config.h"
 #include "server/driver.h"
@@ -356,7 +356,7 @@ static enum call_progress submit(struct call *call, const struct transaction *tr
     if (err == RD_OK) {
         call->on_reply = on_reply;
         note_writes(call->state, keys);
-        err = multi_send(call, 0, keys, &request);
+        err = slot_submit(call, 0, keys, &request);
     }
     blob_unref(request.value);
     return err != RD_OK ? fail(call, err, NULL) : CALL_WAITS;
