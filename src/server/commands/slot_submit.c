@@ -6,7 +6,7 @@
 #include "server/table/transaction.h"
 
 enum rd_err slot_submit(struct call *call, uint32_t part, const struct transaction_keys *keys,
-                       struct client_request *request) {
+                        struct client_request *request) {
     struct buf others = {0};
     enum rd_err err = RD_OK;
     for (size_t i = 1; i < keys->count && err == RD_OK; i++) {
