@@ -133,6 +133,9 @@ check_PROGRAMS += redis-tests/check_libraries
 redis_tests_check_libraries_LDADD = $(REDIS_TEST_LIBS)
 EXTRA_DIST += redis-tests/clients/redis_py.py redis-tests/clients/node.js redis-tests/clients/package.json
 
+# Not part of make check: scripts/test --long apps runs them.
+EXTRA_DIST += redis-tests/apps
+
 check_PROGRAMS += redis-tests/check_scan
 redis_tests_check_scan_LDADD = $(REDIS_TEST_LIBS)
 

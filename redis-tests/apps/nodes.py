@@ -1,0 +1,90 @@
+"""Three real nodes on loopback, for run.py."""
+import random
+import socket
+import subprocess
+import time
+from pathlib import Path
+from typing import Self
+
+import redis
+
+HOST = "127.0.0.1"
+PORTS = range(10240, 30240)  # as in redis-tests/lib/proc.c: below those that connections get
+
+
+def claim_port(claims: list[socket.socket]) -> int:
+    """Returns a free port. Other test programs leave it alone while `claims` are open."""
+    for port in random.sample(PORTS, 1000):
+        claim = socket.socket(socket.AF_UNIX)
+        try:
+            claim.bind(f"\0redynamo-test-port-{port}")
+            socket.create_server((HOST, port)).close()
+        except OSError:
+            claim.close()
+            continue
+        claims.append(claim)
+        return port
+    raise OSError("there is no free port")
+
+
+class Nodes:
+    """A cluster with the default settings and `directives`. It runs inside a `with` block."""
+
+    def __init__(self, server: Path, folder: Path, directives: str) -> None:
+        self.server = server
+        self.claims: list[socket.socket] = []
+        self.ports = [claim_port(self.claims) for _ in range(3)]
+        self.folders = [folder / f"node{index}" for index in range(3)]
+        self.processes: dict[int, subprocess.Popen[bytes]] = {}
+        peer_ports = [claim_port(self.claims) for _ in range(3)]
+        seeds = "".join(f"seed {HOST}:{port}\n" for port in peer_ports)
+        for own, port, peer_port in zip(self.folders, self.ports, peer_ports):
+            own.mkdir(parents=True)
+            (own / "redynamo.conf").write_text(
+                f'bind {HOST}\nport {port}\ncluster-port {peer_port}\ndir "{own}"\n'
+                f'logfile "{own}/log"\n{seeds}{directives}\n')
+
+    def __enter__(self) -> Self:
+        try:
+            for index in range(3):
+                self.start(index)
+            self.wait_until_all_serve()
+        except BaseException:
+            self.__exit__()
+            raise
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        for index in list(self.processes):
+            self.kill(index)
+        for claim in self.claims:
+            claim.close()
+
+    def start(self, index: int) -> None:
+        self.processes[index] = subprocess.Popen([self.server, self.folders[index] / "redynamo.conf"])
+
+    def kill(self, index: int) -> None:
+        process = self.processes.pop(index)
+        process.kill()
+        process.wait()
+
+    def serves(self, index: int) -> bool:
+        try:
+            with redis.Redis(HOST, self.ports[index], socket_timeout=5) as client:
+                info = client.info("dynamo")
+        except redis.RedisError:
+            return False
+        return bool(info["cluster_open"] == 1 and info["members_up"] == 3)
+
+    def wait_until_all_serve(self) -> None:
+        deadline = time.monotonic() + 30
+        while not all(self.serves(index) for index in range(3)):
+            if time.monotonic() > deadline:
+                raise TimeoutError("the three nodes did not all serve within 30 s:\n" + self.logs())
+            time.sleep(0.1)
+
+    def logs(self) -> str:
+        """The last lines of each node's log."""
+        files = [own / "log" for own in self.folders if (own / "log").exists()]
+        return "\n".join(line for file in files
+                         for line in [f"---- {file}", *file.read_text().splitlines()[-10:]])
