@@ -7,8 +7,8 @@
 
 #define SHOWN_BYTES 1024
 
-/* redis.log: its levels are those of the configuration. */
-static void log_of_script(void *arg, int level, struct resp_slice text) {
+/* The levels are those of the configuration. */
+void server_script_log(void *arg, int level, struct resp_slice text) {
     static const enum log_level levels[] = {LOG_DEBUG, LOG_VERBOSE, LOG_NOTICE, LOG_WARNING};
     const struct server *server = arg;
     int len = (int)(text.len < SHOWN_BYTES ? text.len : SHOWN_BYTES);
@@ -23,7 +23,7 @@ enum rd_err server_compute(const struct server *server, const struct command_tab
         .engine = server->scripts,
         .partitioner = (enum partitioner)server->config->partitioner,
         .most_script_us = (uint64_t)server->config->script_time_limit_ms * 1000,
-        .log = log_of_script,
+        .log = server_script_log,
         .log_arg = (void *)server,
     };
     return transaction_run(&tools, in, out);

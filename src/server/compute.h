@@ -4,6 +4,7 @@
 #define RD_SERVER_COMPUTE_H
 
 #include "base/err.h"
+#include "resp/slice.h"
 
 struct command_table;
 struct rmw_input;
@@ -13,5 +14,8 @@ struct server;
 /* As transaction_run (table/transaction.h). */
 enum rd_err server_compute(const struct server *server, const struct command_table *commands,
                            const struct rmw_input *in, struct rmw_output *out);
+
+/* redis.log, as script_host has it: `arg` is the server. */
+void server_script_log(void *arg, int level, struct resp_slice text);
 
 #endif

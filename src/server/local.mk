@@ -55,7 +55,6 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/command_rows.c src/server/commands/command_rows.h \
 	src/server/commands/command_syntax.c src/server/commands/command_syntax.h \
 	src/server/commands/commands.h \
-	src/server/commands/flush.h \
 	src/server/commands/gather.c src/server/commands/gather.h \
 	src/server/commands/give_back.c src/server/commands/give_back.h \
 	src/server/commands/info.c src/server/commands/info.h \
@@ -66,6 +65,12 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/pubsub_rows.c src/server/commands/pubsub_rows.h \
 	src/server/commands/reading.c src/server/commands/reading.h \
 	src/server/commands/row_words.h \
+	src/server/commands/cmd_function.c src/server/commands/cmd_function.h \
+	src/server/commands/cmd_function_load.c \
+	src/server/commands/cmd_script_flush.c \
+	src/server/commands/lease.c src/server/commands/lease.h \
+	src/server/commands/library_set.c src/server/commands/library_set.h \
+	src/server/commands/script_copies.c src/server/commands/script_copies.h \
 	src/server/commands/script_rows.c src/server/commands/script_rows.h \
 	src/server/commands/stream_rows.c src/server/commands/stream_rows.h \
 	src/server/commands/script_texts.c src/server/commands/script_texts.h \
@@ -127,6 +132,7 @@ src_server_table_libtable_a_SOURCES = \
 noinst_LIBRARIES += src/server/script/libscript.a
 src_server_script_libscript_a_SOURCES = \
 	src/server/script/convert.c \
+	src/server/script/library.c src/server/script/library.h \
 	src/server/script/limits.c \
 	src/server/script/msgpack_library.c \
 	src/server/script/patterns.c \
@@ -234,6 +240,10 @@ tests_unit_check_order_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 check_PROGRAMS += tests/unit/check_script
 tests_unit_check_script_LDADD = $(TEST_LIBS) src/server/script/libscript.a $(UP_TO_RESP) $(LUA_LIBS) -lm
 tests_unit_check_script_LDFLAGS = $(OOM_LDFLAGS)
+
+check_PROGRAMS += tests/unit/check_library_set
+tests_unit_check_library_set_LDADD = $(TEST_LIBS) src/server/commands/libcommands.a $(UP_TO_SERVER)
+tests_unit_check_library_set_LDFLAGS = $(OOM_LDFLAGS)
 
 check_PROGRAMS += tests/unit/check_transaction_script
 tests_unit_check_transaction_script_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)

@@ -1,24 +1,25 @@
-/* EVAL EVALSHA EVAL_RO EVALSHA_RO and SCRIPT.
+/* EVAL EVALSHA EVAL_RO EVALSHA_RO FCALL FCALL_RO, and SCRIPT but for its FLUSH.
  *
- * The node that a client asks finds the text of a script (script_texts.h). What goes to a home of
- * the keys always has the text, so that it need not know it. */
+ * The node that a client asks finds the text of a script (script_texts.h) or the library of a
+ * function (script_copies.h), and sends it along, so that the home replica need not know it. Before
+ * a node uses the texts in its memory it learns of any SCRIPT FLUSH at another one. */
 #include "server/commands/cmd_eval.h"
 
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "replication/values/database.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
 #include "server/commands/cmd_value.h"
 #include "server/commands/commands.h"
-#include "server/commands/flush.h"
 #include "server/commands/order.h"
+#include "server/commands/script_copies.h"
 #include "server/commands/script_texts.h"
 #include "server/server.h"
 #include "server/table/command_table.h"
+#include "server/table/transaction_script.h"
 
 #define NO_SCRIPT "NOSCRIPT No matching script. Please use EVAL."
 
@@ -66,28 +67,58 @@ static bool keep_script(struct call *call, struct resp_slice body, char name[SCR
     return err == RD_OK;
 }
 
-/* Adds an EVAL to a transaction; an EVALSHA becomes one, if its script is known. */
-static enum rd_err add_script(struct call *call, struct transaction *transaction,
-                              const struct command *row, const struct resp_slice *argv,
-                              size_t argc) {
-    static const struct resp_slice eval = {(const uint8_t *)"eval", 4},
-                                   eval_ro = {(const uint8_t *)"eval_ro", 7};
-    uint64_t most = transaction_max_bytes(call_server(call)->config);
-    const struct blob *body =
-        is_by_name(row) ? shelf_find(&call_server(call)->shelf, argv[1]) : NULL;
-    if (body == NULL) {
-        return transaction_add(transaction, argv, argc, most);
-    }
+/* Adds a command to a transaction with other words in place of its first two. */
+static enum rd_err add_changed(struct call *call, struct transaction *transaction,
+                               const struct resp_slice first_two[2], const struct resp_slice *argv,
+                               size_t argc) {
     struct resp_slice *copy = malloc(argc * sizeof *copy);
     if (copy == NULL) {
         return RD_ENOMEM;
     }
     memcpy(copy, argv, argc * sizeof *copy);
-    copy[0] = strstr(row->name, "_ro") != NULL ? eval_ro : eval;
-    copy[1] = (struct resp_slice){body->bytes, body->len};
-    enum rd_err err = transaction_add(transaction, copy, argc, most);
+    memcpy(copy, first_two, 2 * sizeof *copy);
+    enum rd_err err =
+        transaction_add(transaction, copy, argc, transaction_max_bytes(call_server(call)->config));
     free(copy);
     return err;
+}
+
+/* An FCALL gets its library in place of the name; never what the client has written there. */
+static enum rd_err add_fcall(struct call *call, struct transaction *transaction,
+                             const struct resp_slice *argv, size_t argc) {
+    const struct library_entry *entry = library_set_function(script_library_set(call), argv[1]);
+    struct buf packed = {0};
+    enum rd_err err = RD_OK;
+    if (entry != NULL) {
+        bool no_writes = (entry->function->flags & LIBRARY_NO_WRITES) != 0;
+        err =
+            scripted_pack_function(entry->function->name, no_writes, entry->library->code, &packed);
+    }
+    if (err == RD_OK) {
+        const struct resp_slice words[] = {argv[0], resp_slice_of(&packed)};
+        err = add_changed(call, transaction, words, argv, argc);
+    }
+    buf_free(&packed);
+    return err;
+}
+
+/* Adds a command to a transaction; an EVALSHA becomes an EVAL, if its script is known. */
+static enum rd_err add_script(struct call *call, struct transaction *transaction,
+                              const struct command *row, const struct resp_slice *argv,
+                              size_t argc) {
+    if (row->run == cmd_fcall) {
+        return add_fcall(call, transaction, argv, argc);
+    }
+    const struct blob *body =
+        is_by_name(row) ? shelf_find(&call_server(call)->shelf, argv[1]) : NULL;
+    if (body == NULL) {
+        return transaction_add(transaction, argv, argc,
+                               transaction_max_bytes(call_server(call)->config));
+    }
+    const struct resp_slice words[] = {
+        resp_slice_text(strstr(row->name, "_ro") != NULL ? "eval_ro" : "eval"),
+        {body->bytes, body->len}};
+    return add_changed(call, transaction, words, argv, argc);
 }
 
 /* ---- one script ------------------------------------------------------------------------------ */
@@ -110,13 +141,17 @@ static enum call_progress run_again(struct call *call, const char name[SCRIPT_SH
                                          : script_texts_store(call, name, run, NULL, NULL);
 }
 
-enum call_progress cmd_eval(struct call *call) {
+static enum call_progress eval(struct call *call) {
     char name[SCRIPT_SHA_HEX + 1];
     bool known;
     if (!cmd_value_check(call) || !keep_script(call, call->argv[1], name, &known)) {
         return CALL_DONE;
     }
     return known && !script_texts_are_stored(call, name) ? run_again(call, name) : run(call, NULL);
+}
+
+enum call_progress cmd_eval(struct call *call) {
+    return lease_use(call, &script_flush_mark, eval);
 }
 
 /* The text has been looked for everywhere. */
@@ -126,7 +161,7 @@ static enum call_progress run_found(struct call *call, void *state) {
                : run(call, state);
 }
 
-enum call_progress cmd_evalsha(struct call *call) {
+static enum call_progress evalsha(struct call *call) {
     char name[SCRIPT_SHA_HEX + 1];
     struct buf names = {0};
     if (!cmd_value_check(call)) {
@@ -147,6 +182,21 @@ enum call_progress cmd_evalsha(struct call *call) {
         return call_fail(call, err, NULL);
     }
     return script_texts_find(call, &names, run_found, NULL, NULL);
+}
+
+enum call_progress cmd_evalsha(struct call *call) {
+    return lease_use(call, &script_flush_mark, evalsha);
+}
+
+static enum call_progress fcall(struct call *call) {
+    if (library_set_function(script_library_set(call), call->argv[1]) == NULL) {
+        return call_error(call, "ERR Function not found");
+    }
+    return cmd_value_check(call) ? run(call, NULL) : CALL_DONE;
+}
+
+enum call_progress cmd_fcall(struct call *call) {
+    return lease_use(call, &script_libraries, fcall);
 }
 
 /* ---- behind MULTI ---------------------------------------------------------------------------- */
@@ -218,18 +268,53 @@ static enum call_progress run_queued(struct call *call, void *state) {
     return progress;
 }
 
-enum call_progress cmd_eval_queued(struct call *call, struct transaction *transaction) {
+/* The call's state is the transaction, here and in the next function. */
+static enum call_progress find_texts(struct call *call) {
+    struct transaction *queued = call->state;
     struct buf names = {0};
-    struct transaction *queued = malloc(sizeof *queued);
-    enum rd_err err = queued == NULL ? RD_ENOMEM : find_unknown(call, transaction, &names);
+    enum rd_err err = find_unknown(call, queued, &names);
     if (err != RD_OK) {
-        free(queued);
         buf_free(&names);
         return call_fail(call, err, NULL);
     }
+    call->state = NULL;
+    return script_texts_find(call, &names, run_queued, queued, free_queued);
+}
+
+static enum call_progress learn_of_flush(struct call *call) {
+    return lease_use(call, &script_flush_mark, find_texts);
+}
+
+/* True if it may have an FCALL: without memory to look, too. */
+static bool calls_function(const struct call *call, const struct transaction *transaction) {
+    size_t at = 0;
+    bool found = false;
+    for (uint32_t i = 0; i < transaction->count && !found; i++) {
+        struct resp_slice *argv;
+        size_t argc;
+        if (value_take_args(resp_slice_of(&transaction->commands), &at, &argv, &argc) != RD_OK) {
+            return true;
+        }
+        found = command_find(call->clients->commands, argv[0].data, argv[0].len)->run == cmd_fcall;
+        free(argv);
+    }
+    return found;
+}
+
+enum call_progress cmd_eval_queued(struct call *call, struct transaction *transaction) {
+    struct transaction *queued = malloc(sizeof *queued);
+    if (queued == NULL) {
+        return call_fail(call, RD_ENOMEM, NULL);
+    }
     *queued = *transaction;
     *transaction = (struct transaction){0};
-    return script_texts_find(call, &names, run_queued, queued, free_queued);
+    if (call->state != NULL && call->free_state != NULL) {
+        call->free_state(call->state); /* where a connection that has gone had left it */
+    }
+    call->state = queued;
+    call->free_state = free_queued;
+    return calls_function(call, queued) ? lease_use(call, &script_libraries, learn_of_flush)
+                                        : learn_of_flush(call);
 }
 
 /* ---- SCRIPT ---------------------------------------------------------------------------------- */
@@ -242,7 +327,7 @@ static enum call_progress reply_name(struct call *call, void *state) {
     return CALL_DONE;
 }
 
-enum call_progress cmd_script_load(struct call *call) {
+static enum call_progress load(struct call *call) {
     char name[SCRIPT_SHA_HEX + 1];
     bool known;
     if (!keep_script(call, call->argv[2], name, &known)) {
@@ -250,6 +335,10 @@ enum call_progress cmd_script_load(struct call *call) {
     }
     return call_keep_args(call) != RD_OK ? call_fail(call, RD_ENOMEM, NULL)
                                          : script_texts_store(call, name, reply_name, NULL, NULL);
+}
+
+enum call_progress cmd_script_load(struct call *call) {
+    return lease_use(call, &script_flush_mark, load);
 }
 
 static enum call_progress reply_existence(struct call *call, void *state) {
@@ -262,7 +351,7 @@ static enum call_progress reply_existence(struct call *call, void *state) {
     return CALL_DONE;
 }
 
-enum call_progress cmd_script_exists(struct call *call) {
+static enum call_progress exists(struct call *call) {
     struct buf names = {0};
     char name[SCRIPT_SHA_HEX + 1];
     enum rd_err err = call_keep_args(call);
@@ -278,16 +367,11 @@ enum call_progress cmd_script_exists(struct call *call) {
     return script_texts_find(call, &names, reply_existence, NULL, NULL);
 }
 
-enum call_progress cmd_script_flush(struct call *call) {
-    if (call->argc > 3 ||
-        (call->argc == 3 && !call_arg_is(call, 2, "sync") && !call_arg_is(call, 2, "async"))) {
-        return call_error(call, "ERR SCRIPT FLUSH only support SYNC|ASYNC option");
-    }
-    shelf_clear(&call_server(call)->shelf);
-    return flush_database(call, DATABASE_SCRIPTS);
+enum call_progress cmd_script_exists(struct call *call) {
+    return lease_use(call, &script_flush_mark, exists);
 }
 
-/* A script runs to its end, or its limit, before the node looks at another command. */
+/* And FUNCTION KILL. A script runs to its end, or its limit, before the node reads a command. */
 enum call_progress cmd_script_kill(struct call *call) {
     return call_error(call, "NOTBUSY No scripts in execution right now.");
 }

@@ -13,7 +13,6 @@
 #include "server/clients/call.h"
 #include "server/clients/client_list.h"
 #include "server/commands/commands.h"
-#include "server/commands/flush.h"
 #include "server/commands/master_view.h"
 #include "server/config/config.h"
 #include "server/driver.h"
@@ -550,9 +549,4 @@ enum call_progress cmd_flushall(struct call *call) {
 
 enum call_progress cmd_flushdb(struct call *call) {
     return flush_checked(call, false);
-}
-
-enum call_progress flush_database(struct call *call, uint32_t database) {
-    call->database = database;
-    return flush_start(call, false);
 }

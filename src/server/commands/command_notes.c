@@ -163,7 +163,7 @@ static const struct command_note notes[] = {
     {"scan", "Lists the whole cluster, not the node alone" BY_MASTER
              " Any node goes on from a cursor. A page may be "
              "longer than `COUNT`, since it ends between two slots. " LONG_PATTERN},
-    {"script|flush", "Other nodes keep what they have in memory until they are started anew."},
+    {"script|flush", "Reaches all nodes, and takes a tenth of a second for that."},
     {"sdiff", ONE_SLOT},
     {"sdiffstore", ONE_SLOT},
     {"select", "In a transaction it is allowed if all keys are of one database. Not on "
@@ -235,10 +235,9 @@ static const struct command_absence absences[] = {
      "xack xautoclaim xclaim xgroup xgroup|create xgroup|createconsumer xgroup|delconsumer "
      "xgroup|destroy xgroup|help xgroup|setid xinfo|consumers xinfo|groups xpending xreadgroup",
      "Not yet. `XREAD` reads streams without them."},
-    {"Functions",
-     "fcall fcall_ro function function|delete function|dump function|flush function|help "
-     "function|kill function|list function|load function|restore function|stats script|debug",
-     "Not yet. `EVAL` and `EVALSHA` run scripts."},
+    {"The debugger of scripts", "script|debug",
+     "A script runs at a home replica of its keys, and may run more than once. `redis.log` writes "
+     "to that node's log."},
     {"Replication and failover", "failover psync replconf replicaof slaveof sync waitaof",
      "There are no primaries and no replicas of nodes: each partition has N homes, all of which "
      "take writes, and nothing fails over."},

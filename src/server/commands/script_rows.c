@@ -1,6 +1,8 @@
 /* The commands about scripts, as data like those of command_rows.c, with the same invariants. */
 #include "server/commands/script_rows.h"
 
+#include "server/commands/cmd_eval.h"
+#include "server/commands/cmd_function.h"
 #include "server/commands/commands.h"
 #include "server/commands/row_words.h"
 #include "server/table/transaction.h"
@@ -35,6 +37,36 @@ static const struct command script_subcommands[] = {
      .tips = "request_policy:all_nodes response_policy:all_succeeded"},
 };
 
+/* Redis tells cluster-aware clients to send these to every shard. Here one node is enough. */
+#define FUNCTIONS .acl = SCRIPTING, .group = "scripting", .since = "7.0.0"
+#define PER_FUNCTION .complexity = "O(N) where N is the number of functions"
+
+static const struct command function_subcommands[] = {
+    {"function|delete", cmd_function_delete, 3, .flags = WRITE | COMMAND_NOSCRIPT, FUNCTIONS,
+     PER_FUNCTION, .summary = "Deletes a library with its functions.", .syntax = "library-name"},
+    {"function|dump", cmd_function_dump, 2, .flags = COMMAND_NOSCRIPT, FUNCTIONS, PER_FUNCTION,
+     .summary = "Replies all libraries as one payload for FUNCTION RESTORE."},
+    {"function|flush", cmd_function_flush, -2, .flags = WRITE | COMMAND_NOSCRIPT, FUNCTIONS,
+     PER_FUNCTION, .summary = "Deletes all libraries.", .syntax = "[flush-type: ASYNC|SYNC]"},
+    {"function|help", cmd_function_help, 2, .flags = ANYTIME, FUNCTIONS, HELP_TEXT},
+    {"function|kill", cmd_script_kill, 2, .flags = COMMAND_NOSCRIPT | COMMAND_ALLOW_BUSY, FUNCTIONS,
+     .complexity = "O(1)",
+     .summary = "Replies that no function is running: one that takes too long ends by itself."},
+    {"function|list", cmd_function_list, -2, .flags = COMMAND_NOSCRIPT, FUNCTIONS, PER_FUNCTION,
+     .summary = "Lists the libraries and their functions.",
+     .syntax = "[LIBRARYNAME library-name-pattern] [WITHCODE]",
+     .tips = "nondeterministic_output_order"},
+    {"function|load", cmd_function_load, -3, .flags = WRITE | OOM | COMMAND_NOSCRIPT, FUNCTIONS,
+     PER_FUNCTION, .summary = "Stores a library of Lua functions for all nodes; replies its name.",
+     .syntax = "[REPLACE] function-code"},
+    {"function|restore", cmd_function_restore, -3, .flags = WRITE | OOM | COMMAND_NOSCRIPT,
+     FUNCTIONS, PER_FUNCTION, .summary = "Stores the libraries of a payload of FUNCTION DUMP.",
+     .syntax = "serialized-value [policy: FLUSH|APPEND|REPLACE]"},
+    {"function|stats", cmd_function_stats, 2, .flags = COMMAND_NOSCRIPT | COMMAND_ALLOW_BUSY,
+     FUNCTIONS, .complexity = "O(1)", .summary = "Counts the libraries and their functions.",
+     .tips = "nondeterministic_output"},
+};
+
 static const struct command rows[] = {
     {"eval", cmd_eval, -3, KEYS(0, 0, 0, "RW access update"), .count_at = 2, ANY_KEY,
      .flags = RUNS | COMMAND_MAY_WRITE, .acl = SCRIPTING, .group = "scripting", .since = "2.6.0",
@@ -52,6 +84,18 @@ static const struct command rows[] = {
      .flags = RUNS | READS, .acl = SCRIPTING, .group = "scripting", .since = "7.0.0", ITS_TIME,
      .summary = "Runs a Lua script that only reads by its SHA-1.", SCRIPT_SYNTAX("sha1"),
      .value = value_script, .joint = VALUE_SCRIPT},
+    {"fcall", cmd_fcall, -3, KEYS(0, 0, 0, "RW access update"), .count_at = 2, ANY_KEY,
+     .flags = RUNS | COMMAND_MAY_WRITE, FUNCTIONS, ITS_TIME,
+     .summary = "Calls a function of a library.", SCRIPT_SYNTAX("function"), .value = value_script,
+     .joint = VALUE_SCRIPT},
+    {"fcall_ro", cmd_fcall, -3, KEYS(0, 0, 0, "RO access"), .count_at = 2, ANY_KEY,
+     .flags = RUNS | READS, FUNCTIONS, ITS_TIME,
+     .summary = "Calls a function that has the flag no-writes.", SCRIPT_SYNTAX("function"),
+     .value = value_script, .joint = VALUE_SCRIPT},
+    {"function", NULL, -2, .group = "scripting", .since = "7.0.0",
+     .complexity = "Depends on subcommand.",
+     .summary = "Holds the commands about libraries of functions.",
+     SUBCOMMANDS(function_subcommands)},
     {"script", NULL, -2, .group = "scripting", .since = "2.6.0",
      .complexity = "Depends on subcommand.", .summary = "Holds the commands about scripts.",
      SUBCOMMANDS(script_subcommands)},

@@ -24,6 +24,7 @@
 #include "server/clock.h"
 #include "server/commands/blocking.h"
 #include "server/commands/command_rows.h"
+#include "server/commands/script_copies.h"
 #include "server/compute.h"
 #include "server/config/peer_secrets.h"
 #include "server/config/setup.h"
@@ -365,6 +366,9 @@ enum rd_err server_new(struct config **config, const char *executable, struct se
         err = script_engine_new(&server->scripts);
     }
     if (err == RD_OK) {
+        err = script_copies_new(&server->script_copies);
+    }
+    if (err == RD_OK) {
         err = setup_tls(*config, &server->tls, reason);
     }
     if (err == RD_OK && server->tls != NULL) {
@@ -402,6 +406,7 @@ void server_free(struct server **server) {
     vitals_free(&s->vitals);
     script_engine_free(s->scripts);
     shelf_clear(&s->shelf);
+    script_copies_free(s->script_copies);
     free(s->order_lanes);
     expiry_free(&s->expiry);
     buf_free(&s->doors);

@@ -25,8 +25,7 @@ static int refuse_change(lua_State *lua) {
     return luaL_error(lua, READ_ONLY);
 }
 
-/* Pushes an empty table through which the value on top is seen, and removes that. */
-static void push_guard(lua_State *lua) {
+void script_push_guard(lua_State *lua) {
     lua_newtable(lua);
     lua_createtable(lua, 0, 3);
     lua_pushvalue(lua, -3);
@@ -396,17 +395,21 @@ static void renew_json(lua_State *lua) {
     script_engine_of(lua)->json_changed = false;
 }
 
+int script_no_such_global(lua_State *lua) {
+    return luaL_error(lua, "Script attempted to access nonexistent global variable '%s'",
+                      lua_isstring(lua, 2) ? lua_tostring(lua, 2) : luaL_typename(lua, 2));
+}
+
 /* __index of the table of what there is: (table, name). */
 static int find_global(lua_State *lua) {
     lua_settop(lua, 2);
     lua_pushvalue(lua, 2);
     lua_rawget(lua, LUA_ENVIRONINDEX); /* the state's globals */
     if (lua_isnil(lua, -1)) {
-        return luaL_error(lua, "Script attempted to access nonexistent global variable '%s'",
-                          lua_isstring(lua, 2) ? lua_tostring(lua, 2) : luaL_typename(lua, 2));
+        return script_no_such_global(lua);
     }
     if (lua_istable(lua, -1)) {
-        push_guard(lua);
+        script_push_guard(lua);
     }
     lua_pushvalue(lua, 2);
     lua_pushvalue(lua, -2);
@@ -414,29 +417,31 @@ static int find_global(lua_State *lua) {
     return 1;
 }
 
-static void set_list(lua_State *lua, const char *name, const struct resp_slice *items,
-                     size_t count) {
+void script_push_list(lua_State *lua, const struct resp_slice *items, size_t count) {
     lua_createtable(lua, (int)count, 0);
     for (size_t i = 0; i < count; i++) {
         lua_pushlstring(lua, items[i].len == 0 ? "" : (const char *)items[i].data, items[i].len);
         lua_rawseti(lua, -2, (int)i + 1);
     }
-    lua_setfield(lua, -2, name);
 }
 
 void script_push_globals(lua_State *lua, const struct script_order *order) {
     if (script_engine_of(lua)->json_changed) {
         renew_json(lua);
     }
-    lua_createtable(lua, 0, 16); /* what there is */
-    set_list(lua, "KEYS", order->keys, order->key_count);
-    set_list(lua, "ARGV", order->args, order->arg_count);
+    lua_createtable(lua, 0, 16);    /* what there is */
+    if (order->function.len == 0) { /* a function gets them as arguments */
+        script_push_list(lua, order->keys, order->key_count);
+        lua_setfield(lua, -2, "KEYS");
+        script_push_list(lua, order->args, order->arg_count);
+        lua_setfield(lua, -2, "ARGV");
+    }
     lua_createtable(lua, 0, 1);
     lua_pushcfunction(lua, find_global);
     lua_setfield(lua, -2, "__index");
     lua_setmetatable(lua, -2);
     lua_pushvalue(lua, -1);
-    push_guard(lua);
+    script_push_guard(lua);
     lua_pushvalue(lua, -1);
     lua_setfield(lua, -3, "_G");
     lua_remove(lua, -2);

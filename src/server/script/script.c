@@ -12,7 +12,6 @@
 
 #define LOOK_INSTRUCTIONS 5000
 #define MOST_COMPILED 1024
-#define CHUNK "@user_script"
 
 /* ---- a state --------------------------------------------------------------------------------- */
 
@@ -89,13 +88,32 @@ uint64_t script_engine_bytes(const struct script_engine *engine) {
 
 /* ---- a script -------------------------------------------------------------------------------- */
 
+/* Compiles what stands behind the first line. Pushes the function, or the error text; returns
+ * whether there is a function. */
+static bool push_compiled(lua_State *lua, struct resp_slice body, bool is_library) {
+    struct script_header script = {0};
+    struct library_header library = {0};
+    char wrong[SCRIPT_WRONG_BYTES];
+    if (is_library ? !library_read_header(body, &library, wrong)
+                   : !script_read_header(body, &script, wrong)) {
+        lua_pushstring(lua, wrong);
+        return false;
+    }
+    size_t skipped = is_library ? library.bytes : script.bytes;
+    if (luaL_loadbuffer(lua, (const char *)body.data + skipped, body.len - skipped,
+                        is_library ? "@user_function" : "@user_script") != 0) {
+        lua_pushfstring(lua, "ERR Error compiling %s: %s",
+                        is_library ? "function" : "script (new function)", lua_tostring(lua, -1));
+        return false;
+    }
+    return true;
+}
+
 /* Pushes the function of a script, or the error text; returns whether there is a function. Compiled
  * ones are found by a hash with a secret, which costs a tenth of the name that clients know. */
-static bool push_function(lua_State *lua, struct resp_slice body) {
+static bool push_function(lua_State *lua, struct resp_slice body, bool is_library) {
     struct script_engine *engine = script_engine_of(lua);
-    const uint64_t hash = hash_xxh64(body.data, body.len, engine->secret);
-    struct script_header header;
-    char wrong[SCRIPT_WRONG_BYTES];
+    const uint64_t hash = hash_xxh64(body.data, body.len, engine->secret ^ is_library);
     lua_rawgeti(lua, LUA_REGISTRYINDEX, engine->functions);
     lua_pushlstring(lua, (const char *)&hash, sizeof hash);
     lua_rawget(lua, -2);
@@ -104,14 +122,7 @@ static bool push_function(lua_State *lua, struct resp_slice body) {
         return true;
     }
     lua_pop(lua, 1);
-    if (!script_read_header(body, &header, wrong)) {
-        lua_pushstring(lua, wrong);
-        return false;
-    }
-    if (luaL_loadbuffer(lua, (const char *)body.data + header.bytes, body.len - header.bytes,
-                        CHUNK) != 0) {
-        lua_pushfstring(lua, "ERR Error compiling script (new function): %s",
-                        lua_tostring(lua, -1));
+    if (!push_compiled(lua, body, is_library)) {
         return false;
     }
     if (engine->compiled == MOST_COMPILED) {
@@ -154,9 +165,27 @@ static int explain(lua_State *lua) {
     return 1;
 }
 
+static void write_error_text(lua_State *lua, const struct script_run *run, const char *text) {
+    struct resp_writer w;
+    resp_writer_init(&w, run->reply, run->order->proto);
+    resp_write_error(&w, text);
+    script_check_err(lua, resp_writer_end(&w));
+}
+
+/* Pushes what errors call the script: its SHA-1, or the name of the function. */
+static const char *push_name(lua_State *lua, const struct script_order *order) {
+    char name[SCRIPT_SHA_HEX + 1];
+    if (order->function.len > 0) {
+        lua_pushlstring(lua, (const char *)order->function.data, order->function.len);
+    } else {
+        script_name(order->body, name);
+        lua_pushstring(lua, name);
+    }
+    return lua_tostring(lua, -1);
+}
+
 /* Writes what `explain` has made, or an error that came before it could. */
 static void write_error(lua_State *lua, const struct script_run *run) {
-    struct resp_writer w;
     const char *text = "ERR the script raised an error that says nothing", *source = NULL;
     int line = 0;
     if (lua_istable(lua, -1)) {
@@ -169,42 +198,85 @@ static void write_error(lua_State *lua, const struct script_run *run) {
     } else if (lua_isstring(lua, -1)) {
         text = lua_pushfstring(lua, "ERR %s", lua_tostring(lua, -1));
     }
-    if (source != NULL) {
-        char name[SCRIPT_SHA_HEX + 1];
-        script_name(run->order->body, name);
+    if (run->loading) {
+        text = lua_pushfstring(lua, "ERR Error registering functions: %s", text);
+    } else if (source != NULL) {
+        const char *name = push_name(lua, run->order);
         text = lua_pushfstring(lua, "%s script: %s, on %s:%d.", text, name, source, line);
     }
-    resp_writer_init(&w, run->reply, run->order->proto);
-    resp_write_error(&w, text);
-    script_check_err(lua, resp_writer_end(&w));
+    write_error_text(lua, run, text);
+}
+
+/* What a run has on its stack; the last two only with a library. */
+enum { AT_EXPLAIN = 1, AT_CHUNK, AT_FUNCTIONS, AT_LIBRARY_GLOBALS };
+
+/* Calls what is below `argc` arguments; its result is on top. False: it has failed, and its error
+ * is written, or it was stopped. */
+static bool call_protected(lua_State *lua, struct script_run *run, int argc) {
+    bool fine = lua_pcall(lua, argc, 1, AT_EXPLAIN) == 0;
+    if (!fine && run->stop == STOP_NOT) {
+        write_error(lua, run);
+    }
+    return fine && run->stop == STOP_NOT;
+}
+
+/* Pushes the globals of a run, and makes them those of what it compiles, and of its coroutines. */
+static void push_own_globals(lua_State *lua, const struct script_order *order) {
+    script_push_globals(lua, order);
+    lua_pushvalue(lua, -1);
+    lua_replace(lua, LUA_GLOBALSINDEX);
+}
+
+/* Runs the code of a library, and then the function that the order names, if any. */
+static void run_library(lua_State *lua, struct script_run *run) {
+    const struct script_order *order = run->order;
+    lua_newtable(lua);
+    script_push_library_globals(lua, AT_FUNCTIONS);
+    lua_pushvalue(lua, AT_LIBRARY_GLOBALS);
+    lua_setfenv(lua, AT_CHUNK);
+    lua_pushvalue(lua, AT_CHUNK);
+    run->loading = true;
+    if (!call_protected(lua, run, 0) || order->function.len == 0) {
+        return;
+    }
+    run->loading = false;
+    lua_getmetatable(lua,
+                     AT_LIBRARY_GLOBALS); /* its functions keep that table, and see through it */
+    push_own_globals(lua, order);
+    lua_setfield(lua, -2, "__index");
+    (void)push_name(lua, order);
+    lua_rawget(lua, AT_FUNCTIONS);
+    if (lua_isnil(lua, -1)) {
+        write_error_text(lua, run, "ERR Function not found");
+        return;
+    }
+    script_push_list(lua, order->keys, order->key_count);
+    script_push_list(lua, order->args, order->arg_count);
+    if (call_protected(lua, run, 2)) {
+        script_write_reply(lua, run->reply, order->proto);
+    }
 }
 
 /* Run by lua_cpcall. */
 static int run_script(lua_State *lua) {
     struct script_run *run = script_running(lua);
     const struct script_order *order = run->order;
+    bool is_library = order->function.len > 0 || run->found != NULL;
     lua_settop(lua, 0);
     lua_pushcfunction(lua, explain);
-    if (!push_function(lua, order->body)) {
-        struct resp_writer w;
-        resp_writer_init(&w, run->reply, order->proto);
-        resp_write_error(&w, lua_tostring(lua, -1));
-        script_check_err(lua, resp_writer_end(&w));
+    if (!push_function(lua, order->body, is_library)) {
+        write_error_text(lua, run, lua_tostring(lua, -1));
         return 0;
     }
-    script_push_globals(lua, order);
-    lua_pushvalue(lua, -1);
-    lua_replace(lua, LUA_GLOBALSINDEX); /* of what the script compiles, and of its coroutines */
-    lua_setfenv(lua, -2);
     lua_sethook(lua, script_on_count, LUA_MASKCOUNT, LOOK_INSTRUCTIONS);
-    bool fine = lua_pcall(lua, 0, 1, 1) == 0;
-    if (run->stop != STOP_NOT) {
+    if (is_library) {
+        run_library(lua, run);
         return 0;
     }
-    if (fine) {
+    push_own_globals(lua, order);
+    lua_setfenv(lua, AT_CHUNK);
+    if (call_protected(lua, run, 0)) {
         script_write_reply(lua, run->reply, order->proto);
-    } else {
-        write_error(lua, run);
     }
     return 0;
 }
@@ -214,6 +286,10 @@ static enum rd_err say_stopped(const struct script_run *run, size_t len) {
     buf_truncate(run->reply, len);
     if (run->stop == STOP_HOST) {
         return run->err;
+    }
+    if (run->stop == STOP_TIME && run->found != NULL) {
+        return buf_printf(run->reply,
+                          "-ERR Error registering functions: ERR FUNCTION LOAD timeout\r\n");
     }
     if (run->stop == STOP_TIME) {
         return buf_printf(run->reply,
@@ -227,8 +303,10 @@ static enum rd_err say_stopped(const struct script_run *run, size_t len) {
                       (unsigned long long)(SCRIPT_MOST_MEMORY >> 20));
 }
 
-enum rd_err script_run(struct script_engine *engine, const struct script_order *order,
-                       const struct script_host *host, struct buf *reply, enum script_end *end) {
+/* As script_run; with `found` as library_load. */
+static enum rd_err carry_out(struct script_engine *engine, const struct script_order *order,
+                             const struct script_host *host, library_found *found,
+                             struct buf *reply, enum script_end *end) {
     assert(engine->run == NULL);
     enum rd_err err = need_state(engine);
     if (err != RD_OK) {
@@ -240,7 +318,8 @@ enum rd_err script_run(struct script_engine *engine, const struct script_order *
                              .deadline_us = script_cpu_us() + order->most_cpu - order->used_cpu,
                              .random = order->seed,
                              .proto = 2,
-                             .reply = reply};
+                             .reply = reply,
+                             .found = found};
     engine->run = &run;
     engine->grown = 0;
     bool done = lua_cpcall(engine->lua, run_script, NULL) == 0;
@@ -258,10 +337,22 @@ enum rd_err script_run(struct script_engine *engine, const struct script_order *
     return err;
 }
 
+enum rd_err script_run(struct script_engine *engine, const struct script_order *order,
+                       const struct script_host *host, struct buf *reply, enum script_end *end) {
+    return carry_out(engine, order, host, NULL, reply, end);
+}
+
+enum rd_err library_load(struct script_engine *engine, const struct script_order *order,
+                         const struct script_host *host, library_found *found, struct buf *error) {
+    enum script_end end;
+    assert(order->function.len == 0);
+    return carry_out(engine, order, host, found, error, &end);
+}
+
 /* Run by lua_cpcall: leaves an error in the buffer that is given. */
 static int compile(lua_State *lua) {
     struct script_run *run = lua_touserdata(lua, 1);
-    if (!push_function(lua, run->order->body) &&
+    if (!push_function(lua, run->order->body, false) &&
         buf_printf(run->reply, "%s", lua_tostring(lua, -1)) != RD_OK) {
         return luaL_error(lua, "no memory");
     }

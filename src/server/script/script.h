@@ -47,6 +47,7 @@ struct script_host {
 /* One run. All is borrowed. */
 struct script_order {
     struct resp_slice body;
+    struct resp_slice function; /* to call, if `body` is a library (library.h); else empty */
     const struct resp_slice *keys, *args; /* KEYS and ARGV */
     size_t key_count, arg_count;
     int proto;         /* of the reply */

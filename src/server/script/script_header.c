@@ -1,9 +1,13 @@
 /* What is known of a script without running it: its name, and what its first line says, such as
- * "#!lua flags=no-writes,allow-oom". */
+ * "#!lua flags=no-writes,allow-oom". The same of a library: "#!lua name=mylib". */
+#include <assert.h>
+#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/hash.h"
+#include "server/script/library.h"
 #include "server/script/script.h"
 
 #define FLAGS "flags="
@@ -33,16 +37,21 @@ static struct resp_slice take_part(struct resp_slice *text, char separator) {
     return part;
 }
 
+const char *library_flag_name(unsigned index) {
+    static const char *const names[LIBRARY_FLAG_COUNT] = {"no-writes", "allow-oom", "allow-stale",
+                                                          "no-cluster", "allow-cross-slot-keys"};
+    assert(index < LIBRARY_FLAG_COUNT);
+    return names[index];
+}
+
 static bool read_flags(struct resp_slice flags, struct script_header *out,
                        char error[SCRIPT_WRONG_BYTES]) {
-    static const char *const meaningless[] = {"allow-oom", "allow-stale", "no-cluster",
-                                              "allow-cross-slot-keys"};
     while (flags.len > 0) {
         struct resp_slice flag = take_part(&flags, ',');
-        bool known = is_word(flag, "no-writes");
-        out->no_writes |= known;
-        for (size_t i = 0; i < sizeof meaningless / sizeof meaningless[0]; i++) {
-            known |= is_word(flag, meaningless[i]);
+        bool known = false;
+        out->no_writes |= is_word(flag, "no-writes"); /* the others have no meaning here */
+        for (unsigned i = 0; i < LIBRARY_FLAG_COUNT; i++) {
+            known |= is_word(flag, library_flag_name(i));
         }
         if (!known) {
             snprintf(error, SCRIPT_WRONG_BYTES, "ERR Unexpected flag in script shebang: %.*s",
@@ -87,6 +96,80 @@ bool script_read_header(struct resp_slice body, struct script_header *out,
         if (!read_flags(option, out, error)) {
             return false;
         }
+    }
+    return true;
+}
+
+/* ---- libraries ------------------------------------------------------------------------------- */
+
+#define NAME "name="
+
+bool library_is_name(struct resp_slice name) {
+    for (size_t i = 0; i < name.len; i++) {
+        if (name.data[i] > 127 || (!isalnum(name.data[i]) && name.data[i] != '_')) {
+            return false;
+        }
+    }
+    return name.len > 0;
+}
+
+static bool begins_in_any_case(struct resp_slice text, const char *word) {
+    return text.len >= strlen(word) &&
+           strncasecmp((const char *)text.data, word, strlen(word)) == 0;
+}
+
+static bool refuse(char error[SCRIPT_WRONG_BYTES], const char *text) {
+    snprintf(error, SCRIPT_WRONG_BYTES, "ERR %s", text);
+    return false;
+}
+
+/* Finds the name among what follows the engine. */
+static bool read_name(struct resp_slice line, struct resp_slice *name,
+                      char error[SCRIPT_WRONG_BYTES]) {
+    *name = (struct resp_slice){0};
+    while (line.len > 0) {
+        const struct resp_slice option = take_part(&line, ' ');
+        if (option.len == 0) {
+            continue;
+        }
+        if (!begins_in_any_case(option, NAME)) {
+            snprintf(error, SCRIPT_WRONG_BYTES, "ERR Invalid metadata value given: %.*s",
+                     (int)(option.len < 80 ? option.len : 80), (const char *)option.data);
+            return false;
+        }
+        if (name->data != NULL) {
+            return refuse(error, "Invalid metadata value, name argument was given multiple times");
+        }
+        *name = (struct resp_slice){option.data + strlen(NAME), option.len - strlen(NAME)};
+    }
+    if (name->data == NULL) {
+        return refuse(error, "Library name was not given");
+    }
+    return library_is_name(*name) || refuse(error, LIBRARY_WRONG_NAME);
+}
+
+bool library_read_header(struct resp_slice code, struct library_header *out,
+                         char error[SCRIPT_WRONG_BYTES]) {
+    if (!resp_slice_begins(code, "#!")) {
+        return refuse(error, "Missing library metadata");
+    }
+    struct resp_slice rest = code;
+    struct resp_slice line = take_part(&rest, '\n');
+    if (line.len == code.len) {
+        return refuse(error, "Invalid library metadata");
+    }
+    out->bytes = line.len;
+    while (isspace(line.data[line.len - 1])) { /* a file may have CR LF */
+        line.len--;
+    }
+    const struct resp_slice engine = take_part(&line, ' ');
+    if (!read_name(line, &out->name, error)) {
+        return false;
+    }
+    if (engine.len != strlen("#!lua") || !begins_in_any_case(engine, "#!lua")) {
+        snprintf(error, SCRIPT_WRONG_BYTES, "ERR Engine '%.*s' not found",
+                 (int)(engine.len - 2 < 80 ? engine.len - 2 : 80), (const char *)engine.data + 2);
+        return false;
     }
     return true;
 }

@@ -4,6 +4,7 @@
 
 #include <lua.h>
 
+#include "server/script/library.h"
 #include "server/script/script.h"
 
 enum script_stop { STOP_NOT, STOP_TIME, STOP_MEMORY, STOP_HOST };
@@ -21,6 +22,8 @@ struct script_run {
     struct buf said;   /* a reply to redis.call */
     struct buf packed; /* by cmsgpack */
     struct buf *reply;
+    bool loading;         /* the code of a library runs, and none of its functions yet */
+    library_found *found; /* library_load: is told of them; else NULL */
 };
 
 struct script_engine {
@@ -68,6 +71,21 @@ void script_open_libraries(lua_State *lua);
 
 /* Pushes the table of globals for one run. Raises errors. */
 void script_push_globals(lua_State *lua, const struct script_order *order);
+
+/* Replaces the table on top by an empty one through which it is seen, and cannot be changed. */
+void script_push_guard(lua_State *lua);
+
+/* An __index that raises the error of a global that does not exist. */
+int script_no_such_global(lua_State *lua);
+
+/* Pushes a list of strings. Raises errors. */
+void script_push_list(lua_State *lua, const struct resp_slice *items, size_t count);
+
+/* ---- library.c ------------------------------------------------------------------------------- */
+
+/* Pushes the globals with which a library is loaded, behind a guard. What it registers goes to the
+ * table at the absolute index `functions`. Raises errors. */
+void script_push_library_globals(lua_State *lua, int functions);
 
 /* ---- the libraries: each pushes its table, and returns 1 ------------------------------------- */
 

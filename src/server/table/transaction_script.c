@@ -5,6 +5,7 @@
 #include "server/table/transaction_script.h"
 
 #include <assert.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -227,9 +228,53 @@ static void write_log(void *arg, int level, struct resp_slice text) {
 
 /* ---- a script -------------------------------------------------------------------------------- */
 
+static bool is_fcall(const char *name) {
+    return strncmp(name, "fcall", 5) == 0;
+}
+
+/* 'r' if it only reads, else 'w'; its name; LF; the code of its library. */
+enum rd_err scripted_pack_function(struct resp_slice name, bool no_writes, struct resp_slice code,
+                                   struct buf *out) {
+    enum rd_err err =
+        buf_printf(out, "%c%.*s\n", no_writes ? 'r' : 'w', (int)name.len, (const char *)name.data);
+    return err != RD_OK ? err : buf_append(out, code.data, code.len);
+}
+
+/* Fills in what is to run, and *no_writes. False: there is nothing, and `wrong` has the error. */
+static bool find_code(const struct command *row, struct resp_slice given,
+                      struct script_order *order, bool *no_writes, char wrong[SCRIPT_WRONG_BYTES]) {
+    const bool read_only = strstr(row->name, "_ro") != NULL;
+    const char *error = NULL;
+    if (strncmp(row->name, "evalsha", 7) == 0) { /* who sent the order had no text for it */
+        error = "NOSCRIPT No matching script. Please use EVAL.";
+    } else if (is_fcall(row->name)) {
+        const uint8_t *lf = given.len > 2 ? memchr(given.data + 2, '\n', given.len - 2) : NULL;
+        if (lf == NULL) {
+            error = "ERR Function not found";
+        } else if (read_only && given.data[0] != 'r') {
+            error = "ERR Can not execute a script with write flag using *_ro command.";
+        } else {
+            order->function = (struct resp_slice){given.data + 1, (size_t)(lf - given.data) - 1};
+            order->body = (struct resp_slice){lf + 1, given.len - order->function.len - 2};
+            *no_writes = given.data[0] == 'r';
+        }
+    } else {
+        struct script_header header;
+        bool right = script_read_header(given, &header, wrong);
+        order->body = given;
+        *no_writes = header.no_writes || read_only;
+        return right;
+    }
+    if (error != NULL) {
+        snprintf(wrong, SCRIPT_WRONG_BYTES, "%s", error);
+    }
+    return error == NULL;
+}
+
 void value_script(struct value_op *op) {
     int64_t count;
-    if (!value_arg_i64(op, 2, NULL, &count)) {
+    const char *no_number = is_fcall(op->name) ? "ERR Bad number of keys provided" : NULL;
+    if (!value_arg_i64(op, 2, no_number, &count)) {
         return;
     }
     if (count < 0) {
@@ -240,9 +285,9 @@ void value_script(struct value_op *op) {
 }
 
 /* Appends the error of wrong arguments; *count: of the keys. */
-static enum rd_err check_arguments(struct run *run, const struct resp_slice *argv, size_t argc,
-                                   size_t *count) {
-    struct value_op op = {.argv = argv, .argc = argc, .checking = true};
+static enum rd_err check_arguments(struct run *run, const struct command *row,
+                                   const struct resp_slice *argv, size_t argc, size_t *count) {
+    struct value_op op = {.argv = argv, .argc = argc, .name = row->name, .checking = true};
     int64_t number = 0;
     buf_reset(&run->one, TRANSACTION_KEPT_BYTES);
     enum rd_err err = value_run(value_script, &op, run->proto, &run->one);
@@ -269,37 +314,29 @@ enum rd_err scripted_run(struct run *run, const struct command *row, const struc
         return note_message(run, argv, argc, run->reply);
     }
     struct scripted *scripted = run->scripted;
-    struct script_header header;
+    struct script_order order = {.proto = run->proto,
+                                 .seed = scripted->seed,
+                                 .most_cpu = run->tools->most_script_us,
+                                 .used_cpu = scripted->cpu_us};
     char wrong[SCRIPT_WRONG_BYTES];
     size_t key_count = 0, replied = buf_len(run->reply);
-    enum rd_err err = check_arguments(run, argv, argc, &key_count);
+    enum rd_err err = check_arguments(run, row, argv, argc, &key_count);
     if (err != RD_OK || buf_len(run->reply) > replied) {
         return err;
     }
-    if (strncmp(row->name, "evalsha", 7) == 0) { /* who sent the order had no text for it */
-        return buf_printf(run->reply, "-NOSCRIPT No matching script. Please use EVAL.\r\n");
-    }
-    if (!script_read_header(argv[1], &header, wrong)) {
+    if (!find_code(row, argv[1], &order, &scripted->no_writes, wrong)) {
         return buf_printf(run->reply, "-%s\r\n", wrong);
     }
     struct resp_slice *keys = show_keys(&argv[3], key_count);
     if (keys == NULL) {
         return RD_ENOMEM;
     }
-    scripted->no_writes = header.no_writes || strstr(row->name, "_ro") != NULL;
-    uint64_t begun_us = script_cpu_us(), most_us = run->tools->most_script_us;
+    uint64_t begun_us = script_cpu_us();
     uint32_t database = scripted->database;
-    const struct script_order order = {
-        .body = argv[1],
-        .keys = keys,
-        .key_count = key_count,
-        .args = &argv[3 + key_count],
-        .arg_count = argc - 3 - key_count,
-        .proto = run->proto,
-        .seed = scripted->seed,
-        .most_cpu = most_us,
-        .used_cpu = scripted->cpu_us,
-    };
+    order.keys = keys;
+    order.key_count = key_count;
+    order.args = &argv[3 + key_count];
+    order.arg_count = argc - 3 - key_count;
     const struct script_host host = {run, call, knows, write_log};
     enum script_end end = SCRIPT_ENDED;
     err = script_run(run->tools->engine, &order, &host, run->reply, &end);

@@ -15,6 +15,12 @@
 enum rd_err scripted_run(struct run *run, const struct command *row, const struct resp_slice *argv,
                          size_t argc);
 
+/* Appends what stands in place of the function's name in an FCALL that is sent to a home replica:
+ * all that this needs to run it. An empty argument says that there is no such function. Error:
+ * RD_ENOMEM. */
+enum rd_err scripted_pack_function(struct resp_slice name, bool no_writes, struct resp_slice code,
+                                   struct buf *out);
+
 /* The place of a key that a script has asked for, or NULL. */
 struct rmw_place *scripted_place(const struct scripted *scripted, struct resp_slice key);
 
