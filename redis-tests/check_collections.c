@@ -1,5 +1,5 @@
-/* Commands on hashes, sets, sorted sets and lists: random ones to a cluster of three nodes and to a
- * redis-server, in RESP2 and RESP3 by turns, replies equal byte for byte.
+/* Commands on hashes, sets, sorted sets, lists and streams: random ones to a cluster of three nodes
+ * and to a redis-server, in RESP2 and RESP3 by turns, replies equal byte for byte.
  *
  * REDYNAMO_SEED and REDYNAMO_COMMANDS choose other commands, and more; REDIS_SERVER another
  * redis-server. */
@@ -27,6 +27,8 @@ struct pair {
     int port, proto;
     pid_t pid;
     bool old; /* the redis-server is older than 7.2: it writes floating-point numbers otherwise */
+    bool redis_8;
+    uint64_t step; /* of random_stream */
 };
 
 /* ---- the servers ----------------------------------------------------------------------------- */
@@ -63,6 +65,7 @@ static void begin(struct pair *pair) {
     const char *version = strstr(raw_reply(&pair->redis), "redis_version:");
     ck_assert_ptr_nonnull(version);
     pair->old = strncmp(version, "redis_version:7.0", strlen("redis_version:7.0")) == 0;
+    pair->redis_8 = version[strlen("redis_version:")] == '8';
 }
 
 static void end(struct pair *pair) {
@@ -97,6 +100,7 @@ enum freedom {
     PAIRS,      /* of pairs */
     PAGE,       /* of those in a page */
     PAGE_PAIRS, /* of pairs in a page */
+    TIMES,      /* of deliveries; and what only some releases tell of a stream */
     CHANCE,     /* which elements; only the shape is the same */
     CHANCE_POP  /* and they are gone */
 };
@@ -115,7 +119,8 @@ static enum freedom freedom_of(const char *line) {
                  {"smembers", ORDER},  {"hscan", PAGE_PAIRS},   {"zscan", PAGE_PAIRS},
                  {"sscan", PAGE},      {"hrandfield", CHANCE},  {"srandmember", CHANCE},
                  {"spop", CHANCE_POP}, {"zrandmember", CHANCE}, {"sinter", ORDER},
-                 {"sunion", ORDER},    {"sdiff", ORDER}};
+                 {"sunion", ORDER},    {"sdiff", ORDER},        {"xinfo", TIMES},
+                 {"xpending", TIMES}};
     for (size_t i = 0; i < COUNT(table); i++) {
         if (len == strlen(table[i].name) && strncasecmp(line, table[i].name, len) == 0) {
             return table[i].freedom;
@@ -181,8 +186,50 @@ static void write_value(struct buf *out, const struct resp_value *value, int dep
     free(texts);
 }
 
+/* True of the name of a field that depends on the clock, on how Redis stores a stream, or on its
+ * release. */
+static bool is_loose_field(const struct pair *pair, const struct resp_value *value) {
+    static const char *const names[] = {"idle",  "inactive", "seen-time", "active-time", "radix-",
+                                        "idmp-", "pids-",    "iids-",     "nacked-"};
+    for (size_t i = 0; i < COUNT(names) && value->type == RESP_BULK; i++) {
+        if (resp_slice_begins(value->text, names[i])) {
+            return true;
+        }
+    }
+    /* Later releases count these two in another way after entries were removed. */
+    return pair->redis_8 && value->type == RESP_BULK &&
+           (resp_slice_begins(value->text, "lag") ||
+            resp_slice_begins(value->text, "entries-read"));
+}
+
+/* Appends a reply without such fields. Of a pending entry, which ends with a time and a count, the
+ * time is written in hours. */
+static void write_timeless(const struct pair *pair, struct buf *out,
+                           const struct resp_value *value) {
+    const struct resp_value *child = value + 1;
+    if (value->count == 0) {
+        write_scalar(out, value, false, false);
+        return;
+    }
+    buf_printf(out, "%c[", value->marker);
+    for (uint32_t i = 0; i < value->count; i++, child += child->span) {
+        if (is_loose_field(pair, child)) {
+            child++;
+            i++;
+        } else if (i + 2 == value->count && child->marker == ':' && child[1].marker == ':') {
+            bool is_date = child->integer > INT64_C(1000000000000);
+            buf_printf(out, "%lldh ", is_date ? -1 : (long long)child->integer / 3600000);
+        } else {
+            write_timeless(pair, out, child);
+            buf_printf(out, " ");
+        }
+    }
+    buf_printf(out, "]");
+}
+
 /* A reply in one spelling; to be freed. */
-static char *canonical(const uint8_t *bytes, size_t len, enum freedom freedom, bool rounded) {
+static char *canonical(const struct pair *pair, const uint8_t *bytes, size_t len,
+                       enum freedom freedom) {
     struct resp_reader_limits limits;
     struct resp_reader reader;
     const struct resp_value *root;
@@ -192,8 +239,12 @@ static char *canonical(const uint8_t *bytes, size_t len, enum freedom freedom, b
     resp_reader_init(&reader, &limits);
     ck_assert(resp_reader_read(&reader, bytes, len, &consumed, &root) == RD_OK && consumed == len);
     int depth = freedom == PAGE || freedom == PAGE_PAIRS ? 1 : freedom == NONE ? -1 : 0;
-    write_value(&out, root, depth, freedom == PAIRS || freedom == PAGE_PAIRS ? 2 : 1, rounded,
-                freedom >= CHANCE);
+    if (freedom == TIMES) {
+        write_timeless(pair, &out, root);
+    } else {
+        write_value(&out, root, depth, freedom == PAIRS || freedom == PAGE_PAIRS ? 2 : 1, pair->old,
+                    freedom >= CHANCE);
+    }
     char *text = strdup(show_text(&out));
     buf_free(&out);
     resp_reader_free(&reader);
@@ -224,26 +275,31 @@ static bool is_excused(const struct pair *pair, const char *line, const char *re
            (times && llabs(strtoll(redis + 1, NULL, 10) - strtoll(own + 1, NULL, 10)) < 60);
 }
 
-/* Reads both replies; returns whether they are as they should be. */
-static bool same_reply(struct pair *pair, const char *line) {
+/* Reads the reply of redis-server; returns whether ours, which was read last, matches it. */
+static bool matches(struct pair *pair, const char *line, const char *own_text) {
     size_t len, own_len;
     enum freedom freedom = freedom_of(line);
-    const char *text = raw_reply(&pair->redis), *own_text = raw_reply(&pair->ours);
+    const char *text = raw_reply(&pair->redis);
     const uint8_t *bytes = raw_bytes(&pair->redis, &len);
     const uint8_t *own_bytes = raw_bytes(&pair->ours, &own_len);
     ck_assert_msg(strcmp(own_text, "closed") != 0, "closed after %s", line);
     if (len == own_len && memcmp(bytes, own_bytes, len) == 0) {
         return true;
     }
-    char *redis = canonical(bytes, len, freedom, pair->old);
-    char *own = canonical(own_bytes, own_len, freedom, pair->old);
+    char *redis = canonical(pair, bytes, len, freedom);
+    char *own = canonical(pair, own_bytes, own_len, freedom);
     bool same = strcmp(redis, own) == 0 || is_excused(pair, line, text, own_text);
     if (!same) {
-        printf("RESP%d %s\n  redis    %.500s\n  redynamo %.500s\n", pair->proto, line, redis, own);
+        printf("RESP%d %s\n  redis    %.2000s\n  redynamo %.2000s\n", pair->proto, line, redis,
+               own);
     }
     free(redis);
     free(own);
     return same;
+}
+
+static bool same_reply(struct pair *pair, const char *line) {
+    return matches(pair, line, raw_reply(&pair->ours));
 }
 
 /* A command that removes by chance runs here alone; then redis-server is to remove the same. */
@@ -282,6 +338,52 @@ static bool pop_by_chance(struct pair *pair, const char *line) {
     return same;
 }
 
+/* From Redis 7.2 on a command creates the consumer that it names, even if it gets no entry. So that
+ * 7.0 has the same consumers, both servers create them first. Returns how many replies differ. */
+static size_t create_consumers(struct pair *pair, const char *line) {
+    char copy[256], command[320], *words[32], *rest = NULL;
+    size_t count = 0, group = 2, first = 1, keys = 1, wrong = 0;
+    snprintf(copy, sizeof copy, "%s", line);
+    while (count < COUNT(words) &&
+           (words[count] = strtok_r(count == 0 ? copy : NULL, " ", &rest)) != NULL) {
+        group = count > 0 && strcmp(words[count - 1], "GROUP") == 0 ? count : group;
+        first = count > 0 && strcmp(words[count - 1], "STREAMS") == 0 ? count : first;
+        count++;
+    }
+    keys = first > 1 ? (count - first) / 2 : keys;
+    for (size_t i = first; i < first + keys && group + 1 < count; i++) {
+        snprintf(command, sizeof command, "XGROUP CREATECONSUMER %s %s %s", words[i], words[group],
+                 words[group + 1]);
+        raw_command(&pair->ours, command);
+        raw_command(&pair->redis, command);
+        wrong += !same_reply(pair, command);
+    }
+    return wrong;
+}
+
+/* One at a time. */
+static size_t compare_streams(struct pair *pair, struct prng *prng) {
+    struct buf text = {0};
+    size_t wrong = 0;
+    for (size_t i = 0; i < WINDOW && wrong == 0; i++) {
+        random_stream(prng, pair->step++, pair->redis_8, &text);
+        const char *line = (const char *)buf_data(&text);
+        if (pair->old &&
+            (begins(line, "xreadgroup") || begins(line, "xclaim") || begins(line, "xautoclaim"))) {
+            wrong += create_consumers(pair, line);
+        }
+        raw_command(&pair->ours, line);
+        const char *own = raw_reply(&pair->ours);
+        if (pair->old && strstr(own, "current max_deleted_entry_id") != NULL) {
+            continue; /* 7.0 allows such an XSETID */
+        }
+        raw_command(&pair->redis, line);
+        wrong += !matches(pair, line, own);
+    }
+    buf_free(&text);
+    return wrong;
+}
+
 /* In windows, so that commands also overtake each other where they may. */
 static size_t compare_window(struct pair *pair, struct prng *prng) {
     struct buf lines[WINDOW] = {{0}};
@@ -316,10 +418,10 @@ static uint64_t setting(const char *name, uint64_t otherwise) {
     return text != NULL ? strtoull(text, NULL, 10) : otherwise;
 }
 
-START_TEST(same_replies_to_random_commands) {
+static void compare(size_t (*window)(struct pair *, struct prng *), int commands) {
     struct pair pair;
     struct prng prng;
-    uint64_t count = setting("REDYNAMO_COMMANDS", (uint64_t)test_share(COMMANDS));
+    uint64_t count = setting("REDYNAMO_COMMANDS", (uint64_t)test_share(commands));
     size_t wrong = 0;
     begin(&pair);
     prng_seed(&prng, setting("REDYNAMO_SEED", 1));
@@ -327,11 +429,20 @@ START_TEST(same_replies_to_random_commands) {
         if (i % TURN == 0) {
             change_places(&pair, i / TURN);
         }
-        wrong = compare_window(&pair, &prng);
+        wrong = window(&pair, &prng);
     }
     end(&pair);
     fflush(stdout);
     ck_assert_msg(wrong == 0, "%zu replies differ, see above", wrong);
+}
+
+START_TEST(same_replies_to_random_commands) {
+    compare(compare_window, COMMANDS);
+}
+END_TEST
+
+START_TEST(same_replies_of_consumer_groups) {
+    compare(compare_streams, COMMANDS / 5);
 }
 END_TEST
 
@@ -339,5 +450,6 @@ int main(void) {
     Suite *suite = suite_create("collections");
     TCase *tcase = run_group(suite, NULL, NULL);
     tcase_add_test(tcase, same_replies_to_random_commands);
+    tcase_add_test(tcase, same_replies_of_consumer_groups);
     return run_tests(suite);
 }

@@ -85,6 +85,70 @@ START_TEST(whatever_brings_elements_is_noticed) {
 }
 END_TEST
 
+/* A consumer waits at each node: each gets one of three entries, and then the group is gone. */
+START_TEST(consumers_share_a_stream) {
+    struct raw consumers[NODES];
+    struct client other;
+    char line[80];
+    unsigned got = 0;
+    client_open(&other, cluster->nodes[1].port);
+    expect(&other, "+OK", "XGROUP CREATE jobs g $ MKSTREAM");
+    expect(&other, "nil*", "XREADGROUP GROUP g c0 BLOCK 1 STREAMS jobs >");
+    for (int i = 0; i < NODES; i++) {
+        raw_open(&consumers[i], cluster->nodes[i].port);
+        snprintf(line, sizeof line, "XREADGROUP GROUP g c%d COUNT 1 BLOCK 0 STREAMS jobs >", i);
+        raw_command(&consumers[i], line);
+        await_blocked(i, 1);
+    }
+    for (int i = 1; i <= NODES; i++) {
+        expect(&other, "\"*-0\"", "XADD jobs %d f v", i);
+    }
+    for (int i = 0; i < NODES; i++) {
+        const char *id = strstr(raw_reply(&consumers[i]), "-0\", [\"f\", \"v\"]");
+        ck_assert_ptr_nonnull(id);
+        got |= 1u << (id[-1] - '1');
+    }
+    ck_assert_uint_eq(got, 7);
+    expect(&other, "[:3, \"1-0\", \"3-0\", [[\"c0\", \"1\"], [\"c1\", \"1\"], [\"c2\", \"1\"]]]",
+           "XPENDING jobs g");
+    raw_command(&consumers[0], "XREADGROUP GROUP g c0 BLOCK 0 STREAMS jobs >");
+    await_blocked(0, 1);
+    expect(&other, ":1", "XGROUP DESTROY jobs g");
+    raw_expect(&consumers[0], "-NOGROUP *");
+    for (int i = 0; i < NODES; i++) {
+        raw_close(&consumers[i]);
+    }
+    client_close(&other);
+}
+END_TEST
+
+/* Where nobody can wait, and in another database. */
+START_TEST(groups_work_in_transactions_and_scripts) {
+    static const struct exchange table[] = {
+        {"SELECT 1", "+OK"},
+        {"MULTI", "+OK"},
+        {"XGROUP CREATE s g 0 MKSTREAM", "+QUEUED"},
+        {"XREADGROUP GROUP g c BLOCK 0 STREAMS s >", "+QUEUED"},
+        {"XADD s 1 f v", "+QUEUED"},
+        {"XREADGROUP NOACK GROUP g c STREAMS s >", "+QUEUED"},
+        {"XADD s 2 f w", "+QUEUED"},
+        {"EXEC", "[+OK, nil*, \"1-0\", [[\"s\", [[\"1-0\", [\"f\", \"v\"]]]]], \"2-0\"]"},
+        {"XREADGROUP GROUP g c PEEK STREAMS s >", "[[\"s\", []]]"},
+        {"EVAL \"local id = redis.call('XREADGROUP', 'GROUP', 'g', 'd', 'STREAMS', KEYS[1], '>')"
+         "[1][2][1][1] redis.call('XGROUP', 'DELCONSUMER', KEYS[1], 'g', 'c') "
+         "return redis.call('XACKDEL', KEYS[1], 'g', 'IDS', 2, id, '1-0')\" 1 s",
+         "[:1, :-1]"},
+        {"XINFO CONSUMERS s g", "[[\"name\", \"d\", \"pending\", :0, \"idle\", *]]"},
+        {"XLEN s", ":1"},
+        {"XREADGROUP GROUP h c STREAMS s >", "-NOGROUP No such key 's' or consumer group 'h' *"},
+    };
+    struct client client;
+    client_open(&client, cluster->nodes[2].port);
+    PLAY(&client, table);
+    client_close(&client);
+}
+END_TEST
+
 /* Each node is the first home of some of the keys. */
 START_TEST(a_dead_home_is_not_noticed) {
     struct raw waiters[KEYS];
@@ -197,6 +261,8 @@ int main(void) {
     tcase_set_timeout(tcase, 120);
     tcase_add_test(tcase, elements_come_from_any_node);
     tcase_add_test(tcase, whatever_brings_elements_is_noticed);
+    tcase_add_test(tcase, consumers_share_a_stream);
+    tcase_add_test(tcase, groups_work_in_transactions_and_scripts);
     tcase_add_test(tcase, a_dead_home_is_not_noticed);
     tcase_add_test(tcase, a_node_that_stops_lets_its_clients_go);
     tcase_add_test(tcase, no_job_is_lost_when_workers_go);

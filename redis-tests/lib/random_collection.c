@@ -131,8 +131,6 @@ static const char *const templates[] = {
     "XDEL %t %e %e",
     "XTRIM %t MAXLEN %n",
     "XTRIM %t MINID %e",
-    "XSETID %t %e",
-    "XSETID %t %e ENTRIESADDED %n MAXDELETEDID %e",
     "XREAD STREAMS %t %e",
     "XREAD COUNT %n STREAMS %t $",
     "XADD {s}t %e %f %v",
@@ -230,6 +228,73 @@ static const char *const templates[] = {
     "EXPIRE %l -1",
 };
 
+/* Of random_stream. %k: a recent id; %a: the next one; %G: a group; %c: a consumer. The idle times
+ * are none or an hour, so that no reply depends on the clock. */
+static const char *const stream_templates[] = {
+    "XADD {s}t %a %f %v",
+    "XADD {s}t %a %f %v",
+    "XADD {s}t %a %f %v %f %i",
+    "XADD {s}t MAXLEN 20 %a %f %v",
+    "XADD {s}u %a %f %v",
+    "XADD {s}u MINID %k %a %f %v",
+    "XDEL {s}t %k %k",
+    "XSETID {s}u %k",
+    "XSETID %t %e ENTRIESADDED %n MAXDELETEDID %e",
+    "XADD %t %e %f %v",
+    "XGROUP CREATE {s}t %G %k",
+    "XGROUP CREATE {s}t %G $ ENTRIESREAD %n",
+    "XGROUP CREATE {s}u %G 0 MKSTREAM",
+    "XGROUP CREATE %t %G $ MKSTREAM",
+    "XGROUP SETID {s}t %G %k",
+    "XGROUP SETID {s}u %G $ ENTRIESREAD %n",
+    "XGROUP SETID %t %G %r",
+    "XGROUP DESTROY {s}t %G",
+    "XGROUP CREATECONSUMER {s}t %G %c",
+    "XGROUP DELCONSUMER {s}t %G %c",
+    "XREADGROUP GROUP %G %c STREAMS {s}t >",
+    "XREADGROUP GROUP %G %c COUNT 2 STREAMS {s}t >",
+    "XREADGROUP COUNT %n GROUP %G %c STREAMS {s}t {s}u > >",
+    "XREADGROUP GROUP %G %c NOACK COUNT 1 STREAMS {s}u >",
+    "XREADGROUP GROUP %G %c COUNT %n STREAMS {s}t 0",
+    "XREADGROUP GROUP %G %c STREAMS {s}u {s}t > %k",
+    "XREADGROUP GROUP %G %c STREAMS %t >",
+    "XACK {s}t %G %k %k %k",
+    "XACK %t %G %e",
+    "XPENDING {s}t %G",
+    "XPENDING {s}u %G",
+    "XPENDING {s}t %G - + 100",
+    "XPENDING {s}t %G %k (%k %n %c",
+    "XPENDING {s}t %G IDLE 3600000 - + 10",
+    "XCLAIM {s}t %G %c 0 %k %k",
+    "XCLAIM {s}t %G %c 3600000 %k %k FORCE JUSTID",
+    "XCLAIM {s}t %G %c 0 %k %k %k IDLE 7200000 RETRYCOUNT %n FORCE",
+    "XCLAIM {s}t %G %c 0 %k TIME 5 LASTID %k",
+    "XAUTOCLAIM {s}t %G %c 0 %k COUNT %n",
+    "XAUTOCLAIM {s}t %G %c 3600000 - COUNT 1",
+    "XAUTOCLAIM {s}u %G %c 0 (%k JUSTID",
+    "XINFO GROUPS {s}t",
+    "XINFO GROUPS {s}u",
+    "XINFO GROUPS %t",
+    "XINFO CONSUMERS {s}t %G",
+    "XINFO STREAM {s}t",
+    "XINFO STREAM {s}t FULL",
+    "XINFO STREAM {s}u FULL COUNT %n",
+    /* Those of Redis 8 are last. */
+    "XDELEX {s}t IDS 2 %k %k",
+    "XDELEX {s}t DELREF IDS 2 %k %k",
+    "XDELEX {s}t ACKED IDS 3 %k %k %k",
+    "XACKDEL {s}t %G IDS 2 %k %k",
+    "XACKDEL {s}t %G DELREF IDS 1 %k",
+    "XACKDEL {s}t %G ACKED IDS 3 %k %k %k",
+    "XTRIM {s}t MAXLEN %n ACKED",
+    "XTRIM {s}u MINID %k DELREF",
+    "XADD {s}u ACKED MAXLEN 5 %a %f %v",
+};
+#define REDIS_8_TEMPLATES 9
+#define STEPS_PER_MS 8
+
+static const char *const groups[] = {"g", "g", "g", "streams", "\"\""};
+static const char *const consumers[] = {"ann", "bob", "an", "\"\""};
 static const char *const names[] = {"a",    "b",     "c",   "d",  "aa",  "ab",
                                     "\"\"", "1",     "10",  "2",  "B",   "\"a b\"",
                                     "-5",   "\\xff", "abc", "zz", "001", "\"a\\x00b\""};
@@ -269,7 +334,7 @@ static const char *any(struct prng *prng, const char *const *array, size_t count
     return array[prng_below(prng, count)];
 }
 
-static void fill(struct prng *prng, char place, struct buf *out) {
+static void fill(struct prng *prng, char place, uint64_t step, struct buf *out) {
     static const char kinds[] = "hszlt";
     const char *text = NULL;
     switch (place) {
@@ -300,6 +365,17 @@ static void fill(struct prng *prng, char place, struct buf *out) {
     case 'p':
         text = ANY(patterns);
         break;
+    case 'G':
+        text = ANY(groups);
+        break;
+    case 'c':
+        text = ANY(consumers);
+        break;
+    case 'a':
+    case 'k':
+        step = step / STEPS_PER_MS + 10 - (place == 'k' ? prng_below(prng, 10) : 0);
+        buf_printf(out, "%llu-%s", (unsigned long long)step, place == 'k' ? "0" : "*");
+        return;
     case 'g': /* not near each other, so that rounding decides nothing */
         buf_printf(out, "%d.%d %d.%d", (int)prng_below(prng, 340) - 170, (int)prng_below(prng, 99),
                    (int)prng_below(prng, 160) - 80, (int)prng_below(prng, 99));
@@ -315,8 +391,7 @@ static void fill(struct prng *prng, char place, struct buf *out) {
     buf_printf(out, "%s", text);
 }
 
-void random_collection(struct prng *prng, struct buf *out) {
-    const char *template = ANY(templates);
+static void make(struct prng *prng, const char *template, uint64_t step, struct buf *out) {
     int words = 1;
     for (const char *at = template; *at != '\0'; at++) {
         words += *at == ' ';
@@ -330,7 +405,7 @@ void random_collection(struct prng *prng, struct buf *out) {
             buf_printf(out, "%s", prng_chance(prng, 1, 3) ? "" : ANY(spoilers));
             at += strcspn(at, " ") - 1;
         } else if (*at == '%') {
-            fill(prng, *++at, out);
+            fill(prng, *++at, step, out);
         } else {
             buf_printf(out, "%c", *at);
         }
@@ -339,4 +414,15 @@ void random_collection(struct prng *prng, struct buf *out) {
         buf_printf(out, " %s", ANY(spoilers));
     }
     ck_assert_int_eq(buf_append(out, "", 1), RD_OK);
+}
+
+void random_collection(struct prng *prng, struct buf *out) {
+    make(prng, ANY(templates), 0, out);
+}
+
+void random_stream(struct prng *prng, uint64_t step, bool redis_8, struct buf *out) {
+    static const char *const rare[] = {"DEL {s}t", "DEL %t", "SET %t %v", "COPY {s}t {s}u REPLACE"};
+    size_t count = COUNT(stream_templates) - (redis_8 ? 0 : REDIS_8_TEMPLATES);
+    make(prng, prng_chance(prng, 1, 100) ? ANY(rare) : any(prng, stream_templates, count), step,
+         out);
 }

@@ -2,11 +2,17 @@
 #ifndef RD_REDIS_TESTS_RANDOM_COLLECTION_H
 #define RD_REDIS_TESTS_RANDOM_COLLECTION_H
 
+#include <stdbool.h>
+
 #include "base/buf.h"
 #include "base/prng.h"
 
 /* Replaces `out` by a command line with the quoting of redis-cli. Keys, names and values are
  * few, so that commands meet. */
 void random_collection(struct prng *prng, struct buf *out);
+
+/* The same for streams with consumer groups. `step` counts the commands, so that ids keep growing.
+ * `redis_8`: also commands and options that came with that release. */
+void random_stream(struct prng *prng, uint64_t step, bool redis_8, struct buf *out);
 
 #endif

@@ -27,6 +27,15 @@ static struct dot fallback_dot(struct core *core, const struct replica_entry *hi
     return dot;
 }
 
+uint64_t new_object_writer(const struct core *core, const struct replica_entry *hint) {
+    uint64_t incarnation = core->actors.incarnation;
+    if (hint == NULL)
+        return incarnation;
+    const struct hint_owed *owed = replica_owed(hint); /* forgotten when the hint is delivered */
+    bool known = owed->has_own && owed->own.incarnation == incarnation;
+    return known ? incarnation + owed->own.epoch : 0;
+}
+
 /* The stamp of what is written on top of what has `newest`. A read-modify-write makes its as if it
  * had come a request's time earlier: of it and a plain SET that do not know each other the SET is
  * to be the newer, or the next read-modify-write might go on from the wrong one. A value that a SET

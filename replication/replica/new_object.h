@@ -40,4 +40,8 @@ struct change {
 enum rd_err new_object_make(struct core *core, const struct change *change, struct object *object,
                             struct dot *dot);
 
+/* A number for this node as a writer of a key, which it uses only as long as its copy has all that
+ * it wrote under that number; 0: it has none. `hint`: as in struct change. */
+uint64_t new_object_writer(const struct core *core, const struct replica_entry *hint);
+
 #endif

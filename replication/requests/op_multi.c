@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "replication/replica/new_object.h"
 #include "replication/requests/coordinator.h"
 #include "replication/values/varint.h"
 
@@ -328,9 +329,12 @@ static void work_free(struct work *work) {
     free(work);
 }
 
-static enum rd_err see(struct multi *multi, struct replica_entry **entries, struct work *work) {
+static enum rd_err see(const struct core *core, struct multi *multi, struct replica_entry **entries,
+                       struct work *work) {
     enum rd_err err = RD_OK;
     for (size_t i = 0; i < multi->count && err == RD_OK; i++) {
+        struct request *leg = multi->legs[i];
+        leg->rmw->writer = new_object_writer(core, leg->write.standing_in ? entries[i] : NULL);
         err = object_copy(replica_held(entries[i]), &work->views[i]);
         if (err == RD_OK)
             err = object_merge(&work->views[i], &multi->legs[i]->write.seen, NULL);
@@ -471,7 +475,7 @@ static void read_again(struct coordinator *co, struct multi *multi) {
 
 static void go_on(struct coordinator *co, struct multi *multi, struct replica_entry **entries,
                   struct work *work) {
-    enum rd_err err = see(multi, entries, work);
+    enum rd_err err = see(co->core, multi, entries, work);
     enum standing standing = err == RD_OK && multi->out ? look(co, multi, work) : STANDS_BESIDE;
     if (err == RD_OK && standing == STANDS_ALONE && multi->out) {
         succeed(co, multi);

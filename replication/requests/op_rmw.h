@@ -75,6 +75,7 @@ struct rmw {
     uint32_t rounds;            /* writes so far */
     uint32_t stand_ins;         /* fallbacks that counted in one of them, at most */
     uint32_t looks;
+    uint64_t writer; /* new_object_writer, once the own copy is at hand */
     bool
         undoes; /* this round only takes back what the first one wrote: there is nothing to do after all */
     uint64_t round;  /* the number of the last, on the wire */

@@ -26,6 +26,7 @@ enum rd_err op_rmw_fill_place(struct coordinator *co, struct request *head, stru
     if (err != RD_OK)
         return err;
     out->elements = &rmw->elements;
+    rmw->elements.writer = rmw->writer;
     rmw->change = (struct collection_change){.elements = &rmw->elements};
     if (winner == NULL)
         return RD_OK;

@@ -471,8 +471,11 @@ void op_write_loaded(struct coordinator *co, struct request *request, enum rd_er
             give_up_catching(co, request);
         return;
     }
-    if (computes(request) && !op_rmw_prepare(co, request, replica_held(entry)))
-        return;
+    if (computes(request)) {
+        request->rmw->writer = new_object_writer(co->core, op->standing_in ? entry : NULL);
+        if (!op_rmw_prepare(co, request, replica_held(entry)))
+            return;
+    }
     write_round(co, request, entry, NULL);
 }
 

@@ -21,7 +21,7 @@
  *     set     member      empty
  *     zset    member      its score: the 8 bytes of score.h
  *     list    position    the element; position.h says how a position sorts, and makes new ones
- *     stream  id          fields and values; and what outlives them (server/values/stream.h)
+ *     stream  id          fields and values; and what outlives them (stream.h)
  *
  * There is no empty collection: a key with no element is no key, and may become any kind.
  *
@@ -59,6 +59,7 @@ struct element_index {
 struct elements {
     enum kind kind;  /* KIND_STRING: a string is there, and no elements. Free while it has none */
     uint64_t unique; /* given from outside: no other write has it. For positions of lists */
+    uint64_t writer; /* likewise: this write has seen all earlier ones with that number; 0: none */
     bool replaced;   /* elements_clear was called: the changes begin after it */
     /* The rest is private to elements.c. */
     struct element_index living, changes;

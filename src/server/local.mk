@@ -158,7 +158,7 @@ src_server_values_libservervalues_a_SOURCES = \
 	src/server/values/rdb_collection.c src/server/values/rdb_collection.h \
 	src/server/values/rdb_packed.c src/server/values/rdb_packed.h \
 	src/server/values/rdb_string.c src/server/values/rdb_string.h \
-	src/server/values/stream.c src/server/values/stream.h \
+	src/server/values/stream_text.c src/server/values/stream_text.h \
 	src/server/values/stream_read.h \
 	src/server/values/value.c src/server/values/value.h \
 	src/server/values/value_bitfield.c \
@@ -178,6 +178,9 @@ src_server_values_libservervalues_a_SOURCES = \
 	src/server/values/value_simple.c \
 	src/server/values/value_sort.c \
 	src/server/values/value_stream.c \
+	src/server/values/value_stream_group.c \
+	src/server/values/value_stream_info.c \
+	src/server/values/value_stream_pending.c \
 	src/server/values/value_stream_read.c \
 	src/server/values/value_strings.c \
 	src/server/values/value_waiting.c \

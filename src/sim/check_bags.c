@@ -153,9 +153,7 @@ static bool check_copies(struct world *world, const struct blob *key, char text[
     return same;
 }
 
-/* True if the plan destroys what an acknowledgement may rest on, or deletes what these requests
- * know nothing of. */
-static bool destroys(const struct plan *plan) {
+bool judge_destroys(const struct plan *plan) {
     bool any = plan->request_weights[REQUEST_FLUSH] > 0;
     for (int i = PLAN_DESTROYING_FAULTS; i < FAULT_KINDS && plan->fault_mean_us > 0; i++) {
         any |= plan->fault_weights[i] > 0;
@@ -173,7 +171,8 @@ bool check_bags(struct world *world, const struct plan *plan, size_t ops, uint32
                       .removed = mem_zero((ops + 1) * sizeof *bag.removed),
                       .there = mem_zero((ops + 1) * sizeof *bag.there)};
     count_all(&bag, &last->object);
-    bool good = (destroys(plan) || check_requests(&bag, text)) && check_copies(world, key, text);
+    bool good =
+        (judge_destroys(plan) || check_requests(&bag, text)) && check_copies(world, key, text);
     free(bag.removed);
     free(bag.there);
     blob_unref(key);

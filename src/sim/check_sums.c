@@ -44,12 +44,17 @@ static bool homes_alone(const struct plan *plan, const struct history *history, 
     return true;
 }
 
+bool judge_is_calm(const struct plan *plan, const struct history *history, size_t ops,
+                   const struct blob *key) {
+    return sums_is_calm(plan) && plan->request_weights[REQUEST_FLUSH] == 0 &&
+           homes_alone(plan, history, ops, key);
+}
+
 bool check_sums(const struct plan *plan, const struct history *history, size_t ops,
                 const struct blob *key, const struct op *last, char text[160]) {
     uint32_t *counts = mem_zero((ops + 1) * sizeof *counts);
     const struct sibling *winner = object_winner(&last->object, UINT64_MAX / 2);
-    bool calm = sums_is_calm(plan) && plan->request_weights[REQUEST_FLUSH] == 0 &&
-                homes_alone(plan, history, ops, key);
+    bool calm = judge_is_calm(plan, history, ops, key);
     bool fine = winner == NULL || count(winner->value, counts, ops);
     snprintf(text, 160, "a sum holds what nobody added");
     for (size_t i = 0; i < ops && fine; i++) {

@@ -18,6 +18,7 @@
 #include "sim/check_kept.h"
 #include "sim/check_left.h"
 #include "sim/faults.h"
+#include "sim/feeds.h"
 #include "sim/judge.h"
 #include "sim/mem.h"
 #include "sim/releases.h"
@@ -387,6 +388,22 @@ static void judge_bags(struct run *run) {
     }
 }
 
+static void judge_feed(struct run *run) {
+    size_t ops = world_history(run->world)->count;
+    if (!fine(run) || run->plan.beyond || run->plan.request_weights[REQUEST_EDIT] == 0) {
+        return;
+    }
+    struct blob *key = mem_blob(FEEDS_KEY, strlen(FEEDS_KEY));
+    char text[160];
+    struct left left = left_look(run->world, key, false);
+    const struct op *last = left_is_unreadable(&left) ? NULL : read_all(run, key, 0);
+    if (last != NULL && !check_feed(&run->plan, world_history(run->world), ops, last, text)) {
+        violated(run, text);
+    }
+    object_free(&left.merged);
+    blob_unref(key);
+}
+
 static void judge_sums(struct run *run) {
     size_t ops = world_history(run->world)->count;
     for (uint32_t i = 0; i < SUMS_KEYS && fine(run) && !run->plan.beyond; i++) {
@@ -414,6 +431,7 @@ static void judge_all(struct run *run) {
                                              .history = world_history(run->world),
                                              .losses = faults_losses(run->faults)});
     judge_sums(run);
+    judge_feed(run);
     judge_bags(run);
     check_husks(run->world, &run->plan, &run->violation);
     check_reaped(run->world, &run->plan, &run->violation);

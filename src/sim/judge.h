@@ -143,6 +143,20 @@ bool check_sums(const struct plan *plan, const struct history *history, size_t o
 bool check_bags(struct world *world, const struct plan *plan, size_t ops, uint32_t i,
                 const struct op *last, char text[160]);
 
+/* True if the plan destroys what an acknowledgement may rest on, or deletes what these requests
+ * know nothing of. */
+bool judge_destroys(const struct plan *plan);
+
+/* True if each read-modify-write of the key has seen all that were acknowledged before it. */
+bool judge_is_calm(const struct plan *plan, const struct history *history, size_t ops,
+                   const struct blob *key);
+
+/* check_feeds.c: the same for the stream and its consumer group (sim/feeds.h): no entry is lost or
+ * skipped, no delivery or acknowledgement is forgotten, and in a calm run no entry is delivered
+ * twice. */
+bool check_feed(const struct plan *plan, const struct history *history, size_t ops,
+                const struct op *last, char text[160]);
+
 /* check_scan.c: each scan that went through returned every key that was there all the time, and none
  * that was surely gone. */
 void check_scans(struct judge *judge, const struct history *history);

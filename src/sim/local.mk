@@ -4,6 +4,7 @@ noinst_LIBRARIES += src/sim/libsim.a
 src_sim_libsim_a_SOURCES = \
 	src/sim/adopting.c src/sim/adopting.h \
 	src/sim/bags.c src/sim/bags.h \
+	src/sim/check_feeds.c src/sim/feeds.c src/sim/feeds.h src/sim/scenario_streams.c \
 	src/sim/check_accepted.c src/sim/check_acknowledged.c \
 	src/sim/check_adopted.c src/sim/check_adopted.h \
 	src/sim/check_antientropy.c src/sim/check_bags.c \

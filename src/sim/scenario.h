@@ -49,6 +49,13 @@ void scenario_twins(struct cluster *c);
 void scenario_two_pops_leave_no_trace(struct cluster *c);
 void scenario_delta_meets_an_older_copy(struct cluster *c);
 
+/* scenario_streams.c: consumer groups. */
+void scenario_group_delivers_once(struct cluster *c);
+void scenario_entries_behind_the_cursor(struct cluster *c);
+void scenario_entries_of_fallbacks(struct cluster *c);
+void scenario_acknowledgements_converge(struct cluster *c);
+void scenario_rewind_beside_a_reader(struct cluster *c);
+
 /* scenario_rmw.c: read-modify-writes. */
 void scenario_rmw_on_a_stale_home(struct cluster *c);
 void scenario_rmw_two_coordinators(struct cluster *c);

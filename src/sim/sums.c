@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "sim/bags.h"
+#include "sim/feeds.h"
 #include "sim/mem.h"
 
 static enum rd_err set_if_absent(const struct rmw_input *in, struct rmw_output *out) {
@@ -60,6 +61,9 @@ enum rd_err sums_compute(void *arg, const struct rmw_input *in, struct rmw_outpu
     (void)arg;
     if (in->places == NULL && bags_is_order(in->order)) {
         return bags_compute(in, out);
+    }
+    if (in->places == NULL && feeds_is_order(in->order)) {
+        return feeds_compute(in, out);
     }
     if (in->places != NULL) {
         return append_to_all(in, out);

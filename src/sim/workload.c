@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "sim/bags.h"
+#include "sim/feeds.h"
 #include "sim/mem.h"
 #include "sim/sums.h"
 
@@ -338,6 +339,33 @@ static void edit(struct workload *workload, uint32_t i) {
     send(workload, i, &request);
 }
 
+/* What the first entry holds that a recent read of the feed was given; 0: there is none. */
+static uint64_t draw_delivered(struct workload *workload) {
+    const struct history *history = world_history(workload->world);
+    uint64_t skip = prng_below(&workload->prng, 4);
+    for (size_t i = history->count; i > 0; i--) {
+        const struct op *op = history->ops[i - 1];
+        if (op->result != NULL && op->result->len > 0 && feeds_is_order(op->value) &&
+            op->value->bytes[1] == '>' && skip-- == 0) {
+            return feeds_number((struct resp_slice){op->result->bytes, op->result->len});
+        }
+    }
+    return 0;
+}
+
+/* Adds to the stream, reads it for its group, or acknowledges an entry. */
+static void feed(struct workload *workload, uint32_t i) {
+    static const char signs[] = "++++>>!-";
+    char text[32], sign = signs[prng_below(&workload->prng, sizeof signs - 1)];
+    uint64_t number = sign == '+' || sign == '>' ? world_history(workload->world)->count + 1
+                                                 : draw_delivered(workload);
+    int len = snprintf(text, sizeof text, "~%c%llu", sign, (unsigned long long)number);
+    struct op request = {.kind = CLIENT_RMW,
+                         .key = mem_blob(FEEDS_KEY, sizeof FEEDS_KEY - 1),
+                         .value = mem_blob(text, (size_t)len)};
+    send(workload, i, &request);
+}
+
 /* Asks for the page behind the last good one, perhaps of another node. */
 static void walk(struct workload *workload, uint32_t i) {
     struct client *client = &workload->clients[i];
@@ -468,6 +496,8 @@ void workload_event(struct workload *workload, const struct sim_event *event) {
     }
     if (kind == REQUEST_APPEND) {
         append(workload, i);
+    } else if (kind == REQUEST_EDIT && prng_chance(&workload->prng, 1, 3)) {
+        feed(workload, i);
     } else if (kind == REQUEST_EDIT) {
         edit(workload, i);
     } else if (kind == REQUEST_SCAN || kind == REQUEST_FLUSH) {

@@ -130,6 +130,7 @@ START_TEST(finds_keys) {
         {"dynset k v context x", 1, 1, 1},
         {"cluster keyslot a", 0, 0, 0},
         {"xread count 2 streams a b 0 0", 4, 1, 2},
+        {"xreadgroup noack group streams c streams a >", 6, 1, 1},
         {"xread streams streams 0", 2, 1, 1},
         {"xread streams a b 0", 0, 1, 0},
     };

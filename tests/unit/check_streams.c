@@ -1,10 +1,17 @@
-/* server/values/stream: ids as Redis reads them, and streams to which two sides of a partition have
- * added. */
+/* Streams: ids as Redis reads them, what two sides of a partition make of a stream and its groups,
+ * and what a stream costs. */
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "base/prng.h"
+#include "replication/values/bundle.h"
 #include "replication/values/collection.h"
-#include "server/values/collection_values.h"
-#include "server/values/stream.h"
+#include "resp/words.h"
+#include "server/commands/stream_rows.h"
+#include "server/table/command_table.h"
+#include "server/values/stream_text.h"
 #include "tests/lib/run.h"
 #include "tests/unit/must.h"
 
@@ -13,48 +20,63 @@
 struct side {
     struct object object;
     uint64_t actor, now_ms;
+    uint64_t restarts; /* each makes it another writer */
+    struct buf reply;
 };
 
-static struct resp_slice slice(const char *text) {
-    return (struct resp_slice){(const uint8_t *)text, strlen(text)};
+static void free_side(struct side *side) {
+    object_free(&side->object);
+    buf_free(&side->reply);
 }
 
-/* Runs a command on what the side holds, and writes what it makes of that. */
-static void run(struct side *side, value_fn *fn, const char *const *words, size_t count,
-                struct buf *reply) {
-    struct resp_slice argv[MOST_WORDS];
+static void compute(struct side *side, const struct resp_words *words, struct elements *elements) {
+    const struct command *parent;
+    const struct command *row = command_resolve(&stream_rows, words->items, words->count, &parent);
+    struct rmw_place place = {.elements = elements}, *places = &place;
+    struct value_op op = {.argv = words->items,
+                          .argc = words->count,
+                          .name = row->name,
+                          .now_ms = side->now_ms,
+                          .places = &places,
+                          .place_count = 1,
+                          .elements = elements};
+    buf_truncate(&side->reply, 0);
+    MUST(value_run(row->value, &op, 2, &side->reply) == RD_OK);
+    MUST(buf_append(&side->reply, "", 1) == RD_OK);
+}
+
+/* Runs a command on what the side holds, and writes what it makes of that. Returns the reply, which
+ * is good until the next one. */
+__attribute__((format(printf, 2, 3))) static const char *run(struct side *side, const char *format,
+                                                             ...) {
     const struct actor actor = {side->actor, 0};
     struct dot dot = {actor, version_get(&side->object.version, &actor) + 1}, last;
+    struct resp_words words = {0};
     struct elements elements;
-    for (size_t i = 0; i < count; i++) {
-        argv[i] = slice(words[i]);
-    }
+    char line[200];
+    va_list args;
+    va_start(args, format);
+    vsnprintf(line, sizeof line, format, args);
+    va_end(args);
+    MUST(resp_words_split(&words, (const uint8_t *)line, strlen(line), MOST_WORDS) == RD_OK);
     side->now_ms++;
     const struct sibling *winner = object_winner(&side->object, side->now_ms);
     MUST(collection_read(&side->object, winner, side->now_ms, side->actor << 32 | side->now_ms,
                          &elements) == RD_OK);
-    struct value_op op = {.argv = argv,
-                          .argc = count,
-                          .name = words[0],
-                          .now_ms = side->now_ms,
-                          .elements = &elements};
-    buf_truncate(reply, 0);
-    MUST(value_run(fn, &op, 2, reply) == RD_OK);
-    MUST(buf_append(reply, "", 1) == RD_OK);
+    elements.writer = side->actor << 32 | side->restarts;
+    compute(side, &words, &elements);
     if (elements_change_count(&elements) > 0) {
         const struct collection_change change = {.elements = &elements};
         MUST(collection_write(&side->object, &change, &dot, side->now_ms, side->now_ms, &last) ==
              RD_OK);
     }
     elements_free(&elements);
+    resp_words_free(&words);
+    return (const char *)buf_data(&side->reply);
 }
 
-#define RUN(side, fn, reply, ...)                                                                  \
-    run(side, fn, (const char *const[]){__VA_ARGS__},                                              \
-        sizeof((const char *const[]){__VA_ARGS__}) / sizeof(char *), reply)
-
-static void must_reply(const struct buf *reply, const char *text) {
-    ck_assert_str_eq((const char *)buf_data(reply), text);
+static void expect(const char *reply, const char *text) {
+    ck_assert_str_eq(reply, text);
 }
 
 /* Both know afterwards what either has written. */
@@ -76,65 +98,162 @@ static struct stream_state state_of(const struct side *side, uint32_t *states) {
 
 START_TEST(entries_of_both_sides_stay_in_one_order) {
     struct side a = {.actor = 1, .now_ms = 1000}, b = {.actor = 2, .now_ms = 1000};
-    struct buf reply = {0};
     uint32_t states;
-    RUN(&a, value_xadd, &reply, "xadd", "s", "1-0", "f", "both");
+    run(&a, "xadd s 1-0 f both");
     meet(&a, &b);
-    RUN(&a, value_xadd, &reply, "xadd", "s", "2-0", "f", "a");
-    RUN(&a, value_xadd, &reply, "xadd", "s", "4-0", "f", "a");
-    RUN(&b, value_xadd, &reply, "xadd", "s", "3-0", "f", "b");
-    RUN(&b, value_xadd, &reply, "xadd", "s", "5-0", "f", "b");
-    RUN(&b, value_xdel, &reply, "xdel", "s", "5-0");
+    run(&a, "xadd s 2-0 f a");
+    run(&a, "xadd s 4-0 f a");
+    run(&b, "xadd s 3-0 f b");
+    run(&b, "xadd s 5-0 f b");
+    run(&b, "xdel s 5-0");
     meet(&a, &b);
-    RUN(&a, value_xrange, &reply, "xrange", "s", "2", "+");
-    must_reply(&reply, "*3\r\n*2\r\n$3\r\n2-0\r\n*2\r\n$1\r\nf\r\n$1\r\na\r\n"
-                       "*2\r\n$3\r\n3-0\r\n*2\r\n$1\r\nf\r\n$1\r\nb\r\n"
-                       "*2\r\n$3\r\n4-0\r\n*2\r\n$1\r\nf\r\n$1\r\na\r\n");
+    expect(run(&a, "xrange s 2 +"), "*3\r\n*2\r\n$3\r\n2-0\r\n*2\r\n$1\r\nf\r\n$1\r\na\r\n"
+                                    "*2\r\n$3\r\n3-0\r\n*2\r\n$1\r\nf\r\n$1\r\nb\r\n"
+                                    "*2\r\n$3\r\n4-0\r\n*2\r\n$1\r\nf\r\n$1\r\na\r\n");
     struct stream_state state = state_of(&b, &states);
     ck_assert_uint_eq(states, 2);
     ck_assert_uint_eq(state.last.ms, 5); /* though that entry is gone */
     ck_assert_uint_eq(state.deleted.ms, 5);
-    RUN(&a, value_xadd, &reply, "xadd", "s", "5-0", "f", "again");
-    MUST(buf_data(&reply)[0] == '-');
-    RUN(&a, value_xadd, &reply, "xadd", "s", "6-0", "f", "new");
-    must_reply(&reply, "$3\r\n6-0\r\n");
+    MUST(run(&a, "xadd s 5-0 f again")[0] == '-');
+    expect(run(&a, "xadd s 6-0 f new"), "$3\r\n6-0\r\n");
     (void)state_of(&a, &states);
     ck_assert_uint_eq(states, 1);
-    object_free(&a.object);
-    object_free(&b.object);
-    buf_free(&reply);
+    free_side(&a);
+    free_side(&b);
 }
 END_TEST
 
 /* In the same milliseconds, as the clocks of two nodes have them. */
 START_TEST(ids_of_both_sides_differ) {
     struct side a = {.actor = 1, .now_ms = 1000}, b = {.actor = 2, .now_ms = 1000};
-    struct buf reply = {0};
     for (int i = 0; i < 100; i++) {
-        RUN(&a, value_xadd, &reply, "xadd", "s", "*", "f", "a");
-        RUN(&b, value_xadd, &reply, "xadd", "s", "*", "f", "b");
+        run(&a, "xadd s * f a");
+        run(&b, "xadd s * f b");
     }
     meet(&a, &b);
-    RUN(&a, value_xlen, &reply, "xlen", "s");
-    must_reply(&reply, ":200\r\n");
-    object_free(&a.object);
-    object_free(&b.object);
-    buf_free(&reply);
+    expect(run(&a, "xlen s"), ":200\r\n");
+    free_side(&a);
+    free_side(&b);
 }
 END_TEST
 
 START_TEST(a_stream_outlives_its_entries) {
     struct side side = {.actor = 1, .now_ms = 1000};
-    struct buf reply = {0};
-    RUN(&side, value_xadd, &reply, "xadd", "s", "7-7", "f", "v");
-    RUN(&side, value_xtrim, &reply, "xtrim", "s", "maxlen", "0");
-    must_reply(&reply, ":1\r\n");
-    RUN(&side, value_xlen, &reply, "xlen", "s");
-    must_reply(&reply, ":0\r\n");
-    RUN(&side, value_xadd, &reply, "xadd", "s", "7-*", "f", "v");
-    must_reply(&reply, "$3\r\n7-8\r\n");
-    object_free(&side.object);
-    buf_free(&reply);
+    run(&side, "xadd s 7-7 f v");
+    expect(run(&side, "xtrim s maxlen 0"), ":1\r\n");
+    expect(run(&side, "xlen s"), ":0\r\n");
+    expect(run(&side, "xadd s 7-* f v"), "$3\r\n7-8\r\n");
+    free_side(&side);
+}
+END_TEST
+
+#define SIDES 3
+#define STEPS 400
+
+/* Counts the entries in a reply by the numbers that they hold, "n<number>". */
+static void count_entries(const char *reply, unsigned counts[STEPS]) {
+    for (const char *at = reply; (at = strstr(at, "\r\nn")) != NULL; at++) {
+        counts[strtoul(at + 3, NULL, 10)]++;
+    }
+}
+
+/* Three sides add, read and restart, and at times one hears from another. Each side knows which
+ * entries it has heard of and which were delivered as far as it knows. A read must deliver only
+ * what is in the first set and not in the second; one without COUNT must deliver all of that. */
+START_TEST(a_group_delivers_exactly_what_it_has_not) {
+    struct side sides[SIDES];
+    unsigned known[SIDES][STEPS] = {{0}}, delivered[SIDES][STEPS] = {{0}};
+    struct prng prng;
+    prng_seed(&prng, (uint64_t)_i);
+    for (unsigned i = 0; i < SIDES; i++) {
+        sides[i] = (struct side){.actor = i + 1, .now_ms = 1000 + prng_below(&prng, 50)};
+        expect(run(&sides[i], "xgroup create s g $ mkstream"), "+OK\r\n");
+    }
+    for (unsigned step = 0; step < STEPS; step++) {
+        uint64_t i = prng_below(&prng, SIDES), other = (i + 1 + step % 2) % SIDES;
+        uint64_t drawn = prng_below(&prng, 20);
+        struct side *side = &sides[i];
+        unsigned got[STEPS] = {0};
+        if (drawn < 9) {
+            side->restarts += drawn == 0;
+            known[i][step] = run(side, "xadd s * f n%u", step)[0] == '$';
+        } else if (drawn < 12) {
+            MUST(object_merge(&side->object, &sides[other].object, NULL) == RD_OK);
+        } else {
+            count_entries(run(side, "xreadgroup group g c count %d streams s >", (int)drawn % 4),
+                          got);
+        }
+        for (unsigned n = 0; n < STEPS; n++) {
+            bool hears = drawn >= 9 && drawn < 12, all = drawn >= 12 && drawn % 4 == 0;
+            known[i][n] |= hears && known[other][n];
+            delivered[i][n] |= hears && delivered[other][n];
+            delivered[i][n] += got[n];
+            MUST(all ? delivered[i][n] == known[i][n] : delivered[i][n] <= known[i][n]);
+        }
+    }
+    for (unsigned i = 0; i < SIDES; i++) {
+        free_side(&sides[i]);
+    }
+}
+END_TEST
+
+/* The entry of the other side stands behind the group's last id. */
+START_TEST(an_entry_that_is_due_counts_as_such) {
+    struct side a = {.actor = 1, .now_ms = 1000}, b = {.actor = 2, .now_ms = 1000};
+    run(&a, "xgroup create s g 0 mkstream");
+    meet(&a, &b);
+    run(&b, "xadd s 1 f b");
+    run(&a, "xadd s 2 f a");
+    run(&a, "xreadgroup group g c noack streams s >");
+    meet(&a, &b);
+    MUST(strstr(run(&a, "xinfo groups s"), "lag\r\n:1\r\n") != NULL);
+    expect(run(&a, "xdelex s acked ids 1 1"), "*1\r\n:2\r\n");
+    expect(run(&a, "xtrim s maxlen 0 acked"), ":1\r\n");
+    MUST(strstr(run(&a, "xreadgroup group g c streams s >"), "1-0") != NULL);
+    MUST(strstr(run(&a, "xinfo groups s"), "lag\r\n:0\r\n") != NULL);
+    expect(run(&a, "xtrim s maxlen 0 acked"), ":0\r\n");
+    expect(run(&a, "xtrim s maxlen 0 delref"), ":1\r\n");
+    expect(run(&a, "xack s g 1"), ":0\r\n");
+    free_side(&a);
+    free_side(&b);
+}
+END_TEST
+
+/* What Redis 7.0, which the other tests compare with, does not have. */
+START_TEST(consumers_are_as_in_redis_7_2) {
+    struct side side = {.actor = 1, .now_ms = 1000};
+    run(&side, "xgroup create s g 0 mkstream");
+    expect(run(&side, "xreadgroup group g c streams s >"), "*-1\r\n");
+    MUST(strstr(run(&side, "xinfo consumers s g"), "idle\r\n:1\r\n$8\r\ninactive\r\n:-1") != NULL);
+    run(&side, "xadd s 5 f v");
+    run(&side, "xreadgroup group g c streams s >");
+    side.now_ms += 100;
+    run(&side, "xreadgroup group g c streams s >");
+    MUST(strstr(run(&side, "xinfo consumers s g"), "idle\r\n:1\r\n$8\r\ninactive\r\n:102") != NULL);
+    expect(run(&side, "xclaim s g d 104 5 justid"), "*0\r\n");
+    expect(run(&side, "xclaim s g d 104 5 justid"), "*1\r\n$3\r\n5-0\r\n");
+    expect(run(&side, "xackdel s g acked ids 2 5 6"), "*2\r\n:1\r\n:-1\r\n");
+    MUST(strstr(run(&side, "xsetid s 4"), "current max_deleted_entry_id") != NULL);
+    free_side(&side);
+}
+END_TEST
+
+/* Entries pass through a stream of ten, and through its group; the writer changes all the time. */
+START_TEST(a_trimmed_stream_costs_what_it_holds) {
+    struct side side = {.actor = 1, .now_ms = 1000};
+    uint64_t early_bytes = 0;
+    unsigned total = test_long() ? 1000000 : 5000;
+    run(&side, "xgroup create s g 0 mkstream");
+    for (unsigned i = 1; i <= total; i++) {
+        side.restarts += i % 4 == 0;
+        run(&side, "xadd s maxlen 10 %u f v", i);
+        run(&side, "xreadgroup group g c streams s >");
+        MUST(strcmp(run(&side, "xack s g %u", i), ":1\r\n") == 0);
+        early_bytes = i == 200 ? side.object.bundle->row->len : early_bytes;
+    }
+    ck_assert_uint_eq(side.object.count, 10 + 3); /* state, cursor, consumer */
+    ck_assert_uint_le(side.object.bundle->row->len, early_bytes + 100); /* longer varints */
+    free_side(&side);
 }
 END_TEST
 
@@ -156,8 +275,9 @@ START_TEST(ids_are_read_as_redis_does) {
                  {"five", false, 0, 0}};
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct stream_id id;
-        ck_assert_msg(stream_id_parse(slice(cases[i].text), 9, &id, NULL) == cases[i].good, "%s",
-                      cases[i].text);
+        ck_assert_msg(stream_id_parse(resp_slice_text(cases[i].text), 9, &id, NULL) ==
+                          cases[i].good,
+                      "%s", cases[i].text);
         ck_assert(!cases[i].good || (id.ms == cases[i].ms && id.seq == cases[i].seq));
     }
 }
@@ -166,9 +286,14 @@ END_TEST
 static Suite *make_suite(void) {
     Suite *suite = suite_create("streams");
     TCase *tcase = tcase_create("streams");
+    tcase_set_timeout(tcase, 300);
     tcase_add_test(tcase, entries_of_both_sides_stay_in_one_order);
     tcase_add_test(tcase, ids_of_both_sides_differ);
     tcase_add_test(tcase, a_stream_outlives_its_entries);
+    tcase_add_loop_test(tcase, a_group_delivers_exactly_what_it_has_not, 0, test_share(10));
+    tcase_add_test(tcase, an_entry_that_is_due_counts_as_such);
+    tcase_add_test(tcase, consumers_are_as_in_redis_7_2);
+    tcase_add_test(tcase, a_trimmed_stream_costs_what_it_holds);
     tcase_add_test(tcase, ids_are_read_as_redis_does);
     suite_add_tcase(suite, tcase);
     return suite;

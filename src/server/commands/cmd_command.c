@@ -199,6 +199,10 @@ enum call_progress cmd_slowlog_help(struct call *call) {
     return help(call, "slowlog");
 }
 
+enum call_progress cmd_xgroup_help(struct call *call) {
+    return help(call, "xgroup");
+}
+
 enum call_progress cmd_xinfo_help(struct call *call) {
     return help(call, "xinfo");
 }

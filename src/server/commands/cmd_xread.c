@@ -1,8 +1,11 @@
-/* XREAD, with BLOCK, too.
+/* XREAD and XREADGROUP, with BLOCK, too.
  *
  * Whoever waits asks a home of the streams again and again, the pauses growing from FIRST_PAUSE_MS
  * to LONGEST_PAUSE_MS. It takes nothing, so any number may read one stream, and an answer that is
  * lost does no harm. "$" is looked up once, at first, and is an id from then on.
+ *
+ * XREADGROUP does take something. So while it waits it only peeks (stream_read.h), and sends the
+ * command itself when there is something. If the answer to that is lost the client is told.
  *
  * Invariant: either one request is under way, or the timer runs. */
 #include <event2/event.h>
@@ -17,18 +20,19 @@
 #include "server/commands/exec_reply.h"
 #include "server/driver.h"
 #include "server/server.h"
-#include "server/values/stream.h"
 #include "server/values/stream_read.h"
+#include "server/values/stream_text.h"
 
 #define FIRST_PAUSE_MS 20
 #define LONGEST_PAUSE_MS 200
 
-enum part { PART_LAST_ID, PART_READ };
+enum part { PART_LAST_ID, PART_PEEK, PART_READ };
 
 struct waiting {
     struct call *call;
     struct stream_read read;
     struct resp_slice *argv;     /* owned: the command, with ids instead of "$" */
+    struct resp_slice *peek;     /* owned: XREADGROUP with the option to peek; else NULL */
     char (*ids)[STREAM_ID_TEXT]; /* owned: of each stream, where it was "$" */
     size_t known;                /* so many streams have an id */
     struct event *timer;         /* owned */
@@ -45,6 +49,7 @@ static void free_waiting(void *state) {
         event_free(waiting->timer);
     }
     free(waiting->argv);
+    free(waiting->peek);
     free(waiting->ids);
     free(waiting);
 }
@@ -80,8 +85,8 @@ static void end_wait(struct call *call, enum wait_end why) {
 /* ---- asking ------------------------------ */
 
 /* Asks for the last id of the next stream that is to be read from "$" on, or, if there is none,
- * for entries. */
-static enum call_progress ask(struct waiting *waiting) {
+ * for entries; `peeks`: only whether there are any. */
+static enum call_progress ask(struct waiting *waiting, bool peeks) {
     struct call *call = waiting->call;
     const struct stream_read *read = &waiting->read;
     const struct resp_slice *ids = &waiting->argv[read->keys_at + read->streams];
@@ -96,6 +101,8 @@ static enum call_progress ask(struct waiting *waiting) {
                                           {(const uint8_t *)"stream", 6},
                                           waiting->argv[read->keys_at + waiting->known]};
         err = cmd_value_send(call, PART_LAST_ID, argv, 3, &request);
+    } else if (peeks) {
+        err = cmd_value_send(call, PART_PEEK, waiting->peek, call->argc + 1, &request);
     } else {
         err = cmd_value_send(call, PART_READ, waiting->argv, call->argc, &request);
     }
@@ -112,16 +119,22 @@ static void on_timer(evutil_socket_t fd, short what, void *arg) {
     (void)fd;
     (void)what;
     bool over = waiting->end_us != 0 && now_us(waiting->call) >= waiting->end_us;
-    if ((over ? end(waiting) : ask(waiting)) == CALL_DONE) {
+    if ((over ? end(waiting) : ask(waiting, waiting->peek != NULL)) == CALL_DONE) {
         call_end(waiting->call);
     }
+}
+
+/* True if the client still waits for entries. */
+static bool is_wanted(const struct waiting *waiting) {
+    const struct client *client = waiting->call->client;
+    return waiting->end == WAIT_GOES_ON && client != NULL && !client->ended;
 }
 
 /* There was nothing: asks again after a pause. */
 static enum call_progress pause(struct waiting *waiting) {
     struct call *call = waiting->call;
     uint64_t now = now_us(call), pause_us = waiting->pause_ms * 1000;
-    if (waiting->end != WAIT_GOES_ON || call->client == NULL || call->client->ended) {
+    if (!is_wanted(waiting)) {
         return end(waiting);
     }
     if (waiting->end_us != 0 && now + pause_us > waiting->end_us) {
@@ -165,22 +178,26 @@ static enum call_progress on_reply(struct call *call, uint32_t part, struct clie
     struct waiting *waiting = call->state;
     struct resp_slice reply = cmd_value_reply(answer);
     waiting->asks = false;
-    if (answer->err != RD_OK && waiting->waits) {
+    bool may_have_taken = answer->err == RD_EUNKNOWN && part == PART_READ && waiting->peek != NULL;
+    if (answer->err != RD_OK && waiting->waits && !may_have_taken) {
         return pause(waiting); /* that may pass */
     }
     if (answer->err != RD_OK) {
         leave(waiting);
-        return answer->err == RD_EUNKNOWN /* what a write would be told */
+        return answer->err == RD_EUNKNOWN && !may_have_taken /* what a write would be told */
                    ? call_fail(call, RD_ENOQUORUM, "the replicas did not answer in time")
                    : call_fail(call, answer->err, answer->text);
     }
     bool wrong = resp_slice_begins(reply, "-WRONGTYPE");
     if (part == PART_LAST_ID && !wrong) {
         take_last_id(waiting, reply);
-        return waiting->end == WAIT_GOES_ON ? ask(waiting) : end(waiting);
+        return waiting->end == WAIT_GOES_ON ? ask(waiting, false) : end(waiting);
     }
     if (resp_slice_begins(reply, "*-1") || resp_slice_begins(reply, "_")) {
         return pause(waiting);
+    }
+    if (part == PART_PEEK && !resp_slice_begins(reply, "-")) {
+        return is_wanted(waiting) ? ask(waiting, false) : end(waiting);
     }
     leave(waiting);
     resp_write_raw(call_reply(call), reply.data, reply.len);
@@ -188,6 +205,17 @@ static enum call_progress on_reply(struct call *call, uint32_t part, struct clie
 }
 
 /* ---- the command ------------------------------ */
+
+/* The command with the option to peek, to be freed; NULL without memory. */
+static struct resp_slice *make_peek(const struct call *call) {
+    struct resp_slice *argv = malloc((call->argc + 1) * sizeof *argv);
+    if (argv != NULL) {
+        argv[0] = call->argv[0];
+        argv[1] = resp_slice_text(STREAM_READ_PEEK);
+        memcpy(argv + 2, call->argv + 1, (call->argc - 1) * sizeof *argv);
+    }
+    return argv;
+}
 
 static bool begin(struct waiting *waiting) {
     struct call *call = waiting->call;
@@ -198,15 +226,17 @@ static bool begin(struct waiting *waiting) {
     waiting->argv = malloc(call->argc * sizeof *waiting->argv);
     waiting->ids = calloc(read->streams, sizeof *waiting->ids);
     waiting->timer = evtimer_new(call_server(call)->base, on_timer, waiting);
+    waiting->peek = read->group_at != 0 ? make_peek(call) : NULL;
     waiting->pause_ms = FIRST_PAUSE_MS;
     if (read->timeout_ms != 0) {
         waiting->end_us = now_us(call) + (uint64_t)read->timeout_ms * 1000;
     }
-    if (waiting->argv == NULL || waiting->ids == NULL || waiting->timer == NULL) {
+    if (waiting->argv == NULL || waiting->ids == NULL || waiting->timer == NULL ||
+        (read->group_at != 0 && waiting->peek == NULL)) {
         return false;
     }
     memcpy(waiting->argv, call->argv, call->argc * sizeof *waiting->argv);
-    call_note_bytes(call, sizeof *waiting + call->argc * sizeof *waiting->argv +
+    call_note_bytes(call, sizeof *waiting + 2 * call->argc * sizeof *waiting->argv +
                               read->streams * sizeof *waiting->ids);
     return true;
 }
@@ -238,5 +268,5 @@ enum call_progress cmd_xread(struct call *call) {
         return call_fail(call, RD_ENOMEM, NULL);
     }
     call->end_wait = end_wait;
-    return ask(waiting);
+    return ask(waiting, false);
 }

@@ -214,7 +214,7 @@ static void write_streams_spec(const struct command *row, struct resp_writer *w)
     resp_write_text(w, "keyword");
     resp_write_text(w, "STREAMS");
     resp_write_text(w, "startfrom");
-    resp_write_int(w, 1);
+    resp_write_int(w, -row->arity - 3); /* in its shortest form STREAMS, a key and an id are last */
     resp_write_text(w, "find_keys");
     resp_write_map(w, 2);
     resp_write_text(w, "type");

@@ -213,6 +213,11 @@ static const struct command_note notes[] = {
     {"xread", ONE_SLOT " Whoever waits has a new entry a fifth of a second later at most. What "
                        "repair brings from the other side of a partition may have a lower id than "
                        "the last one read: see [Streams](types.md#streams)."},
+    {"xreadgroup",
+     ONE_SLOT " During a partition both sides may deliver the same entry; afterwards the group "
+              "delivers what it has missed, also with lower ids: see [Consumer "
+              "groups](types.md#consumer-groups). With the option `PEEK`, which Redis does not "
+              "have, it only names the streams that have entries to deliver."},
     {"xtrim", "`~` trims exactly, too."},
     {"zdiff", ONE_SLOT},
     {"zdiffstore", ONE_SLOT},
@@ -231,10 +236,6 @@ static const struct command_absence absences[] = {
     {"HyperLogLogs", "pfadd pfcount pfdebug pfmerge pfselftest",
      "Not yet: they need a merge of their own, so that concurrent changes do not replace each "
      "other."},
-    {"Groups of consumers of a stream",
-     "xack xautoclaim xclaim xgroup xgroup|create xgroup|createconsumer xgroup|delconsumer "
-     "xgroup|destroy xgroup|help xgroup|setid xinfo|consumers xinfo|groups xpending xreadgroup",
-     "Not yet. `XREAD` reads streams without them."},
     {"The debugger of scripts", "script|debug",
      "A script runs at a home replica of its keys, and may run more than once. `redis.log` writes "
      "to that node's log."},

@@ -146,6 +146,7 @@ command_fn cmd_value_change;
 command_fn cmd_value_places;
 command_fn cmd_value_read;
 command_fn cmd_watch;
+command_fn cmd_xgroup_help;
 command_fn cmd_xinfo_help;
 command_fn cmd_xread;
 command_fn cmd_wait;

@@ -5,7 +5,7 @@
 #include "replication/values/score.h"
 #include "server/values/value_kind.h"
 
-/* False: it is what outlives the entries of a stream. */
+/* False: it is a note of a stream, and no entry. */
 static bool show_element(const struct sibling *sibling, struct sibling_view *out) {
     struct packed packed;
     struct stream_id id;

@@ -5,7 +5,7 @@
 #include "replication/values/lifetime.h"
 #include "resp/double_text.h"
 #include "resp/writer.h"
-#include "server/values/stream.h"
+#include "server/values/stream_text.h"
 
 struct sibling_view {
     const char *type;          /* as TYPE names it */

@@ -6,9 +6,41 @@
 #include "server/commands/script_rows.h"
 #include "server/values/collection_values.h"
 
+#define REFERENCES "[condition: KEEPREF|DELREF|ACKED]"
 #define STREAMS .acl = COMMAND_ACL_STREAM, .group = "stream"
 
+static const struct command group_subcommands[] = {
+    {"xgroup|create", cmd_value_change, -5, KEYS(2, 2, 1, "RW insert"), .flags = WRITE | OOM,
+     STREAMS, .since = "5.0.0", .complexity = "O(1)",
+     .summary = "Creates a consumer group that delivers the entries after an id.",
+     .syntax = "key group id [MKSTREAM] [ENTRIESREAD entries-read]", .value = value_xgroup_create},
+    {"xgroup|createconsumer", cmd_value_change, 5, KEYS(2, 2, 1, "RW insert"), .flags = WRITE | OOM,
+     STREAMS, .since = "6.2.0", .complexity = "O(1)", .summary = "Adds a consumer to a group.",
+     .syntax = "key group consumer", .value = value_xgroup_createconsumer},
+    {"xgroup|delconsumer", cmd_value_change, 5, KEYS(2, 2, 1, "RW delete"), .flags = WRITE, STREAMS,
+     .since = "5.0.0", .complexity = "O(N) where N is the number of the group's pending entries",
+     .summary = "Removes a consumer with its pending entries; replies how many these were.",
+     .syntax = "key group consumer", .value = value_xgroup_delconsumer},
+    {"xgroup|destroy", cmd_value_change, 4, KEYS(2, 2, 1, "RW delete"), .flags = WRITE, STREAMS,
+     .since = "5.0.0", .complexity = "O(N) where N is the number of the group's pending entries",
+     .summary = "Removes a consumer group.", .syntax = "key group", .value = value_xgroup_destroy},
+    {"xgroup|help", cmd_xgroup_help, 2, .flags = ANYTIME | AT_ONCE, STREAMS, .since = "5.0.0",
+     HELP_TEXT},
+    {"xgroup|setid", cmd_value_change, -5, KEYS(2, 2, 1, "RW update"), .flags = WRITE, STREAMS,
+     .since = "5.0.0", .complexity = "O(1)",
+     .summary = "Has a consumer group go on with the entries after an id.",
+     .syntax = "key group id [ENTRIESREAD entries-read]", .value = value_xgroup_setid},
+};
+
 static const struct command info_subcommands[] = {
+    {"xinfo|consumers", cmd_value_read, 4, KEYS(2, 2, 1, "RO access"), .flags = READS, STREAMS,
+     .since = "5.0.0", .complexity = "O(N) where N is the number of the group's pending entries",
+     .summary = "Lists the consumers of a group.", .syntax = "key group",
+     .tips = "nondeterministic_output", .value = value_xinfo_consumers},
+    {"xinfo|groups", cmd_value_read, 3, KEYS(2, 2, 1, "RO access"), .flags = READS, STREAMS,
+     .since = "5.0.0", .complexity = "O(N) where N is the number of pending entries",
+     .summary = "Lists the consumer groups of a stream, and how far each has come.",
+     .syntax = "key", .value = value_xinfo_groups},
     {"xinfo|help", cmd_xinfo_help, 2, .flags = ANYTIME | AT_ONCE, STREAMS, .since = "5.0.0",
      HELP_TEXT},
     {"xinfo|stream", cmd_value_read, -3, KEYS(2, 2, 1, "RO access"), .flags = READS, STREAMS,
@@ -18,21 +50,52 @@ static const struct command info_subcommands[] = {
 };
 
 static const struct command rows[] = {
+    {"xack", cmd_value_change, -4, KEYS(1, 1, 1, "RW update"), .flags = WRITE | FAST, STREAMS,
+     .since = "5.0.0", .complexity = "O(N) where N is the number of ids given",
+     .summary = "Acknowledges entries that a group has delivered; replies how many were pending.",
+     .syntax = "key group id...", .value = value_xack},
+    {"xackdel", cmd_value_change, -6, KEYS(1, 1, 1, "RW update delete"), .flags = WRITE | FAST,
+     STREAMS, .since = "8.2.0", .complexity = "O(N) where N is the number of ids given",
+     .summary = "Acknowledges entries and removes them from the stream.",
+     .syntax = "key group " REFERENCES " <ids: IDS numids id...>", .value = value_xdelex},
     {"xadd", cmd_value_change, -5, KEYS(1, 1, 1, "RW update"), .flags = WRITE | OOM | FAST, STREAMS,
      .since = "5.0.0", .complexity = "O(N) where N is the number of entries removed",
      .summary = "Adds an entry to a stream, and may trim it; replies the entry's id.",
-     .syntax = "key [NOMKSTREAM] [trim: <strategy: MAXLEN|MINID> [operator: =|~] threshold [LIMIT "
-               "count]] <id-selector: *|id> <data: field value>...",
+     .syntax = "key [NOMKSTREAM] " REFERENCES " [trim: <strategy: MAXLEN|MINID> [operator: =|~] "
+               "threshold [LIMIT count]] <id-selector: *|id> <data: field value>...",
      .tips = "nondeterministic_output", .value = value_xadd},
+    {"xautoclaim", cmd_value_change, -6, KEYS(1, 1, 1, "RW delete"), .flags = WRITE | FAST, STREAMS,
+     .since = "6.2.0", .complexity = "O(N) where N is the count",
+     .summary = "Gives a consumer the pending entries that have been idle for too long.",
+     .syntax = "key group consumer min-idle-time start [COUNT count] [JUSTID]",
+     .tips = "nondeterministic_output", .value = value_xautoclaim},
+    {"xclaim", cmd_value_change, -6, KEYS(1, 1, 1, "RW update"), .flags = WRITE | FAST, STREAMS,
+     .since = "5.0.0", .complexity = "O(N) where N is the number of ids given",
+     .summary = "Gives pending entries to another consumer.",
+     .syntax = "key group consumer min-idle-time id... [IDLE ms] [TIME unix-time-milliseconds] "
+               "[RETRYCOUNT count] [FORCE] [JUSTID] [LASTID lastid]",
+     .tips = "nondeterministic_output", .value = value_xclaim},
     {"xdel", cmd_value_change, -3, KEYS(1, 1, 1, "RW delete"), .flags = WRITE | FAST, STREAMS,
      .since = "5.0.0", .complexity = "O(N) where N is the number of ids given",
      .summary = "Removes entries of a stream; replies how many there were.", .syntax = "key id...",
      .value = value_xdel},
+    {"xdelex", cmd_value_change, -5, KEYS(1, 1, 1, "RW delete"), .flags = WRITE | FAST, STREAMS,
+     .since = "8.2.0", .complexity = "O(N) where N is the number of ids given",
+     .summary = "Removes entries of a stream, with a choice of what that means for its groups.",
+     .syntax = "key " REFERENCES " <ids: IDS numids id...>", .value = value_xdelex},
+    {"xgroup", NULL, -2, .group = "stream", .since = "5.0.0",
+     .complexity = "Depends on subcommand.",
+     .summary = "Holds the commands that manage consumer groups.", SUBCOMMANDS(group_subcommands)},
     {"xinfo", NULL, -2, .group = "stream", .since = "5.0.0", .complexity = "Depends on subcommand.",
      .summary = "Holds the commands that describe streams.", SUBCOMMANDS(info_subcommands)},
     {"xlen", cmd_value_read, 2, KEYS(1, 1, 1, "RO"), .flags = READS | FAST, STREAMS,
      .since = "5.0.0", .complexity = "O(1)", .summary = "Counts the entries of a stream.",
      .syntax = "key", .value = value_xlen},
+    {"xpending", cmd_value_read, -3, KEYS(1, 1, 1, "RO access"), .flags = READS, STREAMS,
+     .since = "5.0.0", .complexity = "O(N) where N is the number of the group's pending entries",
+     .summary = "Shows the entries that a group has delivered and that are not acknowledged.",
+     .syntax = "key group [filters: [IDLE min-idle-time] start end count [consumer]]",
+     .tips = "nondeterministic_output", .value = value_xpending},
     {"xrange", cmd_value_read, -4, KEYS(1, 1, 1, "RO access"), .flags = READS, STREAMS,
      .since = "5.0.0", .complexity = "O(N) where N is the number of entries replied",
      .summary = "Replies the entries from one id to another.",
@@ -44,6 +107,14 @@ static const struct command rows[] = {
                 "some.",
      .syntax = "[COUNT count] [BLOCK milliseconds] <streams: STREAMS key... id...>",
      .value = value_xread, .joint = VALUE_PLACES},
+    {"xreadgroup", cmd_xread, -7,
+     .flags = WRITE | COMMAND_BLOCKING | COMMAND_STREAMS | COMMAND_WHOLE, .key_flags = "RO access",
+     STREAMS, .since = "5.0.0", .complexity = "O(N) where N is the number of entries replied",
+     .summary = "Delivers entries that no other consumer of the group has got, or its own pending "
+                "ones again. With BLOCK it waits for some.",
+     .syntax = "<group-block: GROUP group consumer> [COUNT count] [BLOCK milliseconds] [NOACK] "
+               "<streams: STREAMS key... id...>",
+     .value = value_xreadgroup, .joint = VALUE_PLACES},
     {"xrevrange", cmd_value_read, -4, KEYS(1, 1, 1, "RO access"), .flags = READS, STREAMS,
      .since = "5.0.0", .complexity = "O(N) where N is the number of entries replied",
      .summary = "Replies the entries from one id back to another.",
@@ -56,7 +127,9 @@ static const struct command rows[] = {
     {"xtrim", cmd_value_change, -4, KEYS(1, 1, 1, "RW delete"), .flags = WRITE, STREAMS,
      .since = "5.0.0", .complexity = "O(N) where N is the number of entries removed",
      .summary = "Removes the oldest entries of a stream; replies how many.",
-     .syntax = "key <trim: <strategy: MAXLEN|MINID> [operator: =|~] threshold [LIMIT count]>",
+     .syntax =
+         "key <trim: <strategy: MAXLEN|MINID> [operator: =|~] threshold [LIMIT count] " REFERENCES
+         ">",
      .tips = "nondeterministic_output", .value = value_xtrim},
 };
 

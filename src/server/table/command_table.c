@@ -206,13 +206,17 @@ static size_t find_store(const struct command *row, const struct resp_slice *arg
     return found;
 }
 
+static bool is_word(struct resp_slice arg, const char *word) {
+    return arg.len == strlen(word) && strncasecmp((const char *)arg.data, word, arg.len) == 0;
+}
+
 /* The keys behind STREAMS; none, if the arguments are wrong. */
 static struct command_keys find_streams(const struct resp_slice *argv, size_t argc) {
     struct command_keys keys = {.step = 1};
     size_t at = 1;
-    while (at < argc && (argv[at].len != strlen("streams") ||
-                         strncasecmp((const char *)argv[at].data, "streams", argv[at].len) != 0)) {
-        at += 2; /* each option has a value */
+    while (at < argc && !is_word(argv[at], "streams")) { /* a group may have that name, too */
+        bool has_value = is_word(argv[at], "count") || is_word(argv[at], "block");
+        at += is_word(argv[at], "group") ? 3 : 1 + has_value;
     }
     if (at < argc && (argc - at) % 2 == 1) {
         keys.first = at + 1;

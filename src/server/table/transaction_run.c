@@ -260,6 +260,7 @@ static enum rd_err run_on_one(struct run *run, const struct rmw_input *in, struc
 static enum rd_err copy_elements(const struct elements *from, struct elements *to) {
     enum rd_err err = RD_OK;
     elements_init(to, from->kind, from->unique);
+    to->writer = from->writer;
     for (uint32_t i = 0; i < elements_count(from) && err == RD_OK; i++) {
         const struct element *element = elements_at(from, i);
         err = elements_add(to, element->name, element->value, element->expires_ms);

@@ -26,7 +26,7 @@ enum rd_err value_compute(const struct command_table *commands, uint64_t max_byt
     if (err != RD_OK) {
         return err;
     }
-    const struct command *row = command_find(commands, argv[0].data, argv[0].len);
+    const struct command *parent, *row = command_resolve(commands, argv, argc, &parent);
     if (row == NULL || row->value == NULL || row->joint != VALUE_ALONE ||
         !command_arity_ok(row, argc)) {
         free(argv);

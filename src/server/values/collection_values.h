@@ -80,12 +80,25 @@ value_fn value_pop;  /* LPOP, RPOP */
 value_fn value_push; /* LPUSH, RPUSH, LPUSHX, RPUSHX */
 
 /* Streams. */
+value_fn value_xack;
 value_fn value_xadd;
+value_fn value_xautoclaim;
+value_fn value_xclaim;
 value_fn value_xdel;
+value_fn value_xdelex; /* and XACKDEL */
+value_fn value_xgroup_create;
+value_fn value_xgroup_createconsumer;
+value_fn value_xgroup_delconsumer;
+value_fn value_xgroup_destroy;
+value_fn value_xgroup_setid;
+value_fn value_xinfo_consumers;
+value_fn value_xinfo_groups;
 value_fn value_xinfo_stream;
 value_fn value_xlen;
+value_fn value_xpending;
 value_fn value_xrange; /* and XREVRANGE */
 value_fn value_xread;
+value_fn value_xreadgroup;
 value_fn value_xsetid;
 value_fn value_xtrim;
 

@@ -2,7 +2,9 @@
 replication_values_libvalues_a_SOURCES += \
 	replication/values/elements.c replication/values/elements.h \
 	replication/values/position.c replication/values/position.h \
-	replication/values/score.h
+	replication/values/score.h \
+	replication/values/stream.c replication/values/stream.h \
+	replication/values/stream_group.c replication/values/stream_group.h
 
 check_PROGRAMS += tests/unit/check_elements
 tests_unit_check_elements_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)

@@ -1,8 +1,13 @@
-/* The arguments of XREAD, for its function and for whoever waits with it. */
+/* The arguments of XREAD and XREADGROUP, for their functions and for whoever waits with them. */
 #ifndef RD_SERVER_VALUES_STREAM_READ_H
 #define RD_SERVER_VALUES_STREAM_READ_H
 
 #include "server/values/value.h"
+
+/* An option of XREADGROUP that Redis does not have: the reply names the streams that have entries
+ * for the consumer, with empty lists, and nothing changes. A consumer that waits asks with it, so
+ * that a lost answer cannot hide a delivery. */
+#define STREAM_READ_PEEK "peek"
 
 struct stream_read {
     int64_t count; /* of entries, from each stream; 0: all */
@@ -10,6 +15,8 @@ struct stream_read {
     int64_t timeout_ms; /* if it does; 0: for ever */
     size_t keys_at;     /* the index of the first key; as many ids follow as there are keys */
     size_t streams;
+    size_t group_at; /* XREADGROUP: the index of the group, which the consumer follows; else 0 */
+    bool no_ack, peeks;
 };
 
 /* Parses them. On failure writes the error and returns false. */

@@ -1,10 +1,25 @@
-/* Changes of a stream: XADD, XDEL, XTRIM, XSETID. */
-#include "base/hash.h"
+/* Changes of a stream: XADD, XDEL, XDELEX, XACKDEL, XTRIM, XSETID. */
 #include "server/values/collection_values.h"
 #include "server/values/collections.h"
-#include "server/values/stream.h"
+#include "server/values/stream_text.h"
 
-#define BAD_ID "ERR Invalid stream ID specified as stream command argument"
+/* What the removal of an entry means for groups. */
+enum references {
+    REFERENCES_UNSAID, /* as KEEPREF */
+    REFERENCES_KEEP,   /* KEEPREF: it stays pending */
+    REFERENCES_DELETE, /* DELREF: it is no longer pending anywhere */
+    REFERENCES_ACKED   /* ACKED: it is removed only if all groups have acknowledged it */
+};
+
+/* What XDELEX and XACKDEL reply for an id. */
+enum removal { REMOVAL_NO_ENTRY = -1, REMOVAL_DONE = 1, REMOVAL_REFERENCED = 2 };
+
+struct remover {
+    struct elements *elements;
+    enum references references;
+    struct stream_group *groups; /* all, unless they do not matter */
+    uint32_t group_count;
+};
 
 /* What XADD and XTRIM are told of trimming. */
 struct trim {
@@ -14,6 +29,7 @@ struct trim {
     int64_t length;
     int64_t limit; /* of entries that are removed; 0: all */
     struct stream_id least;
+    enum references references;
 };
 
 struct addition {
@@ -26,13 +42,16 @@ struct addition {
 
 /* ---- arguments ------------------------------ */
 
-/* Parses an id; writes the error and returns false if it is none. */
-static bool parse_id(struct value_op *op, size_t index, struct stream_id *out, bool *any_seq) {
-    if (!stream_id_parse(op->argv[index], 0, out, any_seq)) {
-        value_error(op, BAD_ID);
+/* Takes argument `index` if it is the first one to say what becomes of references. */
+static bool take_references(const struct value_op *op, size_t index, enum references *out) {
+    if (*out != REFERENCES_UNSAID) {
         return false;
     }
-    return true;
+    *out = value_arg_is(op, index, "keepref")  ? REFERENCES_KEEP
+           : value_arg_is(op, index, "delref") ? REFERENCES_DELETE
+           : value_arg_is(op, index, "acked")  ? REFERENCES_ACKED
+                                               : REFERENCES_UNSAID;
+    return *out != REFERENCES_UNSAID;
 }
 
 /* MAXLEN and MINID: the argument with that index is the word. Returns the index of the threshold;
@@ -48,7 +67,7 @@ static size_t parse_threshold(struct value_op *op, size_t at, struct trim *trim)
     at += 1 + (trim->about || (more && value_arg_is(op, at + 1, "=")));
     trim->by = ids ? TRIM_IDS : TRIM_LENGTH;
     if (ids) {
-        return parse_id(op, at, &trim->least, NULL) ? at : 0;
+        return stream_arg_id(op, at, &trim->least, NULL) ? at : 0;
     }
     if (!value_arg_i64(op, at, NULL, &trim->length)) {
         return 0;
@@ -69,7 +88,7 @@ static int parse_trim(struct value_op *op, size_t *at, struct trim *trim) {
         return *at != 0 ? 1 : -1;
     }
     if (!more || !value_arg_is(op, *at, "limit")) {
-        return 0;
+        return take_references(op, *at, &trim->references);
     }
     ++*at;
     if (!value_arg_i64(op, *at, NULL, &trim->limit)) {
@@ -97,7 +116,7 @@ static bool check_limit(struct value_op *op, const struct trim *trim) {
 static bool parse_new_id(struct value_op *op, size_t at, struct addition *out) {
     out->any_id = value_arg_is(op, at, "*");
     out->fields_at = at + 1;
-    return out->any_id || parse_id(op, at, &out->id, &out->any_seq);
+    return out->any_id || stream_arg_id(op, at, &out->id, &out->any_seq);
 }
 
 static bool parse_addition(struct value_op *op, struct addition *out) {
@@ -130,22 +149,49 @@ static bool parse_addition(struct value_op *op, struct addition *out) {
     return true;
 }
 
-/* ---- trimming ------------------------------ */
+/* ---- removing entries ------------------------------ */
 
-static uint32_t trim(struct elements *elements, const struct trim *trim) {
-    uint32_t first = stream_first(elements), length = stream_length(elements), count = 0;
-    if (trim->by == TRIM_LENGTH && length > trim->length) {
-        count = length - (uint32_t)trim->length;
-    } else if (trim->by == TRIM_IDS && stream_id_compare(trim->least, STREAM_FIRST) > 0) {
-        count = stream_index(elements, trim->least) - first;
+/* Borrows `state`. */
+static struct remover make_remover(struct elements *elements, const struct stream_state *state,
+                                   enum references references) {
+    struct remover remover = {.elements = elements, .references = references};
+    if (references == REFERENCES_DELETE || references == REFERENCES_ACKED) {
+        remover.groups = group_list(elements, state, &remover.group_count);
     }
-    if (trim->limit > 0 && count > trim->limit) {
-        count = (uint32_t)trim->limit;
+    return remover;
+}
+
+static enum removal remove_entry(const struct remover *remover, struct stream_id id) {
+    struct stream_pending pending;
+    for (uint32_t i = 0; i < remover->group_count; i++) {
+        const struct stream_group *group = &remover->groups[i];
+        if (remover->references == REFERENCES_DELETE) {
+            group_acknowledge(group, id);
+        } else if (group_is_due(group, id) || group_find_pending(group, id, &pending)) {
+            return REMOVAL_REFERENCED;
+        }
     }
-    for (uint32_t i = 0; i < count; i++) {
-        elements_remove(elements, elements_at(elements, first)->name);
+    return stream_remove(remover->elements, id) ? REMOVAL_DONE : REMOVAL_NO_ENTRY;
+}
+
+static bool wants_removed(const struct trim *trim, struct stream_id id, uint32_t length) {
+    return trim->by == TRIM_LENGTH ? length > trim->length
+                                   : trim->by == TRIM_IDS && stream_id_compare(id, trim->least) < 0;
+}
+
+static uint32_t trim(struct elements *elements, const struct stream_state *state,
+                     const struct trim *trim) {
+    const struct remover remover = make_remover(elements, state, trim->references);
+    uint32_t length = stream_length(elements), removed = 0;
+    /* Counted from the end, since DELREF removes elements before the entries. */
+    for (uint32_t left = length; left > 0 && (trim->limit == 0 || removed < trim->limit); left--) {
+        struct stream_id id = stream_id_at(elements, elements_count(elements) - left);
+        if (!wants_removed(trim, id, length - removed)) {
+            break;
+        }
+        removed += remove_entry(&remover, id) == REMOVAL_DONE;
     }
-    return count;
+    return removed;
 }
 
 void value_xtrim(struct value_op *op) {
@@ -167,28 +213,12 @@ void value_xtrim(struct value_op *op) {
         value_error(op, "ERR syntax error, XTRIM must be called with a trimming strategy");
     }
     if (!value_checked(op) && collection_is(op, KIND_STREAM)) {
-        resp_write_int(&op->w, trim(op->elements, &how));
+        const struct stream_state state = stream_state(op->elements);
+        resp_write_int(&op->w, trim(op->elements, &state, &how));
     }
 }
 
 /* ---- adding ------------------------------ */
-
-/* The id of *, which is greater than `last`. Two sides of a partition that add in the same
- * millisecond are not to make the same id, or one would hide the other's entry: so the second part
- * begins anywhere in 32 bits. */
-static bool next_id(const struct value_op *op, struct stream_id last, struct stream_id *out) {
-    uint64_t unique = op->elements->unique;
-    uint64_t some = hash_xxh64(&unique, sizeof unique, last.seq) & UINT32_MAX;
-    if (op->now_ms > last.ms) {
-        *out = (struct stream_id){op->now_ms, some};
-        return true;
-    }
-    *out = last;
-    if (last.seq < UINT64_MAX - UINT32_MAX) {
-        out->seq += some;
-    }
-    return stream_id_next(out);
-}
 
 /* Makes `addition->id` the one that the entry gets; or writes the error. */
 static bool choose_id(struct value_op *op, struct stream_id last, struct addition *addition) {
@@ -200,7 +230,7 @@ static bool choose_id(struct value_op *op, struct stream_id last, struct additio
         return false;
     }
     if (addition->any_id) {
-        good = next_id(op, last, id);
+        good = stream_id_new(op->elements, last, op->now_ms, id);
     } else if (addition->any_seq && id->ms == last.ms) {
         id->seq = last.seq + 1;
         good = id->seq != 0;
@@ -226,45 +256,116 @@ void value_xadd(struct value_op *op) {
     if (!choose_id(op, state.last, &addition)) {
         return;
     }
-    state.last = addition.id;
-    state.added++;
-    op->err = stream_put(op->elements, addition.id, op->argv + addition.fields_at,
-                         op->argc - addition.fields_at);
-    if (op->err == RD_OK) {
-        op->err = stream_set_state(op->elements, &state);
-    }
-    trim(op->elements, &addition.trim);
+    stream_add(op->elements, &state, addition.id, op->argv + addition.fields_at,
+               op->argc - addition.fields_at);
+    stream_set_state(op->elements, &state);
+    trim(op->elements, &state, &addition.trim);
     stream_write_id(&op->w, addition.id);
 }
 
-/* ---- XDEL, XSETID ------------------------------ */
+/* ---- XDEL, XDELEX, XACKDEL ------------------------------ */
 
-/* As in Redis, without a stream nobody looks at the ids. */
-void value_xdel(struct value_op *op) {
-    struct stream_id id;
+struct deletion {
+    enum references references;
+    struct stream_span ids; /* among the arguments */
+    bool listed;            /* the reply has a number for each id */
+};
+
+/* Removes the entries, and replies. With a group it removes only what was pending there. */
+static void delete_entries(struct value_op *op, struct stream_state *state,
+                           const struct deletion *deletion, const struct stream_group *group) {
+    const struct remover remover = make_remover(op->elements, state, deletion->references);
     int64_t removed = 0;
-    if (value_checked(op) || !collection_is(op, KIND_STREAM)) {
-        return;
+    if (deletion->listed) {
+        resp_write_array(&op->w, deletion->ids.end - deletion->ids.first);
     }
-    bool there = elements_count(op->elements) > 0;
-    for (size_t i = 2; i < op->argc && there; i++) {
-        if (!parse_id(op, i, &id, NULL)) {
-            return;
-        }
-    }
-    struct stream_state state = stream_state(op->elements);
-    for (size_t i = 2; i < op->argc && there; i++) {
+    for (size_t i = deletion->ids.first; i < deletion->ids.end; i++) {
+        struct stream_id id = STREAM_NONE;
         (void)stream_id_parse(op->argv[i], 0, &id, NULL);
-        if (stream_remove(op->elements, id)) {
+        bool acknowledged = group != NULL && group_acknowledge(group, id);
+        enum removal removal =
+            group == NULL || acknowledged ? remove_entry(&remover, id) : REMOVAL_NO_ENTRY;
+        if (removal == REMOVAL_DONE) {
             removed++;
-            state.deleted = stream_id_compare(id, state.deleted) > 0 ? id : state.deleted;
+            state->deleted = stream_id_max(state->deleted, id);
+        }
+        if (deletion->listed) {
+            resp_write_int(&op->w,
+                           acknowledged && removal == REMOVAL_NO_ENTRY ? REMOVAL_DONE : removal);
         }
     }
     if (removed > 0) {
-        op->err = stream_set_state(op->elements, &state);
+        stream_set_state(op->elements, state);
     }
-    resp_write_int(&op->w, removed);
+    if (!deletion->listed) {
+        resp_write_int(&op->w, removed);
+    }
 }
+
+/* As in Redis, without a stream nobody looks at the ids. */
+void value_xdel(struct value_op *op) {
+    const struct deletion deletion = {.ids = {2, (uint32_t)op->argc}};
+    if (value_checked(op) || !collection_is(op, KIND_STREAM)) {
+        return;
+    }
+    if (elements_count(op->elements) == 0) {
+        resp_write_int(&op->w, 0);
+    } else if (stream_arg_ids(op, 2, op->argc)) {
+        struct stream_state state = stream_state(op->elements);
+        delete_entries(op, &state, &deletion, NULL);
+    }
+}
+
+/* Parses [KEEPREF | DELREF | ACKED] IDS numids id..., from argument `at` on. */
+static bool parse_deletion(struct value_op *op, size_t at, struct deletion *out) {
+    *out = (struct deletion){.listed = true};
+    for (; at < op->argc; at++) {
+        int64_t count;
+        if (take_references(op, at, &out->references)) {
+            continue;
+        }
+        if (at + 1 == op->argc || !value_arg_is(op, at, "ids")) {
+            value_error(op, "ERR syntax error");
+            return false;
+        }
+        if (!collection_arg_range(op, ++at, 1, INT64_MAX,
+                                  "ERR Number of IDs must be a positive integer", &count)) {
+            return false;
+        }
+        if ((uint64_t)count >= op->argc - at) {
+            value_error(op, "ERR The `numids` parameter must match the number of arguments");
+            return false;
+        }
+        out->ids = (struct stream_span){(uint32_t)at + 1, (uint32_t)(at + 1 + (size_t)count)};
+        at += (size_t)count;
+    }
+    if (out->ids.first == 0) {
+        value_error(op, "ERR IDS option is required");
+    }
+    return !op->replied;
+}
+
+void value_xdelex(struct value_op *op) {
+    bool acknowledges = value_arg_is(op, 0, "xackdel");
+    struct deletion deletion;
+    struct stream_group group;
+    if (value_checked(op) || !collection_is(op, KIND_STREAM) ||
+        !parse_deletion(op, acknowledges ? 3 : 2, &deletion)) {
+        return;
+    }
+    struct stream_state state = stream_state(op->elements);
+    if (elements_count(op->elements) == 0 ||
+        (acknowledges && !group_open(op->elements, &state, op->argv[2], &group))) {
+        resp_write_array(&op->w, deletion.ids.end - deletion.ids.first);
+        for (size_t i = deletion.ids.first; i < deletion.ids.end; i++) {
+            resp_write_int(&op->w, REMOVAL_NO_ENTRY);
+        }
+    } else if (stream_arg_ids(op, deletion.ids.first, deletion.ids.end)) {
+        delete_entries(op, &state, &deletion, acknowledges ? &group : NULL);
+    }
+}
+
+/* ---- XSETID ------------------------------ */
 
 struct setting {
     struct stream_id last, deleted;
@@ -273,7 +374,7 @@ struct setting {
 
 static bool parse_setting(struct value_op *op, struct setting *out) {
     out->added = -1;
-    if (!parse_id(op, 2, &out->last, NULL)) {
+    if (!stream_arg_id(op, 2, &out->last, NULL)) {
         return false;
     }
     for (size_t i = 3; i < op->argc; i += 2) {
@@ -286,7 +387,7 @@ static bool parse_setting(struct value_op *op, struct setting *out) {
                 value_error(op, "ERR entries_added must be positive");
             }
         } else if (more && value_arg_is(op, i, "maxdeletedid")) {
-            if (parse_id(op, i + 1, &out->deleted, NULL) &&
+            if (stream_arg_id(op, i + 1, &out->deleted, NULL) &&
                 stream_id_compare(out->last, out->deleted) < 0) {
                 value_error(op, "ERR The ID specified in XSETID is smaller than the provided "
                                 "max_deleted_entry_id");
@@ -303,8 +404,13 @@ static bool parse_setting(struct value_op *op, struct setting *out) {
 
 /* Writes the error if the stream has more than the setting allows. */
 static bool check_setting(struct value_op *op, const struct setting *setting) {
+    const struct stream_id deleted = stream_state(op->elements).deleted;
     uint32_t length = stream_length(op->elements), count = elements_count(op->elements);
-    if (length > 0 && stream_id_compare(setting->last, stream_id_at(op->elements, count - 1)) < 0) {
+    if (stream_id_compare(setting->last, deleted) < 0) {
+        value_error(op, "ERR The ID specified in XSETID is smaller than current "
+                        "max_deleted_entry_id");
+    } else if (length > 0 &&
+               stream_id_compare(setting->last, stream_id_at(op->elements, count - 1)) < 0) {
         value_error(op, "ERR The ID specified in XSETID is smaller than the target stream top "
                         "item");
     } else if (setting->added != -1 && length > setting->added) {
@@ -314,24 +420,37 @@ static bool check_setting(struct value_op *op, const struct setting *setting) {
     return !op->replied;
 }
 
+/* New entries may have lower ids than earlier ones from now on. They begin a run of their own, and
+ * as in Redis a group does not deliver those below its last id. */
+static void step_back(struct elements *elements, struct stream_state *state, struct stream_id to) {
+    uint32_t count;
+    struct stream_group *groups = group_list(elements, state, &count);
+    for (uint32_t i = 0; i < count; i++) {
+        if (stream_id_compare(groups[i].last, to) > 0) {
+            group_skip(&groups[i], groups[i].last);
+            group_save(&groups[i]);
+        }
+    }
+    for (uint32_t i = 0; i < state->run_count; i++) {
+        state->runs[i].writer = 0;
+    }
+}
+
 void value_xsetid(struct value_op *op) {
     struct setting setting = {0};
-    if (!parse_setting(op, &setting) || value_checked(op) || !collection_is(op, KIND_STREAM)) {
-        return;
-    }
-    if (elements_count(op->elements) == 0) {
-        value_error(op, "ERR no such key");
-        return;
-    }
-    if (!check_setting(op, &setting)) {
+    if (!parse_setting(op, &setting) || value_checked(op) || !stream_is_there(op) ||
+        !check_setting(op, &setting)) {
         return;
     }
     struct stream_state state = stream_state(op->elements);
+    if (stream_id_compare(setting.last, state.last) < 0) {
+        step_back(op->elements, &state, setting.last);
+    }
     state.last = setting.last;
     state.added = setting.added != -1 ? (uint64_t)setting.added : state.added;
     if (setting.deleted.ms != 0 || setting.deleted.seq != 0) {
         state.deleted = setting.deleted;
     }
-    op->err = stream_set_state(op->elements, &state);
+    stream_set_state(op->elements, &state);
     resp_write_ok(&op->w);
 }

@@ -1,16 +1,12 @@
-/* Reading a stream: XLEN, XRANGE, XREVRANGE, XREAD, XINFO STREAM. */
+/* Reading a stream: XLEN, XRANGE, XREVRANGE, XREAD, XREADGROUP. */
 #include <string.h>
 
 #include "replication/values/database.h"
 #include "server/values/collection_values.h"
 #include "server/values/collections.h"
 #include "server/values/places.h"
-#include "server/values/stream.h"
 #include "server/values/stream_read.h"
-
-#define BAD_ID "ERR Invalid stream ID specified as stream command argument"
-#define NODE_ENTRIES 100 /* that Redis keeps together, without other settings */
-#define SHOWN_ENTRIES 10 /* XINFO STREAM FULL */
+#include "server/values/stream_text.h"
 
 void value_xlen(struct value_op *op) {
     if (!value_checked(op) && collection_is(op, KIND_STREAM)) {
@@ -19,31 +15,6 @@ void value_xlen(struct value_op *op) {
 }
 
 /* ---- XRANGE, XREVRANGE ------------------------------ */
-
-static bool is(struct resp_slice text, char c) {
-    return text.len == 1 && text.data[0] == (uint8_t)c;
-}
-
-/* Parses an end of a range, which "(" leaves out. `first`: it is that with the lower ids. */
-static bool parse_bound(struct value_op *op, size_t index, bool first, struct stream_id *out) {
-    struct resp_slice text = op->argv[index];
-    bool without = text.len > 1 && text.data[0] == '(';
-    if (is(text, '-') || is(text, '+')) {
-        *out = is(text, '-') ? (struct stream_id){0, 0} : STREAM_LAST;
-        return true;
-    }
-    if (without) {
-        text.data++;
-        text.len--;
-    }
-    if (!stream_id_parse(text, first ? 0 : UINT64_MAX, out, NULL)) {
-        value_error(op, BAD_ID);
-    } else if (without && !(first ? stream_id_next(out) : stream_id_previous(out))) {
-        value_error(op, first ? "ERR invalid start ID for the interval"
-                              : "ERR invalid end ID for the interval");
-    }
-    return !op->replied;
-}
 
 /* Parses [COUNT count]; -1: there is none. */
 static bool parse_count(struct value_op *op, int64_t *out) {
@@ -64,9 +35,8 @@ static bool parse_count(struct value_op *op, int64_t *out) {
 /* How many entries lie from `low` to `high`, and the index of the first of them. */
 static uint32_t find_range(const struct elements *elements, struct stream_id low,
                            struct stream_id high, uint32_t *first) {
-    low = stream_id_compare(low, STREAM_FIRST) < 0 ? STREAM_FIRST : low;
     *first = stream_index(elements, low);
-    uint32_t end = stream_id_next(&high) ? stream_index(elements, high) : elements_count(elements);
+    uint32_t end = stream_index_after(elements, high);
     return end > *first ? end - *first : 0;
 }
 
@@ -75,8 +45,8 @@ void value_xrange(struct value_op *op) {
     struct stream_id low, high;
     int64_t most;
     uint32_t first;
-    if (!parse_bound(op, back ? 3 : 2, true, &low) ||
-        !parse_bound(op, back ? 2 : 3, false, &high) || !parse_count(op, &most) ||
+    if (!stream_arg_bound(op, back ? 3 : 2, true, &low) ||
+        !stream_arg_bound(op, back ? 2 : 3, false, &high) || !parse_count(op, &most) ||
         value_checked(op) || !collection_is(op, KIND_STREAM)) {
         return;
     }
@@ -87,10 +57,10 @@ void value_xrange(struct value_op *op) {
     uint32_t count = find_range(op->elements, low, high, &first);
     first = back && count > 0 ? first + count - 1 : first;
     count = most >= 0 && count > most ? (uint32_t)most : count;
-    op->err = stream_write_entries(&op->w, op->elements, first, count, back);
+    stream_write_entries(op, op->elements, first, count, back);
 }
 
-/* ---- XREAD ------------------------------ */
+/* ---- the arguments of XREAD and XREADGROUP ------------------------------ */
 
 static bool parse_timeout(struct value_op *op, size_t index, int64_t *out) {
     if (!value_arg_i64(op, index, "ERR timeout is not an integer or out of range", out)) {
@@ -104,15 +74,47 @@ static bool parse_timeout(struct value_op *op, size_t index, int64_t *out) {
     return !op->replied;
 }
 
-/* "$", "+", or an id, which has no meaning before the streams are looked at. */
-static bool check_id(struct value_op *op, size_t index) {
-    struct stream_id id;
-    struct resp_slice text = op->argv[index];
-    if (is(text, '>')) {
+/* An id, or a sign that stands for one: "$" or "+" in XREAD, ">" in XREADGROUP. */
+static void check_id(struct value_op *op, size_t index, bool group) {
+    bool new = value_arg_is(op, index, ">");
+    bool end = value_arg_is(op, index, "$") || value_arg_is(op, index, "+");
+    if (new && !group) {
         value_error(op, "ERR The > ID can be specified only when calling XREADGROUP using the "
                         "GROUP <group> <consumer> option.");
-    } else if (!is(text, '$') && !is(text, '+') && !stream_id_parse(text, 0, &id, NULL)) {
-        value_error(op, BAD_ID);
+    } else if (end && group) {
+        char sign = (char)op->argv[index].data[0];
+        value_errorf(op,
+                     "ERR The %c ID is meaningless in the context of XREADGROUP: you want to read "
+                     "the history of this consumer by specifying a proper ID, or use the > ID to "
+                     "get new messages. The %c ID would just return an empty result set.",
+                     sign, sign);
+    } else if (!new && !end) {
+        stream_arg_ids(op, index, index + 1);
+    }
+}
+
+static bool reads_for_group(const struct value_op *op) {
+    return strcmp(op->name, "xreadgroup") == 0;
+}
+
+/* The options that only XREADGROUP has. */
+static bool parse_group_option(struct value_op *op, size_t *at, struct stream_read *out) {
+    bool group = *at + 2 < op->argc && value_arg_is(op, *at, "group");
+    bool no_ack = value_arg_is(op, *at, "noack");
+    if (reads_for_group(op) && value_arg_is(op, *at, STREAM_READ_PEEK)) {
+        out->peeks = true;
+    } else if (!group && !no_ack) {
+        value_error(op, "ERR syntax error");
+    } else if (!reads_for_group(op)) {
+        value_errorf(op,
+                     "ERR The %s option is only supported by XREADGROUP. You called XREAD "
+                     "instead.",
+                     group ? "GROUP" : "NOACK");
+    } else if (group) {
+        out->group_at = *at + 1;
+        *at += 2;
+    } else {
+        out->no_ack = true;
     }
     return !op->replied;
 }
@@ -135,16 +137,7 @@ static bool parse_option(struct value_op *op, size_t *at, struct stream_read *ou
         out->streams = (op->argc - out->keys_at) / 2;
         return true;
     }
-    bool group = *at + 2 < op->argc && value_arg_is(op, *at, "group");
-    if (group || value_arg_is(op, *at, "noack")) {
-        value_errorf(op,
-                     "ERR The %s option is only supported by XREADGROUP. You called XREAD "
-                     "instead.",
-                     group ? "GROUP" : "NOACK");
-    } else {
-        value_error(op, "ERR syntax error");
-    }
-    return false;
+    return parse_group_option(op, at, out);
 }
 
 bool stream_parse_read(struct value_op *op, struct stream_read *out) {
@@ -157,44 +150,67 @@ bool stream_parse_read(struct value_op *op, struct stream_read *out) {
     if (out->keys_at == 0) {
         value_error(op, "ERR syntax error");
     } else if ((op->argc - out->keys_at) % 2 != 0) {
-        value_error(op, "ERR Unbalanced 'xread' list of streams: for each stream key an ID or '$' "
-                        "must be specified.");
+        value_errorf(op,
+                     "ERR Unbalanced '%s' list of streams: for each stream key an ID or '%c' must "
+                     "be specified.",
+                     op->name, reads_for_group(op) ? '>' : '$');
+    } else if (reads_for_group(op) && out->group_at == 0) {
+        value_error(op, "ERR Missing GROUP option for XREADGROUP");
     }
     for (size_t i = 0; i < out->streams && !op->replied; i++) {
-        check_id(op, out->keys_at + out->streams + i);
+        check_id(op, out->keys_at + out->streams + i, out->group_at != 0);
     }
     return !op->replied;
 }
 
-/* The index of the first entry that is to be shown of a stream. */
-static uint32_t find_start(const struct elements *elements, struct resp_slice text) {
-    uint32_t count = elements_count(elements), first = stream_first(elements);
-    struct stream_id id;
-    if (is(text, '+')) { /* the last one */
-        return count > first ? count - 1 : count;
-    }
-    if (is(text, '$') || !stream_id_parse(text, 0, &id, NULL) || !stream_id_next(&id)) {
-        return count;
-    }
-    return stream_index(elements, id);
-}
+/* ---- their replies ------------------------------ */
 
-static void write_stream(struct value_op *op, struct resp_slice key,
-                         const struct elements *elements, uint32_t first, int64_t most) {
-    uint32_t count = elements_count(elements) - first;
+/* The streams that have something to show. */
+struct shown {
+    struct resp_deferred list;
+    bool any;
+};
+
+/* Writes what comes before the entries of a stream. */
+static void show_stream(struct value_op *op, struct shown *shown, struct resp_slice key) {
+    if (!shown->any) {
+        resp_write_open(&op->w, &shown->list);
+    }
+    shown->any = true;
     key = database_shown(key);
     if (op->w.proto == 2) {
         resp_write_array(&op->w, 2);
     }
     resp_write_bulk(&op->w, key.data, key.len);
-    count = most > 0 && count > most ? (uint32_t)most : count;
-    op->err = stream_write_entries(&op->w, elements, first, count, false);
+}
+
+static void end_shown(struct value_op *op, const struct shown *shown) {
+    if (!shown->any) {
+        resp_write_null_array(&op->w);
+    } else if (op->w.proto == 2) {
+        resp_write_close_array(&op->w, &shown->list);
+    } else {
+        resp_write_close_map(&op->w, &shown->list);
+    }
+}
+
+/* ---- XREAD ------------------------------ */
+
+/* The index of the first entry that is to be shown of a stream, by argument `index`. */
+static uint32_t find_start(const struct value_op *op, const struct elements *elements,
+                           size_t index) {
+    uint32_t count = elements_count(elements);
+    struct stream_id id;
+    if (value_arg_is(op, index, "+")) { /* the last one */
+        return stream_length(elements) > 0 ? count - 1 : count;
+    }
+    return stream_id_parse(op->argv[index], 0, &id, NULL) ? stream_index_after(elements, id)
+                                                          : count;
 }
 
 void value_xread(struct value_op *op) {
     struct stream_read read;
-    struct resp_deferred found;
-    bool any = false;
+    struct shown shown = {0};
     if (!stream_parse_read(op, &read) || value_checked(op)) {
         return;
     }
@@ -203,105 +219,136 @@ void value_xread(struct value_op *op) {
             return;
         }
     }
-    for (size_t i = 0; i < op->place_count && op->err == RD_OK; i++) {
+    for (size_t i = 0; i < op->place_count; i++) {
         const struct elements *elements = op->places[i]->elements;
         if (place_count(op, i) == 0) {
             continue;
         }
-        uint32_t first = find_start(elements, op->argv[read.keys_at + read.streams + i]);
-        if (first < elements_count(elements)) {
-            if (!any) {
-                resp_write_open(&op->w, &found);
-            }
-            any = true;
-            write_stream(op, op->argv[read.keys_at + i], elements, first, read.count);
+        uint32_t first = find_start(op, elements, read.keys_at + read.streams + i);
+        uint32_t count = elements_count(elements) - first;
+        if (count > 0) {
+            count = read.count > 0 && count > read.count ? (uint32_t)read.count : count;
+            show_stream(op, &shown, op->argv[read.keys_at + i]);
+            stream_write_entries(op, elements, first, count, false);
         }
     }
-    if (!any) {
-        resp_write_null_array(&op->w);
-    } else if (op->w.proto == 2) {
-        resp_write_close_array(&op->w, &found);
-    } else {
-        resp_write_close_map(&op->w, &found);
-    }
+    end_shown(op, &shown);
 }
 
-/* ---- XINFO STREAM ------------------------------ */
+/* ---- XREADGROUP ------------------------------ */
 
-static void write_id(struct value_op *op, const char *name, struct stream_id id) {
-    resp_write_text(&op->w, name);
-    stream_write_id(&op->w, id);
-}
+/* A consumer that reads one of the streams. */
+struct reader {
+    const struct stream_read *read;
+    struct stream_state state;
+    struct stream_group group;
+    struct stream_consumer consumer;
+};
 
-static void write_number(struct value_op *op, const char *name, uint64_t number) {
-    resp_write_text(&op->w, name);
-    resp_write_int(&op->w, (int64_t)number);
-}
-
-/* The first or last entry, or nil. */
-static void write_end(struct value_op *op, const char *name, uint32_t index) {
-    resp_write_text(&op->w, name);
-    if (stream_length(op->elements) == 0) {
-        resp_write_null(&op->w);
-        return;
-    }
-    const struct element *entry = elements_at(op->elements, index);
-    resp_write_array(&op->w, 2);
-    stream_write_id(&op->w, stream_id_at(op->elements, index));
-    op->err = stream_write_fields(&op->w, entry->value);
-}
-
-static bool parse_full(struct value_op *op, bool *full, int64_t *most) {
-    *full = op->argc > 3;
-    *most = SHOWN_ENTRIES;
-    if (!*full) {
-        return true;
-    }
-    if (!value_arg_is(op, 3, "full") || op->argc == 5 || op->argc > 6 ||
-        (op->argc == 6 && !value_arg_is(op, 4, "count"))) {
-        value_error(op, "ERR unknown subcommand or wrong number of arguments for 'STREAM'. Try "
-                        "XINFO HELP.");
+/* Reads the group of stream `i`; or writes the error. */
+static bool open_reader(struct value_op *op, size_t i, struct reader *reader) {
+    struct elements *elements = op->places[i]->elements;
+    const struct resp_slice *names = &op->argv[reader->read->group_at];
+    if (!place_is(op, i, KIND_STREAM)) {
         return false;
     }
-    if (op->argc == 6 && !value_arg_i64(op, 5, NULL, most)) {
-        return false;
+    if (place_count(op, i) > 0) {
+        reader->state = stream_state(elements);
+        if (group_open(elements, &reader->state, names[0], &reader->group)) {
+            group_find_consumer(&reader->group, names[1], &reader->consumer);
+            return true;
+        }
+        op->err = elements_error(elements);
     }
-    *most = *most < 0 ? SHOWN_ENTRIES : *most;
-    return true;
+    const struct resp_slice key = database_shown(op->argv[reader->read->keys_at + i]);
+    op->replied = true;
+    resp_write_errorf(
+        &op->w,
+        "NOGROUP No such key '%.*s' or consumer group '%.*s' in XREADGROUP with GROUP option",
+        STREAM_NAME(key), STREAM_NAME(names[0]));
+    return false;
 }
 
-void value_xinfo_stream(struct value_op *op) {
-    bool full;
-    int64_t most;
-    if (!parse_full(op, &full, &most) || value_checked(op) || !collection_is(op, KIND_STREAM)) {
+/* Delivers the entries that are due, of which `id` is the first. */
+static void deliver(struct value_op *op, struct reader *reader, struct stream_id id) {
+    struct stream_group *group = &reader->group;
+    int64_t count = 0;
+    do {
+        stream_write_entry(op, id, stream_find(group->elements, id));
+        group_advance(group, id);
+        if (!reader->read->no_ack) {
+            const struct stream_pending pending = {id, reader->consumer.name, op->now_ms, 1};
+            group_put_pending(group, &pending);
+            reader->consumer.active_ms = (int64_t)op->now_ms;
+        }
+    } while (++count != reader->read->count && group_next_due(group, id, &id));
+}
+
+/* Delivers the consumer's pending entries above `after` once more. */
+static void deliver_again(struct value_op *op, const struct reader *reader,
+                          struct stream_id after) {
+    const struct stream_group *group = &reader->group;
+    int64_t left = reader->read->count > 0 ? reader->read->count : INT64_MAX;
+    if (!stream_id_next(&after)) {
         return;
     }
-    if (elements_count(op->elements) == 0) {
-        value_error(op, "ERR no such key");
+    const struct stream_span span = group_pending_from(group, after);
+    for (uint32_t i = span.first; i < span.end && left > 0; i++) {
+        struct stream_pending pending = group_pending_at(group, i);
+        if (resp_slice_compare(pending.consumer, reader->consumer.name) != 0) {
+            continue;
+        }
+        const struct element *entry = stream_find(group->elements, pending.id);
+        stream_write_entry(op, pending.id, entry);
+        if (entry != NULL) {
+            pending.delivered_ms = op->now_ms;
+            pending.deliveries++;
+            group_put_pending(group, &pending);
+        }
+        left--;
+    }
+}
+
+static void read_one(struct value_op *op, size_t i, struct reader *reader, struct shown *shown) {
+    const struct stream_read *read = reader->read;
+    struct resp_deferred entries;
+    struct stream_id id;
+    bool again = stream_id_parse(op->argv[read->keys_at + read->streams + i], 0, &id, NULL);
+    if (again || group_next_due(&reader->group, STREAM_NONE, &id)) {
+        show_stream(op, shown, op->argv[read->keys_at + i]);
+        resp_write_open(&op->w, &entries);
+        if (!read->peeks && again) {
+            deliver_again(op, reader, id);
+        } else if (!read->peeks) {
+            deliver(op, reader, id);
+        }
+        resp_write_close_array(&op->w, &entries);
+    }
+    if (!read->peeks) {
+        reader->consumer.seen_ms = op->now_ms;
+        group_put_consumer(&reader->group, &reader->consumer);
+        place_note_change(op->places[i]);
+    }
+    op->err = op->err != RD_OK ? op->err : elements_error(reader->group.elements);
+}
+
+void value_xreadgroup(struct value_op *op) {
+    struct stream_read read;
+    struct reader reader = {.read = &read};
+    struct shown shown = {0};
+    if (!stream_parse_read(op, &read) || value_checked(op)) {
         return;
     }
-    const struct stream_state state = stream_state(op->elements);
-    uint32_t length = stream_length(op->elements), first = stream_first(op->elements);
-    uint32_t nodes = (length + NODE_ENTRIES - 1) / NODE_ENTRIES;
-    struct stream_id oldest =
-        length > 0 ? stream_id_at(op->elements, first) : (struct stream_id){0, 0};
-    resp_write_map(&op->w, full ? 9 : 10);
-    write_number(op, "length", length);
-    write_number(op, "radix-tree-keys", nodes);
-    write_number(op, "radix-tree-nodes", nodes + 1);
-    write_id(op, "last-generated-id", state.last);
-    write_id(op, "max-deleted-entry-id", state.deleted);
-    write_number(op, "entries-added", state.added);
-    write_id(op, "recorded-first-entry-id", oldest);
-    if (!full) {
-        write_number(op, "groups", 0);
-        write_end(op, "first-entry", first);
-        write_end(op, "last-entry", first + length - 1);
-        return;
+    for (size_t i = 0; i < op->place_count; i++) { /* nothing is delivered if one is wrong */
+        if (!open_reader(op, i, &reader)) {
+            return;
+        }
     }
-    resp_write_text(&op->w, "entries");
-    length = most > 0 && length > most ? (uint32_t)most : length;
-    op->err = stream_write_entries(&op->w, op->elements, first, length, false);
-    resp_write_text(&op->w, "groups");
-    resp_write_array(&op->w, 0);
+    for (size_t i = 0; i < op->place_count; i++) {
+        if (op->err != RD_OK || !open_reader(op, i, &reader)) {
+            return; /* out of memory: the reply is cancelled */
+        }
+        read_one(op, i, &reader, &shown);
+    }
+    end_shown(op, &shown);
 }
