@@ -122,7 +122,8 @@ static unsigned compare_lines(const char *file, int redis_port, int our_port, in
 
 /* In RESP2 on three nodes, in RESP3 on one. */
 START_TEST(commands_beside_redis) {
-    static const char *const files[] = {"redis-tests/fixtures/functions.txt"};
+    static const char *const files[] = {"redis-tests/fixtures/functions.txt",
+                                        "redis-tests/fixtures/sort.txt"};
     struct cluster *cluster = cluster_start(_i == 2 ? 3 : 1, "script-time-limit 5000\n");
     int port;
     pid_t pid = start_redis(&port);

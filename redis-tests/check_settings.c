@@ -139,6 +139,17 @@ static void script_time_limit(struct client *c) {
     set(c, "script-time-limit", "100");
 }
 
+static void busy_reply_threshold(struct client *c) {
+    static const char loop[] = "EVAL \"for i = 1, 20000000 do end return 1\" 0";
+    set(c, "script-time-limit", "1");
+    set(c, "busy-reply-threshold", "2");
+    expect(c, "-*more than 2 ms*", "%s", loop);
+    set(c, "busy-reply-threshold", "9223372036854775807");
+    expect(c, ":1", "%s", loop);
+    set(c, "busy-reply-threshold", "0");
+    set(c, "script-time-limit", "100");
+}
+
 static void requirepass(struct client *c) {
     struct client other;
     set(c, "requirepass", "x");
@@ -476,6 +487,7 @@ static const struct setting of_one[] = {
     {"maxclients", maxclients},
     {"protected-mode", protected_mode},
     {"requirepass", requirepass},
+    {"busy-reply-threshold", busy_reply_threshold},
     {"script-time-limit", script_time_limit},
     {"proto-max-bulk-len", proto_max_bulk_len},
     {"client-query-buffer-limit", client_query_buffer_limit},

@@ -254,6 +254,34 @@ START_TEST(no_job_is_lost_when_workers_go) {
 }
 END_TEST
 
+START_TEST(waitaof_says_what_is_synced) {
+    static const struct exchange table[] = {
+        {"SET k v", "+OK"},
+        {"WAITAOF 1 1 0", "[:1, :1]"},
+        {"WAITAOF 0 2 0", "[:1, :1]"},
+        {"DYNQUORUM W 3", "*"},
+        {"SET k v", "+OK"},
+        {"WAITAOF 0 2 0", "[:1, :2]"},
+        {"WAITAOF x 0 0", "-ERR value is not an integer or out of range"},
+        {"WAITAOF 2 0 0", "-ERR value is out of range, value must between 0 and 1"},
+        {"WAITAOF 0 -1 0", "-ERR value is out of range, must be positive"},
+        {"WAITAOF 0 0 -1", "-ERR timeout is negative"},
+        {"CONFIG SET appendfsync everysec", "+OK"},
+        {"WAITAOF 1 0 0", "-ERR WAITAOF cannot be used when numlocal is set but *"},
+        {"WAITAOF 0 1 0", "[:0, :0]"},
+    };
+    struct client client;
+    for (size_t i = 0; i < 3; i++) {
+        client_open(&client, cluster->nodes[i].port);
+        expect(&client, "+OK", "CONFIG SET appendfsync always");
+        client_close(&client);
+    }
+    client_open(&client, cluster->nodes[0].port);
+    PLAY(&client, table);
+    client_close(&client);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("waiting");
     TCase *tcase = tcase_create("waiting");
@@ -266,6 +294,7 @@ int main(void) {
     tcase_add_test(tcase, a_dead_home_is_not_noticed);
     tcase_add_test(tcase, a_node_that_stops_lets_its_clients_go);
     tcase_add_test(tcase, no_job_is_lost_when_workers_go);
+    tcase_add_test(tcase, waitaof_says_what_is_synced);
     suite_add_tcase(suite, tcase);
     return run_tests(suite);
 }

@@ -136,6 +136,9 @@ EXTRA_DIST += redis-tests/clients/redis_py.py redis-tests/clients/node.js redis-
 # Not part of make check: scripts/test --long apps runs them.
 EXTRA_DIST += redis-tests/apps
 
+check_PROGRAMS += redis-tests/check_excess
+redis_tests_check_excess_LDADD = $(REDIS_TEST_LIBS)
+
 check_PROGRAMS += redis-tests/check_scan
 redis_tests_check_scan_LDADD = $(REDIS_TEST_LIBS)
 

@@ -6,6 +6,14 @@
 #include "server/table/transaction.h"
 
 #define SHOWN_BYTES 1024
+#define MOST_SCRIPT_MS 60000
+
+uint64_t server_script_limit_us(const struct server *server) {
+    int64_t ms = server->config->busy_reply_threshold_ms;
+    ms = ms < MOST_SCRIPT_MS ? ms : MOST_SCRIPT_MS;
+    ms = ms > server->config->script_time_limit_ms ? ms : server->config->script_time_limit_ms;
+    return (uint64_t)ms * 1000;
+}
 
 /* The levels are those of the configuration. */
 void server_script_log(void *arg, int level, struct resp_slice text) {
@@ -22,7 +30,7 @@ enum rd_err server_compute(const struct server *server, const struct command_tab
         .max_bytes = server->config->proto_max_bulk_bytes,
         .engine = server->scripts,
         .partitioner = (enum partitioner)server->config->partitioner,
-        .most_script_us = (uint64_t)server->config->script_time_limit_ms * 1000,
+        .most_script_us = server_script_limit_us(server),
         .log = server_script_log,
         .log_arg = (void *)server,
     };

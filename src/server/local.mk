@@ -68,6 +68,7 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/cmd_function.c src/server/commands/cmd_function.h \
 	src/server/commands/cmd_function_load.c \
 	src/server/commands/cmd_script_flush.c \
+	src/server/commands/cmd_sort.c src/server/commands/cmd_sort.h \
 	src/server/commands/lease.c src/server/commands/lease.h \
 	src/server/commands/library_set.c src/server/commands/library_set.h \
 	src/server/commands/script_copies.c src/server/commands/script_copies.h \
@@ -159,6 +160,7 @@ src_server_values_libservervalues_a_SOURCES = \
 	src/server/values/rdb_packed.c src/server/values/rdb_packed.h \
 	src/server/values/rdb_string.c src/server/values/rdb_string.h \
 	src/server/values/stream_text.c src/server/values/stream_text.h \
+	src/server/values/sort.h \
 	src/server/values/stream_read.h \
 	src/server/values/value.c src/server/values/value.h \
 	src/server/values/value_bitfield.c \

@@ -156,6 +156,7 @@ static const struct {
     {"cache-size 1gb", "cache-size", "1073741824"},
     {"huge-pages yes", "huge-pages", "yes"},
     {"databases 5", "databases", "5"},
+    {"busy-reply-threshold 5000", "busy-reply-threshold", "5000"},
     {"script-time-limit 50", "script-time-limit", "50"},
 };
 

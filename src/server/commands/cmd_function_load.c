@@ -177,7 +177,7 @@ static enum call_progress write_change(struct call *call) {
 
 static struct library_loader loader_of(const struct call *call) {
     struct server *server = call_server(call);
-    uint64_t limit_us = (uint64_t)server->config->script_time_limit_ms * 1000;
+    uint64_t limit_us = server_script_limit_us(server);
     return (struct library_loader){.engine = server->scripts,
                                    .most_cpu_us = limit_us > LOAD_CPU_US ? limit_us : LOAD_CPU_US,
                                    .most_bytes = transaction_max_bytes(server->config),

@@ -1,4 +1,4 @@
-/* WAIT: how many replicas hold this connection's last write, beside one.
+/* WAIT: how many replicas hold this connection's last write, beside one. And WAITAOF.
  *
  * A write is acknowledged by W replicas; which others have it by now is asked of them, again and again until they are enough or the time is
  * over. A replica counts if it knows of all that any of them knows of the key. */
@@ -6,6 +6,7 @@
 #include <limits.h>
 #include <stdlib.h>
 
+#include "base/text.h"
 #include "replication/node.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
@@ -124,4 +125,47 @@ enum call_progress cmd_wait(struct call *call) {
         return call_fail(call, RD_ENOMEM, NULL);
     }
     return ask(call);
+}
+
+/* ---- WAITAOF --------------------------------------------------------------------------------- */
+
+/* Parses argument `index` as a number from 0 to `most`; else writes `error` and returns false. */
+static bool parse_count(struct call *call, size_t index, int64_t most, const char *error,
+                        int64_t *out) {
+    const struct resp_slice arg = call->argv[index];
+    if (text_i64((const char *)arg.data, arg.len, out) != RD_OK || *out < 0 || *out > most) {
+        call_error(call, error);
+        return false;
+    }
+    return true;
+}
+
+/* The writes before it have been answered by now. Replicas tell of a sync only by acknowledging a
+ * write with appendfsync always, so waiting longer would not make more of them known. */
+enum call_progress cmd_waitaof(struct call *call) {
+    const struct server *server = call_server(call);
+    const bool synced = server->config->appendfsync == APPENDFSYNC_ALWAYS;
+    int64_t local, replicas, timeout_ms;
+    uint32_t n, r, w;
+    if (!call_arg_i64(call, 1, &local) ||
+        !parse_count(call, 1, 1, "ERR value is out of range, value must between 0 and 1", &local) ||
+        !parse_count(call, 2, INT64_MAX, "ERR value is out of range, must be positive",
+                     &replicas) ||
+        !timeout_parse(call, 3, &timeout_ms)) {
+        return CALL_DONE;
+    }
+    if (local > 0 && !synced) {
+        return call_error(call,
+                          "ERR WAITAOF cannot be used when numlocal is set but appendfsync is "
+                          "not always: set that on all nodes");
+    }
+    struct node_stats stats;
+    node_stats(driver_node(server->driver), &stats);
+    node_quorum(driver_node(server->driver), &n, &r, &w);
+    uint64_t copies = call->w != 0 ? call->w : w;
+    copies = copies < stats.members ? copies : stats.members; /* W is capped in a small cluster */
+    resp_write_array(call_reply(call), 2);
+    resp_write_int(call_reply(call), synced);
+    resp_write_int(call_reply(call), synced && copies > 0 ? (int64_t)copies - 1 : 0);
+    return CALL_DONE;
 }

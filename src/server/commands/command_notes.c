@@ -182,10 +182,9 @@ static const struct command_note notes[] = {
                     "waits for other nodes, for the disk, or for its turn at a key. Redis only "
                     "counts the time that it is busy with it."},
     {"smove", ONE_SLOT},
-    {"sort", "`BY` and `GET` with patterns that name other keys are refused, as by a Redis "
-             "Cluster. " ONE_SLOT},
-    {"sort_ro",
-     "`BY` and `GET` with patterns that name other keys are refused, as by a Redis Cluster."},
+    {"sort", "The keys that `BY` and `GET` name, and the destination, must be in the slot of the "
+             "key: see [SORT with patterns](databases.md#sort-with-patterns)."},
+    {"sort_ro", "As `SORT`."},
     {"spop", BOTH_SIDES},
     {"spublish", "Any node takes it, whatever the slot of the channel. The reply counts as that of "
                  "`PUBLISH`."},
@@ -203,6 +202,12 @@ static const struct command_note notes[] = {
              "it; a write has W - 1 of them when it is acknowledged. Of a command that writes "
              "several keys the "
              "last one counts."},
+    {"waitaof",
+     "Never waits. With `appendfsync always`, which all nodes are taken to have if this one has, "
+     "an "
+     "acknowledged write is synced on W replicas: the reply is 1 and W - 1. Raise W for more. In "
+     "the other modes a node does not learn when others sync: the reply is 0 and 0, or an error if "
+     "`numlocal` is not 0."},
     {"watch",
      "The keys must be of the transaction's slot. During a partition both sides accept what "
      "they watch: it is no lock. A context (`DYNGET`, `DYNSET`) also tells of values that "
@@ -239,7 +244,7 @@ static const struct command_absence absences[] = {
     {"The debugger of scripts", "script|debug",
      "A script runs at a home replica of its keys, and may run more than once. `redis.log` writes "
      "to that node's log."},
-    {"Replication and failover", "failover psync replconf replicaof slaveof sync waitaof",
+    {"Replication and failover", "failover psync replconf replicaof slaveof sync",
      "There are no primaries and no replicas of nodes: each partition has N homes, all of which "
      "take writes, and nothing fails over."},
     {"Snapshots and append-only files", "bgrewriteaof bgsave save",

@@ -766,6 +766,12 @@ static const struct command rows[] = {
      .summary = "Waits until that number of replicas, beside the one that coordinated it, have "
                 "the last write of this connection; replies how many have.",
      .syntax = "numreplicas timeout", .tips = "request_policy:all_shards response_policy:agg_min"},
+    {"waitaof", cmd_waitaof, 4, .flags = COMMAND_NOSCRIPT, .acl = CONNECTION, .group = "generic",
+     .since = "7.2.0", .complexity = "O(1)",
+     .summary = "Replies on how many disks the acknowledged writes of this connection are known to "
+                "be synced: one counts as local, the others as replicas.",
+     .syntax = "numlocal numreplicas timeout",
+     .tips = "request_policy:all_shards response_policy:agg_min"},
     {"watch", cmd_watch, -2, KEYS(1, -1, 1, "RO"),
      .flags = ALWAYS | FAST | COMMAND_ALLOW_BUSY | COMMAND_WHOLE | COMMAND_IN_MULTI,
      .acl = COMMAND_ACL_TRANSACTION, .group = "transactions", .since = "2.2.0",

@@ -150,5 +150,6 @@ command_fn cmd_xgroup_help;
 command_fn cmd_xinfo_help;
 command_fn cmd_xread;
 command_fn cmd_wait;
+command_fn cmd_waitaof;
 
 #endif

@@ -3,6 +3,7 @@
 #include "server/commands/joint_rows.h"
 
 #include "server/commands/blocking_rows.h"
+#include "server/commands/cmd_sort.h"
 #include "server/commands/commands.h"
 #include "server/commands/row_words.h"
 #include "server/values/collection_values.h"
@@ -119,8 +120,8 @@ static const struct command rows[] = {
      .flags = WRITE | FAST, .acl = COMMAND_ACL_SET, .group = "set", .since = "1.0.0",
      .complexity = "O(1)", .summary = "Moves a member from one set to another.",
      .syntax = "source destination member", .value = value_smove, .joint = VALUE_PLACES},
-    {"sort", cmd_value_places, -2, KEYS(1, 1, 1, "RO access"),
-     .flags = WRITE | OOM | COMMAND_STORES,
+    {"sort", cmd_sort, -2, KEYS(1, 1, 1, "RO access"),
+     .flags = WRITE | OOM | COMMAND_STORES | COMMAND_WHOLE,
      .acl = COMMAND_ACL_SET | COMMAND_ACL_SORTED_SET | COMMAND_ACL_LIST | COMMAND_ACL_DANGEROUS,
      .group = "generic", .since = "1.0.0",
      .complexity = "O(N*log(N)) where N is the number of elements",
@@ -129,7 +130,7 @@ static const struct command rows[] = {
      .syntax = "key [BY pattern] [LIMIT offset count] [GET pattern] [order: ASC|DESC] [ALPHA] "
                "[STORE destination]",
      .value = value_sort, .joint = VALUE_PLACES},
-    {"sort_ro", cmd_value_places, -2, KEYS(1, 1, 1, "RO access"), .flags = READS,
+    {"sort_ro", cmd_sort, -2, KEYS(1, 1, 1, "RO access"), .flags = READS | COMMAND_WHOLE,
      .acl = COMMAND_ACL_SET | COMMAND_ACL_SORTED_SET | COMMAND_ACL_LIST | COMMAND_ACL_DANGEROUS,
      .group = "generic", .since = "7.0.0",
      .complexity = "O(N*log(N)) where N is the number of elements",

@@ -94,6 +94,10 @@ static const struct config_directive directives[] = {
      "Milliseconds of processor time for one script (EVAL). One that needs more is stopped, and\n"
      "nothing of it takes effect. The node serves nobody meanwhile, and others may take it for\n"
      "dead: keep it below request-timeout and failure-timeout."},
+    {"busy-reply-threshold", CONFIG_INT, CONFIG_MUTABLE, AT(busy_reply_threshold_ms), "0", 0,
+     INT64_MAX, NULL, NULL,
+     "Redis's name for how many milliseconds a script may run undisturbed. If it is above\n"
+     "script-time-limit it takes its place, up to 60000. There is no BUSY reply."},
 
     {"daemonize", CONFIG_BOOL, CONFIG_AT_START, AT(daemonize), "no", 0, 0, NULL, "Process",
      "yes: run in the background."},
@@ -291,7 +295,6 @@ static const struct config_stranger strangers[] = {
     {"bgsave-cpulist", STRANGER_IGNORED, NULL, NULL, NULL},
     {"bio_cpulist", STRANGER_IGNORED, NULL, NULL, NULL},
     {"bio-cpulist", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"busy-reply-threshold", STRANGER_IGNORED, NULL, NULL, NULL},
     {"close-on-replica-write", STRANGER_IGNORED, NULL, NULL, NULL},
     {"close-on-slave-write", STRANGER_IGNORED, NULL, NULL, NULL},
     {"cluster-allow-*", STRANGER_IGNORED, NULL, NULL, NULL},

@@ -199,7 +199,8 @@ static size_t find_store(const struct command *row, const struct resp_slice *arg
         if ((argv[i].len == 5 && strncasecmp(word, "store", 5) == 0) ||
             (argv[i].len == 9 && strncasecmp(word, "storedist", 9) == 0)) {
             found = ++i;
-        } else if (argv[i].len == 3 && strncasecmp(word, "get", 3) == 0) {
+        } else if ((argv[i].len == 3 && strncasecmp(word, "get", 3) == 0) ||
+                   (argv[i].len == 2 && strncasecmp(word, "by", 2) == 0)) {
             i++; /* SORT: a pattern, whatever it is */
         }
     }

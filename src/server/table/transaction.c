@@ -12,6 +12,8 @@
 #include "server/config/config.h"
 #include "server/table/command_table.h"
 #include "server/table/transaction_run.h"
+#include "server/values/collection_values.h"
+#include "server/values/sort.h"
 
 /* ---- the queue ------------------------------------------------------------------------------------- */
 
@@ -176,6 +178,7 @@ static enum rd_err add_keys(const struct command *row, const struct resp_slice *
     }
     out->writes |= command_writes(row);
     out->scripted |= row->joint == VALUE_SCRIPT;
+    out->scripted |= row->value == value_sort && sort_names_keys(argv, argc); /* asks as they do */
     return err;
 }
 

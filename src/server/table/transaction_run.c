@@ -8,6 +8,7 @@
 #include "server/table/command_table.h"
 #include "server/table/transaction_script.h"
 #include "server/table/value_compute.h"
+#include "server/values/collection_values.h"
 #include "server/values/value_kind.h"
 #include "server/values/values.h"
 
@@ -120,7 +121,9 @@ static enum rd_err apply_to_all(struct run *run, const struct command *row,
     }
     buf_reset(&run->one, TRANSACTION_KEPT_BYTES);
     if (err == RD_OK) {
-        err = value_run(row->value, &op, run->proto, &run->one);
+        err = run->scripted != NULL && row->value == value_sort
+                  ? scripted_sort(run, &op)
+                  : value_run(row->value, &op, run->proto, &run->one);
     }
     free(places);
     return err != RD_OK ? err : buf_append(run->reply, buf_data(&run->one), buf_len(&run->one));

@@ -18,6 +18,7 @@
 #include "server/table/command_table.h"
 #include "server/table/key_names.h"
 #include "server/table/value_compute.h"
+#include "server/values/sort.h"
 
 /* A key that the order does not name, as if it were absent. */
 struct guess {
@@ -37,13 +38,18 @@ struct rmw_place *scripted_place(const struct scripted *scripted, struct resp_sl
     return NULL;
 }
 
-static bool has_place(const struct run *run, struct resp_slice key) {
+/* The place of a key that the order names, or NULL. */
+static const struct rmw_place *named_place(const struct run *run, struct resp_slice key) {
     for (size_t i = 0; i < run->count; i++) {
         if (resp_slice_compare(run->places[i].key, key) == 0) {
-            return true;
+            return &run->places[i];
         }
     }
-    return scripted_place(run->scripted, key) != NULL;
+    return NULL;
+}
+
+static bool has_place(const struct run *run, struct resp_slice key) {
+    return named_place(run, key) != NULL || scripted_place(run->scripted, key) != NULL;
 }
 
 /* Any place that there is, or NULL. */
@@ -55,6 +61,10 @@ static struct rmw_place *first_place(const struct run *run) {
 
 static enum rd_err add_guess(struct run *run, struct resp_slice key) {
     struct scripted *scripted = run->scripted;
+    if (run->count + scripted->guess_count == TRANSACTION_MOST_KEYS) {
+        scripted->stop = SCRIPTED_CROWDED;
+        return RD_EFULL;
+    }
     if (scripted->guesses == NULL) {
         scripted->guesses = calloc(TRANSACTION_MOST_KEYS, sizeof *scripted->guesses);
     }
@@ -92,16 +102,41 @@ static enum rd_err need_places(struct run *run, const struct command_keys *keys,
                                  slot_of_key(partitioner, first->key.data, first->key.len)) {
             return buf_append(reply, OTHER_SLOT, strlen(OTHER_SLOT));
         }
-        if (run->count + run->scripted->guess_count == TRANSACTION_MOST_KEYS) {
-            run->scripted->stop = SCRIPTED_CROWDED;
-            return RD_EFULL;
-        }
         enum rd_err err = add_guess(run, key);
         if (err != RD_OK) {
             return err;
         }
     }
     return RD_OK;
+}
+
+/* ---- SORT ------------------------------------------------------------------------------------ */
+
+#define MOST_LOOKUPS 65536 /* each looks through all places */
+
+static enum rd_err find_for_sort(struct sort_op *sort, const struct sort_lookup *lookup,
+                                 struct resp_slice *value) {
+    struct run *run = sort->arg;
+    const struct rmw_place *place = named_place(run, lookup->key);
+    run->work += TRANSACTION_MOST_WORK / (4 * MOST_LOOKUPS);
+    if (place != NULL) {
+        *value = sort_value_of(lookup, place->value, place->elements);
+        return transaction_check_limits(run);
+    }
+    sort->incomplete = true;
+    return has_place(run, lookup->key) ? transaction_check_limits(run)
+                                       : add_guess(run, lookup->key);
+}
+
+enum rd_err scripted_sort(struct run *run, struct value_op *op) {
+    struct sort_op sort = {.op = *op,
+                           .partitioner = run->tools->partitioner,
+                           .most_lookups = MOST_LOOKUPS,
+                           .find = find_for_sort,
+                           .arg = run};
+    enum rd_err err = sort_run(&sort, run->proto, &run->one);
+    *op = sort.op;
+    return err;
 }
 
 /* ---- commands of a script -------------------------------------------------------------------- */

@@ -21,6 +21,10 @@ enum rd_err scripted_run(struct run *run, const struct command *row, const struc
 enum rd_err scripted_pack_function(struct resp_slice name, bool no_writes, struct resp_slice code,
                                    struct buf *out);
 
+/* Runs SORT, as value_run would, with its reply in run->one. The keys that its patterns name are
+ * asked for as those of a script are. Errors as of run->command. */
+enum rd_err scripted_sort(struct run *run, struct value_op *op);
+
 /* The place of a key that a script has asked for, or NULL. */
 struct rmw_place *scripted_place(const struct scripted *scripted, struct resp_slice key);
 

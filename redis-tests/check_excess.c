@@ -1,0 +1,169 @@
+/* Clients that ask for far too much of scripts, SORT, channels and commands that wait. Each gets an
+ * error or its reply, the node's memory stays bounded, and another client is served. */
+#include <stdio.h>
+#include <string.h>
+
+#include "redis-tests/lib/client.h"
+#include "redis-tests/lib/cluster.h"
+#include "redis-tests/lib/run.h"
+
+#define MB (1LL << 20)
+
+static struct cluster *cluster;
+
+static void start(void) {
+    cluster = cluster_start(3, "");
+}
+
+static void stop(void) {
+    cluster_free(&cluster);
+}
+
+/* Another client of the same node writes and reads. */
+static void expect_service(void) {
+    struct client other;
+    client_open(&other, cluster->nodes[0].port);
+    expect(&other, "+OK", "SET witness here");
+    expect(&other, "\"here\"", "GET witness");
+    client_close(&other);
+}
+
+/* Sends a command with the arguments name0, name1... and `last`, unless that is NULL. */
+static void send_many(struct raw *raw, const char *command, int count, const char *last) {
+    struct buf bytes = {0};
+    enum rd_err err = buf_printf(&bytes, "*%d\r\n$%zu\r\n%s\r\n", 1 + count + (last != NULL),
+                                 strlen(command), command);
+    for (int i = 0; i < count && err == RD_OK; i++) {
+        char name[32];
+        int len = snprintf(name, sizeof name, "name%d", i);
+        err = buf_printf(&bytes, "$%d\r\n%s\r\n", len, name);
+    }
+    if (err == RD_OK && last != NULL) {
+        err = buf_printf(&bytes, "$%zu\r\n%s\r\n", strlen(last), last);
+    }
+    ck_assert_int_eq(err, RD_OK);
+    ck_assert(raw_send(raw, buf_data(&bytes), buf_len(&bytes)));
+    buf_free(&bytes);
+}
+
+#define WRITES "redis.call('set', KEYS[1], 'changed') "
+
+START_TEST(scripts_without_measure) {
+    static const struct exchange endless[] = {
+        {"SET k before", "+OK"},
+        {"EVAL \"" WRITES "while true do end\" 1 k",
+         "-ERR the script was stopped: it took more than 100 ms*"},
+        {"FUNCTION LOAD \"#!lua name=l\\nredis.register_function('f', function(KEYS) " WRITES
+         "while true do end end)\"",
+         "\"l\""},
+        {"FCALL f 1 k", "-ERR the script was stopped: it took more than 100 ms*"},
+        {"SCRIPT KILL", "-NOTBUSY *"},
+    };
+    static const struct exchange large[] = {
+        {"EVAL \"" WRITES
+         "local t, s = {}, ('x'):rep(2^20) for i = 1, 1024 do t[i] = s .. i end\" 1 k",
+         "-ERR the script was stopped: it needed more than 64 MB*"},
+        {"EVAL \"local function f() return 1 + f() end return f()\" 1 k", "-ERR *stack overflow*"},
+        {"EVAL \"" WRITES "\" 2 k other", "-CROSSSLOT *hash tag*database*"},
+        {"FCALL f 2 k other", "-CROSSSLOT *"},
+        {"EVAL \"return redis.call('get', 'other')\" 1 k",
+         "-ERR Script attempted to access a non *"},
+        {"GET k", "\"before\""},
+    };
+    struct client c[3];
+    for (size_t i = 0; i < 3; i++) {
+        client_open(&c[i], cluster->nodes[i].port);
+    }
+    PLAY(&c[0], endless);
+    for (size_t i = 0; i < 3; i++) { /* so that it is memory that stops them, on any machine */
+        expect(&c[i], "+OK", "CONFIG SET script-time-limit 5000");
+    }
+    PLAY(&c[0], large);
+    expect_service();
+    for (size_t i = 0; i < 3; i++) {
+        ck_assert_int_lt(client_info(&c[i], "used_memory_lua"), 16 * MB);
+        client_close(&c[i]);
+    }
+}
+END_TEST
+
+START_TEST(sorts_without_measure) {
+    struct raw raw;
+    struct client c;
+    client_open(&c, cluster->nodes[0].port);
+    expect(&c, "-ERR BY option of SORT denied in cluster mode*", "SORT l BY w*");
+    expect(&c, "-ERR GET option of SORT denied in cluster mode*", "SORT {a}l GET {b}*");
+    expect(&c, "-ERR GET option of SORT denied in cluster mode*", "SORT {a}l GET *{a}");
+    expect(&c, "-CROSSSLOT *", "SORT {a}l BY {a}* STORE {b}");
+    raw_open(&raw, cluster->nodes[0].port);
+    raw_command(&raw, "SELECT 2");
+    raw_expect(&raw, "+OK");
+    send_many(&raw, "SADD", 301, NULL);
+    raw_expect(&raw, ":300");
+    raw_close(&raw);
+    expect(&c, "+OK", "SELECT 2");
+    expect(&c, "+OK", "MULTI");
+    expect(&c, "+QUEUED", "SORT name0 BY w* STORE sorted");
+    expect(&c, "-ERR *more than 256 keys*", "EXEC");
+    expect(&c, ":0", "EXISTS sorted");
+    expect(&c, ":1",
+           "EVAL \"for i = 1, 200 do redis.call('rpush', KEYS[1], 'large') end "
+           "return 1\" 1 same");
+    expect(&c, ":1000001", "SETRANGE large 1000000 x");
+    expect(&c, "-TOOLARGE *", "SORT same BY nosort GET *");
+    client_close(&c);
+    expect_service();
+}
+END_TEST
+
+START_TEST(a_hundred_thousand_channels) {
+    const int count = 100000;
+    struct raw raw;
+    struct client c;
+    client_open(&c, cluster->nodes[0].port);
+    raw_open(&raw, cluster->nodes[0].port);
+    send_many(&raw, "SUBSCRIBE", count, NULL);
+    for (int i = 1; i < count; i++) {
+        (void)raw_reply(&raw);
+    }
+    raw_expect(&raw, "[\"subscribe\", \"name99999\", :100000]");
+    expect_service();
+    ck_assert_int_eq(client_info(&c, "pubsub_channels"), count);
+    ck_assert_int_lt(client_info(&c, "mem_clients_normal"), 64 * MB);
+    expect(&c, ":1", "PUBLISH name77777 hello");
+    raw_expect(&raw, "[\"message\", \"name77777\", \"hello\"]");
+    raw_close(&raw);
+    WAIT_FOR(client_info(&c, "pubsub_channels") == 0);
+    client_close(&c);
+}
+END_TEST
+
+/* In database 0, where the lists are in all slots, and in one that is whole. */
+START_TEST(ten_thousand_lists) {
+    struct raw raw;
+    struct client c;
+    client_open(&c, cluster->nodes[1].port);
+    raw_open(&raw, cluster->nodes[0].port);
+    expect(&c, "+OK", "SELECT %d", _i);
+    raw_command(&raw, _i == 0 ? "SELECT 0" : "SELECT 1");
+    raw_expect(&raw, "+OK");
+    send_many(&raw, "BLPOP", 10000, "0");
+    WAIT_FOR(node_info(&cluster->nodes[0], "blocked_clients") == 1);
+    expect_service();
+    ck_assert_int_lt(node_info(&cluster->nodes[0], "mem_clients_normal"), 64 * MB);
+    expect(&c, ":1", "RPUSH name7777 job");
+    raw_expect(&raw, "[\"name7777\", \"job\"]");
+    raw_close(&raw);
+    client_close(&c);
+}
+END_TEST
+
+int main(void) {
+    Suite *suite = suite_create("excess");
+    TCase *shared = run_group(suite, start, stop);
+    tcase_add_test(shared, scripts_without_measure);
+    tcase_add_test(shared, sorts_without_measure);
+    tcase_add_test(shared, a_hundred_thousand_channels);
+    tcase_add_loop_test(shared, ten_thousand_lists, 0, 2);
+    return run_tests(suite);
+}
