@@ -1,5 +1,5 @@
-/* Commands on hashes, sets, sorted sets, lists and streams: random ones to a cluster of three nodes
- * and to a redis-server, in RESP2 and RESP3 by turns, replies equal byte for byte.
+/* Commands on collections and HyperLogLogs: mostly random ones, to a cluster of three nodes and to
+ * a redis-server, in RESP2 and RESP3 by turns, replies equal byte for byte.
  *
  * REDYNAMO_SEED and REDYNAMO_COMMANDS choose other commands, and more; REDIS_SERVER another
  * redis-server. */
@@ -54,6 +54,8 @@ static void begin(struct pair *pair) {
                           number,
                           "--save",
                           "",
+                          "--sanitize-dump-payload",
+                          "yes",
                           "--bind",
                           "127.0.0.1",
                           NULL};
@@ -338,6 +340,13 @@ static bool pop_by_chance(struct pair *pair, const char *line) {
     return same;
 }
 
+/* Returns 1 if the replies differ, else 0. */
+static size_t differs(struct pair *pair, const char *line) {
+    raw_command(&pair->ours, line);
+    raw_command(&pair->redis, line);
+    return !same_reply(pair, line);
+}
+
 /* From Redis 7.2 on a command creates the consumer that it names, even if it gets no entry. So that
  * 7.0 has the same consumers, both servers create them first. Returns how many replies differ. */
 static size_t create_consumers(struct pair *pair, const char *line) {
@@ -354,10 +363,35 @@ static size_t create_consumers(struct pair *pair, const char *line) {
     for (size_t i = first; i < first + keys && group + 1 < count; i++) {
         snprintf(command, sizeof command, "XGROUP CREATECONSUMER %s %s %s", words[i], words[group],
                  words[group + 1]);
-        raw_command(&pair->ours, command);
-        raw_command(&pair->redis, command);
-        wrong += !same_reply(pair, command);
+        wrong += differs(pair, command);
     }
+    return wrong;
+}
+
+/* Sends `head` to `to` with the string that `from` replies to `line` as its last argument. */
+static void pass_on(struct raw *from, const char *line, struct raw *to, const char *head) {
+    struct buf command = {0};
+    size_t len;
+    raw_command(from, line);
+    raw_reply(from);
+    const uint8_t *bytes = raw_bytes(from, &len), *body = memchr(bytes, '\n', len);
+    ck_assert_msg(bytes[0] == '$' && bytes[1] != '-', "%s gives no string", line);
+    buf_printf(&command, "%s \"", head);
+    for (const uint8_t *at = body + 1; at < bytes + len - 2; at++) {
+        buf_printf(&command, "\\x%02x", *at);
+    }
+    buf_printf(&command, "\"");
+    raw_command(to, show_text(&command));
+    ck_assert_msg(raw_reply(to)[0] != '-', "%s: %s", head, show_text(&to->text));
+    buf_free(&command);
+}
+
+/* Each server restores what the other has dumped of a key. */
+static size_t swap_dumps(struct pair *pair, const char *dump) {
+    size_t wrong = differs(pair, "DEL {s}copy");
+    pass_on(&pair->ours, dump, &pair->redis, "RESTORE {s}copy 0");
+    /* The payloads of Redis 8 have a version that is not read here. */
+    pass_on(pair->redis_8 ? &pair->ours : &pair->redis, dump, &pair->ours, "RESTORE {s}copy 0");
     return wrong;
 }
 
@@ -381,7 +415,9 @@ static size_t compare_streams(struct pair *pair, struct prng *prng) {
         wrong += !matches(pair, line, own);
     }
     buf_free(&text);
-    return wrong;
+    wrong += differs(pair, "XGROUP CREATE {s}t g 0 MKSTREAM");
+    wrong += swap_dumps(pair, "DUMP {s}t");
+    return wrong + differs(pair, "XINFO STREAM {s}copy FULL COUNT 0");
 }
 
 /* In windows, so that commands also overtake each other where they may. */
@@ -446,10 +482,160 @@ START_TEST(same_replies_of_consumer_groups) {
 }
 END_TEST
 
+/* Many nodes of entries, long strings, great steps between ids; and a move to another database. */
+START_TEST(large_streams_go_both_ways) {
+    struct pair pair;
+    struct buf line = {0};
+    size_t wrong = 0;
+    begin(&pair);
+    for (unsigned long long i = 1; i <= 330; i++) {
+        buf_truncate(&line, 0);
+        buf_printf(&line, "XADD {s}t %llu-%llu f%d %0*d", i * i << 40, i * 0x9e3779b97f4a7c15u,
+                   i % 7 == 0, i % 110 == 0 ? 17000 : (int)(i % 140), (int)i);
+        wrong += differs(&pair, show_text(&line));
+    }
+    wrong += differs(&pair, "XTRIM {s}t MAXLEN 320") + swap_dumps(&pair, "DUMP {s}t");
+    wrong += differs(&pair, "XREVRANGE {s}copy + -") + differs(&pair, "MOVE {s}copy 1");
+    wrong += differs(&pair, "SELECT 1") + differs(&pair, "XRANGE {s}copy - +");
+    buf_free(&line);
+    end(&pair);
+    ck_assert_uint_eq(wrong, 0);
+}
+END_TEST
+
+/* Adds `count` elements of many lengths, from number `first` on. */
+static size_t add_elements(struct pair *pair, const char *key, unsigned first, unsigned count) {
+    struct buf line = {0};
+    size_t wrong = 0;
+    for (unsigned i = first, end = first + count; i < end;) {
+        buf_truncate(&line, 0);
+        buf_printf(&line, "PFADD %s", key);
+        for (unsigned taken = 0; taken < 1000 && i < end; taken++, i++) {
+            buf_printf(&line, " %0*u", (int)(i % 20), i);
+        }
+        wrong += differs(pair, show_text(&line));
+    }
+    buf_free(&line);
+    return wrong;
+}
+
+START_TEST(same_hyperloglogs) {
+    static const char *const looks[] = {
+        "PFCOUNT {s}a",           "PFDEBUG ENCODING {s}a", "PFCOUNT {s}a {s}b {s}none",
+        "PFMERGE {s}c {s}a {s}b", "PFCOUNT {s}c",          "PFCOUNT {s}copy",
+        "PFADD {s}copy x \"\"",   "PFCOUNT {s}copy",       "PFDEBUG GETREG {s}copy",
+        "PFCOUNT {s}set",         "PFMERGE {s}set {s}b",   "PFCOUNT {s}set"};
+    static const char *const edges[] = {"PFADD e",
+                                        "PFADD e",
+                                        "GET e",
+                                        "PFMERGE f",
+                                        "GET f",
+                                        "EXPIRE f 100000",
+                                        "PFADD f a b c",
+                                        "PFMERGE f",
+                                        "TTL f",
+                                        "GET f",
+                                        "PFDEBUG DECODE f",
+                                        "PFDEBUG WHAT f",
+                                        "PFDEBUG TODENSE f",
+                                        "GET f",
+                                        "PFDEBUG DECODE f",
+                                        "PFDEBUG TODENSE no",
+                                        "PFCOUNT no",
+                                        "SET {s}x text",
+                                        "PFADD {s}x a",
+                                        "PFCOUNT {s}x",
+                                        "PFMERGE {s}a {s}x",
+                                        "RPUSH l a",
+                                        "PFADD l a",
+                                        "PFCOUNT l",
+                                        "APPEND e x",
+                                        "PFCOUNT e",
+                                        "PFMERGE e",
+                                        "APPEND f x",
+                                        "PFCOUNT f",
+                                        "MULTI",
+                                        "PFADD {s}m a b",
+                                        "PFCOUNT {s}m",
+                                        "EXEC",
+                                        "EVAL \"return redis.call('PFCOUNT', KEYS[1])\" 1 {s}m"};
+    struct pair pair;
+    size_t wrong = 0;
+    begin(&pair);
+    for (unsigned count = 1, first = 0; count < 30000; first += count, count *= 3) {
+        wrong += add_elements(&pair, "{s}a", first, count);
+        wrong += add_elements(&pair, "{s}b", first / 2 * 3, 50) + swap_dumps(&pair, "DUMP {s}a");
+        pass_on(&pair.ours, "GET {s}a", &pair.redis, "SET {s}set");
+        wrong += differs(&pair, "PFCOUNT {s}a"); /* Redis caches it in the value */
+        pass_on(&pair.redis, "GET {s}a", &pair.ours, "SET {s}set");
+        for (size_t i = 0; i < COUNT(looks); i++) {
+            wrong += differs(&pair, looks[i]);
+        }
+    }
+    for (size_t i = 0; i < COUNT(edges); i++) {
+        wrong += differs(&pair, edges[i]);
+    }
+    raw_command(&pair.ours, "PFSELFTEST");
+    raw_expect(&pair.ours, "+OK");
+    end(&pair);
+    fflush(stdout);
+    ck_assert_uint_eq(wrong, 0);
+}
+END_TEST
+
+/* Appends a HyperLogLog of these elements as a sibling of all that the key holds. */
+static void add_sibling(struct pair *pair, const char *key, const char *elements) {
+    char line[80];
+    raw_command(&pair->redis, "DEL h");
+    snprintf(line, sizeof line, "PFADD h %s", elements);
+    raw_command(&pair->redis, line);
+    raw_expect(&pair->redis, ":*");
+    raw_expect(&pair->redis, ":1");
+    snprintf(line, sizeof line, "DYNSET %s", key);
+    pass_on(&pair->redis, "GET h", &pair->ours, line);
+}
+
+/* DYNSET without a context leaves siblings, as two sides of a partition do. Whatever reads or
+ * rewrites the value must keep the elements of all. */
+START_TEST(concurrent_hyperloglogs_all_count) {
+    static const struct {
+        const char *change, *count;
+    } rows[] = {{"PING", "PFCOUNT {s}k"},
+                {"PING", "PFCOUNT {s}k {s}none"},
+                {"PFADD {s}k a", "PFCOUNT {s}k"},
+                {"EXPIRE {s}k 1000", "PFCOUNT {s}k"},
+                {"PFMERGE {s}to {s}k", "PFCOUNT {s}to"},
+                {"RENAME {s}k {s}to", "PFCOUNT {s}to"},
+                {"COPY {s}k elsewhere", "PFCOUNT elsewhere"},
+                {"MOVE {s}k 1", "EVAL \"return redis.call('PFCOUNT', KEYS[1])\" 1 {s}k"}};
+    struct pair pair;
+    begin(&pair);
+    for (size_t i = 0; i < COUNT(rows); i++) {
+        raw_command(&pair.ours, "DEL {s}k {s}to");
+        raw_expect(&pair.ours, ":*");
+        add_sibling(&pair, "{s}k", "a b c");
+        add_sibling(&pair, "{s}k", "c d e");
+        pass_on(&pair.ours, "GET {s}k", &pair.redis, "SET h");
+        raw_command(&pair.redis, "PFCOUNT h");
+        raw_expect(&pair.redis, ":5");
+        raw_command(&pair.ours, rows[i].change);
+        raw_reply(&pair.ours);
+        raw_command(&pair.ours, i + 1 == COUNT(rows) ? "SELECT 1" : "SELECT 0");
+        raw_expect(&pair.ours, "+OK");
+        raw_command(&pair.ours, rows[i].count);
+        raw_expect(&pair.ours, ":5");
+    }
+    end(&pair);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("collections");
     TCase *tcase = run_group(suite, NULL, NULL);
     tcase_add_test(tcase, same_replies_to_random_commands);
     tcase_add_test(tcase, same_replies_of_consumer_groups);
+    tcase_add_test(tcase, large_streams_go_both_ways);
+    tcase_add_test(tcase, same_hyperloglogs);
+    tcase_add_test(tcase, concurrent_hyperloglogs_all_count);
     return run_tests(suite);
 }

@@ -7,6 +7,7 @@
 #include "replication/requests/coordinator.h"
 #include "replication/requests/op_rmw.h"
 #include "replication/values/collection.h"
+#include "replication/values/hll.h"
 #include "replication/values/lifetime.h"
 
 /* A number that no other computation has: of this process, whose incarnation is random, and of this
@@ -33,6 +34,8 @@ enum rd_err op_rmw_fill_place(struct coordinator *co, struct request *head, stru
     out->written_ms = hlc_wall_ms(winner->stamp);
     out->version = collection_version(&rmw->basis, winner);
     if (winner->kind == KIND_STRING) {
+        if (hll_join_siblings(&rmw->basis, now_ms) != RD_OK)
+            return RD_ENOMEM;
         out->value = blob_ref(winner->value);
         out->expires_ms = winner->expires_ms;
     } else {

@@ -57,6 +57,7 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/commands.h \
 	src/server/commands/gather.c src/server/commands/gather.h \
 	src/server/commands/give_back.c src/server/commands/give_back.h \
+	src/server/commands/hll_rows.c src/server/commands/hll_rows.h \
 	src/server/commands/info.c src/server/commands/info.h \
 	src/server/commands/joint_rows.c src/server/commands/joint_rows.h \
 	src/server/commands/master_view.c src/server/commands/master_view.h \
@@ -158,6 +159,9 @@ src_server_values_libservervalues_a_SOURCES = \
 	src/server/values/places.c src/server/values/places.h \
 	src/server/values/rdb_collection.c src/server/values/rdb_collection.h \
 	src/server/values/rdb_packed.c src/server/values/rdb_packed.h \
+	src/server/values/hll_count.c src/server/values/hll_count.h \
+	src/server/values/hll_values.c src/server/values/hll_values.h \
+	src/server/values/rdb_stream.h src/server/values/rdb_stream_read.c src/server/values/rdb_stream_write.c \
 	src/server/values/rdb_string.c src/server/values/rdb_string.h \
 	src/server/values/stream_text.c src/server/values/stream_text.h \
 	src/server/values/sort.h \

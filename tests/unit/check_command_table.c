@@ -13,10 +13,10 @@
 #include "tests/lib/reader.h"
 #include "tests/lib/run.h"
 
-static const char *const groups[] = {"bitmap",       "string",     "generic",    "dynamo",
-                                     "hash",         "set",        "sorted-set", "list",
-                                     "geo",          "connection", "cluster",    "server",
-                                     "transactions", "scripting",  "pubsub",     "stream"};
+static const char *const groups[] = {
+    "bitmap",       "string",    "generic", "dynamo",     "hash",       "set",
+    "sorted-set",   "list",      "geo",     "connection", "cluster",    "server",
+    "transactions", "scripting", "pubsub",  "stream",     "hyperloglog"};
 
 static void check_row(const struct command *row, const char *after) {
     ck_assert_msg(after == NULL || strcmp(after, row->name) < 0, "%s behind %s", row->name, after);

@@ -11,6 +11,8 @@
 #include "resp/words.h"
 #include "server/commands/stream_rows.h"
 #include "server/table/command_table.h"
+#include "server/values/rdb_collection.h"
+#include "server/values/rdb_string.h"
 #include "server/values/stream_text.h"
 #include "tests/lib/run.h"
 #include "tests/unit/must.h"
@@ -257,6 +259,97 @@ START_TEST(a_trimmed_stream_costs_what_it_holds) {
 }
 END_TEST
 
+static void dump(const struct side *side, struct buf *payload) {
+    struct elements elements;
+    const struct sibling *winner = object_winner(&side->object, side->now_ms);
+    MUST(collection_read(&side->object, winner, side->now_ms, 1, &elements) == RD_OK);
+    MUST(rdb_dump_elements(&elements, payload) == RD_OK);
+    elements_free(&elements);
+}
+
+/* Makes a new side of a payload, if that is taken. */
+static bool restore(const struct buf *payload, struct side *out) {
+    struct dot dot = {{9, 0}, 1}, last;
+    struct elements elements;
+    *out = (struct side){.actor = 9, .now_ms = 2000};
+    elements_init(&elements, KIND_STRING, 1);
+    bool taken = rdb_restore_elements(resp_slice_of(payload), 1000, &elements) == RD_OK;
+    const struct collection_change change = {.elements = &elements};
+    MUST(!taken || collection_write(&out->object, &change, &dot, 1, 1, &last) == RD_OK);
+    elements_free(&elements);
+    return taken;
+}
+
+/* Redis's format has one id for a group, and no way to say that an earlier entry is still due. */
+START_TEST(a_dump_skips_no_entry) {
+    struct side a = {.actor = 1, .now_ms = 1000}, b = {.actor = 2, .now_ms = 1000}, copy;
+    struct buf payload = {0};
+    run(&a, "xgroup create s g 0 mkstream");
+    run(&b, "xadd s 2 f b");
+    run(&a, "xadd s 1 f a");
+    run(&a, "xadd s 3 f a");
+    run(&a, "xreadgroup group g c streams s >");
+    meet(&a, &b);
+    dump(&a, &payload);
+    MUST(restore(&payload, &copy));
+    MUST(strstr(run(&copy, "xreadgroup group g c count 1 streams s >"), "2-0") != NULL);
+    buf_free(&payload);
+    free_side(&a);
+    free_side(&b);
+    free_side(&copy);
+}
+END_TEST
+
+/* With the right checksum a payload may say anything. What is taken must be a stream that works,
+ * and whose own payload is taken too. */
+START_TEST(damaged_dumps_do_no_harm) {
+    static const char *const lines[] = {"xadd s 1 f v g 12",
+                                        "xadd s 300-7 f w",
+                                        "xgroup create s g 0",
+                                        "xgroup create s h $",
+                                        "xreadgroup group g c count 1 streams s >",
+                                        "xreadgroup group g d streams s >",
+                                        "xinfo stream s full",
+                                        "xautoclaim s g e 0 0"};
+    struct side side = {.actor = 1, .now_ms = 1000}, copy;
+    struct buf good = {0}, payload = {0};
+    struct prng prng;
+    int taken = 0, rounds = test_long() ? 300000 : test_share(4000);
+    prng_seed(&prng, 1);
+    for (size_t i = 0; i < 6; i++) {
+        run(&side, "%s", lines[i]);
+    }
+    dump(&side, &good);
+    for (int round = 0; round < rounds; round++) {
+        uint8_t bytes[400];
+        size_t len = buf_len(&good) - 10; /* without version and checksum */
+        MUST(len <= sizeof bytes);
+        memcpy(bytes, buf_data(&good), len);
+        for (uint64_t n = 1 + prng_below(&prng, 3); n > 0; n--) {
+            bytes[1 + prng_below(&prng, len - 1)] = (uint8_t)(prng_u64(&prng) % (n == 1 ? 256 : 4));
+        }
+        buf_truncate(&payload, 0);
+        MUST(buf_append(&payload, bytes, round % 10 == 0 ? prng_below(&prng, len) : len) == RD_OK);
+        MUST(rdb_close(&payload, 0) == RD_OK);
+        if (restore(&payload, &copy)) {
+            taken++;
+            for (size_t i = 4; i < 8; i++) {
+                run(&copy, "%s", lines[i]);
+            }
+            buf_truncate(&payload, 0);
+            dump(&copy, &payload);
+            free_side(&copy);
+            MUST(restore(&payload, &copy));
+        }
+        free_side(&copy);
+    }
+    ck_assert(taken > rounds / 20 && taken < rounds / 2);
+    buf_free(&good);
+    buf_free(&payload);
+    free_side(&side);
+}
+END_TEST
+
 START_TEST(ids_are_read_as_redis_does) {
     static const struct {
         const char *text;
@@ -294,6 +387,8 @@ static Suite *make_suite(void) {
     tcase_add_test(tcase, an_entry_that_is_due_counts_as_such);
     tcase_add_test(tcase, consumers_are_as_in_redis_7_2);
     tcase_add_test(tcase, a_trimmed_stream_costs_what_it_holds);
+    tcase_add_test(tcase, a_dump_skips_no_entry);
+    tcase_add_test(tcase, damaged_dumps_do_no_harm);
     tcase_add_test(tcase, ids_are_read_as_redis_does);
     suite_add_tcase(suite, tcase);
     return suite;

@@ -89,7 +89,7 @@ static enum call_progress submit(struct call *call, enum move_step step,
 
 /* What was read, as a command for the destination: RESTORE, which takes any type. */
 static enum rd_err add_restore(struct call *call, const struct move *move,
-                               const struct elements *elements, const struct sibling *winner,
+                               struct elements *elements, const struct sibling *winner,
                                uint64_t expires_ms, struct transaction *out) {
     char time[24];
     struct buf payload = {0};
@@ -196,6 +196,7 @@ static enum call_progress after_write(struct call *call, const struct client_rep
 }
 
 static enum call_progress on_step(struct call *call, uint32_t part, struct client_reply *reply) {
+    reading_join(call, reply);
     if (reply->err != RD_OK && part == STEP_REMOVE) {
         return call_errorf(
             call,

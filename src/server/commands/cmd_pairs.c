@@ -114,6 +114,7 @@ static enum call_progress after_write(struct call *call, const struct client_rep
 }
 
 static enum call_progress pair_reply(struct call *call, uint32_t part, struct client_reply *reply) {
+    reading_join(call, reply);
     if (reply->err != RD_OK && part == STEP_REMOVE) {
         return call_errorf(call,
                            "UNKNOWN the new key was written, but the old one may still exist: %s",

@@ -10,6 +10,7 @@
 
 static enum call_progress read_reply(struct call *call, uint32_t part, struct client_reply *reply) {
     (void)part;
+    reading_join(call, reply);
     if (reply->err != RD_OK) {
         return call_fail(call, reply->err, reply->text);
     }

@@ -26,8 +26,7 @@ static struct value_op make_op(const struct call *call) {
     };
 }
 
-/* Runs the row's function and writes what it replies. */
-static enum call_progress run(struct call *call, struct value_op *op) {
+enum call_progress cmd_value_run(struct call *call, struct value_op *op) {
     struct buf reply = {0};
     enum rd_err err = value_run(command_value(call->row, op->elements), op, call->proto, &reply);
     if (err != RD_OK) {
@@ -56,6 +55,7 @@ bool cmd_value_check(struct call *call) {
 
 static enum call_progress read_reply(struct call *call, uint32_t part, struct client_reply *reply) {
     (void)part;
+    reading_join(call, reply);
     if (reply->err != RD_OK) {
         return call_fail(call, reply->err, reply->text);
     }
@@ -74,7 +74,7 @@ static enum call_progress read_reply(struct call *call, uint32_t part, struct cl
         op.expires_ms = string ? winner->expires_ms : lifetime_of_key(&reply->object, op.now_ms);
         op.written_ms = hlc_wall_ms(winner->stamp);
     }
-    enum call_progress progress = run(call, &op);
+    enum call_progress progress = cmd_value_run(call, &op);
     elements_free(&elements);
     return progress;
 }

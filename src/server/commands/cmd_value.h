@@ -8,12 +8,16 @@
 #include "base/err.h"
 #include "replication/core/client_op.h"
 #include "resp/slice.h"
+#include "server/table/command.h"
 
 struct call;
 
 /* Has the row's function look at the arguments. Writes its error and returns false if they are
  * wrong. */
 bool cmd_value_check(struct call *call);
+
+/* Runs the row's function here, and writes what it replies. */
+enum call_progress cmd_value_run(struct call *call, struct value_op *op);
 
 /* True if two keys are of one slot. */
 bool cmd_value_one_slot(const struct call *call, const struct resp_slice *one,

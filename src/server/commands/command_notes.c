@@ -83,7 +83,7 @@ static const struct command_note notes[] = {
      "home, in turn with what reads and writes the key. " EACH_ON_ITS_OWN " " ONE_STEP},
     {"dump",
      "In the format of Redis 7.0, which all later ones read too, and never compressed. Expiries "
-     "of single hash fields are not in it."},
+     "of single hash fields are not in it, nor when a consumer of a stream was last active."},
     {"exists", EACH_ON_ITS_OWN},
     {"expire", ONE_HOME},
     {"flushall",
@@ -134,6 +134,8 @@ static const struct command_note notes[] = {
     {"object|freq",
      "There are no such counters: always the error of a server without an LFU policy."},
     {"object|idletime", "Reads are not noted: the seconds since the value was written."},
+    {"pfcount", ONE_SLOT " It never writes, so it does not cache the count in the value."},
+    {"pfmerge", ONE_SLOT},
     {"psubscribe", "A pattern that needs a million steps or more for a name does not match it: "
                    "others would wait meanwhile."},
     {"publish",
@@ -155,9 +157,7 @@ static const struct command_note notes[] = {
     {"renamenx", "As `RENAME`. The new key is set by one read-modify-write: two that run at the "
                  "same time cannot "
                  "both succeed, unless a partition keeps their nodes apart."},
-    {"restore",
-     "Takes what `DUMP` of Redynamo has given, or of a Redis up to 7.2, for strings, hashes, sets, "
-     "sorted sets and lists."},
+    {"restore", "Takes what `DUMP` of Redynamo has given, or of a Redis up to 7.2."},
     {"rpop", BOTH_SIDES},
     {"rpoplpush", ONE_SLOT " " BOTH_SIDES},
     {"scan", "Lists the whole cluster, not the node alone" BY_MASTER
@@ -238,9 +238,6 @@ static const struct command_note notes[] = {
 };
 
 static const struct command_absence absences[] = {
-    {"HyperLogLogs", "pfadd pfcount pfdebug pfmerge pfselftest",
-     "Not yet: they need a merge of their own, so that concurrent changes do not replace each "
-     "other."},
     {"The debugger of scripts", "script|debug",
      "A script runs at a home replica of its keys, and may run more than once. `redis.log` writes "
      "to that node's log."},

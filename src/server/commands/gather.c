@@ -149,6 +149,7 @@ static void weigh(struct call *call, struct gather_state *state, size_t index) {
 
 static enum call_progress on_reply(struct call *call, uint32_t part, struct client_reply *reply) {
     struct gather_state *state = call->state;
+    reading_join(call, reply);
     state->answered++;
     state->written += state->writes && (reply->err == RD_OK || reply->err == RD_EUNKNOWN);
     if (reply->err == RD_OK) {

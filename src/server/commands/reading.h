@@ -2,10 +2,21 @@
 #ifndef RD_SERVER_COMMANDS_READING_H
 #define RD_SERVER_COMMANDS_READING_H
 
+#include "replication/values/hll.h"
 #include "server/clients/call.h"
+#include "server/commands/options.h"
 
 /* Counts a hit or a miss. */
 void reading_count(struct call *call, bool found);
+
+/* Joins concurrent HyperLogLogs in the reply, for a command that uses the key's value; see
+ * replication/values/hll.h. Without memory the reply becomes an error, so look at that afterwards.
+ */
+static inline void reading_join(struct call *call, struct client_reply *reply) {
+    if (reply->object.count > 1 && reply->err == RD_OK) {
+        reply->err = hll_join_siblings(&reply->object, call_time_ms(call));
+    }
+}
 
 /* The value that a reader is shown: of concurrent ones the newest that has not expired by the wall clock; NULL: the key does not
  * exist. Counts a hit or a miss. Borrowed from the reply. */

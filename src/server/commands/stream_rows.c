@@ -2,8 +2,8 @@
 #include "server/commands/stream_rows.h"
 
 #include "server/commands/commands.h"
+#include "server/commands/hll_rows.h"
 #include "server/commands/row_words.h"
-#include "server/commands/script_rows.h"
 #include "server/values/collection_values.h"
 
 #define REFERENCES "[condition: KEEPREF|DELREF|ACKED]"
@@ -133,4 +133,4 @@ static const struct command rows[] = {
      .tips = "nondeterministic_output", .value = value_xtrim},
 };
 
-const struct command_table stream_rows = {.rows = rows, .count = COUNT(rows), .next = &script_rows};
+const struct command_table stream_rows = {.rows = rows, .count = COUNT(rows), .next = &hll_rows};

@@ -176,7 +176,8 @@ const struct command *command_by_ordinal(const struct command_table *table, size
 
 enum level command_level(const struct command *row, const struct resp_slice *argv, size_t argc) {
     const uint32_t collections = COMMAND_ACL_HASH | COMMAND_ACL_SET | COMMAND_ACL_SORTED_SET |
-                                 COMMAND_ACL_LIST | COMMAND_ACL_GEO | COMMAND_ACL_STREAM;
+                                 COMMAND_ACL_LIST | COMMAND_ACL_GEO | COMMAND_ACL_STREAM |
+                                 COMMAND_ACL_HYPERLOGLOG;
     bool restores = row->value == value_restore && argc > 3 && rdb_collects(argv[3]);
     bool special = row->joint == VALUE_SCRIPT || (row->flags & COMMAND_SELECTS) != 0;
     return restores || special || (row->acl & collections) != 0 ? LEVEL_ELEMENTS : LEVEL_FIRST;

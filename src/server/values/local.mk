@@ -1,6 +1,7 @@
 # What commands on collections see of a key.
 replication_values_libvalues_a_SOURCES += \
 	replication/values/elements.c replication/values/elements.h \
+	replication/values/hll.c replication/values/hll.h \
 	replication/values/position.c replication/values/position.h \
 	replication/values/score.h \
 	replication/values/stream.c replication/values/stream.h \
@@ -27,3 +28,6 @@ tests_unit_check_streams_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
 check_PROGRAMS += tests/unit/check_rdb
 tests_unit_check_rdb_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
+
+check_PROGRAMS += tests/unit/check_hll
+tests_unit_check_hll_LDADD = $(TEST_LIBS) $(CLIENT_SIDE) -lm

@@ -7,6 +7,7 @@
 #include "server/values/collections.h"
 #include "server/values/list.h"
 #include "server/values/rdb_packed.h"
+#include "server/values/rdb_stream.h"
 #include "server/values/rdb_string.h"
 #include "server/values/zset_range.h"
 
@@ -22,13 +23,10 @@ enum {
     TYPE_ZSET_ZIPLIST = 12,
     TYPE_HASH_ZIPLIST = 13,
     TYPE_LIST_ZIPLISTS = 14,
-    TYPE_STREAM_5 = 15,
     TYPE_HASH_LISTPACK = 16,
     TYPE_ZSET_LISTPACK = 17,
     TYPE_LIST_LISTPACKS = 18,
-    TYPE_STREAM_7_0 = 19,
     TYPE_SET_LISTPACK = 20,
-    TYPE_STREAM_7_2 = 21,
 };
 
 /* The pieces of a long list: a single element, or a listpack of some. */
@@ -36,12 +34,6 @@ enum { NODE_PLAIN = 1, NODE_PACKED = 2 };
 
 bool rdb_collects(struct resp_slice payload) {
     return payload.len > 0 && payload.data[0] != 0;
-}
-
-bool rdb_is_stream(struct resp_slice payload) {
-    return payload.len > 0 &&
-           (payload.data[0] == TYPE_STREAM_5 || payload.data[0] == TYPE_STREAM_7_0 ||
-            payload.data[0] == TYPE_STREAM_7_2);
 }
 
 /* ---- writing --------------------------------------------------------------------------------- */
@@ -65,18 +57,25 @@ static enum rd_err put_element(const struct elements *elements, const struct ele
     return err;
 }
 
-enum rd_err rdb_dump_elements(const struct elements *elements, struct buf *out) {
+static enum rd_err put_elements(const struct elements *elements, struct buf *out) {
+    uint32_t count = elements_count(elements);
+    enum rd_err err = rdb_put_count(out, count);
+    for (uint32_t i = 0; i < count && err == RD_OK; i++)
+        err = put_element(elements, elements_at(elements, i), out);
+    return err;
+}
+
+enum rd_err rdb_dump_elements(struct elements *elements, struct buf *out) {
     static const uint8_t types[] = {[KIND_HASH] = TYPE_HASH,
                                     [KIND_SET] = TYPE_SET,
                                     [KIND_ZSET] = TYPE_ZSET,
-                                    [KIND_LIST] = TYPE_LIST};
+                                    [KIND_LIST] = TYPE_LIST,
+                                    [KIND_STREAM] = RDB_STREAM_7_0};
     size_t from = buf_len(out);
-    uint32_t count = elements_count(elements);
     enum rd_err err = buf_append(out, &types[elements->kind], 1);
     if (err == RD_OK)
-        err = rdb_put_count(out, count);
-    for (uint32_t i = 0; i < count && err == RD_OK; i++)
-        err = put_element(elements, elements_at(elements, i), out);
+        err = elements->kind == KIND_STREAM ? rdb_put_stream(elements, out)
+                                            : put_elements(elements, out);
     return err == RD_OK ? rdb_close(out, from) : err;
 }
 
@@ -105,14 +104,7 @@ static enum rd_err add(const struct restore *restore, struct resp_slice name,
 
 /* The next string, kept for the elements. */
 static enum rd_err read_text(struct restore *restore, struct resp_slice *out) {
-    struct blob *blob = NULL;
-    enum rd_err err = rdb_read_string(&restore->r, restore->max_bytes, &blob);
-    if (err == RD_OK) {
-        *out = elements_keep(restore->elements, blob->bytes, blob->len);
-        err = elements_error(restore->elements);
-    }
-    blob_unref(blob);
-    return err;
+    return rdb_read_kept(&restore->r, restore->max_bytes, restore->elements, out);
 }
 
 /* A score of a plain sorted set: 8 bytes, or of old ones a length and text. */
@@ -202,6 +194,8 @@ static enum rd_err read_type(struct restore *restore, uint8_t type) {
         [TYPE_HASH_ZIPLIST] = KIND_HASH,   [TYPE_LIST_ZIPLISTS] = KIND_LIST,
         [TYPE_HASH_LISTPACK] = KIND_HASH,  [TYPE_ZSET_LISTPACK] = KIND_ZSET,
         [TYPE_LIST_LISTPACKS] = KIND_LIST, [TYPE_SET_LISTPACK] = KIND_SET};
+    if (type == RDB_STREAM_5 || type == RDB_STREAM_7_0 || type == RDB_STREAM_7_2)
+        return rdb_read_stream(&restore->r, type, restore->max_bytes, restore->elements);
     if (type >= sizeof kinds || kinds[type] == KIND_STRING)
         return RD_EPROTO;
     restore->elements->kind = (enum kind)kinds[type];

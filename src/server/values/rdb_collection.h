@@ -1,4 +1,4 @@
-/* Hashes, sets, sorted sets and lists as DUMP and RESTORE carry them (rdb_string.h has the rest).
+/* Collections as DUMP and RESTORE carry them; rdb_stream.h and rdb_string.h have the rest.
  *
  * They are written in the plain forms that every Redis reads. Read are also the packed ones in
  * which Redis writes small collections, and its long lists: listpacks, and the ziplists and intsets
@@ -15,15 +15,12 @@
 /* True if the payload says that it holds a collection, whatever else it says. */
 bool rdb_collects(struct resp_slice payload);
 
-/* True if it says that it is a stream, which nothing here reads or writes. */
-bool rdb_is_stream(struct resp_slice payload);
-
 /* Appends the payload of a collection. Fields' own expiries are not in it. Error: RD_ENOMEM. */
-enum rd_err rdb_dump_elements(const struct elements *elements, struct buf *out);
+enum rd_err rdb_dump_elements(struct elements *elements, struct buf *out);
 
 /* Reads a payload into `elements`, which must be empty and gets its kind. On an error what is in
  * them means nothing. Errors: RD_ECORRUPT (version or checksum), RD_EPROTO (no such thing, or a
- * damaged or an empty one), RD_ENOMEM. */
+ * damaged or an empty one), RD_ENOMEM, RD_ETOOLARGE. */
 enum rd_err rdb_restore_elements(struct resp_slice payload, uint64_t max_bytes,
                                  struct elements *elements);
 

@@ -60,6 +60,51 @@ static enum rd_err give_string(struct rdb_reader *r, uint64_t len, struct resp_s
 
 /* ---- listpacks ------------------------------------------------------------------------------- */
 
+/* How many bytes behind an item say that it has `bytes`, with seven bits each. */
+static size_t back_bytes(size_t bytes) {
+    return bytes <= 127 ? 1 : bytes < 16383 ? 2 : bytes < 2097151 ? 3 : bytes < 268435455 ? 4 : 5;
+}
+
+static void put_item(struct rdb_listpack *pack, const uint8_t *head, size_t head_len,
+                     struct resp_slice body) {
+    size_t bytes = head_len + body.len, back_len = back_bytes(bytes);
+    uint8_t back[5];
+    for (size_t i = 0; i < back_len; i++) /* the highest bit says that more stands before it */
+        back[i] = (uint8_t)((bytes >> (7 * (back_len - 1 - i)) & 0x7f) | (i > 0 ? 0x80 : 0));
+    if (pack->err == RD_OK)
+        pack->err = buf_append(&pack->items, head, head_len);
+    if (pack->err == RD_OK)
+        pack->err = buf_append(&pack->items, body.data, body.len);
+    if (pack->err == RD_OK)
+        pack->err = buf_append(&pack->items, back, back_len);
+    pack->count++;
+}
+
+void rdb_listpack_number(struct rdb_listpack *pack, uint64_t number) {
+    uint8_t head[9] = {number < 0x80 ? (uint8_t)number : 0xf4};
+    rdb_put_le(head + 1, number, 8);
+    put_item(pack, head, number < 0x80 ? 1 : sizeof head, (struct resp_slice){0});
+}
+
+void rdb_listpack_string(struct rdb_listpack *pack, struct resp_slice string) {
+    uint8_t head[5] = {string.len < 64 ? (uint8_t)(0x80 | string.len) : 0xf0};
+    rdb_put_le(head + 1, string.len, 4);
+    put_item(pack, head, string.len < 64 ? 1 : sizeof head, string);
+}
+
+enum rd_err rdb_listpack_end(struct rdb_listpack *pack, struct buf *out) {
+    static const uint8_t end = END;
+    uint8_t head[LISTPACK_HEAD];
+    size_t bytes = LISTPACK_HEAD + buf_len(&pack->items) + 1;
+    rdb_put_le(head, bytes, 4);
+    rdb_put_le(head + 4, pack->count < UINT16_MAX ? pack->count : UINT16_MAX, 2);
+    enum rd_err err = pack->err != RD_OK ? pack->err : rdb_put_count(out, bytes);
+    err = err != RD_OK ? err : buf_append(out, head, sizeof head);
+    err = err != RD_OK ? err : buf_append(out, buf_data(&pack->items), buf_len(&pack->items));
+    buf_free(&pack->items);
+    return err != RD_OK ? err : buf_append(out, &end, 1);
+}
+
 static enum rd_err read_listpack_item(struct rdb_reader *r, uint8_t first, struct elements *keeper,
                                       struct resp_slice *out) {
     static const uint8_t sizes[] = {2, 3, 4, 8}; /* of the numbers 0xf1 to 0xf4 */
@@ -90,12 +135,7 @@ static enum rd_err next_of_listpack(struct rdb_reader *r, struct elements *keepe
         return r->left == 0 ? RD_ENOTFOUND : RD_EPROTO;
     size_t before = r->left + 1;
     enum rd_err err = read_listpack_item(r, *first, keeper, out);
-    size_t bytes = before - r->left; /* seven bits of this in each byte behind it */
-    size_t back = bytes <= 127        ? 1
-                  : bytes < 16383     ? 2
-                  : bytes < 2097151   ? 3
-                  : bytes < 268435455 ? 4
-                                      : 5;
+    size_t back = back_bytes(before - r->left);
     return err == RD_OK && rdb_take(r, back) == NULL ? RD_EPROTO : err;
 }
 
@@ -157,4 +197,16 @@ enum rd_err rdb_packed_next(struct rdb_packed *packed, struct elements *keeper,
         return RD_ENOTFOUND;
     packed->count--;
     return give_number(&packed->r, packed->width, keeper, out);
+}
+
+enum rd_err rdb_read_kept(struct rdb_reader *r, uint64_t max_bytes, struct elements *keeper,
+                          struct resp_slice *out) {
+    struct blob *blob = NULL;
+    enum rd_err err = rdb_read_string(r, max_bytes, &blob);
+    if (err == RD_OK) {
+        *out = elements_keep(keeper, blob->bytes, blob->len);
+        err = elements_error(keeper);
+    }
+    blob_unref(blob);
+    return err;
 }

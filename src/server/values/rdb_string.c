@@ -4,7 +4,6 @@
  * bytes. Lengths come from whoever sent the payload: nothing is allocated before they were compared with what is there. */
 #include "server/values/rdb_string.h"
 
-#include <assert.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
@@ -36,7 +35,7 @@ uint64_t rdb_crc64(uint64_t crc, const void *bytes, size_t len) {
     return crc;
 }
 
-static void put_le(uint8_t *to, uint64_t number, size_t bytes) {
+void rdb_put_le(uint8_t *to, uint64_t number, size_t bytes) {
     for (size_t i = 0; i < bytes; i++) {
         to[i] = (uint8_t)(number >> (8 * i));
     }
@@ -63,12 +62,12 @@ static size_t make_len(uint64_t len, uint8_t head[16]) {
         head[1] = (uint8_t)len;
         return 2;
     }
-    assert(len <= UINT32_MAX);
-    head[0] = 0x80;
-    for (int i = 0; i < 4; i++) {
-        head[1 + i] = (uint8_t)(len >> (24 - 8 * i));
+    size_t size = len <= UINT32_MAX ? 4 : 8;
+    head[0] = size == 4 ? 0x80 : 0x81;
+    for (size_t i = 1; i <= size; i++) {
+        head[i] = (uint8_t)(len >> (8 * (size - i)));
     }
-    return 5;
+    return 1 + size;
 }
 
 /* The whole of a string that is a small integer; 0: it is none. */
@@ -82,7 +81,7 @@ static size_t make_integer(const void *bytes, size_t len, uint8_t head[16]) {
                   : number >= INT16_MIN && number <= INT16_MAX ? 2
                                                                : 4;
     head[0] = size == 1 ? INT8 : size == 2 ? INT16 : INT32;
-    put_le(head + 1, (uint64_t)number, size);
+    rdb_put_le(head + 1, (uint64_t)number, size);
     return 1 + size;
 }
 
@@ -103,10 +102,10 @@ enum rd_err rdb_put_string(struct buf *out, const void *bytes, size_t len) {
 
 enum rd_err rdb_close(struct buf *out, size_t from) {
     uint8_t footer[FOOTER_BYTES];
-    put_le(footer, RDB_VERSION_WRITTEN, 2);
+    rdb_put_le(footer, RDB_VERSION_WRITTEN, 2);
     enum rd_err err = buf_append(out, footer, 2);
     if (err == RD_OK) {
-        put_le(footer, rdb_crc64(0, buf_data(out) + from, buf_len(out) - from), 8);
+        rdb_put_le(footer, rdb_crc64(0, buf_data(out) + from, buf_len(out) - from), 8);
         err = buf_append(out, footer, 8);
     }
     return err;

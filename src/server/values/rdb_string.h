@@ -41,8 +41,9 @@ bool rdb_read_count(struct rdb_reader *r, uint64_t *out);
 /* Reads a string into a new blob. Errors: as rdb_restore, but RD_ECORRUPT. */
 enum rd_err rdb_read_string(struct rdb_reader *r, uint64_t max_bytes, struct blob **out);
 
-/* Reads a number of up to 8 bytes, the lowest first. */
+/* Read and write a number of up to 8 bytes, the lowest first. */
 uint64_t rdb_get_le(const uint8_t *from, size_t bytes);
+void rdb_put_le(uint8_t *to, uint64_t number, size_t bytes);
 
 /* Append a count, and a string. Error: RD_ENOMEM. */
 enum rd_err rdb_put_count(struct buf *out, uint64_t count);

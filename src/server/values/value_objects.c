@@ -85,10 +85,6 @@ void value_dump(struct value_op *op) {
         resp_write_null(&op->w);
         return;
     }
-    if (op->value == NULL && op->elements->kind == KIND_STREAM) {
-        value_error(op, "ERR DUMP cannot write streams yet; read the entries with XRANGE");
-        return;
-    }
     struct buf payload = {0};
     op->err = op->value != NULL ? rdb_dump(op->value->bytes, op->value->len, &payload)
                                 : rdb_dump_elements(op->elements, &payload);
@@ -189,8 +185,6 @@ void value_restore(struct value_op *op) {
                           : rdb_restore(op->argv[3].data, op->argv[3].len, op->max_bytes, &next);
     if (err == RD_ECORRUPT) {
         value_error(op, "ERR DUMP payload version or checksum are wrong");
-    } else if (err == RD_EPROTO && rdb_is_stream(op->argv[3])) {
-        value_error(op, "ERR RESTORE cannot read streams yet; add the entries with XADD");
     } else if (err == RD_EPROTO) {
         value_error(op, "ERR Bad data format");
     } else if (err != RD_OK) {

@@ -1,0 +1,15 @@
+/* Counting distinct elements with the registers of a HyperLogLog (replication/values/hll.h). Hash
+ * function and estimator are the ones that Redis uses, so registers and counts equal Redis's. */
+#ifndef RD_SERVER_VALUES_HLL_COUNT_H
+#define RD_SERVER_VALUES_HLL_COUNT_H
+
+#include "replication/values/hll.h"
+#include "resp/slice.h"
+
+/* Adds an element; true if that has changed a register. */
+bool hll_add(struct hll *hll, struct resp_slice element);
+
+/* Estimates how many distinct elements have been added. The standard error is 0.81 %. */
+int64_t hll_count(const struct hll *hll);
+
+#endif

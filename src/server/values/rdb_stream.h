@@ -1,0 +1,36 @@
+/* Streams as DUMP and RESTORE carry them, with their consumer groups.
+ *
+ *     nodes: how many; for each its first id (a string of 16 bytes) and a listpack of entries
+ *     the length and the last id; since Redis 7.0 the first id, the greatest deleted one, and how
+ *         many entries were ever added
+ *     groups: how many; for each its name, its last id, since 7.0 the entries read; its pending
+ *         entries (id, time, deliveries); its consumers (name, seen, since 7.2 active, pending ids)
+ *
+ * A node's listpack begins with the number of its entries, that of deleted ones, a number of field
+ * names, these, and a zero. Each entry then has flags, its id less the node's (two numbers), either
+ * a number of fields with these and their values or only values for the node's names, and the
+ * number of items before that one. */
+#ifndef RD_SERVER_VALUES_RDB_STREAM_H
+#define RD_SERVER_VALUES_RDB_STREAM_H
+
+#include "replication/values/elements.h"
+#include "server/values/rdb_string.h"
+
+/* The first byte of a payload, by the release of Redis that began to write it. */
+enum { RDB_STREAM_5 = 15, RDB_STREAM_7_0 = 19, RDB_STREAM_7_2 = 21 };
+
+/* Appends a stream, as RDB_STREAM_7_0 but without that byte. The format has only a last id for a
+ * group, so where earlier entries are still due that id is set back to before them. Errors:
+ * RD_ENOMEM, RD_ECORRUPT (an entry is damaged). */
+enum rd_err rdb_put_stream(struct elements *elements, struct buf *out);
+
+/* Reads one of that type into `elements`, which must be empty. `max_bytes`: of one string. Errors:
+ * RD_EPROTO, RD_ENOMEM, RD_ETOOLARGE (unpacked it is many times `max_bytes`). */
+enum rd_err rdb_read_stream(struct rdb_reader *r, uint8_t type, uint64_t max_bytes,
+                            struct elements *elements);
+
+/* The flags of an entry. */
+#define RDB_ENTRY_DELETED 1u
+#define RDB_ENTRY_SAME_FIELDS 2u
+
+#endif
