@@ -63,6 +63,7 @@ include replication/local.mk
 include src/net/local.mk
 include src/server/local.mk
 include src/server/values/local.mk
+include src/tools/local.mk
 include src/local.mk
 include tests/local.mk
 include man/local.mk

@@ -310,7 +310,7 @@ static void commit_batches(struct store *store, struct blob *value, unsigned bat
 }
 
 static void measure_commit(const char *dir) {
-    struct store_blocks_conf conf = {.dir = dir, .fsync = STORE_FSYNC_NO};
+    struct store_conf conf = {.dir = dir, .fsync = STORE_FSYNC_NO};
     struct store *store = NULL;
     struct blob *value = NULL;
     char reason[STORE_REASON_BYTES] = "";

@@ -118,10 +118,10 @@ static struct store_key key_of(uint64_t number, char text[KEY + 1]) {
 
 static void open_store(struct bench *bench, enum store_fsync fsync) {
     char reason[STORE_REASON_BYTES];
-    struct store_blocks_conf conf = {.dir = bench->dir,
-                                     .fsync = fsync,
-                                     .cache_bytes = 256 << 20,
-                                     .journal_bytes = (uint64_t)192 << 20};
+    struct store_conf conf = {.dir = bench->dir,
+                              .fsync = fsync,
+                              .cache_bytes = 256 << 20,
+                              .journal_bytes = (uint64_t)192 << 20};
     if (store_blocks_open(&conf, &bench->store, reason) != RD_OK) {
         die(reason);
     }
@@ -317,7 +317,7 @@ static bool wants(const struct bench *bench, int mode, unsigned batch, bool zipf
 static void blind_rounds(struct bench *bench, int fd, int mode, unsigned batch) {
     double ratios[20];
     printf("%-8s batch %3u %-7s:", mode_names[mode], batch, bench->zipf ? "zipfian" : "uniform");
-    if (store_blocks_set_fsync(bench->store, (enum store_fsync)mode) != RD_OK) {
+    if (store_set_fsync(bench->store, (enum store_fsync)mode) != RD_OK) {
         die("cannot change the mode");
     }
     for (int round = 0; round < bench->rounds; round++) {
@@ -432,7 +432,7 @@ static void bench_rmw(struct bench *bench) {
         if (!wants(bench, i / 2, 50, bench->zipf)) {
             continue;
         }
-        (void)store_blocks_set_fsync(bench->store, (enum store_fsync)(i / 2));
+        (void)store_set_fsync(bench->store, (enum store_fsync)(i / 2));
         for (int round = 0; round < bench->rounds; round++) {
             rmw_round(bench, i / 2);
         }
@@ -487,7 +487,7 @@ static void bench_overload(struct bench *bench) {
         if (bench->only_mode >= 0 && bench->only_mode != mode) {
             continue;
         }
-        (void)store_blocks_set_fsync(bench->store, (enum store_fsync)mode);
+        (void)store_set_fsync(bench->store, (enum store_fsync)mode);
         for (int round = 0; round < bench->rounds; round++) {
             struct sleeper sleeper = {.fd = fd};
             struct store_stats before;
@@ -539,7 +539,7 @@ static uint64_t other_key(uint64_t i) {
 }
 
 /* Each key five times, so that a memtable of 128 MB has two million records. */
-static void fill_and_die(struct bench *bench, const struct store_blocks_conf *conf) {
+static void fill_and_die(struct bench *bench, const struct store_conf *conf) {
     char reason[STORE_REASON_BYTES];
     if (store_blocks_open(conf, &bench->store, reason) != RD_OK) {
         die(reason);
@@ -565,7 +565,7 @@ static void fill_and_die(struct bench *bench, const struct store_blocks_conf *co
 }
 
 /* Killed before it can merge, so that the next one finds the same. */
-static void start_and_die(struct bench *bench, const struct store_blocks_conf *conf) {
+static void start_and_die(struct bench *bench, const struct store_conf *conf) {
     char reason[STORE_REASON_BYTES];
     struct store_stats stats;
     double cpu = cpu_us(CLOCK_THREAD_CPUTIME_ID);
@@ -615,10 +615,10 @@ static void forget_files(const struct bench *bench) {
 }
 
 static void bench_restart(struct bench *bench) {
-    const struct store_blocks_conf conf = {.dir = bench->dir,
-                                           .fsync = STORE_FSYNC_NO,
-                                           .cache_bytes = CACHE_BYTES,
-                                           .memtable_bytes = (uint64_t)128 << 20};
+    const struct store_conf conf = {.dir = bench->dir,
+                                    .fsync = STORE_FSYNC_NO,
+                                    .cache_bytes = CACHE_BYTES,
+                                    .memtable_bytes = (uint64_t)128 << 20};
     for (int round = -1; round < bench->rounds; round++) {
         if (round >= 0 && round % 2 == 0) {
             printf("from the disk: ");

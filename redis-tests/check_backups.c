@@ -111,9 +111,11 @@ static bool all_are_members(const struct cluster *c) {
     return all;
 }
 
-/* Node 2 comes back with what it had three days ago: a value that was deleted since, and forgotten. That is set aside, and the others fill the node. */
+/* Node 2 comes back with what it had three days ago: a value that was deleted since, and forgotten. That is set aside, and the others fill the node.
+ * _i: the node that has the engine sqlite. */
 START_TEST(an_old_backup_is_set_aside) {
-    struct cluster *c = cluster_start(3, "tombstone-grace 0\nrequest-timeout 1000\n");
+    struct cluster *c =
+        cluster_start_mixed(3, (size_t)_i, "tombstone-grace 0\nrequest-timeout 1000\n");
     struct node *node = &c->nodes[2];
     struct client client;
     char backup[PROC_PATH + 8], data[PROC_PATH + 8];
@@ -189,7 +191,7 @@ int main(void) {
     TCase *own = run_group(suite, NULL, NULL);
     tcase_add_test(own, a_copy_beside_the_original_serves_nothing);
     tcase_add_test(own, of_two_that_start_together_one_serves);
-    tcase_add_test(own, an_old_backup_is_set_aside);
+    tcase_add_loop_test(own, an_old_backup_is_set_aside, 1, 3);
     tcase_add_test(own, the_pidfile_goes_if_it_cannot_begin_anew);
     return run_tests(suite);
 }

@@ -16,6 +16,12 @@
 
 #define KEYS 100
 
+/* Most tests run once for each engine: _i is its index here. */
+static const struct engine {
+    const char *setting, *file; /* that has the rows */
+} engines[] = {{"storage-engine blocks\n", "data.blocks"}, {"storage-engine sqlite\n", "data.db"}};
+enum { BLOCKS, SQLITE, ENGINES };
+
 /* Runs --check-store on a node's folder; its output replaces what is in `out`. */
 static int check_store(const struct node *node, struct buf *out) {
     return proc_run(out, "%s --check-store %s/data", proc_built("src/redynamo-server"), node->dir);
@@ -92,13 +98,13 @@ START_TEST(info_tells_of_the_store) {
 END_TEST
 
 /* Turns over a byte in the middle of each copy of what is stored of key 7. */
-static void damage_key_7(const struct node *node) {
+static void damage_key_7(const struct node *node, const char *file) {
     struct buf out = {0};
     int status = proc_run(&out,
                           "python3 -c \"import sys; p = sys.argv[1]; b = open(p, 'rb').read(); "
                           "v = b'value' + b'%%0200d' %% 7; n = b.replace(v, b'valuE' + v[5:]); "
-                          "open(p, 'wb').write(n); sys.exit(n == b)\" %s/data/data.blocks",
-                          node->dir);
+                          "open(p, 'wb').write(n); sys.exit(n == b)\" %s/data/%s",
+                          node->dir, file);
     ck_assert_msg(status == 0, "%d: %s", status, show_text(&out));
     buf_free(&out);
 }
@@ -115,13 +121,13 @@ static void expect_whole(const struct node *node) {
 
 /* What is damaged is not served, the log says where, and a copy of another node heals it. */
 START_TEST(a_damaged_row_is_repaired) {
-    struct cluster *c = cluster_start(3, "");
+    struct cluster *c = cluster_start(3, engines[_i].setting);
     struct client client;
     client_open(&client, c->nodes[0].port);
     set_keys(&client);
     client_close(&client);
     cluster_stop(c);
-    damage_key_7(&c->nodes[0]);
+    damage_key_7(&c->nodes[0], engines[_i].file);
     expect_unsound(&c->nodes[0], "the checksum is wrong");
     for (size_t i = 0; i < c->count; i++) {
         node_launch(&c->nodes[i]);
@@ -141,16 +147,16 @@ START_TEST(a_damaged_row_is_repaired) {
 }
 END_TEST
 
-/* Overwrites a page in the middle of the file of blocks. */
-static void damage_page(const struct node *node) {
+/* Overwrites a page in the middle of the file that has the rows. */
+static void damage_page(const struct node *node, const char *file) {
     struct buf out = {0};
     int status =
         proc_run(&out,
                  "python3 -c \"import sys; p = sys.argv[1]; b = bytearray(open(p, 'rb').read()); "
                  "at = [i for i in range(0, len(b), 4096) if b.count(b'value', i, i + 4096) > 3]; "
                  "i = at[len(at) // 2]; b[i:i + 4096] = bytes([165]) * 4096; "
-                 "open(p, 'wb').write(b)\" %s/data/data.blocks",
-                 node->dir);
+                 "open(p, 'wb').write(b)\" %s/data/%s",
+                 node->dir, file);
     ck_assert_msg(status == 0, "%d: %s", status, show_text(&out));
     buf_free(&out);
 }
@@ -158,22 +164,26 @@ static void damage_page(const struct node *node) {
 /* The rows of a page that cannot be read are served from the other nodes; a restart writes the table anew, and repair brings
  * them back. */
 START_TEST(a_damaged_page_is_repaired) {
-    struct cluster *c = cluster_start(3, "");
+    struct cluster *c = cluster_start(3, engines[_i].setting);
     struct client client;
     client_open(&client, c->nodes[0].port);
     set_keys(&client);
     client_close(&client);
     cluster_stop(c);
-    damage_page(&c->nodes[0]);
+    damage_page(&c->nodes[0], engines[_i].file);
     for (size_t i = 0; i < c->count; i++) {
         node_launch(&c->nodes[i]);
     }
     cluster_wait(c);
     client_open(&client, c->nodes[0].port);
     get_keys(&client);
-    ck_assert_int_gt(client_info(&client, "store_corrupt_rows"), 0);
-    ck_assert_uint_gt(node_log_lines(&c->nodes[0], "is damaged"), 0);
-    ck_assert_uint_gt(node_log_lines(&c->nodes[0], "partition "), 0);
+    if (_i == SQLITE) { /* its start has found the page already */
+        ck_assert_uint_eq(node_log_lines(&c->nodes[0], "has been rebuilt"), 1);
+    } else {
+        ck_assert_int_gt(client_info(&client, "store_corrupt_rows"), 0);
+        ck_assert_uint_gt(node_log_lines(&c->nodes[0], "is damaged"), 0);
+        ck_assert_uint_gt(node_log_lines(&c->nodes[0], "partition "), 0);
+    }
     client_close(&client);
     node_stop(&c->nodes[0]);
     node_start(&c->nodes[0]);
@@ -206,8 +216,8 @@ static bool small_disk(const struct node *node, unsigned megabytes) {
 }
 
 /* One node, not started, on a disk of 40 MB; NULL as above. */
-static struct cluster *make_on_small_disk(void) {
-    struct cluster *c = cluster_make(1, "");
+static struct cluster *make_on_small_disk(int engine) {
+    struct cluster *c = cluster_make(1, engines[engine].setting);
     if (!small_disk(&c->nodes[0], 40)) {
         cluster_free(&c);
     }
@@ -260,7 +270,7 @@ static int write_until_full(struct client *client, const char *key, size_t len) 
 }
 
 START_TEST(a_full_disk_and_space_again) {
-    struct cluster *c = make_on_small_disk();
+    struct cluster *c = make_on_small_disk(_i % ENGINES);
     struct client client;
     if (c == NULL) {
         return;
@@ -292,7 +302,7 @@ END_TEST
 /* `ulimit -f`: the system sends a signal, which ends a process that does not expect it, before it
  * says that the file is as long as it may be. */
 START_TEST(files_have_a_longest_length) {
-    struct cluster *c = cluster_make(1, "");
+    struct cluster *c = cluster_make(1, engines[_i].setting);
     struct client client;
     struct rlimit usual;
     ck_assert_int_eq(getrlimit(RLIMIT_FSIZE, &usual), 0);
@@ -328,7 +338,7 @@ static void expect_no_start(const struct node *node) {
 }
 
 START_TEST(a_first_start_on_a_full_disk) {
-    struct cluster *c = make_on_small_disk();
+    struct cluster *c = make_on_small_disk(_i % ENGINES);
     struct client client;
     if (c == NULL) {
         return;
@@ -348,7 +358,8 @@ END_TEST
 
 /* It has data, from a clean stop or from a kill. With nothing to make it serves reads; else it says why it does not start. */
 START_TEST(a_later_start_on_a_full_disk) {
-    struct cluster *c = make_on_small_disk();
+    bool killed = _i / ENGINES == 1;
+    struct cluster *c = make_on_small_disk(_i % ENGINES);
     struct client client;
     if (c == NULL) {
         return;
@@ -358,13 +369,13 @@ START_TEST(a_later_start_on_a_full_disk) {
     client_open(&client, c->nodes[0].port);
     set_keys(&client);
     client_close(&client);
-    if (_i == 0) {
+    if (!killed) {
         node_stop(&c->nodes[0]);
     } else {
         node_kill(&c->nodes[0]);
     }
     fill_disk(&c->nodes[0]);
-    if (_i == 0) {
+    if (!killed) {
         expect_no_start(&c->nodes[0]);
         give_space_back(&c->nodes[0]);
         node_start(&c->nodes[0]);
@@ -388,11 +399,11 @@ int main(void) {
     Suite *suite = suite_create("disk");
     TCase *own = run_group(suite, NULL, NULL);
     tcase_add_test(own, info_tells_of_the_store);
-    tcase_add_test(own, a_damaged_row_is_repaired);
-    tcase_add_test(own, a_damaged_page_is_repaired);
-    tcase_add_test(own, a_full_disk_and_space_again);
-    tcase_add_test(own, files_have_a_longest_length);
-    tcase_add_test(own, a_first_start_on_a_full_disk);
-    tcase_add_loop_test(own, a_later_start_on_a_full_disk, 0, 2);
+    tcase_add_loop_test(own, a_damaged_row_is_repaired, 0, ENGINES);
+    tcase_add_loop_test(own, a_damaged_page_is_repaired, 0, ENGINES);
+    tcase_add_loop_test(own, a_full_disk_and_space_again, 0, ENGINES);
+    tcase_add_loop_test(own, files_have_a_longest_length, 0, ENGINES);
+    tcase_add_loop_test(own, a_first_start_on_a_full_disk, 0, ENGINES);
+    tcase_add_loop_test(own, a_later_start_on_a_full_disk, 0, 2 * ENGINES);
     return run_tests(suite);
 }

@@ -13,6 +13,7 @@
 #include "tests/lib/run.h"
 
 #define NODES 3
+#define SQLITE_NODE 1        /* has that engine; the others have blocks */
 #define SOME test_share(100) /* writes of each writer between two events */
 
 static const char *const fsync_modes[] = {"appendfsync always\n", "appendfsync everysec\n",
@@ -44,7 +45,7 @@ static void check_stores(const struct cluster *cluster) {
 
 /* A node is killed in the middle of writes, is away for some, and comes back. */
 START_TEST(kill_a_node) {
-    struct cluster *c = cluster_start(NODES, fsync_modes[_i]);
+    struct cluster *c = cluster_start_mixed(NODES, SQLITE_NODE, fsync_modes[_i]);
     struct load load;
     load_start(&load, c, 0);
     for (size_t victim = 0; victim < NODES; victim++) {
@@ -100,7 +101,7 @@ END_TEST
 
 /* All at once: what was acknowledged had reached the system, whatever appendfsync says. */
 START_TEST(kill_all_nodes) {
-    struct cluster *c = cluster_start(NODES, fsync_modes[_i]);
+    struct cluster *c = cluster_start_mixed(NODES, SQLITE_NODE, fsync_modes[_i]);
     struct load load;
     load_start(&load, c, 0);
     for (int round = 0; round < 3; round++) {
@@ -128,7 +129,7 @@ END_TEST
 /* The first write a cluster acknowledges makes it one cluster for good, also if all die right behind it. */
 START_TEST(kill_all_at_birth) {
     for (size_t round = 0; round < 4; round++) {
-        struct cluster *c = cluster_start(NODES, "");
+        struct cluster *c = cluster_start_mixed(NODES, SQLITE_NODE, "");
         struct client client;
         client_open(&client, c->nodes[round % NODES].port);
         expect(&client, "+OK", "SET first value");
@@ -157,7 +158,7 @@ END_TEST
 
 /* SIGTERM to one after another under load: each exits with 0 and nothing is lost; also of a node alone. */
 START_TEST(rolling_restart) {
-    struct cluster *c = cluster_start(NODES, "");
+    struct cluster *c = cluster_start_mixed(NODES, SQLITE_NODE, "");
     struct load load;
     load_start(&load, c, 0);
     for (size_t i = 0; i < NODES; i++) {
@@ -205,7 +206,7 @@ END_TEST
 /* ---- quorums --------------------------------------------------------------------------------------- */
 
 START_TEST(too_few_replicas) {
-    struct cluster *c = cluster_start(NODES, "");
+    struct cluster *c = cluster_start_mixed(NODES, SQLITE_NODE, "");
     struct client client;
     client_open(&client, c->nodes[0].port);
     expect(&client, "+OK", "SET key before");
@@ -262,7 +263,7 @@ END_TEST
 
 /* A read repairs a replica that was away. */
 START_TEST(read_repair) {
-    struct cluster *c = cluster_start(NODES, "");
+    struct cluster *c = cluster_start_mixed(NODES, SQLITE_NODE, "");
     struct client client;
     client_open(&client, c->nodes[0].port);
     node_kill(&c->nodes[2]);
@@ -283,8 +284,8 @@ END_TEST
 
 /* A node that hears and says nothing: the others go on, count it as down, and take it back when it wakes up. */
 START_TEST(a_node_stalls) {
-    struct cluster *c =
-        cluster_start(NODES, "gossip-interval 100\nfailure-timeout 500\nrequest-timeout 2000\n");
+    struct cluster *c = cluster_start_mixed(
+        NODES, SQLITE_NODE, "gossip-interval 100\nfailure-timeout 500\nrequest-timeout 2000\n");
     struct load load;
     load_start(&load, c, 0);
     load_wait(&load, c, SOME);
@@ -322,8 +323,8 @@ static void harm(struct cluster *c, struct prng *prng) {
 /* Several nodes out at a time, at random, while clients write; then all come back, and when the
  * hints are delivered nothing acknowledged is missing. */
 START_TEST(a_bad_day) {
-    struct cluster *c =
-        cluster_start(5, "gossip-interval 100\nfailure-timeout 500\nrequest-timeout 1000\n");
+    struct cluster *c = cluster_start_mixed(
+        5, SQLITE_NODE, "gossip-interval 100\nfailure-timeout 500\nrequest-timeout 1000\n");
     struct prng prng;
     struct load load;
     prng_seed(&prng, (uint64_t)_i);
@@ -354,7 +355,7 @@ END_TEST
 /* ---- after a restart ------------------------------------------------------------------------------- */
 
 START_TEST(the_whole_cluster_restarts) {
-    struct cluster *c = cluster_start(NODES, "");
+    struct cluster *c = cluster_start_mixed(NODES, SQLITE_NODE, "");
     struct client client;
     char id[64], context[1024];
     client_open(&client, c->nodes[0].port);

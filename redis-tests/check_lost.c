@@ -119,8 +119,9 @@ static void adopt_too_late(const struct cluster *c, struct client *client) {
     ck_assert_int_gt(count_old(client), 0); /* who names them wants them */
 }
 
+/* _i: the disk that is adopted has the engine sqlite, or blocks. */
 START_TEST(what_was_lost_can_be_adopted) {
-    struct cluster *c = cluster_start(4, SETTINGS "tombstone-grace 0\n");
+    struct cluster *c = cluster_start_mixed(4, 2 + (size_t)_i, SETTINGS "tombstone-grace 0\n");
     struct client client;
     char ids[2][16];
     client_open(&client, c->nodes[0].port);
@@ -159,6 +160,6 @@ int main(void) {
     Suite *suite = suite_create("lost");
     TCase *own = run_group(suite, NULL, NULL);
     tcase_add_test(own, what_has_a_replica_stays);
-    tcase_add_test(own, what_was_lost_can_be_adopted);
+    tcase_add_loop_test(own, what_was_lost_can_be_adopted, 0, 2);
     return run_tests(suite);
 }

@@ -22,7 +22,7 @@
 #include "server/log.h"
 #include "server/old_disk.h"
 #include "server/run/server_run.h"
-#include "store/store_blocks.h"
+#include "store/open.h"
 
 enum task { RUN, CHECK_CONFIG, CHECK_STORE, ADOPT, SHOW_VERSION, SHOW_HELP };
 
@@ -197,7 +197,7 @@ static void print_line(FILE *to, const char *head, const char *text, size_t len)
 /* ---- tasks ---------------------------------------------------------------------------------------- */
 
 static int check_store(const char *dir) {
-    return store_blocks_check(dir, stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+    return store_check(dir, stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
 static int adopt(const struct options *options) {

@@ -60,7 +60,16 @@ struct cluster *cluster_make(size_t count, const char *directives) {
 }
 
 struct cluster *cluster_start(size_t count, const char *directives) {
+    return cluster_start_mixed(count, count, directives);
+}
+
+struct cluster *cluster_start_mixed(size_t count, size_t sqlite, const char *directives) {
     struct cluster *c = cluster_make(count, directives);
+    if (sqlite < count) {
+        char more[NODE_DIRECTIVES];
+        snprintf(more, sizeof more, "%sstorage-engine sqlite\n", directives);
+        node_configure(&c->nodes[sqlite], c, more);
+    }
     for (size_t i = 0; i < count; i++) {
         node_launch(&c->nodes[i]);
     }

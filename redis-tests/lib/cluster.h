@@ -42,6 +42,9 @@ struct cluster *cluster_make(size_t count, const char *directives);
 /* The same, starts all, and waits until every node serves. */
 struct cluster *cluster_start(size_t count, const char *directives);
 
+/* The same, but the node with index `sqlite` has storage-engine sqlite. */
+struct cluster *cluster_start_mixed(size_t count, size_t sqlite, const char *directives);
+
 /* Waits until every node that runs (and is not paused) is open and counts exactly those as up. */
 void cluster_wait(const struct cluster *cluster);
 

@@ -114,11 +114,12 @@ static void configure(struct lab *lab, size_t i, const char *directives) {
     struct lab_node *node = &lab->nodes[i];
     struct buf text = {0};
     make_folder(node);
-    ck_assert_int_eq(buf_printf(&text,
-                                "bind 10.77.0.%zu\nport %d\ncluster-port %d\ndir \"%s/data\"\n"
-                                "protected-mode no\ncluster-secret laboratory\n%s",
-                                i + 1, PORT, BUS_PORT, node->dir, directives),
-                     RD_OK);
+    ck_assert_int_eq(
+        buf_printf(&text,
+                   "bind 10.77.0.%zu\nport %d\ncluster-port %d\ndir \"%s/data\"\n"
+                   "protected-mode no\ncluster-secret laboratory\nstorage-engine %s\n%s",
+                   i + 1, PORT, BUS_PORT, node->dir, i == 0 ? "sqlite" : "blocks", directives),
+        RD_OK);
     for (size_t seed = 0; seed < LAB_NODES; seed++) {
         ck_assert_int_eq(buf_printf(&text, "seed 10.77.0.%zu:%d\n", seed + 1, BUS_PORT), RD_OK);
     }

@@ -9,8 +9,8 @@
 #include "replication/values/database.h"
 #include "replication/values/slot.h"
 #include "resp/writer.h"
+#include "store/open.h"
 #include "store/peek.h"
-#include "store/store_blocks.h"
 
 #define PAGE_ROWS 256
 #define PAGE_BYTES (1u << 20)
@@ -162,10 +162,10 @@ static void say_what_was_done(const struct old_disk *disk, FILE *report) {
 enum rd_err old_disk_write(const char *dir, char *const *keys, int key_count, FILE *to,
                            FILE *report, char reason[STORE_REASON_BYTES]) {
     struct old_disk disk = {.keys = keys, .key_count = key_count, .to = to};
-    const struct store_blocks_conf conf = {.dir = dir, .fsync = STORE_FSYNC_NO};
+    const struct store_conf conf = {.dir = dir, .fsync = STORE_FSYNC_NO};
     enum rd_err err = read_id(dir, &disk.id, reason);
     if (err == RD_OK) {
-        err = store_blocks_open(&conf, &disk.store, reason);
+        err = store_open(&conf, &disk.store, reason);
     }
     if (err != RD_OK) {
         return err;

@@ -9,11 +9,19 @@
 #include "store/block_file.h"
 #include "store/catalogue.h"
 #include "store/disk.h"
+#include "store/store_sqlite.h"
 #include "store/table_salvage.h"
 
 /* In this order: a store without its journals, or its write-ahead log, is one of a moment before. */
-static const char *const files[] = {"journal0",     "journal1", TABLE_MARK, CATALOGUE_FILE "-wal",
-                                    CATALOGUE_FILE, BLOCK_FILE, NULL};
+static const char *const files[] = {"journal0",
+                                    "journal1",
+                                    TABLE_MARK,
+                                    SQLITE_REBUILD_MARK,
+                                    CATALOGUE_FILE "-shm",
+                                    CATALOGUE_FILE "-wal",
+                                    CATALOGUE_FILE,
+                                    BLOCK_FILE,
+                                    NULL};
 
 enum rd_err store_set_aside(const char *dir, uint64_t second, char name[ASIDE_NAME_BYTES],
                             char reason[STORE_REASON_BYTES]) {

@@ -34,24 +34,6 @@ static void failed(struct check *check, sqlite3 *db, const char *where, int rc) 
     problem(check, where, rc == SQLITE_NOMEM ? "out of memory" : sqlite3_errmsg(db));
 }
 
-/* SQLite's own check: pages, order, indexes. */
-static void check_structure(struct check *check, sqlite3 *db, const char *name) {
-    sqlite3_stmt *stmt;
-    int rc = sqlite3_prepare_v2(db, "PRAGMA integrity_check", -1, &stmt, NULL);
-    while (rc == SQLITE_OK || rc == SQLITE_ROW) {
-        rc = sqlite3_step(stmt);
-        const char *text = rc == SQLITE_ROW ? (const char *)sqlite3_column_text(stmt, 0) : NULL;
-        if (text != NULL && strcmp(text, "ok") != 0) {
-            fprintf(check->report, "%s: structure: %s\n", name, text);
-            check->problems++;
-        }
-    }
-    if (rc != SQLITE_DONE) {
-        failed(check, db, name, rc);
-    }
-    sqlite3_finalize(stmt);
-}
-
 static void count_row(struct check *check, const struct store_key *at, bool live, uint64_t digest) {
     if (at->space == STORE_OBJECTS) {
         store_counts_change(check->recount, at, row_hash(at), false, live, 0, digest);
@@ -238,17 +220,14 @@ static void check_due(struct check *check) {
 
 static void check_all(struct check *check) {
     uint64_t rows[STORE_SPACES];
-    check_structure(check, check->table.catalogue.db, CATALOGUE_FILE);
+    check->problems += sqlite_file_check(check->table.catalogue.db, check->report);
     check_journals(check);
     for (int space = 0; space < STORE_SPACES; space++) {
         rows[space] = check_rows(check, (enum store_space)space);
     }
     check_due(check);
     compare_counts(check);
-    fprintf(check->report, "%llu objects, %llu hints, %llu meta rows, %llu leaves: %llu problems\n",
-            (unsigned long long)rows[STORE_OBJECTS], (unsigned long long)rows[STORE_HINTS],
-            (unsigned long long)rows[STORE_META], (unsigned long long)rows[STORE_LEAVES],
-            (unsigned long long)check->problems);
+    store_report_summary(check->report, rows, check->problems);
 }
 
 uint64_t store_blocks_check(const char *dir, FILE *report) {

@@ -53,8 +53,8 @@ struct store_blocks {
     struct blob *read;   /* the last value read from memory: used again if nobody has kept it */
     struct blob *peeked; /* the last value of the table that was peeked at */
     enum store_fsync fsync;
-    int format, needed_format; /* of the folder (sqlite_file.h): it has, and is to have */
-    uint64_t seq;              /* of the newest commit */
+    int format;   /* of the folder (sqlite_file.h) */
+    uint64_t seq; /* of the newest commit */
     uint64_t memtable_limit;
     uint64_t journal_limit;
     uint64_t most_bytes, most_journal_bytes; /* of the active side: beyond them it takes no more */

@@ -68,12 +68,8 @@ static void count_anew(struct store_blocks *engine, uint16_t slot) {
     if (engine->frozen) {
         add_memory(&recount, &engine_other(engine)->mem, active, slot);
     }
-    store_doubt(store, slot);
-    store->stats.live_keys -= store->live[slot];
-    store->live[slot] = 0;
+    store_doubt_and_clear(store, slot);
     store_live_add(store, slot, recount.live);
-    store->stats.above_keys -= store->above[slot];
-    store->above[slot] = 0;
     store_above_add(store, slot, recount.above);
     memcpy(store_leaves_of(store, slot), recount.leaves, sizeof recount.leaves);
 }

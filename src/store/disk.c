@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -89,6 +90,24 @@ enum rd_err disk_sync_dir(const char *dir) {
     enum rd_err err = fsync(fd) == 0 ? RD_OK : disk_errno(errno);
     close(fd);
     return err;
+}
+
+const char *disk_path(char out[PATH_MAX], const char *dir, const char *name) {
+    if (snprintf(out, PATH_MAX, "%s/%s", dir, name) >= PATH_MAX) {
+        out[0] = 0; /* no file has this name; another one might have the shortened one */
+    }
+    return out;
+}
+
+uint64_t disk_file_bytes(const char *dir, const char *name) {
+    char path[PATH_MAX];
+    struct stat st;
+    return stat(disk_path(path, dir, name), &st) == 0 ? (uint64_t)st.st_size : 0;
+}
+
+void disk_remove(const char *dir, const char *name) {
+    char path[PATH_MAX];
+    (void)unlink(disk_path(path, dir, name));
 }
 
 enum rd_err disk_say(enum rd_err err, char reason[STORE_REASON_BYTES], const char *format, ...) {

@@ -2,6 +2,7 @@
 #ifndef RD_STORE_DISK_H
 #define RD_STORE_DISK_H
 
+#include <limits.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>
@@ -28,6 +29,15 @@ enum rd_err disk_write_again(int fd, uint64_t from, uint64_t to);
 
 /* Makes the names of new files in `dir` durable. Errors: as disk_errno. */
 enum rd_err disk_sync_dir(const char *dir);
+
+/* Writes the path of the file `name` in `dir` to `out`, and returns that. */
+const char *disk_path(char out[PATH_MAX], const char *dir, const char *name);
+
+/* The length of that file; 0 if it is not there. */
+uint64_t disk_file_bytes(const char *dir, const char *name);
+
+/* Removes that file, if it is there and can be removed. */
+void disk_remove(const char *dir, const char *name);
 
 /* Puts one sentence into `reason`, as printf does, and returns `err`. */
 __attribute__((format(printf, 3, 4))) enum rd_err

@@ -10,8 +10,12 @@ src_store_libstore_a_SOURCES = \
 	src/store/cache.c src/store/cache.h \
 	src/store/catalogue.c src/store/catalogue.h \
 	src/store/catalogue_pages.c src/store/catalogue_pages.h \
+	src/store/checkpointer.c src/store/checkpointer.h \
+	src/store/conf.h \
+	src/store/convert.c src/store/convert.h \
 	src/store/commit_writer.c src/store/commit_writer.h \
 	src/store/disk.c src/store/disk.h \
+	src/store/entry_text.c src/store/entry_text.h \
 	src/store/hash_index.c src/store/hash_index.h \
 	src/store/journal.c src/store/journal.h \
 	src/store/late.c src/store/late.h \
@@ -21,6 +25,7 @@ src_store_libstore_a_SOURCES = \
 	src/store/mem_tree.c src/store/mem_tree.h \
 	src/store/memtable.c src/store/memtable.h \
 	src/store/merger.c src/store/merger.h \
+	src/store/open.c src/store/open.h \
 	src/store/page.c src/store/page.h \
 	src/store/peek.c src/store/peek.h \
 	src/store/port.c src/store/port.h \
@@ -39,6 +44,11 @@ src_store_libstore_a_SOURCES = \
 	src/store/blocks_recover.c \
 	src/store/blocks_scan.c \
 	src/store/blocks_stats.c \
+	src/store/sqlite_rows.c src/store/sqlite_rows.h \
+	src/store/sqlite_schema.h \
+	src/store/sqlite_shown.c src/store/sqlite_shown.h \
+	src/store/sqlite_survey.c src/store/sqlite_survey.h \
+	src/store/store_sqlite.c src/store/store_sqlite.h \
 	src/store/store.c src/store/store.h \
 	src/store/store_engine.h \
 	src/store/store_mem.c src/store/store_mem.h \
@@ -48,6 +58,7 @@ src_store_libstore_a_SOURCES = \
 	src/store/table_salvage.c src/store/table_salvage.h \
 	src/store/thread.c src/store/thread.h \
 	src/store/types.h \
+	src/store/wal_gather.c src/store/wal_gather.h \
 	src/store/wal_sync.c src/store/wal_sync.h \
 	src/store/writable.c src/store/writable.h
 
@@ -144,6 +155,17 @@ tests_unit_check_store_blocks_SOURCES = tests/unit/check_store_blocks.c \
 	tests/lib/store_rig.c tests/lib/store_rig.h
 tests_unit_check_store_blocks_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 tests_unit_check_store_blocks_LDFLAGS = $(OOM_LDFLAGS)
+
+check_PROGRAMS += tests/unit/check_store_sqlite
+tests_unit_check_store_sqlite_SOURCES = tests/unit/check_store_sqlite.c \
+	tests/lib/store_rig.c tests/lib/store_rig.h
+tests_unit_check_store_sqlite_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+
+check_PROGRAMS += tests/unit/check_store_convert
+tests_unit_check_store_convert_SOURCES = tests/unit/check_store_convert.c \
+	tests/lib/store_rig.c tests/lib/store_rig.h
+tests_unit_check_store_convert_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+tests_unit_check_store_convert_LDFLAGS = -Wl,--wrap=rename,--wrap=unlink
 
 check_PROGRAMS += tests/unit/check_store_room
 tests_unit_check_store_room_SOURCES = tests/unit/check_store_room.c \

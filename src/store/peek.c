@@ -9,8 +9,10 @@
 #include <unistd.h>
 
 #include "store/journal.h"
+#include "store/open.h"
 #include "store/record.h"
 #include "store/sqlite_file.h"
+#include "store/store_sqlite.h"
 #include "store/table.h"
 
 struct found {
@@ -92,8 +94,11 @@ enum rd_err store_peek_meta(const char *dir, const char *name, struct blob **out
         return RD_ENOTFOUND;
     }
     enum rd_err err = sqlite_dir_lock(dir, &lock, reason);
-    if (err == RD_OK || err == RD_EEXIST) { /* a node has it */
-        err = look(dir, err == RD_OK ? SQLITE_FILE_INSPECT : SQLITE_FILE_SHARE, &at, &found);
+    bool running = err == RD_EEXIST; /* a node has it */
+    if (err == RD_OK || running) {
+        err = store_engine_in(dir, STORE_ENGINE_BLOCKS) == STORE_ENGINE_SQLITE
+                  ? store_sqlite_peek(dir, running, &at, &found.value)
+                  : look(dir, running ? SQLITE_FILE_SHARE : SQLITE_FILE_INSPECT, &at, &found);
     }
     if (lock >= 0) {
         close(lock);

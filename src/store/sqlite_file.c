@@ -1,4 +1,4 @@
-/* What the blocks engine's files have in common; see sqlite_file.h.
+/* What the databases of both engines have in common; see sqlite_file.h.
  *
  * 1. Whoever has the lock file locked (flock) is the only one to touch the folder. SQLite's own locks would do, but
  *    they are lost when this process closes any other descriptor of the database, and cannot say who holds them.
@@ -8,6 +8,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -87,8 +88,52 @@ int sqlite_file_step(sqlite3_stmt *stmt) {
     return rc;
 }
 
-/* The single number that `sql` returns. */
-static enum rd_err number(sqlite3 *db, const char *sql, sqlite3_int64 *out) {
+enum rd_err sqlite_file_finish(sqlite3_stmt *stmt, int rc) {
+    return sqlite_file_error(sqlite3_db_handle(stmt),
+                             rc == SQLITE_OK ? sqlite_file_step(stmt) : rc);
+}
+
+enum rd_err sqlite_file_next(sqlite3_stmt *stmt) {
+    int rc = sqlite3_step(stmt);
+    return rc == SQLITE_DONE ? RD_ENOTFOUND : sqlite_file_error(sqlite3_db_handle(stmt), rc);
+}
+
+struct resp_slice sqlite_file_column(sqlite3_stmt *stmt, int column) {
+    const uint8_t *bytes = sqlite3_column_blob(stmt, column);
+    return bytes == NULL ? (struct resp_slice){(const uint8_t *)"", 0}
+                         : (struct resp_slice){bytes, (size_t)sqlite3_column_bytes(stmt, column)};
+}
+
+void sqlite_file_bind_time(sqlite3_stmt *stmt, int index, uint64_t ms) {
+    if (ms == 0) {
+        sqlite3_bind_null(stmt, index);
+    } else {
+        sqlite3_bind_int64(stmt, index, ms > INT64_MAX ? INT64_MAX : (int64_t)ms);
+    }
+}
+
+uint64_t sqlite_file_check(sqlite3 *db, FILE *report) {
+    sqlite3_stmt *stmt;
+    uint64_t problems = 0;
+    int rc = sqlite3_prepare_v2(db, "PRAGMA integrity_check", -1, &stmt, NULL);
+    while (rc == SQLITE_OK || rc == SQLITE_ROW) {
+        rc = sqlite3_step(stmt);
+        const char *text = rc == SQLITE_ROW ? (const char *)sqlite3_column_text(stmt, 0) : NULL;
+        if (text != NULL && strcmp(text, "ok") != 0) {
+            fprintf(report, SQLITE_FILE_NAME ": structure: %s\n", text);
+            problems++;
+        }
+    }
+    if (rc != SQLITE_DONE) {
+        fprintf(report, SQLITE_FILE_NAME ": %s\n",
+                rc == SQLITE_NOMEM ? "out of memory" : sqlite3_errmsg(db));
+        problems++;
+    }
+    sqlite3_finalize(stmt);
+    return problems;
+}
+
+enum rd_err sqlite_file_number(sqlite3 *db, const char *sql, sqlite3_int64 *out) {
     sqlite3_stmt *stmt;
     int rc = sqlite3_prepare_v2(db, sql, -1, &stmt, NULL);
     if (rc != SQLITE_OK) {
@@ -171,10 +216,11 @@ static enum rd_err use_wal(sqlite3 *db) {
 }
 
 /* Puts tables, application id and format into an empty file, in one transaction. */
-static enum rd_err fill(sqlite3 *db, const char *schema) {
+static enum rd_err fill(sqlite3 *db, const struct sqlite_file_spec *spec) {
     char *sql = sqlite3_mprintf("BEGIN IMMEDIATE; %s PRAGMA application_id=%d;"
                                 "PRAGMA user_version=%d; COMMIT;",
-                                schema, SQLITE_FILE_APPLICATION_ID, SQLITE_FILE_FORMAT);
+                                spec->schema, SQLITE_FILE_APPLICATION_ID,
+                                spec->format_offset + SQLITE_FILE_FORMAT);
     if (sql == NULL) {
         return RD_ENOMEM;
     }
@@ -192,16 +238,18 @@ static const char *why(sqlite3 *db, enum rd_err err) {
 }
 
 /* Is this our database, in a format that we know? */
-static enum rd_err identify(sqlite3 *db, const char *path, bool *fresh, char *reason) {
+static enum rd_err identify(sqlite3 *db, const char *path, int offset, bool *fresh, char *reason) {
+    int oldest = offset == 0 ? SQLITE_FILE_OLDEST_FORMAT : offset + SQLITE_FILE_FORMAT;
+    int newest = offset + SQLITE_FILE_NEWEST_FORMAT;
     sqlite3_int64 id = 0;
     sqlite3_int64 format = 0;
     sqlite3_int64 tables = 0;
-    enum rd_err err = number(db, "PRAGMA application_id", &id);
+    enum rd_err err = sqlite_file_number(db, "PRAGMA application_id", &id);
     if (err == RD_OK) {
-        err = number(db, "PRAGMA user_version", &format);
+        err = sqlite_file_number(db, "PRAGMA user_version", &format);
     }
     if (err == RD_OK) {
-        err = number(db, "SELECT count(*) FROM sqlite_master", &tables);
+        err = sqlite_file_number(db, "SELECT count(*) FROM sqlite_master", &tables);
     }
     if (err == RD_EEXIST) {
         return disk_say(err, reason, "%s is open in another program", path);
@@ -216,11 +264,10 @@ static enum rd_err identify(sqlite3 *db, const char *path, bool *fresh, char *re
     if (id != SQLITE_FILE_APPLICATION_ID) {
         return disk_say(RD_ECONF, reason, "%s is the database of another program", path);
     }
-    if (format < SQLITE_FILE_OLDEST_FORMAT || format > SQLITE_FILE_NEWEST_FORMAT) {
+    if (format < oldest || format > newest) {
         return disk_say(RD_ECONF, reason,
                         "%s has format %lld, this release reads only %d to %d: start %s one", path,
-                        format, SQLITE_FILE_OLDEST_FORMAT, SQLITE_FILE_NEWEST_FORMAT,
-                        format > SQLITE_FILE_NEWEST_FORMAT ? "a newer" : "an older");
+                        format, oldest, newest, format > newest ? "a newer" : "an older");
     }
     return RD_OK;
 }
@@ -235,14 +282,14 @@ static enum rd_err create(const struct sqlite_file_spec *spec, sqlite3 *db) {
         err = use_wal(db);
     }
     if (err == RD_OK) {
-        err = fill(db, spec->schema);
+        err = fill(db, spec);
     }
     return err == RD_OK ? disk_sync_dir(spec->dir) : err;
 }
 
 enum rd_err sqlite_file_format(sqlite3 *db, int *out) {
     sqlite3_int64 format = 0;
-    enum rd_err err = number(db, "PRAGMA user_version", &format);
+    enum rd_err err = sqlite_file_number(db, "PRAGMA user_version", &format);
     if (err == RD_OK) {
         *out = (int)format;
     }
@@ -280,6 +327,7 @@ static enum rd_err set_up(const struct sqlite_file_spec *spec, enum sqlite_file_
     bool fresh = false;
     enum rd_err err = RD_OK;
     sqlite3_extended_result_codes(db, 1);
+    sqlite3_busy_timeout(db, spec->wait_ms);
     if (use == SQLITE_FILE_INSPECT) {
         /* Before the first read: then SQLite keeps the index of the WAL in memory, and there is no -shm file. */
         err = sqlite_file_run(db, "PRAGMA locking_mode=EXCLUSIVE;");
@@ -287,7 +335,7 @@ static enum rd_err set_up(const struct sqlite_file_spec *spec, enum sqlite_file_
     if (err != RD_OK) {
         return disk_say(err, reason, "cannot prepare %s: %s", path, sqlite3_errmsg(db));
     }
-    err = identify(db, path, &fresh, reason);
+    err = identify(db, path, spec->format_offset, &fresh, reason);
     if (err != RD_OK) {
         return err;
     }
@@ -308,7 +356,7 @@ static enum rd_err set_up(const struct sqlite_file_spec *spec, enum sqlite_file_
 
 /* The log of a process that was killed: what is in it counts, so it must be on disk before SQLite, which only syncs it, writes over the database. On a disk
  * that is full, and cannot write over what it has, there is only that sync. */
-static enum rd_err settle_log(const char *path, char *reason) {
+enum rd_err sqlite_file_settle_log(const char *path, char reason[STORE_REASON_BYTES]) {
     char *log = sqlite3_mprintf("%s-wal", path);
     int fd = log == NULL ? -1 : open(log, O_RDWR | O_CLOEXEC);
     enum rd_err err = log == NULL ? RD_ENOMEM : fd >= 0 || errno == ENOENT ? RD_OK : RD_EIO;
@@ -335,7 +383,7 @@ enum rd_err sqlite_file_open(const struct sqlite_file_spec *spec, enum sqlite_fi
     }
     int flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX;
     flags |= use == SQLITE_FILE_SERVE ? SQLITE_OPEN_CREATE : 0;
-    enum rd_err err = use == SQLITE_FILE_SERVE ? settle_log(path, reason) : RD_OK;
+    enum rd_err err = use == SQLITE_FILE_SERVE ? sqlite_file_settle_log(path, reason) : RD_OK;
     if (err != RD_OK) {
         sqlite3_free(path);
         return err;
@@ -359,6 +407,29 @@ enum rd_err sqlite_file_open(const struct sqlite_file_spec *spec, enum sqlite_fi
     }
     *out = db;
     return RD_OK;
+}
+
+/* A log that stayed behind would be taken for that of the other database. */
+enum rd_err sqlite_file_replace(const char *dir, const char *path,
+                                char reason[STORE_REASON_BYTES]) {
+    char old[PATH_MAX];
+    char log[PATH_MAX + 8];
+    const char *const both[] = {disk_path(old, dir, SQLITE_FILE_NAME), path};
+    for (size_t i = 0; i < 2; i++) {
+        snprintf(log, sizeof log, "%s-wal", both[i]);
+        if (access(log, F_OK) == 0) {
+            return disk_say(RD_EEXIST, reason,
+                            "%s still has a write-ahead log: it is open in another program, or the "
+                            "disk is full",
+                            both[i]);
+        }
+    }
+    enum rd_err err = disk_sync_dir(dir);
+    if (err == RD_OK) {
+        err = rename(path, old) == 0 ? disk_sync_dir(dir) : disk_errno(errno);
+    }
+    return err == RD_OK ? RD_OK
+                        : disk_say(err, reason, "cannot replace %s: %s", old, strerror(errno));
 }
 
 void sqlite_file_close(sqlite3 **db) {

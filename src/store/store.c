@@ -285,6 +285,14 @@ void store_doubt(struct store *store, uint16_t slot) {
     store->doubting = true;
 }
 
+void store_doubt_and_clear(struct store *store, uint16_t slot) {
+    store_doubt(store, slot);
+    store->stats.live_keys -= store->live[slot];
+    store->stats.above_keys -= store->above[slot];
+    store->live[slot] = store->above[slot] = 0;
+    memset(leaves_of(store, slot), 0, STORE_LEAVES_PER_SLOT * sizeof *store->leaves);
+}
+
 bool store_is_doubted(const struct store *store, uint16_t slot) {
     return (store->doubted[slot / 8] >> (slot % 8) & 1) != 0;
 }
@@ -618,6 +626,22 @@ void store_scan_due(struct store *store, uint64_t before_ms, const struct store_
 }
 
 /* ---- the rest -------------------------------------------------------------------------------------- */
+
+enum rd_err store_set_fsync(struct store *store, enum store_fsync mode) {
+    store_await_commit(checked(store));
+    return store->ops->set_fsync(store, mode);
+}
+
+void store_set_level(struct store *store, unsigned level) {
+    store->level = level > store->level ? level : store->level;
+}
+
+void store_report_summary(FILE *report, const uint64_t rows[STORE_SPACES], uint64_t problems) {
+    fprintf(report, "%llu objects, %llu hints, %llu meta rows, %llu leaves: %llu problems\n",
+            (unsigned long long)rows[STORE_OBJECTS], (unsigned long long)rows[STORE_HINTS],
+            (unsigned long long)rows[STORE_META], (unsigned long long)rows[STORE_LEAVES],
+            (unsigned long long)problems);
+}
 
 void store_stats(const struct store *store, struct store_stats *out) {
     *out = store->stats;

@@ -1,5 +1,5 @@
-/* The store: what a node keeps on disk, behind one small interface with two engines (SQLite, and memory with
- * crashes for the simulator).
+/* The store: what a node keeps on disk, behind one small interface with three engines: blocks and sqlite
+ * (open.h), and memory, with crashes, for the simulator.
  *
  * Calls never block for long and never call back: results are collected by store_poll. Reads and
  * commits are executed in the order of their submission, so a read sees every batch committed before it was asked, durable or not. A row that
@@ -45,7 +45,7 @@ struct store_handler {
                     size_t count, bool end);
 };
 
-struct store; /* opaque; made by store_blocks_open or store_mem_new */
+struct store; /* opaque; made by store_open or store_mem_new */
 
 /* To be called some times a second: gives back memory that is of no use while nobody writes. */
 void store_tidy(struct store *store);
@@ -134,6 +134,14 @@ void store_leaves(struct store *store, uint16_t first_slot, uint16_t last_slot, 
 /* The first one of the slots first..last of which not all leaves are 0, but for what a commit that is still under way will change; last + 1: there
  * is none. Takes next to no time for slots without rows. */
 uint16_t store_next_leafy(const struct store *store, uint16_t first_slot, uint16_t last_slot);
+
+/* Changes the mode of a store on disk at run time; on success all that was committed under ALWAYS or
+ * before a change to ALWAYS is on disk. Errors: RD_EIO, RD_ENOMEM; the mode is then as before. */
+enum rd_err store_set_fsync(struct store *store, enum store_fsync mode);
+
+/* What is committed from now on may need this level of the cluster (replication/core/level.h): no
+ * commit succeeds before the folder has a format that releases refuse which do not understand it. */
+void store_set_level(struct store *store, unsigned level);
 
 /* Fills `out`. */
 void store_stats(const struct store *store, struct store_stats *out);

@@ -326,18 +326,15 @@ static void conclude(struct store_blocks *engine, const struct batch *batch) {
     engine_pace(engine, engine_active(engine)->mem.used_bytes - before);
 }
 
-void store_blocks_set_level(struct store *store, unsigned level) {
-    engine_of(store)->needed_format = SQLITE_FILE_FORMAT + (int)level;
-}
-
 /* Once or twice in the life of a folder. A merge that is just being saved is waited for. */
 static enum rd_err raise_format(struct store_blocks *engine) {
     sqlite3 *db = engine->reader.catalogue.db;
+    int needed = SQLITE_FILE_FORMAT + (int)engine->store.level;
     sqlite3_busy_timeout(db, FORMAT_WAIT_MS);
-    enum rd_err err = sqlite_file_raise_format(db, engine->needed_format);
+    enum rd_err err = sqlite_file_raise_format(db, needed);
     sqlite3_busy_timeout(db, CATALOGUE_WAIT_MS);
     if (err == RD_OK) {
-        engine->format = engine->needed_format;
+        engine->format = needed;
     }
     return err == RD_EEXIST ? RD_EIO : err;
 }
@@ -357,7 +354,7 @@ static enum rd_err commit_now(struct store_blocks *engine, const struct batch *b
         merger_wait(engine->merger, SLOW_WAIT_US);
         err = make_way(engine);
     }
-    if (err == RD_OK && engine->format < engine->needed_format) {
+    if (err == RD_OK && engine->format < SQLITE_FILE_FORMAT + (int)engine->store.level) {
         err = raise_format(engine);
     }
     if (err != RD_OK || (batch->count == 0 && !engine->probe)) {
@@ -422,10 +419,9 @@ static enum rd_err sync_journals(struct store_blocks *engine) {
     return err == RD_OK ? wal_sync_now(engine->sides[1].journal.sync) : err;
 }
 
-enum rd_err store_blocks_set_fsync(struct store *store, enum store_fsync mode) {
+static enum rd_err blocks_set_fsync(struct store *store, enum store_fsync mode) {
     struct store_blocks *engine = engine_of(store);
     enum rd_err err = RD_OK;
-    store_await_commit(store);
     if (mode == STORE_FSYNC_ALWAYS && engine->fsync != STORE_FSYNC_ALWAYS) {
         err = sync_journals(engine);
     }
@@ -528,7 +524,7 @@ static enum rd_err make_sides(struct store_blocks *engine, uint64_t secret) {
     return RD_OK;
 }
 
-static enum rd_err open_journal(struct store_blocks *engine, const struct store_blocks_conf *conf,
+static enum rd_err open_journal(struct store_blocks *engine, const struct store_conf *conf,
                                 unsigned i, char *reason) {
     const struct journal_conf journal = {
         .dir = conf->dir,
@@ -538,7 +534,7 @@ static enum rd_err open_journal(struct store_blocks *engine, const struct store_
     return journal_open(&journal, &engine->sides[i].journal, reason);
 }
 
-static enum rd_err open_table(struct store_blocks *engine, const struct store_blocks_conf *conf,
+static enum rd_err open_table(struct store_blocks *engine, const struct store_conf *conf,
                               char *reason) {
     enum rd_err err = table_writer_open(conf->dir, conf->vfs, &engine->writer, reason);
     return err == RD_OK
@@ -548,8 +544,8 @@ static enum rd_err open_table(struct store_blocks *engine, const struct store_bl
 
 /* `*looked`: through all blocks, in this start. One that was ended behind that need not do it
  * again. */
-static enum rd_err salvage(struct store_blocks *engine, const struct store_blocks_conf *conf,
-                           bool *looked, char *reason) {
+static enum rd_err salvage(struct store_blocks *engine, const struct store_conf *conf, bool *looked,
+                           char *reason) {
     engine->salvaged = true;
     if (table_is_salvaged(conf->dir)) {
         return RD_OK;
@@ -559,10 +555,10 @@ static enum rd_err salvage(struct store_blocks *engine, const struct store_block
     return err == RD_OK ? table_salvage(conf->dir, conf->vfs, &conf->watch, reason) : err;
 }
 
-static enum rd_err open_files(struct store_blocks *engine, const struct store_blocks_conf *conf,
+static enum rd_err open_files(struct store_blocks *engine, const struct store_conf *conf,
                               char *reason) {
     bool looked = false;
-    enum rd_err err = sqlite_dir_lock(conf->dir, &engine->lock_fd, reason);
+    enum rd_err err = conf->locked ? RD_OK : sqlite_dir_lock(conf->dir, &engine->lock_fd, reason);
     if (err == RD_OK) {
         err = writable_try(conf->dir, reason);
     }
@@ -598,6 +594,7 @@ static enum rd_err recover(struct store_blocks *engine, bool *pending, char *rea
         err = sqlite_file_format(engine->reader.catalogue.db, &engine->format);
     }
     if (err == RD_OK) {
+        engine->store.level = (unsigned)(engine->format - SQLITE_FILE_FORMAT);
         err = recovery_counts(&engine->reader.catalogue, &engine->store);
         engine->merged_keys = engine->store.stats.live_keys;
     }
@@ -663,12 +660,12 @@ static enum rd_err start_threads(struct store_blocks *engine) {
 }
 
 /* Who has memory for a large cache has many keys, of which each merge writes most anew: the more it brings, the less that costs for each. */
-static uint64_t memtable_bytes(const struct store_blocks_conf *conf) {
+static uint64_t memtable_bytes(const struct store_conf *conf) {
     uint64_t share = conf->cache_bytes / MEMTABLES_PER_CACHE;
     return share > MEMTABLE_BYTES ? share : MEMTABLE_BYTES;
 }
 
-static enum rd_err set_up(struct store_blocks *engine, const struct store_blocks_conf *conf,
+static enum rd_err set_up(struct store_blocks *engine, const struct store_conf *conf,
                           char *reason) {
     bool pending = false;
     engine->store.batch.secret = engine->store.under_way.secret = conf->secret;
@@ -721,7 +718,7 @@ static enum rd_err set_up(struct store_blocks *engine, const struct store_blocks
     return err;
 }
 
-enum rd_err store_blocks_open(const struct store_blocks_conf *conf, struct store **out,
+enum rd_err store_blocks_open(const struct store_conf *conf, struct store **out,
                               char reason[STORE_REASON_BYTES]) {
     struct store_blocks *engine = calloc(1, sizeof *engine);
     enum rd_err err = engine == NULL ? RD_ENOMEM : store_init(&engine->store, &blocks_ops);
@@ -734,8 +731,6 @@ enum rd_err store_blocks_open(const struct store_blocks_conf *conf, struct store
     engine->reader.fd = -1;
     engine->watch = conf->watch;
     reason[0] = 0;
-    /* SQLite's statistics of its memory cost a lock per allocation. Only the first caller of the process is heard. */
-    (void)sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0);
     err = open_files(engine, conf, reason);
     if (err == RD_OK) {
         err = set_up(engine, conf, reason);
@@ -777,6 +772,7 @@ void store_blocks_verify(struct store *store) {
 }
 
 static const struct store_ops blocks_ops = {
+    .engine = STORE_ENGINE_BLOCKS,
     .get = engine_get,
     .fetch = engine_fetch,
     .collect = engine_collect,
@@ -789,6 +785,7 @@ static const struct store_ops blocks_ops = {
     .scan = engine_scan,
     .scan_due = engine_scan_due,
     .look = engine_look,
+    .set_fsync = blocks_set_fsync,
     .stats = engine_stats,
     .close = blocks_close,
 };

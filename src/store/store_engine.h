@@ -10,9 +10,11 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 
 #include "replication/values/slot.h"
 #include "store/batch.h"
+#include "store/conf.h"
 #include "store/page.h"
 #include "store/scan_order.h"
 #include "store/types.h"
@@ -21,6 +23,7 @@ struct store;
 
 /* What an engine does. Outputs are untouched on error. */
 struct store_ops {
+    enum store_engine engine; /* of those on disk */
     /* One row: a new reference. RD_ENOTFOUND, RD_ECROWDED, RD_ECORRUPT, RD_EIO, RD_ENOMEM; without `wait` also RD_EINCOMPLETE: the disk has to bring it. */
     enum rd_err (*get)(struct store *store, const struct store_key *at, bool wait,
                        struct blob **out);
@@ -53,6 +56,8 @@ struct store_ops {
      * Untouched if that cannot be known. Asked for rows of slots in doubt only. */
     void (*look)(struct store *store, const struct store_key *at, uint64_t hash, uint64_t *digest,
                  bool *live);
+    /* As store_set_fsync, with no commit under way. NULL for an engine that is not on disk. */
+    enum rd_err (*set_fsync)(struct store *store, enum store_fsync mode);
     /* Fills in what the engine alone knows. */
     void (*stats)(const struct store *store, struct store_stats *out);
     void (*close)(struct store *store); /* frees the engine's struct */
@@ -88,8 +93,9 @@ struct store {
     bool hold;   /* new completions wait until the engine lets them go */
     size_t held; /* so many of the newest wait */
     bool polling;
-    size_t awaited;           /* gets whose rows are being brought */
-    int wake_fd;              /* readable when some of them are there; -1: there is none */
+    unsigned level; /* the highest that the folder has had, or that store_set_level was told */
+    size_t awaited; /* gets whose rows are being brought */
+    int wake_fd;    /* readable when some of them are there; -1: there is none */
     struct store_stats stats; /* what is counted here; the engine fills in the rest */
     uint32_t live[SLOT_COUNT];
     uint32_t above[SLOT_COUNT]; /* so many of them are of the database above 0 that lies there */
@@ -133,6 +139,12 @@ void store_counts_reset(struct store *store);
  * on such words are not believed in this slot, the rows are asked. */
 void store_doubt(struct store *store, uint16_t slot);
 bool store_is_doubted(const struct store *store, uint16_t slot);
+
+/* The same, and the slot has no live keys and no leaves: the engine is about to count them anew. */
+void store_doubt_and_clear(struct store *store, uint16_t slot);
+
+/* Writes the last line of store_check. */
+void store_report_summary(FILE *report, const uint64_t rows[STORE_SPACES], uint64_t problems);
 
 /* All counts are those of the rows again, and nobody has read any: for a new start. */
 void store_doubt_nothing(struct store *store);

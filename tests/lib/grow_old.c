@@ -3,14 +3,14 @@
 #include <stdio.h>
 
 #include "replication/values/node_id.h"
-#include "store/store_blocks.h"
+#include "store/open.h"
 
 int main(int argc, char **argv) {
     char reason[STORE_REASON_BYTES] = "usage: grow_old DIR";
-    struct store_blocks_conf conf = {.dir = argv[argc - 1], .fsync = STORE_FSYNC_ALWAYS};
+    struct store_conf conf = {.dir = argv[argc - 1], .fsync = STORE_FSYNC_ALWAYS};
     struct store_put put = {.at = {.space = STORE_META, .key = "identity", .key_len = 8}};
     struct store *store = NULL;
-    if (argc != 2 || store_blocks_open(&conf, &store, reason) != RD_OK) {
+    if (argc != 2 || store_open(&conf, &store, reason) != RD_OK) {
         fprintf(stderr, "%s\n", reason);
         return 2;
     }

@@ -11,6 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "store/open.h"
 #include "store/store_blocks.h"
 #include "store/store_mem.h"
 
@@ -69,8 +70,9 @@ enum rd_err rig_start(struct rig *rig, char reason[STORE_REASON_BYTES]) {
 #ifdef M_MMAP_THRESHOLD
     mallopt(M_MMAP_THRESHOLD, 128 << 10);
 #endif
-    struct store_blocks_conf conf = {
+    struct store_conf conf = {
         .dir = rig->dir,
+        .engine = rig->engine == RIG_SQLITE ? STORE_ENGINE_SQLITE : STORE_ENGINE_BLOCKS,
         .fsync = rig->fsync,
         .cache_bytes = 1 << 20,
         .memtable_bytes = rig->memtable_bytes,
@@ -85,7 +87,21 @@ enum rd_err rig_start(struct rig *rig, char reason[STORE_REASON_BYTES]) {
     if (rig->engine == RIG_COLLIDING) {
         conf.ignored_hash_bits = ~(uint64_t)1;
     }
-    return store_blocks_open(&conf, &rig->store, reason);
+    return store_open(&conf, &rig->store, reason);
+}
+
+static bool has_blocks(const struct rig *rig) {
+    return rig->engine != RIG_MEM && store_engine_of(rig->store) == STORE_ENGINE_BLOCKS;
+}
+
+enum rd_err rig_merge(struct rig *rig) {
+    return has_blocks(rig) ? store_blocks_merge(rig->store) : RD_OK;
+}
+
+void rig_verify(struct rig *rig) {
+    if (has_blocks(rig)) {
+        store_blocks_verify(rig->store);
+    }
 }
 
 void rig_open(struct rig *rig, enum rig_engine engine) {
@@ -107,7 +123,7 @@ void rig_reopen(struct rig *rig) {
         return;
     }
     char reason[STORE_REASON_BYTES] = "";
-    store_blocks_verify(rig->store);
+    rig_verify(rig);
     store_close(&rig->store);
     enum rd_err err = rig_start(rig, reason);
     ck_assert_msg(err == RD_OK, "%s", reason);

@@ -15,16 +15,23 @@
 #define RIG_TOKEN 77
 
 /* SMALL: the blocks engine with memtables so small that it merges all the time. COLLIDING: the same, and all rows in memory have one of two
- * hashes. */
-enum rig_engine { RIG_MEM = 0, RIG_BLOCKS = 1, RIG_SMALL = 2, RIG_COLLIDING = 3, RIG_ENGINES };
+ * hashes. SQLITE: the sqlite engine, with a small cache and a log so short that checkpoints are frequent. */
+enum rig_engine {
+    RIG_MEM = 0,
+    RIG_BLOCKS = 1,
+    RIG_SMALL = 2,
+    RIG_COLLIDING = 3,
+    RIG_SQLITE = 4,
+    RIG_ENGINES
+};
 
 struct rig {
     enum rig_engine engine;
     enum store_fsync fsync;
-    char dir[64];                    /* SQLITE: its own, removed by rig_close */
-    uint64_t memtable_bytes;         /* SQLITE: 0: the default, or a small one */
-    const char *vfs;                 /* SQLITE */
-    struct start_watch watch;        /* SQLITE */
+    char dir[64];                    /* on disk: its own, removed by rig_close */
+    uint64_t memtable_bytes;         /* blocks: 0: the default, or a small one */
+    const char *vfs;                 /* on disk */
+    struct start_watch watch;        /* on disk */
     uint64_t old_digest, new_digest; /* of the objects put; 0, as nothing */
     struct store *store;
 };
@@ -38,13 +45,17 @@ void rig_sqlite_malloc(void);
 /* Opens an empty store. */
 void rig_open(struct rig *rig, enum rig_engine engine);
 
-/* Makes the folder of a store of the blocks engine, without opening it. */
+/* Makes the folder of a store on disk, without opening it. */
 void rig_make_dir(struct rig *rig);
 
-/* Opens what is in the folder; returns the error, `reason` as store_blocks_open. */
+/* Opens what is in the folder; returns the error, `reason` as store_open. */
 enum rd_err rig_start(struct rig *rig, char reason[STORE_REASON_BYTES]);
 
-/* Closes and opens again: SQLite from its files, memory as after a crash of the process. */
+/* For the blocks engine store_blocks_merge and store_blocks_verify; the others have no such thing. */
+enum rd_err rig_merge(struct rig *rig);
+void rig_verify(struct rig *rig);
+
+/* Closes and opens again: a store on disk from its files, memory as after a crash of the process. */
 void rig_reopen(struct rig *rig);
 
 /* Closes, if open, and removes the folder. */

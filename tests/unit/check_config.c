@@ -153,6 +153,7 @@ static const struct {
     {"handoff-rate 0", "handoff-rate", "0"},
     {"tombstone-grace 5", "tombstone-grace", "5"},
     {"appendfsync always", "appendfsync", "always"},
+    {"storage-engine sqlite", "storage-engine", "sqlite"},
     {"cache-size 1gb", "cache-size", "1073741824"},
     {"huge-pages yes", "huge-pages", "yes"},
     {"databases 5", "databases", "5"},

@@ -184,7 +184,7 @@ END_TEST
 
 START_TEST(folders_that_are_none) {
     rig_make_dir(&rig);
-    struct store_blocks_conf conf = {.dir = path_of("nowhere")};
+    struct store_conf conf = {.dir = path_of("nowhere")};
     ck_assert_int_eq(store_blocks_open(&conf, &rig.store, reason), RD_ECONF);
     ck_assert_ptr_nonnull(strstr(reason, "No such file"));
     int fd = open(path_of("data.db"), O_CREAT | O_WRONLY, 0600);
@@ -205,7 +205,7 @@ START_TEST(memory_runs_out_at_the_start) {
     bool fired = true;
     rig_make_dir(&rig);
     for (unsigned n = 1; fired; n += test_long() ? 1 : 3) {
-        struct store_blocks_conf conf = {
+        struct store_conf conf = {
             .dir = rig.dir, .fsync = STORE_FSYNC_NO, .cache_bytes = 1, .journal_bytes = 16 << 10};
         reason[0] = 0;
         n % 2 == 0 ? oom_fail_from(n) : oom_fail_at(n);
@@ -646,7 +646,7 @@ START_TEST(files_may_not_grow) {
     struct rlimit limit;
     rig_open(&rig, RIG_BLOCKS);
     rig.fsync = (enum store_fsync)_i;
-    ck_assert_int_eq(store_blocks_set_fsync(rig.store, rig.fsync), RD_OK);
+    ck_assert_int_eq(store_set_fsync(rig.store, rig.fsync), RD_OK);
     signal(SIGXFSZ, SIG_IGN);
     getrlimit(RLIMIT_FSIZE, &limit);
     limit.rlim_cur = 1 << 20;
@@ -759,7 +759,7 @@ START_TEST(the_mode_changes_at_run_time) {
     rig_open(&rig, RIG_BLOCKS);
     for (unsigned i = 0; i < 12; i++) {
         enum store_fsync mode = (enum store_fsync)(i % 4 % 3);
-        ck_assert_int_eq(store_blocks_set_fsync(rig.store, mode), RD_OK);
+        ck_assert_int_eq(store_set_fsync(rig.store, mode), RD_OK);
         ck_assert_int_eq(rig_put(&rig, obj("i"), &i, sizeof i), RD_OK);
         ck_assert_int_eq(rig_commit(&rig), RD_OK);
         rig_expect(&rig, obj("i"), &i, sizeof i);

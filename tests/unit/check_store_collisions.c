@@ -184,7 +184,7 @@ static void expect_missing(uint16_t slot, uint64_t hash, enum rd_err err) {
     struct store_key at = rig_key(STORE_OBJECTS, slot, key, sizeof key, NULL, 0);
     rig_expect_error(&rig, at, err);
     bool known = store_peek(rig.store, &at, &value, &digest);
-    ck_assert(known == (err == RD_ENOTFOUND && rig.engine == RIG_BLOCKS));
+    ck_assert(known == (err == RD_ENOTFOUND && rig.engine != RIG_MEM));
 }
 
 /* Whoever asks for a row that is not there hears whether its place is full, be the others in memory or in the table. Also of place 0. _i: the engine. */
@@ -200,7 +200,7 @@ START_TEST(a_full_place_is_told) {
         expect_missing(0, 0, RD_ECROWDED);
         expect_missing(0, (uint64_t)1 << 50, RD_ENOTFOUND);
         expect_missing(1, 0, RD_ENOTFOUND);
-        ck_assert(_i == RIG_MEM || store_blocks_merge(rig.store) == RD_OK);
+        ck_assert_int_eq(rig_merge(&rig), RD_OK);
     }
 }
 END_TEST
@@ -212,6 +212,7 @@ int main(void) {
     tcase_add_loop_test(tcase, equal_hashes_harm_nothing, 0, 2);
     tcase_add_test(tcase, a_crowded_block);
     tcase_add_loop_test(tcase, a_full_place_is_told, RIG_MEM, RIG_BLOCKS + 1);
+    tcase_add_loop_test(tcase, a_full_place_is_told, RIG_SQLITE, RIG_SQLITE + 1);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }

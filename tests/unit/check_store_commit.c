@@ -66,7 +66,7 @@ static void setup(void) {
     slow_ms = 0;
     loop = pthread_self();
     rig_open(&rig, RIG_BLOCKS);
-    ck_assert_int_eq(store_blocks_set_fsync(rig.store, STORE_FSYNC_ALWAYS), RD_OK);
+    ck_assert_int_eq(store_set_fsync(rig.store, STORE_FSYNC_ALWAYS), RD_OK);
     rig.new_digest = 1;
     put_all('a');
     ck_assert_int_eq(rig_commit(&rig), RD_OK);
@@ -243,7 +243,7 @@ static void see_by_merge(void) {
 }
 
 static void see_by_mode(void) {
-    ck_assert_int_eq(store_blocks_set_fsync(rig.store, STORE_FSYNC_EVERYSEC), RD_OK);
+    ck_assert_int_eq(store_set_fsync(rig.store, STORE_FSYNC_EVERYSEC), RD_OK);
 }
 
 static void see_by_commit(void) {
@@ -325,7 +325,7 @@ START_TEST(a_large_row_is_not_the_loop_s) {
     unsigned large = MANY, small = MANY + 1, before;
     stuck = false;
     ck_assert_int_eq(rig_commit_answer(&rig), RD_OK);
-    ck_assert_int_eq(store_blocks_set_fsync(rig.store, STORE_FSYNC_EVERYSEC), RD_OK);
+    ck_assert_int_eq(store_set_fsync(rig.store, STORE_FSYNC_EVERYSEC), RD_OK);
     for (uint8_t i = 1; i <= 3; i++) {
         memset(value, i, sizeof value);
         before = elsewhere;

@@ -1,4 +1,4 @@
-/* store/store_blocks: processes that die at any point: in commits, merges, journal switches and resets, in a clean close. _i is the seed
+/* Both engines on disk: processes that die at any point: in commits, merges, journal switches and resets, in a clean close. _i is the seed
  * and, modulo 3, the mode. Ten kills; RD_LONG=yes makes them a hundred. */
 #include <fcntl.h>
 #include <signal.h>
@@ -9,7 +9,8 @@
 #include <unistd.h>
 
 #include "base/prng.h"
-#include "store/store_blocks.h"
+#include "store/open.h"
+#include "store/sqlite_survey.h"
 #include "store/table_salvage.h"
 #include "tests/lib/run.h"
 #include "tests/lib/store_rig.h"
@@ -28,6 +29,10 @@ static char reason[STORE_REASON_BYTES];
 
 static void setup(void) {
     rig = (struct rig){.engine = RIG_BLOCKS};
+}
+
+static void setup_sqlite(void) {
+    rig = (struct rig){.engine = RIG_SQLITE};
 }
 
 static void teardown(void) {
@@ -120,7 +125,7 @@ static void commit_until_killed(struct model *model, uint64_t last, uint64_t see
             }
         }
         if (prng_chance(&prng, 1, 200)) {
-            (void)store_blocks_set_fsync(rig.store, rig.fsync);
+            (void)store_set_fsync(rig.store, rig.fsync);
         }
     }
 }
@@ -163,7 +168,7 @@ static uint64_t run_and_kill(struct model *model, uint64_t last, uint64_t seed) 
 static void expect_sound(void) {
     char text[2000] = "";
     FILE *file = fmemopen(text, sizeof text, "w");
-    uint64_t problems = store_blocks_check(rig.dir, file);
+    uint64_t problems = store_check(rig.dir, file);
     fclose(file);
     ck_assert_msg(problems == 0, "%s", text);
 }
@@ -212,16 +217,17 @@ START_TEST(kill_9_at_any_point_loses_nothing) {
         last = run_and_kill(&model, last, (uint64_t)i);
         expect_sound();
         if (i / 3 % 2 == 1) { /* nothing is, but all of it is looked through and counted */
-            ck_assert_int_eq(table_mark_damaged(rig.dir, true), RD_OK);
+            ck_assert(rig.engine == RIG_SQLITE ? survey_mark_damaged(rig.dir)
+                                               : table_mark_damaged(rig.dir, true) == RD_OK);
         }
         ck_assert_int_eq(rig_start(&rig, reason), RD_OK);
         ck_assert(!table_is_damaged(rig.dir));
-        store_blocks_verify(rig.store);
+        rig_verify(&rig);
         if (expect_model(&model, last)) {
             model_apply(&model, ++last);
         }
         if (i % 2 == 0) { /* the rest of the merge, and again */
-            ck_assert_int_eq(store_blocks_merge(rig.store), RD_OK);
+            ck_assert_int_eq(rig_merge(&rig), RD_OK);
             expect_model(&model, last);
         }
         uint64_t live = 0;
@@ -274,11 +280,13 @@ END_TEST
 
 int main(void) {
     Suite *suite = suite_create("store, crashes");
-    TCase *tcase = tcase_create("kill -9");
-    tcase_set_timeout(tcase, 600);
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_loop_test(tcase, kill_9_at_any_point_loses_nothing, 0, 3);
-    tcase_add_loop_test(tcase, nobody_ever_stops_it, 0, test_long() ? 12 : 3);
-    suite_add_tcase(suite, tcase);
+    for (int sqlite = 0; sqlite < 2; sqlite++) {
+        TCase *tcase = tcase_create(sqlite ? "sqlite" : "blocks");
+        tcase_set_timeout(tcase, 600);
+        tcase_add_checked_fixture(tcase, sqlite ? setup_sqlite : setup, teardown);
+        tcase_add_loop_test(tcase, kill_9_at_any_point_loses_nothing, 0, 3);
+        tcase_add_loop_test(tcase, nobody_ever_stops_it, 0, test_long() ? 12 : 3);
+        suite_add_tcase(suite, tcase);
+    }
     return test_run(suite);
 }

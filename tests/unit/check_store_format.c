@@ -77,14 +77,14 @@ static void live_and_die(void (*life)(void)) {
 
 static void store_what_needs_it(void) {
     put(1);
-    store_blocks_set_level(rig.store, 1);
+    store_set_level(rig.store, 1);
     put(2);
 }
 
 START_TEST(it_rises_with_the_first_commit_that_may_need_it) {
     start();
     put(1);
-    store_blocks_set_level(rig.store, 0);
+    store_set_level(rig.store, 0);
     put(2);
     stop();
     ck_assert_int_eq(swap_format(0), 8);
@@ -109,7 +109,7 @@ START_TEST(a_crash_in_between_loses_nothing) {
     ck_assert_int_eq(swap_format(9), 8);
     start();
     expect(1);
-    store_blocks_set_level(rig.store, 1);
+    store_set_level(rig.store, 1);
     put(2);
     stop();
     start();
@@ -152,7 +152,7 @@ START_TEST(power_fails_while_it_rises) {
     start();
     put(1);
     shim_mark(1, true);
-    store_blocks_set_level(rig.store, 1);
+    store_set_level(rig.store, 1);
     put(2);
     shim_mark(2, true);
     stop();

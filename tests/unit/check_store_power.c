@@ -1,4 +1,4 @@
-/* store/store_blocks on a disk that loses what was not synced, and on one that fails: over the steps of a scripted life. The life
+/* Both engines on disk on a disk that loses what was not synced, and on one that fails: over the steps of a scripted life. The life
  * has merges, journal switches and resets, a change of mode, a close and a new start. RD_LONG=yes: every step with every kind of loss, every
  * operation failing; else a part of them. */
 #include <dirent.h>
@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "base/prng.h"
-#include "store/store_blocks.h"
+#include "store/open.h"
 #include "store/table_salvage.h"
 #include "store/timing.h"
 #include "tests/lib/run.h"
@@ -29,6 +29,11 @@ static void setup(void) {
     rig = (struct rig){.engine = RIG_BLOCKS, .vfs = SHIM_VFS, .memtable_bytes = 4500};
     shim_register();
     rig_make_dir(&rig);
+}
+
+static void setup_sqlite(void) {
+    setup();
+    rig.engine = RIG_SQLITE;
 }
 
 static void teardown(void) {
@@ -149,21 +154,21 @@ static void live(enum store_fsync mode) {
             shim_mark(n, true);
         }
         if (n % 16 == 0 && mode != STORE_FSYNC_ALWAYS) {
-            ck_assert_int_eq(store_blocks_set_fsync(rig.store, STORE_FSYNC_ALWAYS), RD_OK);
+            ck_assert_int_eq(store_set_fsync(rig.store, STORE_FSYNC_ALWAYS), RD_OK);
             shim_mark(n, true);
-            ck_assert_int_eq(store_blocks_set_fsync(rig.store, mode), RD_OK);
+            ck_assert_int_eq(store_set_fsync(rig.store, mode), RD_OK);
         }
         if (n == COMMITS / 2) {
             store_close(&rig.store);
             start();
         }
         if (n % 9 == 0) {
-            ck_assert_int_eq(store_blocks_merge(rig.store), RD_OK);
-            ck_assert(n != 9 || room_taken() > 100000);
+            ck_assert_int_eq(rig_merge(&rig), RD_OK);
+            ck_assert(n != 9 || rig.engine == RIG_SQLITE || room_taken() > 100000);
         }
     }
     store_close(&rig.store);
-    ck_assert_int_lt(room_taken(), 50000);
+    ck_assert(rig.engine == RIG_SQLITE || room_taken() < 50000);
 }
 
 static void empty_dir(void) {
@@ -180,7 +185,7 @@ static void empty_dir(void) {
 static void expect_sound(const char *when) {
     char text[2000] = "";
     FILE *file = fmemopen(text, sizeof text, "w");
-    uint64_t problems = store_blocks_check(rig.dir, file);
+    uint64_t problems = store_check(rig.dir, file);
     fclose(file);
     ck_assert_msg(problems == 0, "%s: %s", when, text);
 }
@@ -216,6 +221,7 @@ START_TEST(power_failures_leave_a_prefix) {
     ck_assert_uint_gt(steps, 200);
     size_t stride = test_long() ? 1 : loss == SHIM_LOSE_SOME ? 7 : 19;
     stride *= test_is_slow() ? 3 : 1;
+    stride += rig.engine == RIG_SQLITE && !test_long() ? 4 * stride + 2 : 0; /* it has more steps */
     for (size_t step = 0; step < steps; step++) {
         shim_image_step(image);
         if (step % stride == 0) {
@@ -232,13 +238,13 @@ static void die_in_a_merge(void) {
     enum { COMMIT = 3 }; /* the blocks are synced before, and the head of the log */
     start();
     for (unsigned n = 1; n <= 30; n++) {
-        if (commit(model, n) != RD_OK || (n == 20 && store_blocks_merge(rig.store) != RD_OK)) {
+        if (commit(model, n) != RD_OK || (n == 20 && rig_merge(&rig) != RD_OK)) {
             _exit(1);
         }
         model_apply(model, n);
     }
     shim_fail(SHIM_SYNC, COMMIT, true, false);
-    _exit(store_blocks_merge(rig.store) == RD_EIO ? 0 : 1);
+    _exit(rig_merge(&rig) == RD_EIO ? 0 : 1);
 }
 
 /* Begins a trace with the files as they are. `lost`: what the write-ahead log has will never get to
@@ -321,14 +327,13 @@ static unsigned live_on(enum store_fsync mode, unsigned last, uint64_t seed) {
         if (mode == STORE_FSYNC_ALWAYS) {
             shim_mark(n, true);
         }
-        if (prng_chance(&prng, 1, 12) && store_blocks_merge(rig.store) != RD_OK) {
+        if (prng_chance(&prng, 1, 12) && rig_merge(&rig) != RD_OK) {
             /* the attempt that was under way may have met the flush that failed */
-            ck_assert_int_eq(store_blocks_merge(rig.store), RD_OK);
+            ck_assert_int_eq(rig_merge(&rig), RD_OK);
         }
-        if (prng_chance(&prng, 1, 12) &&
-            store_blocks_set_fsync(rig.store, STORE_FSYNC_ALWAYS) == RD_OK) {
+        if (prng_chance(&prng, 1, 12) && store_set_fsync(rig.store, STORE_FSYNC_ALWAYS) == RD_OK) {
             shim_mark(n, true);
-            ck_assert_int_eq(store_blocks_set_fsync(rig.store, mode), RD_OK);
+            ck_assert_int_eq(store_set_fsync(rig.store, mode), RD_OK);
         }
         if (seed % 2 == 1 && prng_chance(&prng, 1, 25)) {
             store_close(&rig.store);
@@ -430,7 +435,7 @@ START_TEST(a_failing_disk_loses_nothing) {
             err = commit(model, done + 1);
         }
         ck_assert_int_eq(err, RD_OK);
-        store_blocks_verify(rig.store);
+        rig_verify(&rig);
         store_close(&rig.store);
         expect_sound("after a failure");
         start();
@@ -477,10 +482,10 @@ START_TEST(a_merge_hears_early_that_blocks_are_lost) {
     start();
     put_kilobytes(COUNT);
     (void)shim_lose_early(errnos[_i]);
-    enum rd_err err = store_blocks_merge(rig.store);
+    enum rd_err err = rig_merge(&rig);
     ck_assert_int_eq(shim_lose_early(0), 0);
     for (int tries = 0; tries < 100 && err != RD_OK; tries++) {
-        err = store_blocks_merge(rig.store);
+        err = rig_merge(&rig);
     }
     ck_assert_int_eq(err, RD_OK);
     struct shim_image *image = shim_image_new();
@@ -558,7 +563,7 @@ START_TEST(damage_in_front_of_synced_commits) {
     flip_a_bit_of(COMMITS - 1);
     ck_assert_int_eq(rig_start(&rig, reason), RD_ECORRUPT);
     ck_assert_msg(strstr(reason, "a commit is damaged or missing") != NULL, "%s", reason);
-    ck_assert_uint_gt(store_blocks_check(rig.dir, stderr), 0);
+    ck_assert_uint_gt(store_check(rig.dir, stderr), 0);
     flip_a_bit_of(COMMITS - 1); /* back */
     unsigned found[KEYS];
     start();
@@ -581,7 +586,7 @@ START_TEST(failing_reads_pass) {
         unsigned found[KEYS];
         store_close(&rig.store);
         start();
-        ck_assert_int_eq(store_blocks_merge(rig.store), RD_OK);
+        ck_assert_int_eq(rig_merge(&rig), RD_OK);
         shim_fail(SHIM_READ, n, _i == 1, false);
         bool readable = look(found);
         failed = shim_stop();
@@ -614,6 +619,30 @@ START_TEST(a_scan_meets_a_bad_sector) {
     ck_assert(!table_is_damaged(rig.dir));
     ck_assert(look(found));
     ck_assert_int_eq(state_of(found, COMMITS, COMMITS), COMMITS);
+}
+END_TEST
+
+/* The sqlite engine: the system drops what a failed sync of the log was to cover, and later syncs
+ * say that all is well. */
+START_TEST(a_failed_sync_of_the_log_is_made_up_for) {
+    unsigned model[KEYS] = {0};
+    rig.engine = RIG_SQLITE;
+    rig.fsync = STORE_FSYNC_NO;
+    start();
+    ck_assert_int_eq(commit(model, 1), RD_OK);
+    model_apply(model, 1);
+    shim_fail(SHIM_SYNC, 1, true, false);
+    ck_assert_int_eq(store_set_fsync(rig.store, STORE_FSYNC_ALWAYS), RD_EIO);
+    shim_note_loss("data.db-wal");
+    ck_assert_int_eq(commit(model, 2), RD_EIO);
+    ck_assert(shim_stop());
+    ck_assert_int_eq(commit(model, 2), RD_OK);
+    ck_assert_int_eq(store_set_fsync(rig.store, STORE_FSYNC_ALWAYS), RD_OK);
+    shim_mark(2, false);
+    shim_mark(2, true);
+    size_t steps = shim_steps();
+    store_close(&rig.store);
+    ck_assert_uint_eq(lose_power(steps, SHIM_LOSE_ALL), 2);
 }
 END_TEST
 
@@ -662,21 +691,24 @@ END_TEST
 
 int main(void) {
     Suite *suite = suite_create("store, power and disks");
-    TCase *tcase = tcase_create("power");
-    tcase_set_timeout(tcase, 600);
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_loop_test(tcase, power_failures_leave_a_prefix, 0, 9);
-    tcase_add_loop_test(tcase, power_fails_again_and_again, 0, test_long() ? 360 : 12);
-    tcase_add_loop_test(tcase, a_failing_disk_loses_nothing, 0, 4 * SHIM_OPS);
-    tcase_add_loop_test(tcase, a_disk_that_fails_at_the_start, 0, 2 * SHIM_OPS);
-    tcase_add_test(tcase, damage_in_front_of_synced_commits);
-    tcase_add_loop_test(tcase, failing_reads_pass, 0, 2);
-    suite_add_tcase(suite, tcase);
-    tcase = tcase_create("then");
+    for (int sqlite = 0; sqlite < 2; sqlite++) {
+        TCase *both = tcase_create(sqlite ? "sqlite" : "blocks");
+        tcase_set_timeout(both, 600);
+        tcase_add_checked_fixture(both, sqlite ? setup_sqlite : setup, teardown);
+        tcase_add_loop_test(both, power_failures_leave_a_prefix, 0, 9);
+        tcase_add_loop_test(both, power_fails_again_and_again, 0, test_long() ? 360 : 12);
+        tcase_add_loop_test(both, a_failing_disk_loses_nothing, 0, 4 * SHIM_OPS);
+        tcase_add_loop_test(both, a_disk_that_fails_at_the_start, 0, 2 * SHIM_OPS);
+        tcase_add_loop_test(both, failing_reads_pass, 0, 2);
+        suite_add_tcase(suite, both);
+    }
+    TCase *tcase = tcase_create("journals and merges");
     tcase_set_timeout(tcase, 60);
     tcase_add_checked_fixture(tcase, setup, teardown);
+    tcase_add_test(tcase, damage_in_front_of_synced_commits);
     tcase_add_loop_test(tcase, a_killed_merge_and_then_no_power, 0, 2);
     tcase_add_loop_test(tcase, a_merge_hears_early_that_blocks_are_lost, 0, 6);
+    tcase_add_test(tcase, a_failed_sync_of_the_log_is_made_up_for);
     tcase_add_test(tcase, a_scan_meets_a_bad_sector);
     tcase_add_test(tcase, a_slow_failing_merge_stops_nobody);
     suite_add_tcase(suite, tcase);

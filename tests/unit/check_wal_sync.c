@@ -220,17 +220,17 @@ END_TEST
 START_TEST(changing_to_always_syncs_first) {
     start(STORE_FSYNC_NO);
     atomic_store(&fails, true);
-    ck_assert_int_eq(store_blocks_set_fsync(rig.store, STORE_FSYNC_ALWAYS), RD_EIO);
+    ck_assert_int_eq(store_set_fsync(rig.store, STORE_FSYNC_ALWAYS), RD_EIO);
     ck_assert_uint_eq(atomic_load(&calls), 1);
     atomic_store(&fails, false);
     expect("old");
     commit_healing("new"); /* has all before it merged */
     expect("new");
     unsigned so_far = atomic_load(&calls);
-    ck_assert_int_eq(store_blocks_set_fsync(rig.store, STORE_FSYNC_ALWAYS), RD_OK);
+    ck_assert_int_eq(store_set_fsync(rig.store, STORE_FSYNC_ALWAYS), RD_OK);
     ck_assert_uint_eq(atomic_load(&calls),
                       so_far + 2); /* what was appended, and the journal's space */
-    ck_assert_int_eq(store_blocks_set_fsync(rig.store, STORE_FSYNC_ALWAYS), RD_OK);
+    ck_assert_int_eq(store_set_fsync(rig.store, STORE_FSYNC_ALWAYS), RD_OK);
     ck_assert_uint_eq(atomic_load(&calls), so_far + 2);
 }
 END_TEST
@@ -245,7 +245,7 @@ START_TEST(without_recovery_no_commit_succeeds) {
                      RD_OK);
     ck_assert_int_eq(rig_commit(&rig), RD_OK);
     atomic_store(&fails, true);
-    ck_assert_int_eq(store_blocks_set_fsync(rig.store, STORE_FSYNC_ALWAYS), RD_EIO);
+    ck_assert_int_eq(store_set_fsync(rig.store, STORE_FSYNC_ALWAYS), RD_EIO);
     atomic_store(&fails, false);
     signal(SIGXFSZ, SIG_IGN);
     getrlimit(RLIMIT_FSIZE, &limit);

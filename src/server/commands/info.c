@@ -29,6 +29,7 @@
 #include "server/server.h"
 #include "server/table/command_table.h"
 #include "server/vitals.h"
+#include "store/open.h"
 #include "store/store.h"
 
 #define ULL(x) ((unsigned long long)(x))
@@ -195,14 +196,15 @@ static enum rd_err info_persistence(struct server *server, struct buf *out) {
         "store_cache_bytes:%llu\r\nstore_cache_hits:%llu\r\nstore_cache_misses:%llu\r\n"
         "store_cache_hit_ratio:%.3f\r\nstore_merges:%llu\r\nstore_merge_last_ms:%llu\r\n"
         "store_merge_rows:%llu\r\nstore_merge_errors:%llu\r\nstore_fsync_p99_us:%llu\r\n"
-        "store_delayed_us:%llu\r\n",
+        "store_delayed_us:%llu\r\nstorage_engine:%s\r\n",
         stats.writable ? "ok" : "err", modes[server->config->appendfsync], ULL(stats.bytes_on_disk),
         ULL(stats.gets), ULL(stats.puts), ULL(stats.commits), ULL(stats.commit_errors),
         ULL(stats.corrupt_rows), ULL(stats.journal_bytes), ULL(stats.memtable_bytes),
         ULL(stats.memtable_rows), ULL(stats.cache_bytes), ULL(stats.cache_hits),
         ULL(stats.cache_misses), asked == 0 ? 0.0 : (double)stats.cache_hits / (double)asked,
         ULL(stats.merges), ULL(stats.merge_last_ms), ULL(stats.merge_rows), ULL(stats.merge_errors),
-        ULL(stats.fsync_p99_us), ULL(stats.delayed_us));
+        ULL(stats.fsync_p99_us), ULL(stats.delayed_us),
+        store_engine_name(store_engine_of(driver_store(server->driver))));
 }
 
 /* The change per second over the samples that are kept. */

@@ -112,7 +112,8 @@ struct config {
     int64_t tombstone_grace_s;
 
     /* The store. */
-    int appendfsync; /* enum config_appendfsync */
+    int storage_engine; /* enum store_engine */
+    int appendfsync;    /* enum config_appendfsync */
     uint64_t cache_bytes;
     bool huge_pages;
 

@@ -6,6 +6,7 @@
 
 #include "net/tls.h"
 #include "replication/values/preflist.h"
+#include "store/conf.h"
 
 #define AT(field) offsetof(struct config, field)
 #define KB 1024LL
@@ -30,6 +31,8 @@ static const struct config_choice resolutions[] = {
     {"siblings", CONFLICT_SIBLINGS}, {"last-write-wins", CONFLICT_LAST_WRITE_WINS}, {NULL, 0}};
 static const struct config_choice tls_auths[] = {
     {"yes", TLS_AUTH_YES}, {"no", TLS_AUTH_NO}, {"optional", TLS_AUTH_OPTIONAL}, {NULL, 0}};
+static const struct config_choice engines[] = {
+    {"blocks", STORE_ENGINE_BLOCKS}, {"sqlite", STORE_ENGINE_SQLITE}, {NULL, 0}};
 static const struct config_choice fsyncs[] = {{"everysec", APPENDFSYNC_EVERYSEC},
                                               {"always", APPENDFSYNC_ALWAYS},
                                               {"no", APPENDFSYNC_NO},
@@ -235,6 +238,10 @@ static const struct config_directive directives[] = {
      "Store",
      "When an acknowledged write is on disk: always (before the acknowledgement),\n"
      "everysec (a second later), no (when the system likes)."},
+    {"storage-engine", CONFIG_CHOICE, CONFIG_AT_START, AT(storage_engine), "blocks", 0, 0, engines,
+     NULL,
+     "How a new dir keeps its data: blocks (faster), or sqlite (one file that any SQLite\n"
+     "tool can query). A dir keeps its engine until redynamo-tools convert changes it."},
     {"cache-size", CONFIG_BYTES, CONFIG_AT_START, AT(cache_bytes), "256mb", 1 * MB, 1024 * GB, NULL,
      NULL, "Memory for hot objects; the data may be far larger."},
     {"huge-pages", CONFIG_BOOL, CONFIG_AT_START, AT(huge_pages), "no", 0, 0, NULL, NULL,

@@ -36,7 +36,7 @@
 #include "server/table/command_table.h"
 #include "server/vitals.h"
 #include "store/aside.h"
-#include "store/store_blocks.h"
+#include "store/open.h"
 
 #define MEET_MS 300 /* a member that is down keeps clients waiting no longer */
 #define TELL_US 10000000
@@ -82,7 +82,7 @@ static void on_commit(void *arg, uint64_t took_us) {
 
 static void on_level(void *arg, enum level level) {
     const struct clients *clients = arg;
-    store_blocks_set_level(clients->server->store, level);
+    store_set_level(clients->server->store, level);
 }
 
 static bool nothing_in_flight(struct server *server) {
@@ -236,19 +236,31 @@ static bool on_store_work(void *arg, const char *what, double share) {
     return true;
 }
 
+static void tell_of_other_engine(const struct server *server, enum store_engine wanted) {
+    enum store_engine found = store_engine_of(server->store);
+    if (found != wanted) {
+        log_line(server->log, LOG_WARNING,
+                 "storage-engine is %s, but the data in dir has the engine %s and keeps it. Change "
+                 "the setting, or stop the node and run: redynamo-tools convert DIR %s",
+                 store_engine_name(wanted), store_engine_name(found), store_engine_name(wanted));
+    }
+}
+
 static enum rd_err make_driver(struct server *server, const struct config *config,
                                char reason[CONFIG_REASON_BYTES]) {
     char why[STORE_REASON_BYTES] = "";
     struct node_conf node;
     setup_node_conf(config, &node);
-    struct store_blocks_conf store = {.dir = config->dir,
-                                      .fsync = setup_fsync(config),
-                                      .cache_bytes = config->cache_bytes,
-                                      .watch = {on_store_work, server}};
+    struct store_conf store = {.dir = config->dir,
+                               .engine = (enum store_engine)config->storage_engine,
+                               .fsync = setup_fsync(config),
+                               .cache_bytes = config->cache_bytes,
+                               .watch = {on_store_work, server}};
     server->told_us = clock_now().mono_us;
     hash_random_bytes(&store.secret, sizeof store.secret);
-    enum rd_err err = store_blocks_open(&store, &server->store, why);
+    enum rd_err err = store_open(&store, &server->store, why);
     if (err == RD_OK) {
+        tell_of_other_engine(server, store.engine);
         const struct driver_conf driver = {
             .base = server->base,
             .volley = server->volley,

@@ -7,7 +7,7 @@
 
 /* Puts a server together: log, store, driver, clients, listeners. Takes `*config` (nulls it) on
  * success only. `reason`: one sentence on error. `dir` must be the absolute path of the process's
- * current directory. Errors: those of driver_new and store_blocks_open. */
+ * current directory. Errors: those of driver_new and store_open. */
 enum rd_err server_new(struct config **config, const char *executable, struct server **out,
                        char reason[CONFIG_REASON_BYTES]);
 

@@ -12,7 +12,7 @@
 #include "server/expiry.h"
 #include "server/log.h"
 #include "server/server.h"
-#include "store/store_blocks.h"
+#include "store/store.h"
 
 /* Both give a part of the server its copy. The first returns false, with a reason, if that part
  * cannot take it. */
@@ -54,7 +54,7 @@ static bool take_quorums(struct server *server, char reason[CONFIG_REASON_BYTES]
 }
 
 static bool take_fsync(struct server *server, char reason[CONFIG_REASON_BYTES]) {
-    return is_fine(store_blocks_set_fsync(server->store, setup_fsync(server->config)), reason);
+    return is_fine(store_set_fsync(server->store, setup_fsync(server->config)), reason);
 }
 
 static void take_anti_entropy(struct server *server) {

@@ -1,0 +1,64 @@
+/* redynamo-tools: what an operator does beside a node. Finds the subcommand; no logic. */
+#include "config.h"
+
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "tools/tool.h"
+
+static const struct tool {
+    const char *name;
+    tool_fn *run;
+    int least_args, most_args;
+    const char *args, *summary;
+} tools[] = {
+    {"convert", tool_convert, 2, 2, "DIR blocks|sqlite",
+     "changes the storage engine of a stopped node's data directory"},
+};
+
+#define TOOL_COUNT (sizeof tools / sizeof tools[0])
+
+static void show_help(FILE *to) {
+    fprintf(to, "usage: redynamo-tools COMMAND [ARGUMENT]...\n"
+                "       redynamo-tools --version | --help\n\n");
+    for (size_t i = 0; i < TOOL_COUNT; i++) {
+        fprintf(to, "  %s %s\n      %s\n", tools[i].name, tools[i].args, tools[i].summary);
+    }
+    fprintf(to, "\nredynamo-tools(1) says more.\n");
+}
+
+static enum tool_status run(const struct tool *tool, int count, char **args) {
+    enum tool_status status = TOOL_USAGE;
+    if (count >= tool->least_args && count <= tool->most_args) {
+        status = tool->run(count, args);
+    }
+    if (status == TOOL_USAGE) {
+        fprintf(stderr, "usage: redynamo-tools %s %s\n", tool->name, tool->args);
+    }
+    return status;
+}
+
+int main(int argc, char **argv) {
+    const char *name = argc > 1 ? argv[1] : "";
+    (void)signal(SIGXFSZ, SIG_IGN); /* the write fails instead, and the tool can say why */
+    (void)setvbuf(stdout, NULL, _IOLBF, 0);
+    if (strcmp(name, "--version") == 0 || strcmp(name, "-v") == 0) {
+        printf("redynamo-tools %s\n", PACKAGE_VERSION);
+        return TOOL_DONE;
+    }
+    if (strcmp(name, "--help") == 0 || strcmp(name, "-h") == 0) {
+        show_help(stdout);
+        return TOOL_DONE;
+    }
+    for (size_t i = 0; i < TOOL_COUNT; i++) {
+        if (strcmp(name, tools[i].name) == 0) {
+            return (int)run(&tools[i], argc - 2, argv + 2);
+        }
+    }
+    if (argc > 1) {
+        fprintf(stderr, "redynamo-tools: there is no command '%s'\n", name);
+    }
+    show_help(stderr);
+    return TOOL_USAGE;
+}

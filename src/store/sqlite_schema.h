@@ -1,0 +1,66 @@
+/* The tables and views of the sqlite engine. Users write queries against the views, so these are an
+ * interface: doc/sqlite.md describes them. SQLite keeps the comments, and `.schema` shows them. */
+#ifndef RD_STORE_SQLITE_SCHEMA_H
+#define RD_STORE_SQLITE_SCHEMA_H
+
+/* clang-format off */
+
+/* One table for each enum store_space. Long columns come last: rows are read from the start. */
+#define SCHEMA_SPACE(table, readable)                                                              \
+    "CREATE TABLE " table " (\n"                                                                   \
+    "  id INTEGER PRIMARY KEY,\n"                                                                  \
+    "  place INTEGER, name BLOB, sub BLOB, -- slot and hash, and the key as it is stored\n"        \
+    "  digest INTEGER, due_ms INTEGER, live INTEGER, checksum INTEGER,\n"                          \
+    "  cut INTEGER, -- where value belongs in replication; NULL: replication is complete\n"        \
+    readable                                                                                       \
+    "  value, replication BLOB);\n"                                                                \
+    "CREATE UNIQUE INDEX " table "_place ON " table " (place, name, sub);\n"
+
+#define SCHEMA_TIME(ms) "strftime('%Y-%m-%d %H:%M:%f', " ms " / 1000.0, 'unixepoch')"
+#define SCHEMA_ALIVE(ms) "(" ms " IS NULL OR " ms " >= (julianday('now') - 2440587.5) * 86400000)"
+
+#define SCHEMA_TABLES                                                                              \
+    SCHEMA_SPACE("objects",                                                                        \
+        "  db INTEGER, shown_key, -- NULL: the key is name, as text\n"                             \
+        "  type TEXT, -- NULL: deleted or expired, and not yet forgotten\n"                        \
+        "  expires_ms INTEGER, siblings INTEGER,\n")                                               \
+    SCHEMA_SPACE("hints", "") SCHEMA_SPACE("meta", "") SCHEMA_SPACE("leaves", "")                  \
+    "CREATE INDEX objects_due ON objects (due_ms, place, name, sub) WHERE due_ms IS NOT NULL;\n"   \
+    "CREATE TABLE element_rows (\n"                                                                \
+    "  object INTEGER, sort BLOB, checksum INTEGER, expires_ms INTEGER, element, value,\n"         \
+    "  PRIMARY KEY (object, sort)) WITHOUT ROWID;\n"                                               \
+    "CREATE TABLE sibling_rows (\n"                                                                \
+    "  object INTEGER, number INTEGER, sort BLOB, written_ms INTEGER, type TEXT, element, value,\n"\
+    "  PRIMARY KEY (object, number)) WITHOUT ROWID;\n"
+
+/* Database 16383 is DATABASE_SCRIPTS, whose keys no client sees. */
+#define SCHEMA_VIEWS                                                                               \
+    "CREATE VIEW keys AS SELECT\n"                                                                 \
+    "  db, coalesce(shown_key, CAST(name AS TEXT)) AS key, type, value,\n"                         \
+    "  " SCHEMA_TIME("expires_ms") " AS expires,\n"                                                \
+    "  siblings, place >> 49 AS slot, id, replication\n"                                           \
+    "  FROM objects WHERE type IS NOT NULL AND db < 16383\n"                                       \
+    "  AND " SCHEMA_ALIVE("expires_ms") ";\n"                                                      \
+    "CREATE VIEW elements AS SELECT\n"                                                             \
+    "  db, key, type, iif(type = 'list',\n"                                                        \
+    "    row_number() OVER (PARTITION BY db, key, type ORDER BY sort) - 1, element) AS element,\n" \
+    "  e.value AS value, " SCHEMA_TIME("expires_ms") " AS expires\n"                               \
+    "  FROM keys CROSS JOIN element_rows e ON object = id\n"                                       \
+    "  WHERE " SCHEMA_ALIVE("expires_ms") ";\n"                                                    \
+    "CREATE VIEW conflicts AS SELECT\n"                                                            \
+    "  db, key, s.element AS element, coalesce(k.value, e.value) AS value,\n"                      \
+    "  s.type AS sibling_type, s.value AS sibling,\n"                                              \
+    "  " SCHEMA_TIME("written_ms") " AS written\n"                                                 \
+    "  FROM sibling_rows s CROSS JOIN keys k ON id = s.object\n"                                   \
+    "  LEFT JOIN element_rows e ON e.object = id AND e.sort = s.sort AND s.type = k.type;\n"       \
+    "CREATE VIEW expiring AS SELECT *,\n"                                                          \
+    "  round((julianday(expires) - julianday('now')) * 86400, 3) AS seconds FROM (\n"              \
+    "    SELECT db, key, NULL AS element, expires FROM keys WHERE expires IS NOT NULL UNION ALL\n" \
+    "    SELECT db, key, element, " SCHEMA_TIME("expires_ms") "\n"                                 \
+    "    FROM element_rows CROSS JOIN keys ON id = object\n"                                       \
+    "    WHERE expires_ms IS NOT NULL AND " SCHEMA_ALIVE("expires_ms") ")\n"                       \
+    "  ORDER BY expires;\n"
+
+/* clang-format on */
+
+#endif

@@ -1,0 +1,59 @@
+/* What the sqlite engine writes for people: a key's type, value and expiry, its elements and its
+ * siblings, as a client would see them at the time of the commit. The node reads none of it back,
+ * except for the value. */
+#ifndef RD_STORE_SQLITE_SHOWN_H
+#define RD_STORE_SQLITE_SHOWN_H
+
+#include <sqlite3.h>
+
+#include "replication/values/object.h"
+#include "store/types.h"
+
+/* The statements that keep element_rows and sibling_rows up to date. */
+enum {
+    SHOWN_LIST_ELEMENTS,
+    SHOWN_PUT_ELEMENT,
+    SHOWN_DROP_ELEMENT,
+    SHOWN_PUT_SIBLING,
+    SHOWN_DROP_SIBLINGS,
+    SHOWN_STATEMENTS
+};
+
+struct shown_tables {
+    sqlite3_stmt *stmts[SHOWN_STATEMENTS]; /* finalized with their connection */
+    struct buf id, fields;                 /* owned: of the last entry of a stream */
+};
+
+/* One object as a reader sees it. Zeroed: there is no key. */
+struct shown {
+    struct object object;         /* owned */
+    struct elements elements;     /* owned */
+    const struct sibling *winner; /* NULL: there is no key */
+    struct resp_slice value;      /* of a string; data is NULL otherwise */
+    uint64_t wall_ms, expires_ms;
+    uint32_t siblings; /* values that lost against those that are shown */
+};
+
+/* Prepares the statements. Errors as sqlite_file_error. */
+enum rd_err shown_prepare(struct shown_tables *tables, sqlite3 *db);
+
+/* Fills the zeroed `*out` from the bytes of a row; bytes that are no object show no key. Free with
+ * shown_free, also on error. Error: RD_ENOMEM. */
+enum rd_err shown_read(struct blob *row, uint64_t wall_ms, struct shown *out);
+void shown_free(struct shown *shown);
+
+/* True if the object has rows in element_rows or sibling_rows. */
+static inline bool shown_has_parts(const struct shown *shown) {
+    return shown->winner != NULL && (shown->value.data == NULL || shown->siblings > 0);
+}
+
+/* Binds db, shown_key, type, expires_ms, siblings and value, from parameter `first` on. `at` and
+ * `shown` must outlive the step. Returns SQLite's result. */
+int shown_bind(sqlite3_stmt *stmt, int first, const struct store_key *at,
+               const struct shown *shown);
+
+/* Makes the rows of object `id` in both tables those of `shown`; elements that are unchanged are
+ * not written. Errors as sqlite_file_error. */
+enum rd_err shown_write_parts(struct shown_tables *tables, int64_t id, const struct shown *shown);
+
+#endif

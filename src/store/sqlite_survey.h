@@ -1,0 +1,18 @@
+/* Looking through all rows of the sqlite engine: to count them at a start, and to save what can be
+ * read of a damaged database. */
+#ifndef RD_STORE_SQLITE_SURVEY_H
+#define RD_STORE_SQLITE_SURVEY_H
+
+#include "store/sqlite_rows.h"
+#include "store/store_engine.h"
+
+/* Opens the database in conf->dir, whose lock the caller holds, and counts its live keys and leaves
+ * into `store`. If it is damaged, or marked so, it is replaced first by a copy of the rows that can
+ * be read. Close `rows` also on error. Errors as store_open; `reason` may stay as it was. */
+enum rd_err survey_open(struct sqlite_rows *rows, const struct store_conf *conf,
+                        struct store *store, char reason[STORE_REASON_BYTES]);
+
+/* Leaves SQLITE_REBUILD_MARK in `dir`. False: it could not be made. */
+bool survey_mark_damaged(const char *dir);
+
+#endif

@@ -1,0 +1,20 @@
+/* The subcommands of redynamo-tools. A new one is a file in this folder, a prototype here, a row in
+ * the table of src/redynamo-tools.c, and a paragraph in man/redynamo-tools.1. */
+#ifndef RD_TOOLS_TOOL_H
+#define RD_TOOLS_TOOL_H
+
+/* Exit statuses. */
+enum tool_status {
+    TOOL_DONE = 0,
+    TOOL_FAILED = 1,
+    TOOL_USAGE = 2 /* the arguments are wrong: the program adds how the subcommand is called */
+};
+
+/* Runs a subcommand with the `count` arguments that follow its name, as many as its row allows.
+ * Says on stderr what went wrong. */
+typedef enum tool_status tool_fn(int count, char **args);
+
+/* convert DIR ENGINE */
+tool_fn tool_convert;
+
+#endif
