@@ -14,6 +14,7 @@ replication_libreplication_a_SOURCES = \
 	replication/node_gossip.c \
 	replication/node_level.c \
 	replication/node_level.h \
+	replication/node_notices.c \
 	replication/node_places.c \
 	replication/node_private.h \
 	replication/node_remove.c \
@@ -44,6 +45,7 @@ NODE_RIG_OOM = tests/lib/node_rig_oom.c tests/lib/node_rig_oom.h
 NODE_RIG_LEAVES = tests/lib/node_rig_leaves.c tests/lib/node_rig_leaves.h
 NODE_RIG = \
 	tests/lib/node_rig.c tests/lib/node_rig.h \
+	tests/lib/node_rig_notes.h \
 	tests/lib/node_rig_words.c tests/lib/node_rig_words.h \
 	tests/unit/object_text.c tests/unit/object_text.h
 
@@ -115,6 +117,10 @@ tests_unit_check_claim_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 check_PROGRAMS += tests/unit/check_handshake
 tests_unit_check_handshake_SOURCES = tests/unit/check_handshake.c $(NODE_RIG)
 tests_unit_check_handshake_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+
+check_PROGRAMS += tests/unit/check_notices
+tests_unit_check_notices_SOURCES = tests/unit/check_notices.c $(NODE_RIG)
+tests_unit_check_notices_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
 check_PROGRAMS += tests/unit/check_messages
 tests_unit_check_messages_SOURCES = tests/unit/check_messages.c $(NODE_RIG)

@@ -50,6 +50,7 @@ static void init_background(struct node *node, const struct cluster *cluster,
     transfer_init(&node->transfer, cluster, copies, &node->co, &node->exchange, &node->replace);
     leftovers_init(&node->leftovers, cluster, copies);
     husks_init(&node->husks, cluster, copies);
+    expirations_init(&node->expirations, cluster->core, cluster->placement, &node->notices);
 }
 
 static enum rd_err init_self(struct node *node) {
@@ -98,6 +99,7 @@ static enum rd_err init_parts(struct node *node, const struct node_conf *conf, c
         return err;
     peers_init_secrets(&node->peers);
     messages_init(&node->messages, core, &node->peers);
+    node->notices.messages = &node->messages;
     budget_init(&node->budget, core->conf.handoff_rate, 0);
     replica_init(&node->replica, core);
     node->replica.mirror = copies.mirror;
@@ -148,6 +150,8 @@ void node_free(struct node **node) {
     assert(at->magic == NODE_MAGIC && !at->stepping);
     reap_free(&at->reap);
     husks_free(&at->husks);
+    expirations_free(&at->expirations);
+    notices_free(&at->notices);
     leftovers_free(&at->leftovers);
     write_queue_free(&at->writes);
     node_together_free(at);
@@ -314,6 +318,7 @@ static void tick_background(struct node *node) {
     exchange_tick(&node->exchange);
     scrub_tick(&node->scrub);
     husks_tick(&node->husks);
+    expirations_tick(&node->expirations);
     reap_tick(&node->reap);
 }
 
@@ -363,6 +368,7 @@ static void on_timer(struct node *node) {
         settle_links(node);
         birth_tick(&node->birth);
         messages_tick(&node->messages);
+        notices_tick(&node->notices);
         awaited_tick(&node->co.awaited);
         claim_tick(&node->claim);
         node_tell_removed(node);
@@ -429,6 +435,11 @@ static void on_scanned(struct node *node, const struct event *event) {
                           event->store_scanned.rows, event->store_scanned.count,
                           event->store_scanned.end);
         break;
+    case SCAN_EXPIRATIONS:
+        expirations_scanned(&node->expirations, event->store_scanned.token,
+                            event->store_scanned.err, event->store_scanned.rows,
+                            event->store_scanned.count, event->store_scanned.end);
+        break;
     case SCAN_NOBODY:
         node->core.stats.late_answers++;
         break;
@@ -489,8 +500,11 @@ static void on_turn_end(struct node *node) {
     if (node->batch.token != 0 || (must_store_birth(node) && !flush_birth(node, &batch)))
         return;
     uint64_t bytes = 0;
+    size_t first = core->effects->count;
     size_t rows = replica_flush(&node->replica, batch.token, &bytes);
     rows += replica_flush(&node->hints.copies, batch.token, &bytes);
+    if (expirations_wanted(&node->expirations))
+        node_notice_rows(node, first);
     bool identity = must_store_identity(node), probe = must_probe(node);
     batch.identity = identity && identity_flush(&node->identity, core);
     node_flush_time(node, identity);
@@ -613,6 +627,9 @@ static void dispatch(struct node *node, const struct event *event) {
         break;
     case EV_PUBLISH:
         messages_publish(&node->messages, event->message);
+        break;
+    case EV_NOTICE:
+        notices_give(&node->notices, event->notice);
         break;
     case EV_PASS:
         awaited_pass(&node->co.awaited, event->pass.member, event->pass.key);

@@ -57,6 +57,7 @@ enum event_kind {
     EV_STORE_SCANNED, /* a page of a scan has come */
     EV_LISTEN,  /* clients of this node listen to channels from now on, or none does any more */
     EV_PUBLISH, /* a client has published a message */
+    EV_NOTICE,  /* for keyspace notifications and client-side caching */
     EV_PASS     /* no client waits any more for the key that EFF_FILLED was about */
 };
 
@@ -103,6 +104,7 @@ struct event {
         } store_scanned;
         bool listens; /* true: EFF_HEARD follows */
         const struct message *message;
+        const struct notice *notice;
         struct {
             struct resp_slice key; /* borrowed */
             uint16_t member;       /* as in EFF_FILLED */

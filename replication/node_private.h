@@ -14,6 +14,7 @@
 #include "replication/node.h"
 #include "replication/node_clock.h"
 #include "replication/node_time.h"
+#include "replication/reap/expirations.h"
 #include "replication/reap/husks.h"
 #include "replication/reap/reap.h"
 #include "replication/rebalance/claim.h"
@@ -83,6 +84,7 @@ struct node {
     struct peers peers;
     struct birth birth;
     struct messages messages;
+    struct notices notices;
     struct replica replica;
     struct hints hints;
     struct placement placement;
@@ -99,6 +101,7 @@ struct node {
     struct scrub scrub;
     struct reap reap;
     struct husks husks;
+    struct expirations expirations;
     struct transfer transfer;
     struct leftovers leftovers;
     struct identity identity;
@@ -135,6 +138,10 @@ bool node_compares_clocks(const struct node *node);
 
 /* True if requests are served: born, or the seeds have been met, and their clocks. */
 bool node_is_open(const struct node *node);
+
+/* Reports the rows that are about to be stored, the effects from index `first` on, to those who
+ * want to know of changed or expired keys (node_notices.c). */
+void node_notice_rows(struct node *node, size_t first);
 
 /* A client's request (node_client.c). */
 void node_on_client(struct node *node, const struct client_request *client);

@@ -30,6 +30,8 @@ replication_cluster_libcluster_a_SOURCES = \
 	replication/cluster/member.h \
 	replication/cluster/messages.c \
 	replication/cluster/messages.h \
+	replication/cluster/notices.c \
+	replication/cluster/notices.h \
 	replication/cluster/peers.c \
 	replication/cluster/peers.h \
 	replication/cluster/peers_handshake.c \

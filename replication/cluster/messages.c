@@ -41,14 +41,17 @@ static void tell(struct messages *messages, uint16_t member) {
     struct hearer *hearer = hearer_of(messages, member);
     msg.listen.number = messages->listen;
     msg.listen.listens = messages->told;
+    msg.listen.tracks = messages->told_tracks;
     if (hearer == NULL || peers_protocol(messages->peers, member) < SINCE ||
         !peers_say(messages->peers, member, &msg))
         return;
-    hearer->owes = messages->told && peers_healthy(messages->peers, member) ? messages->listen : 0;
+    bool answers = messages->told || messages->told_tracks;
+    hearer->owes = answers && peers_healthy(messages->peers, member) ? messages->listen : 0;
 }
 
-static void tell_all(struct messages *messages, bool listens) {
+static void tell_all(struct messages *messages, bool listens, bool tracks) {
     messages->told = listens;
+    messages->told_tracks = tracks;
     messages->listen++;
     for (uint16_t i = MEMBER_SELF + 1; i < messages->peers->members->count; i++)
         tell(messages, i);
@@ -74,29 +77,77 @@ void messages_listen(struct messages *messages, bool listens) {
         return;
     }
     if (!messages->told)
-        tell_all(messages, true);
+        tell_all(messages, true, messages->told_tracks);
+    messages->patience_us = now_us + MESSAGES_PATIENCE_US;
+    settle(messages);
+}
+
+void messages_empty_caches(const struct messages *messages) {
+    if (messages->tracks)
+        effects_push(messages->core->effects, EFF_NOTICE)->notice.kind = NOTICE_ALL_CHANGED;
+}
+
+/* Changes at `member` may go unnoticed until it answers the next LISTEN. */
+static void doubt(struct messages *messages, uint16_t member) {
+    struct hearer *hearer = hearer_of(messages, member);
+    if (hearer != NULL)
+        hearer->unconfirmed = true;
+}
+
+void messages_track(struct messages *messages, bool tracks) {
+    uint64_t now_us = messages->core->now.mono_us;
+    messages->tracks = tracks;
+    if (!tracks) {
+        messages->untracked_us = now_us;
+        return;
+    }
+    if (!messages->told_tracks) {
+        for (uint16_t i = MEMBER_SELF + 1; i < messages->peers->members->count; i++)
+            doubt(messages, i);
+        tell_all(messages, messages->told, true);
+    }
     messages->patience_us = now_us + MESSAGES_PATIENCE_US;
     settle(messages);
 }
 
 void messages_met(struct messages *messages, uint16_t member) {
-    if (messages->told)
+    if (messages->told_tracks)
+        doubt(messages, member);
+    if (messages->told || messages->told_tracks)
         tell(messages, member);
 }
 
+static void note_wishes(struct messages *messages, struct hearer *hearer, bool listens,
+                        bool tracks) {
+    messages->listeners = (uint16_t)(messages->listeners - hearer->listens + listens);
+    messages->trackers = (uint16_t)(messages->trackers - hearer->tracks + tracks);
+    hearer->listens = listens;
+    hearer->tracks = tracks;
+}
+
 void messages_lost(struct messages *messages, uint16_t member) {
-    if (member >= messages->hearer_count || peers_reachable(messages->peers, member))
+    messages_empty_caches(messages);
+    if (peers_reachable(messages->peers, member)) {
+        if (messages->told_tracks) /* it may have seen all links go, and forgotten */
+            messages_met(messages, member);
         return;
-    messages->hearers[member].listens = false;
+    }
+    if (member >= messages->hearer_count)
+        return;
+    note_wishes(messages, &messages->hearers[member], false, false);
     messages->hearers[member].owes = 0;
     settle(messages);
 }
 
 void messages_tick(struct messages *messages) {
+    uint64_t now_us = messages->core->now.mono_us;
+    bool listens =
+        messages->told && (messages->listens || now_us - messages->quiet_us < MESSAGES_LINGER_US);
+    bool tracks = messages->told_tracks &&
+                  (messages->tracks || now_us - messages->untracked_us < MESSAGES_LINGER_US);
     settle(messages);
-    if (messages->told && !messages->listens &&
-        messages->core->now.mono_us - messages->quiet_us >= MESSAGES_LINGER_US)
-        tell_all(messages, false);
+    if (listens != messages->told || tracks != messages->told_tracks)
+        tell_all(messages, listens, tracks);
 }
 
 /* ---- messages ------------------------------ */
@@ -148,19 +199,40 @@ void messages_publish(struct messages *messages, const struct message *message) 
     blob_unref(frame);
 }
 
-static enum rd_err on_listen(struct messages *messages, uint16_t member,
+/* The sender of what came over `link`. A new process of it numbers its frames from the start.
+ * NULL: there is no memory for it. */
+static struct hearer *sender_of(struct messages *messages, const struct link *link) {
+    struct hearer *from = hearer_of(messages, link->member);
+    if (from != NULL && from->process != link->theirs.process) {
+        from->process = link->theirs.process;
+        from->last = from->listen = 0;
+    }
+    return from;
+}
+
+static enum rd_err on_listen(struct messages *messages, const struct link *link,
                              const struct wire_msg *msg) {
     struct wire_msg answer = {.kind = WIRE_HEARD};
-    struct hearer *hearer = hearer_of(messages, member);
-    if (msg->listen.listens > 1)
+    struct hearer *hearer = sender_of(messages, link);
+    if (msg->listen.listens > 1 || msg->listen.tracks > 1)
         return RD_EPROTO;
-    if (hearer == NULL)
+    if (hearer == NULL || msg->listen.number < hearer->listen) /* overtaken on the other link */
         return RD_OK;
-    hearer->listens = msg->listen.listens == 1;
+    hearer->listen = msg->listen.number;
+    note_wishes(messages, hearer, msg->listen.listens == 1, msg->listen.tracks == 1);
     answer.heard.number = msg->listen.number;
-    if (hearer->listens)
-        peers_say(messages->peers, member, &answer);
+    if (hearer->listens || hearer->tracks)
+        peers_say(messages->peers, link->member, &answer);
     return RD_OK;
+}
+
+static void on_heard(struct messages *messages, struct hearer *hearer, uint64_t number) {
+    if (hearer->owes == number)
+        hearer->owes = 0;
+    if (hearer->unconfirmed && number == messages->listen) {
+        hearer->unconfirmed = false;
+        messages_empty_caches(messages);
+    }
 }
 
 static enum rd_err on_message(struct messages *messages, const struct link *link,
@@ -168,15 +240,11 @@ static enum rd_err on_message(struct messages *messages, const struct link *link
     const struct message message = {.sharded = msg->message.sharded == 1,
                                     .channel = msg->message.channel,
                                     .text = msg->message.text};
-    struct hearer *from = hearer_of(messages, link->member);
+    struct hearer *from = sender_of(messages, link);
     if (msg->message.sharded > 1 || msg->message.number == 0)
         return RD_EPROTO;
     if (from == NULL)
         return RD_OK;
-    if (from->process != link->theirs.process) {
-        from->process = link->theirs.process;
-        from->last = 0;
-    }
     if (msg->message.number > from->last) {
         from->last = msg->message.number;
         give(messages, &message);
@@ -187,12 +255,11 @@ static enum rd_err on_message(struct messages *messages, const struct link *link
 enum rd_err messages_take(struct messages *messages, const struct link *link,
                           const struct wire_msg *msg) {
     if (msg->kind == WIRE_LISTEN)
-        return on_listen(messages, link->member, msg);
+        return on_listen(messages, link, msg);
     if (msg->kind == WIRE_MESSAGE)
         return on_message(messages, link, msg);
-    if (link->member < messages->hearer_count &&
-        messages->hearers[link->member].owes == msg->heard.number)
-        messages->hearers[link->member].owes = 0;
+    if (link->member < messages->hearer_count)
+        on_heard(messages, &messages->hearers[link->member], msg->heard.number);
     settle(messages);
     return RD_OK;
 }

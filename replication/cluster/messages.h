@@ -13,6 +13,10 @@
  * Messages of one node come in the order in which they were published there, or not at all: they
  * are numbered, go over one link as long as that stands, and one that comes behind a later one is
  * dropped. Who speaks protocol 12 is told nothing, and gets no messages.
+ *
+ * LISTEN also says whether clients of the node cache keys, so that it wants the names of those that
+ * change (notices.h). Until a member has answered that, and whenever a link to it is lost, changes
+ * there may go unnoticed: so caches are emptied when a link is lost, and again with the answer.
  */
 #ifndef RD_REPLICATION_CLUSTER_MESSAGES_H
 #define RD_REPLICATION_CLUSTER_MESSAGES_H
@@ -27,6 +31,7 @@
 
 #define MESSAGES_PATIENCE_US 1000000
 #define MESSAGES_LINGER_US 60000000
+#define MESSAGES_TRACKING_SINCE 14 /* the protocol that brings notices */
 
 /* What is known of a member, by its index. */
 struct hearer {
@@ -35,6 +40,10 @@ struct hearer {
     uint64_t link;    /* over which it was sent the last message; 0: none yet */
     uint64_t process; /* of the member: that of `last` */
     uint64_t last;    /* the number of the newest message that came from it */
+    bool tracks;      /* it wants the names of keys that change */
+    bool missed;      /* some of these could not be sent to it */
+    bool unconfirmed; /* it may not know that this node wants them */
+    uint64_t listen;  /* the number of its newest LISTEN, of `process` */
 };
 
 struct messages {
@@ -42,12 +51,15 @@ struct messages {
     struct peers *peers; /* borrowed */
     struct hearer *hearers;
     uint16_t hearer_count;
-    bool listens;         /* clients of this node do */
-    bool told;            /* the others were told so */
-    uint64_t listen;      /* the number of the last LISTEN */
-    uint64_t patience_us; /* the clients wait for EFF_HEARD until then; 0: they do not */
-    uint64_t quiet_us;    /* nobody listens since then */
-    uint64_t sent;        /* the number of the last message */
+    bool listens;                 /* clients of this node do */
+    bool told;                    /* the others were told so */
+    uint64_t listen;              /* the number of the last LISTEN */
+    uint64_t patience_us;         /* the clients wait for EFF_HEARD until then; 0: they do not */
+    uint64_t quiet_us;            /* nobody listens since then */
+    uint64_t sent;                /* the number of the last message */
+    bool tracks, told_tracks;     /* as `listens` and `told`, of clients that cache keys */
+    uint64_t untracked_us;        /* none does since then */
+    uint16_t listeners, trackers; /* how many other members listen, and track */
 };
 
 /* Sets up a node without listeners; borrows `core` and `peers`. */
@@ -59,6 +71,22 @@ void messages_free(struct messages *messages);
 /* Clients of this node listen from now on (EFF_HEARD follows, maybe at once), or none does any
  * more. */
 void messages_listen(struct messages *messages, bool listens);
+
+/* The same for clients that cache keys. */
+void messages_track(struct messages *messages, bool tracks);
+
+/* Tells the clients of this node that cache keys, if any do, that all keys may have changed. */
+void messages_empty_caches(const struct messages *messages);
+
+/* True if clients of any node listen to channels, as far as this node knows. */
+static inline bool messages_anybody_listens(const struct messages *messages) {
+    return messages->listens || messages->listeners > 0;
+}
+
+/* The same for clients that cache keys. */
+static inline bool messages_anybody_tracks(const struct messages *messages) {
+    return messages->tracks || messages->trackers > 0;
+}
 
 /* Gives a message to the own clients (EFF_MESSAGE), if any listen, and to the members that want
  * messages. */

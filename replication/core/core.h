@@ -80,6 +80,7 @@ enum scan_user {
     SCAN_REAP,
     SCAN_HUSKS,
     SCAN_LEFTOVERS,
+    SCAN_EXPIRATIONS,
     SCAN_COUNT
 };
 #define SCAN_USER_SHIFT 56

@@ -93,6 +93,9 @@ static void effect_release(struct effects *effects, struct effect *effect) {
     case EFF_MESSAGE:
         blob_unref(effect->message.bytes);
         break;
+    case EFF_NOTICE:
+        buf_free(&effect->notice.keys);
+        break;
     case EFF_FILLED:
         blob_unref(effect->filled.key);
         break;

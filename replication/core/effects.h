@@ -11,6 +11,7 @@
 #include "base/pool.h"
 #include "replication/core/client_op.h"
 #include "replication/core/node_conf.h"
+#include "replication/core/notice.h"
 
 enum log_level { LOG_DEBUG, LOG_VERBOSE, LOG_NOTICE, LOG_WARNING };
 
@@ -28,6 +29,7 @@ enum effect_kind {
     EFF_HEARD,   /* what EV_LISTEN said is known to all members in reach */
     EFF_MESSAGE, /* for the clients of this node that listen */
     EFF_FILLED,  /* a key that one of them waits for has elements */
+    EFF_NOTICE,  /* keys have changed or expired, or the classes of events are others */
     EFF_LOG      /* also the trace: LOG_DEBUG lines, if node_conf.trace */
 };
 
@@ -103,6 +105,7 @@ struct effect {
             struct blob *key; /* owned reference */
             uint16_t member;  /* who says so: goes with EV_PASS */
         } filled;
+        struct notice notice; /* its keys are owned */
         struct {
             enum log_level level;
             char *text; /* owned */

@@ -20,6 +20,7 @@ replication_core_libcore_a_SOURCES = \
 	replication/core/level.c \
 	replication/core/level.h \
 	replication/core/message.h \
+	replication/core/notice.h \
 	replication/core/node_conf.h \
 	replication/core/node_stats.h \
 	replication/core/planted.h \

@@ -143,13 +143,16 @@ static const struct form forms[WIRE_KINDS] = {
                            NUM(reap_answer.mark), BYTES(reap_answer.states),
                            BYTES(reap_answer.fences)}},
     [WIRE_REAP_FENCE] = {NAME("REAP-FENCE"), {NUM(fence.start), NUM(fence.number)}},
-    [WIRE_LISTEN] = {NAME_SINCE(13, "LISTEN"), {NUM(listen.number), NUM(listen.listens)}},
+    [WIRE_LISTEN] = {NAME_SINCE(13, "LISTEN"),
+                     {NUM(listen.number), NUM(listen.listens), NUM_SINCE(14, listen.tracks)}},
     [WIRE_HEARD] = {NAME_SINCE(13, "HEARD"), {NUM(heard.number)}},
     [WIRE_MESSAGE] = {NAME_SINCE(13, "MESSAGE"),
                       {NUM(message.number), NUM(message.sharded), BYTES(message.channel),
                        BYTES(message.text)}},
     [WIRE_FILLED] = {NAME_SINCE(13, "FILLED"), {BYTES(awaited.key)}},
     [WIRE_PASS] = {NAME_SINCE(13, "PASS"), {BYTES(awaited.key)}},
+    [WIRE_CHANGED] = {NAME_SINCE(14, "CHANGED"), {BYTES(changed.keys)}},
+    [WIRE_CLASSES] = {NAME_SINCE(14, "CLASSES"), {NUM(classes.stamp), NUM(classes.classes)}},
 };
 
 const char *wire_name(enum wire_kind kind) {

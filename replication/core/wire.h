@@ -84,6 +84,9 @@ enum wire_kind {
     /* clients that wait for a key (awaited.h), from 13 on */
     WIRE_FILLED,
     WIRE_PASS,
+    /* keyspace notifications and client-side caching (notices.h), from 14 on */
+    WIRE_CHANGED,
+    WIRE_CLASSES,
     WIRE_KINDS
 };
 
@@ -338,6 +341,7 @@ struct wire_msg {
         struct {
             uint64_t number;  /* of this change, given back in HEARD */
             uint64_t listens; /* 1: the sender wants messages from now on */
+            uint64_t tracks;  /* 1: and the names of keys that change */
         } listen;
         struct {
             uint64_t number;
@@ -350,6 +354,12 @@ struct wire_msg {
         struct {
             struct resp_slice key;
         } awaited; /* FILLED, PASS */
+        struct {
+            struct resp_slice keys; /* as in struct notice; none: all may have changed */
+        } changed;
+        struct {
+            uint64_t stamp, classes;
+        } classes;
     };
 };
 

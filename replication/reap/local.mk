@@ -2,6 +2,8 @@
 
 noinst_LIBRARIES += replication/reap/libreap.a
 replication_reap_libreap_a_SOURCES = \
+	replication/reap/expirations.c \
+	replication/reap/expirations.h \
 	replication/reap/husks.c \
 	replication/reap/husks.h \
 	replication/reap/reap.c \

@@ -60,6 +60,7 @@ struct driver {
     void (*on_heard)(void *arg);
     void (*on_message)(void *arg, const struct message *message);
     void (*on_filled)(void *arg, struct resp_slice key, uint16_t member);
+    void (*on_notice)(void *arg, const struct notice *notice);
     void (*before_sleep)(void *arg);
     void *arg;
     struct effects pending;  /* of steps since they were last carried out */
@@ -105,6 +106,11 @@ void driver_listen(struct driver *driver, bool listens) {
 
 void driver_publish(struct driver *driver, const struct message *message) {
     const struct event event = {.kind = EV_PUBLISH, .message = message};
+    step(driver, &event);
+}
+
+void driver_notice(struct driver *driver, const struct notice *notice) {
+    const struct event event = {.kind = EV_NOTICE, .notice = notice};
     step(driver, &event);
 }
 
@@ -295,6 +301,9 @@ static void carry_out(struct driver *driver, const struct effect *effect) {
         break;
     case EFF_MESSAGE:
         give_message(driver, effect);
+        break;
+    case EFF_NOTICE:
+        driver->on_notice(driver->arg, &effect->notice);
         break;
     case EFF_FILLED: {
         const struct blob *key = effect->filled.key;
@@ -533,6 +542,7 @@ enum rd_err driver_new(const struct driver_conf *conf, struct driver **out, char
     driver->on_heard = conf->on_heard;
     driver->on_message = conf->on_message;
     driver->on_filled = conf->on_filled;
+    driver->on_notice = conf->on_notice;
     driver->before_sleep = conf->before_sleep;
     driver->arg = conf->arg;
     enum rd_err err = make_events(driver);

@@ -57,6 +57,8 @@ struct driver_conf {
     void (*on_message)(void *arg, const struct message *message);
     /* EFF_FILLED; `key` is borrowed during the call. `member` goes with driver_pass. */
     void (*on_filled)(void *arg, struct resp_slice key, uint16_t member);
+    /* EFF_NOTICE, borrowed during the call. */
+    void (*on_notice)(void *arg, const struct notice *notice);
     /* The end of a turn: write what is to be written. May call driver_submit. */
     void (*before_sleep)(void *arg);
     void *arg;
@@ -89,6 +91,9 @@ void driver_listen(struct driver *driver, bool listens);
 
 /* Sends a message to all nodes whose clients listen. on_message follows if those of this one do. */
 void driver_publish(struct driver *driver, const struct message *message);
+
+/* Steps an EV_NOTICE (replication/core/notice.h). */
+void driver_notice(struct driver *driver, const struct notice *notice);
 
 /* No client of this node waits any more for the key that on_filled was about. */
 void driver_pass(struct driver *driver, struct resp_slice key, uint16_t member);

@@ -214,6 +214,7 @@ static void carry_out(struct world *world, uint32_t i, struct effect *effect) {
         say_stored(world, i, effect->stored.tag);
         break;
     case EFF_HEARD:
+    case EFF_NOTICE:
     case EFF_MESSAGE: /* for clients that listen: the simulator's do not */
         break;
     case EFF_FILLED:

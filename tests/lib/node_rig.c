@@ -9,6 +9,7 @@
 #include "replication/cluster/birth.h"
 #include "replication/replica/shrink.h"
 #include "replication/values/key_order.h"
+#include "tests/lib/node_rig_notes.h"
 
 #define ROOM_FOR_EFFECTS 1024 /* so that the queue never grows inside a step */
 
@@ -365,14 +366,12 @@ static void on_effect(struct rig *rig, struct effect *effect) {
     case EFF_HEARD:
         rig->heard++;
         break;
-    case EFF_MESSAGE: {
-        size_t len = effect->message.channel_len;
-        const char *bytes = (const char *)effect->message.bytes->bytes;
-        assert(buf_printf(&rig->messages, "%s%.*s=%.*s ", effect->message.sharded ? "shard " : "",
-                          (int)len, bytes, (int)(effect->message.bytes->len - len),
-                          bytes + len) == RD_OK);
+    case EFF_MESSAGE:
+        rig_note_message(rig, effect);
         break;
-    }
+    case EFF_NOTICE:
+        rig_note_notice(rig, &effect->notice);
+        break;
     case EFF_FILLED:
         on_filled(rig, effect->filled.key, effect->filled.member);
         break;
@@ -561,6 +560,7 @@ void rig_reset(struct rig *rig) {
     free(rig->kept);
     buf_free(&rig->log);
     buf_free(&rig->messages);
+    buf_free(&rig->notices);
     buf_free(&rig->filled);
     *rig = (struct rig){0};
 }

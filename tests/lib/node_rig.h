@@ -68,6 +68,7 @@ struct rig {
     struct buf messages;            /* for clients: "channel=text " of each; "shard " before it */
     unsigned heard;                 /* how often EFF_HEARD came */
     struct buf filled;              /* "key:member " of each EFF_FILLED */
+    struct buf notices;             /* "changed:key ", "expired:key ", "all ", "classes:5 " */
     struct buf log;                 /* all lines of the log, each ended by a newline */
     unsigned warnings;              /* of them */
     uint64_t next_link;             /* link numbers, by the rig */

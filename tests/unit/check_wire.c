@@ -61,11 +61,13 @@ static const struct {
     [WIRE_REAP_REPLACE] = {"REAP-REPLACE", "nb"},
     [WIRE_REAP_ANSWER] = {"REAP-ANSWER", "nnnnnnbb"},
     [WIRE_REAP_FENCE] = {"REAP-FENCE", "nn"},
-    [WIRE_LISTEN] = {"LISTEN", "nn"},
+    [WIRE_LISTEN] = {"LISTEN", "nnn"},
     [WIRE_HEARD] = {"HEARD", "n"},
     [WIRE_MESSAGE] = {"MESSAGE", "nnbb"},
     [WIRE_FILLED] = {"FILLED", "b"},
     [WIRE_PASS] = {"PASS", "b"},
+    [WIRE_CHANGED] = {"CHANGED", "b"},
+    [WIRE_CLASSES] = {"CLASSES", "nn"},
 };
 
 static const char *const numbers[] = {"0", "1", "10", "4294967296", "18446744073709551615"};

@@ -1,0 +1,38 @@
+/* A notice: what a node and its driver tell each other for keyspace notifications and client-side
+ * caching (EV_NOTICE, EFF_NOTICE). How notices travel between nodes: cluster/notices.h. */
+#ifndef RD_REPLICATION_CORE_NOTICE_H
+#define RD_REPLICATION_CORE_NOTICE_H
+
+#include <stdint.h>
+
+#include "base/buf.h"
+#include "base/hash.h"
+#include "resp/slice.h"
+
+enum notice_kind {
+    /* To the node. */
+    NOTICE_TRACK,       /* clients of this node cache keys from now on; EFF_HEARD follows */
+    NOTICE_UNTRACK,     /* none does any more */
+    NOTICE_OWN_CLASSES, /* `classes` holds for this node, until the cluster has a value */
+    /* Both ways. */
+    NOTICE_CLASSES,     /* `classes` holds for the whole cluster from now on */
+    NOTICE_ALL_CHANGED, /* any key may have changed: caches are to be emptied */
+    /* From the node. */
+    NOTICE_CHANGED, /* a replica has another copy of each of `keys`, or its copy has expired */
+    NOTICE_EXPIRED  /* `keys` have expired, and this node is the one to announce that */
+};
+
+struct notice {
+    enum notice_kind kind;
+    uint64_t classes; /* of notify-keyspace-events. The node only knows that 0 means off */
+    /* As client_reply_add_key packs them. In NOTICE_CHANGED each key is followed by a second
+     * entry: the 8 bytes of notice_fingerprint if the copy is one string, else none. */
+    struct buf keys;
+};
+
+/* Identifies the bytes of a string, on all nodes alike; never 0. */
+static inline uint64_t notice_fingerprint(struct resp_slice value) {
+    return hash_xxh64(value.data, value.len, 0) | 1;
+}
+
+#endif

@@ -1,0 +1,174 @@
+/* The walk over keys that have just expired. See expirations.h. */
+#include "replication/reap/expirations.h"
+
+#include "base/hash.h"
+#include "replication/replica/shrink.h"
+#include "replication/values/object.h"
+#include "replication/values/slot.h"
+
+#define PAGE_BYTES 262144
+#define PATIENCE_US 10000000 /* for a page: there may have been no memory for the answer */
+#define LATE_MS 5000         /* what arrives longer after its expiry is old data that is moved */
+#define PEEKED_BYTES 16384   /* larger collections are not decoded when they are replaced */
+
+void expirations_init(struct expirations *expirations, struct core *core,
+                      struct placement *placement, struct notices *notices) {
+    *expirations = (struct expirations){.core = core,
+                                        .placement = placement,
+                                        .notices = notices,
+                                        .walk = {.user = SCAN_EXPIRATIONS}};
+}
+
+void expirations_free(struct expirations *expirations) {
+    due_walk_rewind(&expirations->walk, 0);
+    buf_free(&expirations->expired);
+}
+
+/* The latest time of expiry that has passed: a key can be read during its last millisecond. */
+static uint64_t passed_ms(const struct expirations *expirations) {
+    uint64_t wall_ms = expirations->core->now.wall_us / 1000;
+    return wall_ms > 0 ? wall_ms - 1 : 0;
+}
+
+static bool events_wanted(const struct expirations *expirations) {
+    return expirations->notices->classes != 0 &&
+           messages_anybody_listens(expirations->notices->messages);
+}
+
+bool expirations_wanted(const struct expirations *expirations) {
+    return messages_anybody_tracks(expirations->notices->messages) || events_wanted(expirations);
+}
+
+/* ---- one key ------------------------------ */
+
+static bool is_first_home(const struct expirations *expirations, uint16_t slot) {
+    const struct peers *peers = expirations->notices->messages->peers;
+    uint16_t homes[PREFLIST_MAX_N];
+    uint16_t partition = slot_partition(slot, expirations->core->conf.partitions);
+    size_t count = placement_homes(expirations->placement, partition, homes);
+    for (size_t i = 0; i < count; i++) {
+        if (member_is_filling(&peers->members->items[homes[i]]))
+            continue;
+        if (homes[i] == MEMBER_SELF)
+            return true;
+        if (peers_healthy(peers, homes[i]) &&
+            peers_protocol(peers, homes[i]) >= MESSAGES_TRACKING_SINCE)
+            return false;
+    }
+    return false;
+}
+
+/* Reports the key if readers of `object` have seen it until `at_ms`, and no longer. */
+static void report(struct expirations *expirations, const struct row_name *row,
+                   const struct object *object, uint64_t at_ms) {
+    if (object_winner(object, at_ms) == NULL || object_winner(object, at_ms + 1) != NULL)
+        return;
+    uint64_t hash = hash_xxh64(row->key.data, row->key.len, at_ms);
+    uint64_t *reported = &expirations->reported[hash % EXPIRATIONS_REMEMBERED];
+    if (messages_anybody_tracks(expirations->notices->messages))
+        notices_changed(expirations->notices, row->key, 0);
+    if (*reported != hash && events_wanted(expirations) && is_first_home(expirations, row->slot))
+        (void)client_reply_add_key(&expirations->expired, row->key); /* events may be lost */
+    *reported = hash;
+}
+
+static void report_row(struct expirations *expirations, const struct row_name *row,
+                       struct blob *value, uint64_t due_ms) {
+    struct object object;
+    if (object_decode_blob(value, false, &object) != RD_OK)
+        return;
+    report(expirations, row, &object, due_ms);
+    object_free(&object);
+}
+
+void expirations_flush(struct expirations *expirations) {
+    notices_flush(expirations->notices);
+    if (buf_len(&expirations->expired) == 0)
+        return;
+    effects_push(expirations->core->effects, EFF_NOTICE)->notice =
+        (struct notice){.kind = NOTICE_EXPIRED, .keys = expirations->expired};
+    expirations->expired = (struct buf){0};
+}
+
+/* ---- rows that are stored ------------------------------ */
+
+/* The row is about to be replaced: the walk will not find it. */
+static void look_at_old_row(struct expirations *expirations, const struct row_name *row) {
+    const struct store_view *view = &expirations->core->view;
+    struct peeked_row old;
+    struct object_glance seen = {0};
+    struct object object;
+    if (view->peek == NULL || !view->peek(view->arg, row->slot, row->key, &old) ||
+        old.bytes.data == NULL)
+        return;
+    bool plain =
+        object_glance(old.bytes.data, old.bytes.len, passed_ms(expirations) + 1, &seen) == RD_OK;
+    if ((plain ? seen.found : old.bytes.len > PEEKED_BYTES) ||
+        object_decode(old.bytes.data, old.bytes.len, &object) != RD_OK)
+        return;
+    uint64_t gone_ms = shrink_gone_ms(&object);
+    if (gone_ms > expirations->done_ms && gone_ms <= passed_ms(expirations))
+        report(expirations, row, &object, gone_ms);
+    object_free(&object);
+}
+
+void expirations_storing(struct expirations *expirations, const struct effect *put) {
+    const struct blob *key = put->store_put.at.key;
+    const struct row_name row = {put->store_put.at.slot, {key->bytes, key->len}};
+    uint64_t due_ms = put->store_put.due_ms;
+    if (expirations->done_ms == 0) /* the write that founds the cluster comes before any tick */
+        expirations->done_ms = expirations->until_ms = passed_ms(expirations);
+    if (put->store_put.was_live && events_wanted(expirations))
+        look_at_old_row(expirations, &row);
+    if (put->store_put.is_live && due_ms != 0 && due_ms <= expirations->until_ms &&
+        due_ms + LATE_MS > passed_ms(expirations))
+        report_row(expirations, &row, put->store_put.value, due_ms);
+}
+
+/* ---- the walk ------------------------------ */
+
+void expirations_go_on(struct expirations *expirations) {
+    if (!expirations->walk.walking || expirations->walk.scanning)
+        return;
+    expirations->asked_us = expirations->core->now.mono_us;
+    due_walk_ask(&expirations->walk, expirations->core, expirations->until_ms, SCAN_MAX_ROWS,
+                 PAGE_BYTES);
+}
+
+void expirations_tick(struct expirations *expirations) {
+    struct due_walk *walk = &expirations->walk;
+    uint64_t now = passed_ms(expirations);
+    if (walk->scanning && expirations->core->now.mono_us - expirations->asked_us >= PATIENCE_US)
+        walk->scanning = false; /* the page is asked for again */
+    if (!expirations_wanted(expirations) || expirations->done_ms == 0 ||
+        now <= expirations->until_ms) {
+        if (now != expirations->until_ms) { /* nobody asks, or the clock was set back */
+            walk->walking = walk->scanning = false;
+            expirations->done_ms = expirations->until_ms = now;
+        }
+        return;
+    }
+    if (!walk->walking) {
+        walk->walking = true;
+        expirations->until_ms = now;
+        due_walk_rewind(walk, expirations->done_ms + 1);
+    }
+    expirations_go_on(expirations);
+}
+
+void expirations_scanned(struct expirations *expirations, uint64_t token, enum rd_err err,
+                         const struct scanned_row *rows, size_t count, bool end) {
+    struct due_walk *walk = &expirations->walk;
+    if (!due_walk_is_answered(walk, token))
+        return;
+    for (size_t i = 0; i < count; i++) {
+        const struct row_name row = {rows[i].slot, rows[i].key};
+        if (rows[i].value != NULL && rows[i].is_live && rows[i].due_ms > expirations->done_ms)
+            report_row(expirations, &row, rows[i].value, rows[i].due_ms);
+    }
+    expirations_flush(expirations);
+    if (err != RD_OK || end || count == 0 || !due_walk_pass(walk, &rows[count - 1])) {
+        walk->walking = false;
+        expirations->done_ms = expirations->until_ms;
+    }
+}

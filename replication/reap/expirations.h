@@ -1,0 +1,61 @@
+/* Notices when keys expire, for the `expired` event and for clients that cache keys.
+ *
+ * Nothing is written when a key expires. So while somebody wants to know, each replica walks over
+ * the rows that have become due since it last looked, about each PEERS_TICK_US. It also looks at
+ * the rows that it stores, for the two cases that the walk cannot see: a value that has expired
+ * when it arrives, and one that is replaced between its expiry and the next walk.
+ *
+ * Every replica reports the key as changed (notices.h). Only the first healthy home replica reports
+ * it as expired (NOTICE_EXPIRED), so that the cluster announces it once. It goes by its own copy
+ * and its own view of who is healthy: doc/notifications.md says what follows from that. */
+#ifndef RD_REPLICATION_REAP_EXPIRATIONS_H
+#define RD_REPLICATION_REAP_EXPIRATIONS_H
+
+#include "replication/cluster/notices.h"
+#include "replication/cluster/placement.h"
+#include "replication/core/due_walk.h"
+
+#define EXPIRATIONS_REMEMBERED 256
+
+struct expirations {
+    struct core *core; /* all borrowed */
+    struct placement *placement;
+    struct notices *notices;
+    struct due_walk walk;
+    uint64_t done_ms;   /* all that expired until then, in wall ms, has been reported; 0: unknown */
+    uint64_t until_ms;  /* the walk under way ends there; else the same as done_ms */
+    uint64_t asked_us;  /* when the last page was asked for */
+    struct buf expired; /* keys for the next NOTICE_EXPIRED */
+    uint64_t reported[EXPIRATIONS_REMEMBERED]; /* hashes of key and time: each is reported once */
+};
+
+/* Starts; borrows the arguments. */
+void expirations_init(struct expirations *expirations, struct core *core,
+                      struct placement *placement, struct notices *notices);
+
+/* Frees what it owns. */
+void expirations_free(struct expirations *expirations);
+
+/* True if anybody in the cluster wants to know of keys that expire. */
+bool expirations_wanted(const struct expirations *expirations);
+
+/* Begins a walk if one is wanted. To be called about each PEERS_TICK_US once the cluster is
+ * founded. */
+void expirations_tick(struct expirations *expirations);
+
+/* Asks for the next page of a walk, if it is waiting for that. To be called at the end of each
+ * turn while expirations_wanted, so that clients are served between two pages. */
+void expirations_go_on(struct expirations *expirations);
+
+/* A page of a scan with SCAN_EXPIRATIONS. */
+void expirations_scanned(struct expirations *expirations, uint64_t token, enum rd_err err,
+                         const struct scanned_row *rows, size_t count, bool end);
+
+/* Looks at an EFF_STORE_PUT of an object that has not been carried out yet. Pushes no effect
+ * itself, but may have notices_changed do so: `put` must be a copy. */
+void expirations_storing(struct expirations *expirations, const struct effect *put);
+
+/* Emits what has been found, and what the notices have collected. */
+void expirations_flush(struct expirations *expirations);
+
+#endif
