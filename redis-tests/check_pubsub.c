@@ -145,6 +145,40 @@ START_TEST(slow_readers_are_cut_off) {
 }
 END_TEST
 
+START_TEST(one_connection_has_100000_channels) {
+    enum { BATCH = 1000, CHANNELS = 100 * BATCH };
+    static char line[BATCH * 8 + 16];
+    struct raw listener;
+    struct client publisher;
+    raw_open(&listener, cluster->nodes[0].port);
+    for (int first = 0; first < CHANNELS; first += BATCH) {
+        int len =
+            snprintf(line, sizeof line, first % (2 * BATCH) == 0 ? "SUBSCRIBE" : "SSUBSCRIBE");
+        for (int i = 0; i < BATCH; i++) {
+            len += snprintf(line + len, sizeof line - (size_t)len, " %d", first + i);
+        }
+        raw_command(&listener, line);
+        for (int i = 1; i < BATCH; i++) {
+            (void)raw_reply(&listener);
+        }
+        raw_expect(&listener, "[*subscribe\", \"*999\", :*000]");
+    }
+    client_open(&publisher, cluster->nodes[1].port);
+    expect(&publisher, ":0", "PUBLISH 98999 plain");
+    expect(&publisher, ":0", "SPUBLISH 99999 shard");
+    raw_expect(&listener, "[\"message\", \"98999\", \"plain\"]");
+    raw_expect(&listener, "[\"smessage\", \"99999\", \"shard\"]");
+    client_close(&publisher);
+    client_open(&publisher, cluster->nodes[0].port);
+    expect(&publisher, "[\"99999\"]", "PUBSUB SHARDCHANNELS 99999");
+    expect(&publisher, "[\"0\", :1, \"1000\", :0]", "PUBSUB NUMSUB 0 1000");
+    ck_assert_int_eq(client_info(&publisher, "pubsub_channels"), CHANNELS / 2);
+    raw_close(&listener);
+    WAIT_FOR(client_info(&publisher, "pubsubshard_channels") == 0);
+    client_close(&publisher);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("pubsub");
     TCase *tcase = tcase_create("pubsub");
@@ -154,6 +188,7 @@ int main(void) {
     tcase_add_test(tcase, a_publisher_s_order_is_kept);
     tcase_add_test(tcase, others_go_on_when_a_node_dies);
     tcase_add_test(tcase, slow_readers_are_cut_off);
+    tcase_add_test(tcase, one_connection_has_100000_channels);
     suite_add_tcase(suite, tcase);
     return run_tests(suite);
 }

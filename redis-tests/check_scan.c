@@ -161,6 +161,26 @@ START_TEST(what_fallbacks_keep_is_shown) {
 }
 END_TEST
 
+/* CLUSTER GETKEYSINSLOT of the slot of {tag}, which has KEYS keys. */
+static void list_slot(const struct node *node, unsigned *seen) {
+    struct client c;
+    client_open(&c, node->port);
+    int slot = (int)strtol(ask(&c, "CLUSTER KEYSLOT tag") + 1, NULL, 10);
+    expect(&c, "[]", "CLUSTER GETKEYSINSLOT %d 10", slot + 1);
+    expect(&c, "[]", "CLUSTER GETKEYSINSLOT %d 0", slot);
+    expect(&c, "-ERR Invalid slot or number of keys", "CLUSTER GETKEYSINSLOT 16384 1");
+    expect(&c, "-ERR Invalid slot or number of keys", "CLUSTER GETKEYSINSLOT 1 -1");
+    for (int count = 3; count <= 2 * KEYS; count += 2 * KEYS - 3) {
+        redisReply *reply = redisCommand(c.redis, "CLUSTER GETKEYSINSLOT %d %d", slot, count);
+        ck_assert_uint_eq(reply->elements, count < KEYS ? count : KEYS);
+        memset(seen, 0, KEYS * sizeof(*seen));
+        note_keys(reply, "{tag}", seen, KEYS);
+        freeReplyObject(reply);
+    }
+    check_all_seen(seen, KEYS);
+    client_close(&c);
+}
+
 /* Very many keys of one slot: pages are cut behind keys, and each node finds where another one stopped. */
 START_TEST(a_slot_of_many_keys) {
     struct cluster *cluster = cluster_start(NODES, "");
@@ -180,6 +200,7 @@ START_TEST(a_slot_of_many_keys) {
     } while (cursor != 0);
     ck_assert_uint_ge(pages, 5);
     check_all_seen(seen, KEYS);
+    list_slot(&cluster->nodes[1], seen);
     free(seen);
     cluster_free(&cluster);
 }

@@ -67,6 +67,26 @@ static void tcp_keepalive(struct client *c) {
     raw_close(&without);
 }
 
+static void notify_keyspace_events(struct client *c) {
+    struct raw raw;
+    raw_open(&raw, cluster->nodes[0].port);
+    raw_command(&raw, "SUBSCRIBE __keyevent@0__:set");
+    raw_expect(&raw, "[\"subscribe\", *");
+    expect(c, "+OK", "SET unheard 1");
+    set(c, "notify-keyspace-events", "$E");
+    expect(c, "+OK", "SET heard 1");
+    raw_expect(&raw, "[\"message\", *, \"heard\"]");
+    expect(c, "+OK", "CONFIG SET notify-keyspace-events \"\"");
+    raw_close(&raw);
+}
+
+static void tracking_table_max_keys(struct client *c) {
+    set(c, "tracking-table-max-keys", "2");
+    expect(c, "+OK", "CLIENT TRACKING on");
+    expect(c, "*", "MGET a b c");
+    ck_assert_int_eq(client_info(c, "tracking_total_keys"), 2);
+}
+
 static void maxclients(struct client *c) {
     struct raw raw;
     WAIT_FOR(client_info(c, "connected_clients") == 1);
@@ -495,6 +515,8 @@ static const struct setting of_one[] = {
     {"loglevel", loglevel},
     {"slowlog-log-slower-than", slowlog_log_slower_than},
     {"slowlog-max-len", slowlog_max_len},
+    {"notify-keyspace-events", notify_keyspace_events},
+    {"tracking-table-max-keys", tracking_table_max_keys},
     {"latency-monitor-threshold", latency_monitor_threshold},
     {"appendfsync", appendfsync},
     {"tls-auth-clients", tls_auth_clients},

@@ -52,6 +52,12 @@ redis_tests_check_increments_LDADD = $(REDIS_TEST_LIBS)
 check_PROGRAMS += redis-tests/check_pubsub
 redis_tests_check_pubsub_LDADD = $(REDIS_TEST_LIBS)
 
+check_PROGRAMS += redis-tests/check_events
+redis_tests_check_events_LDADD = $(REDIS_TEST_LIBS)
+
+check_PROGRAMS += redis-tests/check_tracking
+redis_tests_check_tracking_LDADD = $(REDIS_TEST_LIBS)
+
 check_PROGRAMS += redis-tests/check_waiting
 redis_tests_check_waiting_LDADD = $(REDIS_TEST_LIBS)
 

@@ -22,6 +22,7 @@ noinst_LIBRARIES += src/server/commands/libcommands.a
 src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/blocking.c src/server/commands/blocking.h \
 	src/server/commands/blocking_rows.c src/server/commands/blocking_rows.h \
+	src/server/commands/client_rows.c src/server/commands/client_rows.h \
 	src/server/commands/cmd_adopt.c \
 	src/server/commands/cmd_client.c \
 	src/server/commands/cmd_cluster.c \
@@ -35,6 +36,7 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/cmd_keys.c \
 	src/server/commands/cmd_latency.c \
 	src/server/commands/cmd_memory.c \
+	src/server/commands/cmd_monitor.c \
 	src/server/commands/cmd_move.c src/server/commands/cmd_move.h \
 	src/server/commands/cmd_multi.c src/server/commands/cmd_multi.h \
 	src/server/commands/exec_reply.c src/server/commands/exec_reply.h \
@@ -46,6 +48,7 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/cmd_server.c \
 	src/server/commands/cmd_slowlog.c \
 	src/server/commands/cmd_string.c \
+	src/server/commands/cmd_tracking.c \
 	src/server/commands/cmd_value.c src/server/commands/cmd_value.h \
 	src/server/commands/cmd_wait.c \
 	src/server/commands/cmd_xread.c \
@@ -90,13 +93,21 @@ src_server_clients_libclients_a_SOURCES = \
 	src/server/clients/client_welcome.c \
 	src/server/clients/delivery.c src/server/clients/delivery.h \
 	src/server/clients/dispatch.c src/server/clients/dispatch.h \
+	src/server/clients/invalidation.c src/server/clients/invalidation.h \
+	src/server/clients/key_timers.c src/server/clients/key_timers.h \
+	src/server/clients/keyspace.c src/server/clients/keyspace.h \
 	src/server/clients/lanes.c src/server/clients/lanes.h \
 	src/server/clients/listening.c src/server/clients/listening.h \
+	src/server/clients/monitor.c src/server/clients/monitor.h \
+	src/server/clients/observation.h \
+	src/server/clients/observers.c src/server/clients/observers.h \
 	src/server/clients/pace.c src/server/clients/pace.h \
 	src/server/clients/pause.c src/server/clients/pause.h \
 	src/server/clients/reply.c \
 	src/server/clients/slowlog.c src/server/clients/slowlog.h \
 	src/server/clients/tickets.c src/server/clients/tickets.h \
+	src/server/clients/tracker.h \
+	src/server/clients/tracking.c src/server/clients/tracking.h \
 	src/server/clients/wait_lines.c src/server/clients/wait_lines.h
 
 # The parts: driver, log, clocks, what is measured.
@@ -124,7 +135,10 @@ noinst_LIBRARIES += src/server/table/libtable.a
 src_server_table_libtable_a_SOURCES = \
 	src/server/table/command.h \
 	src/server/table/command_table.c src/server/table/command_table.h \
+	src/server/table/key_event_rules.c src/server/table/key_event_rules.h \
+	src/server/table/key_events.c src/server/table/key_events.h \
 	src/server/table/key_names.c src/server/table/key_names.h \
+	src/server/table/single_events.c src/server/table/single_events.h \
 	src/server/table/transaction.c src/server/table/transaction.h \
 	src/server/table/transaction_run.c src/server/table/transaction_run.h \
 	src/server/table/transaction_script.c src/server/table/transaction_script.h \
@@ -211,6 +225,7 @@ src_server_config_libconfig_a_SOURCES = \
 	src/server/config/config_text.c src/server/config/config_text.h \
 	src/server/config/config_value.c \
 	src/server/config/doors.c src/server/config/doors.h \
+	src/server/config/event_classes.c src/server/config/event_classes.h \
 	src/server/config/peer_secrets.c src/server/config/peer_secrets.h \
 	src/server/config/setup.c src/server/config/setup.h \
 	src/server/config/trial.c src/server/config/trial.h
@@ -311,7 +326,7 @@ check_PROGRAMS += tests/unit/check_clients_random
 tests_unit_check_clients_random_SOURCES = tests/unit/check_clients_random.c $(SERVER_FAKE)
 tests_unit_check_clients_random_LDADD = $(READER) $(TEST_LIBS) $(CLIENT_SIDE)
 
-SERVER_FAKE = tests/unit/server_fake.c tests/unit/server_fake.h
+SERVER_FAKE = tests/unit/server_fake.c tests/unit/server_fake_send.c tests/unit/server_fake.h
 
 dist_check_SCRIPTS += redis-tests/compare_with_redis.py
 TESTS += redis-tests/compare_with_redis.py

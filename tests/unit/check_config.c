@@ -111,6 +111,8 @@ static const struct {
     {"slowlog-log-slower-than -1", "slowlog-log-slower-than", "-1"},
     {"slowlog-max-len 0", "slowlog-max-len", "0"},
     {"latency-monitor-threshold 100", "latency-monitor-threshold", "100"},
+    {"notify-keyspace-events KEA", "notify-keyspace-events", "AKE"},
+    {"tracking-table-max-keys 0", "tracking-table-max-keys", "0"},
     {"enable-debug-command local", "enable-debug-command", "local"},
     {"cluster-port 17000", "cluster-port", "17000"},
     {"cluster-announce-ip 10.1.1.1", "cluster-announce-ip", "10.1.1.1"},
@@ -264,8 +266,6 @@ static const struct {
     {"loadmodule /x.so", "'loadmodule' is refused: there are no modules", 1},
     {"unixsocket /x.sock",
      "'unixsocket' is refused: there are no Unix sockets; clients would not find the server", 1},
-    {"notify-keyspace-events KEA",
-     "'notify-keyspace-events' is refused: there are no keyspace events", 1},
     {"min-replicas-to-write 2", "'min-replicas-to-write' is refused: use 'write-quorum'", 1},
     {"tls-protocols TLSv1.3", "'tls-protocols' is refused: this version does not have it yet", 1},
 };
@@ -338,7 +338,7 @@ START_TEST(harmless_strangers_warn_once_each) {
     char reason[CONFIG_REASON_BYTES] = "";
     const char *text = "save 3600 1 300 100\n\nmaxmemory 0\nHz 10\ntls-session-caching "
                        "no\nlist-max-listpack-size -2\n"
-                       "notify-keyspace-events \"\"\n";
+                       "notify-keyspace-events \"\"\n"; /* this one has a meaning */
     ck_assert_msg(parse(config, text, reason) == RD_OK, "%s", reason);
     ck_assert_int_eq(buf_append(&config->warnings, "", 1), RD_OK);
     ck_assert_str_eq(
@@ -347,8 +347,7 @@ START_TEST(harmless_strangers_warn_once_each) {
         "test.conf, line 3: 'maxmemory' has no meaning here and is ignored\n"
         "test.conf, line 4: 'Hz' has no meaning here and is ignored\n"
         "test.conf, line 5: 'tls-session-caching' has no meaning here and is ignored\n"
-        "test.conf, line 6: 'list-max-listpack-size' has no meaning here and is ignored\n"
-        "test.conf, line 7: 'notify-keyspace-events' has no meaning here and is ignored\n");
+        "test.conf, line 6: 'list-max-listpack-size' has no meaning here and is ignored\n");
     config_free(&config);
 }
 END_TEST
@@ -403,7 +402,7 @@ START_TEST(stock_file_is_accepted) {
     for (const char *p = stock; *p != '\0'; p++) {
         lines += *p == '\n';
     }
-    ck_assert_uint_eq(warnings, lines - 19);
+    ck_assert_uint_eq(warnings, lines - 20);
     config_free(&config);
 }
 END_TEST

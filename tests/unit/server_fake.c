@@ -123,27 +123,6 @@ int fake_connect_modest(struct fake *fake) {
     return fd;
 }
 
-void fake_send(int fd, const void *bytes, size_t len) {
-    ck_assert_int_eq(send(fd, bytes, len, MSG_NOSIGNAL), (ssize_t)len);
-}
-
-void fake_send_words(int fd, const char *words) {
-    struct buf out = {0};
-    size_t count = 1;
-    for (const char *at = words; *at != '\0'; at++) {
-        count += *at == ' ';
-    }
-    ck_assert_int_eq(buf_printf(&out, "*%zu\r\n", count), RD_OK);
-    const char *at = words;
-    for (size_t i = 0; i < count; i++) {
-        size_t len = strcspn(at, " ");
-        ck_assert_int_eq(buf_printf(&out, "$%zu\r\n%.*s\r\n", len, (int)len, at), RD_OK);
-        at += len + 1;
-    }
-    fake_send(fd, buf_data(&out), buf_len(&out));
-    buf_free(&out);
-}
-
 static void give_messages(struct fake *fake);
 
 bool fake_turn(struct fake *fake, size_t answers) {
@@ -555,6 +534,11 @@ void driver_listen(struct driver *driver, bool listens) {
     fake->heard = false;
 }
 
+/* Nothing changes behind the clients' backs here. */
+void driver_notice(struct driver *driver, const struct notice *notice) {
+    driver->fake->to_confirm |= notice->kind == NOTICE_TRACK;
+}
+
 void driver_pass(struct driver *driver, struct resp_slice key, uint16_t member) {
     driver->fake->passes += key.len > 0 && member == FAKE_HOME;
 }
@@ -583,8 +567,9 @@ static struct resp_slice take_part(struct buf *from) {
 }
 
 static void give_messages(struct fake *fake) {
-    if (fake->hears && !fake->heard && !fake->hold) {
-        fake->heard = true;
+    if (((fake->hears && !fake->heard) || fake->to_confirm) && !fake->hold) {
+        fake->heard = fake->hears;
+        fake->to_confirm = false;
         delivery_on_heard(fake->server.clients);
     }
     while (buf_len(&fake->published) > 0) {

@@ -63,6 +63,7 @@ struct fake {
     struct transfer_pace pace;
     bool stopped;
     bool hears, heard; /* clients were said to listen, and told so */
+    bool to_confirm;   /* clients were said to track keys, and wait */
     unsigned passes;   /* what FAKE_HOME has said of new elements, and nobody here wanted to know */
     struct buf published; /* messages on their way, each as it is in memory */
     uint64_t unsettled;   /* the write that late replicas have not; 0: there is none */

@@ -108,6 +108,9 @@ static void release(struct call *call) {
 }
 
 void call_free(struct call *call) {
+    if (call->observation.begun) {
+        call->clients->hooks->drop(call);
+    }
     release(call);
     buf_free(&call->out);
     key_names_trim(&call->names, 0);
@@ -238,6 +241,12 @@ struct resp_writer *call_reply(struct call *call) {
         call->writing = true;
     }
     return &call->writer;
+}
+
+struct resp_slice call_written_reply(const struct call *call) {
+    const struct buf *out = call->direct ? &call->client->out : &call->out;
+    size_t len = buf_len(out) - call->reply_at;
+    return (struct resp_slice){len == 0 ? NULL : buf_data(out) + call->reply_at, len};
 }
 
 bool call_arg_is(const struct call *call, size_t index, const char *word) {
@@ -388,6 +397,9 @@ static void advance(struct client *client) {
 
 static void finish(struct call *call) {
     end_reply(call);
+    if (call->observation.begun) {
+        call->clients->hooks->end(call);
+    }
     count_call(call);
     if (call->claim_count > 0) {
         lanes_leave(&call->clients->lanes, call->claims, call->claim_count, on_grant, NULL);
@@ -448,8 +460,21 @@ static bool must_pause(struct call *call) {
     return true;
 }
 
+/* Shows the call to those who watch, unless it has to pause. The usual case takes one test. */
+static bool pauses_or_begins(struct call *call) {
+    const struct clients *clients = call->clients;
+    if (((unsigned)clients->pause.on | (unsigned)clients->observed) == 0) {
+        return false;
+    }
+    bool pauses = must_pause(call);
+    if (!pauses && clients->observed && !call->observation.begun) {
+        clients->hooks->begin(call);
+    }
+    return pauses;
+}
+
 static void start(struct call *call) {
-    if (must_pause(call) || must_settle(call)) {
+    if (pauses_or_begins(call) || must_settle(call)) {
         return;
     }
     call->parked = false;
@@ -510,6 +535,9 @@ void call_lift_barrier(struct call *barrier) {
 void call_refused(struct call *call) {
     struct clients *clients = call->clients;
     call->rejected = true;
+    if (call->client != NULL) {
+        call->client->caching_said = false; /* it was meant for this command */
+    }
     finish(call);
     run_ready(clients);
 }

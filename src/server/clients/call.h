@@ -18,6 +18,7 @@
 #include "resp/slice.h"
 #include "resp/writer.h"
 #include "server/clients/lanes.h"
+#include "server/clients/observation.h"
 #include "server/table/command.h"
 #include "server/table/key_names.h"
 
@@ -62,6 +63,7 @@ struct call {
     uint64_t number; /* for commands that need no more than that */
     /* Set as long as it waits for what may never come: has it end, at once or soon. */
     void (*end_wait)(struct call *call, enum wait_end why);
+    struct observation observation;
 
     /* The rest belongs to call.c and dispatch.c. */
     struct resp_slice *kept;   /* owned copy of the arguments, one allocation */
@@ -97,6 +99,9 @@ struct server *call_server(const struct call *call);
 
 /* The writer of the call's reply: the same one until the function returns, which must have written one whole reply then. */
 struct resp_writer *call_reply(struct call *call);
+
+/* The reply of a call that is ending, for the hook `end`; empty if there is none. Borrowed. */
+struct resp_slice call_written_reply(const struct call *call);
 
 /* Writes the error `text` ("ERR ..."), instead of what was written so far, and returns CALL_DONE. */
 enum call_progress call_error(struct call *call, const char *text);

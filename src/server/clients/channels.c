@@ -180,6 +180,28 @@ void channels_each(const struct channels *channels, enum channel_kind kind,
     }
 }
 
+void channels_each_of(const struct listener *listener, enum channel_kind kind,
+                      void (*fn)(void *arg, struct resp_slice name), void *arg) {
+    for (const struct subscription *at = listener->names[kind]; at != NULL; at = at->hh.next) {
+        fn(arg, (struct resp_slice){at->channel->name, at->channel->len});
+    }
+}
+
+bool channels_oldest(const struct channels *channels, enum channel_kind kind,
+                     struct resp_slice *out) {
+    const struct channel *oldest = channels->names[kind];
+    if (oldest != NULL) {
+        *out = (struct resp_slice){oldest->name, oldest->len};
+    }
+    return oldest != NULL;
+}
+
+void *channels_first_owner(const struct channels *channels, enum channel_kind kind,
+                           struct resp_slice name) {
+    const struct channel *channel = find(channels, kind, name);
+    return channel == NULL ? NULL : channel->first->listener->owner;
+}
+
 static size_t give_all(const struct channel *channel, const struct message *message,
                        const struct resp_slice *pattern,
                        void (*fn)(void *owner, const struct message *message,

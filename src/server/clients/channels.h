@@ -67,6 +67,18 @@ size_t channels_listeners(const struct channels *channels, enum channel_kind kin
 void channels_each(const struct channels *channels, enum channel_kind kind,
                    void (*fn)(void *arg, struct resp_slice name), void *arg);
 
+/* The same for the names that one listener is subscribed to, oldest first. */
+void channels_each_of(const struct listener *listener, enum channel_kind kind,
+                      void (*fn)(void *arg, struct resp_slice name), void *arg);
+
+/* The name that has had listeners longest; false: there is none. Borrowed while it has any. */
+bool channels_oldest(const struct channels *channels, enum channel_kind kind,
+                     struct resp_slice *out);
+
+/* The owner of the first listener to this name; NULL: it has none. */
+void *channels_first_owner(const struct channels *channels, enum channel_kind kind,
+                           struct resp_slice name);
+
 /* Calls `fn` (NULL: nothing) for each subscription that the message is for: first those to its
  * channel, then the patterns that match. `pattern` is NULL for the former. Returns how many there
  * are. `fn` must not change subscriptions. */

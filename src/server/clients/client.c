@@ -143,6 +143,9 @@ void client_free(struct client *client) {
         waiting->end_wait(waiting, WAIT_ENDS_GONE);
     }
     client_stop_listening(client);
+    if (client->clients->observed) {
+        client->clients->hooks->leave(client, true);
+    }
     leave_line(client);
     if (client->readable != NULL) {
         event_free(client->readable);

@@ -41,6 +41,7 @@ struct call;
 struct clients;
 struct event;
 struct tls;
+struct tracker;
 
 enum client_reply_mode { CLIENT_REPLY_ON, CLIENT_REPLY_OFF };
 
@@ -69,6 +70,14 @@ struct client {
     char *name, *lib_name, *lib_version; /* owned; NULL: none */
     const struct command *last_command;  /* for CLIENT LIST */
     uint64_t born_us, active_us;         /* monotonic */
+
+    /* CLIENT TRACKING and MONITOR. */
+    struct tracker *tracker; /* owned (tracking.h); NULL: it does not track */
+    size_t tracked_bytes;    /* in memory for its keys and prefixes */
+    bool caching_said;       /* CLIENT CACHING came right before the next command */
+    bool is_target;          /* some connection has named it with REDIRECT */
+    bool monitors;
+    struct client *next_monitor;
 
     /* Input. */
     struct buf in;

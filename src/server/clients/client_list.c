@@ -359,7 +359,7 @@ static void on_tick(evutil_socket_t fd, short what, void *arg) {
         uint64_t idle_us = now - client->active_us;
         client_check_output(client);
         if (timeout_us > 0 && idle_us > timeout_us && waits_for_peer(client) &&
-            !listening_is(client)) {
+            !listening_is(client) && !client->monitors) {
             log_line(clients->server->log, LOG_VERBOSE, "Closing idle client id=%llu addr=%s",
                      (unsigned long long)client->id, client->address);
             client->doomed = true;

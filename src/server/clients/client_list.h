@@ -22,9 +22,11 @@ struct call;
 struct client;
 struct command_table;
 struct event;
+struct observer_hooks;
 struct server;
 struct tls_context;
 struct topology;
+struct tracking;
 
 /* What `INFO commandstats` shows of one command. */
 struct command_stats {
@@ -77,11 +79,15 @@ struct clients {
     struct tickets tickets;
     struct listening listening;
     struct pause pause;
-    struct wait_lines waits; /* for elements of lists and sorted sets */
-    size_t blocked;          /* so many have found nothing yet */
-    size_t looks;            /* so many more may be looked at until the next tick */
-    struct event *look;      /* owned; NULL: nobody has waited yet. See blocking.h */
-    struct call *free_calls; /* a list through `next` */
+    bool observed;                      /* commands are watched: see observation.h */
+    const struct observer_hooks *hooks; /* NULL: they never were */
+    struct tracking *tracking;          /* owned; NULL: no connection tracks keys */
+    struct client *monitors;            /* a list through `next_monitor` */
+    struct wait_lines waits;            /* for elements of lists and sorted sets */
+    size_t blocked;                     /* so many have found nothing yet */
+    size_t looks;                       /* so many more may be looked at until the next tick */
+    struct event *look;                 /* owned; NULL: nobody has waited yet. See blocking.h */
+    struct call *free_calls;            /* a list through `next` */
     size_t free_call_count;
     struct call *first_ready, *last_ready; /* parked calls that may run now */
     bool running_ready;

@@ -7,6 +7,7 @@
 
 #include "server/clients/call.h"
 #include "server/clients/client_list.h"
+#include "server/clients/tracker.h"
 #include "server/clock.h"
 #include "server/config/config.h"
 #include "server/log.h"
@@ -24,6 +25,9 @@ void client_stop_listening(struct client *client) {
 
 void client_reset(struct client *client) {
     client_stop_listening(client);
+    if (client->clients->observed) {
+        client->clients->hooks->leave(client, false);
+    }
     client->proto = 2;
     client->authenticated = client->clients->server->config->requirepass[0] == '\0';
     resp_command_set_authenticated(&client->reader, client->authenticated);
@@ -87,8 +91,9 @@ size_t client_room_for_large(const struct client *client) {
 
 /* Which of the limits of client-output-buffer-limit is the connection's. */
 static const struct config_output_limit *output_limit(const struct client *client) {
+    bool pushed_to = ((size_t)client->monitors | channels_of(&client->listener)) != 0;
     return &client->clients->server->config
-                ->output_limits[listening_is(client) ? CLIENT_CLASS_PUBSUB : CLIENT_CLASS_NORMAL];
+                ->output_limits[pushed_to ? CLIENT_CLASS_PUBSUB : CLIENT_CLASS_NORMAL];
 }
 
 void client_check_output(struct client *client) {
@@ -137,7 +142,7 @@ uint64_t client_memory_bytes(const struct client *client) {
     return sizeof(*client) + buffer_bytes(&client->in) + buffer_bytes(&client->out) +
            buffer_bytes(&client->wrote) + client->held_bytes + client->kept_bytes +
            client->in_flight * sizeof(struct call) + buffer_bytes(&transaction->commands) +
-           buffer_bytes(&transaction->watches) + client->listener.bytes +
+           buffer_bytes(&transaction->watches) + client->listener.bytes + client->tracked_bytes +
            resp_command_bytes(&client->reader) + text_bytes(client->name) +
            text_bytes(client->lib_name) + text_bytes(client->lib_version);
 }
@@ -154,35 +159,59 @@ void client_forget_memory(struct client *client) {
     client->counted_bytes = 0;
 }
 
+/* The letters of CLIENT LIST, in Redis's order; N if none applies. */
+static void describe_flags(const struct client *client, char out[16]) {
+    const struct tracker *tracker = client->tracker;
+    bool waits = client->alone != NULL && client->alone->end_wait != NULL;
+    const struct {
+        char letter;
+        bool set;
+    } flags[] = {
+        {'O', client->monitors},
+        {'P', listening_is(client)},
+        {'x', client->transaction.open},
+        {'b', waits},
+        {'t', tracker != NULL},
+        {'R', tracker != NULL && tracker->options.redirect != 0 && tracker->target == NULL},
+        {'B', tracker != NULL && tracker->options.bcast},
+        {'e', client->no_evict}};
+    size_t len = 0;
+    for (size_t i = 0; i < sizeof flags / sizeof *flags; i++) {
+        if (flags[i].set) {
+            out[len++] = flags[i].letter;
+        }
+    }
+    if (len == 0) {
+        out[len++] = 'N';
+    }
+    out[len] = '\0';
+}
+
 enum rd_err client_describe(const struct client *client, struct buf *out) {
+    char flags[16];
+    describe_flags(client, flags);
     uint64_t now = clock_now().mono_us;
     const struct transaction *transaction = &client->transaction;
-    bool waits = client->alone != NULL && client->alone->end_wait != NULL;
     size_t multi_bytes = transaction->commands.cap + transaction->watches.cap;
     size_t argument_bytes = client->kept_bytes + resp_command_bytes(&client->reader);
     return buf_printf(
         out,
-        "id=%llu addr=%s laddr=%s fd=%d name=%s age=%llu idle=%llu flags=%s%s db=%u "
+        "id=%llu addr=%s laddr=%s fd=%d name=%s age=%llu idle=%llu flags=%s db=%u "
         "sub=%zu psub=%zu ssub=%zu multi=%d "
         "qbuf=%zu qbuf-free=%zu argv-mem=%zu multi-mem=%zu rbs=0 rbp=0 obl=%zu oll=0 "
         "omem=%zu tot-mem=%zu events=%s%s cmd=%s "
-        "user=default redir=-1 resp=%d lib-name=%s lib-ver=%s",
+        "user=default redir=%lld resp=%d lib-name=%s lib-ver=%s",
         (unsigned long long)client->id, client->address, client->local_address, client->fd,
         client->name == NULL ? "" : client->name,
         (unsigned long long)((now - client->born_us) / 1000000),
-        (unsigned long long)((now - client->active_us) / 1000000), listening_is(client) ? "P" : "",
-        waits                  ? "b"
-        : transaction->open    ? "x"
-        : client->no_evict     ? "e"
-        : listening_is(client) ? ""
-                               : "N",
-        client->database, client->listener.counts[CHANNEL_PLAIN],
-        client->listener.counts[CHANNEL_PATTERN], client->listener.counts[CHANNEL_SHARD],
-        transaction->open ? (int)transaction->count : -1, buf_len(&client->in),
-        client->in.cap - buf_len(&client->in), argument_bytes, multi_bytes, buf_len(&client->out),
-        client->out.cap, (size_t)client_memory_bytes(client), client->reading ? "r" : "",
-        client->writing ? "w" : "",
-        client->last_command == NULL ? "NULL" : client->last_command->name, client->proto,
+        (unsigned long long)((now - client->active_us) / 1000000), flags, client->database,
+        client->listener.counts[CHANNEL_PLAIN], client->listener.counts[CHANNEL_PATTERN],
+        client->listener.counts[CHANNEL_SHARD], transaction->open ? (int)transaction->count : -1,
+        buf_len(&client->in), client->in.cap - buf_len(&client->in), argument_bytes, multi_bytes,
+        buf_len(&client->out), client->out.cap, (size_t)client_memory_bytes(client),
+        client->reading ? "r" : "", client->writing ? "w" : "",
+        client->last_command == NULL ? "NULL" : client->last_command->name,
+        client->tracker == NULL ? -1 : (long long)client->tracker->options.redirect, client->proto,
         client->lib_name == NULL ? "" : client->lib_name,
         client->lib_version == NULL ? "" : client->lib_version);
 }

@@ -15,6 +15,7 @@ struct waiter {
     struct waiter *prev, *next;
     struct call *call;
     void (*begin)(struct call *call);
+    const enum hearing *hearing; /* it goes on when this is HEARING_ALL */
 };
 
 /* ---- who waits ------------------------------ */
@@ -31,9 +32,12 @@ static void free_waiter(void *state) {
     free(waiter);
 }
 
-enum call_progress delivery_await(struct call *call, void (*begin)(struct call *call)) {
+/* `hearing`: which of the two in struct listening it waits for. */
+static enum call_progress await(struct call *call, void (*begin)(struct call *call),
+                                enum hearing *hearing) {
     struct listening *listening = &call->clients->listening;
-    if (listening->hearing == HEARING_ALL) {
+    struct driver *driver = call_server(call)->driver;
+    if (*hearing == HEARING_ALL) {
         begin(call);
         return CALL_DONE;
     }
@@ -42,25 +46,34 @@ enum call_progress delivery_await(struct call *call, void (*begin)(struct call *
         free(waiter);
         return call_fail(call, RD_ENOMEM, NULL);
     }
-    *waiter = (struct waiter){.call = call, .begin = begin};
+    *waiter = (struct waiter){.call = call, .begin = begin, .hearing = hearing};
     DL_APPEND(listening->waiters, waiter);
     call->state = waiter;
     call->free_state = free_waiter;
     call->on_reply = on_reply;
-    if (listening->hearing == HEARING_NOTHING) {
-        listening->hearing = HEARING_SOON;
-        driver_listen(call_server(call)->driver, true);
+    if (*hearing == HEARING_NOTHING && hearing == &listening->hearing) {
+        driver_listen(driver, true);
+    } else if (*hearing == HEARING_NOTHING) {
+        driver_notice(driver, &(struct notice){.kind = NOTICE_TRACK});
     }
+    *hearing = HEARING_SOON;
     return CALL_WAITS;
+}
+
+enum call_progress delivery_await(struct call *call, void (*begin)(struct call *call)) {
+    return await(call, begin, &call->clients->listening.hearing);
+}
+
+enum call_progress delivery_await_changes(struct call *call, void (*begin)(struct call *call)) {
+    return await(call, begin, &call->clients->listening.changes);
 }
 
 void delivery_on_heard(void *clients) {
     struct listening *listening = &((struct clients *)clients)->listening;
-    if (listening->hearing != HEARING_SOON) {
-        return;
-    }
-    listening->hearing = HEARING_ALL;
-    while (listening->waiters != NULL) {
+    listening->hearing = listening->hearing == HEARING_SOON ? HEARING_ALL : listening->hearing;
+    listening->changes = listening->changes == HEARING_SOON ? HEARING_ALL : listening->changes;
+    /* One that is added meanwhile waits for the next time. */
+    while (listening->waiters != NULL && *listening->waiters->hearing == HEARING_ALL) {
         struct call *call = listening->waiters->call;
         void (*begin)(struct call * call) = listening->waiters->begin;
         call->free_state(call->state);

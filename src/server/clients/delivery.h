@@ -18,6 +18,9 @@ struct call;
  * By then the connection may have gone. Returns what the command's function is to return. */
 enum call_progress delivery_await(struct call *call, void (*begin)(struct call *call));
 
+/* The same, as soon as all nodes report the keys that change (tracking.h). */
+enum call_progress delivery_await_changes(struct call *call, void (*begin)(struct call *call));
+
 /* The node's EFF_HEARD and EFF_MESSAGE. `clients` is a struct clients, void for the driver's sake.
  */
 void delivery_on_heard(void *clients);

@@ -8,9 +8,16 @@
 
 void listening_ended(struct clients *clients) {
     struct listening *listening = &clients->listening;
+    if (listening->waiters != NULL) {
+        return; /* delivery.c looks again when they have begun */
+    }
     if (listening->hearing == HEARING_ALL && listening->channels.listeners == 0) {
         listening->hearing = HEARING_NOTHING;
         driver_listen(clients->server->driver, false);
+    }
+    if (listening->changes == HEARING_ALL && clients->tracking == NULL) {
+        listening->changes = HEARING_NOTHING;
+        driver_notice(clients->server->driver, &(struct notice){.kind = NOTICE_UNTRACK});
     }
 }
 

@@ -18,10 +18,11 @@ enum hearing { HEARING_NOTHING, HEARING_SOON, HEARING_ALL };
 struct listening {
     struct channels channels;
     enum hearing hearing;
+    enum hearing changes;   /* the same for the names of keys that change (tracking.h) */
     struct waiter *waiters; /* of delivery.c */
 };
 
-/* To be called when subscriptions have ended. */
+/* To be called when subscriptions have ended, or tracking has. */
 void listening_ended(struct clients *clients);
 
 /* True if the connection is subscribed to anything. */

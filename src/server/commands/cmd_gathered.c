@@ -4,10 +4,12 @@
 
 #include "replication/values/object.h"
 #include "server/clients/call.h"
+#include "server/clients/keyspace.h"
 #include "server/commands/cmd_multi.h"
 #include "server/commands/commands.h"
 #include "server/commands/gather.h"
 #include "server/config/config.h"
+#include "server/config/event_classes.h"
 #include "server/server.h"
 #include "server/values/lcs.h"
 #include "server/values/value.h"
@@ -72,6 +74,9 @@ static enum call_progress bitop_reply(struct call *call, uint32_t part,
     (void)part;
     if (reply->err != RD_OK) {
         return call_fail(call, reply->err, reply->text);
+    }
+    if (call->number == 0 && reply->existed) {
+        keyspace_announce(call, EVENTS_GENERIC, "del", call->argv[2]);
     }
     resp_write_int(call_reply(call), (int64_t)call->number);
     return CALL_DONE;

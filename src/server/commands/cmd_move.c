@@ -14,12 +14,14 @@
 #include "replication/values/lifetime.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
+#include "server/clients/keyspace.h"
 #include "server/commands/cmd_multi.h"
 #include "server/commands/commands.h"
 #include "server/commands/master_view.h"
 #include "server/commands/options.h"
 #include "server/commands/reading.h"
 #include "server/config/config.h"
+#include "server/config/event_classes.h"
 #include "server/driver.h"
 #include "server/server.h"
 #include "server/table/transaction.h"
@@ -77,6 +79,16 @@ static void free_move(void *arg) {
 static enum call_progress reply_number(struct call *call, int64_t number) {
     resp_write_int(call_reply(call), number);
     return CALL_DONE;
+}
+
+static enum call_progress succeed(struct call *call, const struct move *move) {
+    const struct resp_slice to = resp_slice_of(&move->to);
+    keyspace_announce(call, EVENTS_NEW, "new", to);
+    if (move->removes) {
+        keyspace_announce(call, EVENTS_GENERIC, "move_from", call->argv[1]);
+    }
+    keyspace_announce(call, EVENTS_GENERIC, move->removes ? "move_to" : "copy_to", to);
+    return reply_number(call, 1);
 }
 
 static enum call_progress submit(struct call *call, enum move_step step,
@@ -186,7 +198,7 @@ static enum call_progress after_write(struct call *call, const struct client_rep
                                 "stays where it is");
     }
     if (!move->removes) {
-        return reply_number(call, 1);
+        return succeed(call, move);
     }
     struct client_request request = {.op = CLIENT_WRITE,
                                      .with_context = true,
@@ -209,7 +221,7 @@ static enum call_progress on_step(struct call *call, uint32_t part, struct clien
     }
     return part == STEP_READ    ? after_read(call, reply)
            : part == STEP_WRITE ? after_write(call, reply)
-                                : reply_number(call, 1);
+                                : succeed(call, call->state);
 }
 
 static enum call_progress begin(struct call *call, const struct move *how, struct resp_slice to,
@@ -222,6 +234,7 @@ static enum call_progress begin(struct call *call, const struct move *how, struc
     call->state = move;
     call->free_state = free_move;
     call->on_reply = on_step;
+    call->observation.by_hand = true;
     enum rd_err err = key_names_elsewhere(to, database, &move->to);
     if (err == RD_EREFUSED) {
         return call_error(call, KEY_NAMES_RESERVED);

@@ -46,7 +46,8 @@ struct walk {
     enum kind type;
     bool exact;              /* pages are followed up by this very command */
     bool wrapped;            /* RANDOMKEY: it has gone on from the beginning */
-    uint16_t only_slot;      /* above database 0: all its keys lie there */
+    bool one_slot;           /* it is about `only_slot` alone, */
+    uint16_t only_slot;      /* as above database 0: all its keys lie there */
     bool hurries;            /* RANDOMKEY: out of a slot full of keys of other databases */
     bool passed_all;         /* the last page has brought no key */
     bool masters;            /* only keys of slots that this node is master of */
@@ -158,9 +159,9 @@ static enum rd_err walk_ask(struct call *call, const struct walk *walk) {
     struct client_request request = {.op = CLIENT_SCAN,
                                      .database = call->database,
                                      .cursor = walk->cursor > begin ? walk->cursor : begin,
-                                     .last_slot = call->database != 0 ? walk->only_slot
-                                                  : walk->masters     ? walk->last_slot
-                                                                      : SLOT_COUNT - 1,
+                                     .last_slot = walk->one_slot  ? walk->only_slot
+                                                  : walk->masters ? walk->last_slot
+                                                                  : SLOT_COUNT - 1,
                                      .count = missing < PAGE_KEYS ? (uint32_t)missing : PAGE_KEYS,
                                      .exact = walk->exact};
     if (walk->after_key != NULL) {
@@ -208,8 +209,11 @@ static enum call_progress walk_start(struct call *call, const struct walk *how) 
     call->state = walk;
     call->free_state = walk_free;
     call->on_reply = on_page;
-    walk->masters = master_view(call) != NULL;
-    walk->only_slot = call->database == 0 ? 0 : database_slot(call->database);
+    walk->masters = !walk->one_slot && master_view(call) != NULL;
+    if (call->database != 0) {
+        walk->one_slot = true;
+        walk->only_slot = database_slot(call->database);
+    }
     return walk_go_on(call, walk);
 }
 
@@ -217,7 +221,8 @@ static void write_found(struct call *call, const struct walk *walk) {
     struct resp_writer *w = call_reply(call);
     struct resp_slice key;
     resp_write_array(w, walk->found_count);
-    for (size_t at = 0; client_reply_next_key(&walk->found, &at, &key);) {
+    for (size_t at = 0, i = 0;
+         i < walk->found_count && client_reply_next_key(&walk->found, &at, &key); i++) {
         resp_write_bulk(w, key.data, key.len);
     }
 }
@@ -315,6 +320,38 @@ enum call_progress cmd_keys(struct call *call) {
         return call_fail(call, RD_ENOMEM, NULL);
     }
     walk.pattern = call->argv[1];
+    return walk_start(call, &walk);
+}
+
+/* ---- CLUSTER GETKEYSINSLOT ------------------------------------------------------------------- */
+
+static bool slot_has_enough(struct walk *walk) {
+    return walk->cursor == 0 || walk->looked >= walk->wanted;
+}
+
+static enum call_progress slot_finish(struct call *call, struct walk *walk) {
+    walk->found_count = walk->found_count < walk->wanted ? walk->found_count : walk->wanted;
+    return keys_finish(call, walk);
+}
+
+enum call_progress cmd_cluster_getkeysinslot(struct call *call) {
+    int64_t slot = 0, count = 0;
+    if (!call_arg_i64(call, 2, &slot) || !call_arg_i64(call, 3, &count)) {
+        return CALL_DONE;
+    }
+    if (slot < 0 || slot >= SLOT_COUNT || count < 0) {
+        return call_error(call, "ERR Invalid slot or number of keys");
+    }
+    if (count == 0 || (call->database != 0 && database_slot(call->database) != slot)) {
+        resp_write_array(call_reply(call), 0);
+        return CALL_DONE;
+    }
+    const struct walk walk = {.wanted = (uint64_t)count,
+                              .exact = true,
+                              .one_slot = true,
+                              .only_slot = (uint16_t)slot,
+                              .is_enough = slot_has_enough,
+                              .finish = slot_finish};
     return walk_start(call, &walk);
 }
 
@@ -472,6 +509,7 @@ static enum call_progress flush_conclude(struct call *call, const struct flush *
     if (flush->open > 0) {
         return CALL_WAITS;
     }
+    driver_notice(call_server(call)->driver, &(struct notice){.kind = NOTICE_ALL_CHANGED});
     if (flush->err == RD_OK) {
         return call_ok(call);
     }

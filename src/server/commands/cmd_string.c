@@ -104,7 +104,7 @@ static enum call_progress write_plain(struct call *call, const struct resp_slice
 
 enum call_progress cmd_set(struct call *call) {
     uint64_t expires_ms = 0;
-    if (value_set_reads(call->argv, call->argc)) {
+    if (((unsigned)value_set_reads(call->argv, call->argc) | call->observation.reads_first) != 0) {
         return cmd_value_change(call);
     }
     return parse_set(call, &expires_ms) ? write_plain(call, &call->argv[2], expires_ms) : CALL_DONE;
@@ -113,6 +113,9 @@ enum call_progress cmd_set(struct call *call) {
 enum call_progress cmd_setex(struct call *call) {
     struct expiry_option expiry = {.at = 2, .seconds = call->row->name[0] != 'p', .relative = true};
     uint64_t expires_ms = 0;
+    if (call->observation.reads_first) {
+        return cmd_value_change(call);
+    }
     return expiry_resolve(call, &expiry, &expires_ms)
                ? write_plain(call, &call->argv[3], expires_ms)
                : CALL_DONE;

@@ -6,6 +6,9 @@
 #include "replication/values/lifetime.h"
 #include "replication/values/object.h"
 #include "server/clients/call.h"
+#include "server/clients/client_list.h"
+#include "server/clients/keyspace.h"
+#include "server/clients/tracking.h"
 #include "server/commands/commands.h"
 #include "server/commands/options.h"
 #include "server/commands/reading.h"
@@ -13,6 +16,7 @@
 #include "server/driver.h"
 #include "server/server.h"
 #include "server/table/command_table.h"
+#include "server/table/key_events.h"
 #include "server/table/value_compute.h"
 #include "server/values/values.h"
 
@@ -74,6 +78,11 @@ static enum call_progress read_reply(struct call *call, uint32_t part, struct cl
         op.expires_ms = string ? winner->expires_ms : lifetime_of_key(&reply->object, op.now_ms);
         op.written_ms = hlc_wall_ms(winner->stamp);
     }
+    if (call->observation.begun && call->clients->tracking != NULL) {
+        tracking_field_expires(
+            call->clients, call->argv[call->row->first_key],
+            key_events_field_expiry(call->row, call->argv, call->argc, &elements));
+    }
     enum call_progress progress = cmd_value_run(call, &op);
     elements_free(&elements);
     return progress;
@@ -93,7 +102,7 @@ static enum call_progress submit(struct call *call, struct client_request *reque
     const struct resp_slice *key = &call->argv[call->row->first_key];
     request->key = key->data;
     request->key_len = key->len;
-    enum rd_err err = call_submit(call, 0, request);
+    enum rd_err err = (request->op == CLIENT_RMW ? keyspace_submit : call_submit)(call, 0, request);
     return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
 }
 

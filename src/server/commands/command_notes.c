@@ -54,6 +54,8 @@ static const struct command_note notes[] = {
     {"client|pause", "The clients of other nodes go on, and so do commands that have begun. "
                      "`CLIENT PAUSE` and `CLIENT UNPAUSE` themselves never wait. `WRITE` holds up "
                      "every `EXEC`, whatever it does."},
+    {"client|tracking", "Covers writes at all nodes. A key may be invalidated more than once: see "
+                        "[Client-side caching](notifications.md#client-side-caching)."},
     {"cluster|countkeysinslot", "Counts what the node that is asked holds as a replica" BY_MASTER},
     {"cluster|nodes", "Every node is a master: of the slots whose first healthy home it is. Epochs "
                       "only number the members."},
@@ -112,10 +114,13 @@ static const struct command_note notes[] = {
              " In the order of slots. " LONG_PATTERN},
     {"lmove", ONE_SLOT " " BOTH_SIDES},
     {"lmpop", ONE_SLOT " " BOTH_SIDES},
+    {"lolwut", "There is no picture."},
     {"lpop", BOTH_SIDES},
     {"memory|usage", "An estimate of what the key takes in memory on each replica: other numbers. "
                      "`SAMPLES` means nothing for strings."},
     {"mget", EACH_ON_ITS_OWN " The values may have 512 MB together."},
+    {"monitor",
+     "Shows the clients of the node that is asked, and not the commands that scripts call."},
     {"move", "Writes the key to the other database, then removes what was read of it here: not one "
              "atomic step, and not part of transactions. It is never in neither."},
     {"mset", EACH_ON_ITS_OWN " " ONE_STEP},
@@ -250,19 +255,17 @@ static const struct command_absence absences[] = {
     {"Changing the cluster, Redis's way",
      "cluster|addslots cluster|addslotsrange cluster|bumpepoch cluster|count-failure-reports "
      "cluster|delslots cluster|delslotsrange cluster|failover cluster|flushslots cluster|forget "
-     "cluster|getkeysinslot cluster|links cluster|meet cluster|myshardid cluster|replicas "
+     "cluster|links cluster|meet cluster|myshardid cluster|replicas "
      "cluster|replicate cluster|reset cluster|saveconfig cluster|set-config-epoch cluster|setslot "
      "cluster|slaves migrate restore-asking",
      "Slots follow from the members, by consistent hashing; nobody assigns them. `DYNCLUSTER` "
      "shows the cluster, and has nodes join, leave and replace dead ones."},
-    {"Connections", "client|caching client|getredir client|tracking client|trackinginfo",
-     "There is no client-side caching so far."},
     {"Users",
      "acl acl|cat acl|deluser acl|dryrun acl|genpass acl|getuser acl|help acl|list acl|load "
      "acl|log acl|save acl|setuser acl|users acl|whoami",
      "There is one user, `default`, with the password `requirepass`."},
     {"Looking inside",
-     "debug lolwut module module|help module|list module|load module|loadex module|unload monitor",
+     "debug module module|help module|list module|load module|loadex module|unload",
      "Not yet, or without a meaning here: there are no modules."},
 };
 

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "replication/values/object.h"
+#include "server/clients/keyspace.h"
 #include "server/commands/reading.h"
 #include "server/config/config.h"
 #include "server/server.h"
@@ -155,6 +156,9 @@ static enum call_progress on_reply(struct call *call, uint32_t part, struct clie
     if (reply->err == RD_OK) {
         state->plan->answer(call, part, reply, &state->number, state->values);
         weigh(call, state, part);
+        if (call->observation.announces) {
+            keyspace_gathered(call, *key_at(call, part), reply);
+        }
     } else if (state->err == RD_OK) {
         state->err = reply->err;
         memcpy(state->text, reply->text, sizeof(state->text));

@@ -23,6 +23,7 @@
 #include "server/allocator.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
+#include "server/clients/tracking.h"
 #include "server/clock.h"
 #include "server/config/config.h"
 #include "server/driver.h"
@@ -79,12 +80,12 @@ static enum rd_err info_clients(struct server *server, struct buf *out) {
     return buf_printf(out,
                       "connected_clients:%zu\r\ncluster_connections:%llu\r\nmaxclients:%lld\r\n"
                       "client_recent_max_input_buffer:%zu\r\nclient_recent_max_output_buffer:%"
-                      "zu\r\nblocked_clients:%zu\r\ntracking_clients:0\r\npubsub_clients:%zu\r\n"
+                      "zu\r\nblocked_clients:%zu\r\ntracking_clients:%zu\r\npubsub_clients:%zu\r\n"
                       "clients_in_timeout_table:0\r\n"
                       "requests_in_flight:%zu\r\nrequests_window:%u\r\n",
                       clients->count, ULL(driver.links), (long long)server->config->maxclients,
-                      input, output, clients->blocked, listening_clients(clients),
-                      clients->tickets.open, clients->pace.window);
+                      input, output, clients->blocked, tracking_count(clients).clients,
+                      listening_clients(clients), clients->tickets.open, clients->pace.window);
 }
 
 /* A size as people read it. */
@@ -227,6 +228,7 @@ static void rates(const struct clients *clients, double *commands, double *input
 static enum rd_err info_stats(struct server *server, struct buf *out) {
     const struct server_counters *c = &server->counters;
     const struct channels *channels = &server->clients->listening.channels;
+    const struct tracking_counts tracked = tracking_count(server->clients);
     double commands, input, output;
     struct node_stats node;
     struct driver_stats driver = {0};
@@ -249,7 +251,8 @@ static enum rd_err info_stats(struct server *server, struct buf *out) {
         "client_output_buffer_limit_disconnections:%llu\r\nlatest_fork_usec:0\r\ntotal_forks:0\r\n"
         "sync_full:0\r\nsync_partial_ok:0\r\nsync_partial_err:0\r\nmigrate_cached_sockets:0\r\n"
         "slave_expires_tracked_keys:0\r\nexpired_stale_perc:0.00\r\n"
-        "expired_time_cap_reached_count:0\r\nevicted_clients:%llu\r\ntracking_total_keys:0\r\n"
+        "expired_time_cap_reached_count:0\r\nevicted_clients:%llu\r\ntracking_total_keys:%zu\r\n"
+        "tracking_total_items:%zu\r\ntracking_total_prefixes:%zu\r\n"
         "unexpected_error_replies:0\r\ntotal_net_repl_input_bytes:%llu\r\n"
         "total_net_repl_output_bytes:%llu\r\n",
         ULL(c->connections_received), ULL(c->commands_processed), commands, ULL(c->input_bytes),
@@ -257,7 +260,8 @@ static enum rd_err info_stats(struct server *server, struct buf *out) {
         ULL(c->keyspace_hits), ULL(c->keyspace_misses), channels_count(channels, CHANNEL_PLAIN),
         channels_count(channels, CHANNEL_PATTERN), channels_count(channels, CHANNEL_SHARD),
         ULL(c->errors_replied), ULL(c->query_limit_disconnects), ULL(c->output_limit_disconnects),
-        ULL(server->clients->evicted_count), ULL(driver.bytes_in), ULL(driver.bytes_out));
+        ULL(server->clients->evicted_count), tracked.keys, tracked.items, tracked.prefixes,
+        ULL(driver.bytes_in), ULL(driver.bytes_out));
 }
 
 /* What members that are away have missed is kept for them as hints: that is the backlog. */

@@ -9,6 +9,7 @@ void reading_count(struct call *call, bool found) {
     struct server_counters *counters = &call_server(call)->counters;
     counters->keyspace_hits += found;
     counters->keyspace_misses += !found;
+    call->observation.missed = !found;
 }
 
 const struct sibling *reading_winner(struct call *call, const struct client_reply *reply) {

@@ -3,6 +3,7 @@
 
 #include "replication/core/client_op.h"
 #include "server/clients/call.h"
+#include "server/clients/keyspace.h"
 #include "server/table/transaction.h"
 
 enum rd_err slot_submit(struct call *call, uint32_t part, const struct transaction_keys *keys,
@@ -20,7 +21,7 @@ enum rd_err slot_submit(struct call *call, uint32_t part, const struct transacti
         request->key_len = keys->items[0].len;
         request->others = resp_slice_of(&others);
         call->number = keys->writes;
-        err = call_submit(call, part, request);
+        err = keyspace_submit(call, part, request);
     }
     buf_free(&others);
     return err;

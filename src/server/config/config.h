@@ -76,6 +76,8 @@ struct config {
     char *pidfile;                      /* "": none */
     int64_t slowlog_log_slower_than_us; /* -1: off */
     int64_t slowlog_max_len;
+    int64_t notify_keyspace_events;       /* bits of enum event_class */
+    int64_t tracking_table_max_keys;      /* 0: no limit */
     int64_t latency_monitor_threshold_ms; /* 0: off */
     int enable_debug_command;             /* enum config_debug */
 

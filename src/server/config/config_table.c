@@ -124,6 +124,14 @@ static const struct config_directive directives[] = {
      "Milliseconds from which on a command, or a commit of the store, is noted as a spike "
      "(LATENCY\n"
      "LATEST, LATENCY HISTORY, LATENCY DOCTOR); 0: none is."},
+    {"notify-keyspace-events", CONFIG_EVENTS, CONFIG_MUTABLE, AT(notify_keyspace_events), "", 0, 0,
+     NULL, NULL,
+     "Which keyspace notifications are published, in Redis's letters, such as Ex or KEA; empty:\n"
+     "none. Give all nodes the same value. CONFIG SET at any node changes it on all of them."},
+    {"tracking-table-max-keys", CONFIG_INT, CONFIG_MUTABLE, AT(tracking_table_max_keys), "1000000",
+     0, INT64_MAX, NULL, NULL,
+     "How many keys this node remembers for clients that cache them (CLIENT TRACKING). Beyond\n"
+     "that the oldest are invalidated; 0: no limit."},
     {"enable-debug-command", CONFIG_CHOICE, CONFIG_AT_START, AT(enable_debug_command), "no", 0, 0,
      debug_choices, NULL,
      "yes, no, or local (clients of this machine): whether DEBUG is served. Without\n"
@@ -260,7 +268,6 @@ static const struct config_stranger strangers[] = {
      "nothing is evicted; keys live on disk, cache-size bounds the memory for them"},
     {"maxmemory-policy", STRANGER_IGNORED, NULL, "noeviction", NULL},
     {"cluster-enabled", STRANGER_IGNORED, NULL, "yes", NULL},
-    {"notify-keyspace-events", STRANGER_ONLY, "", "", "there are no keyspace events"},
     {"unixsocket", STRANGER_ONLY, "", NULL,
      "there are no Unix sockets; clients would not find the server"},
 
@@ -357,7 +364,6 @@ static const struct config_stranger strangers[] = {
     {"stream-*", STRANGER_IGNORED, NULL, NULL, NULL},
     {"supervised", STRANGER_IGNORED, NULL, NULL, NULL},
     {"syslog-*", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"tracking-table-max-keys", STRANGER_IGNORED, NULL, NULL, NULL},
     {"unixsocketperm", STRANGER_IGNORED, NULL, NULL, NULL},
     {"zset-max-*", STRANGER_IGNORED, NULL, NULL, NULL},
 };

@@ -13,6 +13,7 @@ enum config_type {
     CONFIG_BYTES,        /* uint64_t, min..max, memory units; min < 0: or int64_t, "5%" as -5 */
     CONFIG_TEXT,         /* char *, min..max bytes */
     CONFIG_CHOICE,       /* int, one of `choices` */
+    CONFIG_EVENTS,       /* int64_t, bits of enum event_class */
     CONFIG_ADDRESSES,    /* struct config_words: what a listener takes */
     CONFIG_SEEDS,        /* seeds and seed_count */
     CONFIG_OUTPUT_LIMITS /* output_limits */

@@ -11,6 +11,7 @@
 
 #include "base/text.h"
 #include "resp/words.h"
+#include "server/config/event_classes.h"
 
 typedef enum rd_err setter(struct config *config, const struct config_directive *d,
                            const struct resp_slice *words, size_t count,
@@ -156,6 +157,15 @@ static enum rd_err set_choice(struct config *config, const struct config_directi
     return RD_ECONF;
 }
 
+static enum rd_err set_events(struct config *config, const struct config_directive *d,
+                              const struct resp_slice *words, size_t count,
+                              char reason[CONFIG_REASON_BYTES]) {
+    (void)count;
+    return event_classes_parse(*words, place(config, d))
+               ? RD_OK
+               : refuse(reason, "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.");
+}
+
 static void words_free(struct config_words *words) {
     for (size_t i = 0; i < words->count; i++) {
         free(words->items[i]);
@@ -296,6 +306,7 @@ enum rd_err config_value_set(struct config *config, const struct config_directiv
         [CONFIG_BYTES] = set_bytes,   [CONFIG_TEXT] = set_text,
         [CONFIG_CHOICE] = set_choice, [CONFIG_ADDRESSES] = set_addresses,
         [CONFIG_SEEDS] = set_seeds,   [CONFIG_OUTPUT_LIMITS] = set_output_limits,
+        [CONFIG_EVENTS] = set_events,
     };
     if (takes_many(d->type) ? count == 0 : count != 1) {
         return refuse(reason, "wrong number of arguments");
@@ -377,6 +388,8 @@ enum rd_err config_value_show(const struct config *config, const struct config_d
         return buf_printf(out, "%s", *(char *const *)value);
     case CONFIG_CHOICE:
         return show_choice(d, *(const int *)value, out);
+    case CONFIG_EVENTS:
+        return event_classes_show(*(const int64_t *)value, out);
     case CONFIG_ADDRESSES:
         return show_words(value, out);
     case CONFIG_SEEDS:

@@ -21,6 +21,7 @@
 #include "server/allocator.h"
 #include "server/clients/client_list.h"
 #include "server/clients/delivery.h"
+#include "server/clients/observers.h"
 #include "server/clock.h"
 #include "server/commands/blocking.h"
 #include "server/commands/command_rows.h"
@@ -280,6 +281,7 @@ static enum rd_err make_driver(struct server *server, const struct config *confi
             .on_heard = delivery_on_heard,
             .on_message = delivery_on_message,
             .on_filled = blocking_on_filled,
+            .on_notice = observers_on_notice,
             .before_sleep = before_sleep,
             .arg = server->clients,
         };

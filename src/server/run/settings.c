@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "replication/node.h"
+#include "server/clients/observers.h"
 #include "server/config/doors.h"
 #include "server/config/peer_secrets.h"
 #include "server/config/setup.h"
@@ -89,6 +90,17 @@ static void take_secrets(struct server *server) {
     take_protection(server);
 }
 
+static void give_event_classes(struct server *server, enum notice_kind kind) {
+    const struct notice notice = {.kind = kind,
+                                  .classes = (uint64_t)server->config->notify_keyspace_events};
+    driver_notice(server->driver, &notice);
+    observers_update(server->clients);
+}
+
+static void take_event_classes(struct server *server) {
+    give_event_classes(server, NOTICE_CLASSES);
+}
+
 /* In the order in which they are taken: those that may refuse come first. Rows of one function
  * stand together, so that it is called once. */
 static const struct {
@@ -114,6 +126,7 @@ static const struct {
     {"handoff-rate", NULL, take_handoff},
     {"tombstone-grace", NULL, take_grace},
     {"loglevel", NULL, take_loglevel},
+    {"notify-keyspace-events", NULL, take_event_classes},
     {"requirepass", NULL, take_secrets},
     {"cluster-secret", NULL, take_secrets},
     {"cluster-secret-previous", NULL, take_secrets},
@@ -197,6 +210,7 @@ static void on_undo(void *arg, const char *const *names, size_t count) {
 
 void settings_follow(struct server *server) {
     tell_doors(server, false); /* the start has said them */
+    give_event_classes(server, NOTICE_OWN_CLASSES);
     server->config->on_change = on_change;
     server->config->on_undo = on_undo;
     server->config->on_change_arg = server;

@@ -6,6 +6,8 @@
 #include "replication/values/bytes.h"
 #include "replication/values/database.h"
 #include "server/table/command_table.h"
+#include "server/table/key_events.h"
+#include "server/table/single_events.h"
 #include "server/table/transaction_script.h"
 #include "server/table/value_compute.h"
 #include "server/values/collection_values.h"
@@ -129,7 +131,7 @@ static enum rd_err apply_to_all(struct run *run, const struct command *row,
     return err != RD_OK ? err : buf_append(run->reply, buf_data(&run->one), buf_len(&run->one));
 }
 
-static enum rd_err run_command(struct run *run, const struct resp_slice *argv, size_t argc) {
+static enum rd_err run_unwatched(struct run *run, const struct resp_slice *argv, size_t argc) {
     const struct command *parent;
     const struct command *row = command_resolve(run->tools->commands, argv, argc, &parent);
     if (row == NULL || row->value == NULL || !command_arity_ok(row, argc)) {
@@ -153,6 +155,34 @@ static enum rd_err run_command(struct run *run, const struct resp_slice *argv, s
     }
     enum rd_err err = apply(run, row, argv, argc, place);
     return err != RD_OK ? err : buf_append(run->reply, buf_data(&run->one), buf_len(&run->one));
+}
+
+static const struct rmw_place *find_watched(void *run, const struct resp_slice *key) {
+    return find_place(run, key);
+}
+
+static enum rd_err run_command(struct run *run, const struct resp_slice *argv, size_t argc) {
+    const struct command *parent;
+    const struct command *row =
+        run->events == NULL ? NULL : command_resolve(run->tools->commands, argv, argc, &parent);
+    if (row == NULL || !command_arity_ok(row, argc)) {
+        return run_unwatched(run, argv, argc);
+    }
+    struct key_watch watch = {.commands = run->tools->commands,
+                              .row = row,
+                              .argv = argv,
+                              .argc = argc,
+                              .find = find_watched,
+                              .arg = run};
+    struct resp_slice reply = {0};
+    size_t before = buf_len(run->reply);
+    key_watch_begin(&watch);
+    enum rd_err err = run_unwatched(run, argv, argc);
+    if (err == RD_OK && buf_len(run->reply) > before) {
+        reply = (struct resp_slice){buf_data(run->reply) + before, buf_len(run->reply) - before};
+    }
+    key_watch_end(&watch, reply, run->events);
+    return err;
 }
 
 static enum rd_err take_count(struct run *run, uint64_t *out) {
@@ -365,6 +395,9 @@ static enum rd_err run_scripts(struct run *run, const struct rmw_input *in,
         for (size_t i = 0; i < in->place_count; i++) {
             in->places[i].changed = false;
         }
+        if (run->events != NULL) {
+            buf_truncate(run->events, 0);
+        }
     }
     if (err == RD_OK || scripted.stop != SCRIPTED_GOES_ON) {
         err = scripted_answer(run, &out->reply);
@@ -373,15 +406,19 @@ static enum rd_err run_scripts(struct run *run, const struct rmw_input *in,
     return err;
 }
 
-enum rd_err transaction_run(const struct transaction_tools *tools, const struct rmw_input *in,
-                            struct rmw_output *out) {
+static enum rd_err run_order(const struct transaction_tools *tools, const struct rmw_input *in,
+                             struct rmw_output *out, struct buf *events) {
     const struct blob *order = in->order;
-    unsigned first = order->len == 0 ? 0 : order->bytes[0], mark = first & ~3u, proto = first & 3u;
+    unsigned first = order->len == 0 ? 0 : order->bytes[0] & ~KEY_EVENTS_WANTED;
+    unsigned mark = first & ~3u, proto = first & 3u;
     if (proto < 2 || (mark != TRANSACTION_MARK && mark != TRANSACTION_SCRIPTED_MARK)) {
-        return in->places == NULL ? value_compute(tools->commands, tools->max_bytes, in, out)
-                                  : RD_EREFUSED;
+        return in->places != NULL ? RD_EREFUSED
+               : events != NULL
+                   ? single_events_compute(tools->commands, tools->max_bytes, in, out, events)
+                   : value_compute(tools->commands, tools->max_bytes, in, out);
     }
     struct run run = {.tools = tools,
+                      .events = events,
                       .now_ms = in->now_ms,
                       .places = in->places,
                       .count = in->place_count,
@@ -393,6 +430,20 @@ enum rd_err transaction_run(const struct transaction_tools *tools, const struct 
                       : in->places != NULL              ? run_all(&run)
                                                         : run_on_one(&run, in, out);
     buf_free(&run.one);
+    return err;
+}
+
+enum rd_err transaction_run(const struct transaction_tools *tools, const struct rmw_input *in,
+                            struct rmw_output *out) {
+    if (in->order->len == 0 || (in->order->bytes[0] & KEY_EVENTS_WANTED) == 0) {
+        return run_order(tools, in, out, NULL);
+    }
+    struct buf events = {0};
+    enum rd_err err = run_order(tools, in, out, &events);
+    if (err == RD_OK) {
+        err = key_events_attach(&out->reply, &events);
+    }
+    buf_free(&events);
     return err;
 }
 

@@ -46,6 +46,7 @@ struct run {
     struct buf one;    /* the reply of a function on one key */
     struct buf *reply; /* of the transaction */
     struct scripted *scripted;
+    struct buf *events; /* of its commands (key_events.h); NULL: they are not wanted */
 
     /* Carries out a command and appends its reply: for scripts. Errors: RD_ENOMEM; RD_EREFUSED: it
      * is not understood here; RD_ETOOLARGE: it is too much work. */

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "server/table/command_table.h"
+#include "server/table/key_events.h"
 #include "server/values/value_kind.h"
 #include "server/values/values.h"
 
@@ -19,7 +20,8 @@ enum rd_err value_compute(const struct command_table *commands, uint64_t max_byt
     struct resp_slice *argv;
     size_t argc, at = 1;
     const struct resp_slice order = {in->order->bytes, in->order->len};
-    if (order.len == 0 || (order.data[0] != 2 && order.data[0] != 3)) {
+    int proto = order.len == 0 ? 0 : order.data[0] & ~KEY_EVENTS_WANTED;
+    if (proto != 2 && proto != 3) {
         return RD_EREFUSED;
     }
     enum rd_err err = value_take_args(order, &at, &argv, &argc);
@@ -41,7 +43,7 @@ enum rd_err value_compute(const struct command_table *commands, uint64_t max_byt
                           .elements = in->elements,
                           .seed = in->elements != NULL ? in->elements->unique : 0,
                           .expires_ms = in->expires_ms};
-    err = value_run(command_value(row, in->elements), &op, order.data[0], &out->reply);
+    err = value_run(command_value(row, in->elements), &op, proto, &out->reply);
     value_note_elements(&op);
     free(argv);
     if (err == RD_OK) {

@@ -1,0 +1,94 @@
+/* The subcommands of CLIENT, and MONITOR and LOLWUT, as data like those of command_rows.c, with the
+ * same invariants. */
+#include "server/commands/client_rows.h"
+
+#include "server/commands/collection_rows.h"
+#include "server/commands/commands.h"
+#include "server/commands/row_words.h"
+
+const struct command client_subcommands[CLIENT_SUBCOMMANDS] = {
+    {"client|caching", cmd_client_caching, 3, .flags = ALWAYS, .acl = CONNECTION,
+     .group = "connection", .since = "6.0.0", .complexity = "O(1)",
+     .summary = "With OPTIN or OPTOUT: says whether the keys of the next command are tracked.",
+     .syntax = "<mode: YES|NO>"},
+    {"client|getname", cmd_client_getname, 2, .flags = ALWAYS | AT_ONCE, .acl = CONNECTION,
+     .group = "connection", .since = "2.6.9", .complexity = "O(1)",
+     .summary = "Shows the name of this connection."},
+    {"client|getredir", cmd_client_getredir, 2, .flags = ALWAYS, .acl = CONNECTION,
+     .group = "connection", .since = "6.0.0", .complexity = "O(1)",
+     .summary =
+         "Shows the connection that gets the invalidations of this one; 0: itself; -1: none."},
+    {"client|help", cmd_client_help, 2, .flags = ANYTIME | AT_ONCE, .acl = CONNECTION,
+     .group = "connection", .since = "5.0.0", HELP_TEXT},
+    {"client|id", cmd_client_id, 2, .flags = ALWAYS | AT_ONCE, .acl = CONNECTION,
+     .group = "connection", .since = "5.0.0", .complexity = "O(1)",
+     .summary = "Shows the number of this connection, never used twice by one server process."},
+    {"client|info", cmd_client_info, 2, .flags = ALWAYS | AT_ONCE, .acl = CONNECTION,
+     .group = "connection", .since = "6.2.0", .complexity = "O(1)",
+     .summary = "Describes this connection in one line.", .tips = "nondeterministic_output"},
+    {"client|kill", cmd_client_kill, -3, .flags = ADMIN, .acl = CONNECTION, .group = "connection",
+     .since = "2.4.0", .complexity = "O(N) where N is the number of connections",
+     .summary = "Closes the connection with this address, or all that pass all filters.",
+     .syntax = "[address] [ID client-id] [TYPE <client-type: NORMAL|MASTER|REPLICA|PUBSUB>] [USER "
+               "username] [ADDR address] [LADDR address] [SKIPME <skipme: YES|NO>]"},
+    {"client|list", cmd_client_list, -2, .flags = ADMIN, .acl = CONNECTION, .group = "connection",
+     .since = "2.4.0", .complexity = "O(N) where N is the number of connections",
+     .summary = "Describes every connection, one per line.",
+     .syntax = "[TYPE <client-type: NORMAL|MASTER|REPLICA|PUBSUB>] [ID client-id...]",
+     .tips = "nondeterministic_output"},
+    {"client|no-evict", cmd_client_no_evict, 3, .flags = ADMIN, .acl = CONNECTION,
+     .group = "connection", .since = "7.0.0", .complexity = "O(1)",
+     .summary = "Keeps this connection when maxmemory-clients has others closed.",
+     .syntax = "<enabled: ON|OFF>"},
+    {"client|no-touch", cmd_client_no_touch, 3, .flags = ALWAYS, .acl = CONNECTION,
+     .group = "connection", .since = "7.2.0", .complexity = "O(1)",
+     .summary = "Accepted, without effect: keys have no time of last access.",
+     .syntax = "<enabled: ON|OFF>"},
+    {"client|pause", cmd_client_pause, -3, .flags = ADMIN, .acl = CONNECTION, .group = "connection",
+     .since = "3.0.0", .complexity = "O(1)",
+     .summary = "Has commands of this node's clients wait for some milliseconds.",
+     .syntax = "timeout [mode: WRITE|ALL]"},
+    {"client|reply", cmd_client_reply, 3, .flags = ALWAYS | AT_ONCE, .acl = CONNECTION,
+     .group = "connection", .since = "3.2.0", .complexity = "O(1)",
+     .summary = "Turns the replies to this connection on or off.",
+     .syntax = "<action: ON|OFF|SKIP>"},
+    {"client|setinfo", cmd_client_setinfo, 4, .flags = ALWAYS | AT_ONCE, .acl = CONNECTION,
+     .group = "connection", .since = "7.2.0", .complexity = "O(1)",
+     .summary = "Notes the name or version of the client library.",
+     .syntax = "<attr: LIB-NAME libname|LIB-VER libver>"},
+    {"client|setname", cmd_client_setname, 3, .flags = ALWAYS | AT_ONCE, .acl = CONNECTION,
+     .group = "connection", .since = "2.6.9", .complexity = "O(1)",
+     .summary = "Gives this connection a name.", .syntax = "connection-name"},
+    {"client|tracking", cmd_client_tracking, -3, .flags = ALWAYS, .acl = CONNECTION,
+     .group = "connection", .since = "6.0.0", .complexity = "O(1)",
+     .summary =
+         "Has this connection told when keys that it has read, or keys with some prefixes, change.",
+     .syntax = "<status: ON|OFF> [REDIRECT client-id] [PREFIX prefix]... [BCAST] [OPTIN] [OPTOUT] "
+               "[NOLOOP]"},
+    {"client|trackinginfo", cmd_client_trackinginfo, 2, .flags = ALWAYS, .acl = CONNECTION,
+     .group = "connection", .since = "6.2.0", .complexity = "O(1)",
+     .summary = "Shows the options of CLIENT TRACKING on this connection."},
+    {"client|unblock", cmd_client_unblock, -3, .flags = ADMIN, .acl = CONNECTION,
+     .group = "connection", .since = "5.0.0",
+     .complexity = "O(N) where N is the number of "
+                   "connections",
+     .summary =
+         "Ends a command that waits on another connection, as if its time were up or with an "
+         "error; replies whether there was one.",
+     .syntax = "client-id [unblock-type: TIMEOUT|ERROR]"},
+    {"client|unpause", cmd_client_unpause, 2, .flags = ADMIN, .acl = CONNECTION,
+     .group = "connection", .since = "6.2.0",
+     .complexity = "O(N) where N is the number of commands that wait",
+     .summary = "Ends what CLIENT PAUSE has begun."},
+};
+
+static const struct command rows[] = {
+    {"lolwut", cmd_lolwut, -1, .flags = READS | FAST | AT_ONCE, .group = "server", .since = "5.0.0",
+     .complexity = "O(1)", .summary = "Shows the version of the server.",
+     .syntax = "[VERSION version]"},
+    {"monitor", cmd_monitor, 1, .flags = ADMIN, .group = "server", .since = "1.0.0",
+     .complexity = "O(1)", .summary = "Shows each command of this node's clients from now on."},
+};
+
+const struct command_table monitor_rows = {
+    .rows = rows, .count = COUNT(rows), .next = &collection_rows};

@@ -1,0 +1,12 @@
+/* The subcommands of CLIENT, and MONITOR and LOLWUT: parts of the table of all commands. */
+#ifndef RD_SERVER_COMMANDS_CLIENT_ROWS_H
+#define RD_SERVER_COMMANDS_CLIENT_ROWS_H
+
+#include "server/table/command_table.h"
+
+#define CLIENT_SUBCOMMANDS 18
+
+extern const struct command client_subcommands[CLIENT_SUBCOMMANDS];
+extern const struct command_table monitor_rows;
+
+#endif
