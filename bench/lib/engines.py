@@ -8,7 +8,7 @@ from servers import Bench, Group, ask, settle
 from speed import asker, fill, short
 
 SECONDS = 0.5  # of a measurement, at most: there are 16 questions, two sides and several rounds
-ROUNDS = 5  # at most
+ROUNDS = 3  # at most
 TARGET = 0.5  # of the other engine's requests per second, with few keys
 ENGINES = ("sqlite", "blocks")
 

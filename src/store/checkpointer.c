@@ -148,7 +148,7 @@ void checkpointer_leave(struct checkpointer *checkpointer, int pages, bool now) 
     self->writing = false;
     bool begins = self->asked_at == 0 && (now || pages >= self->next);
     if (begins) {
-        self->asked_at = pages;
+        self->asked_at = pages > 0 ? pages : 1; /* before the first commit they are not known */
     } else if (self->asked_at > 0 && pages - self->asked_at > self->limit) {
         self->holding = true; /* commits come faster than the disk takes them */
     }

@@ -371,7 +371,7 @@ enum rd_err sqlite_file_settle_log(const char *path, char reason[STORE_REASON_BY
         close(fd);
     }
     sqlite3_free(log);
-    return err == RD_EFULL ? RD_OK : err;
+    return err;
 }
 
 enum rd_err sqlite_file_open(const struct sqlite_file_spec *spec, enum sqlite_file_use use,
@@ -384,7 +384,7 @@ enum rd_err sqlite_file_open(const struct sqlite_file_spec *spec, enum sqlite_fi
     int flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX;
     flags |= use == SQLITE_FILE_SERVE ? SQLITE_OPEN_CREATE : 0;
     enum rd_err err = use == SQLITE_FILE_SERVE ? sqlite_file_settle_log(path, reason) : RD_OK;
-    if (err != RD_OK) {
+    if (err != RD_OK && err != RD_EFULL) {
         sqlite3_free(path);
         return err;
     }

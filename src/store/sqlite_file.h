@@ -86,7 +86,7 @@ enum rd_err sqlite_file_number(sqlite3 *db, const char *sql, sqlite3_int64 *out)
 /* SQLite's own check of pages and indexes. Writes a line for each problem; returns their number. */
 uint64_t sqlite_file_check(sqlite3 *db, FILE *report);
 
-/* Writes the write-ahead log of the database at `path` again and syncs it. Errors: RD_EIO,
+/* Writes the write-ahead log of the database at `path` again and syncs it. Errors: RD_EFULL, RD_EIO,
  * RD_ENOMEM. */
 enum rd_err sqlite_file_settle_log(const char *path, char reason[STORE_REASON_BYTES]);
 

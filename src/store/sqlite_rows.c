@@ -6,9 +6,12 @@
 #include <time.h>
 
 #include "base/hash.h"
+#include "replication/values/database.h"
 #include "replication/values/key_order.h"
 #include "store/disk.h"
 #include "store/sqlite_schema.h"
+
+static_assert(DATABASE_SCRIPTS == 16383 && KEY_PLACE_BITS == 49, "the views have these numbers");
 
 #define REST_KEPT_BYTES ((size_t)1 << 20)
 #define OPEN_WAIT_MS 3000 /* for a reader that is just recovering or removing the log */

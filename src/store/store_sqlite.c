@@ -27,6 +27,10 @@
 #define FIRST_FORMAT (SQLITE_FILE_ROWS_OFFSET + SQLITE_FILE_FORMAT) /* that of level 0 */
 #define BUSY_WAIT_MS 20 /* for a program that writes to the database, as none should */
 
+/* SQLite goes through its whole cache of pages after each commit that has split one. With 128 MB a
+ * new key took three times as long as with this; the system caches the file anyway. */
+#define PAGE_CACHE_BYTES ((uint64_t)4 << 20)
+
 struct store_sqlite {
     struct store store; /* first */
     int lock_fd;
@@ -415,21 +419,21 @@ static enum rd_err start_threads(struct store_sqlite *engine, const struct store
     return err;
 }
 
-/* Half of the cache is for objects, half for SQLite's pages. */
 static enum rd_err set_up(struct store_sqlite *engine, const struct store_conf *conf,
                           char *reason) {
     sqlite3 *db = engine->rows.db;
     uint64_t log_bytes = conf->journal_bytes == 0 ? LOG_BYTES : conf->journal_bytes;
+    uint64_t page_bytes =
+        conf->cache_bytes / 16 < PAGE_CACHE_BYTES ? conf->cache_bytes / 16 : PAGE_CACHE_BYTES;
     char sql[160];
     int format = FIRST_FORMAT;
     engine->store.batch.secret = engine->store.under_way.secret = conf->secret;
-    cache_init(&engine->cache, conf->cache_bytes / 2, conf->secret);
+    cache_init(&engine->cache, conf->cache_bytes - page_bytes, conf->secret);
     sqlite3_wal_hook(db, on_log, engine);
     sqlite3_busy_timeout(db, BUSY_WAIT_MS);
     snprintf(sql, sizeof sql,
              "PRAGMA synchronous=FULL; PRAGMA cache_size=-%llu; PRAGMA journal_size_limit=%llu",
-             (unsigned long long)conf->cache_bytes / 2 / 1024 + 256,
-             (unsigned long long)log_bytes * 3);
+             (unsigned long long)page_bytes / 1024 + 256, (unsigned long long)log_bytes * 3);
     enum rd_err err = sqlite_file_run(db, sql);
     err = err == RD_OK ? sqlite_file_format(db, &format) : err;
     engine->stamped = engine->store.level = (unsigned)(format - FIRST_FORMAT);
