@@ -184,6 +184,12 @@ void awaited_wake(struct awaited *awaited, struct resp_slice name) {
     }
 }
 
+void awaited_wake_all(struct awaited *awaited, struct resp_slice name) {
+    unsigned hash;
+    while (find(awaited, name, &hash) != NULL)
+        awaited_wake(awaited, name);
+}
+
 void awaited_tick(struct awaited *awaited) {
     uint64_t now_us = awaited->core->now.mono_us;
     while (awaited->renewed != NULL && now_us - awaited->renewed->renewed_us > AWAITED_KEEP_US)

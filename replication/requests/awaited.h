@@ -57,6 +57,9 @@ void awaited_add(struct awaited *awaited, struct resp_slice name, uint16_t membe
 /* The key has elements, or the node that was told so does not want them: tells the next one. */
 void awaited_wake(struct awaited *awaited, struct resp_slice name);
 
+/* A stream has a new entry, which any number of clients may read: tells all. */
+void awaited_wake_all(struct awaited *awaited, struct resp_slice name);
+
 /* `member` has said that a key for which clients of this node wait has elements; EFF_FILLED says so
  * to them. And the answer, if none waits any more: that member tells the next one. */
 void awaited_heard(struct awaited *awaited, uint16_t member, struct resp_slice key);

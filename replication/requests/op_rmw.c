@@ -15,6 +15,7 @@
 #include "base/hash.h"
 #include "replication/requests/coordinator.h"
 #include "replication/values/adoption.h"
+#include "replication/values/stream.h"
 
 bool op_rmw_takes_turns(const struct write_order *order) {
     return order->rmw != NULL || (order->value == NULL && !order->with_context);
@@ -179,9 +180,13 @@ static bool unlink_from(struct request **first, const struct request *request) {
 /* A turn ends: who waits for its key hears of elements that it has left. */
 static void wake(struct coordinator *co, const struct request *head) {
     const struct elements *elements = &head->rmw->elements;
-    if (awaited_any(&co->awaited) && head->rmw->collects && elements_count(elements) > 0 &&
-        (elements->kind == KIND_LIST || elements->kind == KIND_ZSET))
-        awaited_wake(&co->awaited, (struct resp_slice){head->key->bytes, head->key->len});
+    const struct resp_slice key = {head->key->bytes, head->key->len};
+    if (!awaited_any(&co->awaited) || !head->rmw->collects || elements_count(elements) == 0)
+        return;
+    if (elements->kind == KIND_LIST || elements->kind == KIND_ZSET)
+        awaited_wake(&co->awaited, key);
+    else if (elements->kind == KIND_STREAM && stream_has_grown(elements))
+        awaited_wake_all(&co->awaited, key);
 }
 
 void op_rmw_ended(struct coordinator *co, struct request *request,

@@ -190,6 +190,12 @@ uint64_t stream_run_of(const struct element *entry) {
     return value.len < TAG_BYTES ? 0 : bytes_get_u64(value.data + value.len - TAG_BYTES);
 }
 
+bool stream_has_grown(const struct elements *elements) {
+    uint32_t count = elements_change_count(elements);
+    const struct element *last = count > 0 ? elements_change_at(elements, count - 1) : NULL;
+    return last != NULL && !last->removed && last->name.len == STREAM_ID_BYTES;
+}
+
 bool stream_remove(struct elements *elements, struct stream_id id) {
     const struct element *entry = stream_find(elements, id);
     return entry != NULL && elements_remove(elements, entry->name);

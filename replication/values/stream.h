@@ -110,6 +110,9 @@ uint64_t stream_run_of(const struct element *entry);
 void stream_add(struct elements *elements, struct stream_state *state, struct stream_id id,
                 const struct resp_slice *strings, size_t count);
 
+/* True if the changes of the elements end with a new entry. */
+bool stream_has_grown(const struct elements *elements);
+
 /* Removes the entry of that id; false if there is none. */
 bool stream_remove(struct elements *elements, struct stream_id id);
 

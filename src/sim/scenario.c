@@ -48,6 +48,8 @@ static const struct scenario scenarios[] = {
      scenario_acknowledgements_converge},
     {"rewind_beside_a_reader", "XGROUP SETID wins against a concurrent read", 5,
      scenario_rewind_beside_a_reader},
+    {"an_entry_wakes_all", "all nodes whose clients wait for a stream hear of a new entry", 5,
+     scenario_an_entry_wakes_all},
     {"rmw_on_a_stale_home", "a home that was away reads before it computes", 3,
      scenario_rmw_on_a_stale_home},
     {"rmw_two_coordinators", "two homes that both compute take turns", 5,

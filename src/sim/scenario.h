@@ -55,6 +55,7 @@ void scenario_entries_behind_the_cursor(struct cluster *c);
 void scenario_entries_of_fallbacks(struct cluster *c);
 void scenario_acknowledgements_converge(struct cluster *c);
 void scenario_rewind_beside_a_reader(struct cluster *c);
+void scenario_an_entry_wakes_all(struct cluster *c);
 
 /* scenario_rmw.c: read-modify-writes. */
 void scenario_rmw_on_a_stale_home(struct cluster *c);

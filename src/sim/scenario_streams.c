@@ -187,3 +187,37 @@ void scenario_rewind_beside_a_reader(struct cluster *c) {
     heal(c);
     expect_entries(c, key, "1? 2?@8");
 }
+
+/* Asks for entries as a client does that waits for them. */
+static void wait_at(struct cluster *c, unsigned node, const char *key) {
+    struct op op = {.kind = CLIENT_RMW,
+                    .node = node - 1,
+                    .key = mem_blob(key, strlen(key)),
+                    .value = mem_blob("~!0", 3), /* changes nothing */
+                    .waits_us = 1};
+    cluster_expect_outcome(c, cluster_ask(c, &op), RD_OK);
+    blob_unref(op.key);
+    blob_unref(op.value);
+}
+
+static void expect_told(struct cluster *c, uint64_t times) {
+    cluster_elapse_ms(c, 50);
+    for (unsigned node = 1; node <= NODES; node++) {
+        cluster_expect_true(c, world_filled(cluster_world(c), node - 1) == times,
+                            "each node is told of a new entry, and of nothing else");
+    }
+}
+
+/* An element of a list wakes one node. An entry is for all readers, and a delivery for none. */
+void scenario_an_entry_wakes_all(struct cluster *c) {
+    char key[32];
+    begin(c, key);
+    ask(c, 1, key, "~+1", "");
+    for (unsigned node = 1; node <= NODES; node++) {
+        wait_at(c, node, key);
+    }
+    ask(c, 2, key, "~>7", "1,");
+    expect_told(c, 0);
+    ask(c, 3, key, "~+2", "");
+    expect_told(c, 1);
+}

@@ -81,6 +81,24 @@ START_TEST(each_gets_what_comes) {
 }
 END_TEST
 
+/* One message from the home replica serves a reader and, one after the other, both consumers. */
+START_TEST(readers_of_a_stream_are_woken) {
+    ck_assert_str_eq(fake_ask(fake, pusher, "XGROUP CREATE s g 0 MKSTREAM"), "+OK\r\n");
+    int fds[] = {begin("XREADGROUP GROUP g a COUNT 1 BLOCK 0 STREAMS s >"),
+                 begin("XREADGROUP GROUP g b COUNT 1 BLOCK 0 STREAMS s >"),
+                 begin("XREAD BLOCK 0 STREAMS s $")};
+    ck_assert_str_eq(fake_ask(fake, pusher, "XADD s 1 f v"), "$3\r\n1-0\r\n");
+    ck_assert_str_eq(fake_ask(fake, pusher, "XADD s 2 f v"), "$3\r\n2-0\r\n");
+    fill("s");
+    for (size_t i = 0; i < 3; i++) {
+        fake_settle(fake);
+        ck_assert_ptr_nonnull(strstr(fake_received(fds[i], NULL), "-0\r\n*2\r\n$1\r\nf"));
+        gone(fds[i]);
+    }
+    ck_assert_uint_eq(fake->server.clients->readers.waiter_count, 0);
+}
+END_TEST
+
 START_TEST(what_comes_behind_waits_too) {
     int fd = begin("BLPOP a 0");
     fake_send_words(fd, "PING");
@@ -406,6 +424,7 @@ int main(void) {
     tcase_set_timeout(tcase, 30);
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_loop_test(tcase, each_gets_what_comes, 0, 8);
+    tcase_add_test(tcase, readers_of_a_stream_are_woken);
     tcase_add_test(tcase, what_comes_behind_waits_too);
     tcase_add_test(tcase, new_elements_wake_one_each);
     tcase_add_test(tcase, who_is_busy_looks_later);

@@ -44,6 +44,7 @@ enum rd_err clients_new(struct server *server, const struct command_table *comma
     pace_init(&clients->pace);
     hash_random_bytes(&clients->listening.channels.seed, sizeof clients->listening.channels.seed);
     hash_random_bytes(&clients->waits.seed, sizeof clients->waits.seed);
+    clients->readers.seed = clients->waits.seed;
     clients->now_us = clock_now().mono_us;
     clients->machine_bytes = spare_memory_total();
     clients->memory_limit = UINT64_MAX;

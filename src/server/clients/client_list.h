@@ -84,6 +84,7 @@ struct clients {
     struct tracking *tracking;          /* owned; NULL: no connection tracks keys */
     struct client *monitors;            /* a list through `next_monitor` */
     struct wait_lines waits;            /* for elements of lists and sorted sets */
+    struct wait_lines readers;          /* for entries of streams */
     size_t blocked;                     /* so many have found nothing yet */
     size_t looks;                       /* so many more may be looked at until the next tick */
     struct event *look;                 /* owned; NULL: nobody has waited yet. See blocking.h */

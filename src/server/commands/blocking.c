@@ -16,6 +16,7 @@
 #include "server/clients/client_list.h"
 #include "server/clients/wait_lines.h"
 #include "server/commands/cmd_value.h"
+#include "server/commands/cmd_xread.h"
 #include "server/commands/commands.h"
 #include "server/commands/exec_reply.h"
 #include "server/commands/give_back.h"
@@ -407,6 +408,7 @@ void blocking_on_filled(void *arg, struct resp_slice key, uint16_t member) {
     static const enum kind kinds[] = {KIND_LIST, KIND_ZSET};
     struct clients *clients = arg;
     bool any = false;
+    cmd_xread_on_filled(clients, key);
     for (size_t i = 0; i < 2; i++) {
         struct wait_line *line = wait_lines_find(&clients->waits, kinds[i], key);
         any |= line != NULL;

@@ -7,10 +7,17 @@
  * XREADGROUP does take something. So while it waits it only peeks (stream_read.h), and sends the
  * command itself when there is something. If the answer to that is lost the client is told.
  *
+ * A request about one stream also has the home replica note this node, which it then tells of the
+ * next entry (replication/requests/awaited.h). That cuts the pause short. The pauses remain for
+ * several streams, and for when that message is lost.
+ *
  * Invariant: either one request is under way, or the timer runs. */
+#include "server/commands/cmd_xread.h"
+
 #include <event2/event.h>
 #include <stdlib.h>
 #include <string.h>
+#include <utlist.h>
 
 #include "server/clients/call.h"
 #include "server/clients/client.h"
@@ -26,6 +33,9 @@
 #define FIRST_PAUSE_MS 20
 #define LONGEST_PAUSE_MS 200
 
+/* Readers have a table of lines to themselves, so any kind that it knows will do. */
+#define LINE_KIND KIND_LIST
+
 enum part { PART_LAST_ID, PART_PEEK, PART_READ };
 
 struct waiting {
@@ -36,15 +46,65 @@ struct waiting {
     char (*ids)[STREAM_ID_TEXT]; /* owned: of each stream, where it was "$" */
     size_t known;                /* so many streams have an id */
     struct event *timer;         /* owned */
+    struct wait_call *place;     /* in the line of its first stream; NULL: it has left */
     uint64_t end_us;             /* monotonic; 0: never */
     uint64_t pause_ms;           /* the next one */
     bool asks;                   /* a request is under way */
+    bool woken;                  /* meanwhile there was a new entry: no pause follows */
     bool waits;                  /* there was nothing at first: it counts as blocked */
     enum wait_end end;           /* why it is to end when that has been answered */
 };
 
+/* ---- new entries ------------------------------ */
+
+static void wake(struct waiting *waiting) {
+    static const struct timeval now = {0};
+    waiting->woken = true;
+    if (!waiting->asks) {
+        (void)event_add(waiting->timer, &now); /* if that fails the pause goes on */
+    }
+}
+
+static bool is_same_group(const struct waiting *a, const struct waiting *b) {
+    return a != NULL && b->read.group_at != 0 &&
+           resp_slice_compare(a->argv[a->read.group_at], b->argv[b->read.group_at]) == 0;
+}
+
+/* Of consumers of one group who stand behind each other only the first is woken, since one may take
+ * all there is. It wakes the next one when it leaves. */
+void cmd_xread_on_filled(struct clients *clients, struct resp_slice key) {
+    const struct wait_line *line = wait_lines_find(&clients->readers, LINE_KIND, key);
+    const struct waiting *consumer = NULL;
+    const struct wait_place *place;
+    DL_FOREACH(line != NULL ? line->first : NULL, place) {
+        struct waiting *waiting = place->waiter->owner;
+        if (!is_same_group(consumer, waiting)) {
+            wake(waiting);
+            consumer = waiting->read.group_at != 0 ? waiting : consumer;
+        }
+    }
+}
+
+static void leave_line(struct waiting *waiting) {
+    const struct wait_place *behind = waiting->place->places[0].next;
+    while (waiting->read.group_at != 0 && behind != NULL) {
+        if (is_same_group(waiting, behind->waiter->owner)) {
+            wake(behind->waiter->owner);
+            break;
+        }
+        behind = behind->next;
+    }
+    wait_lines_leave(&waiting->call->clients->readers, waiting->place, NULL, NULL);
+    waiting->place = NULL;
+}
+
+/* ---- the end ------------------------------ */
+
 static void free_waiting(void *state) {
     struct waiting *waiting = state;
+    if (waiting->place != NULL) { /* the server ends */
+        wait_lines_leave(&waiting->call->clients->readers, waiting->place, NULL, NULL);
+    }
     if (waiting->timer != NULL) {
         event_free(waiting->timer);
     }
@@ -62,6 +122,8 @@ static uint64_t now_us(const struct call *call) {
 static void leave(struct waiting *waiting) {
     struct call *call = waiting->call;
     call->end_wait = NULL;
+    event_del(waiting->timer);
+    leave_line(waiting);
     if (waiting->waits) {
         call->clients->blocked--;
         call->clients->now_us = call->begun_us = now_us(call); /* it was idle, not slow */
@@ -90,8 +152,10 @@ static enum call_progress ask(struct waiting *waiting, bool peeks) {
     struct call *call = waiting->call;
     const struct stream_read *read = &waiting->read;
     const struct resp_slice *ids = &waiting->argv[read->keys_at + read->streams];
-    struct client_request request = {0};
+    struct client_request request = {.waits_us = 1,
+                                     .behind_us = 1}; /* all are told, in any order */
     enum rd_err err;
+    waiting->woken = false;
     while (waiting->known < read->streams &&
            (ids[waiting->known].len != 1 || ids[waiting->known].data[0] != '$')) {
         waiting->known++;
@@ -133,7 +197,7 @@ static bool is_wanted(const struct waiting *waiting) {
 /* There was nothing: asks again after a pause. */
 static enum call_progress pause(struct waiting *waiting) {
     struct call *call = waiting->call;
-    uint64_t now = now_us(call), pause_us = waiting->pause_ms * 1000;
+    uint64_t now = now_us(call), pause_us = waiting->woken ? 0 : waiting->pause_ms * 1000;
     if (!is_wanted(waiting)) {
         return end(waiting);
     }
@@ -235,8 +299,14 @@ static bool begin(struct waiting *waiting) {
         (read->group_at != 0 && waiting->peek == NULL)) {
         return false;
     }
+    waiting->place = wait_lines_join(&call->clients->readers, LINE_KIND, &call->argv[read->keys_at],
+                                     1, waiting, now_us(call));
+    if (waiting->place == NULL) {
+        return false;
+    }
     memcpy(waiting->argv, call->argv, call->argc * sizeof *waiting->argv);
-    call_note_bytes(call, sizeof *waiting + 2 * call->argc * sizeof *waiting->argv +
+    call_note_bytes(call, wait_lines_bytes(waiting->place) + sizeof *waiting +
+                              2 * call->argc * sizeof *waiting->argv +
                               read->streams * sizeof *waiting->ids);
     return true;
 }

@@ -220,9 +220,10 @@ static const struct command_note notes[] = {
      "unchanged, whatever it held in between. If `WATCH` itself fails, the next `EXEC` refuses."},
     {"xadd", "The second part of an id that `*` makes begins anywhere, not at 0: so two sides of a "
              "partition do not make the same id. `~` trims exactly, too."},
-    {"xread", ONE_SLOT " Whoever waits has a new entry a fifth of a second later at most. What "
-                       "repair brings from the other side of a partition may have a lower id than "
-                       "the last one read: see [Streams](types.md#streams)."},
+    {"xread", ONE_SLOT
+     " Whoever waits for several streams has a new entry a fifth of a second later at most. What "
+     "repair brings from the other side of a partition may have a lower id than "
+     "the last one read: see [Streams](types.md#streams)."},
     {"xreadgroup",
      ONE_SLOT " During a partition both sides may deliver the same entry; afterwards the group "
               "delivers what it has missed, also with lower ids: see [Consumer "
