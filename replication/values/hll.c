@@ -42,10 +42,14 @@ static void raise_to(uint8_t *reg, unsigned value) {
     *reg = value > *reg ? (uint8_t)value : *reg;
 }
 
-/* Three bytes hold four registers. */
+/* Three bytes of the dense form hold four registers. */
+static uint32_t get_four(const uint8_t *bytes) {
+    return bytes[0] | (uint32_t)bytes[1] << 8 | (uint32_t)bytes[2] << 16;
+}
+
 static void merge_dense(uint8_t *registers, const uint8_t *bytes) {
     for (size_t i = 0; i < HLL_REGISTERS; i += 4, bytes += 3) {
-        uint32_t bits = bytes[0] | (uint32_t)bytes[1] << 8 | (uint32_t)bytes[2] << 16;
+        uint32_t bits = get_four(bytes);
         for (size_t k = 0; k < 4; k++) {
             raise_to(&registers[i + k], bits >> (6 * k) & 63);
         }
@@ -85,15 +89,19 @@ bool hll_merge(struct hll *into, const struct blob *value) {
 
 /* ---- writing ------------------------------ */
 
+static void put_four(uint8_t *bytes, uint32_t bits) {
+    for (size_t k = 0; k < 3; k++) {
+        bytes[k] = (uint8_t)(bits >> (8 * k));
+    }
+}
+
 static void write_dense(const uint8_t *registers, uint8_t *bytes) {
     for (size_t i = 0; i < HLL_REGISTERS; i += 4) {
         uint32_t bits = 0;
         for (size_t k = 0; k < 4; k++) {
             bits |= (uint32_t)registers[i + k] << (6 * k);
         }
-        for (size_t k = 0; k < 3; k++) {
-            *bytes++ = (uint8_t)(bits >> (8 * k));
-        }
+        put_four(bytes + i / 4 * 3, bits);
     }
 }
 
@@ -138,6 +146,19 @@ enum rd_err hll_encode(const struct hll *hll, struct blob **out) {
         write_dense(hll->registers, string + HEAD_BYTES);
     }
     return blob_new(string, len == 0 ? DENSE_BYTES : len, out);
+}
+
+/* ---- single registers ------------------------------ */
+
+uint8_t hll_dense_get(const struct blob *value, size_t index) {
+    return get_four(value->bytes + HEAD_BYTES + index / 4 * 3) >> (6 * (index % 4)) & 63;
+}
+
+void hll_dense_set(struct blob *value, size_t index, uint8_t rank) {
+    uint8_t *bytes = value->bytes + HEAD_BYTES + index / 4 * 3;
+    size_t shift = 6 * (index % 4);
+    put_four(bytes, (get_four(bytes) & ~(63u << shift)) | (uint32_t)rank << shift);
+    value->bytes[HEAD_BYTES - 1] |= STALE;
 }
 
 /* ---- siblings ------------------------------ */

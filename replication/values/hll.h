@@ -43,6 +43,11 @@ size_t hll_run(const struct hll *hll, size_t index);
  * RD_ENOMEM. */
 enum rd_err hll_encode(const struct hll *hll, struct blob **out);
 
+/* Read and write one register of a dense string. Writing makes the cached count stale; nobody else
+ * may have seen the blob yet. */
+uint8_t hll_dense_get(const struct blob *value, size_t index);
+void hll_dense_set(struct blob *value, size_t index, uint8_t rank);
+
 /* For hll_join_siblings. */
 enum rd_err hll_join_several(struct object *object, uint64_t wall_ms);
 

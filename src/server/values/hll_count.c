@@ -29,14 +29,19 @@ static uint64_t murmur64a(struct resp_slice bytes) {
     return hash ^ hash >> shift;
 }
 
-bool hll_add(struct hll *hll, struct resp_slice element) {
+uint8_t hll_rank(struct resp_slice element, size_t *index) {
     uint64_t hash = murmur64a(element);
-    uint8_t *reg = &hll->registers[hash % HLL_REGISTERS];
-    int rank = 1 + __builtin_ctzll(hash >> HLL_INDEX_BITS | UINT64_C(1) << Q);
-    if (rank <= *reg) {
+    *index = hash % HLL_REGISTERS;
+    return (uint8_t)(1 + __builtin_ctzll(hash >> HLL_INDEX_BITS | UINT64_C(1) << Q));
+}
+
+bool hll_add(struct hll *hll, struct resp_slice element) {
+    size_t index;
+    uint8_t rank = hll_rank(element, &index);
+    if (rank <= hll->registers[index]) {
         return false;
     }
-    *reg = (uint8_t)rank;
+    hll->registers[index] = rank;
     return true;
 }
 

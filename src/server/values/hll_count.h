@@ -6,6 +6,9 @@
 #include "replication/values/hll.h"
 #include "resp/slice.h"
 
+/* Returns the value to which an element raises its register, and which one that is. */
+uint8_t hll_rank(struct resp_slice element, size_t *index);
+
 /* Adds an element; true if that has changed a register. */
 bool hll_add(struct hll *hll, struct resp_slice element);
 

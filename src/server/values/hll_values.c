@@ -42,8 +42,32 @@ static void store(struct value_op *op, const struct hll *hll) {
     value_set(op, value, op->expires_ms);
 }
 
+/* Most additions to a large HyperLogLog change nothing, so it is not unpacked, and copied only when
+ * one does. */
+static void add_to_dense(struct value_op *op) {
+    struct blob *copy = NULL;
+    for (size_t i = 2, index; i < op->argc; i++) {
+        uint8_t rank = hll_rank(op->argv[i], &index);
+        if (rank <= hll_dense_get(copy != NULL ? copy : op->value, index)) {
+            continue;
+        }
+        if (copy == NULL && (copy = value_grown(op, 0)) == NULL) {
+            return;
+        }
+        hll_dense_set(copy, index, rank);
+    }
+    if (copy != NULL) {
+        value_set(op, copy, op->expires_ms);
+    }
+    resp_write_int(&op->w, copy != NULL);
+}
+
 void value_pfadd(struct value_op *op) {
     if (value_checked(op)) {
+        return;
+    }
+    if (op->value != NULL && hll_is(op->value) && hll_is_dense(op->value)) {
+        add_to_dense(op);
         return;
     }
     struct hll hll = {0};
