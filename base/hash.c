@@ -46,6 +46,12 @@ void hash_sha1(const void *bytes, size_t len, uint8_t out[HASH_SHA1_BYTES]) {
     }
 }
 
+void hash_sha256(const void *bytes, size_t len, uint8_t out[HASH_SHA256_BYTES]) {
+    if (EVP_Digest(bytes, len, out, NULL, EVP_sha256(), NULL) != 1) {
+        abort();
+    }
+}
+
 void hash_stretch(const char *password, size_t len, const char *salt, size_t salt_len, int rounds,
                   uint8_t out[HASH_HMAC_BYTES]) {
     assert(len <= INT32_MAX && salt_len <= INT32_MAX);

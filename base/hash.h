@@ -21,6 +21,11 @@ void hash_md5(const void *bytes, size_t len, uint8_t out[HASH_MD5_BYTES]);
 /* SHA-1 of `len` bytes: the name that Redis gives a script, never for security. */
 void hash_sha1(const void *bytes, size_t len, uint8_t out[HASH_SHA1_BYTES]);
 
+#define HASH_SHA256_BYTES 32
+
+/* SHA-256 of `len` bytes: what Redis keeps of a user's password. */
+void hash_sha256(const void *bytes, size_t len, uint8_t out[HASH_SHA256_BYTES]);
+
 /* HMAC-SHA-256 (RFC 2104) of `len` bytes under `key`. An empty key is allowed. */
 void hash_hmac(const void *key, size_t key_len, const void *bytes, size_t len,
                uint8_t out[HASH_HMAC_BYTES]);

@@ -24,6 +24,8 @@ replication_libreplication_a_SOURCES = \
 	replication/node_state.c \
 	replication/node_time.c \
 	replication/node_time.h \
+	replication/node_users.c \
+	replication/node_users.h \
 	replication/node_view.c \
 	replication/node_writes.c
 

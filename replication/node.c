@@ -100,6 +100,7 @@ static enum rd_err init_parts(struct node *node, const struct node_conf *conf, c
     peers_init_secrets(&node->peers);
     messages_init(&node->messages, core, &node->peers);
     node->notices.messages = &node->messages;
+    users_init(&node->users, core, &node->peers, &node->birth);
     budget_init(&node->budget, core->conf.handoff_rate, 0);
     replica_init(&node->replica, core);
     node->replica.mirror = copies.mirror;
@@ -167,6 +168,7 @@ void node_free(struct node **node) {
     birth_free(&at->birth);
     placement_free(&at->placement);
     messages_free(&at->messages);
+    users_free(&at->users);
     peers_free(&at->peers);
     members_free(&at->members);
     clock_watch_free(&at->clock_watch);
@@ -261,6 +263,7 @@ static bool tell_lost(struct node *node) {
     exchange_lost(&node->exchange, member);
     transfer_lost(&node->transfer, member);
     messages_lost(&node->messages, member);
+    users_lost(&node->users, member);
     return true;
 }
 
@@ -369,6 +372,7 @@ static void on_timer(struct node *node) {
         birth_tick(&node->birth);
         messages_tick(&node->messages);
         notices_tick(&node->notices);
+        users_tick(&node->users);
         awaited_tick(&node->co.awaited);
         claim_tick(&node->claim);
         node_tell_removed(node);
@@ -485,6 +489,10 @@ static bool must_store_identity(const struct node *node) {
     return node->identity.dirty && may_try_store(node);
 }
 
+static bool must_store_users(const struct node *node) {
+    return users_dirty(&node->users) && may_try_store(node);
+}
+
 /* Writes rest on the birth, so it goes with them. */
 static bool must_store_birth(const struct node *node) {
     return birth_dirty(&node->birth) && (may_try_store(node) || replica_dirty(&node->replica) ||
@@ -505,11 +513,12 @@ static void on_turn_end(struct node *node) {
     rows += replica_flush(&node->hints.copies, batch.token, &bytes);
     if (expirations_wanted(&node->expirations))
         node_notice_rows(node, first);
+    batch.users = must_store_users(node) && users_flush(&node->users);
     bool identity = must_store_identity(node), probe = must_probe(node);
     batch.identity = identity && identity_flush(&node->identity, core);
     node_flush_time(node, identity);
     batch.leaves = scrub_flush(&node->scrub) > 0;
-    if (rows == 0 && !batch.identity && !batch.birth && !batch.leaves && !probe)
+    if (rows == 0 && !batch.identity && !batch.birth && !batch.users && !batch.leaves && !probe)
         return;
     node->next_batch = core->flushed = batch.token;
     node->batch = batch;
@@ -551,6 +560,8 @@ static void on_stored(struct node *node, uint64_t token, enum rd_err err) {
     if (batch.leaves)
         scrub_stored(&node->scrub);
     note_store(node, err);
+    if (batch.users)
+        users_stored(&node->users, err == RD_OK);
     replica_stored(&node->replica, token, err);
     replica_stored(&node->hints.copies, token, err);
 }
@@ -683,6 +694,6 @@ uint64_t node_deadline_us(const struct node *node) {
 bool node_has_dirty_rows(const struct node *node) {
     return node->batch.token == 0 &&
            (!write_queue_is_empty(&node->writes) || must_store_identity(node) ||
-            must_store_birth(node) || replica_dirty(&node->replica) ||
+            must_store_birth(node) || must_store_users(node) || replica_dirty(&node->replica) ||
             replica_dirty(&node->hints.copies) || scrub_dirty(&node->scrub));
 }

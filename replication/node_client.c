@@ -70,6 +70,8 @@ void node_on_client(struct node *node, const struct client_request *client) {
     write_queue_run_clients(&node->writes); /* what came first is found by what comes now */
     if (client->op == CLIENT_READ)
         start_read(node, client);
+    else if (client->op == CLIENT_USERS)
+        users_ask(&node->users, client);
     else
         requests_start(&node->co, client);
 }

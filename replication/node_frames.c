@@ -226,7 +226,7 @@ static void on_count_answer(struct node *node, uint16_t member, const struct wir
 
 /* ---- dispatch ------------------------------------------------------------------------------------- */
 
-/* What clients listen to or wait for. */
+/* What clients listen to or wait for, and who they may be. */
 static enum rd_err dispatch_to_clients(struct node *node, const struct link *link,
                                        const struct wire_msg *msg) {
     switch (msg->kind) {
@@ -237,6 +237,9 @@ static enum rd_err dispatch_to_clients(struct node *node, const struct link *lin
     case WIRE_CHANGED:
     case WIRE_CLASSES:
         return notices_take(&node->notices, msg);
+    case WIRE_USERS:
+    case WIRE_USERS_STORED:
+        return users_take(&node->users, link->member, msg);
     case WIRE_FILLED:
         awaited_heard(&node->co.awaited, link->member, msg->awaited.key);
         return RD_OK;
@@ -331,6 +334,9 @@ void node_on_message(struct node *node, struct link *link, const struct wire_msg
         birth_message(&node->birth, link->member, link, msg);
         if (heard_out != NULL && peers_link(&node->peers, id) == heard_out)
             peers_close(&node->peers, heard_out); /* it dials again, as a member */
+        else if (msg->kind == WIRE_BORN && node->birth.state == BIRTH_BORN &&
+                 peers_link(&node->peers, id) != NULL)
+            users_compare(&node->users, link->member, msg->born.users);
         return;
     }
     if (msg->kind == WIRE_REAP_FENCE) { /* all that came over this link before was sent before */

@@ -50,7 +50,7 @@ void node_spread(struct node *node) {
  * met before the birth, and is no member, is known here alone. */
 static uint64_t known_hash(struct node *node) {
     const struct successors *records = &node->birth.certificate.successors;
-    uint64_t hash = node->birth.certificate.layout.hash;
+    uint64_t hash = node->birth.certificate.layout.hash + node->core.users_hash;
     for (uint16_t i = 0; i < node->members.count; i++)
         if (may_know(node, &node->members.items[i].id))
             hash += member_hash(&node->members.items[i]);

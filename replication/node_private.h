@@ -10,6 +10,7 @@
 #include "replication/cluster/messages.h"
 #include "replication/cluster/peers.h"
 #include "replication/cluster/placement.h"
+#include "replication/cluster/users.h"
 #include "replication/core/core.h"
 #include "replication/node.h"
 #include "replication/node_clock.h"
@@ -37,6 +38,7 @@ struct open_batch {
     bool identity;
     bool birth;
     uint64_t birth_row;
+    bool users;
     bool leaves; /* corrections of leaves */
 };
 
@@ -85,6 +87,7 @@ struct node {
     struct birth birth;
     struct messages messages;
     struct notices notices;
+    struct users users;
     struct replica replica;
     struct hints hints;
     struct placement placement;

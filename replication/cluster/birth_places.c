@@ -64,6 +64,7 @@ static struct blob *make_born(const struct birth *birth, const struct link *link
         msg.born.layout = birth->certificate.layout.hash;
         msg.born.changes = resp_slice_of(&changes);
         msg.born.level = birth->certificate.level;
+        msg.born.users = birth->core->users_hash;
         if (wire_encode(&msg, &frame) != RD_OK)
             frame = NULL;
     }

@@ -24,6 +24,8 @@ enum client_op {
     CLIENT_REMOVE, /* of a member: the one whose id begins with `key` is gone for good, and others get its places (estate.h) */
     CLIENT_ADOPTED, /* of a member: the disk of the removed one whose id begins with `key` is not waited for any longer (estate.h) */
     CLIENT_LEAVE, /* of a member: it gives away all it has, and leaves (node_leave); answered when its disk has that */
+    CLIENT_USERS, /* changes users (users.h): `value` is a roster of them, `cursor` the version that
+                   * it was made from. RD_EAGAIN: there is a newer one, make it again */
     CLIENT_JOIN   /* of a fresh node that was told whom to join (node_join): answered when it is a
                  * member, and its disk has that */
 };

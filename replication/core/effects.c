@@ -108,6 +108,7 @@ static void effect_release(struct effects *effects, struct effect *effect) {
     case EFF_CLOSE:
     case EFF_STORE_COMMIT:
     case EFF_STORED:
+    case EFF_USERS:
     case EFF_HEARD:
         break;
     }

@@ -30,6 +30,7 @@ enum effect_kind {
     EFF_MESSAGE, /* for the clients of this node that listen */
     EFF_FILLED,  /* a key that one of them waits for has elements */
     EFF_NOTICE,  /* keys have changed or expired, or the classes of events are others */
+    EFF_USERS,   /* what node_users says has changed */
     EFF_LOG      /* also the trace: LOG_DEBUG lines, if node_conf.trace */
 };
 

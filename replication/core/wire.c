@@ -80,7 +80,7 @@ static const struct form forms[WIRE_KINDS] = {
     [WIRE_BORN] = {NAME("BORN"),
                    {NUM(born.text), BYTES(born.certificate), BYTES(born.successors),
                     NUM(born.wanted), NUM(born.layout), BYTES(born.changes), BYTES(born.came),
-                    NUM_SINCE(13, born.level)}},
+                    NUM_SINCE(13, born.level), NUM_SINCE(14, born.users)}},
     [WIRE_LAYOUT] = {NAME("LAYOUT"), {BYTES(layout.changes), NUM(layout.hash), NUM(layout.wanted)}},
     [WIRE_TRANSFER] = {NAME("TRANSFER"),
                        {NUM(transfer.step), NUM(transfer.number), BYTES(transfer.partitions),
@@ -153,6 +153,9 @@ static const struct form forms[WIRE_KINDS] = {
     [WIRE_PASS] = {NAME_SINCE(13, "PASS"), {BYTES(awaited.key)}},
     [WIRE_CHANGED] = {NAME_SINCE(14, "CHANGED"), {BYTES(changed.keys)}},
     [WIRE_CLASSES] = {NAME_SINCE(14, "CLASSES"), {NUM(classes.stamp), NUM(classes.classes)}},
+    [WIRE_USERS] = {NAME_SINCE(14, "USERS"),
+                    {NUM(users.number), BYTES(users.entries), NUM(users.wanted)}},
+    [WIRE_USERS_STORED] = {NAME_SINCE(14, "USERS-STORED"), {NUM(users.number)}},
 };
 
 const char *wire_name(enum wire_kind kind) {

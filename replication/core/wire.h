@@ -87,6 +87,9 @@ enum wire_kind {
     /* keyspace notifications and client-side caching (notices.h), from 14 on */
     WIRE_CHANGED,
     WIRE_CLASSES,
+    /* users (users.h), from 14 on */
+    WIRE_USERS,
+    WIRE_USERS_STORED,
     WIRE_KINDS
 };
 
@@ -186,6 +189,7 @@ struct wire_msg {
             struct resp_slice
                 came; /* packed member entries of those who took places, as far as they are known */
             uint64_t level; /* that the cluster uses (level.h), from 13 on */
+            uint64_t users; /* hash of the roster of users, from 14 on; 0: there are none */
         } born;
         struct {
             struct resp_slice changes; /* a packed layout, or some of it */
@@ -360,6 +364,11 @@ struct wire_msg {
         struct {
             uint64_t stamp, classes;
         } classes;
+        struct {
+            uint64_t number; /* of a change, given back in USERS-STORED; 0: these are all users */
+            struct resp_slice entries; /* a roster */
+            uint64_t wanted;           /* 1: no entries come; the receiver is to send all it has */
+        } users;                       /* USERS, USERS-STORED */
     };
 };
 

@@ -45,6 +45,8 @@ replication_values_libvalues_a_SOURCES = \
 	replication/values/quorum.h \
 	replication/values/ring.c \
 	replication/values/ring.h \
+	replication/values/roster.c \
+	replication/values/roster.h \
 	replication/values/seating.c \
 	replication/values/seating.h \
 	replication/values/slot.c \
@@ -116,6 +118,9 @@ tests_unit_check_object_laws_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 check_PROGRAMS += tests/unit/check_context
 tests_unit_check_context_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 tests_unit_check_context_LDFLAGS = $(OOM_LDFLAGS)
+
+check_PROGRAMS += tests/unit/check_roster
+tests_unit_check_roster_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
 check_PROGRAMS += tests/unit/check_ring
 tests_unit_check_ring_SOURCES = tests/unit/check_ring.c tests/unit/members_make.h

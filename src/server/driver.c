@@ -32,6 +32,7 @@
 #include "replication/node_clock.h"
 #include "replication/node_lend.h"
 #include "replication/node_level.h"
+#include "replication/node_users.h"
 #include "server/clock.h"
 #include "server/links.h"
 #include "server/log.h"
@@ -61,6 +62,7 @@ struct driver {
     void (*on_message)(void *arg, const struct message *message);
     void (*on_filled)(void *arg, struct resp_slice key, uint16_t member);
     void (*on_notice)(void *arg, const struct notice *notice);
+    void (*on_users)(void *arg, const struct users_view *users);
     void (*before_sleep)(void *arg);
     void *arg;
     struct effects pending;  /* of steps since they were last carried out */
@@ -257,6 +259,13 @@ static void give_message(struct driver *driver, const struct effect *effect) {
     driver->on_message(driver->arg, &message);
 }
 
+static void give_users(struct driver *driver) {
+    const struct users_view users = node_users(driver->node);
+    if (driver->on_users != NULL) {
+        driver->on_users(driver->arg, &users);
+    }
+}
+
 static void carry_out(struct driver *driver, const struct effect *effect) {
     switch (effect->kind) {
     case EFF_DIAL:
@@ -311,6 +320,9 @@ static void carry_out(struct driver *driver, const struct effect *effect) {
                           effect->filled.member);
         break;
     }
+    case EFF_USERS:
+        give_users(driver);
+        break;
     case EFF_LOG:
         log_line(driver->log, effect->log.level, "%s", effect->log.text);
         break;
@@ -454,6 +466,17 @@ static enum rd_err restore_time(struct driver *driver, char reason[256]) {
     return err;
 }
 
+/* A node that cannot tell who its users are does not start. */
+static enum rd_err restore_users(struct driver *driver, char reason[256]) {
+    struct blob *row = NULL;
+    enum rd_err err = read_meta(driver, "users", &row, reason);
+    if (err == RD_OK && (err = node_users_restore(driver->node, row)) != RD_OK) {
+        snprintf(reason, 256, "the stored users cannot be read: %s", rd_err_text(err));
+    }
+    blob_unref(row);
+    return err;
+}
+
 static enum rd_err make_node(struct driver *driver, const struct node_conf *conf,
                              char reason[256]) {
     struct node_conf mine = *conf;
@@ -471,6 +494,9 @@ static enum rd_err make_node(struct driver *driver, const struct node_conf *conf
     }
     if (err == RD_OK) {
         err = restore_time(driver, reason);
+    }
+    if (err == RD_OK) {
+        err = restore_users(driver, reason);
     }
     blob_unref(mine.meta_identity);
     blob_unref(mine.meta_birth);
@@ -543,6 +569,7 @@ enum rd_err driver_new(const struct driver_conf *conf, struct driver **out, char
     driver->on_message = conf->on_message;
     driver->on_filled = conf->on_filled;
     driver->on_notice = conf->on_notice;
+    driver->on_users = conf->on_users;
     driver->before_sleep = conf->before_sleep;
     driver->arg = conf->arg;
     enum rd_err err = make_events(driver);

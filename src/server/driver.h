@@ -26,6 +26,7 @@ struct event_base;
 struct log;
 struct store;
 struct tls_context;
+struct users_view;
 struct volley;
 
 struct driver_conf {
@@ -59,6 +60,8 @@ struct driver_conf {
     void (*on_filled)(void *arg, struct resp_slice key, uint16_t member);
     /* EFF_NOTICE, borrowed during the call. */
     void (*on_notice)(void *arg, const struct notice *notice);
+    /* EFF_USERS; `users` is borrowed until the node is stepped. NULL: nobody wants to know. */
+    void (*on_users)(void *arg, const struct users_view *users);
     /* The end of a turn: write what is to be written. May call driver_submit. */
     void (*before_sleep)(void *arg);
     void *arg;

@@ -55,6 +55,9 @@ void history_text_request(const struct op *op, struct buf *out) {
     case CLIENT_LEAVE:
         mem_printf(out, "LEAVE");
         break;
+    case CLIENT_USERS:
+        mem_printf(out, "USERS");
+        break;
     case CLIENT_JOIN:
         mem_printf(out, "JOIN");
         break;

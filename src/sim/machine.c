@@ -213,6 +213,7 @@ static void carry_out(struct world *world, uint32_t i, struct effect *effect) {
     case EFF_STORED:
         say_stored(world, i, effect->stored.tag);
         break;
+    case EFF_USERS:
     case EFF_HEARD:
     case EFF_NOTICE:
     case EFF_MESSAGE: /* for clients that listen: the simulator's do not */

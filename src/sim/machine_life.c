@@ -8,6 +8,7 @@
 
 #include "base/hash.h"
 #include "replication/node_clock.h"
+#include "replication/node_users.h"
 #include "sim/machine.h"
 #include "sim/mem.h"
 #include "sim/sums.h"
@@ -56,6 +57,11 @@ static enum rd_err make_node(struct world *world, struct machine *machine) {
     struct blob *row = NULL;
     if (err == RD_OK && (err = read_meta(machine, "time", &row)) == RD_OK) {
         node_clock_restore(machine->node, row);
+    }
+    blob_unref(row);
+    row = NULL;
+    if (err == RD_OK && (err = read_meta(machine, "users", &row)) == RD_OK) {
+        err = node_users_restore(machine->node, row);
     }
     blob_unref(row);
     return err;

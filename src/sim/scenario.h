@@ -253,6 +253,13 @@ void scenario_level_known_by_hearsay(struct cluster *c);
 void scenario_too_old_to_join(struct cluster *c);
 void scenario_turned_away_and_restarted(struct cluster *c);
 
+/* scenario_users.c: users are the same on all nodes. */
+void scenario_users_are_stored_when_answered(struct cluster *c);
+void scenario_users_reach_who_was_away(struct cluster *c);
+void scenario_users_on_both_sides(struct cluster *c);
+void scenario_users_need_all_nodes(struct cluster *c);
+void scenario_users_at_random(struct cluster *c);
+
 /* scenario_overtaken.c: writes that arrive behind those that have replaced them. */
 void scenario_narrow_write_overtakes_a_set(struct cluster *c);
 

@@ -363,8 +363,9 @@ static void on_effect(struct rig *rig, struct effect *effect) {
         on_reply(rig, effect->stored.tag, reply);
         break;
     }
+    case EFF_USERS:
     case EFF_HEARD:
-        rig->heard++;
+        rig->heard += effect->kind == EFF_HEARD;
         break;
     case EFF_MESSAGE:
         rig_note_message(rig, effect);

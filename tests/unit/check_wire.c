@@ -33,7 +33,7 @@ static const struct {
     [WIRE_BIRTH_YES] = {"BIRTH-YES", "nn"},
     [WIRE_BIRTH_NO] = {"BIRTH-NO", "nn"},
     [WIRE_BIRTH_RELEASE] = {"BIRTH-RELEASE", "nn"},
-    [WIRE_BORN] = {"BORN", "nbbnnbbn"},
+    [WIRE_BORN] = {"BORN", "nbbnnbbnn"},
     [WIRE_LAYOUT] = {"LAYOUT", "bnn"},
     [WIRE_TRANSFER] = {"TRANSFER", "nnbb"},
     [WIRE_READ] = {"READ", "nbnnn"},
@@ -68,6 +68,8 @@ static const struct {
     [WIRE_PASS] = {"PASS", "b"},
     [WIRE_CHANGED] = {"CHANGED", "b"},
     [WIRE_CLASSES] = {"CLASSES", "nn"},
+    [WIRE_USERS] = {"USERS", "nbn"},
+    [WIRE_USERS_STORED] = {"USERS-STORED", "n"},
 };
 
 static const char *const numbers[] = {"0", "1", "10", "4294967296", "18446744073709551615"};
