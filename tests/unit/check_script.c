@@ -45,7 +45,7 @@ static enum rd_err run(struct script_engine *engine, const char *body, struct bu
                                        .proto = 2,
                                        .seed = 1,
                                        .most_cpu = MOST_CPU_US};
-    const struct script_host host = {&number, call, knows, ignore_log};
+    const struct script_host host = {&number, call, knows, ignore_log, knows};
     return script_run(engine, &order, &host, reply, end);
 }
 

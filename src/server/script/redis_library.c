@@ -139,7 +139,7 @@ static int acl_check_cmd(lua_State *lua) {
     if (!run->host->knows(run->host->arg, argv, (size_t)argc)) {
         return refuse(lua, "Invalid command passed to redis.acl_check_cmd()");
     }
-    lua_pushboolean(lua, 1); /* there is one user, who may do everything */
+    lua_pushboolean(lua, run->host->allows(run->host->arg, argv, (size_t)argc));
     return 1;
 }
 

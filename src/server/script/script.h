@@ -42,6 +42,9 @@ struct script_host {
 
     /* redis.log: `level` is 0 (debug) to 3 (warning). */
     void (*log)(void *arg, int level, struct resp_slice text);
+
+    /* True if the user may make this call, which `knows` (redis.acl_check_cmd). */
+    bool (*allows)(void *arg, const struct resp_slice *argv, size_t argc);
 };
 
 /* One run. All is borrowed. */

@@ -133,19 +133,27 @@ enum rd_err transaction_pack_scripted(const struct transaction *transaction,
                                       const struct transaction_head *head, int proto,
                                       struct blob **out) {
     uint8_t now[8], seed[8], database[8];
-    struct resp_slice parts[4] = {{now, 8}, {seed, 8}, {database, 8}};
-    struct buf packed = {0};
+    struct resp_slice parts[4] = {{now, 8}, {seed, 8}};
+    struct buf packed = {0}, client = {0}; /* its database, and its rights behind that */
     bytes_put_u64(now, head->now_ms);
     bytes_put_u64(seed, head->seed);
     bytes_put_u64(database, head->database);
     if (head->key != NULL) {
         parts[3] = *head->key;
     }
-    enum rd_err err = add(&packed, parts, head->key != NULL ? 4 : 3);
+    enum rd_err err = buf_append(&client, database, sizeof database);
+    if (err == RD_OK) {
+        err = buf_append(&client, head->rights.data, head->rights.len);
+    }
+    if (err == RD_OK) {
+        parts[2] = resp_slice_of(&client);
+        err = add(&packed, parts, head->key != NULL ? 4 : 3);
+    }
     if (err == RD_OK) {
         err = pack(transaction, (uint8_t)(proto + TRANSACTION_SCRIPTED_MARK),
                    resp_slice_of(&packed), out);
     }
+    buf_free(&client);
     buf_free(&packed);
     return err;
 }

@@ -100,6 +100,7 @@ struct transaction_head {
     uint64_t now_ms;              /* 0: the time at the node that computes it */
     uint64_t seed;                /* of what is left to chance */
     uint32_t database;            /* in which its scripts are */
+    struct resp_slice rights;     /* of their user, for transaction_tools.permits; empty: all */
 };
 
 /* Makes the order of a transaction that has scripts. Errors: RD_ENOMEM, RD_ETOOBIG. */
@@ -131,6 +132,16 @@ enum rd_err transaction_read_answer(struct resp_slice bytes, struct transaction_
 /* Takes the message at *at (0 at first), and moves *at behind it. False: there is none left. */
 bool transaction_next_message(struct resp_slice messages, size_t *at, struct message *out);
 
+/* A call that a script's user may not make. */
+struct transaction_denial {
+    uint8_t reason;           /* enum acl_reason */
+    struct resp_slice object; /* the command, key or channel; borrowed */
+};
+
+/* Like transaction_next_message, for the calls that were denied: they are among the messages. */
+bool transaction_next_denial(struct resp_slice messages, size_t *at,
+                             struct transaction_denial *out);
+
 /* ---- computing ------------------------------------------------------------------------------- */
 
 /* What a node computes with. */
@@ -142,6 +153,14 @@ struct transaction_tools {
     uint64_t most_script_us;                                   /* of processor time */
     void (*log)(void *arg, int level, struct resp_slice text); /* redis.log (script.h) */
     void *log_arg;
+
+    /* NULL if a user with `rights`, which are the same for all calls of an order, may make this
+     * call. Else the sentence that says why not, which lasts until the next call, and *out is
+     * filled. The function is NULL where orders with rights are refused. */
+    const char *(*permits)(void *arg, struct resp_slice rights, const struct command *row,
+                           const struct resp_slice *argv, size_t argc,
+                           struct transaction_denial *out);
+    void *permits_arg;
 };
 
 /* The computation of read-modify-writes: of an order of value_pack, transaction_pack or

@@ -353,8 +353,8 @@ static enum rd_err run_scripts_on_one(struct run *run, const struct rmw_input *i
     return err;
 }
 
-/* Reads what stands in front of such an order: time, chance, database, and its first key if it has
- * one. */
+/* Reads what stands in front of such an order: time, chance, database, rights, and its first key
+ * if it has one. */
 static enum rd_err read_head(struct run *run, const struct rmw_input *in, bool *has_key,
                              struct resp_slice *key) {
     struct resp_slice *parts;
@@ -364,13 +364,15 @@ static enum rd_err read_head(struct run *run, const struct rmw_input *in, bool *
         return err;
     }
     bool right =
-        (count == 3 || count == 4) && parts[0].len == 8 && parts[1].len == 8 && parts[2].len == 8;
+        (count == 3 || count == 4) && parts[0].len == 8 && parts[1].len == 8 && parts[2].len >= 8;
     if (right) {
         uint64_t now_ms = bytes_get_u64(parts[0].data);
         run->now_ms = now_ms != 0 ? now_ms : in->now_ms;
         run->scripted->seed = bytes_get_u64(parts[1].data);
         run->scripted->database = (uint32_t)bytes_get_u64(parts[2].data);
-        right = run->scripted->database < DATABASE_MOST;
+        run->scripted->rights = (struct resp_slice){parts[2].data + 8, parts[2].len - 8};
+        right = run->scripted->database < DATABASE_MOST &&
+                (parts[2].len == 8 || run->tools->permits != NULL);
         *has_key = count == 4;
         *key = count == 4 ? parts[3] : (struct resp_slice){0};
     }

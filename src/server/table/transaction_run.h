@@ -23,9 +23,11 @@ enum scripted_stop {
 /* What only an order with scripts has. */
 struct scripted {
     uint64_t seed;
-    uint32_t database;      /* of the client */
-    uint64_t cpu_us;        /* what its scripts have taken */
-    struct guess **guesses; /* owned: places that the scripts have asked for and are not there */
+    uint32_t database;        /* of the client */
+    struct resp_slice rights; /* of its user; empty: all */
+    unsigned denials;         /* that are among the messages */
+    uint64_t cpu_us;          /* what its scripts have taken */
+    struct guess **guesses;   /* owned: places that the scripts have asked for and are not there */
     size_t guess_count;
     struct buf messages; /* packed: the calls of PUBLISH and SPUBLISH */
     enum scripted_stop stop;

@@ -213,6 +213,30 @@ static enum rd_err run_apart(struct run *run, const struct resp_slice *argv, siz
     return err;
 }
 
+#define MOST_DENIALS 128  /* of one order that ACL LOG hears of */
+#define DENIED_BYTES 1024 /* of the name of what was denied */
+
+/* Why the script's user may not make this call; NULL: it may. */
+static const char *denial(const struct run *run, const struct command *row,
+                          const struct resp_slice *argv, size_t argc,
+                          struct transaction_denial *out) {
+    const struct resp_slice rights = run->scripted->rights;
+    return rights.len == 0
+               ? NULL
+               : run->tools->permits(run->tools->permits_arg, rights, row, argv, argc, out);
+}
+
+/* Replies the error, and keeps the denial for the client's node: as a message of two parts. */
+static enum rd_err deny(struct run *run, const struct transaction_denial *denied, const char *why,
+                        struct buf *reply) {
+    struct resp_slice parts[] = {{&denied->reason, 1}, denied->object};
+    parts[1].len = parts[1].len < DENIED_BYTES ? parts[1].len : DENIED_BYTES;
+    enum rd_err err =
+        run->scripted->denials++ < MOST_DENIALS ? note_message(run, parts, 2, reply) : RD_OK;
+    buf_truncate(reply, 0);
+    return err != RD_OK ? err : buf_printf(reply, "-ERR ACL failure in script: %s\r\n", why);
+}
+
 /* redis.call, for script.h. */
 static enum rd_err call(void *arg, const struct resp_slice *argv, size_t argc, int proto,
                         struct buf *reply) {
@@ -222,6 +246,10 @@ static enum rd_err call(void *arg, const struct resp_slice *argv, size_t argc, i
     const char *why_not = refusal(run, row, argc);
     if (why_not != NULL) {
         return buf_append(reply, why_not, strlen(why_not));
+    }
+    struct transaction_denial denied;
+    if ((why_not = denial(run, row, argv, argc, &denied)) != NULL) {
+        return deny(run, &denied, why_not, reply);
     }
     if (is_publish(row)) {
         return note_message(run, argv, argc, reply);
@@ -252,6 +280,14 @@ static bool knows(void *arg, const struct resp_slice *argv, size_t argc) {
     const struct command *parent;
     const struct command *row = command_resolve(run->tools->commands, argv, argc, &parent);
     return row != NULL && command_arity_ok(row, argc);
+}
+
+static bool allows(void *arg, const struct resp_slice *argv, size_t argc) {
+    const struct run *run = arg;
+    const struct command *parent;
+    struct transaction_denial denied;
+    return denial(run, command_resolve(run->tools->commands, argv, argc, &parent), argv, argc,
+                  &denied) == NULL;
 }
 
 static void write_log(void *arg, int level, struct resp_slice text) {
@@ -372,7 +408,7 @@ enum rd_err scripted_run(struct run *run, const struct command *row, const struc
     order.key_count = key_count;
     order.args = &argv[3 + key_count];
     order.arg_count = argc - 3 - key_count;
-    const struct script_host host = {run, call, knows, write_log};
+    const struct script_host host = {run, call, knows, write_log, allows};
     enum script_end end = SCRIPT_ENDED;
     err = script_run(run->tools->engine, &order, &host, run->reply, &end);
     scripted->cpu_us += script_cpu_us() - begun_us;
@@ -459,19 +495,40 @@ enum rd_err transaction_read_answer(struct resp_slice bytes, struct transaction_
     }
 }
 
-bool transaction_next_message(struct resp_slice messages, size_t *at, struct message *out) {
+/* Takes the next of the messages that has `count` parts, of which the first is not empty. */
+static bool next_with(struct resp_slice messages, size_t *at, size_t count,
+                      struct resp_slice *parts) {
     struct resp_slice *argv;
     size_t argc;
-    if (*at >= messages.len || value_take_args(messages, at, &argv, &argc) != RD_OK) {
+    bool found = false;
+    while (!found && *at < messages.len && value_take_args(messages, at, &argv, &argc) == RD_OK) {
+        found = argc == count && argv[0].len > 0;
+        if (found) {
+            memcpy(parts, argv, count * sizeof *parts);
+        }
+        free(argv);
+    }
+    return found;
+}
+
+bool transaction_next_message(struct resp_slice messages, size_t *at, struct message *out) {
+    struct resp_slice parts[3];
+    if (!next_with(messages, at, 3, parts)) {
         return false;
     }
-    bool whole = argc == 3 && argv[0].len > 0;
-    if (whole) {
-        bool sharded = argv[0].data[0] == 's' || argv[0].data[0] == 'S';
-        *out = (struct message){.sharded = sharded, .channel = argv[1], .text = argv[2]};
+    bool sharded = parts[0].data[0] == 's' || parts[0].data[0] == 'S';
+    *out = (struct message){.sharded = sharded, .channel = parts[1], .text = parts[2]};
+    return true;
+}
+
+bool transaction_next_denial(struct resp_slice messages, size_t *at,
+                             struct transaction_denial *out) {
+    struct resp_slice parts[2];
+    if (!next_with(messages, at, 2, parts)) {
+        return false;
     }
-    free(argv);
-    return whole;
+    *out = (struct transaction_denial){parts[0].data[0], parts[1]};
+    return true;
 }
 
 void scripted_free(struct scripted *scripted) {
