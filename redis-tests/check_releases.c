@@ -153,7 +153,8 @@ START_TEST(collections_wait_for_the_last_old_node) {
     client_open(&client, c->nodes[0].port);
     snprintf(refusal, sizeof refusal, "-OLDNODES *release 0.2.0 *:%d*", old->port);
     expect(&client, "+OK", "SET string there"); /* so there is a cluster */
-    for (int i = 0; i < 20; i++) {              /* wherever the key's replicas are */
+    expect(&client, refusal, "ACL SETUSER ann on");
+    for (int i = 0; i < 20; i++) { /* wherever the key's replicas are */
         expect(&client, refusal, "HSET hash%d field value", i);
     }
     node_stop(old);

@@ -179,6 +179,24 @@ static void requirepass(struct client *c) {
     set(c, "requirepass", "\"\"");
 }
 
+static void acl_pubsub_default(struct client *c) {
+    set(c, "acl-pubsub-default", "allchannels");
+    expect(c, "+OK", "ACL SETUSER early +publish");
+    set(c, "acl-pubsub-default", "resetchannels");
+    expect(c, "+OK", "ACL SETUSER late +publish");
+    expect(c, "+OK", "ACL DRYRUN early PUBLISH news text");
+    expect(c, "*no permissions*", "ACL DRYRUN late PUBLISH news text");
+}
+
+static void acllog_max_len(struct client *c) {
+    set(c, "acllog-max-len", "0");
+    expect(c, "-WRONGPASS *", "AUTH nobody x");
+    expect(c, "[]", "ACL LOG");
+    set(c, "acllog-max-len", "128");
+    expect(c, "-WRONGPASS *", "AUTH nobody x");
+    expect(c, "*\"nobody\"*", "ACL LOG");
+}
+
 /* Whether a node that has `secret` is let in. */
 static bool lets_join(const char *secret) {
     static const char refused[] = "you do not know the cluster-secret",
@@ -508,6 +526,8 @@ static const struct setting of_one[] = {
     {"protected-mode", protected_mode},
     {"requirepass", requirepass},
     {"busy-reply-threshold", busy_reply_threshold},
+    {"acl-pubsub-default", acl_pubsub_default},
+    {"acllog-max-len", acllog_max_len},
     {"script-time-limit", script_time_limit},
     {"proto-max-bulk-len", proto_max_bulk_len},
     {"client-query-buffer-limit", client_query_buffer_limit},

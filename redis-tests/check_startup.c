@@ -59,7 +59,7 @@ static const struct {
     {"--tls-port 6380", 1, "redynamo-server: *tls-port*"},
     {"--replicaof 127.0.0.1 6379", 1, "redynamo-server: *replicaof*"},
     {"--maxmemory 100mb", 1, "redynamo-server: *maxmemory*"},
-    {"--user alice on", 1, "redynamo-server: *user*"},
+    {"--user alice +nosuch --dir $d --port 0", 1, "redynamo-server: *+nosuch*Unknown command*"},
     {"--seed nowhere", 1, "redynamo-server: *seed*"},
     {"--bind 256.0.0.1 --dir $d --port 0", 1, "redynamo-server: *256.0.0.1*"},
     {"--check-store", 1, "redynamo-server: *--check-store*"},

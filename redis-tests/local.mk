@@ -122,6 +122,9 @@ EXTRA_DIST += redis-tests/fixtures
 check_PROGRAMS += redis-tests/check_releases
 redis_tests_check_releases_LDADD = $(REDIS_TEST_LIBS)
 
+check_PROGRAMS += redis-tests/check_users
+redis_tests_check_users_LDADD = $(REDIS_TEST_LIBS)
+
 check_PROGRAMS += redis-tests/check_secrets
 redis_tests_check_secrets_LDADD = $(REDIS_TEST_LIBS)
 

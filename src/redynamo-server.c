@@ -22,6 +22,7 @@
 #include "server/log.h"
 #include "server/old_disk.h"
 #include "server/run/server_run.h"
+#include "server/run/user_setup.h"
 #include "store/open.h"
 
 enum task { RUN, CHECK_CONFIG, CHECK_STORE, ADOPT, SHOW_VERSION, SHOW_HELP };
@@ -230,7 +231,7 @@ static int check_config(struct config *config) {
     if (!enter_dir(config)) {
         return EXIT_FAILURE;
     }
-    if (trial_start(config, reason) != RD_OK) {
+    if (trial_start(config, reason) != RD_OK || user_setup_check(config, reason) != RD_OK) {
         print_line(stderr, "redynamo-server: ", reason, strlen(reason));
         return EXIT_FAILURE;
     }

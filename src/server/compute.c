@@ -1,6 +1,7 @@
 /* The computation of read-modify-writes, with this server's limits. */
 #include "server/compute.h"
 
+#include "server/acl/check.h"
 #include "server/log.h"
 #include "server/server.h"
 #include "server/table/transaction.h"
@@ -23,8 +24,40 @@ void server_script_log(void *arg, int level, struct resp_slice text) {
     log_line(server->log, levels[level], "A script says: %.*s", len, (const char *)text.data);
 }
 
+/* The user whose scripts an order has. The order brings the rights with it, since this node may
+ * not have the same users as the client's yet. */
+struct author {
+    const struct command_table *commands;
+    bool read; /* its rights have been */
+    struct resp_slice name;
+    struct acl_user user;
+    char *why; /* room for ACL_REASON_BYTES */
+};
+
+/* `rights`: the user's name, and acl_describe_rights of it. Rights that cannot be read are none. */
+static const char *permits(void *arg, struct resp_slice rights, const struct command *row,
+                           const struct resp_slice *argv, size_t argc,
+                           struct transaction_denial *out) {
+    struct author *author = arg;
+    if (!author->read && (!acl_next_word(&rights, &author->name) ||
+                          acl_user_unpack(&author->user, author->commands, rights) != RD_OK)) {
+        acl_user_free(&author->user);
+    }
+    author->read = true;
+    const struct acl_call asked = {.row = row, .argv = argv, .argc = argc};
+    const struct acl_verdict verdict = acl_check(&author->user, &asked);
+    if (verdict.reason == ACL_ALLOWED) {
+        return NULL;
+    }
+    *out = (struct transaction_denial){(uint8_t)verdict.reason, verdict.object};
+    acl_explain(&verdict, author->name, false, author->why);
+    return author->why;
+}
+
 enum rd_err server_compute(const struct server *server, const struct command_table *commands,
                            const struct rmw_input *in, struct rmw_output *out) {
+    char why[ACL_REASON_BYTES];
+    struct author author = {.commands = commands, .why = why};
     const struct transaction_tools tools = {
         .commands = commands,
         .max_bytes = server->config->proto_max_bulk_bytes,
@@ -33,6 +66,12 @@ enum rd_err server_compute(const struct server *server, const struct command_tab
         .most_script_us = server_script_limit_us(server),
         .log = server_script_log,
         .log_arg = (void *)server,
+        .permits = permits,
+        .permits_arg = &author,
     };
-    return transaction_run(&tools, in, out);
+    enum rd_err err = transaction_run(&tools, in, out);
+    if (author.read) {
+        acl_user_free(&author.user);
+    }
+    return err;
 }

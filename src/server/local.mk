@@ -6,6 +6,7 @@ SERVER_LIBS = \
 	src/server/commands/libcommands.a \
 	src/server/clients/libclients.a \
 	src/server/libserver.a \
+	src/server/acl/libacl.a \
 	src/server/table/libtable.a \
 	src/server/script/libscript.a \
 	src/server/values/libservervalues.a \
@@ -14,12 +15,17 @@ SERVER_LIBS = \
 # A server's life: its parts are put together, run and taken apart.
 noinst_LIBRARIES += src/server/run/librun.a
 src_server_run_librun_a_SOURCES = \
+	src/server/run/user_setup.c src/server/run/user_setup.h \
 	src/server/run/server_run.c src/server/run/server_run.h \
 	src/server/run/settings.c src/server/run/settings.h
 
 # A file for each group of commands.
 noinst_LIBRARIES += src/server/commands/libcommands.a
 src_server_commands_libcommands_a_SOURCES = \
+	src/server/commands/acl_rows.c \
+	src/server/commands/cmd_acl.c src/server/commands/cmd_acl.h \
+	src/server/commands/cmd_acl_change.c \
+	src/server/commands/user_sources.c src/server/commands/user_sources.h \
 	src/server/commands/blocking.c src/server/commands/blocking.h \
 	src/server/commands/blocking_rows.c src/server/commands/blocking_rows.h \
 	src/server/commands/client_rows.c src/server/commands/client_rows.h \
@@ -84,6 +90,7 @@ src_server_commands_libcommands_a_SOURCES = \
 # Connections, and their commands under way.
 noinst_LIBRARIES += src/server/clients/libclients.a
 src_server_clients_libclients_a_SOURCES = \
+	src/server/clients/access.c src/server/clients/access.h \
 	src/server/clients/call.c src/server/clients/call.h \
 	src/server/clients/channels.c src/server/clients/channels.h \
 	src/server/clients/client.c src/server/clients/client.h \
@@ -130,10 +137,23 @@ src_server_libserver_a_SOURCES = \
 	src/server/unreached.c src/server/unreached.h \
 	src/server/vitals.c src/server/vitals.h
 
+# Users and their rights, as pure rules.
+noinst_LIBRARIES += src/server/acl/libacl.a
+src_server_acl_libacl_a_SOURCES = \
+	src/server/acl/accounts.c src/server/acl/accounts.h \
+	src/server/acl/check.c src/server/acl/check.h \
+	src/server/acl/denials.c src/server/acl/denials.h \
+	src/server/acl/describe.c src/server/acl/describe.h \
+	src/server/acl/listing.c src/server/acl/listing.h \
+	src/server/acl/selector.c src/server/acl/selector.h \
+	src/server/acl/user.c src/server/acl/user.h \
+	src/server/acl/words.c
+
 # What a command is, and how one is found.
 noinst_LIBRARIES += src/server/table/libtable.a
 src_server_table_libtable_a_SOURCES = \
 	src/server/table/command.h \
+	src/server/table/command_access.c src/server/table/command_access.h \
 	src/server/table/command_table.c src/server/table/command_table.h \
 	src/server/table/key_event_rules.c src/server/table/key_event_rules.h \
 	src/server/table/key_events.c src/server/table/key_events.h \
@@ -223,6 +243,7 @@ src_server_config_libconfig_a_SOURCES = \
 	src/server/config/config_sample.c \
 	src/server/config/config_table.c src/server/config/config_table.h \
 	src/server/config/config_text.c src/server/config/config_text.h \
+	src/server/config/config_users.c src/server/config/config_users.h \
 	src/server/config/config_value.c \
 	src/server/config/doors.c src/server/config/doors.h \
 	src/server/config/event_classes.c src/server/config/event_classes.h \
@@ -349,6 +370,10 @@ tests_fuzz_fuzz_config_LDFLAGS = $(FUZZ_LDFLAGS)
 
 check_PROGRAMS += tests/unit/check_driver
 tests_unit_check_driver_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)
+
+check_PROGRAMS += tests/unit/check_acl
+tests_unit_check_acl_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)
+tests_unit_check_acl_LDFLAGS = $(OOM_LDFLAGS)
 
 check_PROGRAMS += tests/unit/check_log
 tests_unit_check_log_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)

@@ -22,6 +22,7 @@
 #include "server/table/command.h"
 #include "server/table/key_names.h"
 
+struct acl_account;
 struct client;
 struct clients;
 struct server;
@@ -52,7 +53,8 @@ struct call {
     bool muted; /* CLIENT REPLY: the reply is thrown away */
     bool monotonic;
     uint32_t database;
-    uint32_t r, w; /* 0: the node's own */
+    uint32_t r, w;                     /* 0: the node's own */
+    const struct acl_account *account; /* whose rights it has; NULL: it may do everything */
 
     /* For the command's function. */
     enum call_progress (*on_reply)(struct call *call, uint32_t part, struct client_reply *reply);
@@ -82,6 +84,7 @@ struct call {
     bool direct;  /* it writes to the connection's output, not to `out` */
     bool parked;
     bool done;
+    uint8_t denied;  /* enum acl_reason: it has lost a right while it waited */
     bool args_gone;  /* the command waits, and nobody has kept its arguments */
     bool failed;     /* the reply is an error */
     bool rejected;   /* it never ran */

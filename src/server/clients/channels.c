@@ -163,6 +163,19 @@ bool channels_any(const struct listener *listener, enum channel_kind kind, struc
     return true;
 }
 
+bool channels_all(const struct listener *listener,
+                  bool (*fn)(void *arg, enum channel_kind kind, struct resp_slice name),
+                  void *arg) {
+    for (enum channel_kind kind = CHANNEL_PLAIN; kind < CHANNEL_KINDS; kind++) {
+        for (const struct subscription *at = listener->names[kind]; at != NULL; at = at->hh.next) {
+            if (!fn(arg, kind, (struct resp_slice){at->channel->name, at->channel->len})) {
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
 size_t channels_count(const struct channels *channels, enum channel_kind kind) {
     return HASH_COUNT(channels->names[kind]);
 }

@@ -50,6 +50,10 @@ void channels_leave(struct channels *channels, struct listener *listener);
 /* The name of any subscription of that kind; false: there is none. Borrowed until it ends. */
 bool channels_any(const struct listener *listener, enum channel_kind kind, struct resp_slice *out);
 
+/* True if `fn` is true of each subscription of the listener. */
+bool channels_all(const struct listener *listener,
+                  bool (*fn)(void *arg, enum channel_kind kind, struct resp_slice name), void *arg);
+
 /* How many subscriptions a listener has, of all kinds. */
 size_t channels_of(const struct listener *listener);
 

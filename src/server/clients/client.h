@@ -37,6 +37,7 @@
 #define CLIENT_STRANGER_INPUT_BYTES (1u << 20) /* of commands that wait, before the password */
 #define CLIENT_TURN_BYTES (1u << 20)           /* of commands, before the loop looks at others */
 
+struct acl_account;
 struct call;
 struct clients;
 struct event;
@@ -59,6 +60,8 @@ struct client {
     /* What commands see and change. */
     int proto;
     bool authenticated;
+    bool guarded;                /* its calls are checked: access.h */
+    struct acl_account *account; /* its user; the default one until it is authenticated */
     bool monotonic;
     uint32_t database; /* SELECT */
     struct transaction transaction;

@@ -15,6 +15,7 @@
 #include "net/tls.h"
 #include "net/volley.h"
 #include "server/allocator.h"
+#include "server/clients/access.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
 #include "server/clock.h"
@@ -52,8 +53,8 @@ enum rd_err clients_new(struct server *server, const struct command_table *comma
     clients->tick = event_new(server->base, -1, EV_PERSIST, on_tick, clients);
     struct timeval interval = {.tv_sec = TICK_SECONDS};
     if (clients->command_stats == NULL || clients->tick == NULL ||
-        lanes_init(&clients->lanes) != RD_OK || topology_new(&clients->topology) != RD_OK ||
-        event_add(clients->tick, &interval) != 0) {
+        access_new(commands, &clients->access) != RD_OK || lanes_init(&clients->lanes) != RD_OK ||
+        topology_new(&clients->topology) != RD_OK || event_add(clients->tick, &interval) != 0) {
         clients_free(&clients);
         return RD_ENOMEM;
     }
@@ -90,6 +91,7 @@ void clients_free(struct clients **clients_at) {
     for (size_t i = 0; i < CLIENT_READS; i++) {
         buf_free(&clients->reads[i].scratch);
     }
+    access_free(&clients->access);
     topology_free(&clients->topology);
     lanes_free(&clients->lanes);
     tickets_free(&clients->tickets);
@@ -201,7 +203,7 @@ static void follow_config(struct clients *clients) {
 
 /* When the password goes, those who have not said it go on without one. */
 static void follow_password(struct clients *clients) {
-    bool open = clients->server->config->requirepass[0] == '\0';
+    bool open = access_is_open(clients);
     struct client *client = open && !clients->open ? clients->first : NULL;
     for (; client != NULL; client = client->next) {
         client_let_in(client);

@@ -18,6 +18,7 @@
 #include "server/clients/tickets.h"
 #include "server/clients/wait_lines.h"
 
+struct access;
 struct call;
 struct client;
 struct command_table;
@@ -75,6 +76,7 @@ struct clients {
 
     struct resp_limits limits; /* shared by all readers; follow the configuration */
     bool open;                 /* no password was asked for when that was looked at last */
+    struct access *access;     /* owned: the users */
     struct lanes lanes;
     struct tickets tickets;
     struct listening listening;

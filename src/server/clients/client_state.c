@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/clients/access.h"
 #include "server/clients/call.h"
 #include "server/clients/client_list.h"
 #include "server/clients/tracker.h"
@@ -29,8 +30,8 @@ void client_reset(struct client *client) {
         client->clients->hooks->leave(client, false);
     }
     client->proto = 2;
-    client->authenticated = client->clients->server->config->requirepass[0] == '\0';
-    resp_command_set_authenticated(&client->reader, client->authenticated);
+    access_assign(client, client->clients->access->accounts.standard,
+                  access_is_open(client->clients));
     client->monotonic = false;
     client->database = 0;
     transaction_free(&client->transaction);
@@ -43,8 +44,7 @@ void client_reset(struct client *client) {
 }
 
 void client_let_in(struct client *client) {
-    client->authenticated = true;
-    resp_command_set_authenticated(&client->reader, true);
+    access_assign(client, client->account, true);
 }
 
 bool client_text_is_plain(const struct resp_slice *text) {
@@ -200,7 +200,7 @@ enum rd_err client_describe(const struct client *client, struct buf *out) {
         "sub=%zu psub=%zu ssub=%zu multi=%d "
         "qbuf=%zu qbuf-free=%zu argv-mem=%zu multi-mem=%zu rbs=0 rbp=0 obl=%zu oll=0 "
         "omem=%zu tot-mem=%zu events=%s%s cmd=%s "
-        "user=default redir=%lld resp=%d lib-name=%s lib-ver=%s",
+        "user=%.*s redir=%lld resp=%d lib-name=%s lib-ver=%s",
         (unsigned long long)client->id, client->address, client->local_address, client->fd,
         client->name == NULL ? "" : client->name,
         (unsigned long long)((now - client->born_us) / 1000000),
@@ -211,6 +211,7 @@ enum rd_err client_describe(const struct client *client, struct buf *out) {
         buf_len(&client->out), client->out.cap, (size_t)client_memory_bytes(client),
         client->reading ? "r" : "", client->writing ? "w" : "",
         client->last_command == NULL ? "NULL" : client->last_command->name,
+        (int)client->account->name.len, (const char *)client->account->name.data,
         client->tracker == NULL ? -1 : (long long)client->tracker->options.redirect, client->proto,
         client->lib_name == NULL ? "" : client->lib_name,
         client->lib_version == NULL ? "" : client->lib_version);

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "server/clients/access.h"
 #include "server/clients/client_list.h"
 #include "server/server.h"
 #include "server/table/command_table.h"
@@ -39,4 +40,5 @@ void client_stats_reset(struct clients *clients) {
     clients->error_count = 0;
     clients->rate_count = 0;
     clients->evicted_count = 0;
+    memset(clients->access->denials.totals, 0, sizeof clients->access->denials.totals);
 }

@@ -9,6 +9,7 @@
 
 #include "net/address.h"
 #include "net/tls.h"
+#include "server/clients/access.h"
 #include "server/clients/client_list.h"
 #include "server/clock.h"
 #include "server/config/config.h"
@@ -37,7 +38,7 @@ static bool is_loopback(int fd) {
 
 const char *client_denial(const struct clients *clients, int fd) {
     const struct config *config = clients->server->config;
-    if (config->protected_mode && config->requirepass[0] == '\0' && !is_loopback(fd)) {
+    if (config->protected_mode && access_is_open(clients) && !is_loopback(fd)) {
         struct net_address peer;
         char address[NET_ADDRESS_TEXT] = "that is gone";
         if (net_address_peer(fd, &peer)) {

@@ -13,6 +13,7 @@
 
 #include "base/hash.h"
 #include "replication/values/database.h"
+#include "server/clients/access.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
@@ -69,8 +70,7 @@ static bool refuse(struct call *call, const struct command *parent) {
         call_errorf(call, "ERR wrong number of arguments for '%s' command", call->row->name);
         return true;
     }
-    if (!call->client->authenticated && (call->row->flags & COMMAND_NO_AUTH) == 0) {
-        call_error(call, "NOAUTH Authentication required.");
+    if (call->client->guarded && access_refuses(call)) {
         return true;
     }
     if (listening_only(call->client) && (call->row->flags & COMMAND_LISTENER) == 0) {

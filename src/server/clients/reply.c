@@ -5,6 +5,8 @@
 #include <stdio.h>
 
 #include "base/text.h"
+#include "server/acl/accounts.h"
+#include "server/acl/check.h"
 #include "server/clients/client.h"
 
 #define ERROR_TEXT_BYTES 1024
@@ -31,6 +33,13 @@ enum call_progress call_ok(struct call *call) {
 }
 
 enum call_progress call_wait_ended(struct call *call, enum wait_end why) {
+    if (why == WAIT_ENDS_ERROR && call->denied != ACL_ALLOWED) {
+        const struct acl_verdict verdict = {(enum acl_reason)call->denied,
+                                            resp_slice_text(call->row->name), NULL};
+        char text[ACL_REASON_BYTES];
+        acl_explain(&verdict, call->account->name, false, text);
+        return call_errorf(call, "NOPERM %s", text);
+    }
     if (why == WAIT_ENDS_ERROR) {
         return call_error(call, "UNBLOCKED client unblocked via CLIENT UNBLOCK");
     }

@@ -94,6 +94,10 @@ static uint32_t secrets_of(const char *name, const struct resp_slice *argv, size
     if (strcmp(name, "auth") == 0) {
         return ~1u;
     }
+    if (strcmp(name, "acl|setuser") == 0 || strcmp(name, "acl|getuser") == 0 ||
+        strcmp(name, "acl|deluser") == 0 || strcmp(name, "acl|dryrun") == 0) {
+        return ~3u;
+    }
     if (strcmp(name, "config|set") == 0) {
         for (size_t i = 2; i + 1 < shown; i += 2) {
             hidden |= is_secret_directive(&argv[i]) ? 2u << i : 0;

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "server/clients/access.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
@@ -187,6 +188,7 @@ enum call_progress cmd_client_list(struct call *call) {
 struct victims {
     uint64_t id;                              /* 0: any */
     const struct resp_slice *address, *local; /* NULL: any */
+    const struct acl_account *account;        /* NULL: any */
     enum type type;
     bool skip_me;
 };
@@ -214,7 +216,8 @@ static bool parse_filter(struct call *call, size_t index, struct victims *out) {
     } else if (call_arg_is(call, index - 1, "laddr")) {
         out->local = value;
     } else if (call_arg_is(call, index - 1, "user")) {
-        if (!is_text(value, "default")) {
+        out->account = acl_accounts_find(&call->clients->access->accounts, *value);
+        if (out->account == NULL) {
             call_errorf(call, "ERR No such user '%.*s'", (int)(value->len < 128 ? value->len : 128),
                         (const char *)value->data);
             return false;
@@ -232,6 +235,7 @@ static bool parse_filter(struct call *call, size_t index, struct victims *out) {
 static bool is_meant(const struct victims *victims, const struct client *client) {
     return !client->doomed && has_type(client, victims->type) &&
            (victims->id == 0 || victims->id == client->id) &&
+           (victims->account == NULL || victims->account == client->account) &&
            (victims->address == NULL || is_text(victims->address, client->address)) &&
            (victims->local == NULL || is_text(victims->local, client->local_address));
 }

@@ -1,16 +1,16 @@
 /* Commands about the connection itself, except CLIENT: they change its state at once, for the commands that come behind them. */
 #include <string.h>
 
-#include "base/hash.h"
 #include "base/text.h"
 #include "replication/node.h"
+#include "server/clients/access.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
+#include "server/clients/client_list.h"
 #include "server/clients/listening.h"
 #include "server/commands/commands.h"
 #include "server/commands/info.h"
 #include "server/config/config.h"
-#include "server/log.h"
 #include "server/server.h"
 
 #define WRONGPASS "WRONGPASS invalid username-password pair or user is disabled."
@@ -52,43 +52,21 @@ enum call_progress cmd_reset(struct call *call) {
 
 /* ---- who is it -------------------------------------------------------------------------------------- */
 
-/* True if `user` (NULL: the default one) may come in with `password`. Takes as long for a wrong password as for the right one. */
-static bool authenticate(const struct call *call, const struct resp_slice *user,
-                         const struct resp_slice *password) {
-    const char *wanted = call_server(call)->config->requirepass;
-    if (user != NULL && (user->len != 7 || memcmp(user->data, "default", 7) != 0)) {
-        return false;
-    }
-    if (wanted[0] == '\0') {
-        return true;
-    }
-    uint8_t given_sum[HASH_HMAC_BYTES], wanted_sum[HASH_HMAC_BYTES];
-    hash_hmac("", 0, password->data, password->len, given_sum);
-    hash_hmac("", 0, wanted, strlen(wanted), wanted_sum);
-    return hash_equal(given_sum, wanted_sum, sizeof(given_sum)) != 0;
-}
-
-static enum call_progress refuse_password(struct call *call) {
-    log_refused(call_server(call)->log, REFUSED_PASSWORD, call->client->address);
-    return call_error(call, WRONGPASS);
-}
-
 enum call_progress cmd_auth(struct call *call) {
+    const struct acl_account *standard = call->clients->access->accounts.standard;
     if (call->argc > 3) {
         return call_error(call, "ERR syntax error");
     }
-    const struct resp_slice *user = call->argc == 3 ? &call->argv[1] : NULL;
-    if (user == NULL && call_server(call)->config->requirepass[0] == '\0') {
+    if (call->argc == 2 &&
+        acl_user_is_nopass(&standard->user, call_server(call)->config->requirepass)) {
         return call_error(
             call,
             "ERR AUTH <password> called without any password configured for the default user. "
             "Are you sure your configuration is correct?");
     }
-    if (!authenticate(call, user, &call->argv[call->argc - 1])) {
-        return refuse_password(call);
-    }
-    client_let_in(call->client);
-    return call_ok(call);
+    const struct resp_slice name = call->argc == 3 ? call->argv[1] : standard->name;
+    return access_log_in(call, name, call->argv[call->argc - 1]) ? call_ok(call)
+                                                                 : call_error(call, WRONGPASS);
 }
 
 /* What HELLO was given. */
@@ -158,11 +136,8 @@ enum call_progress cmd_hello(struct call *call) {
     if (!parse_hello(call, &hello)) {
         return CALL_DONE;
     }
-    if (hello.password != NULL) {
-        if (!authenticate(call, hello.user, hello.password)) {
-            return refuse_password(call);
-        }
-        client_let_in(client);
+    if (hello.password != NULL && !access_log_in(call, *hello.user, *hello.password)) {
+        return call_error(call, WRONGPASS);
     }
     if (!client->authenticated) {
         return call_error(call, "NOAUTH HELLO must be called with the client already "

@@ -8,6 +8,7 @@
 #include "server/clients/call.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
+#include "server/commands/cmd_acl.h"
 #include "server/commands/cmd_eval.h"
 #include "server/commands/cmd_multi.h"
 #include "server/commands/cmd_value.h"
@@ -138,6 +139,8 @@ enum call_progress cmd_exec(struct call *call) {
     enum rd_err err = RD_OK;
     if (transaction.failed) {
         progress = call_error(call, "EXECABORT Transaction discarded because of previous errors.");
+    } else if (call->account != NULL && cmd_acl_check_queued(call, &transaction) != RD_OK) {
+        progress = call_fail(call, RD_ENOMEM, NULL);
     } else if ((err = transaction_keys(&transaction, call->clients->commands,
                                        (enum partitioner)call_server(call)->config->partitioner,
                                        &keys)) != RD_OK) {

@@ -5,6 +5,7 @@
 #include "server/clients/call.h"
 #include "server/clients/client_stats.h"
 #include "server/clock.h"
+#include "server/commands/cmd_acl.h"
 #include "server/commands/commands.h"
 #include "server/commands/info.h"
 #include "server/commands/master_view.h"
@@ -165,6 +166,11 @@ enum call_progress cmd_config_set(struct call *call) {
     enum rd_err err =
         config_set(call_server(call)->config, pairs, pairs + count, count, &failed, reason);
     free(pairs);
+    for (size_t i = 2; i < call->argc && err == RD_OK; i += 2) {
+        if (call_arg_is(call, i, "requirepass")) {
+            return cmd_acl_take_requirepass(call);
+        }
+    }
     return err != RD_OK ? refuse_set(call, err, failed, reason) : call_ok(call);
 }
 

@@ -7,6 +7,7 @@
 
 #include "server/commands/command_notes.h"
 #include "server/commands/command_syntax.h"
+#include "server/table/command_access.h"
 #include "server/table/command_table.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
@@ -15,51 +16,10 @@ static const char *const flag_names[COMMAND_SHOWN_FLAGS] = {
     "write",   "readonly", "denyoom", "admin",   "pubsub",   "noscript",  "blocking",
     "loading", "stale",    "fast",    "no_auth", "no_multi", "allow_busy"};
 
-/* In the order of Redis's replies. A row is in a category if it has one of these flags, or is in that
- * category by name; "slow" is what is not fast. */
-static const struct {
-    const char *name;
-    uint32_t acl, flags;
-} categories[] = {
-    {"keyspace", .acl = COMMAND_ACL_KEYSPACE},
-    {"read", .flags = COMMAND_READONLY},
-    {"write", .flags = COMMAND_WRITE},
-    {"set", .acl = COMMAND_ACL_SET},
-    {"sortedset", .acl = COMMAND_ACL_SORTED_SET},
-    {"list", .acl = COMMAND_ACL_LIST},
-    {"hash", .acl = COMMAND_ACL_HASH},
-    {"string", .acl = COMMAND_ACL_STRING},
-    {"bitmap", .acl = COMMAND_ACL_BITMAP},
-    {"hyperloglog", .acl = COMMAND_ACL_HYPERLOGLOG},
-    {"geo", .acl = COMMAND_ACL_GEO},
-    {"stream", .acl = COMMAND_ACL_STREAM},
-    {"pubsub", .flags = COMMAND_PUBSUB},
-    {"admin", .flags = COMMAND_ADMIN},
-    {"fast", .flags = COMMAND_FAST},
-    {"slow", 0, 0},
-    {"blocking", .flags = COMMAND_BLOCKING},
-    {"dangerous", .acl = COMMAND_ACL_DANGEROUS, .flags = COMMAND_ADMIN},
-    {"connection", .acl = COMMAND_ACL_CONNECTION},
-    {"transaction", .acl = COMMAND_ACL_TRANSACTION},
-    {"scripting", .acl = COMMAND_ACL_SCRIPTING},
-};
-#define CATEGORIES COUNT(categories)
-
-static bool in_category(const struct command *row, size_t category) {
-    uint32_t acl = categories[category].acl, flags = categories[category].flags;
-    if (acl == 0 && flags == 0) {
-        return (row->flags & COMMAND_FAST) == 0;
-    }
-    return (row->acl & acl) != 0 || (row->flags & flags) != 0;
-}
-
 bool command_in_category(const struct command *row, const void *name, size_t len) {
-    for (size_t i = 0; i < CATEGORIES; i++) {
-        if (len == strlen(categories[i].name) && strncasecmp(name, categories[i].name, len) == 0) {
-            return in_category(row, i);
-        }
-    }
-    return false;
+    size_t category;
+    return command_category_find((struct resp_slice){name, len}, &category) &&
+           command_category_has(category, row);
 }
 
 /* Writes the words of `text`, separated by spaces, as a set; `simple`: as simple strings. */
@@ -102,49 +62,20 @@ static void write_flags(const struct command *row, struct resp_writer *w) {
 static void write_categories(const struct command *row, struct resp_writer *w) {
     struct resp_deferred set;
     resp_write_open(w, &set);
-    for (size_t i = 0; i < CATEGORIES; i++) {
-        if (in_category(row, i)) {
+    for (size_t i = 0; i < command_category_count(); i++) {
+        if (command_category_has(i, row)) {
             char name[32];
-            snprintf(name, sizeof(name), "@%s", categories[i].name);
+            snprintf(name, sizeof(name), "@%s", command_category_name(i));
             resp_write_simple(w, name);
         }
     }
     resp_write_close_set(w, &set);
 }
 
-/* Whether `word`, in any case, is one of the arguments from number `first` on. */
-static bool has_word(const struct resp_slice *argv, size_t argc, size_t first, const char *word) {
-    for (size_t i = first; i < argc; i++) {
-        if (argv[i].len == strlen(word) &&
-            strncasecmp((const char *)argv[i].data, word, argv[i].len) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* What SET and BITFIELD do to their key is for their options to say. */
-static const char *flags_of_call(const struct command *row, const struct resp_slice *argv,
-                                 size_t argc) {
-    if (strstr(row->key_flags, "variable_flags") == NULL) {
-        return row->key_flags;
-    }
-    if (strcmp(row->name, "set") == 0) {
-        return has_word(argv, argc, 3, "get") ? "RW access update" : "OW update";
-    }
-    bool writes = has_word(argv, argc, 2, "set") || has_word(argv, argc, 2, "incrby");
-    return writes ? "RW access update" : "RO access";
-}
-
 void command_write_key_flags(const struct command *row, const struct resp_slice *argv, size_t argc,
                              size_t key, struct resp_writer *w) {
-    assert(row->key_flags != NULL);
-    bool is_rest = key > 0 && row->rest_flags != NULL;
-    if ((row->flags & COMMAND_STORES) != 0 && key == 0 && command_keys(row, argv, argc).count > 1) {
-        write_words("OW update", true, w);
-        return;
-    }
-    write_words(is_rest ? row->rest_flags : flags_of_call(row, argv, argc), true, w);
+    const struct command_keys keys = command_keys(row, argv, argc);
+    write_words(command_key_flags(row, argv, argc, &keys, key), true, w);
 }
 
 /* Where the keys from argument `first` on end: at `last`, as in struct command. */

@@ -35,6 +35,9 @@
     "is master."
 
 static const struct command_note notes[] = {
+    {"acl|deluser", "Deletes at all nodes; see [users](users.md)."},
+    {"acl|load", "Replaces the users of all nodes, and keeps the connections of those that stay."},
+    {"acl|setuser", "The change is stored, and holds at all nodes; see [users](users.md)."},
     {"append", ONE_HOME},
     {"bitcount", "The whole value is read, whatever the range."},
     {"bitfield", ONE_HOME},
@@ -261,10 +264,6 @@ static const struct command_absence absences[] = {
      "cluster|slaves migrate restore-asking",
      "Slots follow from the members, by consistent hashing; nobody assigns them. `DYNCLUSTER` "
      "shows the cluster, and has nodes join, leave and replace dead ones."},
-    {"Users",
-     "acl acl|cat acl|deluser acl|dryrun acl|genpass acl|getuser acl|help acl|list acl|load "
-     "acl|log acl|save acl|setuser acl|users acl|whoami",
-     "There is one user, `default`, with the password `requirepass`."},
     {"Looking inside",
      "debug module module|help module|list module|load module|loadex module|unload",
      "Not yet, or without a meaning here: there are no modules."},

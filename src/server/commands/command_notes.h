@@ -1,5 +1,5 @@
 /* What doc/commands.md says beyond the command table: where a command differs from Redis 7.2 and why, and which of Redis's commands are not
- * here, and why not. Words only; nothing at run time looks at them.
+ * here, and why not. At run time only users' rules look at them: they may name what is not here.
  */
 #ifndef RD_SERVER_COMMANDS_COMMAND_NOTES_H
 #define RD_SERVER_COMMANDS_COMMAND_NOTES_H

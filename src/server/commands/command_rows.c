@@ -7,6 +7,7 @@
 #include "server/commands/command_rows.h"
 
 #include "server/commands/client_rows.h"
+#include "server/commands/cmd_acl.h"
 #include "server/commands/commands.h"
 #include "server/commands/pubsub_rows.h"
 #include "server/commands/row_words.h"
@@ -729,6 +730,6 @@ static const struct command rows[] = {
 
 const struct command_table *command_rows(void) {
     static const struct command_table table = {
-        .rows = rows, .count = COUNT(rows), .next = &monitor_rows};
+        .rows = rows, .count = COUNT(rows), .next = &acl_rows};
     return &table;
 }

@@ -21,6 +21,7 @@
 #include "replication/node_level.h"
 #include "replication/values/database.h"
 #include "server/allocator.h"
+#include "server/clients/access.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
 #include "server/clients/tracking.h"
@@ -225,6 +226,15 @@ static void rates(const struct clients *clients, double *commands, double *input
     }
 }
 
+static enum rd_err info_denials(const struct server *server, struct buf *out) {
+    const uint64_t *totals = server->clients->access->denials.totals;
+    return buf_printf(out,
+                      "acl_access_denied_auth:%llu\r\nacl_access_denied_cmd:%llu\r\n"
+                      "acl_access_denied_key:%llu\r\nacl_access_denied_channel:%llu\r\n",
+                      ULL(totals[ACL_DENIED_AUTH]), ULL(totals[ACL_DENIED_COMMAND]),
+                      ULL(totals[ACL_DENIED_KEY]), ULL(totals[ACL_DENIED_CHANNEL]));
+}
+
 static enum rd_err info_stats(struct server *server, struct buf *out) {
     const struct server_counters *c = &server->counters;
     const struct channels *channels = &server->clients->listening.channels;
@@ -235,7 +245,7 @@ static enum rd_err info_stats(struct server *server, struct buf *out) {
     driver_stats(server->driver, &driver);
     rates(server->clients, &commands, &input, &output);
     node_stats(driver_node(server->driver), &node);
-    return buf_printf(
+    enum rd_err err = buf_printf(
         out,
         "total_connections_received:%llu\r\ntotal_commands_processed:%llu\r\ninstantaneous_ops_per_"
         "sec:%.0f\r\n"
@@ -262,6 +272,7 @@ static enum rd_err info_stats(struct server *server, struct buf *out) {
         ULL(c->errors_replied), ULL(c->query_limit_disconnects), ULL(c->output_limit_disconnects),
         ULL(server->clients->evicted_count), tracked.keys, tracked.items, tracked.prefixes,
         ULL(driver.bytes_in), ULL(driver.bytes_out));
+    return err != RD_OK ? err : info_denials(server, out);
 }
 
 /* What members that are away have missed is kept for them as hints: that is the backlog. */

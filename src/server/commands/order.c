@@ -14,6 +14,8 @@
 
 #include "base/text.h"
 #include "replication/values/slot.h"
+#include "server/acl/describe.h"
+#include "server/clients/access.h"
 #include "server/clients/call.h"
 #include "server/clients/channels.h"
 #include "server/clients/client.h"
@@ -68,7 +70,7 @@ static enum call_progress on_reply(struct call *call, uint32_t part_number,
 static bool goes_with(const struct order *lead, const struct order *other) {
     const struct call *a = lead->call, *b = other->call;
     return !other->alone && a->proto == b->proto && a->database == b->database && a->r == b->r &&
-           a->w == b->w && a->monotonic == b->monotonic;
+           a->w == b->w && a->monotonic == b->monotonic && a->account == b->account;
 }
 
 /* Takes the first one that waits. */
@@ -242,6 +244,18 @@ static void publish(struct call *call, struct resp_slice messages) {
     }
 }
 
+/* Those that went together are of one user, and ACL LOG names the connection of the first. */
+static void note_denials(const struct call *call, struct resp_slice messages) {
+    struct transaction_denial denial;
+    for (size_t at = 0; call->account != NULL && transaction_next_denial(messages, &at, &denial);) {
+        if (denial.reason > ACL_ALLOWED && denial.reason < ACL_REASONS) {
+            access_note(call,
+                        &(struct acl_verdict){(enum acl_reason)denial.reason, denial.object, NULL},
+                        "lua");
+        }
+    }
+}
+
 #define NEVER_ENDS                                                                                 \
     "-ERR the script was given up: each time it ran it was about keys that it had not named "      \
     "before. Nothing was written\r\n"
@@ -273,6 +287,7 @@ static enum call_progress take_answer(struct call *call, const struct buf *reply
         return part(call);
     }
     publish(call, answer.messages);
+    note_denials(call, answer.messages);
     return conclude(call, &(struct outcome){.reply = answer.reply,
                                             .stopped = answer.outcome == TRANSACTION_STOPPED});
 }
@@ -310,16 +325,35 @@ static enum rd_err combine(const struct order *lead, struct transaction *out) {
     return err;
 }
 
+/* The name of the call's user and its rights as they are now; nothing if it may do everything. */
+static enum rd_err pack_rights(const struct call *call, struct buf *out) {
+    const struct acl_account *account = call->account;
+    if (account == NULL || acl_allows_all(&account->user)) {
+        return RD_OK;
+    }
+    enum rd_err err =
+        buf_printf(out, "%.*s ", (int)account->name.len, (const char *)account->name.data);
+    bool has_none = account->user.selector_count == 0; /* it has just been deleted */
+    return err != RD_OK || has_none ? err : acl_describe_rights(&account->user, out);
+}
+
 static enum rd_err pack(const struct call *call, const struct transaction *transaction,
                         const struct transaction_keys *keys, struct blob **out) {
     const struct order *order = call->state;
+    struct buf rights = {0};
+    enum rd_err err = pack_rights(call, &rights);
     const struct transaction_head head = {
         .key = keys->count > 0 ? &keys->items[0] : NULL,
         .now_ms = order->now_ms,
         .seed = order->seed,
         .database = order->only ? call->database : transaction->began_in,
+        .rights = resp_slice_of(&rights),
     };
-    return transaction_pack_scripted(transaction, &head, call->proto, out);
+    if (err == RD_OK) {
+        err = transaction_pack_scripted(transaction, &head, call->proto, out);
+    }
+    buf_free(&rights);
+    return err;
 }
 
 /* Without keys there is nothing that another node would know better. */

@@ -61,7 +61,11 @@ struct config {
     int64_t databases;         /* see config_databases */
     int64_t maxclients_wanted; /* what was configured, where the system allows fewer; else 0 */
     bool protected_mode;
-    char *requirepass; /* "": none */
+    char *requirepass;         /* "": none */
+    char *aclfile;             /* "": none */
+    struct config_user *users; /* the `user` directives (config_users.h): a list, owned */
+    int acl_all_channels;      /* acl-pubsub-default: 1: allchannels */
+    int64_t acllog_max_len;
     uint64_t proto_max_bulk_bytes;
     uint64_t client_query_buffer_bytes;
     int64_t max_clients_bytes; /* maxmemory-clients; 0: no limit; -5: 5 % of the machine's memory */

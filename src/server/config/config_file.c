@@ -18,6 +18,7 @@
 #include "server/config/config_replace.h"
 #include "server/config/config_table.h"
 #include "server/config/config_text.h"
+#include "server/config/config_users.h"
 
 #define MAX_DEPTH 16
 #define MAX_FILE_BYTES (16u * 1024 * 1024)
@@ -94,6 +95,29 @@ static enum rd_err include(struct config *config, const struct config_source *so
                            const struct resp_slice *words, size_t count,
                            char reason[CONFIG_REASON_BYTES]);
 
+/* Its rules are read when the commands that they name are known. */
+static enum rd_err add_user(struct config *config, const struct config_source *source,
+                            const struct resp_slice *words, size_t count,
+                            char reason[CONFIG_REASON_BYTES]) {
+    char place[CONFIG_REASON_BYTES];
+    bool has_password = false;
+    if (count < 2) {
+        return fail(reason, source, "'user': wrong number of arguments");
+    }
+    for (size_t i = 2; i < count; i++) {
+        has_password = has_password || resp_slice_begins(words[i], ">");
+    }
+    place_of(source, place);
+    enum rd_err err = config_users_add(config, place, words + 1, count - 1);
+    if (err == RD_OK && has_password && source->open_to_all) {
+        err = buf_printf(&config->warnings,
+                         "%s: every user of this machine can read the password in 'user' there: "
+                         "keep it in a file with chmod 600\n",
+                         place);
+    }
+    return err;
+}
+
 enum rd_err config_apply(struct config *config, const struct config_source *source,
                          const struct resp_slice *words, size_t count,
                          char reason[CONFIG_REASON_BYTES]) {
@@ -102,6 +126,9 @@ enum rd_err config_apply(struct config *config, const struct config_source *sour
     int len = (int)(words[0].len < 100 ? words[0].len : 100);
     if (words[0].len == 7 && strncasecmp(name, "include", 7) == 0) {
         return include(config, source, words, count, reason);
+    }
+    if (words[0].len == 4 && strncasecmp(name, "user", 4) == 0) {
+        return add_user(config, source, words, count, reason);
     }
     const struct config_directive *directive = config_find(name, words[0].len);
     if (directive == NULL) {

@@ -9,6 +9,7 @@
 
 #include "server/config/config_file.h"
 #include "server/config/config_table.h"
+#include "server/config/config_users.h"
 
 /* ---- defaults ------------------------------------------------------------------------------------- */
 
@@ -54,6 +55,7 @@ void config_free(struct config **config) {
     for (size_t i = 0; i < count; i++) {
         config_value_free(*config, &directives[i]);
     }
+    config_users_free(*config);
     free((*config)->file);
     free((*config)->started_in);
     buf_free(&(*config)->warnings);
@@ -109,6 +111,9 @@ static const char *check_all(const struct config *config) {
     }
     if (config->failure_timeout_ms <= config->gossip_interval_ms) {
         return "'failure-timeout' must be above 'gossip-interval'";
+    }
+    if (config->users != NULL && config->aclfile[0] != '\0') {
+        return "'aclfile' and 'user' cannot be used together: move the users into that file";
     }
     return config_check_mutable(config);
 }

@@ -29,6 +29,8 @@ static const struct config_choice partitioners[] = {{"crc16", PARTITIONER_CRC16}
                                                     {NULL, 0}};
 static const struct config_choice resolutions[] = {
     {"siblings", CONFLICT_SIBLINGS}, {"last-write-wins", CONFLICT_LAST_WRITE_WINS}, {NULL, 0}};
+static const struct config_choice first_channels[] = {
+    {"allchannels", 1}, {"resetchannels", 0}, {NULL, 0}};
 static const struct config_choice tls_auths[] = {
     {"yes", TLS_AUTH_YES}, {"no", TLS_AUTH_NO}, {"optional", TLS_AUTH_OPTIONAL}, {NULL, 0}};
 static const struct config_choice engines[] = {
@@ -79,6 +81,14 @@ static const struct config_directive directives[] = {
      "cluster-secret or tls-cluster only peers of this machine."},
     {"requirepass", CONFIG_TEXT, CONFIG_MUTABLE, AT(requirepass), "", 0, 512, NULL, NULL,
      "The password that clients must give; empty: none."},
+    {"aclfile", CONFIG_TEXT, CONFIG_AT_START, AT(aclfile), "", 0, 4095, NULL, NULL,
+     "A file with a line 'user NAME RULE...' for each user; empty: none. Such lines may stand\n"
+     "in this file instead. What ACL commands have set or deleted counts before both."},
+    {"acl-pubsub-default", CONFIG_CHOICE, CONFIG_MUTABLE, AT(acl_all_channels), "resetchannels", 0,
+     0, first_channels, NULL,
+     "The channels that a new user may use: resetchannels (none) or allchannels."},
+    {"acllog-max-len", CONFIG_INT, CONFIG_MUTABLE, AT(acllog_max_len), "128", 0, INT64_MAX, NULL,
+     NULL, "How many denied commands and logins ACL LOG keeps."},
     {"proto-max-bulk-len", CONFIG_BYTES, CONFIG_MUTABLE, AT(proto_max_bulk_bytes), "16mb", 1 * MB,
      512 * MB, NULL, NULL, "The longest argument of a command, and so the longest value."},
     {"client-query-buffer-limit", CONFIG_BYTES, CONFIG_MUTABLE, AT(client_query_buffer_bytes),
@@ -280,8 +290,6 @@ static const struct config_stranger strangers[] = {
     {"masteruser", STRANGER_ONLY, "", NULL, "there are no masters; peers use 'cluster-secret'"},
     {"min-replicas-to-write", STRANGER_ONLY, "0", NULL, "use 'write-quorum'"},
     {"min-slaves-to-write", STRANGER_ONLY, "0", NULL, "use 'write-quorum'"},
-    {"user", STRANGER_REFUSED, NULL, NULL, "there are no ACLs; use 'requirepass'"},
-    {"aclfile", STRANGER_ONLY, "", NULL, "there are no ACLs; use 'requirepass'"},
     {"rename-command", STRANGER_REFUSED, NULL, NULL, "commands cannot be renamed or disabled"},
     {"loadmodule", STRANGER_REFUSED, NULL, NULL, "there are no modules"},
     {"bind-source-addr", STRANGER_ONLY, "", NULL,
@@ -294,8 +302,6 @@ static const struct config_stranger strangers[] = {
     {"metrics-port", STRANGER_ONLY, "0", NULL, NOT_YET},
 
     /* Of a stock redis.conf: tuning of what does not exist here. */
-    {"acl-pubsub-default", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"acllog-max-len", STRANGER_IGNORED, NULL, NULL, NULL},
     {"active-*", STRANGER_IGNORED, NULL, NULL, NULL},
     {"activedefrag", STRANGER_IGNORED, NULL, NULL, NULL},
     {"activerehashing", STRANGER_IGNORED, NULL, NULL, NULL},

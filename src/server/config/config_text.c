@@ -2,6 +2,7 @@
 #include "server/config/config_text.h"
 
 #include <string.h>
+#include <strings.h>
 
 #include "resp/words.h"
 
@@ -67,7 +68,8 @@ static size_t word_end(const struct resp_slice *said, size_t i) {
 static size_t find_comment(const struct resp_slice *said) {
     const size_t name_len = word_end(said, 0);
     const struct config_directive *directive = config_find((const char *)said->data, name_len);
-    bool alone = directive != NULL && directive->type == CONFIG_TEXT;
+    bool is_user = name_len == 4 && strncasecmp((const char *)said->data, "user", 4) == 0;
+    bool alone = is_user || (directive != NULL && directive->type == CONFIG_TEXT); /* "#hash" */
     size_t words = 1;
     for (size_t i = name_len; i < said->len; words++) {
         while (is_blank(said->data[i])) {

@@ -18,7 +18,9 @@
 #include "net/socket.h"
 #include "net/tls.h"
 #include "net/volley.h"
+#include "replication/node_users.h"
 #include "server/allocator.h"
+#include "server/clients/access.h"
 #include "server/clients/client_list.h"
 #include "server/clients/delivery.h"
 #include "server/clients/observers.h"
@@ -34,12 +36,14 @@
 #include "server/heap.h"
 #include "server/log.h"
 #include "server/run/settings.h"
+#include "server/run/user_setup.h"
 #include "server/table/command_table.h"
 #include "server/vitals.h"
 #include "store/aside.h"
 #include "store/open.h"
 
-#define MEET_MS 300 /* a member that is down keeps clients waiting no longer */
+#define MEET_MS 300   /* a member that is down keeps clients waiting no longer */
+#define USERS_MS 2000 /* unless none has been heard yet: users may have changed meanwhile */
 #define TELL_US 10000000
 #define STOP_SECONDS 5
 #define LISTENERS (sizeof((struct server *)0)->listeners / sizeof(struct listener *))
@@ -94,20 +98,23 @@ static bool nothing_in_flight(struct server *server) {
 
 /* Who comes before there are links to the others would be told that these cannot be reached. */
 static void wait_for_members(struct server *server) {
-    if (node_has_links(driver_node(server->driver))) {
+    const struct node *node = driver_node(server->driver);
+    if (node_has_links(node) && !node_awaits_users(node)) {
         return;
     }
     for (size_t i = 0; i < LISTENERS; i++) {
         if (server->listeners[i] != NULL) {
-            listener_pause(server->listeners[i], MEET_MS);
+            listener_pause(server->listeners[i], USERS_MS);
             server->waiting_until_us = clock_now().mono_us + MEET_MS * 1000;
         }
     }
 }
 
 static void let_clients_in(struct server *server) {
-    bool late = clock_now().mono_us >= server->waiting_until_us;
-    if (!late && !node_has_links(driver_node(server->driver))) {
+    const struct node *node = driver_node(server->driver);
+    bool awaits_users = node_awaits_users(node);
+    uint64_t until_us = server->waiting_until_us + (awaits_users ? (USERS_MS - MEET_MS) * 1000 : 0);
+    if (clock_now().mono_us < until_us && (awaits_users || !node_has_links(node))) {
         return;
     }
     for (size_t i = 0; i < LISTENERS; i++) {
@@ -125,6 +132,7 @@ void server_run(struct server *server) {
         int rc = event_base_loop(server->base, idle ? EVLOOP_ONCE : EVLOOP_ONCE | EVLOOP_NONBLOCK);
         assert(rc >= 0);
         idle = driver_turn(server->driver);
+        user_setup_retry(server);
         if (server->waiting_until_us > 0) {
             let_clients_in(server);
         }
@@ -282,6 +290,7 @@ static enum rd_err make_driver(struct server *server, const struct config *confi
             .on_message = delivery_on_message,
             .on_filled = blocking_on_filled,
             .on_notice = observers_on_notice,
+            .on_users = access_on_users,
             .before_sleep = before_sleep,
             .arg = server->clients,
         };
@@ -390,6 +399,9 @@ enum rd_err server_new(struct config **config, const char *executable, struct se
     }
     if (err == RD_OK) {
         err = make_driver(server, *config, reason);
+    }
+    if (err == RD_OK) {
+        err = user_setup_start(server, reason);
     }
     if (err == RD_OK) {
         err = make_listeners(server, reason);

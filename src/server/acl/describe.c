@@ -1,0 +1,81 @@
+/* From a user to rules; see describe.h. */
+#include "server/acl/describe.h"
+
+#include "base/text.h"
+#include "server/acl/selector.h"
+
+enum rd_err acl_describe_keys(const struct acl_selector *selector, struct buf *out) {
+    static const char *const signs[] = {
+        [ACL_READ] = "%R~", [ACL_WRITE] = "%W~", [ACL_READ | ACL_WRITE] = "~"};
+    enum rd_err err = selector->all_keys ? buf_printf(out, "~*") : RD_OK;
+    const char *item, *blank = "";
+    for (size_t at = 0; err == RD_OK && (item = acl_next_pattern(&selector->keys, &at)) != NULL;) {
+        err = buf_printf(out, "%s%s%s", blank, signs[(uint8_t)item[0]], item + 1);
+        blank = " ";
+    }
+    return err;
+}
+
+enum rd_err acl_describe_channels(const struct acl_selector *selector, struct buf *out) {
+    enum rd_err err = selector->all_channels ? buf_printf(out, "&*") : RD_OK;
+    const char *item, *blank = "";
+    for (size_t at = 0;
+         err == RD_OK && (item = acl_next_pattern(&selector->channels, &at)) != NULL;) {
+        err = buf_printf(out, "%s&%s", blank, item);
+        blank = " ";
+    }
+    return err;
+}
+
+enum rd_err acl_describe_commands(const struct acl_selector *selector, struct buf *out) {
+    enum rd_err err = buf_printf(out, "%c@all", selector->all_commands ? '+' : '-');
+    for (size_t i = 0; i < selector->rule_count && err == RD_OK; i++) {
+        err = buf_printf(out, " %s", selector->rules[i].text);
+    }
+    return err;
+}
+
+/* It names the channels in any case, so that it means the same under each acl-pubsub-default. */
+static enum rd_err describe_selector(const struct acl_selector *selector, struct buf *out) {
+    bool has_keys = selector->all_keys || buf_len(&selector->keys) > 0;
+    const char *reset = selector->all_channels             ? ""
+                        : buf_len(&selector->channels) > 0 ? "resetchannels "
+                                                           : "resetchannels";
+    bool fine = acl_describe_keys(selector, out) == RD_OK &&
+                buf_printf(out, "%s%s", has_keys ? " " : "", reset) == RD_OK &&
+                acl_describe_channels(selector, out) == RD_OK && buf_append(out, " ", 1) == RD_OK &&
+                acl_describe_commands(selector, out) == RD_OK;
+    return fine ? RD_OK : RD_ENOMEM;
+}
+
+enum rd_err acl_describe_rights(const struct acl_user *user, struct buf *out) {
+    bool fine = describe_selector(&user->selectors[0], out) == RD_OK;
+    for (size_t i = 1; i < user->selector_count && fine; i++) {
+        fine = buf_append(out, " (", 2) == RD_OK &&
+               describe_selector(&user->selectors[i], out) == RD_OK &&
+               buf_append(out, ")", 1) == RD_OK;
+    }
+    return fine ? RD_OK : RD_ENOMEM;
+}
+
+static enum rd_err describe(const struct acl_user *user, bool with_passwords, struct buf *out) {
+    enum rd_err err = buf_printf(out, "%s %s%ssanitize-payload ", user->enabled ? "on" : "off",
+                                 with_passwords && user->nopass ? "nopass " : "",
+                                 user->skip_sanitize ? "skip-" : "");
+    size_t len = with_passwords ? buf_len(&user->passwords) : 0;
+    for (size_t at = 0; at < len && err == RD_OK; at += HASH_SHA256_BYTES) {
+        char hex[2 * HASH_SHA256_BYTES + 1];
+        text_hex(buf_data(&user->passwords) + at, HASH_SHA256_BYTES, hex);
+        err = buf_printf(out, "#%s ", hex);
+    }
+    return err != RD_OK ? err : acl_describe_rights(user, out);
+}
+
+enum rd_err acl_describe(const struct acl_user *user, struct buf *out) {
+    return describe(user, true, out);
+}
+
+enum rd_err acl_user_pack(const struct acl_user *user, struct buf *out) {
+    enum rd_err err = user->by_requirepass ? buf_printf(out, ACL_BY_REQUIREPASS " ") : RD_OK;
+    return err != RD_OK ? err : describe(user, !user->by_requirepass, out);
+}

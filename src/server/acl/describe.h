@@ -1,0 +1,27 @@
+/* A user written as rules again, in the words and the order of Redis 7.2. All functions append to
+ * `out`; their one error is RD_ENOMEM. */
+#ifndef RD_SERVER_ACL_DESCRIBE_H
+#define RD_SERVER_ACL_DESCRIBE_H
+
+#include "server/acl/user.h"
+
+/* The key patterns of a selector, as ACL GETUSER shows them: "~a:* %R~b:*". */
+enum rd_err acl_describe_keys(const struct acl_selector *selector, struct buf *out);
+
+/* Its channel patterns: "&a &b". */
+enum rd_err acl_describe_channels(const struct acl_selector *selector, struct buf *out);
+
+/* Its commands: "-@all +get". */
+enum rd_err acl_describe_commands(const struct acl_selector *selector, struct buf *out);
+
+/* All selectors of a user, and nothing of its passwords. acl_user_unpack reads it. */
+enum rd_err acl_describe_rights(const struct acl_user *user, struct buf *out);
+
+/* All of a user, as ACL LIST shows it behind the name. */
+enum rd_err acl_describe(const struct acl_user *user, struct buf *out);
+
+/* The same as nodes store it, for acl_user_unpack: a user `by_requirepass` stays one. Never empty.
+ */
+enum rd_err acl_user_pack(const struct acl_user *user, struct buf *out);
+
+#endif

@@ -1,0 +1,135 @@
+/* From lines "user NAME RULE..." to a roster; see listing.h. */
+#include "server/acl/listing.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "replication/values/roster.h"
+#include "server/acl/accounts.h"
+#include "server/acl/describe.h"
+#include "server/acl/selector.h"
+
+struct acl_listed {
+    struct buf name, packed;
+};
+
+void acl_listing_free(struct acl_listing *listing) {
+    for (size_t i = 0; i < listing->count; i++) {
+        buf_free(&listing->items[i].name);
+        buf_free(&listing->items[i].packed);
+    }
+    free(listing->items);
+    *listing = (struct acl_listing){0};
+}
+
+/* Where the name belongs. From the end: files that ACL SAVE has written are in order. */
+static size_t place_of(const struct acl_listing *listing, struct resp_slice name, bool *taken) {
+    size_t at = listing->count;
+    int order = -1;
+    while (at > 0 &&
+           (order = resp_slice_compare(resp_slice_of(&listing->items[at - 1].name), name)) > 0) {
+        at--;
+    }
+    *taken = order == 0;
+    return at;
+}
+
+static enum rd_err insert(struct acl_listing *listing, size_t at, struct resp_slice name,
+                          const struct acl_user *user) {
+    struct acl_listed *items = realloc(listing->items, (listing->count + 1) * sizeof *items);
+    if (items == NULL) {
+        return RD_ENOMEM;
+    }
+    listing->items = items;
+    memmove(&items[at + 1], &items[at], (listing->count++ - at) * sizeof *items);
+    items[at] = (struct acl_listed){0};
+    enum rd_err err = buf_append(&items[at].name, name.data, name.len);
+    return err != RD_OK ? err : acl_user_pack(user, &items[at].packed);
+}
+
+enum rd_err acl_listing_add(struct acl_listing *listing, const struct acl_syntax *syntax,
+                            const struct resp_slice *words, size_t count, const char *place,
+                            char reason[ACL_REASON_BYTES]) {
+    struct acl_user user;
+    struct acl_mistake mistake = {0};
+    bool taken = false;
+    if (count == 0 || words[0].len == 0 || !acl_is_word(words[0])) {
+        snprintf(reason, ACL_REASON_BYTES, "%.200s: a user needs a name without spaces", place);
+        return RD_ECONF;
+    }
+    size_t at = place_of(listing, words[0], &taken);
+    if (taken) {
+        snprintf(reason, ACL_REASON_BYTES, "%.200s: Duplicate user '%.*s' found", place,
+                 (int)(words[0].len < 128 ? words[0].len : 128), (const char *)words[0].data);
+        return RD_ECONF;
+    }
+    enum rd_err err = acl_user_init(&user, syntax);
+    if (err == RD_OK) {
+        err = acl_user_apply(&user, syntax, words + 1, count - 1, &mistake);
+    }
+    if (err == RD_OK) {
+        err = insert(listing, at, words[0], &user);
+    } else if (err == RD_ECONF) {
+        snprintf(reason, ACL_REASON_BYTES, "%.150s: Error in applying operation '%.140s': %.180s",
+                 place, mistake.rule,
+                 mistake.why != NULL ? mistake.why : "Unmatched parenthesis in acl selector");
+    }
+    acl_user_free(&user);
+    return err;
+}
+
+static enum rd_err read_line(struct acl_listing *listing, const struct acl_syntax *syntax,
+                             struct resp_slice line, const char *place,
+                             char reason[ACL_REASON_BYTES]) {
+    struct resp_slice *words;
+    size_t count;
+    enum rd_err err = acl_split(line, &words, &count);
+    if (err != RD_OK) {
+        return err;
+    }
+    if (count > 1 && acl_is(words[0], "user")) {
+        err = acl_listing_add(listing, syntax, words + 1, count - 1, place, reason);
+    } else if (count > 0 && words[0].data[0] != '#') {
+        snprintf(reason, ACL_REASON_BYTES,
+                 "%.200s should start with user keyword followed by the username", place);
+        err = RD_ECONF;
+    }
+    free(words);
+    return err;
+}
+
+enum rd_err acl_listing_read(struct acl_listing *listing, const struct acl_syntax *syntax,
+                             struct resp_slice text, const char *name,
+                             char reason[ACL_REASON_BYTES]) {
+    enum rd_err err = RD_OK;
+    size_t at = resp_slice_begins(text, "\xef\xbb\xbf") ? 3 : 0; /* as some editors save it */
+    for (size_t number = 1; at < text.len && err == RD_OK; number++) {
+        const uint8_t *end = memchr(text.data + at, '\n', text.len - at);
+        const struct resp_slice line = {
+            text.data + at, end == NULL ? text.len - at : (size_t)(end - text.data) - at};
+        char place[160];
+        snprintf(place, sizeof place, "%.128s:%zu", name, number);
+        err = read_line(listing, syntax, line, place, reason);
+        at += line.len + 1;
+    }
+    return err;
+}
+
+enum rd_err acl_listing_roster(const struct acl_listing *listing, struct buf *out) {
+    const struct roster_entry first = {.name = resp_slice_text(ACL_DEFAULT_USER),
+                                       .text = resp_slice_text(ACL_FIRST_DEFAULT)};
+    bool listed;
+    size_t default_at = place_of(listing, first.name, &listed);
+    enum rd_err err = RD_OK;
+    for (size_t i = 0; i <= listing->count && err == RD_OK; i++) {
+        if (i == default_at && !listed) {
+            err = roster_add(out, &first);
+        }
+        if (i < listing->count && err == RD_OK) {
+            const struct roster_entry entry = {.name = resp_slice_of(&listing->items[i].name),
+                                               .text = resp_slice_of(&listing->items[i].packed)};
+            err = roster_add(out, &entry);
+        }
+    }
+    return err;
+}

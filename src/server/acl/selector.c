@@ -1,0 +1,217 @@
+/* The rules about commands, keys and channels.
+ *
+ * Invariants: (1) no pattern is in a list twice; (2) with all_keys or all_channels the list is
+ * empty; (3) no command rule stands before one that has the same name or names its container. */
+#include "server/acl/selector.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+
+#include "server/table/command_access.h"
+
+#define UNKNOWN "Unknown command or category name in ACL"
+#define BEHIND_ALL(flag, reset, what)                                                              \
+    "Adding a pattern after the * pattern (or the '" flag "' flag) is not valid and does not "     \
+    "have any effect. Try '" reset "' to start with an empty list of " what
+
+static enum rd_err refuse(const char **why, const char *text) {
+    *why = text;
+    return RD_ECONF;
+}
+
+static struct resp_slice behind(struct resp_slice text, size_t count) {
+    return (struct resp_slice){text.data + count, text.len - count};
+}
+
+static void drop_rules(struct acl_selector *selector) {
+    for (size_t i = 0; i < selector->rule_count; i++) {
+        free(selector->rules[i].text);
+    }
+    free(selector->rules);
+    selector->rules = NULL;
+    selector->rule_count = 0;
+}
+
+void acl_selector_free(struct acl_selector *selector) {
+    drop_rules(selector);
+    buf_free(&selector->keys);
+    buf_free(&selector->channels);
+    *selector = (struct acl_selector){0};
+}
+
+/* ---- keys and channels ----------------------------------------------------------------------- */
+
+/* Where `pattern` is in a list whose items have `skip` bytes before theirs; NULL: it is not. */
+static uint8_t *find_pattern(struct buf *list, size_t skip, struct resp_slice pattern) {
+    const char *item;
+    for (size_t at = 0, from = 0; (item = acl_next_pattern(list, &at)) != NULL; from = at) {
+        if (resp_slice_compare(resp_slice_text(item + skip), pattern) == 0) {
+            return list->base + list->head + from;
+        }
+    }
+    return NULL;
+}
+
+static enum rd_err append_pattern(struct buf *list, struct resp_slice head,
+                                  struct resp_slice pattern) {
+    size_t before = buf_len(list);
+    if (buf_append(list, head.data, head.len) != RD_OK ||
+        buf_append(list, pattern.data, pattern.len) != RD_OK || buf_append(list, "", 1) != RD_OK) {
+        buf_truncate(list, before);
+        return RD_ENOMEM;
+    }
+    return RD_OK;
+}
+
+/* Takes "~", "%R~", "%W~" or "%RW~" off the rule, and returns what it allows; 0: it is malformed.
+ */
+static uint8_t take_rights(struct resp_slice *rule) {
+    uint8_t rights = rule->data[0] == '~' ? ACL_READ | ACL_WRITE : 0;
+    size_t at = rule->data[0] == '%';
+    for (; at < rule->len && rule->data[at] != '~'; at++) {
+        int letter = toupper(rule->data[at]);
+        if (letter != 'R' && letter != 'W') {
+            return 0;
+        }
+        rights |= letter == 'R' ? ACL_READ : ACL_WRITE;
+    }
+    if (at == rule->len) {
+        return 0;
+    }
+    *rule = behind(*rule, at + 1);
+    return rights;
+}
+
+static enum rd_err add_keys(struct acl_selector *selector, struct resp_slice rule,
+                            const char **why) {
+    if (selector->all_keys) {
+        return refuse(why, BEHIND_ALL("allkeys", "resetkeys", "patterns"));
+    }
+    uint8_t rights = take_rights(&rule);
+    if (rights == 0 || !acl_is_word(rule)) {
+        return refuse(why, ACL_SYNTAX_ERROR);
+    }
+    uint8_t *known = find_pattern(&selector->keys, 1, rule);
+    if (known != NULL) {
+        rights = *known |= rights;
+    }
+    if (rights == (ACL_READ | ACL_WRITE) && acl_is(rule, "*")) { /* it is written as "~*" */
+        buf_free(&selector->keys);
+        selector->all_keys = true;
+        return RD_OK;
+    }
+    return known != NULL ? RD_OK
+                         : append_pattern(&selector->keys, (struct resp_slice){&rights, 1}, rule);
+}
+
+static enum rd_err add_channels(struct acl_selector *selector, struct resp_slice pattern,
+                                const char **why) {
+    if (selector->all_channels) {
+        return refuse(why, BEHIND_ALL("allchannels", "resetchannels", "channels"));
+    }
+    if (!acl_is_word(pattern)) {
+        return refuse(why, ACL_SYNTAX_ERROR);
+    }
+    return find_pattern(&selector->channels, 0, pattern) != NULL
+               ? RD_OK
+               : append_pattern(&selector->channels, (struct resp_slice){0}, pattern);
+}
+
+/* ---- commands -------------------------------------------------------------------------------- */
+
+/* Finds what rule->text names. Returns why it names nothing, or NULL. */
+static const char *resolve(struct acl_command_rule *rule, const struct acl_syntax *syntax) {
+    const char *name = rule->text + 1, *bar = strrchr(name, '|');
+    if (name[0] == '@') {
+        rule->is_category = true;
+        return command_category_find(resp_slice_text(name + 1), &rule->category) ? NULL : UNKNOWN;
+    }
+    rule->row = command_find_full(syntax->commands, name, strlen(name));
+    if (rule->row != NULL) {
+        return NULL;
+    }
+    const struct command *row =
+        bar == NULL || rule->text[0] == '-'
+            ? NULL
+            : command_find_full(syntax->commands, name, (size_t)(bar - name));
+    if (row != NULL && strchr(row->name, '|') != NULL) {
+        return "Allowing first-arg of a subcommand is not supported";
+    }
+    if (row != NULL && bar[1] == '\0') {
+        return ACL_SYNTAX_ERROR;
+    }
+    if (row != NULL && row->subcommand_count == 0) {
+        rule->row = row;
+        rule->first_argument = bar + 1;
+        return NULL;
+    }
+    return syntax->tolerates == NULL || syntax->tolerates(resp_slice_text(name)) ? NULL : UNKNOWN;
+}
+
+/* Drops the rules that one about `name` leaves without effect. */
+static void drop_outdone(struct acl_selector *selector, const char *name) {
+    size_t kept = 0, len = strlen(name);
+    for (size_t i = 0; i < selector->rule_count; i++) {
+        const char *old = selector->rules[i].text + 1;
+        if (strncmp(old, name, len) == 0 && (old[len] == '\0' || old[len] == '|')) {
+            free(selector->rules[i].text);
+        } else {
+            selector->rules[kept++] = selector->rules[i];
+        }
+    }
+    selector->rule_count = kept;
+}
+
+static enum rd_err add_commands(struct acl_selector *selector, const struct acl_syntax *syntax,
+                                struct resp_slice text, const char **why) {
+    if (!acl_is_word(text)) {
+        return refuse(why, UNKNOWN);
+    }
+    struct acl_command_rule *rules =
+        realloc(selector->rules, (selector->rule_count + 1) * sizeof *rules);
+    if (rules == NULL) {
+        return RD_ENOMEM;
+    }
+    selector->rules = rules;
+    struct acl_command_rule rule = {.text = calloc(text.len + 1, 1)};
+    if (rule.text == NULL) {
+        return RD_ENOMEM;
+    }
+    for (size_t i = 0; i < text.len; i++) {
+        rule.text[i] = (char)tolower(text.data[i]);
+    }
+    const char *wrong = resolve(&rule, syntax);
+    if (wrong != NULL) {
+        free(rule.text);
+        return refuse(why, wrong);
+    }
+    drop_outdone(selector, rule.text + 1);
+    rules[selector->rule_count++] = rule;
+    return RD_OK;
+}
+
+enum rd_err acl_selector_apply(struct acl_selector *selector, const struct acl_syntax *syntax,
+                               struct resp_slice rule, const char **why) {
+    bool all_keys = acl_is(rule, "allkeys") || acl_is(rule, "~*");
+    bool all_channels = acl_is(rule, "allchannels") || acl_is(rule, "&*");
+    bool all_commands = acl_is(rule, "allcommands") || acl_is(rule, "+@all");
+    if (all_keys || acl_is(rule, "resetkeys")) {
+        buf_free(&selector->keys);
+        selector->all_keys = all_keys;
+    } else if (all_channels || acl_is(rule, "resetchannels")) {
+        buf_free(&selector->channels);
+        selector->all_channels = all_channels;
+    } else if (all_commands || acl_is(rule, "nocommands") || acl_is(rule, "-@all")) {
+        drop_rules(selector);
+        selector->all_commands = all_commands;
+    } else if (rule.data[0] == '~' || rule.data[0] == '%') {
+        return add_keys(selector, rule, why);
+    } else if (rule.data[0] == '&') {
+        return add_channels(selector, behind(rule, 1), why);
+    } else if (rule.data[0] == '+' || rule.data[0] == '-') {
+        return add_commands(selector, syntax, rule, why);
+    } else {
+        return refuse(why, ACL_SYNTAX_ERROR);
+    }
+    return RD_OK;
+}

@@ -1,0 +1,105 @@
+/* A user: whether it may connect, with which passwords, and what it may do then.
+ *
+ * A user is made by rules, those of Redis's ACL SETUSER ("on", ">password", "~cache:*", "+@read"),
+ * and can be written as rules again (describe.h). Its rights are a list of selectors: a command is
+ * allowed if one of them allows it with all its keys and channels (check.h).
+ *
+ * Nothing here knows of connections, nodes or files. */
+#ifndef RD_SERVER_ACL_USER_H
+#define RD_SERVER_ACL_USER_H
+
+#include "base/buf.h"
+#include "base/hash.h"
+#include "server/table/command_table.h"
+
+#define ACL_DEFAULT_USER "default"
+#define ACL_REASON_BYTES 512
+
+/* What a key pattern allows: one of these, or both. */
+#define ACL_READ 1u
+#define ACL_WRITE 2u
+
+/* One "+" or "-". Of those that match a command the last one decides. */
+struct acl_command_rule {
+    char *text; /* owned, in lower case: "+get", "-@admin", "+select|0" */
+    bool is_category;
+    size_t category;
+    const struct command *row;  /* NULL: a category, or a command that this server does not have */
+    const char *first_argument; /* within `text`: only calls that have it; NULL: all */
+};
+
+struct acl_selector {
+    bool all_keys, all_channels;
+    bool all_commands;   /* what holds where no rule matches */
+    struct buf keys;     /* each a byte of ACL_READ and ACL_WRITE, a pattern, and a zero */
+    struct buf channels; /* each a pattern and a zero */
+    struct acl_command_rule *rules; /* owned */
+    size_t rule_count;
+};
+
+/* Zeroed, it is only good for acl_user_init, acl_user_unpack and acl_user_free. */
+struct acl_user {
+    bool enabled;
+    bool nopass;
+    bool skip_sanitize;   /* only shown: what RESTORE is given is always checked */
+    bool by_requirepass;  /* no rule has set its passwords: at each node it has that node's */
+    struct buf passwords; /* SHA-256 of each */
+    struct acl_selector *selectors; /* owned; the first one is the user's own, without brackets */
+    size_t selector_count;
+};
+
+/* What rules are read with. */
+struct acl_syntax {
+    const struct command_table *commands;
+    bool all_channels; /* acl-pubsub-default: new users and selectors have them */
+    /* True if rules may name this command ("debug", "cluster|meet"), which is not in the table.
+     * NULL: they may name any, as rules must that another node has accepted. */
+    bool (*tolerates)(struct resp_slice name);
+};
+
+/* Makes a user who is off and may do nothing. Error: RD_ENOMEM. Free with acl_user_free in any
+ * case. */
+enum rd_err acl_user_init(struct acl_user *user, const struct acl_syntax *syntax);
+
+/* Frees what it owns, and zeroes it. */
+void acl_user_free(struct acl_user *user);
+
+/* Why rules were refused. No password is in it. */
+struct acl_mistake {
+    char rule[160];  /* the one that is wrong */
+    const char *why; /* static; NULL: it opens a bracket that is not closed */
+};
+
+/* Applies rules in their order; a selector may be one of them or be spread over several. Errors:
+ * RD_ECONF, with `mistake`; RD_ENOMEM. Some rules may have been applied then. */
+enum rd_err acl_user_apply(struct acl_user *user, const struct acl_syntax *syntax,
+                           const struct resp_slice *rules, size_t count,
+                           struct acl_mistake *mistake);
+
+/* Makes a user of what acl_user_pack has written. Errors: RD_ECONF, RD_ENOMEM. Free with
+ * acl_user_free in any case. */
+enum rd_err acl_user_unpack(struct acl_user *user, const struct command_table *commands,
+                            struct resp_slice text);
+
+/* Fills in the password of a user `by_requirepass` ("": none), so that it can be shown, or other
+ * passwords added. Does nothing to other users. Error: RD_ENOMEM. */
+enum rd_err acl_user_fill_in(struct acl_user *user, const char *requirepass);
+
+/* True if the user needs no password; `requirepass` is that of this node. */
+bool acl_user_is_nopass(const struct acl_user *user, const char *requirepass);
+
+/* True if the user is on, and `password` is one of its own. Takes as long for a wrong password as
+ * for the right one. */
+bool acl_user_admits(const struct acl_user *user, const char *requirepass,
+                     struct resp_slice password);
+
+/* True if it can be the name of a user: it has no blank and no zero. */
+bool acl_is_word(struct resp_slice text);
+
+/* Takes the first word off `text`. False: there are only blanks. */
+bool acl_next_word(struct resp_slice *text, struct resp_slice *word);
+
+/* Splits a text at its blanks. *words is to be freed. Error: RD_ENOMEM. */
+enum rd_err acl_split(struct resp_slice text, struct resp_slice **words, size_t *count);
+
+#endif

@@ -1,0 +1,208 @@
+/* Logging in, checking calls, and what a change of users does to connections. See access.h. */
+#include "server/clients/access.h"
+
+#include <stdlib.h>
+
+#include "replication/node_users.h"
+#include "server/clients/call.h"
+#include "server/clients/client.h"
+#include "server/clients/client_list.h"
+#include "server/clock.h"
+#include "server/config/config.h"
+#include "server/log.h"
+#include "server/server.h"
+
+enum rd_err access_new(const struct command_table *commands, struct access **out) {
+    struct access *access = calloc(1, sizeof *access);
+    if (access == NULL || acl_accounts_init(&access->accounts, commands) != RD_OK) {
+        access_free(&access);
+        return RD_ENOMEM;
+    }
+    *out = access;
+    return RD_OK;
+}
+
+void access_free(struct access **access) {
+    if (*access != NULL) {
+        acl_accounts_free(&(*access)->accounts);
+        acl_denials_keep(&(*access)->denials, 0);
+        free(*access);
+        *access = NULL;
+    }
+}
+
+/* ---- logging in ------------------------------------------------------------------------------ */
+
+bool access_is_open(const struct clients *clients) {
+    const struct acl_user *user = &clients->access->accounts.standard->user;
+    return user->enabled && acl_user_is_nopass(user, clients->server->config->requirepass);
+}
+
+void access_assign(struct client *client, struct acl_account *account, bool authenticated) {
+    client->account = account;
+    client->authenticated = authenticated;
+    client->guarded =
+        !authenticated || client->clients->access->loading || !acl_allows_all(&account->user);
+    resp_command_set_authenticated(&client->reader, authenticated);
+}
+
+static void note(const struct call *call, const struct acl_verdict *verdict, const char *context,
+                 struct resp_slice user) {
+    struct buf line = {0};
+    if (call->client != NULL) {
+        (void)client_describe(call->client, &line); /* without memory the entry lacks it */
+    }
+    const struct acl_denial denial = {.verdict = *verdict,
+                                      .context = context,
+                                      .user = user,
+                                      .client = resp_slice_of(&line),
+                                      .now_ms = clock_now().wall_us / 1000};
+    acl_denials_add(&call->clients->access->denials, &denial,
+                    (size_t)call->clients->server->config->acllog_max_len);
+    buf_free(&line);
+}
+
+void access_note(const struct call *call, const struct acl_verdict *verdict, const char *context) {
+    note(call, verdict, context, call->account->name);
+}
+
+bool access_log_in(struct call *call, struct resp_slice name, struct resp_slice password) {
+    static const struct acl_user
+        nobody; /* so that a wrong name takes as long as a wrong password */
+    const struct server *server = call->clients->server;
+    struct acl_account *account = acl_accounts_find(&call->clients->access->accounts, name);
+    bool admitted = acl_user_admits(account != NULL ? &account->user : &nobody,
+                                    server->config->requirepass, password);
+    if (admitted && account != NULL) {
+        access_assign(call->client, account, true);
+        return true;
+    }
+    note(call, &(struct acl_verdict){ACL_DENIED_AUTH, call->argv[0], NULL}, "toplevel", name);
+    log_refused(server->log, REFUSED_PASSWORD, call->client->address);
+    return false;
+}
+
+/* ---- calls ----------------------------------------------------------------------------------- */
+
+static bool is_denied(struct call *call) {
+    struct transaction *transaction = &call->client->transaction;
+    const struct acl_call asked = {.row = call->row, .argv = call->argv, .argc = call->argc};
+    const struct acl_verdict verdict = acl_check(&call->account->user, &asked);
+    char why[ACL_REASON_BYTES];
+    if (verdict.reason == ACL_ALLOWED) {
+        return false;
+    }
+    call->client->last_command = call->row; /* for the line in ACL LOG */
+    access_note(call, &verdict, transaction->open ? "multi" : "toplevel");
+    acl_explain(&verdict, call->account->name, false, why);
+    if (strcmp(call->row->name, "exec") == 0) {
+        transaction_free(transaction);
+        call_errorf(call, "EXECABORT Transaction discarded because of: NOPERM %s", why);
+    } else {
+        call_errorf(call, "%s %s", verdict.sort_option != NULL ? "ERR" : "NOPERM", why);
+    }
+    return true;
+}
+
+bool access_refuses(struct call *call) {
+    const struct client *client = call->client;
+    if (call->clients->access->loading && strcmp(call->row->name, "quit") != 0) {
+        call_error(call, ACCESS_LOADING);
+        return true;
+    }
+    if (!client->authenticated && (call->row->flags & COMMAND_NO_AUTH) == 0) {
+        call_error(call, "NOAUTH Authentication required.");
+        return true;
+    }
+    call->account = client->account;
+    return is_denied(call);
+}
+
+/* ---- when users change ----------------------------------------------------------------------- */
+
+/* A command that is under way, such as the one that has deleted the user, gets its reply first. */
+static void close_connection(struct client *client) {
+    const struct call *call = client->alone;
+    bool finishes =
+        call != NULL && call->end_wait == NULL && (call->row->flags & COMMAND_ADMIN) != 0;
+    client_stop_listening(client);
+    client->last_words = true;
+    client->doomed = client->doomed || !finishes;
+    client_touch(client);
+}
+
+static bool may_hear(void *arg, enum channel_kind kind, struct resp_slice name) {
+    const struct acl_account *account = arg;
+    return acl_allows_channel(&account->user, name, kind == CHANNEL_PATTERN);
+}
+
+/* A call that waits for elements, or to be subscribed, was allowed by the rights of before. */
+static void check_waiting(struct client *client) {
+    struct call *call = client->alone;
+    if (call == NULL || call->kept == NULL) {
+        return;
+    }
+    const struct acl_call asked = {call->row, call->argv, call->argc, .stored_names = true};
+    const struct acl_verdict verdict = acl_check(&client->account->user, &asked);
+    call->account = client->account;
+    if (verdict.reason != ACL_ALLOWED && call->end_wait != NULL) {
+        access_note(call, &verdict, "toplevel");
+        call->denied = (uint8_t)verdict.reason;
+        (void)call_end_wait(client, WAIT_ENDS_ERROR);
+    } else if (verdict.reason == ACL_DENIED_CHANNEL) {
+        close_connection(client);
+    }
+}
+
+/* `missed`: the change was made before this node started, so the connection may have logged in as
+ * it should not have. */
+static void revisit(struct client *client, bool missed) {
+    struct acl_account *account = client->account;
+    access_assign(client, account, client->authenticated);
+    if (!account->changed || !client->authenticated || client->doomed) {
+        return;
+    }
+    if (missed || !acl_account_exists(account) ||
+        !channels_all(&client->listener, may_hear, account)) {
+        close_connection(client);
+    } else {
+        check_waiting(client);
+    }
+}
+
+static void tell_changes(const struct clients *clients) {
+    const struct acl_accounts *accounts = &clients->access->accounts;
+    const struct server *server = clients->server;
+    const struct acl_user *standard = &accounts->standard->user;
+    for (size_t i = 0; i < accounts->count; i++) {
+        const struct acl_account *account = accounts->items[i];
+        if (account->changed && account->unreadable) {
+            log_line(server->log, LOG_WARNING,
+                     "The rules of user '%.*s' cannot be read here, so this node keeps the user "
+                     "out. Upgrade this node, or set the user again with ACL SETUSER",
+                     (int)account->name.len, (const char *)account->name.data);
+        }
+    }
+    if (accounts->standard->changed && standard->enabled && standard->nopass &&
+        (server->config->requirepass[0] != '\0' || !server->config->protected_mode)) {
+        log_line(server->log, LOG_WARNING,
+                 "The default user has the rule nopass: clients need no password, whatever "
+                 "requirepass says. ACL SETUSER default >PASSWORD gives it one");
+    }
+}
+
+void access_on_users(void *arg, const struct users_view *users) {
+    struct clients *clients = arg;
+    struct access *access = clients->access;
+    bool missed = users->catch_ups != access->catch_ups;
+    access->starved = acl_accounts_follow(&access->accounts, users->roster) != RD_OK;
+    access->loading = users->behind || access->starved;
+    access->version = users->version;
+    if (!access->starved) {
+        access->catch_ups = users->catch_ups;
+    }
+    tell_changes(clients);
+    for (struct client *client = clients->first; client != NULL; client = client->next) {
+        revisit(client, missed);
+    }
+}

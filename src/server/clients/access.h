@@ -1,0 +1,54 @@
+/* Who connections are, and what they may do: the users (server/acl/) put to work.
+ *
+ * A connection is `guarded` unless it is logged in as a user who may do everything, and only the
+ * calls of guarded connections are looked at. Whenever users change, all connections are brought in
+ * line at once. */
+#ifndef RD_SERVER_CLIENTS_ACCESS_H
+#define RD_SERVER_CLIENTS_ACCESS_H
+
+#include "server/acl/accounts.h"
+#include "server/acl/denials.h"
+
+#define ACCESS_LOADING "LOADING this node is fetching the users from the other nodes; try again"
+
+struct call;
+struct client;
+struct clients;
+struct users_view;
+
+struct access {
+    struct acl_accounts accounts;
+    struct acl_denials denials;
+    uint64_t version, catch_ups; /* of the users_view that the accounts follow */
+    bool loading;                /* the accounts are not to be relied on: nobody is served */
+    bool starved; /* that is for lack of memory: access_on_users is to be called again */
+};
+
+/* Makes the access of a node that has the default user only. Error: RD_ENOMEM. */
+enum rd_err access_new(const struct command_table *commands, struct access **out);
+
+/* Frees and nulls; all connections and calls must have gone. */
+void access_free(struct access **access);
+
+/* The cluster's users have changed, or may have. `clients` is a struct clients, void for the
+ * driver's sake. */
+void access_on_users(void *clients, const struct users_view *users);
+
+/* True if a new connection is the default user without a password. */
+bool access_is_open(const struct clients *clients);
+
+/* Makes the connection that of `account`; `authenticated`: it has proven so, or need not. */
+void access_assign(struct client *client, struct acl_account *account, bool authenticated);
+
+/* Logs the call's connection in, if the password is that user's. Else false: the refusal is in the
+ * logs, the connection is who it was, and the caller writes the error. */
+bool access_log_in(struct call *call, struct resp_slice name, struct resp_slice password);
+
+/* For a call of a guarded connection, before its keys get their stored names. True: it may not run,
+ * and the error is written. Else call->account says whose rights it has. */
+bool access_refuses(struct call *call);
+
+/* Notes in ACL LOG that call->account was denied something. `context`: as in struct acl_denial. */
+void access_note(const struct call *call, const struct acl_verdict *verdict, const char *context);
+
+#endif

@@ -1,0 +1,57 @@
+/* From the configuration to a roster of users; see user_sources.h. */
+#include "server/commands/user_sources.h"
+
+#include <assert.h>
+#include <stdio.h>
+
+#include "server/acl/listing.h"
+#include "server/commands/command_notes.h"
+#include "server/config/config_users.h"
+
+static_assert(ACL_REASON_BYTES == CONFIG_REASON_BYTES, "one is passed as the other");
+
+static bool is_absent(struct resp_slice name) {
+    size_t count;
+    const struct command_absence *absences = command_absences(&count);
+    for (size_t i = 0; i < count; i++) {
+        struct resp_slice names = resp_slice_text(absences[i].names), word;
+        while (acl_next_word(&names, &word)) {
+            if (resp_slice_compare(word, name) == 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+struct acl_syntax user_sources_syntax(const struct config *config,
+                                      const struct command_table *commands) {
+    return (struct acl_syntax){.commands = commands,
+                               .all_channels = config->acl_all_channels != 0,
+                               .tolerates = is_absent};
+}
+
+enum rd_err user_sources_read(const struct config *config, const struct command_table *commands,
+                              struct buf *out, char reason[CONFIG_REASON_BYTES]) {
+    const struct acl_syntax syntax = user_sources_syntax(config, commands);
+    struct acl_listing listing = {0};
+    struct buf text = {0};
+    enum rd_err err = RD_OK;
+    snprintf(reason, CONFIG_REASON_BYTES, "%s", rd_err_text(RD_ENOMEM));
+    for (const struct config_user *user = config->users; user != NULL && err == RD_OK;
+         user = user->next) {
+        err = acl_listing_add(&listing, &syntax, user->words, user->count, user->place, reason);
+    }
+    if (err == RD_OK && config->aclfile[0] != '\0') {
+        err = config_users_read(config, &text, reason);
+    }
+    if (err == RD_OK) {
+        err = acl_listing_read(&listing, &syntax, resp_slice_of(&text), config->aclfile, reason);
+    }
+    if (err == RD_OK) {
+        err = acl_listing_roster(&listing, out);
+    }
+    buf_free(&text);
+    acl_listing_free(&listing);
+    return err;
+}

@@ -1,0 +1,70 @@
+/* Users at the start; see user_setup.h. */
+#include "server/run/user_setup.h"
+
+#include <stdio.h>
+
+#include "replication/node_users.h"
+#include "replication/values/roster.h"
+#include "server/clients/access.h"
+#include "server/clients/client_list.h"
+#include "server/commands/command_rows.h"
+#include "server/commands/user_sources.h"
+#include "server/driver.h"
+#include "server/log.h"
+#include "server/server.h"
+
+enum rd_err user_setup_check(const struct config *config, char reason[CONFIG_REASON_BYTES]) {
+    struct buf roster = {0};
+    enum rd_err err = user_sources_read(config, command_rows(), &roster, reason);
+    buf_free(&roster);
+    return err;
+}
+
+static void follow(struct server *server) {
+    const struct users_view users = node_users(driver_node(server->driver));
+    access_on_users(server->clients, &users);
+}
+
+/* Who has edited a file and restarted expects it to count. */
+static void tell_outdone(const struct server *server) {
+    const struct acl_accounts *accounts = &server->clients->access->accounts;
+    struct roster_entry entry;
+    for (size_t at = 0; roster_next(resp_slice_of(&accounts->configured), &at, &entry);) {
+        const struct acl_account *account = acl_accounts_find(accounts, entry.name);
+        bool listed = resp_slice_compare(entry.text, resp_slice_text(ACL_FIRST_DEFAULT)) != 0;
+        if (listed && (account == NULL ||
+                       resp_slice_compare(entry.text, resp_slice_of(&account->packed)) != 0)) {
+            log_line(server->log, LOG_WARNING,
+                     "The configuration of user '%.*s' is ignored, because an ACL command has %s "
+                     "that user for the whole cluster. %s",
+                     (int)entry.name.len, (const char *)entry.name.data,
+                     account == NULL ? "deleted" : "set",
+                     server->config->aclfile[0] != '\0'
+                         ? "ACL LOAD puts the file in force, ACL SAVE updates it"
+                         : "Use ACL SETUSER, and remove the 'user' line");
+        }
+    }
+}
+
+enum rd_err user_setup_start(struct server *server, char reason[CONFIG_REASON_BYTES]) {
+    struct access *access = server->clients->access;
+    buf_truncate(&access->accounts.configured, 0);
+    enum rd_err err = user_sources_read(server->config, server->clients->commands,
+                                        &access->accounts.configured, reason);
+    if (err != RD_OK) {
+        return err;
+    }
+    follow(server);
+    if (access->starved) {
+        snprintf(reason, CONFIG_REASON_BYTES, "%s", rd_err_text(RD_ENOMEM));
+        return RD_ENOMEM;
+    }
+    tell_outdone(server);
+    return RD_OK;
+}
+
+void user_setup_retry(struct server *server) {
+    if (server->clients->access->starved) {
+        follow(server);
+    }
+}
