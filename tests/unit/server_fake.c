@@ -25,10 +25,12 @@
 #include "server/clients/delivery.h"
 #include "server/clock.h"
 #include "server/commands/command_rows.h"
+#include "server/commands/script_copies.h"
 #include "server/driver.h"
 #include "server/log.h"
 #include "server/table/transaction.h"
 #include "server/vitals.h"
+#include "store/open.h"
 #include "store/spare_memory.h"
 #include "store/store.h"
 
@@ -77,6 +79,7 @@ struct fake *fake_new(uint64_t seed) {
     ck_assert_int_eq(clients_new(server, command_rows(), &server->clients), RD_OK);
     ck_assert_int_eq(vitals_new(server, command_total(command_rows()), &server->vitals), RD_OK);
     ck_assert_int_eq(script_engine_new(&server->scripts), RD_OK);
+    ck_assert_int_eq(script_copies_new(&server->script_copies), RD_OK);
     return fake;
 }
 
@@ -91,6 +94,7 @@ void fake_free(struct fake *fake) {
     clients_free(&fake->server.clients);
     vitals_free(&fake->server.vitals);
     script_engine_free(fake->server.scripts);
+    script_copies_free(fake->server.script_copies);
     shelf_clear(&fake->server.shelf);
     free(fake->server.order_lanes);
     for (size_t i = 0; i < fake->request_count; i++) {
@@ -651,6 +655,16 @@ void driver_stats(const struct driver *driver, struct driver_stats *out) {
 uint64_t store_above_count(struct store *store, uint16_t first_slot, uint16_t last_slot) {
     (void)store, (void)first_slot, (void)last_slot;
     return 0;
+}
+
+enum store_engine store_engine_of(const struct store *store) {
+    (void)store;
+    return (enum store_engine)0;
+}
+
+const char *store_engine_name(enum store_engine engine) {
+    (void)engine;
+    return "blocks";
 }
 
 void store_stats(const struct store *store, struct store_stats *out) {
