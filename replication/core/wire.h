@@ -315,12 +315,14 @@ struct wire_msg {
             uint64_t leaves;         /* a bit for each leaf of the slot that is wanted */
             uint64_t resumed;        /* 1: only rows behind `after` */
             struct resp_slice after; /* a key */
+            uint64_t sums;           /* from 14 on; 1: sums of parts (slot_parts.h), not rows */
+            uint64_t first, width;   /* from 14 on: only of this range of the slot */
         } rows;
         struct {
             uint64_t id, err;
             uint64_t end;           /* 1: no more rows follow */
             struct resp_slice last; /* the key behind which the next page begins */
-            struct resp_slice rows; /* packed (key, digest) */
+            struct resp_slice rows; /* packed (key, digest), or the sums */
         } rows_answer;
         struct {
             uint64_t slot; /* whose leaves the receiver should count anew */

@@ -48,6 +48,8 @@ void exchange_free(struct exchange *x) {
     session_free(x->session);
     while (x->damaged_count > 0)
         blob_unref(x->damaged[--x->damaged_count]);
+    for (unsigned i = 0; i < EXCHANGE_SERVES; i++)
+        exchange_serve_clear(&x->serves[i]);
     merkle_free(&x->tree);
     free(x->leaves);
     free(x->pairs);
@@ -443,6 +445,7 @@ void exchange_tick(struct exchange *x) {
         exchange_damaged(x, key);
         blob_unref(key);
     }
+    exchange_serve_on(x);
     if (core->view.leaves == NULL || core->store_err != RD_OK ||
         !placement_is_known(x->placement) || !grow_pairs(x))
         return;
@@ -471,7 +474,7 @@ void exchange_lost(struct exchange *x, uint16_t member) {
     }
     for (unsigned i = 0; i < EXCHANGE_SERVES; i++)
         if (x->serves[i].member == member)
-            x->serves[i].token = 0;
+            exchange_serve_clear(&x->serves[i]);
 }
 
 void exchange_gone(struct exchange *x, uint16_t member) {
@@ -535,6 +538,7 @@ static void check_key(const struct exchange_key *key) {
 
 static void check_lane(const struct exchange_session *s, const struct exchange_lane *lane) {
     if (!lane->busy) {
+        assert(lane->descent == NULL);
         assert(lane->after == NULL && lane->mine.count + lane->theirs.count == 0);
         return;
     }

@@ -11,6 +11,8 @@
  * between. Repairs are merges of whole objects, as everywhere. One exchange at a time is driven by a node; of each pair the one with the
  * lower id begins, unless asked to (DYNCLUSTER REPAIR, a mark of dropped hints).
  *
+ * In a slot of many keys the tree goes on below the leaves before anything is listed (slot_parts.h).
+ *
  * Leaves are those of the store, as of the last commit. If two leaves differ though their rows do not, one of them has drifted from its
  * rows: both sides are told to count them anew (scrub.h).
  */
@@ -22,6 +24,7 @@
 #include "replication/core/budget.h"
 #include "replication/core/flow.h"
 #include "replication/repair/scrub.h"
+#include "replication/repair/slot_parts.h"
 #include "replication/replica/copies.h"
 #include "replication/replica/mirror.h"
 #include "replication/replica/replica.h"
@@ -56,6 +59,11 @@ struct exchange_serve { /* a scan for a peer; token 0: free */
     uint16_t member;
     uint64_t id;
     uint16_t slot, leaves;
+    struct slot_range range;
+    bool sums;              /* are wanted, and not rows: then one answer is about many pages */
+    struct slot_sums found; /* in those so far, */
+    uint64_t since_us;      /* since then */
+    struct blob *paused;    /* owned: the key behind which it goes on when the budget allows */
 };
 
 struct exchange {

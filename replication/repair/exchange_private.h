@@ -77,6 +77,8 @@ struct exchange_lane {
         *after; /* owned: behind which key the peer's next page begins; NULL: the first one */
     struct blob *own_after;       /* owned: the same of the own pages */
     struct row_list mine, theirs; /* what has not been compared yet */
+    bool sizing; /* the peer is asked when the first own page has shown how large the slot is */
+    struct slot_descent *descent; /* owned: of a large slot; NULL: all rows are listed */
     uint16_t differing;           /* leaves with a key that differs, so far */
 };
 
@@ -160,6 +162,12 @@ enum rd_err exchange_take_nodes(struct exchange *x, struct resp_slice nodes);
 
 /* Answers ROWS of a peer: begins a scan. */
 void exchange_serve_rows(struct exchange *x, uint16_t member, const struct wire_msg *msg);
+
+/* Goes on with the scans for peers that the budget has held up. */
+void exchange_serve_on(struct exchange *x);
+
+/* Ends a scan for a peer without an answer. */
+void exchange_serve_clear(struct exchange_serve *serve);
 
 /* Goes on listing; true if all of `kept` has been listed. */
 bool exchange_list(struct exchange *x);

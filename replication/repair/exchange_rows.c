@@ -19,6 +19,9 @@
 #define AGAIN_US 50000
 #define MOST_DOUBLED 4
 
+/* Sums are answered after so long, however far the scan has come: the peer is not to give up. */
+#define SUMS_US 1000000
+
 /* In messages about rows the lane stands above the session's id, and above it the number of the question. */
 #define LANE_SHIFT 32
 #define QUESTION_SHIFT 40
@@ -35,6 +38,7 @@ void exchange_lane_clear(struct exchange_lane *lane) {
     list_clear(&lane->theirs);
     blob_unref(lane->after);
     blob_unref(lane->own_after);
+    slot_descent_free(lane->descent);
     *lane = (struct exchange_lane){0};
 }
 
@@ -114,7 +118,9 @@ void exchange_serve_rows(struct exchange *x, uint16_t member, const struct wire_
     for (unsigned i = 0; i < EXCHANGE_SERVES && serve == NULL; i++)
         if (x->serves[i].token == 0)
             serve = &x->serves[i];
-    bool known = msg->rows.slot < SLOT_COUNT && x->core->view.leaf_of != NULL &&
+    const struct slot_range range = {msg->rows.first, msg->rows.width};
+    bool known = msg->rows.slot < SLOT_COUNT && slot_range_is_valid(range) &&
+                 x->core->view.leaf_of != NULL &&
                  exchange_may_ask(
                      x, slot_partition((uint16_t)msg->rows.slot, x->core->conf.partitions), member);
     if (serve == NULL || !known || !budget_open_to_peers(x->budget, x->core->now.mono_us) ||
@@ -127,7 +133,10 @@ void exchange_serve_rows(struct exchange *x, uint16_t member, const struct wire_
                                      .member = member,
                                      .id = msg->rows.id,
                                      .slot = (uint16_t)msg->rows.slot,
-                                     .leaves = (uint16_t)msg->rows.leaves};
+                                     .leaves = (uint16_t)msg->rows.leaves,
+                                     .range = range,
+                                     .sums = msg->rows.sums != 0,
+                                     .since_us = x->core->now.mono_us};
     scan_slot(x, serve->token, serve->slot, after);
     blob_unref(after);
 }
@@ -145,17 +154,79 @@ static bool is_wanted(struct exchange *x, const struct scanned_row *row, uint16_
     return true;
 }
 
+/* Cuts a page down to the rows of the range. *end: no row of the range follows. */
+static void keep_range(struct slot_range range, uint16_t slot, const struct scanned_row **rows,
+                       size_t *count, bool *end) {
+    *end = *end || *count == 0;
+    if (range.width == 0)
+        return;
+    while (*count > 0 && slot_range_part(range, slot, (*rows)[*count - 1].key) == SLOT_PARTS) {
+        --*count;
+        *end = true;
+    }
+    while (*count > 0 && slot_range_part(range, slot, (*rows)[0].key) < 0) {
+        --*count;
+        ++*rows;
+    }
+}
+
+static void add_to_sums(const struct exchange *x, struct slot_sums *sums, struct slot_range range,
+                        uint16_t slot, struct resp_slice key, uint64_t digest) {
+    int part = slot_range_part(range, slot, key);
+    assert(part >= 0 && part < SLOT_PARTS);
+    sums->hashes[part] ^= x->core->view.leaf_share(x->core->view.arg, slot, key, digest);
+    sums->counts[part]++;
+}
+
+void exchange_serve_clear(struct exchange_serve *serve) {
+    blob_unref(serve->paused);
+    serve->paused = NULL;
+    serve->token = 0;
+}
+
+/* Answers with the sums so far, and ends the scan. `last` may lie in `serve`. */
+static void answer_sums(struct exchange *x, struct exchange_serve *serve, enum rd_err err, bool end,
+                        struct resp_slice last) {
+    struct buf out = {0};
+    err = err != RD_OK ? err : slot_sums_pack(&serve->found, &out);
+    answer_rows(x, serve->member, serve->id, err, end, end ? (struct resp_slice){0} : last, &out);
+    exchange_serve_clear(serve);
+    buf_free(&out);
+}
+
+/* Between two pages of sums: answers if it is time, or else reads on if the budget allows. */
+static void sum_on(struct exchange *x, struct exchange_serve *serve) {
+    struct blob *after = serve->paused;
+    if (x->core->now.mono_us >= serve->since_us + SUMS_US) {
+        answer_sums(x, serve, RD_OK, false, (struct resp_slice){after->bytes, after->len});
+    } else if (budget_open_to_peers(x->budget, x->core->now.mono_us)) {
+        serve->paused = NULL;
+        scan_slot(x, serve->token, serve->slot, after);
+        blob_unref(after);
+    }
+}
+
+void exchange_serve_on(struct exchange *x) {
+    for (unsigned i = 0; i < EXCHANGE_SERVES; i++)
+        if (x->serves[i].paused != NULL)
+            sum_on(x, &x->serves[i]);
+}
+
 static void serve_page(struct exchange *x, struct exchange_serve *serve, enum rd_err err,
                        const struct scanned_row *rows, size_t count, bool end) {
     struct buf out = {0};
-    struct resp_slice last = {0};
-    assert(serve->token != 0);
+    const struct resp_slice last = count > 0 ? rows[count - 1].key : (struct resp_slice){0};
+    assert(serve->token != 0 && serve->paused == NULL);
+    keep_range(serve->range, serve->slot, &rows, &count, &end);
     for (size_t i = 0; i < count && err == RD_OK; i++) {
         uint64_t digest;
         uint8_t head[12];
-        last = rows[i].key;
         if (!is_wanted(x, &rows[i], serve->slot, serve->leaves, &digest))
             continue;
+        if (serve->sums) {
+            add_to_sums(x, &serve->found, serve->range, serve->slot, rows[i].key, digest);
+            continue;
+        }
         for (unsigned k = 0; k < 4; k++)
             head[k] = (uint8_t)(rows[i].key.len >> (24 - 8 * k));
         bytes_put_u64(head + 4, digest);
@@ -163,8 +234,14 @@ static void serve_page(struct exchange *x, struct exchange_serve *serve, enum rd
         if (err == RD_OK && rows[i].key.len > 0)
             err = buf_append(&out, rows[i].key.data, rows[i].key.len);
     }
-    serve->token = 0;
-    answer_rows(x, serve->member, serve->id, err, end || count == 0, last, &out);
+    if (!serve->sums) {
+        exchange_serve_clear(serve);
+        answer_rows(x, serve->member, serve->id, err, end, last, &out);
+    } else if (err == RD_OK && !end && (err = go_behind(&serve->paused, last)) == RD_OK) {
+        sum_on(x, serve);
+    } else {
+        answer_sums(x, serve, err, end, last);
+    }
     buf_free(&out);
 }
 
@@ -203,6 +280,25 @@ static bool reaches(const struct row_list *list, size_t at) {
     return at < list->count || list->end;
 }
 
+/* Has both sides begin with the step that the descent is at. */
+static void begin_step(struct exchange_lane *lane) {
+    struct blob *after = lane->descent->step.after;
+    list_clear(&lane->mine);
+    list_clear(&lane->theirs);
+    blob_unref(lane->after);
+    blob_unref(lane->own_after);
+    lane->after = blob_ref(after);
+    lane->own_after = blob_ref(after);
+}
+
+static bool is_summing(const struct exchange_lane *lane) {
+    return lane->descent != NULL && !lane->descent->step.lists;
+}
+
+static struct slot_range range_of(const struct exchange_lane *lane) {
+    return lane->descent != NULL ? lane->descent->step.range : (struct slot_range){0};
+}
+
 /* Compares the two lists, as far as both reach, and forgets those rows. True: more of the slot is to be listed. */
 static bool compare_slot(struct exchange *x, struct exchange_lane *lane) {
     struct row_list *own = &lane->mine, *other = &lane->theirs;
@@ -221,8 +317,11 @@ static bool compare_slot(struct exchange *x, struct exchange_lane *lane) {
     list_drop(own, m);
     list_drop(other, t);
     if (own->end && other->end) {
-        doubt_leaves(x, lane);
-        return false;
+        if (lane->descent == NULL || !slot_descent_next(lane->descent)) {
+            doubt_leaves(x, lane);
+            return false;
+        }
+        begin_step(lane);
     }
     x->session->more |= x->session->key_count == EXCHANGE_MAX_KEYS;
     return x->session->key_count < EXCHANGE_MAX_KEYS;
@@ -267,8 +366,14 @@ static void ask_theirs(struct exchange *x, struct exchange_lane *lane) {
     msg.rows.resumed = lane->after != NULL;
     if (lane->after != NULL)
         msg.rows.after = (struct resp_slice){lane->after->bytes, lane->after->len};
+    msg.rows.sums = is_summing(lane);
+    msg.rows.first = range_of(lane).first;
+    msg.rows.width = range_of(lane).width;
     lane->since_us = x->core->now.mono_us;
-    lane->awaiting = exchange_say(x, s->member, &msg);
+    /* A peer that has come back with an older release is not asked: the session times out. */
+    bool understood =
+        lane->descent == NULL || peers_protocol(x->peers, s->member) >= SLOT_PARTS_SINCE;
+    lane->awaiting = understood && exchange_say(x, s->member, &msg);
     lane->again_us = lane->awaiting ? 0 : lane->since_us + AGAIN_US;
 }
 
@@ -289,10 +394,24 @@ static void list_on(struct exchange *x, struct exchange_lane *lane) {
         ask_theirs(x, lane);
 }
 
+/* A slot with an empty leaf has few rows. */
+static bool may_be_large(const struct exchange *x, uint16_t slot) {
+    const struct store_view *view = &x->core->view;
+    uint64_t leaves[SCRUB_LEAVES];
+    assert(view->leaves_per_slot <= SCRUB_LEAVES);
+    view->leaves(view->arg, slot, slot, leaves);
+    for (unsigned i = 0; i < view->leaves_per_slot; i++)
+        if (leaves[i] == 0)
+            return false;
+    return true;
+}
+
 /* Does for a lane what can be done without waiting. */
 static void run_lane(struct exchange *x, struct exchange_lane *lane) {
     struct exchange_session *s = x->session;
     uint64_t now_us = x->core->now.mono_us;
+    if (is_summing(lane) && !lane->own_page && !lane->mine.end)
+        ask_own(x, lane, lane->own_after); /* the budget had held it up */
     if (lane->busy && lane->again_us != 0) {
         if (lane->again_us <= now_us)
             ask_theirs(x, lane);
@@ -310,8 +429,10 @@ static void run_lane(struct exchange *x, struct exchange_lane *lane) {
     next_slot(x, lane);
     if (!lane->busy)
         return;
+    lane->sizing = !s->fills && may_be_large(x, lane->slot); /* who is filled lacks nearly all */
     ask_own(x, lane, NULL);
-    ask_theirs(x, lane);
+    if (!lane->sizing)
+        ask_theirs(x, lane);
 }
 
 bool exchange_list(struct exchange *x) {
@@ -372,11 +493,13 @@ enum rd_err exchange_take_rows(struct exchange *x, const struct wire_msg *msg) {
         return RD_OK;
     }
     lane->refusals = 0;
-    flow_took(&x->pages, x->core->now.mono_us - lane->since_us, x->core->now.mono_us);
+    if (!is_summing(lane)) /* sums take long however little the peer has to do */
+        flow_took(&x->pages, x->core->now.mono_us - lane->since_us, x->core->now.mono_us);
     budget_spend(x->budget, msg->rows_answer.rows.len);
-    enum rd_err err = msg->rows_answer.err == RD_OK
-                          ? add_page(&lane->theirs, lane->slot, msg->rows_answer.rows)
-                          : RD_EREFUSED;
+    enum rd_err err = msg->rows_answer.err != RD_OK ? RD_EREFUSED
+                      : is_summing(lane)
+                          ? slot_sums_add(&lane->descent->theirs, msg->rows_answer.rows)
+                          : add_page(&lane->theirs, lane->slot, msg->rows_answer.rows);
     if (err == RD_EPROTO)
         return err;
     lane->theirs.end = msg->rows_answer.end == 1;
@@ -390,19 +513,50 @@ enum rd_err exchange_take_rows(struct exchange *x, const struct wire_msg *msg) {
     return RD_OK;
 }
 
+/* The first own page has come: a large slot is not listed, the lane goes down its tree. */
+static void end_sizing(struct exchange *x, struct exchange_lane *lane,
+                       const struct scanned_row *rows, size_t count, bool end) {
+    lane->sizing = false;
+    if (!end && count > 0 && slot_is_large(lane->slot, count, rows[count - 1].key) &&
+        peers_protocol(x->peers, x->session->member) >= SLOT_PARTS_SINCE)
+        lane->descent = calloc(1, sizeof *lane->descent); /* without memory it is listed */
+    ask_theirs(x, lane);
+}
+
+static enum rd_err take_own_rows(struct exchange *x, struct exchange_lane *lane,
+                                 const struct scanned_row *rows, size_t count, bool end) {
+    const struct slot_range range = range_of(lane);
+    enum rd_err err = RD_OK;
+    keep_range(range, lane->slot, &rows, &count, &end);
+    for (size_t i = 0; i < count && err == RD_OK; i++) {
+        uint64_t digest;
+        if (!is_wanted(x, &rows[i], lane->slot, lane->leaves, &digest))
+            continue;
+        if (is_summing(lane))
+            add_to_sums(x, &lane->descent->mine, range, lane->slot, rows[i].key, digest);
+        else
+            err = list_add(&lane->mine, rows[i].key, digest);
+    }
+    if (is_summing(lane) && (end || count > 0)) {
+        int part = end ? SLOT_PARTS : slot_range_part(range, lane->slot, rows[count - 1].key);
+        slot_descent_reach(lane->descent, part, lane->own_after);
+    }
+    lane->mine.end = end;
+    return err;
+}
+
 static void own_page(struct exchange *x, struct exchange_lane *lane, enum rd_err err,
                      const struct scanned_row *rows, size_t count, bool end) {
     lane->own_page = false;
     exchange_progress(x);
-    for (size_t i = 0; i < count && err == RD_OK; i++) {
-        uint64_t digest;
-        if (is_wanted(x, &rows[i], lane->slot, lane->leaves, &digest))
-            err = list_add(&lane->mine, rows[i].key, digest);
-    }
-    lane->mine.end = end || count == 0;
+    if (err == RD_OK && lane->sizing)
+        end_sizing(x, lane, rows, count, end);
+    err = err != RD_OK ? err : take_own_rows(x, lane, rows, count, end);
     if (err == RD_OK && !lane->mine.end) {
         err = go_behind(&lane->own_after, rows[count - 1].key);
-        if (err == RD_OK && lane->mine.count < MAX_LISTED)
+        bool may = is_summing(lane) ? budget_open_to_peers(x->budget, x->core->now.mono_us)
+                                    : lane->mine.count < MAX_LISTED;
+        if (err == RD_OK && may)
             ask_own(x, lane, lane->own_after);
     }
     if (err != RD_OK)

@@ -9,8 +9,13 @@ replication_repair_librepair_a_SOURCES = \
 	replication/repair/exchange_rows.c \
 	replication/repair/exchange_tree.c \
 	replication/repair/scrub.c \
-	replication/repair/scrub.h
+	replication/repair/scrub.h \
+	replication/repair/slot_parts.c \
+	replication/repair/slot_parts.h
 
 check_PROGRAMS += tests/unit/check_scrub
 tests_unit_check_scrub_SOURCES = tests/unit/check_scrub.c tests/unit/object_text.c tests/unit/object_text.h
 tests_unit_check_scrub_LDADD = $(TEST_LIBS) $(UP_TO_REPAIR)
+
+check_PROGRAMS += tests/unit/check_slot_parts
+tests_unit_check_slot_parts_LDADD = $(TEST_LIBS) $(UP_TO_REPAIR)

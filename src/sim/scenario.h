@@ -146,6 +146,9 @@ void scenario_damaged_only_copy(struct cluster *c);
 void scenario_drifted_tree(struct cluster *c);
 void scenario_tree_moves_under_exchange(struct cluster *c);
 void scenario_cost_of_exchange(struct cluster *c);
+void scenario_cost_in_a_large_slot(struct cluster *c);
+void scenario_large_slot_repaired_slowly(struct cluster *c);
+void scenario_large_slot_of_an_old_release(struct cluster *c);
 void scenario_cursor_restart(struct cluster *c);
 
 /* scenario_disks.c: disks that are cut short, put back, or not there for a while. */

@@ -53,7 +53,7 @@ static const struct {
     [WIRE_ROOTS] = {"TREE-ROOTS", "nnn"},
     [WIRE_NODES] = {"TREE-NODES", "nb"},
     [WIRE_NODES_ANSWER] = {"TREE-NODES-ANSWER", "nnb"},
-    [WIRE_ROWS] = {"TREE-ROWS", "nnnnb"},
+    [WIRE_ROWS] = {"TREE-ROWS", "nnnnbnnn"},
     [WIRE_ROWS_ANSWER] = {"TREE-ROWS-ANSWER", "nnnbb"},
     [WIRE_RECOUNT] = {"TREE-RECOUNT", "n"},
     [WIRE_REAP_WATCH] = {"REAP-WATCH", "nb"},
