@@ -55,7 +55,16 @@ static bool has_lost(const struct shown *shown, const struct lifetimes *lifetime
 }
 
 enum rd_err shown_read(struct blob *row, uint64_t wall_ms, struct shown *out) {
+    static const struct sibling lone_string = {.kind = KIND_STRING};
     struct object *object = &out->object;
+    struct object_glance glance;
+    /* Most objects are one string that never expires, and need not be decoded. */
+    if (object_glance(row->bytes, row->len, UINT64_MAX, &glance) == RD_OK && glance.found &&
+        glance.count == 1) {
+        out->winner = &lone_string;
+        out->value = glance.value;
+        return RD_OK;
+    }
     enum rd_err err = object_decode_blob(row, false, object);
     if (err == RD_OK && object->bundle != NULL && object->bundle->names < object->bundle->count) {
         err = object_spread(object);

@@ -107,6 +107,16 @@ static enum rd_err copy_table(struct survey *survey, enum store_space space) {
     return err == RD_OK && space == STORE_META && survey->damaged > 0 ? RD_ECORRUPT : err;
 }
 
+/* Below a damaged inner page no row can be found. A node that has lost most of its keys must not
+ * count as their replica, nor put a nearly empty file in the place of one that experts could save. */
+static enum rd_err copy_objects(struct survey *survey) {
+    sqlite3_int64 indexed = 0;
+    (void)sqlite_file_number(survey->rows->db,
+                             "SELECT count(place) FROM objects INDEXED BY objects_place", &indexed);
+    enum rd_err err = copy_table(survey, STORE_OBJECTS);
+    return err == RD_OK && survey->sound < (uint64_t)indexed / 2 ? RD_ECORRUPT : err;
+}
+
 static enum rd_err make_copy(struct survey *survey, const struct store_conf *conf, char *reason) {
     struct sqlite_rows copy = {0};
     int format = 0;
@@ -117,7 +127,8 @@ static enum rd_err make_copy(struct survey *survey, const struct store_conf *con
     err = err == RD_OK ? rows_open(&copy, conf, REBUILT_FILE, SQLITE_FILE_SERVE, reason) : err;
     err = err == RD_OK ? sqlite_file_raise_format(copy.db, format) : err;
     err = err == RD_OK ? sqlite_file_run(copy.db, "BEGIN") : err;
-    for (int space = 0; space < STORE_SPACES && err == RD_OK; space++) {
+    err = err == RD_OK ? copy_objects(survey) : err;
+    for (int space = STORE_OBJECTS + 1; space < STORE_SPACES && err == RD_OK; space++) {
         err = copy_table(survey, (enum store_space)space);
     }
     err = err == RD_OK ? sqlite_file_run(copy.db, "COMMIT; PRAGMA wal_checkpoint") : err;

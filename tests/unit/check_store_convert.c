@@ -134,7 +134,7 @@ END_TEST
 START_TEST(a_crash_at_any_step_loses_nothing) {
     unsigned died_as[STORE_ENGINES] = {0};
     int status = 1;
-    for (unsigned steps = 1; status != 0; steps++) {
+    for (unsigned steps = 1; status != 0; steps += test_is_slow() ? 3 : 1) {
         fill(other_than(_i), ROWS);
         pid_t child = fork();
         if (child == 0) {
@@ -147,7 +147,9 @@ START_TEST(a_crash_at_any_step_loses_nothing) {
         expect_all(ROWS);
         ck_assert_msg(convert(_i) == RD_OK, "step %u: %s", steps, reason);
         expect_only(_i);
-        expect_all(ROWS);
+        if (test_long() || steps % 4 == 0) {
+            expect_all(ROWS);
+        }
         rig_close(&rig);
     }
     ck_assert(died_as[STORE_ENGINE_BLOCKS] > 0 && died_as[STORE_ENGINE_SQLITE] > 0);

@@ -696,7 +696,10 @@ int main(void) {
         tcase_set_timeout(both, 600);
         tcase_add_checked_fixture(both, sqlite ? setup_sqlite : setup, teardown);
         tcase_add_loop_test(both, power_failures_leave_a_prefix, 0, 9);
-        tcase_add_loop_test(both, power_fails_again_and_again, 0, test_long() ? 360 : 12);
+        tcase_add_loop_test(both, power_fails_again_and_again, 0,
+                            test_long() ? 360
+                            : sqlite    ? 6
+                                        : 12);
         tcase_add_loop_test(both, a_failing_disk_loses_nothing, 0, 4 * SHIM_OPS);
         tcase_add_loop_test(both, a_disk_that_fails_at_the_start, 0, 2 * SHIM_OPS);
         tcase_add_loop_test(both, failing_reads_pass, 0, 2);

@@ -218,13 +218,14 @@ START_TEST(a_wrong_byte_in_an_index_is_noticed) {
 }
 END_TEST
 
-START_TEST(without_its_identity_it_does_not_start) {
+/* The root of a table is damaged. _i: that of the identity, or of all objects. */
+START_TEST(with_too_little_left_it_does_not_start) {
     fill();
     store_close(&rig.store);
-    overwrite(root_of("meta"), 0xa5, ROWS_PAGE_BYTES);
+    overwrite(root_of(_i == 0 ? "meta" : "objects"), 0xa5, ROWS_PAGE_BYTES);
     ck_assert_int_eq(rig_start(&rig, reason), RD_ECORRUPT);
     ck_assert_msg(strstr(reason, "start the node with an empty dir") != NULL, "%s", reason);
-    ck_assert_int_eq(look_up("SELECT count(*) FROM objects"), KEYS);
+    ck_assert_int_eq(look_up("SELECT count(place) FROM objects"), KEYS); /* it is the old file */
 }
 END_TEST
 
@@ -239,7 +240,7 @@ START_TEST(random_damage_is_never_served) {
                   (int)prng_below(&prng, 256), 1 + prng_below(&prng, 16));
     }
     if (rig_start(&rig, reason) == RD_OK) {
-        ck_assert_uint_gt(readable(), KEYS / 2);
+        ck_assert_uint_ge(readable(), KEYS / 2);
     } else {
         ck_assert_ptr_nonnull(strstr(reason, "data.db"));
     }
@@ -322,7 +323,7 @@ int main(void) {
     tcase_add_test(tcase, a_damaged_page_costs_only_its_rows);
     tcase_add_loop_test(tcase, a_damaged_index_costs_nothing, 0, 2);
     tcase_add_test(tcase, a_wrong_byte_in_an_index_is_noticed);
-    tcase_add_test(tcase, without_its_identity_it_does_not_start);
+    tcase_add_loop_test(tcase, with_too_little_left_it_does_not_start, 0, 2);
     tcase_add_loop_test(tcase, random_damage_is_never_served, 0, test_long() ? 300 : 8);
     tcase_add_test(tcase, the_log_stays_short);
     tcase_add_test(tcase, a_reader_holds_up_no_commit);
