@@ -108,7 +108,7 @@ static enum rd_err copy_table(struct survey *survey, enum store_space space) {
 }
 
 /* Below a damaged inner page no row can be found. A node that has lost most of its keys must not
- * count as their replica, nor put a nearly empty file in the place of one that experts could save. */
+ * count as their replica, nor put a nearly empty file in the place of the old one. */
 static enum rd_err copy_objects(struct survey *survey) {
     sqlite3_int64 indexed = 0;
     (void)sqlite_file_number(survey->rows->db,

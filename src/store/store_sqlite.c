@@ -25,7 +25,11 @@
 
 #define LOG_BYTES ((uint64_t)64 << 20)
 #define FIRST_FORMAT (SQLITE_FILE_ROWS_OFFSET + SQLITE_FILE_FORMAT) /* that of level 0 */
-#define BUSY_WAIT_MS 20 /* for a program that writes to the database, as none should */
+
+/* A reader that meets a commit half-way takes the write lock for a moment, and that is waited for.
+ * A program that keeps it, as none should, stops the loop for so long only once. */
+#define LOCK_WAIT_MS 2000
+#define LOCK_RETRY_MS 5
 
 /* SQLite goes through its whole cache of pages after each commit that has split one. With 128 MB a
  * new key took three times as long as with this; the system caches the file anyway. */
@@ -36,7 +40,7 @@ struct store_sqlite {
     int lock_fd;
     char *dir; /* owned */
     struct sqlite_rows rows;
-    sqlite3_stmt *begin, *commit, *rollback;
+    sqlite3_stmt *begin, *begin_writing, *commit, *rollback;
     struct wal_gather gather;
     struct cache cache;
     struct blob *peeked; /* the last value that was peeked at and not in the cache */
@@ -270,7 +274,8 @@ static enum rd_err transact(struct store_sqlite *engine, const struct batch *bat
     sqlite3 *db = engine->rows.db;
     uint64_t wall_ms = rows_wall_ms();
     end_reading(&engine->store);
-    enum rd_err err = sqlite_file_finish(engine->begin, SQLITE_OK);
+    sqlite3_busy_timeout(db, engine->probe ? LOCK_RETRY_MS : LOCK_WAIT_MS);
+    enum rd_err err = sqlite_file_finish(engine->begin_writing, SQLITE_OK);
     if (err == RD_OK && stamp) {
         char sql[64];
         snprintf(sql, sizeof sql, "PRAGMA user_version=%u", FIRST_FORMAT + engine->store.level);
@@ -430,7 +435,6 @@ static enum rd_err set_up(struct store_sqlite *engine, const struct store_conf *
     engine->store.batch.secret = engine->store.under_way.secret = conf->secret;
     cache_init(&engine->cache, conf->cache_bytes - page_bytes, conf->secret);
     sqlite3_wal_hook(db, on_log, engine);
-    sqlite3_busy_timeout(db, BUSY_WAIT_MS);
     snprintf(sql, sizeof sql,
              "PRAGMA synchronous=FULL; PRAGMA cache_size=-%llu; PRAGMA journal_size_limit=%llu",
              (unsigned long long)page_bytes / 1024 + 256, (unsigned long long)log_bytes * 3);
@@ -442,6 +446,7 @@ static enum rd_err set_up(struct store_sqlite *engine, const struct store_conf *
         err = sqlite_file_run(db, "PRAGMA wal_checkpoint");
     }
     err = err == RD_OK ? sqlite_file_prepare(db, &engine->begin, "BEGIN") : err;
+    err = err == RD_OK ? sqlite_file_prepare(db, &engine->begin_writing, "BEGIN IMMEDIATE") : err;
     err = err == RD_OK ? sqlite_file_prepare(db, &engine->commit, "COMMIT") : err;
     err = err == RD_OK ? sqlite_file_prepare(db, &engine->rollback, "ROLLBACK") : err;
     err = err == RD_OK ? wal_gather_attach(&engine->gather, db) : err;

@@ -1,5 +1,6 @@
 /* store/store_sqlite: damage, readers beside it, its log, its format. What both engines do is in
  * check_store.c, check_store_crash.c and check_store_power.c. */
+#include <pthread.h>
 #include <sqlite3.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -280,6 +281,28 @@ START_TEST(a_reader_holds_up_no_commit) {
 }
 END_TEST
 
+static void *let_go_soon(void *db) {
+    usleep(50000);
+    sqlite3_close(db);
+    return NULL;
+}
+
+/* Readers, too, take the write lock for a moment, when they meet a commit half-way. A program that
+ * keeps it makes commits fail, and no more. */
+START_TEST(a_commit_waits_a_little_for_the_write_lock) {
+    pthread_t thread;
+    sqlite3 *other = connect_to(SQLITE_OPEN_READWRITE, "BEGIN IMMEDIATE");
+    ck_assert_int_eq(pthread_create(&thread, NULL, let_go_soon, other), 0);
+    ck_assert_int_eq(put(0, false), RD_OK);
+    pthread_join(thread, NULL);
+    other = connect_to(SQLITE_OPEN_READWRITE, "BEGIN IMMEDIATE");
+    ck_assert_int_eq(put(1, false), RD_EIO);
+    ck_assert_uint_eq(readable(), 1);
+    sqlite3_close(other);
+    ck_assert_int_eq(put(1, false), RD_OK);
+}
+END_TEST
+
 /* ---- the folder ------------------------------------------------------------------------------ */
 
 START_TEST(a_folder_keeps_its_engine) {
@@ -327,6 +350,7 @@ int main(void) {
     tcase_add_loop_test(tcase, random_damage_is_never_served, 0, test_long() ? 300 : 8);
     tcase_add_test(tcase, the_log_stays_short);
     tcase_add_test(tcase, a_reader_holds_up_no_commit);
+    tcase_add_test(tcase, a_commit_waits_a_little_for_the_write_lock);
     tcase_add_test(tcase, a_folder_keeps_its_engine);
     tcase_add_test(tcase, the_format_follows_the_level);
     suite_add_tcase(suite, tcase);
