@@ -151,7 +151,11 @@ static void scripts_are_checked(struct client *admin, struct client *ann) {
 
 static void open_connections_follow(const struct cluster *c, struct client *admin,
                                     struct client *ann) {
-    struct raw waiter, listener;
+    struct raw waiter, reader, listener;
+    raw_open(&reader, c->nodes[2].port);
+    raw_command(&reader, "AUTH ann a");
+    raw_command(&reader, "XREAD BLOCK 0 STREAMS a:stream $");
+    raw_expect(&reader, "+OK");
     raw_open(&waiter, c->nodes[2].port);
     raw_open(&listener, c->nodes[2].port);
     raw_command(&waiter, "AUTH ann a");
@@ -161,7 +165,7 @@ static void open_connections_follow(const struct cluster *c, struct client *admi
     raw_command(&listener, "SUBSCRIBE news");
     raw_expect(&listener, "+OK");
     raw_expect(&listener, "[\"subscribe\", \"news\", :1]");
-    WAIT_FOR(node_info(&c->nodes[2], "blocked_clients") == 1);
+    WAIT_FOR(node_info(&c->nodes[2], "blocked_clients") == 2);
     expect(ann, "+OK", "MULTI");
     expect(ann, "+QUEUED", "SET a:{1}:kept 1");
     expect(ann, "+QUEUED", "SET a:{1} lost");
@@ -170,6 +174,7 @@ static void open_connections_follow(const struct cluster *c, struct client *admi
     expect(ann, "[+OK, -NOPERM ACLs rules changed between *touch the specified keys, :2]", "EXEC");
     expect(admin, "\"mine\"", "GET a:{1}");
     raw_expect(&waiter, NO_KEY);
+    raw_expect(&reader, NO_KEY);
     expect(admin, ":*", "PUBLISH news still");
     raw_expect(&listener, "[\"message\", \"news\", \"still\"]");
     expect(admin, "+OK", "ACL SETUSER ann resetchannels off");
@@ -180,6 +185,7 @@ static void open_connections_follow(const struct cluster *c, struct client *admi
     raw_expect(&waiter, "closed");
     expect(ann, "closed", "PING");
     raw_close(&waiter);
+    raw_close(&reader);
     raw_close(&listener);
 }
 

@@ -256,6 +256,10 @@ check_PROGRAMS += tests/unit/check_lanes
 tests_unit_check_lanes_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 tests_unit_check_lanes_LDFLAGS = $(OOM_LDFLAGS)
 
+check_PROGRAMS += tests/unit/check_access
+tests_unit_check_access_SOURCES = tests/unit/check_access.c $(SERVER_FAKE)
+tests_unit_check_access_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
+
 check_PROGRAMS += tests/unit/check_channels
 tests_unit_check_channels_SOURCES = tests/unit/check_channels.c $(SERVER_FAKE)
 tests_unit_check_channels_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)

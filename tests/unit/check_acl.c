@@ -150,6 +150,8 @@ static const struct {
 } calls[] = {
     {"", "auth a", ACL_ALLOWED, ""},
     {"~* +@read -@hash", "get k", ACL_ALLOWED, ""},
+    {"~* +@read", "eval_ro x 0", ACL_DENIED_COMMAND, "eval_ro"},
+    {"+@all -@admin", "role", ACL_DENIED_COMMAND, "role"},
     {"~* +@read -@hash", "hget k f", ACL_DENIED_COMMAND, "hget"},
     {"+client -client|kill", "client id", ACL_ALLOWED, ""},
     {"+client -client|kill", "client kill a", ACL_DENIED_COMMAND, "client|kill"},

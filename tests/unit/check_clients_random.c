@@ -71,7 +71,7 @@ static bool is_special(const struct command *row) {
         return true;
     }
     static const char *const special[] = {"client|kill", "client|pause", "client|reply", "quit",
-                                          "shutdown",    "config|set",   "wait"};
+                                          "shutdown",    "config|set",   "wait",         "monitor"};
     for (size_t i = 0; i < sizeof(special) / sizeof(special[0]); i++) {
         if (strcmp(row->name, special[i]) == 0) {
             return true;

@@ -30,9 +30,9 @@ enum rd_err access_new(const struct command_table *commands, struct access **out
 /* Frees and nulls; all connections and calls must have gone. */
 void access_free(struct access **access);
 
-/* The cluster's users have changed, or may have. `clients` is a struct clients, void for the
+/* The cluster's users have changed, or may have. `arg` is a struct clients, void for the
  * driver's sake. */
-void access_on_users(void *clients, const struct users_view *users);
+void access_on_users(void *arg, const struct users_view *users);
 
 /* True if a new connection is the default user without a password. */
 bool access_is_open(const struct clients *clients);

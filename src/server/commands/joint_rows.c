@@ -180,7 +180,7 @@ static const struct command rows[] = {
          "destination numkeys key... [WEIGHTS weight...] [AGGREGATE <aggregate: SUM|MIN|MAX>]",
      .value = value_zset_join, .joint = VALUE_PLACES},
     {"zmpop", cmd_value_places, -4, KEYS(0, 0, 0, "RW access delete"), .count_at = 1,
-     .flags = WRITE | FAST, .acl = COMMAND_ACL_SORTED_SET, .group = "sorted-set", .since = "7.0.0",
+     .flags = WRITE, .acl = COMMAND_ACL_SORTED_SET, .group = "sorted-set", .since = "7.0.0",
      .complexity = "O(N) where N is the size of the set",
      .summary = "Removes the members with the smallest or greatest scores from the first sorted "
                 "set that has any, and replies them.",

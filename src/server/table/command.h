@@ -84,6 +84,7 @@ typedef enum call_progress command_fn(struct call *call);
 #define COMMAND_ACL_SCRIPTING (1u << 11)
 #define COMMAND_ACL_STREAM (1u << 12)
 #define COMMAND_ACL_HYPERLOGLOG (1u << 13)
+#define COMMAND_ACL_ADMIN (1u << 14)
 
 /* How what its function replies for each of several keys makes the reply of a command. */
 enum value_joint {

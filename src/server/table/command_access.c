@@ -25,7 +25,7 @@ static const struct {
     {"geo", .acl = COMMAND_ACL_GEO},
     {"stream", .acl = COMMAND_ACL_STREAM},
     {"pubsub", .flags = COMMAND_PUBSUB},
-    {"admin", .flags = COMMAND_ADMIN},
+    {"admin", .acl = COMMAND_ACL_ADMIN, .flags = COMMAND_ADMIN},
     {"fast", .flags = COMMAND_FAST},
     {"slow", .flags = 0},
     {"blocking", .flags = COMMAND_BLOCKING},
@@ -60,6 +60,9 @@ bool command_category_has(size_t category, const struct command *row) {
     uint32_t acl = categories[category].acl, flags = categories[category].flags;
     if (categories[category].group != NULL) {
         return strcmp(row->group, categories[category].group) == 0;
+    }
+    if (flags == COMMAND_READONLY && (row->acl & COMMAND_ACL_SCRIPTING) != 0) {
+        return false; /* as in Redis: "+@read" lets nobody run EVAL_RO */
     }
     if (acl == 0 && flags == 0) {
         return (row->flags & COMMAND_FAST) == 0;
