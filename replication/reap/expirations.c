@@ -1,6 +1,8 @@
 /* The walk over keys that have just expired. See expirations.h. */
 #include "replication/reap/expirations.h"
 
+#include <stdlib.h>
+
 #include "base/hash.h"
 #include "replication/replica/shrink.h"
 #include "replication/values/object.h"
@@ -22,6 +24,9 @@ void expirations_init(struct expirations *expirations, struct core *core,
 void expirations_free(struct expirations *expirations) {
     due_walk_rewind(&expirations->walk, 0);
     buf_free(&expirations->expired);
+    for (size_t i = 0; i < expirations->postponed_count; i++)
+        blob_unref(expirations->postponed[i].key);
+    free(expirations->postponed);
 }
 
 /* The latest time of expiry that has passed: a key can be read during its last millisecond. */
@@ -63,7 +68,9 @@ static void report(struct expirations *expirations, const struct row_name *row,
                    const struct object *object, uint64_t at_ms) {
     if (object_winner(object, at_ms) == NULL || object_winner(object, at_ms + 1) != NULL)
         return;
-    uint64_t hash = hash_xxh64(row->key.data, row->key.len, at_ms);
+    /* The time is not the seed: short keys and close times would cancel each other out. */
+    uint64_t secret = expirations->core->conf.hash_secret;
+    uint64_t hash = hash_xxh64(row->key.data, row->key.len, secret) + at_ms;
     uint64_t *reported = &expirations->reported[hash % EXPIRATIONS_REMEMBERED];
     if (messages_anybody_tracks(expirations->notices->messages))
         notices_changed(expirations->notices, row->key, 0);
@@ -72,13 +79,64 @@ static void report(struct expirations *expirations, const struct row_name *row,
     *reported = hash;
 }
 
-static void report_row(struct expirations *expirations, const struct row_name *row,
-                       struct blob *value, uint64_t due_ms) {
+/* When readers stop seeing the key; 0: never. Of a string the newest sibling decides. */
+static uint64_t end_ms(const struct object *object) {
+    return object_is_plain(object) && object->count > 0 ? object->siblings[0].expires_ms
+                                                        : shrink_gone_ms(object);
+}
+
+static void postpone(struct expirations *expirations, const struct row_name *row, uint64_t at_ms) {
+    struct postponed later = {.slot = row->slot, .at_ms = at_ms};
+    if (expirations->postponed == NULL)
+        expirations->postponed = malloc(EXPIRATIONS_MOST_POSTPONED * sizeof later);
+    if (expirations->postponed != NULL &&
+        expirations->postponed_count < EXPIRATIONS_MOST_POSTPONED &&
+        blob_new(row->key.data, row->key.len, &later.key) == RD_OK)
+        expirations->postponed[expirations->postponed_count++] = later;
+}
+
+/* A row that is due. An expiry at `since_ms` or before is not reported. */
+static void look_at_row(struct expirations *expirations, const struct row_name *row,
+                        struct blob *value, uint64_t since_ms) {
     struct object object;
     if (object_decode_blob(value, false, &object) != RD_OK)
         return;
-    report(expirations, row, &object, due_ms);
+    uint64_t at_ms = end_ms(&object);
+    if (at_ms > passed_ms(expirations))
+        postpone(expirations, row, at_ms);
+    else if (at_ms > since_ms)
+        report(expirations, row, &object, at_ms);
     object_free(&object);
+}
+
+/* The row may be another one by now. If memory does not have it, only caches are told. */
+static void look_again(struct expirations *expirations, const struct postponed *later) {
+    const struct store_view *view = &expirations->core->view;
+    const struct row_name row = {later->slot, {later->key->bytes, later->key->len}};
+    struct peeked_row now;
+    struct object object;
+    if (view->peek == NULL || !view->peek(view->arg, row.slot, row.key, &now)) {
+        notices_changed(expirations->notices, row.key, 0);
+    } else if (now.bytes.data != NULL &&
+               object_decode(now.bytes.data, now.bytes.len, &object) == RD_OK) {
+        report(expirations, &row, &object, later->at_ms);
+        object_free(&object);
+    }
+}
+
+static void look_at_postponed(struct expirations *expirations) {
+    size_t kept = 0;
+    for (size_t i = 0; i < expirations->postponed_count; i++) {
+        struct postponed later = expirations->postponed[i];
+        if (later.at_ms > passed_ms(expirations)) {
+            expirations->postponed[kept++] = later;
+            continue;
+        }
+        look_again(expirations, &later);
+        blob_unref(later.key);
+    }
+    expirations->postponed_count = kept;
+    expirations_flush(expirations);
 }
 
 void expirations_flush(struct expirations *expirations) {
@@ -106,7 +164,7 @@ static void look_at_old_row(struct expirations *expirations, const struct row_na
     if ((plain ? seen.found : old.bytes.len > PEEKED_BYTES) ||
         object_decode(old.bytes.data, old.bytes.len, &object) != RD_OK)
         return;
-    uint64_t gone_ms = shrink_gone_ms(&object);
+    uint64_t gone_ms = end_ms(&object);
     if (gone_ms > expirations->done_ms && gone_ms <= passed_ms(expirations))
         report(expirations, row, &object, gone_ms);
     object_free(&object);
@@ -120,9 +178,10 @@ void expirations_storing(struct expirations *expirations, const struct effect *p
         expirations->done_ms = expirations->until_ms = passed_ms(expirations);
     if (put->store_put.was_live && events_wanted(expirations))
         look_at_old_row(expirations, &row);
-    if (put->store_put.is_live && due_ms != 0 && due_ms <= expirations->until_ms &&
-        due_ms + LATE_MS > passed_ms(expirations))
-        report_row(expirations, &row, put->store_put.value, due_ms);
+    uint64_t passed = passed_ms(expirations);
+    if (put->store_put.is_live && due_ms != 0 && due_ms <= expirations->until_ms)
+        look_at_row(expirations, &row, put->store_put.value,
+                    passed > LATE_MS ? passed - LATE_MS : 0);
 }
 
 /* ---- the walk ------------------------------ */
@@ -138,6 +197,7 @@ void expirations_go_on(struct expirations *expirations) {
 void expirations_tick(struct expirations *expirations) {
     struct due_walk *walk = &expirations->walk;
     uint64_t now = passed_ms(expirations);
+    look_at_postponed(expirations);
     if (walk->scanning && expirations->core->now.mono_us - expirations->asked_us >= PATIENCE_US)
         walk->scanning = false; /* the page is asked for again */
     if (!expirations_wanted(expirations) || expirations->done_ms == 0 ||
@@ -164,7 +224,7 @@ void expirations_scanned(struct expirations *expirations, uint64_t token, enum r
     for (size_t i = 0; i < count; i++) {
         const struct row_name row = {rows[i].slot, rows[i].key};
         if (rows[i].value != NULL && rows[i].is_live && rows[i].due_ms > expirations->done_ms)
-            report_row(expirations, &row, rows[i].value, rows[i].due_ms);
+            look_at_row(expirations, &row, rows[i].value, expirations->done_ms);
     }
     expirations_flush(expirations);
     if (err != RD_OK || end || count == 0 || !due_walk_pass(walk, &rows[count - 1])) {

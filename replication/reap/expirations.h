@@ -5,6 +5,9 @@
  * the rows that it stores, for the two cases that the walk cannot see: a value that has expired
  * when it arrives, and one that is replaced between its expiry and the next walk.
  *
+ * A row may be due before its key expires: an older sibling expires first, or its vector is to be
+ * shortened. The walk meets it only then, so it is noted, and looked at again at the right time.
+ *
  * Every replica reports the key as changed (notices.h). Only the first healthy home replica reports
  * it as expired (NOTICE_EXPIRED), so that the cluster announces it once. It goes by its own copy
  * and its own view of who is healthy: doc/notifications.md says what follows from that. */
@@ -16,6 +19,14 @@
 #include "replication/core/due_walk.h"
 
 #define EXPIRATIONS_REMEMBERED 256
+#define EXPIRATIONS_MOST_POSTPONED 16384 /* further ones are not reported */
+
+/* A key that expires later than its row was due. */
+struct postponed {
+    struct blob *key; /* owned */
+    uint16_t slot;
+    uint64_t at_ms;
+};
 
 struct expirations {
     struct core *core; /* all borrowed */
@@ -26,6 +37,8 @@ struct expirations {
     uint64_t until_ms;  /* the walk under way ends there; else the same as done_ms */
     uint64_t asked_us;  /* when the last page was asked for */
     struct buf expired; /* keys for the next NOTICE_EXPIRED */
+    struct postponed *postponed; /* owned, in no order; NULL: there never was one */
+    size_t postponed_count;
     uint64_t reported[EXPIRATIONS_REMEMBERED]; /* hashes of key and time: each is reported once */
 };
 

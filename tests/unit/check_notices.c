@@ -204,6 +204,46 @@ START_TEST(the_first_home_announces_an_expiry) {
 }
 END_TEST
 
+/* Short names that expire one after the other were once taken for each other's repetitions. */
+START_TEST(each_of_many_short_keys_is_announced) {
+    unsigned announced = 0;
+    give(NOTICE_OWN_CLASSES, 1);
+    give(NOTICE_TRACK, 0);
+    rig_step(&rig, &(struct event){.kind = EV_LISTEN, .listens = true});
+    rig_cut(&rig, 1);
+    rig_cut(&rig, 2); /* so this node is the first home of all */
+    play(100);
+    for (int i = 10; i < 100; i++) {
+        char key[16], text[64];
+        snprintf(key, sizeof key, "m%d", i);
+        snprintf(text, sizeof text, "A1 | A1@5=v/%d", START_MS + 500 + i);
+        rig_put_object(&rig, key, text);
+    }
+    play(1000);
+    ck_assert_int_eq(buf_append(&rig.notices, "", 1), RD_OK);
+    const char *at = (const char *)buf_data(&rig.notices);
+    for (; (at = strstr(at, "expired:")) != NULL; at++)
+        announced++;
+    ck_assert_uint_eq(announced, 90);
+}
+END_TEST
+
+/* The row is due when the older sibling expires; the key is there until the newer one does. */
+START_TEST(the_newest_sibling_decides) {
+    char first[16], text[64];
+    snprintf(text, sizeof text, "expired:%s ", key_with(true, first));
+    give(NOTICE_OWN_CLASSES, 1);
+    say_listen(1, 1, true, false);
+    store(first, "A1 B1 | A1@5=old/100000200 B1@6=new/100000800");
+    play(700);
+    expect_notices("");
+    if (_i == 1)
+        store(first, "A2 B1 | A2@7=renewed");
+    play(300);
+    expect_notices(_i == 0 ? text : "");
+}
+END_TEST
+
 /* Any bytes are either a list of keys, or end the link. */
 START_TEST(malformed_lists_end_the_link) {
     struct wire_msg msg = {.kind = WIRE_CHANGED};
@@ -243,6 +283,8 @@ int main(void) {
     tcase_add_test(tcase, older_releases_report_nothing_so_caches_are_emptied);
     tcase_add_test(tcase, the_newest_classes_win);
     tcase_add_test(tcase, the_first_home_announces_an_expiry);
+    tcase_add_test(tcase, each_of_many_short_keys_is_announced);
+    tcase_add_loop_test(tcase, the_newest_sibling_decides, 0, 2);
     tcase_add_test(tcase, malformed_lists_end_the_link);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
