@@ -226,6 +226,8 @@ END_TEST
 
 START_TEST(newer_and_own_commands) {
     static const struct exchange table[] = {
+        /* The first write founds the cluster. */
+        {"EVAL \"redis.call('incr', 'first')\" 1 first", "space@0__:first incrby; "},
         {"MSET {a}1 1", "space@0__:{a}1 set; "},
         {"MSETNX b 1", "space@0__:b set; "},
         {"DYNSET d 1 EX 100", "space@0__:d set; space@0__:d expire; "},

@@ -264,6 +264,10 @@ check_PROGRAMS += tests/unit/check_channels
 tests_unit_check_channels_SOURCES = tests/unit/check_channels.c $(SERVER_FAKE)
 tests_unit_check_channels_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
+check_PROGRAMS += tests/unit/check_invalidation
+tests_unit_check_invalidation_SOURCES = tests/unit/check_invalidation.c $(SERVER_FAKE)
+tests_unit_check_invalidation_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
+
 check_PROGRAMS += tests/unit/check_blocking
 tests_unit_check_blocking_SOURCES = tests/unit/check_blocking.c $(SERVER_FAKE)
 tests_unit_check_blocking_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
