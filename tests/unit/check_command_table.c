@@ -291,6 +291,29 @@ START_TEST(remarks_are_on_commands) {
 }
 END_TEST
 
+/* The file is what COMMAND LIST of that Redis replies, sorted, in lower case. */
+START_TEST(each_command_of_redis_is_here_or_explained) {
+    size_t count, read = 0;
+    const struct command_absence *absences = command_absences(&count);
+    const char *folder = getenv("TOP_SRCDIR");
+    char path[4096], name[64];
+    snprintf(path, sizeof(path), "%s/redis-tests/fixtures/redis-8.8-commands.txt",
+             folder == NULL ? "." : folder);
+    FILE *file = fopen(path, "re");
+    ck_assert_msg(file != NULL, "%s cannot be read", path);
+    for (; fscanf(file, "%63s", name) == 1; read++) {
+        bool known = command_find_full(command_rows(), name, strlen(name)) != NULL;
+        for (size_t i = 0; i < count; i++) {
+            known = known || is_listed(absences[i].names, name);
+        }
+        ck_assert_msg(known, "%s is neither a command nor among the absences of command_notes.c",
+                      name);
+    }
+    fclose(file);
+    ck_assert_uint_gt(read, 400);
+}
+END_TEST
+
 /* doc/commands.md is what the table says; UPDATE_DOCS=1 in the environment writes it anew. */
 START_TEST(the_document_is_up_to_date) {
     struct buf wanted = {0}, found = {0};
@@ -361,6 +384,7 @@ int main(void) {
     tcase_add_test(tcase, arguments_have_redis_shape);
     tcase_add_test(tcase, info_and_docs_are_well_formed);
     tcase_add_test(tcase, remarks_are_on_commands);
+    tcase_add_test(tcase, each_command_of_redis_is_here_or_explained);
     tcase_add_test(tcase, the_document_is_up_to_date);
     tcase_add_test(tcase, categories_follow_flags);
     tcase_add_test(tcase, what_older_releases_cannot_compute_needs_a_level);

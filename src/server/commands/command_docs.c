@@ -318,9 +318,11 @@ static enum rd_err describe_absence(const struct command_table *table,
 static enum rd_err describe_absences(const struct command_table *table, struct buf *out) {
     size_t count;
     const struct command_absence *absences = command_absences(&count);
-    enum rd_err err =
-        buf_printf(out, "\n## Redis 7.2's commands that are not here\n\n"
-                        "They answer as unknown commands do: `-ERR unknown command ...`.\n\n");
+    enum rd_err err = buf_printf(
+        out,
+        "\n## Commands of Redis 7.2 to 8.8 that are not here\n\n"
+        "They answer as unknown commands do: `-ERR unknown command ...`. So do those of the "
+        "modules that come with Redis 8 (`JSON.*`, `FT.*`, `TS.*`, `BF.*` and their kin).\n\n");
     for (size_t i = 0; i < count && err == RD_OK; i++) {
         bool shown;
         err = describe_absence(table, &absences[i], out, &shown);

@@ -264,9 +264,30 @@ static const struct command_absence absences[] = {
      "cluster|slaves migrate restore-asking",
      "Slots follow from the members, by consistent hashing; nobody assigns them. `DYNCLUSTER` "
      "shows the cluster, and has nodes join, leave and replace dead ones."},
-    {"Looking inside",
+    {"Modules and debugging",
      "debug module module|help module|list module|load module|loadex module|unload",
-     "Not yet, or without a meaning here: there are no modules."},
+     "There are no modules, and `DEBUG` is about how Redis works inside. `DYNSIBLINGS` and "
+     "`DYNREPLICAS` show how a key is stored here."},
+    {"Strings, new in Redis 8.4 to 8.8", "delex digest increx msetex",
+     "Not built yet. A transaction with `WATCH`, or a script, does the same. The options `IFEQ`, "
+     "`IFNE`, `IFDEQ` and `IFDNE` of `SET` are missing too."},
+    {"Streams, new in Redis 8.6 and 8.8", "xcfgset xidmprecord xnack",
+     "Not built yet. `XADD` does not recognise an entry that is sent twice, and a pending entry "
+     "goes to another consumer by `XCLAIM`."},
+    {"Arrays, new in Redis 8.8",
+     "arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget "
+     "armset arnext arop arring arscan arseek arset",
+     "The type needs rules for merging concurrent changes, and has none yet. A hash with numbers "
+     "as fields comes closest."},
+    {"Vector sets, new in Redis 8.0",
+     "vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim",
+     "Their index is a graph that Redis keeps in memory. Here values live on disk, and are merged "
+     "between replicas."},
+    {"Slots and hot keys, new in Redis 8.2 to 8.6",
+     "cluster|migration cluster|slot-stats cluster|syncslots hotkeys hotkeys|get hotkeys|help "
+     "hotkeys|reset hotkeys|start hotkeys|stop trimslots",
+     "Partitions move by themselves, as `DYNCLUSTER TRANSFERS` shows. Nothing is counted by slot "
+     "or by key; `MONITOR` shows which keys are used."},
 };
 
 const struct command_note *command_notes(size_t *count) {
