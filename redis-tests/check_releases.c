@@ -184,6 +184,40 @@ START_TEST(collections_wait_for_the_last_old_node) {
 }
 END_TEST
 
+/* INCR alone leaves the way back open, also while a replica is missing. */
+START_TEST(counters_wait_for_the_operator) {
+    struct cluster *c = cluster_make(NODES, "cluster-secret hush\n");
+    struct client client;
+    for (int i = 0; i < NODES; i++) {
+        c->nodes[i].program = old_server();
+        node_launch(&c->nodes[i]);
+    }
+    cluster_wait(c);
+    for (int i = 0; i < NODES; i++) {
+        client_open(&client, c->nodes[0].port);
+        expect(&client, "*", "INCR count");
+        expect(&client, i == 0 ? "-ERR *" : "-OLDNODES *", "DYNCLUSTER UPGRADED");
+        client_close(&client);
+        node_stop(&c->nodes[i]);
+        c->nodes[i].program = NULL;
+        node_start(&c->nodes[i]);
+        cluster_wait(c);
+    }
+    node_stop(&c->nodes[2]);
+    cluster_wait(c);
+    client_open(&client, c->nodes[0].port);
+    expect(&client, ":4", "INCR count");
+    for (int i = 0; i < 2; i++) {
+        ck_assert_int_eq(node_info(&c->nodes[i], "cluster_level"), 0);
+    }
+    expect(&client, "+OK", "DYNCLUSTER UPGRADED");
+    WAIT_FOR(node_info(&c->nodes[1], "cluster_level") == 1);
+    expect(&client, ":5", "INCR count");
+    client_close(&client);
+    cluster_free(&c);
+}
+END_TEST
+
 int main(void) {
     if (old_server() == NULL || access(old_server(), X_OK) != 0) {
         puts("check_releases needs the server of an older release in $RD_OLD_SERVER: scripts/test "
@@ -195,5 +229,6 @@ int main(void) {
     tcase_add_loop_test(own, they_form_a_cluster, 0, 2);
     tcase_add_test(own, nodes_change_their_release_one_by_one);
     tcase_add_test(own, collections_wait_for_the_last_old_node);
+    tcase_add_test(own, counters_wait_for_the_operator);
     return run_tests(suite);
 }

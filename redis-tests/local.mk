@@ -40,6 +40,9 @@ redis_tests_check_differential_LDADD = $(REDIS_TEST_LIBS)
 check_PROGRAMS += redis-tests/check_differential_random
 redis_tests_check_differential_random_LDADD = $(REDIS_TEST_LIBS)
 
+check_PROGRAMS += redis-tests/check_counters
+redis_tests_check_counters_LDADD = $(REDIS_TEST_LIBS)
+
 check_PROGRAMS += redis-tests/check_collections
 redis_tests_check_collections_LDADD = $(REDIS_TEST_LIBS)
 

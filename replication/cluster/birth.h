@@ -152,6 +152,9 @@ bool birth_can_use_level(const struct birth *birth, enum level level, char why[B
 enum level birth_level_of(const struct birth *birth, uint16_t member);
 enum level birth_level_possible(const struct birth *birth);
 
+/* The newest level that all founders understood when they founded the cluster. */
+enum level birth_level_at_founding(const struct birth *birth);
+
 /* ---- places -------------------------------------------------------------------------------------- */
 
 /* This node, which took another's places, has all that belongs there. */

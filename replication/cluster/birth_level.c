@@ -46,6 +46,15 @@ enum level birth_level_possible(const struct birth *birth) {
     return birth->state == BIRTH_BORN ? least : LEVEL_FIRST;
 }
 
+enum level birth_level_at_founding(const struct birth *birth) {
+    const struct members *founders = &birth->certificate.members;
+    enum level least = birth->state == BIRTH_BORN ? own_level(birth) : LEVEL_FIRST;
+    for (uint16_t i = 0; i < founders->count; i++)
+        if (member_level(&founders->items[i]) < least)
+            least = member_level(&founders->items[i]);
+    return least;
+}
+
 /* ---- who is too old -------------------------------------------------------------------------- */
 
 /* Where clients find the member, if that is short, else how its id begins. */

@@ -85,11 +85,12 @@ struct replica_report {
 
 /* The answer to a client. Owned by the effect. */
 struct client_reply {
-    enum rd_err err;      /* RD_OK, or which error */
-    struct object object; /* READ: merged, newest first, expired siblings still in it */
-    struct blob *key;     /* READ: a reference, for a receiver who must ask again; or NULL */
-    struct buf reply;     /* RMW: of the computation */
-    struct buf context;   /* WRITE with_context: the new sealed token (for a READ: node_seal) */
+    enum rd_err err; /* RD_OK, or which error */
+    struct object
+        object; /* READ: merged, newest first, expired siblings still in it; a counter is one string */
+    struct blob *key;   /* READ: a reference, for a receiver who must ask again; or NULL */
+    struct buf reply;   /* RMW: of the computation */
+    struct buf context; /* WRITE with_context: the new sealed token (for a READ: node_seal) */
     uint32_t
         stand_ins; /* of the nodes that answered and counted: fallbacks, no homes; RMW: in one of its rounds, at most */
     bool existed;  /* WRITE delete: a reader would have seen the key before */

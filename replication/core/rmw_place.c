@@ -4,6 +4,10 @@
 
 void rmw_place_change(struct rmw_place *place, const struct rmw_output *out, uint64_t now_ms) {
     bool expired = out->expires_ms != 0 && out->expires_ms <= now_ms; /* as good as deleted */
+    if (!expired && out->increment.adds)
+        increment_follow(&place->increment, &out->increment);
+    else if (expired || out->value == NULL || out->value != place->value) /* else only its expiry */
+        rmw_place_forget(place, expired ? NULL : out->value);
     place->changed = true;
     blob_unref(place->value);
     place->value = expired ? NULL : out->value;

@@ -18,6 +18,7 @@
 #include "base/blob.h"
 #include "base/buf.h"
 #include "base/err.h"
+#include "replication/values/amount.h"
 #include "resp/slice.h"
 
 struct elements;
@@ -37,6 +38,7 @@ struct rmw_place {
     uint64_t written_ms; /* when it was written; 0: just now */
     uint64_t
         version; /* names the write that made what was read (dot_name); 0: there is no such key */
+    struct increment increment; /* how `value` has come about since it was read */
     bool changed;
 };
 
@@ -59,13 +61,21 @@ enum rmw_change { RMW_KEEP, RMW_SET, RMW_DELETE, RMW_ELEMENTS };
 /* Zeroed before the call. Of a transaction only the reply counts. */
 struct rmw_output {
     enum rmw_change change;
-    struct blob *value;  /* RMW_SET: one reference, which the caller takes over */
-    uint64_t expires_ms; /* RMW_SET, RMW_ELEMENTS: of the key; 0: never */
-    struct buf reply;    /* for the client; opaque to the core; taken over */
+    struct blob *value;         /* RMW_SET: one reference, which the caller takes over */
+    uint64_t expires_ms;        /* RMW_SET, RMW_ELEMENTS: of the key; 0: never */
+    struct increment increment; /* RMW_SET: if it adds, `value` is a counter's (counter.h) */
+    struct buf reply;           /* for the client; opaque to the core; taken over */
 };
 
 /* Makes of a place what a computation of it has said, which was not RMW_KEEP: so that the next one on the same key finds it. Takes over `out->value`. */
 void rmw_place_change(struct rmw_place *place, const struct rmw_output *out, uint64_t now_ms);
+
+/* Notes that the place's value is about to be replaced by `value` (NULL: removed), and not by an
+ * increment. */
+static inline void rmw_place_forget(struct rmw_place *place, const struct blob *value) {
+    place->increment =
+        (struct increment){.from = value != NULL ? INCREMENT_FROM_WRITTEN : INCREMENT_FROM_NOTHING};
+}
 
 /* On an error the output is ignored but for being released. Errors: RD_ENOMEM; RD_EREFUSED: the order is not understood here. */
 typedef enum rd_err rmw_fn(void *arg, const struct rmw_input *in, struct rmw_output *out);

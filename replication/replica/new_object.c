@@ -2,6 +2,8 @@
 #include "replication/replica/new_object.h"
 
 #include "replication/replica/replica.h"
+#include "replication/values/bundle.h"
+#include "replication/values/counting.h"
 
 /* The next dot of a fallback: it goes on as the actor that its hint names, as long as nobody has
  * seen more of that one than the hint holds; else as a new one (scenarios
@@ -67,6 +69,24 @@ static struct dot next_dot(struct core *core, const struct change *change,
 }
 
 #ifdef RD_PLANTED_BUGS
+static void spoil_counters(const struct core *core, struct object *object,
+                           const struct actor *writer) {
+    uint32_t kept = 0;
+    if ((!RD_PLANTED(core, FLOORS_FORGOTTEN) && !RD_PLANTED(core, OTHER_PARTS_DROPPED)) ||
+        object_spread(object) != RD_OK)
+        return;
+    for (uint32_t i = 0; i < object->count; i++) {
+        const struct sibling *at = &object->siblings[i];
+        if (RD_PLANTED(core, FLOORS_FORGOTTEN)
+                ? sibling_is_floors(at)
+                : at->part && actor_compare(&at->dot.actor, writer) != 0)
+            blob_unref(at->value);
+        else
+            object->siblings[kept++] = *at;
+    }
+    object->count = kept;
+}
+
 static void spoil(const struct core *core, struct object *object) {
     if (!RD_PLANTED(core, ELEMENT_TAKEN_ALONG) && !RD_PLANTED(core, REMOVALS_FORGOTTEN))
         return;
@@ -91,13 +111,14 @@ static enum rd_err write_elements(struct core *core, const struct change *change
         collection_write(object, change->elements, &first, stamp, core->now.wall_us / 1000, dot);
 #ifdef RD_PLANTED_BUGS
     spoil(core, object);
+    spoil_counters(core, object, &first.actor);
 #endif
     if (err == RD_OK && core->conf.conflict_resolution == CONFLICT_LAST_WRITE_WINS)
         object_keep_newest(object);
     if (err != RD_OK || change->again || dot->counter == 0)
         return err;
-    bool large =
-        object->count > COLLECTION_MOST || object_bytes(object) > core->conf.max_object_bytes;
+    uint32_t count = object->bundle != NULL ? object->bundle->names : object->count;
+    bool large = count > COLLECTION_MOST || object_bytes(object) > core->conf.max_object_bytes;
     return large ? RD_ETOOLARGE : RD_OK;
 }
 
@@ -109,6 +130,44 @@ static enum rd_err adopt(struct core *core, const struct object *old, struct obj
     enum rd_err err = object_merge(object, old, NULL);
     if (err == RD_OK && core->conf.conflict_resolution == CONFLICT_LAST_WRITE_WINS)
         object_keep_newest(object);
+    return err;
+}
+
+static enum rd_err write_string(const struct change *change, const struct dot *dot, uint64_t stamp,
+                                struct object *object) {
+    return change->context == NULL
+               ? object_overwrite(object, dot, stamp, change->value, change->expires_ms)
+               : object_write(object, change->context, dot, stamp, change->value,
+                              change->expires_ms);
+}
+
+/* Writes a string, or deletes, where there may be counters: their floors take the first dot, so
+ * that the value is the newest sibling. A client that deletes a counter which has been incremented
+ * since it was read leaves it as it is, as it would leave a newer value. */
+static enum rd_err replace_counters(struct core *core, const struct change *change,
+                                    const struct context *context, uint64_t stamp,
+                                    struct object *object, struct dot *dot) {
+    uint64_t wall_ms = core->now.wall_us / 1000;
+    struct blob *floors = NULL;
+    if (change->value == NULL && change->context != NULL && !change->computed &&
+        counting_is_ahead(object, context, wall_ms))
+        return RD_OK;
+    struct dot first = next_dot(core, change, object, context);
+    enum rd_err err = counting_floors_after(object, change->context, change->value != NULL,
+                                            &first.actor, wall_ms, &floors);
+    if (RD_PLANTED(core, FLOORS_FORGOTTEN)) {
+        blob_unref(floors);
+        floors = NULL;
+    }
+    if (err == RD_OK && change->value != NULL) {
+        *dot = (struct dot){first.actor, first.counter + (floors != NULL)};
+        err = write_string(change, dot, stamp, object);
+    } else if (err == RD_OK) {
+        err = remove_seen(change, stamp, object);
+    }
+    if (err == RD_OK)
+        err = counting_leave_floors(object, floors, &first, stamp);
+    blob_unref(floors);
     return err;
 }
 
@@ -129,19 +188,23 @@ enum rd_err new_object_make(struct core *core, const struct change *change, stru
     uint64_t stamp = new_stamp(core, change, newest);
     if (change->elements != NULL)
         return write_elements(core, change, stamp, object, dot);
+    enum rd_err err;
+    if (!object_is_plain(object)) {
+        err = replace_counters(core, change, context, stamp, object, dot);
+    } else if (change->value == NULL) {
+        err = remove_seen(change, stamp, object);
+    } else {
+        *dot = next_dot(core, change, object, context);
+        err = write_string(change, dot, stamp, object);
+    }
     if (change->value == NULL)
-        return remove_seen(change, stamp, object);
-    *dot = next_dot(core, change, object, context);
-    enum rd_err err =
-        change->context == NULL
-            ? object_overwrite(object, dot, stamp, change->value, change->expires_ms)
-            : object_write(object, context, dot, stamp, change->value, change->expires_ms);
+        return err;
     if (err == RD_OK && core->conf.conflict_resolution == CONFLICT_LAST_WRITE_WINS)
         object_keep_newest(object);
     if (err != RD_OK || change->again)
         return err;
     if (change->context != NULL && object->count > core->conf.max_siblings &&
-        object->count >= before)
+        object->count >= before && object_count_values(object) > core->conf.max_siblings)
         return RD_ETOOMANYSIBLINGS;
     return object_bytes(object) > core->conf.max_object_bytes ? RD_ETOOLARGE : RD_OK;
 }

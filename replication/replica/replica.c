@@ -13,6 +13,7 @@
 #include "base/hash.h"
 #include "replication/core/question.h"
 #include "replication/replica/replica_private.h"
+#include "replication/values/counter.h"
 #include "replication/values/key_order.h"
 
 void replica_init(struct replica *replica, struct core *core) {
@@ -438,6 +439,7 @@ static enum rd_err merge_sent(struct replica *replica, struct replica_entry *ent
                         &waiter->met);
     settle(replica, &entry->held);
     if (core->conf.conflict_resolution == CONFLICT_LAST_WRITE_WINS &&
+        !counter_is_string(&entry->held) && /* parts stay beside the winner */
         has_won(&entry->held, &waiter->sent))
         waiter->uncovered = 0;
     if (result.dot_clash) {

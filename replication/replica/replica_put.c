@@ -32,7 +32,8 @@ static bool past_of_row(const struct replica *replica, struct resp_slice key, ui
 /* The same of a key that is. */
 static bool past_of_entry(struct replica_entry *entry, struct replica_past *out) {
     const struct object *held = &entry->held;
-    if (!entry->loaded || entry->load_err == RD_ECORRUPT || replica_unpack(entry) != RD_OK)
+    if (!entry->loaded || entry->load_err == RD_ECORRUPT || replica_unpack(entry) != RD_OK ||
+        !object_is_plain(held)) /* the parts of counters leave floors */
         return false;
     out->object.deleted_stamp = held->deleted_stamp;
     out->stamp = object_newest_stamp(held);
@@ -134,7 +135,7 @@ enum rd_err replica_take(struct replica *replica, struct blob *key, uint16_t slo
     const struct resp_slice name = {key->bytes, key->len};
     struct replica_past past = {0};
     uint64_t hash;
-    if (asker->repair || sent->count != 1 || sent->bundle != NULL || !object_has_value(sent) ||
+    if (asker->repair || sent->count != 1 || !object_is_plain(sent) || !object_has_value(sent) ||
         core->conf.conflict_resolution != CONFLICT_SIBLINGS ||
         replica_find(replica, name, &hash) != NULL || !past_of_row(replica, name, slot, &past))
         return replica_merge(replica, key, sent, asker);

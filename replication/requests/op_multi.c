@@ -358,6 +358,9 @@ static enum standing look(const struct coordinator *co, const struct multi *mult
         const struct object *view = &work->views[i];
         if (op_rmw_may_have_taken_effect(co, rmw, view))
             return STANDS_UNSURE;
+        /* An increment cannot be taken back: what stands beside other legs stays a sibling. */
+        if (rmw->rounds > 0 && op_rmw_counts(rmw))
+            return STANDS_ALONE;
         bool replaced = op_rmw_has_taken_effect(co, rmw, view);
         effect |= replaced;
         alone &= replaced || rmw->rounds == 0 || rmw->undoes || op_rmw_stands_alone(rmw, view);
@@ -392,7 +395,7 @@ static bool compute(struct coordinator *co, struct multi *multi, struct work *wo
         if (place->value != NULL && place->value->len > core->conf.max_object_bytes)
             *err = RD_ETOOLARGE;
         else
-            *err = op_rmw_take_place(leg, place);
+            *err = op_rmw_take_place(co, leg, place);
         if ((leg->rmw->collects || place->changed) &&
             !birth_use_level(co->birth, op_rmw_level(leg), why))
             *err = RD_EOLDNODES;

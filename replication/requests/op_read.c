@@ -4,6 +4,7 @@
 #include <assert.h>
 
 #include "replication/requests/coordinator.h"
+#include "replication/values/counter.h"
 
 #define SHORTEST_HEDGE_US 1000
 
@@ -238,7 +239,6 @@ static uint32_t stand_ins(const struct op_read *op) {
 static void reply(struct coordinator *co, struct request *request, bool last) {
     struct op_read *op = &request->read;
     struct client_reply *out = coordinator_reply_new(co, RD_OK);
-    co->core->stats.sibling_reads += op->merged.count > 1;
     if (out != NULL && last) {
         out->object = op->merged;
         op->merged = (struct object){0};
@@ -246,7 +246,13 @@ static void reply(struct coordinator *co, struct request *request, bool last) {
         client_reply_free(out);
         out = NULL;
     }
+    if (out != NULL && !object_is_plain(&out->object) &&
+        counter_fold_string(&out->object, co->core->now.wall_us / 1000) != RD_OK) {
+        client_reply_free(out);
+        out = NULL;
+    }
     if (out != NULL) {
+        co->core->stats.sibling_reads += out->object.count > 1;
         out->stand_ins = stand_ins(op);
         out->key = blob_ref(request->key);
     }

@@ -15,6 +15,7 @@
 #include "base/hash.h"
 #include "replication/requests/coordinator.h"
 #include "replication/values/adoption.h"
+#include "replication/values/counter.h"
 #include "replication/values/stream.h"
 
 bool op_rmw_takes_turns(const struct write_order *order) {
@@ -37,6 +38,7 @@ void op_rmw_release(struct request *request) {
     object_free(&rmw->adopted);
     elements_free(&rmw->elements);
     version_free(&rmw->met);
+    blob_unref(rmw->shown);
     free(rmw);
     request->rmw = NULL;
 }
@@ -491,7 +493,7 @@ static enum rd_err compute(struct coordinator *co, struct request *head, const s
     compute_one(co, head, &place);
     for (struct request *at = head->rmw->key->batch; at != NULL; at = at->rmw->next)
         compute_one(co, at, &place);
-    err = op_rmw_take_place(head, &place);
+    err = op_rmw_take_place(co, head, &place);
     *writes = err == RD_OK && op_rmw_decide(co, head, view, place.changed);
     return err;
 }
@@ -506,8 +508,10 @@ static bool is_own(const struct rmw *rmw, const struct dot *dot) {
 /* True if what the last round wrote has been replaced by a writer who saw it: it has taken effect. */
 bool op_rmw_has_taken_effect(const struct coordinator *co, const struct rmw *rmw,
                              const struct object *view) {
-    if (rmw->rounds > 0 && rmw->collects)
+    if (rmw->rounds > 0 && (rmw->collects || rmw->counter))
         return true; /* it stays beside whatever there is, and is not computed again */
+    if (rmw->rounds > 0 && counter_is_string(view) && op_rmw_stands_alone(rmw, view))
+        return true;
     if (rmw->rounds == 0 || co->core->conf.conflict_resolution != CONFLICT_SIBLINGS)
         return false;
     const struct dot *last = &rmw->own[rmw->rounds - 1];
@@ -532,7 +536,8 @@ bool op_rmw_may_have_taken_effect(const struct coordinator *co, const struct rmw
 bool op_rmw_stands_alone(const struct rmw *rmw, const struct object *view) {
     assert(rmw->rounds > 0);
     const struct dot *last = &rmw->own[rmw->rounds - 1];
-    return last->counter == 0 ? view->count == 0 : view->count == 1 && object_has_dot(view, last);
+    uint32_t count = counter_is_string(view) ? object_count_values(view) : view->count;
+    return last->counter == 0 ? count == 0 : count == 1 && object_has_dot(view, last);
 }
 
 /* What there is to compute from: all that is there in the first round; then also what has come to light since, beside this turn's own
@@ -581,9 +586,19 @@ static void begin_write(struct request *head) {
     rmw->read = (struct object){0};
 }
 
+static void note_homes(struct rmw *rmw, const struct op_read *read) {
+    rmw->heard_all = rmw->agreed = true;
+    for (uint8_t i = 0; i < read->home_count; i++) {
+        const struct read_home *home = &read->homes[i];
+        rmw->heard_all &= home->answered && home->good && !home->filling;
+        rmw->agreed &= rmw->heard_all && home->digest == read->homes[0].digest;
+    }
+}
+
 void op_rmw_read(struct coordinator *co, struct request *head, struct object *merged) {
     struct rmw *rmw = head->rmw;
     assert(rmw != NULL && head->kind == REQUEST_READ);
+    note_homes(rmw, &head->read);
     enum rd_err err = object_merge(&rmw->read, merged, NULL);
     object_free(merged);
     if (err != RD_OK) {
@@ -701,7 +716,7 @@ bool op_rmw_note_round(struct request *head) {
     bool has_dot = head->order.value != NULL || rmw->collects;
     rmw->own[rmw->rounds++] = has_dot ? op->dot : (struct dot){0};
     rmw->round = op->round;
-    return rmw->undoes || rmw->collects || op_write_is_covered(head);
+    return rmw->undoes || rmw->collects || rmw->counter || op_write_is_covered(head);
 }
 
 enum rd_err op_rmw_note_met(struct request *head) {

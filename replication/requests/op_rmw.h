@@ -25,6 +25,9 @@
  * only the first write is taken back: a value written anew under a new name would come back to life where it is being deleted. If what was written has been replaced in the meantime by a writer who had seen it,
  * it has taken effect, and that is the end.
  *
+ * Increments of counters (counter.h) are written once, and stay beside whatever there is.
+ * Nor is anything computed again because of them: they are added to what was written.
+ *
  * With last-write-wins one does not see whether it has been replaced or beaten: then it is computed again only from what had been there before it,
  * else the outcome is unknown.
  *
@@ -70,6 +73,10 @@ struct rmw {
     bool adopts;                     /* if this round merges that */
     bool
         collects; /* if this round writes elements, and no string; also with `adopts`: it stays beside whatever there is */
+    struct blob *shown;         /* a reference: the string that was computed from; or NULL */
+    bool counter;               /* `basis` has the parts or floors of a string (counter.h) */
+    bool heard_all;             /* every home has answered the last reading, */
+    bool agreed;                /* and with the same */
     struct version met;         /* what stood beside a round's write */
     struct dot own[RMW_ROUNDS]; /* dots written in this turn; zeroed: it was a deletion */
     uint32_t rounds;            /* writes so far */
@@ -202,7 +209,13 @@ enum rd_err op_rmw_widen_basis(struct rmw *rmw, const struct object *view);
 enum rd_err op_rmw_fill_place(struct coordinator *co, struct request *head, struct rmw_place *out);
 
 /* All has been computed: what the place holds becomes the order of `head`. Takes over `place->value`. Error: of the elements, which are not to be used then. */
-enum rd_err op_rmw_take_place(struct request *head, struct rmw_place *place);
+enum rd_err op_rmw_take_place(const struct coordinator *co, struct request *head,
+                              struct rmw_place *place);
+
+/* True if what is written changes or replaces a string that is a counter. */
+static inline bool op_rmw_counts(const struct rmw *rmw) {
+    return rmw->counter || (rmw->collects && !rmw->adopts && rmw->elements.kind == KIND_STRING);
+}
 
 /* The order has been computed, and `changed` the value in it or not. Makes of it what is to be written, and returns whether anything is. */
 bool op_rmw_decide(const struct coordinator *co, struct request *head, const struct object *view,

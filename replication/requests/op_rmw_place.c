@@ -3,10 +3,12 @@
  *
  * What has been computed is written in one of three ways: a string in the place of all there is; a
  * deletion of all there is; or a collection, of which only the elements that have changed take
- * notice. */
+ * notice. A string that has only been incremented, or is a counter and only gets another expiry, is
+ * written like a collection (collection.h). */
 #include "replication/requests/coordinator.h"
 #include "replication/requests/op_rmw.h"
 #include "replication/values/collection.h"
+#include "replication/values/counter.h"
 #include "replication/values/hll.h"
 #include "replication/values/lifetime.h"
 
@@ -14,6 +16,26 @@
  * turn. */
 static uint64_t unique_number(struct coordinator *co) {
     return co->core->actors.incarnation ^ ++co->rmw.computed * UINT64_C(0x9e3779b97f4a7c15);
+}
+
+/* Fills the place with the string that `basis` shows, which may be a counter. */
+static enum rd_err fill_string(struct rmw *rmw, uint64_t now_ms, struct rmw_place *out) {
+    struct object folded = {0};
+    struct object *object = rmw->counter ? &folded : &rmw->basis;
+    enum rd_err err = rmw->counter ? object_copy(&rmw->basis, &folded) : RD_OK;
+    if (err == RD_OK)
+        err = counter_fold_string(&folded, now_ms);
+    if (err == RD_OK)
+        err = hll_join_siblings(object, now_ms);
+    const struct sibling *winner = err == RD_OK ? object_winner(object, now_ms) : NULL;
+    if (winner != NULL) {
+        out->version = collection_version(object, winner);
+        out->value = blob_ref(winner->value);
+        out->expires_ms = rmw->change.was_ms = winner->expires_ms;
+        rmw->shown = blob_ref(winner->value);
+    }
+    object_free(&folded);
+    return err;
 }
 
 enum rd_err op_rmw_fill_place(struct coordinator *co, struct request *head, struct rmw_place *out) {
@@ -28,20 +50,58 @@ enum rd_err op_rmw_fill_place(struct coordinator *co, struct request *head, stru
         return err;
     out->elements = &rmw->elements;
     rmw->elements.writer = rmw->writer;
-    rmw->change = (struct collection_change){.elements = &rmw->elements};
+    rmw->change = (struct collection_change){
+        .elements = &rmw->elements,
+        .agreed = rmw->agreed && object_equal(&rmw->basis, &head->write.seen)};
+    rmw->counter = counter_is_string(&rmw->basis);
+    blob_unref(rmw->shown);
+    rmw->shown = NULL;
     if (winner == NULL)
         return RD_OK;
     out->written_ms = hlc_wall_ms(winner->stamp);
+    if (winner->kind == KIND_STRING)
+        return fill_string(rmw, now_ms, out);
     out->version = collection_version(&rmw->basis, winner);
-    if (winner->kind == KIND_STRING) {
-        if (hll_join_siblings(&rmw->basis, now_ms) != RD_OK)
-            return RD_ENOMEM;
-        out->value = blob_ref(winner->value);
-        out->expires_ms = winner->expires_ms;
-    } else {
-        out->expires_ms = rmw->change.was_ms = lifetime_of_key(&rmw->basis, now_ms);
-    }
+    out->expires_ms = rmw->change.was_ms = lifetime_of_key(&rmw->basis, now_ms);
     return RD_OK;
+}
+
+/* True if an incremented string is to be written as a counter, which older releases cannot read.
+ * While every home answers an ordinary string loses nothing. So only a cluster that never had an
+ * older release raises its level for that, and only when a home is missing. */
+static bool may_count(const struct coordinator *co, const struct rmw *rmw) {
+    return birth_level(co->birth) >= LEVEL_ELEMENTS ||
+           (!rmw->heard_all && birth_level_at_founding(co->birth) >= LEVEL_ELEMENTS &&
+            birth_level_possible(co->birth) >= LEVEL_ELEMENTS);
+}
+
+/* True if the place's string is to be written as a change of a counter. A later round has to
+ * replace what the first one wrote. */
+static bool is_about_counter(const struct coordinator *co, const struct rmw *rmw,
+                             const struct rmw_place *place) {
+    if (!place->changed || place->value == NULL || rmw->rounds > 0)
+        return false;
+    if (place->increment.adds)
+        return may_count(co, rmw);
+    return rmw->counter && place->value == rmw->shown &&
+           place->increment.from == INCREMENT_FROM_READ;
+}
+
+/* Makes the elements say what becomes of the counter, and takes its value from the place. */
+static void take_counter(struct rmw *rmw, struct rmw_place *place) {
+    struct elements *elements = &rmw->elements;
+    elements_clear(elements); /* not freed: other keys of a transaction may borrow its bytes */
+    elements->kind = KIND_STRING;
+    elements->replaced = place->increment.from != INCREMENT_FROM_READ;
+    if (place->increment.adds) {
+        struct resp_slice value = elements_keep(elements, place->value->bytes, place->value->len);
+        (void)elements_increment(elements, (struct resp_slice){value.data, 0}, value, 0,
+                                 &place->increment);
+    }
+    rmw->collects = place->changed =
+        place->increment.adds || place->expires_ms != rmw->change.was_ms;
+    blob_unref(place->value);
+    place->value = NULL;
 }
 
 /* True if what is to be written are elements of a collection, put or removed, or its expiry. */
@@ -55,12 +115,15 @@ static bool is_about_elements(const struct rmw *rmw, const struct rmw_place *pla
            (elements_count(elements) > 0 && rmw->change.expires_ms != rmw->change.was_ms);
 }
 
-enum rd_err op_rmw_take_place(struct request *head, struct rmw_place *place) {
+enum rd_err op_rmw_take_place(const struct coordinator *co, struct request *head,
+                              struct rmw_place *place) {
     struct rmw *rmw = head->rmw;
     bool there = place->value != NULL || elements_count(&rmw->elements) > 0;
     rmw->change.expires_ms = there ? place->expires_ms : 0;
     rmw->collects = is_about_elements(rmw, place);
-    if (there && place->value == NULL && !rmw->collects)
+    if (is_about_counter(co, rmw, place) && elements_error(&rmw->elements) == RD_OK)
+        take_counter(rmw, place);
+    else if (there && place->value == NULL && !rmw->collects)
         place->changed = false; /* what was changed is as before: an EXPIRE to the same time */
     blob_unref(head->order.value);
     head->order.value = place->value;

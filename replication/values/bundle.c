@@ -9,7 +9,8 @@
  *   digest, 8 bytes big-endian
  *   each EXPIRE, newest first: its dot, its stamp, the expiry it sets, length of its vector, vector
  *   each element, by name, of one name the newest first: length of the name, the name, length of
- *     the value, the value, its dot, its stamp, its expiry, that of the key when it was written
+ *     the value (doubled, plus 1 for the part of a counter), the value, its dot, its stamp,
+ *     its expiry, that of the key when it was written
  *   where each element begins behind the first one, 4 bytes little-endian
  *   XXH3 of all before it, 8 bytes big-endian
  *
@@ -68,13 +69,21 @@ static inline const uint8_t *element_start(const struct bundle *bundle, uint32_t
 void bundle_at(const struct bundle *bundle, uint32_t index, struct bundle_element *out) {
     const uint8_t *at = element_start(bundle, index);
     out->name = take_slice(&at);
-    out->value = take_slice(&at);
+    uint64_t doubled = take_varint(&at);
+    out->part = doubled % 2 != 0;
+    out->value = (struct resp_slice){at, (size_t)(doubled / 2)};
+    at += out->value.len;
     out->actor = (uint32_t)take_varint(&at);
     out->counter = take_varint(&at);
     out->stamp = bytes_get_u64(at);
     at += 8;
     out->expires_ms = take_varint(&at);
     out->key_expires_ms = take_varint(&at);
+}
+
+struct resp_slice bundle_name(const struct bundle *bundle, uint32_t index) {
+    const uint8_t *at = element_start(bundle, index);
+    return take_slice(&at);
 }
 
 uint32_t bundle_index(const struct bundle *bundle, struct resp_slice name, bool *found) {
@@ -105,7 +114,8 @@ struct sibling bundle_sibling(const struct bundle *bundle, const struct version 
                             .stamp = element->stamp,
                             .expires_ms = element->expires_ms,
                             .key_expires_ms = element->key_expires_ms,
-                            .kind = bundle->kind};
+                            .kind = bundle->kind,
+                            .part = element->part};
 }
 
 uint64_t bundle_sum(const struct bundle *bundle) {
@@ -206,7 +216,13 @@ enum rd_err bundle_read(const struct bundle *bundle, const struct version *versi
     struct sibling name;
     for (int i = 0; i < 2; i++) {
         uint64_t len;
-        if (at >= end || varint_get(bytes, end, &at, &len) != RD_OK || len > end - at)
+        if (at >= end || varint_get(bytes, end, &at, &len) != RD_OK)
+            return RD_EPROTO;
+        if (slices[i] == &out->value) {
+            out->part = len % 2 != 0;
+            len /= 2;
+        }
+        if (len > end - at)
             return RD_EPROTO;
         *slices[i] = (struct resp_slice){bytes + at, (size_t)len};
         at += (size_t)len;

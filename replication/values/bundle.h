@@ -22,12 +22,12 @@
 
 struct bundle {
     uint32_t refs;
-    uint32_t count;     /* elements, at least one */
-    uint32_t names;     /* that they have: fewer if some were written on two sides of a partition */
-    uint32_t own;       /* those that have an expiry of their own */
-    uint32_t newest_at; /* the place of `newest` */
-    uint8_t kind;       /* of all elements */
-    struct blob *row;   /* a reference: the encoding of the whole object */
+    uint32_t count;               /* elements, at least one */
+    uint32_t names;               /* that they have: fewer after a partition, and with counters */
+    uint32_t own;                 /* those that have an expiry of their own */
+    uint32_t newest_at;           /* the place of `newest` */
+    uint8_t kind;                 /* of all elements */
+    struct blob *row;             /* a reference: the encoding of the whole object */
     size_t elements_at, index_at; /* in the row */
     uint64_t first_ms;            /* until then all are alive; 0: for ever */
     uint64_t last_ms;             /* until then one of them is; 0: for ever */
@@ -37,7 +37,7 @@ struct bundle {
                             * all of that; 0: unknown */
     struct blob *delta;  /* a reference: bundle_delta from there to here; or NULL */
     uint32_t ttl_count;
-    struct sibling ttls[]; /* EXPIREs (lifetime.h), newest first */
+    struct sibling ttls[]; /* EXPIREs (lifetime.h) and floors, newest first */
 };
 
 /* One element, borrowed from the bundle. */
@@ -45,6 +45,7 @@ struct bundle_element {
     struct resp_slice name, value;
     uint64_t counter, stamp, expires_ms, key_expires_ms; /* as of its sibling */
     uint32_t actor; /* the place of its dot's actor in the vector */
+    bool part;      /* of a counter: then `value` is as part_read takes it (counter.h) */
 };
 
 /* True if all elements are alive at `wall_ms`. */
@@ -62,6 +63,9 @@ void bundle_unref(struct bundle *bundle);
 
 /* The element at that place, by name; asserts index < count. */
 void bundle_at(const struct bundle *bundle, uint32_t index, struct bundle_element *out);
+
+/* Only the name of that element. */
+struct resp_slice bundle_name(const struct bundle *bundle, uint32_t index);
 
 /* The place of the first element whose name is not below `name`; `*found`: it has that name. */
 uint32_t bundle_index(const struct bundle *bundle, struct resp_slice name, bool *found);
@@ -89,6 +93,7 @@ uint64_t siblings_digest(const struct object *object);
 /* ---- bundle_make.c --------------------------------------------------------------------------- */
 
 struct collection_change;
+struct counting;
 
 /* Encodes the siblings of `object` as a bundle; `*out` is NULL if they are none: not elements of
  * one collection. Errors: RD_ENOMEM, RD_ETOOBIG. */
@@ -100,11 +105,13 @@ enum rd_err bundle_check(const struct object *object);
 /* True if bundle_write can make the change (collection.h): all that there is stays or is said
  * to go by its name. */
 bool bundle_takes(const struct object *object, const struct collection_change *change,
-                  const struct dot *dot, uint64_t stamp, uint64_t wall_ms);
+                  const struct counting *counting, const struct dot *dot, uint64_t stamp,
+                  uint64_t wall_ms);
 
-/* As collection_write, where bundle_takes says so. */
+/* As collection_write, where bundle_takes says so. `counting`: the plan for this change. */
 enum rd_err bundle_write(struct object *object, const struct collection_change *change,
-                         const struct dot *dot, uint64_t stamp, struct dot *last);
+                         const struct counting *counting, const struct dot *dot, uint64_t stamp,
+                         struct dot *last);
 
 /* ---- bundle_delta.c -------------------------------------------------------------------------- */
 

@@ -149,8 +149,10 @@ static bool is_sound(const struct object *object, uint32_t index) {
     if (index + 1 == bundle->count)
         return true;
     offset = bundle_offset(bundle, index + 1);
-    return bundle_read(bundle, &object->version, &offset, &other) == RD_OK &&
-           resp_slice_compare(element.name, other.name) < 0;
+    if (bundle_read(bundle, &object->version, &offset, &other) != RD_OK)
+        return false;
+    int order = resp_slice_compare(element.name, other.name);
+    return order < 0 || (order == 0 && element.stamp > other.stamp); /* as the parts of a counter */
 }
 
 /* True if what has come from outside is sound: the rest is as it was, under actors that are where

@@ -11,6 +11,7 @@
 #include "replication/values/bundle_pen.h"
 #include "replication/values/bytes.h"
 #include "replication/values/collection.h"
+#include "replication/values/counting.h"
 #include "replication/values/lifetime.h"
 #include "replication/values/packed.h"
 #include "replication/values/varint.h"
@@ -58,7 +59,8 @@ static void add_element(struct tally *tally, const struct lifetimes *ttls, struc
 static void add_ttls(struct head *head, const struct lifetimes *ttls) {
     for (uint32_t i = 0; i < ttls->count; i++) {
         head->digest += sibling_digest(ttls->ttls[i]);
-        head->first_ms = earlier(head->first_ms, ttls->ttls[i]->key_expires_ms);
+        if (!sibling_is_floors(ttls->ttls[i]))
+            head->first_ms = earlier(head->first_ms, ttls->ttls[i]->key_expires_ms);
     }
 }
 
@@ -77,7 +79,7 @@ static size_t varint_len(uint64_t value) {
 
 static size_t line_bytes(const struct line *line) {
     const struct sibling *sibling = line->sibling;
-    return varint_len(line->name.len) + line->name.len + varint_len(line->value.len) +
+    return varint_len(line->name.len) + line->name.len + varint_len(2 * (uint64_t)line->value.len) +
            line->value.len + varint_len(line->actor) + varint_len(sibling->dot.counter) + 8 +
            varint_len(sibling->expires_ms) + varint_len(sibling->key_expires_ms);
 }
@@ -144,7 +146,10 @@ static enum rd_err start(struct bundle_pen *pen, const struct version *version,
 static void write_line(struct bundle_pen *pen, const struct line *line) {
     uint8_t *at = pen_next(pen);
     size_t n = write_slice(at, line->name);
-    n += write_slice(at + n, line->value);
+    n += varint_write(at + n, 2 * (uint64_t)line->value.len + line->sibling->part);
+    if (line->value.len > 0)
+        memcpy(at + n, line->value.data, line->value.len);
+    n += line->value.len;
     n += write_name(at + n, line->actor, line->sibling);
     n += varint_write(at + n, line->sibling->expires_ms);
     n += varint_write(at + n, line->sibling->key_expires_ms);
@@ -232,8 +237,10 @@ enum rd_err bundle_encode(const struct object *object, struct blob **out) {
 /* A change, and where it meets the old bundle. */
 struct edit {
     const struct element *element;
-    uint32_t at;            /* the first old element whose name is not below */
-    uint32_t drops;         /* so many from there on have the name, and go */
+    uint32_t at;    /* the first old element whose name is not below */
+    uint32_t drops; /* so many from there on have the name, and go */
+    uint32_t keeps; /* so many behind those have it, and stay: of a counter */
+    struct resp_slice value;
     struct sibling sibling; /* the new one, if the element was put */
 };
 
@@ -241,6 +248,7 @@ struct plan {
     const struct bundle *base; /* what may stay; NULL: nothing */
     const struct version *old; /* the vector of that */
     const struct collection_change *change;
+    const struct counting *counting;
     struct edit *edits;
     uint32_t edit_count, put_count, drop_count, kept;
     bool drops_newest;
@@ -259,7 +267,7 @@ static void close_plan(struct plan *plan) {
 }
 
 static struct line line_of(const struct plan *plan, const struct edit *edit) {
-    return (struct line){edit->element->name, edit->element->value, plan->actor, &edit->sibling};
+    return (struct line){edit->element->name, edit->value, plan->actor, &edit->sibling};
 }
 
 /* How many elements have that name; `*at`: the place of the first, or where it would be. */
@@ -288,20 +296,37 @@ static enum rd_err find_edits(struct plan *plan, const struct dot *dot, uint64_t
     for (uint32_t i = 0; i < plan->edit_count; i++) {
         struct edit *edit = &plan->edits[i];
         edit->element = elements_change_at(elements, i);
+        const struct counted counted = counting_name(plan->counting, i);
+        edit->keeps = counted.keeps;
+        edit->value = counted.part.data != NULL ? counted.part : edit->element->value;
         if (base != NULL) {
-            edit->drops = count_named(base, edit->element->name, &edit->at);
+            edit->drops = count_named(base, edit->element->name, &edit->at) - edit->keeps;
             plan->drops_newest |= base->newest_at - edit->at < edit->drops; /* or wraps around */
         }
         plan->drop_count += edit->drops;
-        if (!edit->element->removed)
-            edit->sibling = (struct sibling){.dot = {dot->actor, dot->counter + plan->put_count++},
-                                             .stamp = stamp,
-                                             .expires_ms = edit->element->expires_ms,
-                                             .key_expires_ms = plan->change->expires_ms,
-                                             .kind = (uint8_t)elements->kind};
+        if (edit->element->removed)
+            continue;
+        const struct dot own = {dot->actor, dot->counter + plan->put_count++};
+        edit->sibling = collection_sibling(plan->change, edit->element, &own, stamp);
+        edit->sibling.part = counted.part.data != NULL;
     }
     plan->kept = base == NULL ? 0 : base->count - plan->drop_count;
     return RD_OK;
+}
+
+/* Lists the new EXPIRE, or else the old ones, and the floors: newest first. */
+static void list_ttls(struct plan *plan) {
+    struct lifetimes *ttls = &plan->ttls;
+    if (plan->ttl.value != NULL)
+        ttls->ttls[ttls->count++] = &plan->ttl;
+    if (plan->counting->added_count > 0)
+        ttls->ttls[ttls->count++] = &plan->counting->added[0];
+    for (uint32_t i = 0; plan->base != NULL && i < plan->base->ttl_count; i++) {
+        const struct sibling *old = &plan->base->ttls[i];
+        if (sibling_is_floors(old) ? counting_keeps(plan->counting, &old->dot)
+                                   : plan->ttl.value == NULL && plan->kept > 0)
+            ttls->ttls[ttls->count++] = old;
+    }
 }
 
 /* Makes the new vector, and an EXPIRE if elements stay whose key has another expiry now. `*last`:
@@ -313,23 +338,18 @@ static enum rd_err name_new(struct plan *plan, const struct dot *dot, uint64_t s
     uint32_t added = plan->put_count + expires;
     *last = (struct dot){0};
     enum rd_err err = version_copy(plan->old, &plan->version);
-    if (added > 0 && err == RD_OK) {
-        *last = (struct dot){dot->actor, dot->counter + added - 1};
-        err = version_advance(&plan->version, last);
+    if (added + plan->counting->added_count > 0 && err == RD_OK) {
+        const struct dot newest = {dot->actor, dot->counter + added - 1};
+        *last = added > 0 ? newest : *last;
+        err = version_advance(&plan->version, &newest);
         (void)version_find(&plan->version, &dot->actor, &plan->actor);
     }
     if (err == RD_OK && expires) {
         plan->ttl = (struct sibling){
             .dot = *last, .stamp = stamp, .key_expires_ms = change->expires_ms, .kind = KIND_TTL};
-        err = blob_alloc(version_write_max(&plan->version), &plan->ttl.value);
-        if (err == RD_OK)
-            blob_shorten(plan->ttl.value, version_write(&plan->version, plan->ttl.value->bytes));
-        plan->ttls = (struct lifetimes){.ttls = {&plan->ttl}, .count = 1};
-    } else if (plan->kept > 0) {
-        plan->ttls.count = plan->base->ttl_count;
-        for (uint32_t i = 0; i < plan->ttls.count; i++)
-            plan->ttls.ttls[i] = &plan->base->ttls[i];
+        err = floors_encode(&plan->version, &plan->counting->expiring, &plan->ttl.value);
     }
+    list_ttls(plan);
     return err;
 }
 
@@ -371,7 +391,7 @@ static bool tally_changes(struct plan *plan) {
     head.digest = base->digest;
     for (uint32_t i = 0; i < plan->edit_count; i++) {
         const struct edit *edit = &plan->edits[i];
-        head.names -= edit->drops > 0;
+        head.names -= edit->drops + edit->keeps > 0;
         for (uint32_t k = 0; k < edit->drops; k++) {
             struct bundle_element old;
             bundle_at(base, edit->at + k, &old);
@@ -389,10 +409,10 @@ static bool tally_changes(struct plan *plan) {
             index = dropped;
     }
     head.newest_at = put > 0 ? index : base->newest_at - index;
-    for (uint32_t i = 0; expires && i < base->ttl_count; i++)
+    for (uint32_t i = 0; i < base->ttl_count; i++)
         head.digest -= sibling_digest(&base->ttls[i]);
-    if (expires)
-        head.digest += sibling_digest(&plan->ttl);
+    for (uint32_t i = 0; i < plan->ttls.count; i++)
+        head.digest += sibling_digest(plan->ttls.ttls[i]);
     plan->head = head;
     return true;
 }
@@ -431,11 +451,15 @@ static enum rd_err write_plan(struct plan *plan, uint64_t deleted_stamp, struct 
 }
 
 bool bundle_takes(const struct object *object, const struct collection_change *change,
-                  const struct dot *dot, uint64_t stamp, uint64_t wall_ms) {
+                  const struct counting *counting, const struct dot *dot, uint64_t stamp,
+                  uint64_t wall_ms) {
     const struct elements *elements = change->elements;
     const struct bundle *base = object->bundle;
     uint32_t actor;
-    if (elements->kind == KIND_STRING)
+    bool has_floors = counting->added_count + counting->kept_count > 0; /* or other things stay */
+    if (elements->kind == KIND_STRING || counting->tangled ||
+        (has_floors && (elements->replaced || elements_count(elements) == 0 || base == NULL ||
+                        base->ttl_count + 2 > BUNDLE_MOST_TTLS)))
         return false;
     if (elements->replaced || object->count == 0)
         return true;
@@ -487,15 +511,18 @@ static void empty(struct object *object) {
 }
 
 enum rd_err bundle_write(struct object *object, const struct collection_change *change,
-                         const struct dot *dot, uint64_t stamp, struct dot *last) {
+                         const struct counting *counting, const struct dot *dot, uint64_t stamp,
+                         struct dot *last) {
     const struct elements *elements = change->elements;
     struct plan plan = {.base = elements->replaced ? NULL : object->bundle,
                         .old = &object->version,
-                        .change = change};
+                        .change = change,
+                        .counting = counting};
+    const struct dot first = {dot->actor, dot->counter + counting->added_count};
     struct blob *row = NULL;
-    enum rd_err err = find_edits(&plan, dot, stamp);
+    enum rd_err err = find_edits(&plan, &first, stamp);
     if (err == RD_OK)
-        err = name_new(&plan, dot, stamp, last);
+        err = name_new(&plan, &first, stamp, last);
     bool removes =
         elements->replaced || plan.kept + plan.put_count == 0 || plan.edit_count > plan.put_count;
     uint64_t deleted_stamp =
@@ -536,14 +563,10 @@ static bool meet(struct met *met, const struct dot *dot) {
 
 static enum rd_err check_ttls(const struct bundle *bundle, struct met *met) {
     for (uint32_t i = 0; i < bundle->ttl_count; i++) {
-        const struct blob *value = bundle->ttls[i].value;
-        struct version version;
-        size_t taken;
-        enum rd_err err = version_decode(value->bytes, value->len, &version, &taken);
+        enum rd_err err = floors_check(bundle->ttls[i].value);
         if (err != RD_OK)
             return err;
-        version_free(&version);
-        if (taken != value->len || !meet(met, &bundle->ttls[i].dot) ||
+        if (!meet(met, &bundle->ttls[i].dot) ||
             (i > 0 && sibling_compare(&bundle->ttls[i - 1], &bundle->ttls[i]) >= 0))
             return RD_EPROTO;
     }

@@ -9,32 +9,51 @@
 #include <string.h>
 
 #include "replication/values/bundle.h"
+#include "replication/values/counter.h"
+#include "replication/values/counting.h"
 #include "replication/values/hlc.h"
 #include "replication/values/lifetime.h"
 #include "replication/values/packed.h"
 
 /* ---- reading --------------------------------------------------------------------------------- */
 
-/* Of a bundle: as it is, if all of it is alive and each name is there once; else what shows. */
-static enum rd_err read_bundle(const struct object *object, uint64_t wall_ms,
-                               struct elements *out) {
-    struct bundle *bundle = object->bundle;
-    struct lifetimes lifetimes = lifetimes_of(object);
-    bool all = bundle_is_alive(bundle, wall_ms) && bundle->names == bundle->count;
-    enum rd_err err = elements_borrow(out, bundle, all);
-    if (all)
-        return err;
-    struct resp_slice last = {0};
-    for (uint32_t i = 0; i < bundle->count && err == RD_OK; i++) {
-        struct bundle_element element;
-        bundle_at(bundle, i, &element);
-        struct sibling sibling = bundle_sibling(bundle, &object->version, &element);
-        bool again = elements_count(out) > 0 && resp_slice_compare(last, element.name) == 0;
-        if (again || expiry_passed(lifetime_ms(&lifetimes, &sibling), wall_ms))
+/* Adds what the siblings of one name show, if one of them is alive. */
+static enum rd_err read_name(const struct term *terms, uint32_t count, const struct floors *floors,
+                             struct elements *out) {
+    struct counter counter = {.floors = floors, .score = out->kind == KIND_ZSET};
+    const struct term *newest = NULL;
+    uint8_t room[AMOUNT_TEXT_BYTES];
+    if (count == 1 && !terms->sibling.part)
+        return terms->alive
+                   ? elements_add(out, terms->name, terms->value, terms->sibling.expires_ms)
+                   : RD_OK;
+    for (const struct term *term = terms; term < terms + count; term++) {
+        if (!term->alive)
             continue;
-        err = elements_add(out, element.name, element.value, element.expires_ms);
-        last = element.name;
+        newest = newest == NULL ? term : newest;
+        (void)counter_take(&counter, term->value, term->sibling.part);
     }
+    if (newest == NULL)
+        return RD_OK;
+    struct resp_slice value = counter_value(&counter, room);
+    if (value.data == room)
+        value = elements_keep(out, room, value.len);
+    enum rd_err err = elements_add(out, newest->name, value, newest->sibling.expires_ms);
+    return err != RD_OK ? err : elements_error(out);
+}
+
+/* Looks at each sibling. */
+static enum rd_err read_all(const struct object *object, const struct floors *floors,
+                            uint64_t wall_ms, struct elements *out) {
+    struct term *terms = NULL;
+    uint32_t count = 0;
+    enum rd_err err = terms_of(object, wall_ms, &terms, &count);
+    for (uint32_t i = 0, alike; i < count && err == RD_OK; i += alike) {
+        alike = terms_alike(terms + i, count - i);
+        if (terms[i].sibling.kind == (uint8_t)out->kind)
+            err = read_name(terms + i, alike, floors, out);
+    }
+    free(terms);
     return err;
 }
 
@@ -44,28 +63,25 @@ enum rd_err collection_read(const struct object *object, const struct sibling *w
     elements_init(out, winner == NULL ? KIND_STRING : (enum kind)winner->kind, unique);
     if (winner == NULL || winner->kind == KIND_STRING)
         return RD_OK;
-    if (object->bundle != NULL) {
-        err = read_bundle(object, wall_ms, out);
-        if (err != RD_OK)
-            elements_free(out);
-        return err;
-    }
-    struct lifetimes lifetimes = lifetimes_of(object);
-    for (uint32_t i = 0; i < object->count && err == RD_OK; i++) {
-        const struct sibling *sibling = &object->siblings[i];
-        struct packed element;
-        if (sibling->kind == winner->kind && !lifetime_is_over(&lifetimes, sibling, wall_ms) &&
-            packed_read(sibling->value, &element) == RD_OK &&
-            elements_find(out, element.name) == NULL) /* else a newer one has been met */
-            err = elements_add(out, element.name, element.value, sibling->expires_ms);
-    }
+    struct bundle *bundle = object->bundle;
+    struct floors floors;
+    bool all = bundle != NULL && bundle_is_alive(bundle, wall_ms); /* read when it is looked at */
+    err = floors_of(object, wall_ms, &floors);
+    if (err == RD_OK && bundle != NULL)
+        err = elements_borrow(out, bundle, all);
+    if (err == RD_OK && all && floors.count > 0)
+        err = elements_take_floors(out, &floors);
+    if (err == RD_OK && !all)
+        err = read_all(object, &floors, wall_ms, out);
+    floors_free(&floors);
     if (err != RD_OK)
         elements_free(out);
     return err;
 }
 
 uint64_t collection_version(const struct object *object, const struct sibling *winner) {
-    return winner->kind == KIND_STRING ? dot_name(&winner->dot) : object_digest(object);
+    return winner->kind == KIND_STRING && !winner->summed ? dot_name(&winner->dot)
+                                                          : object_digest(object);
 }
 
 /* ---- writing --------------------------------------------------------------------------------- */
@@ -75,11 +91,13 @@ uint64_t collection_version(const struct object *object, const struct sibling *w
 struct draft {
     const struct object *object;
     const struct collection_change *change;
+    const struct counting *counting;
     struct lifetimes lifetimes;
     uint64_t wall_ms;
     uint32_t put_count;
     struct sibling *siblings; /* [0]: the EXPIRE. The new ones own their values */
-    uint32_t kept;            /* elements that stay */
+    uint32_t kept;            /* siblings that stay, */
+    bool keeps_elements;      /* and whether one of them holds something */
 };
 
 /* True if the change says something about that name. */
@@ -102,7 +120,10 @@ static bool is_changed(const struct elements *elements, struct resp_slice name) 
 static bool stays(const struct draft *draft, const struct sibling *sibling) {
     const struct elements *elements = draft->change->elements;
     struct packed element;
+    if (sibling->kind != KIND_TTL && counting_keeps(draft->counting, &sibling->dot))
+        return true;
     return !elements->replaced && sibling->kind == (uint8_t)elements->kind &&
+           sibling->kind != KIND_STRING &&
            !lifetime_is_over(&draft->lifetimes, sibling, draft->wall_ms) &&
            packed_read(sibling->value, &element) == RD_OK && !is_changed(elements, element.name);
 }
@@ -132,14 +153,14 @@ static enum rd_err add_elements(struct draft *draft, const struct dot *dot, uint
         struct sibling *sibling = &draft->siblings[draft->put_count - added];
         if (element->removed)
             continue;
-        enum rd_err err = packed_new(element->name, element->value, &sibling->value);
+        const struct resp_slice part = counting_name(draft->counting, i).part;
+        *sibling = collection_sibling(change, element,
+                                      &(struct dot){dot->actor, dot->counter + added++}, stamp);
+        sibling->part = part.data != NULL;
+        enum rd_err err = packed_new_kind(sibling->kind, element->name,
+                                          sibling->part ? part : element->value, &sibling->value);
         if (err != RD_OK)
             return err;
-        sibling->dot = (struct dot){dot->actor, dot->counter + added++};
-        sibling->stamp = stamp;
-        sibling->expires_ms = element->expires_ms;
-        sibling->key_expires_ms = change->expires_ms;
-        sibling->kind = (uint8_t)change->elements->kind;
     }
     return RD_OK;
 }
@@ -149,18 +170,19 @@ static enum rd_err add_elements(struct draft *draft, const struct dot *dot, uint
 static void keep_others(struct draft *draft) {
     const struct collection_change *change = draft->change;
     struct sibling *to = &draft->siblings[1 + draft->put_count];
-    uint32_t elements = 0;
+    const struct sibling *old = draft->object->siblings;
+    for (uint32_t i = 0; i < draft->object->count && !draft->keeps_elements; i++)
+        draft->keeps_elements = stays(draft, &old[i]);
+    bool keeps_ttls = draft->keeps_elements && change->expires_ms == change->was_ms;
     for (uint32_t i = 0; i < draft->object->count; i++) {
-        const struct sibling *sibling = &draft->object->siblings[i];
-        bool is_element = stays(draft, sibling);
-        bool is_ttl = sibling->kind == KIND_TTL && change->expires_ms == change->was_ms &&
-                      !lifetime_is_over(&draft->lifetimes, sibling, draft->wall_ms);
-        if (is_element || is_ttl)
-            to[draft->kept++] = *sibling;
-        elements += is_element;
+        bool kept =
+            sibling_is_floors(&old[i]) ? counting_keeps(draft->counting, &old[i].dot)
+            : old[i].kind == KIND_TTL
+                ? keeps_ttls && !lifetime_is_over(&draft->lifetimes, &old[i], draft->wall_ms)
+                : stays(draft, &old[i]);
+        if (kept)
+            to[draft->kept++] = old[i];
     }
-    if (elements == 0)
-        draft->kept = 0;
 }
 
 /* Adds an EXPIRE if elements stay whose key has another expiry now; those that have been put carry
@@ -168,13 +190,20 @@ static void keep_others(struct draft *draft) {
 static enum rd_err add_ttl(struct draft *draft, const struct dot *dot, uint64_t stamp) {
     const struct collection_change *change = draft->change;
     struct sibling *ttl = &draft->siblings[0];
-    if (change->expires_ms == change->was_ms || draft->kept == 0)
+    if (change->expires_ms == change->was_ms || !draft->keeps_elements)
         return RD_OK;
     *ttl = (struct sibling){.dot = {dot->actor, dot->counter + draft->put_count},
                             .stamp = stamp,
                             .key_expires_ms = change->expires_ms,
                             .kind = KIND_TTL};
-    return blob_alloc(version_write_max(&draft->object->version) + DOT_MAX_BYTES, &ttl->value);
+    struct version seen = {0};
+    enum rd_err err = version_copy(&draft->object->version, &seen);
+    if (err == RD_OK)
+        err = version_advance(&seen, &ttl->dot);
+    if (err == RD_OK)
+        err = floors_encode(&seen, &draft->counting->expiring, &ttl->value);
+    version_free(&seen);
+    return err;
 }
 
 static int by_order(const void *a, const void *b) {
@@ -192,9 +221,7 @@ static void adopt(struct object *object, struct draft *draft, const struct dot *
         enum rd_err err = version_advance(&object->version, last);
         assert(err == RD_OK);
     }
-    if (has_ttl)
-        blob_shorten(siblings[0].value, version_write(&object->version, siblings[0].value->bytes));
-    else
+    if (!has_ttl)
         memmove(siblings, siblings + 1, count * sizeof(*siblings));
     for (uint32_t i = count - draft->kept; i < count; i++)
         blob_ref(siblings[i].value);
@@ -214,7 +241,8 @@ static void adopt(struct object *object, struct draft *draft, const struct dot *
 static void bundle_up(struct object *object) {
     struct blob *row = NULL;
     struct object bundled;
-    if (object->count == 0 || bundle_encode(object, &row) != RD_OK || row == NULL)
+    if (object->count == 0 || object->siblings[0].kind == KIND_STRING ||
+        bundle_encode(object, &row) != RD_OK || row == NULL)
         return;
     if (bundle_open(row, &bundled) == RD_OK) {
         object_free(object);
@@ -223,17 +251,18 @@ static void bundle_up(struct object *object) {
     blob_unref(row);
 }
 
-enum rd_err collection_write(struct object *object, const struct collection_change *change,
-                             const struct dot *dot, uint64_t stamp, uint64_t wall_ms,
-                             struct dot *last) {
-    assert(!version_covers(&object->version, dot) && stamp <= HLC_MAX_STAMP);
-    if (bundle_takes(object, change, dot, stamp, wall_ms))
-        return bundle_write(object, change, dot, stamp, last);
+/* Makes the change sibling by sibling. What `counting` adds is in `object` already. */
+static enum rd_err write_spread(struct object *object, const struct collection_change *change,
+                                const struct counting *counting, const struct dot *dot,
+                                uint64_t stamp, uint64_t wall_ms, struct dot *last) {
     enum rd_err err = object_spread(object);
     if (err != RD_OK)
         return err;
-    struct draft draft = {
-        .object = object, .change = change, .lifetimes = lifetimes_of(object), .wall_ms = wall_ms};
+    struct draft draft = {.object = object,
+                          .change = change,
+                          .counting = counting,
+                          .lifetimes = lifetimes_of(object),
+                          .wall_ms = wall_ms};
     err = open_draft(&draft);
     if (err == RD_OK)
         err = add_elements(&draft, dot, stamp);
@@ -245,7 +274,7 @@ enum rd_err collection_write(struct object *object, const struct collection_chan
         err = version_reserve(&object->version, (size_t)object->version.count + 1);
     if (err == RD_OK) {
         uint32_t added = draft.put_count + (draft.siblings[0].value != NULL);
-        bool removes = change->elements->replaced || added + draft.kept == 0 ||
+        bool removes = change->elements->replaced || (added == 0 && !draft.keeps_elements) ||
                        elements_change_count(change->elements) > draft.put_count;
         *last = added == 0 ? (struct dot){0} : (struct dot){dot->actor, dot->counter + added - 1};
         adopt(object, &draft, last, stamp);
@@ -254,5 +283,45 @@ enum rd_err collection_write(struct object *object, const struct collection_chan
         bundle_up(object);
     }
     close_draft(&draft);
+    return err;
+}
+
+/* The same where floors or bases are added first: to a copy, so that an error changes nothing. */
+static enum rd_err write_counted(struct object *object, const struct collection_change *change,
+                                 const struct counting *counting, const struct dot *dot,
+                                 uint64_t stamp, uint64_t wall_ms, struct dot *last) {
+    const struct dot first = {dot->actor, dot->counter + counting->added_count};
+    const struct sibling **added = malloc(counting->added_count * sizeof(const struct sibling *));
+    struct object copy = {0};
+    enum rd_err err = added == NULL ? RD_ENOMEM : object_copy(object, &copy);
+    for (uint32_t i = 0; err == RD_OK && i < counting->added_count; i++)
+        added[i] = &counting->added[i];
+    if (err == RD_OK)
+        err = object_add(&copy, added, counting->added_count);
+    if (err == RD_OK)
+        err = write_spread(&copy, change, counting, &first, stamp, wall_ms, last);
+    if (err == RD_OK) {
+        const struct object old = *object;
+        *object = copy;
+        copy = old;
+    }
+    object_free(&copy);
+    free(added);
+    return err;
+}
+
+enum rd_err collection_write(struct object *object, const struct collection_change *change,
+                             const struct dot *dot, uint64_t stamp, uint64_t wall_ms,
+                             struct dot *last) {
+    struct counting counting;
+    assert(!version_covers(&object->version, dot) && stamp <= HLC_MAX_STAMP);
+    enum rd_err err = counting_plan(object, change, dot, stamp, wall_ms, &counting);
+    if (err == RD_OK && bundle_takes(object, change, &counting, dot, stamp, wall_ms))
+        err = bundle_write(object, change, &counting, dot, stamp, last);
+    else if (err == RD_OK && counting.added_count > 0)
+        err = write_counted(object, change, &counting, dot, stamp, wall_ms, last);
+    else if (err == RD_OK)
+        err = write_spread(object, change, &counting, dot, stamp, wall_ms, last);
+    counting_free(&counting);
     return err;
 }

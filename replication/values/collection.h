@@ -8,7 +8,10 @@
  *
  * Where one name was written on both sides, the newest is shown; where two types were, that of the
  * newest sibling: the same on all nodes, whatever their clocks say. When siblings expire:
- * lifetime.h. */
+ * lifetime.h.
+ *
+ * Increments keep more of their name, and add up (counter.h). A string that is incremented is
+ * written here too: as the only element, with an empty name, of a collection of KIND_STRING. */
 #ifndef RD_REPLICATION_VALUES_COLLECTION_H
 #define RD_REPLICATION_VALUES_COLLECTION_H
 
@@ -21,6 +24,7 @@ struct collection_change {
                                         not empty of changes, unless the expiry is new */
     uint64_t was_ms;     /* the key's expiry as it was read; 0: never, or there was no key */
     uint64_t expires_ms; /* the key's expiry from now on */
+    bool agreed;         /* all homes are known to have just the object that is changed */
 };
 
 /* Makes `*out` (overwritten) the elements that a reader sees at `wall_ms`; none, if the key holds a
@@ -30,8 +34,21 @@ enum rd_err collection_read(const struct object *object, const struct sibling *w
                             uint64_t wall_ms, uint64_t unique, struct elements *out);
 
 /* Names what a reader sees, so that it has another name when that has changed, whoever is asked: of
- * a string its dot, of a collection the whole object. `winner`: object_winner. Never 0. */
+ * a string its dot, of a collection or a counter the whole object. `winner`: object_winner.
+ * Never 0. */
 uint64_t collection_version(const struct object *object, const struct sibling *winner);
+
+/* The sibling that the change makes of an element that it puts, but for its value. */
+static inline struct sibling collection_sibling(const struct collection_change *change,
+                                                const struct element *element,
+                                                const struct dot *dot, uint64_t stamp) {
+    bool is_string = change->elements->kind == KIND_STRING;
+    return (struct sibling){.dot = *dot,
+                            .stamp = stamp,
+                            .expires_ms = is_string ? change->expires_ms : element->expires_ms,
+                            .key_expires_ms = is_string ? 0 : change->expires_ms,
+                            .kind = (uint8_t)change->elements->kind};
+}
 
 /* Makes the change in `object`, of which the writer has seen everything. `dot` is the next one of
  * the writer's actor; its followers are used as well.

@@ -3,7 +3,8 @@
  * a count of those before each, so that any can be found by its number.
  *
  * Where the elements lie in a bundle each block is read from it when somebody looks there first:
- * one of ten thousand elements costs a block, and their number nothing.
+ * one of ten thousand elements costs a block, and their number nothing. Where names have several
+ * siblings, as counters do, all names are looked at once, to find where the blocks begin.
  *
  * Invariants: 1. No block is empty. 2. A block without `items` has not been read: it is as in the
  * bundle. 3. A change names what `living` has, unless it is marked as removed. */
@@ -14,6 +15,7 @@
 #include <string.h>
 
 #include "replication/values/bundle.h"
+#include "replication/values/counter.h"
 
 #define BLOCK 512u
 #define SMALLEST 8u
@@ -47,6 +49,35 @@ static uint32_t block_len(const struct element_index *index, uint32_t block) {
     return end - index->blocks[block].start;
 }
 
+/* The place in the bundle behind those that have the name of the one at `at`. */
+static uint32_t behind_name(const struct bundle *bundle, uint32_t at) {
+    struct resp_slice name = bundle_name(bundle, at++);
+    while (bundle->names < bundle->count && at < bundle->count &&
+           resp_slice_compare(bundle_name(bundle, at), name) == 0) {
+        at++;
+    }
+    return at;
+}
+
+/* The value of a name whose siblings are first..last-1 in the bundle. */
+static struct resp_slice add_up(struct elements *elements, uint32_t first, uint32_t last) {
+    static const struct floors none;
+    struct counter counter = {.floors = elements->floors != NULL ? elements->floors : &none,
+                              .score = elements->bundle->kind == KIND_ZSET};
+    uint8_t room[AMOUNT_TEXT_BYTES];
+    for (uint32_t at = first; at < last; at++) {
+        struct bundle_element element;
+        bundle_at(elements->bundle, at, &element);
+        (void)counter_take(&counter, element.value, element.part);
+    }
+    struct resp_slice value = counter_value(&counter, room);
+    if (value.data != room) {
+        return value;
+    }
+    value = elements_keep(elements, room, value.len);
+    return value.len > 0 ? value : counter.shown; /* no memory: a score keeps its length */
+}
+
 /* The elements of a block, which is read if it has not been. Without memory they are empty, and
  * elements_error says so. */
 static struct element *items_of(struct elements *elements, const struct element_index *index,
@@ -65,11 +96,17 @@ static struct element *items_of(struct elements *elements, const struct element_
         fail(elements, RD_ENOMEM);
         return (struct element *)nothing; /* nobody writes there: see elements_put */
     }
-    for (uint32_t i = 0; i < len; i++) {
+    for (uint32_t i = 0, at = block->from; i < len; i++) {
+        const struct bundle *bundle = elements->bundle;
+        uint32_t behind = bundle->names == bundle->count ? at + 1 : behind_name(bundle, at);
         struct bundle_element element;
-        bundle_at(elements->bundle, block->from + i, &element);
+        bundle_at(bundle, at, &element);
         items[i] = (struct element){
             .name = element.name, .value = element.value, .expires_ms = element.expires_ms};
+        if (element.part || behind > at + 1) {
+            items[i].value = add_up(elements, at, behind);
+        }
+        at = behind;
     }
     block->items = items;
     block->cap = cap;
@@ -257,6 +294,9 @@ void elements_init(struct elements *elements, enum kind kind, uint64_t unique) {
 void elements_free(struct elements *elements) {
     free_index(&elements->living);
     free_index(&elements->changes);
+    if (elements->floors != NULL) {
+        floors_free(elements->floors);
+    }
     arena_free(&elements->bytes);
     bundle_unref(elements->bundle);
     *elements = (struct elements){0};
@@ -314,6 +354,31 @@ enum rd_err elements_put(struct elements *elements, struct resp_slice name, stru
     return err == RD_OK ? RD_OK : fail(elements, err);
 }
 
+enum rd_err elements_increment(struct elements *elements, struct resp_slice name,
+                               struct resp_slice value, uint64_t expires_ms,
+                               const struct increment *increment) {
+    if (!increment->adds) {
+        return elements_put(elements, name, value, expires_ms);
+    }
+    struct increment *all = arena_calloc(&elements->bytes, 1, sizeof *all);
+    if (all == NULL) {
+        return fail(elements, RD_ENOMEM);
+    }
+    struct place place = locate(elements, &elements->changes, name);
+    if (place.found) {
+        const struct element *before = &elements->changes.blocks[place.block].items[place.at];
+        all->from = before->removed ? INCREMENT_FROM_NOTHING : INCREMENT_FROM_WRITTEN;
+        *all = before->increment != NULL ? *before->increment : *all;
+    }
+    increment_follow(all, increment);
+    enum rd_err err = elements_put(elements, name, value, expires_ms);
+    if (err == RD_OK) {
+        place = locate(elements, &elements->changes, name);
+        elements->changes.blocks[place.block].items[place.at].increment = all;
+    }
+    return err;
+}
+
 bool elements_remove(struct elements *elements, struct resp_slice name) {
     struct place living = locate(elements, &elements->living, name),
                  change = locate(elements, &elements->changes, name);
@@ -366,7 +431,7 @@ enum rd_err elements_borrow(struct elements *elements, struct bundle *bundle, bo
     if (!all) {
         return RD_OK;
     }
-    uint32_t blocks = (bundle->count + READ_AT_ONCE - 1) / READ_AT_ONCE;
+    uint32_t blocks = (bundle->names + READ_AT_ONCE - 1) / READ_AT_ONCE;
     living->blocks = calloc(blocks, sizeof *living->blocks);
     if (living->blocks == NULL) {
         return fail(elements, RD_ENOMEM);
@@ -374,8 +439,27 @@ enum rd_err elements_borrow(struct elements *elements, struct bundle *bundle, bo
     for (uint32_t i = 0; i < blocks; i++) {
         living->blocks[i].start = living->blocks[i].from = i * READ_AT_ONCE;
     }
+    for (uint32_t i = 0, at = 0; bundle->names < bundle->count && i < bundle->names; i++) {
+        if (at == bundle->count) { /* a peer's change has told of more names than there are */
+            return fail(elements, RD_EPROTO);
+        }
+        if (i % READ_AT_ONCE == 0) {
+            living->blocks[i / READ_AT_ONCE].from = at;
+        }
+        at = behind_name(bundle, at);
+    }
     living->block_count = living->block_cap = blocks;
-    living->count = bundle->count;
+    living->count = bundle->names;
+    return RD_OK;
+}
+
+enum rd_err elements_take_floors(struct elements *elements, struct floors *floors) {
+    elements->floors = arena_alloc(&elements->bytes, sizeof *floors);
+    if (elements->floors == NULL) {
+        return fail(elements, RD_ENOMEM);
+    }
+    *elements->floors = *floors;
+    *floors = (struct floors){0};
     return RD_OK;
 }
 

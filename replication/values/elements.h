@@ -35,6 +35,7 @@
 
 #include "base/arena.h"
 #include "base/err.h"
+#include "replication/values/amount.h"
 #include "resp/slice.h"
 
 /* The numbers stand in rows and frames. 5 is KIND_TTL (object.h), which is no collection. */
@@ -42,12 +43,14 @@ enum kind { KIND_STRING, KIND_HASH, KIND_SET, KIND_ZSET, KIND_LIST, KIND_STREAM 
 
 struct element {
     struct resp_slice name, value;
-    uint64_t expires_ms; /* absolute wall time in ms; 0: never, or with the key */
-    bool removed;        /* elements_change_at: it was, and only `name` counts */
-    bool fresh;          /* private: of a change, there was none of that name before */
+    uint64_t expires_ms;               /* absolute wall time in ms; 0: never, or with the key */
+    const struct increment *increment; /* elements_change_at: how the value came about; or NULL */
+    bool removed;                      /* elements_change_at: it was, and only `name` counts */
+    bool fresh; /* private: of a change, there was none of that name before */
 };
 
 struct bundle;
+struct floors;
 
 /* Elements by name, in blocks, so that one more costs little among millions. Private to
  * elements.c. */
@@ -64,6 +67,7 @@ struct elements {
     /* The rest is private to elements.c. */
     struct element_index living, changes;
     struct bundle *bundle; /* a reference: what has not been looked at yet is in there; or NULL */
+    struct floors *floors; /* of the counters in the bundle, in `bytes`; or NULL */
     struct arena bytes;
     enum rd_err err;
 };
@@ -97,6 +101,12 @@ uint32_t elements_index(const struct elements *elements, struct resp_slice name)
 enum rd_err elements_put(struct elements *elements, struct resp_slice name, struct resp_slice value,
                          uint64_t expires_ms);
 
+/* As elements_put, of a number that `increment` has led to: what others add meanwhile is added to
+ * it (counter.h). */
+enum rd_err elements_increment(struct elements *elements, struct resp_slice name,
+                               struct resp_slice value, uint64_t expires_ms,
+                               const struct increment *increment);
+
 /* Removes the element of that name; false if there is none. */
 bool elements_remove(struct elements *elements, struct resp_slice name);
 
@@ -119,6 +129,9 @@ enum rd_err elements_add(struct elements *elements, struct resp_slice name, stru
  * already, as if elements_add had been called for each; there are no others yet. They are read when
  * somebody looks at them. Error: RD_ENOMEM. */
 enum rd_err elements_borrow(struct elements *elements, struct bundle *bundle, bool all);
+
+/* Takes the floors that go with that bundle; `*floors` is zeroed, unless the error is RD_ENOMEM. */
+enum rd_err elements_take_floors(struct elements *elements, struct floors *floors);
 
 /* RD_OK, or the first error of any function here: then the changes are not whole, and nothing of
  * them is to be used. */

@@ -39,13 +39,12 @@ static uint64_t earlier(uint64_t a, uint64_t b) {
 }
 
 uint64_t lifetime_ms(const struct lifetimes *lifetimes, const struct sibling *sibling) {
-    if (sibling->kind == KIND_STRING)
-        return sibling->expires_ms;
     if (sibling->kind == KIND_TTL)
         return sibling->key_expires_ms;
+    uint64_t own_ms = sibling->kind == KIND_STRING ? 0 : sibling->expires_ms;
     for (uint32_t i = 0; i < lifetimes->count; i++)
         if (covers(lifetimes->ttls[i]->value, &sibling->dot))
-            return earlier(lifetimes->ttls[i]->key_expires_ms, sibling->expires_ms);
+            return earlier(lifetimes->ttls[i]->key_expires_ms, own_ms);
     return earlier(sibling->key_expires_ms, sibling->expires_ms);
 }
 

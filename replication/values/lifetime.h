@@ -8,6 +8,9 @@
  * an element that turns up late does not escape. A field may have an expiry of its own
  * (`expires_ms`) beside that; the earlier one counts.
  *
+ * The strings of a counter (counter.h) go by EXPIREs in the same way; `expires_ms` is the expiry
+ * that their key had.
+ *
  * Stamps say which EXPIRE is the newest, and are never compared with times of expiry. */
 #ifndef RD_REPLICATION_VALUES_LIFETIME_H
 #define RD_REPLICATION_VALUES_LIFETIME_H

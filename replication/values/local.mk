@@ -11,6 +11,14 @@ replication_values_libvalues_a_SOURCES = \
 	replication/values/bundle_delta.c \
 	replication/values/bundle_make.c \
 	replication/values/bundle_merge.c \
+	replication/values/amount.c \
+	replication/values/amount.h \
+	replication/values/counter.c \
+	replication/values/counter.h \
+	replication/values/counting.c \
+	replication/values/counting.h \
+	replication/values/floors.c \
+	replication/values/floors.h \
 	replication/values/bundle_pen.c \
 	replication/values/bundle_pen.h \
 	replication/values/bytes.h \
@@ -98,6 +106,11 @@ check_PROGRAMS += tests/unit/check_object
 tests_unit_check_object_SOURCES = tests/unit/check_object.c tests/unit/object_text.c tests/unit/object_text.h
 tests_unit_check_object_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 tests_unit_check_object_LDFLAGS = $(OOM_LDFLAGS)
+
+check_PROGRAMS += tests/unit/check_counter
+tests_unit_check_counter_SOURCES = tests/unit/check_counter.c tests/unit/must.h
+tests_unit_check_counter_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+tests_unit_check_counter_LDFLAGS = $(OOM_LDFLAGS)
 
 check_PROGRAMS += tests/unit/check_collection
 tests_unit_check_collection_SOURCES = tests/unit/check_collection.c tests/unit/must.h

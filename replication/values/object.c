@@ -23,6 +23,7 @@
 #include <string.h>
 
 #include "replication/values/bundle.h"
+#include "replication/values/floors.h"
 #include "replication/values/hlc.h"
 
 /* Merges of up to this many siblings work on the stack. */
@@ -44,8 +45,9 @@ void object_check(const struct object *object) {
     for (uint32_t i = 0; i < object->count; i++) {
         const struct sibling *sibling = &object->siblings[i];
         assert(sibling->kind < KIND_COUNT);
-        assert(sibling->value == NULL ? sibling->expires_ms != 0 || sibling->kind != KIND_STRING
-                                      : sibling->value->refs > 0);
+        assert(sibling->value == NULL
+                   ? sibling->expires_ms != 0 || sibling->kind != KIND_STRING || sibling->part
+                   : sibling->value->refs > 0);
         assert(sibling->stamp <= HLC_MAX_STAMP);
         assert(sibling->dot.counter > 0);
         assert(version_covers(&object->version, &sibling->dot));
@@ -157,6 +159,16 @@ bool object_has_dot(const struct object *object, const struct dot *dot) {
     return false;
 }
 
+uint32_t object_count_values(const struct object *object) {
+    struct sibling_walk walk = {0};
+    const struct sibling *sibling;
+    uint32_t count = 0;
+    while ((sibling = object_next(object, &walk)) != NULL) {
+        count += !sibling->part && !sibling_is_floors(sibling);
+    }
+    return count;
+}
+
 struct sibling object_newest(const struct object *object) {
     const struct bundle *bundle = object->bundle;
     assert(object->count > 0);
@@ -204,6 +216,7 @@ struct sieve {
     uint32_t from_new;  /* the same of `from` */
     uint32_t from_lost;
     bool clash;
+    const struct object *from;
 };
 
 static void sieve_keep(struct sieve *sieve, const struct sibling *sibling) {
@@ -233,7 +246,7 @@ static void sieve_both(struct sieve *sieve, const struct sibling *ours,
         sieve->clash = true;
         return;
     }
-    bool revived = ours->value == NULL && ours->kind != KIND_STRING && theirs->value != NULL;
+    bool revived = ours->value == NULL && theirs->value != NULL && !object_is_plain(sieve->from);
     sieve_keep(sieve, revived ? theirs : ours);
     if (ours->expires_ms > theirs->expires_ms) {
         sieve->from_lost++;
@@ -382,7 +395,7 @@ enum rd_err object_merge(struct object *into, const struct object *from,
         return merge_bundles(into, from, result);
     }
     struct sibling small[SMALL_MERGE];
-    struct sieve sieve = {.siblings = small, .size = into->count + from->count};
+    struct sieve sieve = {.siblings = small, .size = into->count + from->count, .from = from};
     struct sibling *large = NULL;
     if (sieve.size > SMALL_MERGE) {
         large = malloc(sieve.size * sizeof *large);
@@ -694,8 +707,11 @@ enum rd_err object_context(const struct object *object, struct context *out) {
 
 enum rd_err object_context_after(const struct object *object, const struct context *before,
                                  const struct dot *dot, struct context *out) {
-    bool alone =
-        dot == NULL ? object->count == 0 : object->count == 1 && object_has_dot(object, dot);
+    uint32_t count = object->count;
+    for (uint32_t i = 0; object->bundle == NULL && i < object->count; i++) {
+        count -= sibling_is_floors(&object->siblings[i]);
+    }
+    bool alone = dot == NULL ? count == 0 : count == 1 && object_has_dot(object, dot);
     struct context after;
     enum rd_err err = alone ? object_context(object, &after) : context_copy(before, &after);
     if (err == RD_OK && !alone && dot != NULL) {

@@ -43,6 +43,10 @@ struct sibling {
     uint64_t
         key_expires_ms; /* an element's: the expiry of its key when it was written; KIND_TTL: that of the key. 0: never */
     uint8_t kind; /* KIND_... */
+
+    /* Of counters (counter.h). */
+    bool part;   /* the value is what one actor has added */
+    bool summed; /* only in a reader's copy: the value was made of several siblings */
 };
 
 /* For object_spread. */
@@ -110,6 +114,9 @@ const struct sibling *object_next(const struct object *object, struct sibling_wa
 /* True if there is a sibling with that dot. */
 bool object_has_dot(const struct object *object, const struct dot *dot);
 
+/* How many siblings there are beside the parts and floors of counters. */
+uint32_t object_count_values(const struct object *object);
+
 /* The newest sibling, without its value; asserts that there is one. */
 struct sibling object_newest(const struct object *object);
 
@@ -127,12 +134,13 @@ static inline int sibling_compare(const struct sibling *a, const struct sibling 
     return -dot_compare(&a->dot, &b->dot);
 }
 
-/* True if all siblings are strings: there is nothing of a collection. */
+/* True if all siblings are strings: there is nothing of a collection, or of a counter. */
 static inline bool object_is_plain(const struct object *object) {
     uint32_t i = 0;
     if (object->bundle != NULL)
         return false;
-    while (i < object->count && object->siblings[i].kind == KIND_STRING)
+    while (i < object->count && object->siblings[i].kind == KIND_STRING &&
+           !object->siblings[i].part)
         i++;
     return i == object->count;
 }
@@ -142,7 +150,8 @@ static inline bool object_is_plain(const struct object *object) {
 enum rd_err object_merge(struct object *into, const struct object *from,
                          struct object_merge_result *result);
 
-/* Drops all siblings but the newest, of a collection all but the newest of each name, and returns how many went: what last-write-wins does after
+/* Drops all siblings but the newest, of a collection all but the newest of each name, but no
+ * part of a counter, and returns how many went: what last-write-wins does after
  * each merge or write. */
 uint32_t object_keep_newest(struct object *object);
 

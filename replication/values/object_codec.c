@@ -1,15 +1,15 @@
 /* The bytes of an object: its digest and its canonical encoding (see object.h).
  *
  * Encoding, integers as varints unless said otherwise:
- *   format byte 1; 2 if there are husks; 3 if there is something of a collection; 4 if that is all,
- *   and can be a bundle: then the rest is as bundle.c says
+ *   format byte 1; 2 if there are husks; 3 if there is something of a collection or counter;
+ *   4 if that is all, and can be a bundle: then the rest is as bundle.c says
  *   the vector (version_write)
  *   deletion stamp
  *   number of siblings, then each, newest first:
  *     index of its actor in the vector (it is always there), counter of its dot
  *     stamp, 8 bytes big-endian: it is large, a varint would be longer
  *     expiry in ms
- *     in format 3: kind, expiry of the key in ms
+ *     in format 3: kind (plus IS_PART, of a counter), expiry of the key in ms
  *     length of the value, the value; in formats 2 and 3 the length is one more, and 0 says that this is a husk
  *   XXH3 of all before it, 8 bytes big-endian
  *
@@ -27,6 +27,7 @@
 #include "base/hash.h"
 #include "replication/values/bundle.h"
 #include "replication/values/bytes.h"
+#include "replication/values/floors.h"
 #include "replication/values/hlc.h"
 #include "replication/values/packed.h"
 #include "replication/values/varint.h"
@@ -34,6 +35,7 @@
 #define FORMAT 1
 #define FORMAT_HUSKS 2
 #define FORMAT_KINDS 3
+#define IS_PART 0x80
 #define CHECKSUM_BYTES 8
 #define MIN_SIBLING_BYTES (1 + 1 + 8 + 1 + 1)
 #define MAX_SIBLING_BYTES (5 + VARINT_MAX_BYTES + 8 + VARINT_MAX_BYTES + 1 + VARINT_MAX_BYTES + 5)
@@ -112,7 +114,7 @@ static size_t write_sibling_head(const struct object *object, const struct sibli
     n += 8;
     n += varint_write(at + n, sibling->expires_ms);
     if (format == FORMAT_KINDS) {
-        at[n++] = sibling->kind;
+        at[n++] = (uint8_t)(sibling->kind | (sibling->part ? IS_PART : 0));
         n += varint_write(at + n, sibling->key_expires_ms);
     }
     if (sibling->value == NULL) {
@@ -139,7 +141,7 @@ static size_t encoded_most(const struct object *object, uint8_t *format) {
     bool husks = false, kinds = false;
     for (uint32_t i = 0; i < object->count; i++) {
         const struct blob *value = object->siblings[i].value;
-        kinds |= object->siblings[i].kind != KIND_STRING;
+        kinds |= object->siblings[i].kind != KIND_STRING || object->siblings[i].part;
         if (value == NULL) {
             husks = true;
         } else {
@@ -262,14 +264,15 @@ static inline bool is_husk(uint64_t *value_len) {
 /* In FORMAT_KINDS: reads what a string doesn't have. */
 static enum rd_err read_kind(const uint8_t *bytes, size_t len, size_t *at,
                              struct sibling *sibling) {
-    if (*at == len || bytes[*at] >= KIND_COUNT) {
+    if (*at == len || (bytes[*at] & ~IS_PART) >= KIND_COUNT) {
         return RD_EPROTO;
     }
-    sibling->kind = bytes[(*at)++];
+    sibling->part = (bytes[*at] & IS_PART) != 0;
+    sibling->kind = bytes[(*at)++] & ~IS_PART;
     enum rd_err err = varint_get(bytes, len, at, &sibling->key_expires_ms);
     bool stray = sibling->kind == KIND_STRING
                      ? sibling->key_expires_ms != 0
-                     : sibling->kind == KIND_TTL && sibling->expires_ms != 0;
+                     : sibling->kind == KIND_TTL && (sibling->expires_ms != 0 || sibling->part);
     return stray ? RD_EPROTO : err;
 }
 
@@ -277,19 +280,10 @@ static enum rd_err read_kind(const uint8_t *bytes, size_t len, size_t *at,
 static enum rd_err check_value(const struct sibling *sibling) {
     const struct blob *value = sibling->value;
     struct packed element;
-    struct version version;
-    size_t taken;
     if (sibling->kind == KIND_STRING) {
         return RD_OK;
     }
-    if (sibling->kind != KIND_TTL) {
-        return packed_read(value, &element);
-    }
-    enum rd_err err = version_decode(value->bytes, value->len, &version, &taken);
-    if (err == RD_OK) {
-        version_free(&version);
-    }
-    return err == RD_OK && taken != value->len ? RD_EPROTO : err;
+    return sibling->kind != KIND_TTL ? packed_read(value, &element) : floors_check(value);
 }
 
 static enum rd_err read_string(const uint8_t *bytes, size_t len, struct manner manner,
@@ -351,8 +345,8 @@ static enum rd_err read_sibling(const uint8_t *bytes, size_t len, size_t *at, st
         return RD_EPROTO;
     }
     bool husk = manner.format != FORMAT && is_husk(&value_len);
-    bool may_be_husk =
-        sibling.kind == KIND_STRING ? sibling.expires_ms != 0 : sibling.kind != KIND_TTL;
+    bool may_be_husk = sibling.kind == KIND_STRING ? sibling.expires_ms != 0 || sibling.part
+                                                   : sibling.kind != KIND_TTL;
     if (value_len > len - *at || (husk && !may_be_husk) || !is_in_order(object, &sibling)) {
         return RD_EPROTO;
     }

@@ -42,7 +42,8 @@ static uint32_t keep_newest_named(struct object *object) {
     for (uint32_t i = 0; all != NULL && i < before; i++) {
         const struct sibling *sibling = &object->siblings[i];
         struct packed element = {.name.len = 0};
-        if (sibling->kind == KIND_TTL || (sibling->kind != KIND_STRING && sibling->value == NULL))
+        if (sibling->kind == KIND_TTL || sibling->part ||
+            (sibling->kind != KIND_STRING && sibling->value == NULL))
             continue; /* a husk has no name, and is in nobody's way */
         if (sibling->kind != KIND_STRING)
             (void)packed_read(sibling->value, &element);
@@ -87,6 +88,9 @@ static uint32_t make_husks_of_all(struct object *object, uint64_t wall_ms) {
         struct sibling *sibling = &object->siblings[i];
         if (sibling->value == NULL || sibling->kind == KIND_TTL)
             continue;
+        /* The base of a counter may have expired by an EXPIRE beside it. As a husk it is a part:
+         * a plain one would need an expiry of its own. */
+        sibling->part |= sibling->kind == KIND_STRING && sibling->expires_ms == 0;
         blob_unref(sibling->value);
         sibling->value = NULL;
         made++;
@@ -113,14 +117,15 @@ uint32_t object_make_husks(struct object *object, uint64_t wall_ms) {
 
 /* ---- what can be read ------------------------------------------------------------------------ */
 
-/* Of several strings the newest counts only; of elements each. */
+/* Of several strings the newest counts only; of elements and of parts each. */
 static const struct sibling *winner_of_mixed(const struct object *object, uint64_t wall_ms) {
     struct lifetimes lifetimes = lifetimes_of(object);
     bool met_string = false;
     for (uint32_t i = 0; i < object->count; i++) {
         const struct sibling *sibling = &object->siblings[i];
-        bool beaten = sibling->kind == KIND_STRING && met_string;
-        met_string |= sibling->kind == KIND_STRING;
+        bool is_string = sibling->kind == KIND_STRING && !sibling->part;
+        bool beaten = is_string && met_string;
+        met_string |= is_string;
         if (sibling->kind != KIND_TTL && !beaten && !lifetime_is_over(&lifetimes, sibling, wall_ms))
             return sibling;
     }

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "replication/values/elements.h"
 #include "replication/values/varint.h"
 
 enum rd_err packed_new(struct resp_slice name, struct resp_slice value, struct blob **out) {
@@ -29,5 +30,18 @@ enum rd_err packed_read(const struct blob *blob, struct packed *out) {
         return RD_EPROTO;
     out->name = (struct resp_slice){blob->bytes + at, (size_t)len};
     out->value = (struct resp_slice){out->name.data + len, blob->len - at - (size_t)len};
+    return RD_OK;
+}
+
+enum rd_err packed_new_kind(uint8_t kind, struct resp_slice name, struct resp_slice value,
+                            struct blob **out) {
+    return kind == KIND_STRING ? blob_new(value.data, value.len, out)
+                               : packed_new(name, value, out);
+}
+
+enum rd_err packed_read_kind(uint8_t kind, const struct blob *blob, struct packed *out) {
+    if (kind != KIND_STRING)
+        return packed_read(blob, out);
+    *out = (struct packed){{blob->bytes, 0}, {blob->bytes, blob->len}};
     return RD_OK;
 }

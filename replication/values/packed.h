@@ -16,4 +16,9 @@ enum rd_err packed_new(struct resp_slice name, struct resp_slice value, struct b
 /* Reads it back; `*out` points into `blob`. Error: RD_EPROTO: it is none. */
 enum rd_err packed_read(const struct blob *blob, struct packed *out);
 
+/* The same for a sibling of any `kind` (elements.h): a string has no name, and is all value. */
+enum rd_err packed_new_kind(uint8_t kind, struct resp_slice name, struct resp_slice value,
+                            struct blob **out);
+enum rd_err packed_read_kind(uint8_t kind, const struct blob *blob, struct packed *out);
+
 #endif

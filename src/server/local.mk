@@ -30,6 +30,7 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/blocking_rows.c src/server/commands/blocking_rows.h \
 	src/server/commands/client_rows.c src/server/commands/client_rows.h \
 	src/server/commands/cmd_adopt.c \
+	src/server/commands/cmd_upgraded.c \
 	src/server/commands/cmd_client.c \
 	src/server/commands/cmd_cluster.c \
 	src/server/commands/cmd_command.c \

@@ -137,7 +137,7 @@ static bool check_requests(const struct bag *bag, char text[160]) {
     return true;
 }
 
-static bool check_copies(struct world *world, const struct blob *key, char text[160]) {
+bool check_copies(struct world *world, const struct blob *key, char text[160]) {
     struct stored_copy copies[JUDGE_MAX_N];
     size_t count = stored_copies(world, key, copies, JUDGE_MAX_N);
     bool same = true;

@@ -87,6 +87,7 @@ static void on_row(void *arg, uint32_t node, const struct effect *put) {
     struct run *run = arg;
     run->rows += put->store_put.at.space == STORE_OBJECTS;
     dots_see(run->dots, put, &run->violation);
+    tallies_see(workload_tallies(run->workload), put);
     releases_see(&run->plan, run->world, node, put, &run->violation);
     if (!run->judged) {
         kept_see(run->kept, node, put, &run->violation);
@@ -404,6 +405,31 @@ static void judge_feed(struct run *run) {
     blob_unref(key);
 }
 
+static void judge_tally(struct run *run, uint32_t lane, uint32_t number) {
+    char field[16], text[160];
+    struct blob *key = tallies_key(lane, number, field);
+    struct left left = left_look(run->world, key, false);
+    const struct op *last = left_is_unreadable(&left) ? NULL : read_all(run, key, number);
+    world_elapse(run->world, last == NULL ? 0 : SECOND_US); /* it has repaired who was behind */
+    if (last != NULL && !judge_destroys(&run->plan) &&
+        !(check_tally(workload_tallies(run->workload), world_history(run->world), lane, number,
+                      last, text) &&
+          check_copies(run->world, key, text))) {
+        violated(run, text);
+    }
+    object_free(&left.merged);
+    blob_unref(key);
+}
+
+static void judge_tallies(struct run *run) {
+    const struct tallies *tallies = workload_tallies(run->workload);
+    for (uint32_t lane = 0; lane < TALLIES_LANES && !run->plan.beyond; lane++) {
+        for (uint32_t i = 0; i * TALLIES_DIGITS < tallies->increments[lane] && fine(run); i++) {
+            judge_tally(run, lane, i);
+        }
+    }
+}
+
 static void judge_sums(struct run *run) {
     size_t ops = world_history(run->world)->count;
     for (uint32_t i = 0; i < SUMS_KEYS && fine(run) && !run->plan.beyond; i++) {
@@ -433,6 +459,7 @@ static void judge_all(struct run *run) {
     judge_sums(run);
     judge_feed(run);
     judge_bags(run);
+    judge_tallies(run);
     check_husks(run->world, &run->plan, &run->violation);
     check_reaped(run->world, &run->plan, &run->violation);
     if (fine(run)) {

@@ -143,6 +143,9 @@ bool check_sums(const struct plan *plan, const struct history *history, size_t o
 bool check_bags(struct world *world, const struct plan *plan, size_t ops, uint32_t i,
                 const struct op *last, char text[160]);
 
+/* check_bags.c: true if the homes of `key` hold the same; else fills `text`. */
+bool check_copies(struct world *world, const struct blob *key, char text[160]);
+
 /* True if the plan destroys what an acknowledgement may rest on, or deletes what these requests
  * know nothing of. */
 bool judge_destroys(const struct plan *plan);

@@ -47,7 +47,8 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/scenario_adopting.c src/sim/scenario_collections.c src/sim/scenario_siblings.c src/sim/scenario_time.c \
 	src/sim/scenario_users.c \
 	src/sim/stored.c src/sim/stored.h \
-	src/sim/sums.c src/sim/sums.h \
+	src/sim/scenario_counters.c src/sim/scenario_shown.c src/sim/scenario_shown.h \
+	src/sim/sums.c src/sim/sums.h src/sim/tallies.c src/sim/tallies.h \
 	src/sim/trace.c src/sim/trace.h \
 	src/sim/workload.c src/sim/workload.h \
 	src/sim/world.c src/sim/world.h src/sim/world_conf.h

@@ -279,13 +279,37 @@ enum level plan_level_of(const struct plan *plan, uint64_t value_id) {
     return needs ? LEVELS - 1 : LEVEL_FIRST;
 }
 
-/* Collections in half of the plans; drawn apart, so that the others stay as they are. Nodes of an older release do not know them. */
+/* Collections in half of the plans, and counters; drawn apart, so that the others stay as they are.
+ * Nodes of an older release do not know them. */
 static void draw_edits(struct plan *plan, uint64_t seed) {
     struct prng prng;
     prng_seed(&prng, seed ^ UINT64_C(0x636f6c6c65637473));
     if (prng_chance(&prng, 1, 2) && !plan->world.mixed) {
         plan->request_weights[REQUEST_EDIT] = 5 + (uint32_t)prng_below(&prng, 60);
     }
+    if (prng_chance(&prng, 1, 2) && !plan->world.mixed) { /* few: a counter lasts for many faults */
+        plan->request_weights[REQUEST_TALLY] = 2u << prng_below(&prng, 6);
+    }
+}
+
+/* Mostly counters, on all sides of partitions, and nothing that excuses a wrong sum. */
+static void count_much(struct plan *plan) {
+    uint32_t others = 0;
+    plan->world.mixed = false;
+    plan->level_from = 0;
+    plan->ops /= 2;
+    plan->think_us *= 2;
+    plan->request_weights[REQUEST_FLUSH] = plan->request_weights[REQUEST_TALLY] = 0;
+    for (int i = 0; i < REQUEST_KINDS; i++) {
+        others += plan->request_weights[i];
+    }
+    plan->request_weights[REQUEST_TALLY] = 4 * others >> plan->seed % 4;
+    for (int i = PLAN_DESTROYING_FAULTS; i < FAULT_KINDS; i++) {
+        plan->fault_weights[i] = 0;
+    }
+    plan->fault_weights[FAULT_HALVES] += 10;
+    plan->fault_weights[FAULT_ISOLATE] += 5;
+    plan->fault_weights[FAULT_KILL] += 5;
 }
 
 void plan_draw(struct plan *plan, uint64_t seed, enum plan_mode mode) {
@@ -316,6 +340,9 @@ void plan_draw(struct plan *plan, uint64_t seed, enum plan_mode mode) {
     draw_members(plan, seed, mode);
     draw_releases(plan, seed);
     draw_edits(plan, seed);
+    if (mode == PLAN_COUNTING) {
+        count_much(plan);
+    }
 }
 
 void plan_text(const struct plan *plan, struct buf *out) {

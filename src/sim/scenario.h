@@ -48,6 +48,20 @@ void scenario_late_expire_kills_the_new_life(struct cluster *c);
 void scenario_twins(struct cluster *c);
 void scenario_two_pops_leave_no_trace(struct cluster *c);
 void scenario_delta_meets_an_older_copy(struct cluster *c);
+void scenario_next_expire_revives(struct cluster *c);
+void scenario_expired_returns_by_the_register(struct cluster *c);
+void scenario_addition_without_inheritance(struct cluster *c);
+
+/* scenario_counters.c: increments that add up. */
+void scenario_both_sides_count(struct cluster *c);
+void scenario_del_forgets_what_it_saw(struct cluster *c);
+void scenario_seen_of_the_winner_only(struct cluster *c);
+void scenario_floor_of_an_older_part(struct cluster *c);
+void scenario_sum_moved_to_a_new_actor(struct cluster *c);
+void scenario_expire_takes_what_it_saw(struct cluster *c);
+void scenario_a_part_for_each_start(struct cluster *c);
+void scenario_counters_begin_with_a_fault(struct cluster *c);
+void scenario_context_of_a_counter(struct cluster *c);
 
 /* scenario_streams.c: consumer groups. */
 void scenario_group_delivers_once(struct cluster *c);

@@ -6,51 +6,10 @@
 #include "sim/bags.h"
 #include "sim/mem.h"
 #include "sim/scenario.h"
-
-#define NODES 5
-
-static const unsigned n123[] = {1, 2, 3};
-
-static void begin(struct cluster *c, char key[32]) {
-    cluster_key_at(c, n123, 3, key);
-    cluster_set(c, 1, "other", "x");
-    cluster_elapse_ms(c, 10);
-}
-
-static uint64_t wall_ms(struct cluster *c) {
-    return world_instant(cluster_world(c), 0).wall_us / 1000;
-}
-
-/* What a read of `r` homes through `node` shows. */
-static void expect_shown_by(struct cluster *c, unsigned node, const char *key, uint32_t r,
-                            const char *text) {
-    struct buf shown = {0};
-    char what[400];
-    struct op *read = cluster_await(c, cluster_get_r_later(c, node, key, r));
-    cluster_expect_true(c, read->err == RD_OK, "the key can be read");
-    bags_text(&read->object, wall_ms(c), &shown);
-    mem_append(&shown, "", 1);
-    snprintf(what, sizeof what, "the key holds \"%s\", and not \"%s\"", text,
-             (const char *)buf_data(&shown));
-    cluster_expect_true(c, strcmp(text, (const char *)buf_data(&shown)) == 0, what);
-    buf_free(&shown);
-}
+#include "sim/scenario_shown.h"
 
 static void expect_shown(struct cluster *c, unsigned node, const char *key, const char *text) {
-    expect_shown_by(c, node, key, 3, text);
-}
-
-/* All is well again: the replicas agree, and show this. */
-static void expect_in_the_end(struct cluster *c, const char *key, const char *text) {
-    cluster_heal_all(c);
-    for (unsigned node = 1; node <= 3; node++) {
-        cluster_await_up(c, node);
-    }
-    cluster_elapse_ms(c, 3000);
-    cluster_repair(c);
-    for (unsigned node = 1; node <= 3; node++) {
-        expect_shown(c, node, key, text);
-    }
+    shown_expect_by(c, node, key, 3, text);
 }
 
 static void expect_reply(struct cluster *c, struct op *op, const char *text) {
@@ -63,41 +22,27 @@ static void expect_reply(struct cluster *c, struct op *op, const char *text) {
         c, op->err == RD_OK && len == strlen(text) && memcmp(result->bytes, text, len) == 0, what);
 }
 
-/* n1 and n4 on one side, the others on the other. Each has a fallback for the homes that it has
- * lost. */
-static void part(struct cluster *c) {
-    static const int side[NODES] = {1, 2, 2, 1, 2};
-    for (unsigned a = 1; a <= NODES; a++) {
-        for (unsigned b = a + 1; b <= NODES; b++) {
-            if (side[a - 1] != side[b - 1]) {
-                cluster_cut(c, a, b);
-            }
-        }
-    }
-    cluster_elapse_ms(c, 100);
-}
-
 /* Both sides of a partition add, change and remove: all additions are there, and of one element
  * written twice the newer one. */
 void scenario_both_sides_add(struct cluster *c) {
     char key[32];
-    begin(c, key);
+    shown_begin(c, key);
     cluster_append(c, 1, key, "*1a=1 b=1 c=1");
     expect_reply(c, cluster_append_later(c, 2, key, "*1a=2"), "1,");
-    part(c);
+    shown_part(c);
     cluster_append(c, 1, key, "*1x=left b=left -c");
     cluster_elapse_ms(c, 100);
     cluster_append(c, 2, key, "*1y=right b=right");
     cluster_append(c, 4, key, "*1z=left");
     cluster_append(c, 5, key, "*1w=right -a");
-    expect_in_the_end(c, key, "b=right w=right x=left y=right z=left");
+    shown_expect_in_the_end(c, key, "b=right w=right x=left y=right z=left");
 }
 
 /* n1 wrote b, then a. n3 has neither, and writes a: that it replaces the other a must not take b
  * with it. */
 void scenario_cover_without_merge(struct cluster *c) {
     char key[32];
-    begin(c, key);
+    shown_begin(c, key);
     cluster_crash(c, 3);
     cluster_elapse_ms(c, 10);
     cluster_append(c, 1, key, "*1b=1");
@@ -107,13 +52,13 @@ void scenario_cover_without_merge(struct cluster *c) {
     cluster_isolate(c, 1);
     cluster_elapse_ms(c, 10);
     cluster_append(c, 3, key, "*1a=2");
-    expect_in_the_end(c, key, "a=2 b=1");
+    shown_expect_in_the_end(c, key, "a=2 b=1");
 }
 
 /* A read-modify-write of one element is under way when another of the same node changes it. */
 void scenario_second_round_deletes_own_later_write(struct cluster *c) {
     char key[32];
-    begin(c, key);
+    shown_begin(c, key);
     for (unsigned delay = 0; delay < 6; delay++) {
         struct op *first = cluster_append_later(c, 1, key, "*1x=first y=1");
         cluster_elapse_ms(c, delay);
@@ -130,35 +75,36 @@ void scenario_second_round_deletes_own_later_write(struct cluster *c) {
  * nothing from before the SET is left, and types are errors. */
 void scenario_set_replaces_a_collection(struct cluster *c) {
     char key[32];
-    begin(c, key);
+    shown_begin(c, key);
     cluster_skew_ms(c, 1, 2000);
     cluster_append(c, 1, key, "*1a=1");
     cluster_set(c, 3, key, "v");
     expect_reply(c, cluster_append_later(c, 2, key, "*1c=1"), "WRONGTYPE");
-    expect_in_the_end(c, key, "v");
+    shown_expect_in_the_end(c, key, "v");
     cluster_del(c, 2, key);
     cluster_append(c, 3, key, "*2m");
     expect_reply(c, cluster_append_later(c, 2, key, "*1c=1"), "WRONGTYPE");
-    expect_in_the_end(c, key, "m");
+    shown_expect_in_the_end(c, key, "m");
 }
 
 /* SET on one side, a newer HSET on the other: a hash is shown. When its field has gone the string
  * must not come back. */
 void scenario_string_behind_the_hash(struct cluster *c) {
     char key[32];
-    begin(c, key);
-    part(c);
+    shown_begin(c, key);
+    shown_part(c);
     cluster_set(c, 1, key, "v");
     cluster_elapse_ms(c, 9000);
     cluster_append(c, 2, key, "*1x=1");
-    expect_in_the_end(c, key, "x=1");
+    shown_expect_in_the_end(c, key, "x=1");
     expect_reply(c, cluster_append_later(c, 1, key, "*1-x"), "1,");
-    expect_in_the_end(c, key, "");
+    shown_expect_in_the_end(c, key, "");
 }
 
 static void expire_in(struct cluster *c, unsigned node, const char *key, uint64_t ms) {
     char order[40];
-    snprintf(order, sizeof order, "*1@%llu", (unsigned long long)(ms == 0 ? 0 : wall_ms(c) + ms));
+    snprintf(order, sizeof order, "*1@%llu",
+             (unsigned long long)(ms == 0 ? 0 : shown_wall_ms(c) + ms));
     cluster_append(c, node, key, order);
 }
 
@@ -166,7 +112,7 @@ static void expire_in(struct cluster *c, unsigned node, const char *key, uint64_
  */
 void scenario_stale_copy_thinks_expired(struct cluster *c) {
     char key[32];
-    begin(c, key);
+    shown_begin(c, key);
     cluster_append(c, 1, key, "*1x=1 y=1");
     expire_in(c, 1, key, 2000);
     cluster_elapse_ms(c, 20);
@@ -176,33 +122,33 @@ void scenario_stale_copy_thinks_expired(struct cluster *c) {
     cluster_restart(c, 3);
     cluster_await_up(c, 3);
     cluster_append(c, 3, key, "*1z=1");
-    expect_in_the_end(c, key, "x=1 y=1 z=1");
+    shown_expect_in_the_end(c, key, "x=1 y=1 z=1");
 }
 
 /* What is added after an EXPIRE goes with the key; what is added when that has gone begins a new
  * life, whoever hears of the EXPIRE late. */
 void scenario_late_expire_kills_the_new_life(struct cluster *c) {
     char key[32];
-    begin(c, key);
+    shown_begin(c, key);
     cluster_append(c, 1, key, "*1x=1");
     cluster_elapse_ms(c, 20);
-    part(c);
+    shown_part(c);
     expire_in(c, 1, key, 2000);
-    cluster_append(c, 4, key, "*1y=1"); /* addition_without_inheritance */
+    cluster_append(c, 4, key, "*1y=1");
     cluster_append(c, 2, key, "*1z=1"); /* has not heard of it */
-    expect_shown_by(c, 1, key, 2, "x=1 y=1");
+    shown_expect_by(c, 1, key, 2, "x=1 y=1");
     cluster_elapse_ms(c, 3000);
     cluster_append(c, 1, key, "*1new=1");
-    expect_in_the_end(c, key, "new=1 z=1");
+    shown_expect_in_the_end(c, key, "new=1 z=1");
 }
 
 /* Both sides push to both ends: all is there, in the same order everywhere. */
 void scenario_twins(struct cluster *c) {
     char key[32];
-    begin(c, key);
+    shown_begin(c, key);
     cluster_append(c, 1, key, "*4>m");
     cluster_elapse_ms(c, 20);
-    part(c);
+    shown_part(c);
     cluster_append(c, 1, key, "*4>a >b <c");
     cluster_append(c, 2, key, "*4>A >B <C");
     cluster_heal_all(c);
@@ -211,9 +157,9 @@ void scenario_twins(struct cluster *c) {
     cluster_repair(c);
     struct op *read = cluster_get(c, 2, key);
     struct buf shown = {0};
-    bags_text(&read->object, wall_ms(c), &shown);
+    bags_text(&read->object, shown_wall_ms(c), &shown);
     mem_append(&shown, "", 1);
-    expect_in_the_end(c, key, (const char *)buf_data(&shown));
+    shown_expect_in_the_end(c, key, (const char *)buf_data(&shown));
     cluster_expect_true(c, buf_len(&shown) == 14, "all seven are there");
     buf_free(&shown);
 }
@@ -223,7 +169,7 @@ void scenario_twins(struct cluster *c) {
 void scenario_two_pops_leave_no_trace(struct cluster *c) {
     char key[32], got[64] = "";
     struct op *ops[12];
-    begin(c, key);
+    shown_begin(c, key);
     cluster_append(c, 1, key, "*4>a >b >c >d >e >f >g >h");
     cluster_cut(c, 4, 1);
     cluster_elapse_ms(c, 10);
@@ -240,14 +186,14 @@ void scenario_two_pops_leave_no_trace(struct cluster *c) {
         }
     }
     cluster_expect_true(c, strlen(got) == 8, "all are popped");
-    expect_in_the_end(c, key, "");
+    shown_expect_in_the_end(c, key, "");
 }
 
 /* n3 has missed a change. What the next one changes is not enough for it: it gets all there is, and
  * no hint has to bring it. */
 void scenario_delta_meets_an_older_copy(struct cluster *c) {
     char key[32], big[1400], text[1500];
-    begin(c, key);
+    shown_begin(c, key);
     memset(big, 'v', sizeof big);
     snprintf(text, sizeof text, "*1big=%.*s", (int)sizeof big, big);
     cluster_append(c, 1, key, text);
@@ -256,5 +202,54 @@ void scenario_delta_meets_an_older_copy(struct cluster *c) {
     cluster_append(c, 1, key, "*1last=1");
     cluster_elapse_ms(c, 20);
     snprintf(text, sizeof text, "big=%.*s last=1 missed=1", (int)sizeof big, big);
-    expect_shown_by(c, 3, key, 1, text);
+    shown_expect_by(c, 3, key, 1, text);
+}
+
+/* x has expired and is still stored when the key gets a new element and a new expiry. */
+void scenario_next_expire_revives(struct cluster *c) {
+    char key[32];
+    shown_begin(c, key);
+    cluster_append(c, 1, key, "*1x=1");
+    cluster_elapse_ms(c, 20);
+    shown_part(c);
+    expire_in(c, 1, key, 2000);
+    cluster_append(c, 2, key, "*1y=1");
+    shown_expect_in_the_end(c, key, "y=1");
+    expire_in(c, 1, key, 3600000);
+    shown_expect_in_the_end(c, key, "y=1");
+}
+
+/* One side adds an element to a key that expires. The other begins the key anew, without an expiry,
+ * and has never seen that element. */
+void scenario_expired_returns_by_the_register(struct cluster *c) {
+    char key[32];
+    shown_begin(c, key);
+    cluster_append(c, 1, key, "*1x=1");
+    expire_in(c, 1, key, 3000);
+    cluster_elapse_ms(c, 20);
+    shown_part(c);
+    cluster_append(c, 2, key, "*1old=1");
+    cluster_elapse_ms(c, 4000);
+    cluster_append(c, 1, key, "*1new=1");
+    shown_expect_in_the_end(c, key, "new=1");
+}
+
+/* n3 has missed an EXPIRE, and is the next to add an element. */
+void scenario_addition_without_inheritance(struct cluster *c) {
+    char key[32];
+    shown_begin(c, key);
+    cluster_append(c, 1, key, "*1x=1");
+    cluster_elapse_ms(c, 20);
+    cluster_isolate(c, 3);
+    expire_in(c, 1, key, 20000);
+    cluster_crash(c, 1);
+    cluster_crash(c, 4); /* with its hint */
+    cluster_heal_all(c);
+    cluster_await_up(c, 3);
+    cluster_cut(c, 5, 2);
+    cluster_append(c, 5, key, "*1y=1");
+    cluster_restart(c, 1);
+    cluster_restart(c, 4);
+    cluster_elapse_ms(c, 20000);
+    shown_expect_in_the_end(c, key, "");
 }

@@ -7,6 +7,7 @@
 #include "sim/bags.h"
 #include "sim/feeds.h"
 #include "sim/mem.h"
+#include "sim/tallies.h"
 
 static enum rd_err set_if_absent(const struct rmw_input *in, struct rmw_output *out) {
     if (in->value != NULL) {
@@ -64,6 +65,9 @@ enum rd_err sums_compute(void *arg, const struct rmw_input *in, struct rmw_outpu
     }
     if (in->places == NULL && feeds_is_order(in->order)) {
         return feeds_compute(in, out);
+    }
+    if (in->places == NULL && tallies_is_order(in->order)) {
+        return tallies_compute(in, out);
     }
     if (in->places != NULL) {
         return append_to_all(in, out);

@@ -42,6 +42,7 @@ struct workload {
     const struct plan *plan;
     struct prng prng;
     struct client *clients; /* owned */
+    struct tallies tallies;
     uint32_t weight_sum;
     uint32_t asked;
     uint64_t given_up;
@@ -173,6 +174,10 @@ static void send(struct workload *workload, uint32_t i, struct op *request) {
         world_at(workload->world, op->asked_us + workload->plan->patience_us, WORKLOAD_PATIENCE, i,
                  op->tag);
     }
+}
+
+struct tallies *workload_tallies(struct workload *workload) {
+    return &workload->tallies;
 }
 
 uint64_t workload_given_up(const struct workload *workload) {
@@ -452,7 +457,7 @@ static void begin(struct workload *workload, uint32_t i, enum plan_request kind)
         request.kind = kind == REQUEST_COUNT ? CLIENT_COUNT : CLIENT_REPLICAS;
         send(workload, i, &request);
         return;
-    default: /* REQUEST_APPEND, _EDIT, _SCAN and _FLUSH: in workload_event */
+    default: /* REQUEST_APPEND, _EDIT, _TALLY, _SCAN and _FLUSH: in workload_event */
         break;
     }
     blob_unref(key);
@@ -500,6 +505,10 @@ void workload_event(struct workload *workload, const struct sim_event *event) {
         feed(workload, i);
     } else if (kind == REQUEST_EDIT) {
         edit(workload, i);
+    } else if (kind == REQUEST_TALLY) {
+        struct op request = {0};
+        tallies_draw(&workload->tallies, workload->world, &workload->prng, &request);
+        send(workload, i, &request);
     } else if (kind == REQUEST_SCAN || kind == REQUEST_FLUSH) {
         begin_walk(workload, i, (enum plan_request)kind);
     } else {

@@ -9,6 +9,7 @@
 #define RD_SIM_WORKLOAD_H
 
 #include "sim/plan.h"
+#include "sim/tallies.h"
 #include "sim/world.h"
 
 /* TURN: a is the client, b says of which start. PATIENCE: a is the client, b the request. They leave room before FAULTS_NEXT. */
@@ -47,5 +48,8 @@ uint32_t workload_number(const void *key, size_t len);
 
 /* The number in a value; 0 if it has none. */
 uint64_t workload_value_id(const struct blob *value);
+
+/* What has been done with counters; borrowed. */
+struct tallies *workload_tallies(struct workload *workload);
 
 #endif

@@ -18,6 +18,7 @@ static const uint64_t tried_first[PLANTED_COUNT] = {
     [PLANTED_HINT_DROPPED_AT_CAP] = 7,
     [PLANTED_DOTS_NOT_BURNT] = 35,
     [PLANTED_EARLY_REAP] = 1,
+    [PLANTED_FLOORS_FORGOTTEN] = 29,
 };
 
 static const char *const names[] = {
@@ -34,6 +35,9 @@ static enum plan_mode mode_for(int bug) {
     case PLANTED_EARLY_REAP:
     case PLANTED_REAP_UNCHECKED:
         return PLAN_REAPING;
+    case PLANTED_FLOORS_FORGOTTEN:
+    case PLANTED_OTHER_PARTS_DROPPED:
+        return PLAN_COUNTING;
     default:
         return PLAN_AS_DRAWN;
     }

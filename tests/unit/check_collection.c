@@ -419,7 +419,7 @@ START_TEST(keeps_its_format) {
         0,   2,   0,   0,   0,   0,   0,   0,   0, 2,    /* A2 at 2: */
         60,  11,                                         /* the key expires at 60; 11 bytes: */
         1,   0,   0,   0,   0,   0,   0,   0,   1, 0, 2, /* what the EXPIRE saw: A: 2 */
-        1,   'x', 2,   '4', '2',                         /* x is 42 */
+        1,   'x', 4,   '4', '2',                         /* x is 42, and no part of a counter */
         0,   1,   0,   0,   0,   0,   0,   0,   0, 1,    /* A1 at 1 */
         0,   0,            /* no expiry of its own, nor of the key then */
         0,   0,   0,   0}; /* where the first element begins */

@@ -5,6 +5,7 @@
 #include "base/hash.h"
 #include "base/text.h"
 #include "replication/node.h"
+#include "replication/values/counter.h"
 #include "replication/values/lifetime.h"
 #include "replication/values/object.h"
 #include "server/clients/call.h"
@@ -95,7 +96,7 @@ static enum call_progress dynget_reply(struct call *call, uint32_t part,
     }
     struct buf context = {0};
     const struct resp_slice *key = &call->argv[1];
-    enum rd_err err = object_spread(&reply->object);
+    enum rd_err err = counter_fold_elements(&reply->object, call_time_ms(call));
     if (err == RD_OK) {
         err = node_seal(driver_node(call_server(call)->driver), key->data, key->len, &reply->object,
                         &context);

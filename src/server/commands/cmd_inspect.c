@@ -4,12 +4,14 @@
 #include <stdlib.h>
 
 #include "replication/node.h"
+#include "replication/values/counter.h"
 #include "replication/values/hlc.h"
 #include "replication/values/lifetime.h"
 #include "replication/values/object.h"
 #include "server/clients/call.h"
 #include "server/clock.h"
 #include "server/commands/commands.h"
+#include "server/commands/options.h"
 #include "server/commands/sibling_view.h"
 #include "server/describe.h"
 #include "server/driver.h"
@@ -72,7 +74,7 @@ static enum call_progress siblings_reply(struct call *call, uint32_t part,
     }
     const struct object *object = &reply->object;
     struct buf clock = {0};
-    enum rd_err err = object_spread(&reply->object);
+    enum rd_err err = counter_fold_elements(&reply->object, call_time_ms(call));
     if (err == RD_OK) {
         err = describe_version(&object->version, &clock);
     }

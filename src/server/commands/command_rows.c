@@ -177,6 +177,10 @@ static const struct command dyncluster_subcommands[] = {
      .summary = "Shows the partitions of which this node is still to get a replica, or to give "
                 "one away, how far each is, and how long all will take.",
      .tips = "nondeterministic_output"},
+    {"dyncluster|upgraded", cmd_dyncluster_upgraded, 2, .flags = ADMIN | ANYTIME, .group = "dynamo",
+     .since = "0.2.0", .complexity = "O(1)",
+     .summary = "Sent to any member when all have this release: raises the level of the cluster, "
+                "so that increments on both sides of a partition add up. No node can go back."},
 };
 
 static const struct command latency_subcommands[] = {

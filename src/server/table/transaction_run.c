@@ -63,8 +63,10 @@ static enum rd_err apply(struct run *run, const struct command *row, const struc
     run->work += buf_len(&run->one) + ((row->flags & COMMAND_FAST) == 0 ? value_len(&op) : 0) +
                  (op.next != NULL && op.next != op.value ? op.next->len : 0);
     if (op.change != RMW_KEEP && place != NULL) {
-        const struct rmw_output out = {
-            .change = op.change, .value = op.next, .expires_ms = op.next_expires_ms};
+        const struct rmw_output out = {.change = op.change,
+                                       .value = op.next,
+                                       .expires_ms = op.next_expires_ms,
+                                       .increment = op.increment};
         rmw_place_change(place, &out, run->now_ms);
     }
     return transaction_check_limits(run);
@@ -263,6 +265,7 @@ static void take_one(struct rmw_place *place, struct rmw_output *out) {
                                             : RMW_DELETE;
     out->value = place->value;
     out->expires_ms = place->expires_ms;
+    out->increment = place->increment;
 }
 
 static struct rmw_place place_of(const struct rmw_input *in) {
@@ -315,9 +318,10 @@ static enum rd_err repeat_changes(const struct elements *from, struct elements *
         if (elements_count(to) == 0) {
             to->kind = from->kind;
         }
-        (void)elements_put(to, elements_keep(to, change->name.data, change->name.len),
-                           elements_keep(to, change->value.data, change->value.len),
-                           change->expires_ms);
+        (void)elements_increment(
+            to, elements_keep(to, change->name.data, change->name.len),
+            elements_keep(to, change->value.data, change->value.len), change->expires_ms,
+            change->increment != NULL ? change->increment : &(struct increment){0});
     }
     return elements_error(to);
 }

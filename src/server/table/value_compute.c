@@ -50,6 +50,7 @@ enum rd_err value_compute(const struct command_table *commands, uint64_t max_byt
         out->change = op.change;
         out->value = op.next;
         out->expires_ms = op.next_expires_ms;
+        out->increment = op.increment;
     }
     return err;
 }

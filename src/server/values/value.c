@@ -88,6 +88,7 @@ struct blob *value_grown(struct value_op *op, size_t len) {
 }
 
 void value_put(struct rmw_place *place, struct blob *blob, uint64_t expires_ms) {
+    rmw_place_forget(place, blob);
     blob_unref(place->value);
     place->value = blob;
     place->expires_ms = blob != NULL ? expires_ms : 0;

@@ -44,8 +44,9 @@ struct value_op {
     enum rmw_change change;
     struct blob *next; /* VALUE_SET: one reference */
     uint64_t next_expires_ms;
-    enum rd_err err; /* RD_ENOMEM */
-    bool replied;    /* an error was written */
+    struct increment increment; /* VALUE_SET: how `next` came about, if by an increment */
+    enum rd_err err;            /* RD_ENOMEM */
+    bool replied;               /* an error was written */
 };
 
 typedef void value_fn(struct value_op *op);
@@ -91,15 +92,6 @@ bool value_time(struct value_op *op, size_t index, bool seconds, bool relative, 
 
 /* Writes the error and returns false if a string of `len` + `more` bytes is longer than a string may be. */
 bool value_fits(struct value_op *op, uint64_t len, uint64_t more);
-
-/* Room for any number of value_print_float. */
-#define VALUE_FLOAT_BYTES 5120
-
-/* Parses all of `text` as a floating-point number, as INCRBYFLOAT does; false if it is none, or none that can be held. */
-bool value_parse_float(struct resp_slice text, long double *out);
-
-/* Writes `number` without exponent and without zeros at its end; returns the length. */
-size_t value_print_float(long double number, char text[VALUE_FLOAT_BYTES]);
 
 /* Redis's name for how it would hold these bytes: int, embstr, raw. */
 const char *value_encoding(const void *bytes, size_t len);

@@ -56,8 +56,8 @@ void geo_write_distance(struct value_op *op, double metres, double unit) {
 }
 
 static void write_coordinate(struct value_op *op, double degrees) {
-    char text[VALUE_FLOAT_BYTES + 4];
-    size_t len = value_print_float(degrees, text + 1);
+    char text[AMOUNT_TEXT_BYTES + 4];
+    size_t len = amount_print_float(degrees, text + 1);
     if (op->w.proto == 2) {
         resp_write_bulk(&op->w, text + 1, len);
         return;

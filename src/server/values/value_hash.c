@@ -130,10 +130,12 @@ void value_hdel(struct value_op *op) {
     resp_write_int(&op->w, removed);
 }
 
-/* Writes a field anew that keeps the expiry it has. `old` may be NULL. */
-static void replace(struct value_op *op, const struct element *old, const char *text, size_t len) {
+/* Writes what an increment has made of a field, which keeps its expiry. `old` may be NULL. */
+static void replace(struct value_op *op, const struct element *old, const char *text, size_t len,
+                    struct increment increment) {
     uint64_t expires_ms = old != NULL ? old->expires_ms : 0;
-    elements_put(op->elements, op->argv[2], elements_keep(op->elements, text, len), expires_ms);
+    elements_increment(op->elements, op->argv[2], elements_keep(op->elements, text, len),
+                       expires_ms, &increment);
 }
 
 void value_hincrby(struct value_op *op) {
@@ -152,13 +154,13 @@ void value_hincrby(struct value_op *op) {
     }
     char text[24];
     int len = snprintf(text, sizeof text, "%lld", (long long)sum);
-    replace(op, old, text, (size_t)len);
+    replace(op, old, text, (size_t)len, increment_whole(step));
     resp_write_int(&op->w, sum);
 }
 
 void value_hincrbyfloat(struct value_op *op) {
     long double number = 0, step = 0;
-    if (!value_parse_float(op->argv[3], &step)) {
+    if (!amount_parse_float(op->argv[3], &step)) {
         value_error(op, "ERR value is not a valid float");
     } else if (isinf(step)) {
         value_error(op, "ERR value is NaN or Infinity");
@@ -167,7 +169,7 @@ void value_hincrbyfloat(struct value_op *op) {
         return;
     }
     const struct element *old = elements_find(op->elements, op->argv[2]);
-    if (old != NULL && !value_parse_float(old->value, &number)) {
+    if (old != NULL && !amount_parse_float(old->value, &number)) {
         value_error(op, "ERR hash value is not a float");
         return;
     }
@@ -176,8 +178,8 @@ void value_hincrbyfloat(struct value_op *op) {
         value_error(op, "ERR increment would produce NaN or Infinity");
         return;
     }
-    char text[VALUE_FLOAT_BYTES];
-    size_t len = value_print_float(number, text);
-    replace(op, old, text, len);
+    char text[AMOUNT_TEXT_BYTES];
+    size_t len = amount_print_float(number, text);
+    replace(op, old, text, len, increment_real(step, number));
     resp_write_bulk(&op->w, text, len);
 }

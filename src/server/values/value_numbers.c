@@ -1,9 +1,6 @@
 /* Numbers: INCR, DECR, INCRBY, DECRBY, INCRBYFLOAT. */
-#include <errno.h>
 #include <math.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "base/text.h"
 #include "server/values/values.h"
@@ -42,46 +39,13 @@ void value_incr(struct value_op *op) {
     char text[24];
     int len = snprintf(text, sizeof text, "%lld", (long long)sum);
     resp_write_int(&op->w, sum);
+    op->increment = increment_whole(step);
     value_set_bytes(op, text, (size_t)len);
-}
-
-/* As strtold does; refuses what that would skip. */
-bool value_parse_float(struct resp_slice number, long double *out) {
-    char text[VALUE_FLOAT_BYTES];
-    size_t len = number.len;
-    if (len == 0 || len >= sizeof text) {
-        return false;
-    }
-    memcpy(text, number.data, len);
-    text[len] = 0;
-    char first = text[0], *end;
-    if (first == ' ' || (first >= '\t' && first <= '\r')) {
-        return false;
-    }
-    errno = 0;
-    *out = strtold(text, &end);
-    bool lost = errno == ERANGE && (isinf(*out) || *out == 0);
-    return (size_t)(end - text) == len && !lost && errno != EINVAL && !isnan(*out);
-}
-
-size_t value_print_float(long double number, char text[VALUE_FLOAT_BYTES]) {
-    size_t len = (size_t)snprintf(text, VALUE_FLOAT_BYTES, "%.17Lf", number);
-    while (text[len - 1] == '0') { /* there is a point before them */
-        len--;
-    }
-    if (text[len - 1] == '.') {
-        len--;
-    }
-    if (len == 2 && text[0] == '-' && text[1] == '0') {
-        text[0] = '0';
-        len = 1;
-    }
-    return len;
 }
 
 void value_incrbyfloat(struct value_op *op) {
     long double number = 0, step = 0;
-    bool good = value_parse_float(op->argv[2], &step);
+    bool good = amount_parse_float(op->argv[2], &step);
     if (!good) {
         value_error(op, "ERR value is not a valid float");
     }
@@ -89,7 +53,7 @@ void value_incrbyfloat(struct value_op *op) {
         return;
     }
     const struct resp_slice old = {value_bytes(op), value_len(op)};
-    if (op->value != NULL && !value_parse_float(old, &number)) {
+    if (op->value != NULL && !amount_parse_float(old, &number)) {
         value_error(op, "ERR value is not a valid float");
         return;
     }
@@ -98,8 +62,9 @@ void value_incrbyfloat(struct value_op *op) {
         value_error(op, "ERR increment would produce NaN or Infinity");
         return;
     }
-    char text[VALUE_FLOAT_BYTES];
-    size_t len = value_print_float(number, text);
+    char text[AMOUNT_TEXT_BYTES];
+    size_t len = amount_print_float(number, text);
     resp_write_bulk(&op->w, text, len);
+    op->increment = increment_real(step, number);
     value_set_bytes(op, text, len);
 }

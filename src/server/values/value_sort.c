@@ -219,7 +219,7 @@ static int compare_numbers(const void *a, const void *b) {
 
 /* Parses a number as strtod does, up to a zero byte: an empty text is 0. */
 static bool parse_number(struct resp_slice text, double *out) {
-    char copy[VALUE_FLOAT_BYTES], *end;
+    char copy[AMOUNT_TEXT_BYTES], *end;
     size_t len = text.len < sizeof copy ? text.len : sizeof copy - 1;
     if (len > 0) {
         memcpy(copy, text.data, len);

@@ -12,7 +12,7 @@
 
 const char *value_timeout(struct resp_slice text, uint64_t now_ms, int64_t *out_ms) {
     long double seconds;
-    if (!value_parse_float(text, &seconds)) {
+    if (!amount_parse_float(text, &seconds)) {
         return "ERR timeout is not a float or out of range";
     }
     long double ms = ceill(seconds * 1000);

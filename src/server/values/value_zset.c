@@ -3,6 +3,7 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "replication/values/score.h"
 #include "server/values/collection_values.h"
 #include "server/values/collections.h"
 #include "server/values/zset_range.h"
@@ -152,14 +153,29 @@ static bool parse_scores(struct value_op *op, size_t first, double *out) {
 /* What became of one member. */
 enum added { PASSED_OVER, KEPT, MOVED, ADDED, NOT_A_NUMBER };
 
+/* Gives a member its score, which `step` has led to if this is an increment. */
+static void put(struct value_op *op, const struct addition *how, struct resp_slice member,
+                double step, double score) {
+    const struct increment increment = increment_real(step, score);
+    uint8_t bytes[SCORE_BYTES];
+    if (!how->increment) {
+        zset_put(op->elements, member, score);
+        return;
+    }
+    score_put(bytes, score + 0.0); /* makes 0 of -0 */
+    elements_increment(op->elements, member, elements_keep(op->elements, bytes, sizeof bytes), 0,
+                       &increment);
+}
+
 static enum added add(struct value_op *op, const struct addition *how, struct resp_slice member,
                       double *score) {
     const struct element *old = elements_find(op->elements, member);
+    double step = *score;
     if (old == NULL) {
         if (how->xx) {
             return PASSED_OVER;
         }
-        zset_put(op->elements, member, *score);
+        put(op, how, member, step, *score);
         return ADDED;
     }
     double before = zset_score(old);
@@ -175,7 +191,7 @@ static enum added add(struct value_op *op, const struct addition *how, struct re
     }
     bool moved = *score != before;
     *score = moved ? *score : before; /* -0 does not replace 0 */
-    zset_put(op->elements, member, *score);
+    put(op, how, member, step, *score);
     return moved ? MOVED : KEPT;
 }
 

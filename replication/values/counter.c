@@ -1,0 +1,319 @@
+/* Reading counters. See counter.h.
+ *
+ * The value of a part: what it shows; its id and `total`, 8 bytes big-endian each; its writes as a
+ * varint; its sum; and in one byte the length of all behind what it shows. */
+#include "replication/values/counter.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "replication/values/bundle.h"
+#include "replication/values/bytes.h"
+#include "replication/values/hlc.h"
+#include "replication/values/packed.h"
+#include "replication/values/varint.h"
+
+size_t part_write(const struct part *part, uint8_t *at) {
+    uint8_t *tail = at + part->shown.len;
+    size_t n = 16;
+    if (part->shown.len > 0)
+        memcpy(at, part->shown.data, part->shown.len);
+    bytes_put_u64(tail, part->id);
+    bytes_put_u64(tail + 8, part->total);
+    n += varint_write(tail + n, part->writes);
+    n += amount_write(&part->sum, tail + n);
+    tail[n] = (uint8_t)(n + 1);
+    return part->shown.len + n + 1;
+}
+
+bool part_read(struct resp_slice value, struct part *out) {
+    size_t len = value.len == 0 ? 0 : value.data[value.len - 1], at = 16;
+    if (len <= at || len > value.len)
+        return false;
+    const struct resp_slice tail = {value.data + value.len - len, len - 1};
+    out->shown = (struct resp_slice){value.data, value.len - len};
+    out->id = bytes_get_u64(tail.data);
+    out->total = bytes_get_u64(tail.data + 8);
+    return varint_get(tail.data, tail.len, &at, &out->writes) == RD_OK && out->writes > 0 &&
+           out->writes < VERSION_MAX_COUNTER && amount_read(tail, &at, &out->sum) == RD_OK &&
+           at == tail.len;
+}
+
+/* ---- siblings by name ------------------------------------------------------------------------ */
+
+bool term_at(const struct object *object, const struct lifetimes *lifetimes, uint32_t index,
+             uint64_t wall_ms, struct term *out) {
+    const struct bundle *bundle = object->bundle;
+    struct packed element;
+    if (bundle != NULL) {
+        struct bundle_element bundled;
+        if (index >= bundle->count)
+            return false;
+        bundle_at(bundle, index, &bundled);
+        out->sibling = bundle_sibling(bundle, &object->version, &bundled);
+        element = (struct packed){bundled.name, bundled.value};
+    } else {
+        out->sibling = object->siblings[index];
+        if (out->sibling.kind == KIND_TTL || out->sibling.value == NULL ||
+            packed_read_kind(out->sibling.kind, out->sibling.value, &element) != RD_OK)
+            return false;
+    }
+    out->name = element.name;
+    out->value = element.value;
+    out->alive = !expiry_passed(lifetime_ms(lifetimes, &out->sibling), wall_ms);
+    return true;
+}
+
+static int compare_names(const struct term *a, const struct term *b) {
+    return a->sibling.kind != b->sibling.kind ? a->sibling.kind - b->sibling.kind
+                                              : resp_slice_compare(a->name, b->name);
+}
+
+static int by_name(const void *left, const void *right) {
+    const struct term *a = left, *b = right;
+    int order = compare_names(a, b);
+    return order != 0 ? order : sibling_compare(&a->sibling, &b->sibling);
+}
+
+/* True if the newest string that is no part has expired: older ones do not take its place. */
+static bool string_is_over(const struct object *object, const struct lifetimes *lifetimes,
+                           uint64_t wall_ms) {
+    for (uint32_t i = 0; object->bundle == NULL && i < object->count; i++)
+        if (object->siblings[i].kind == KIND_STRING && !object->siblings[i].part)
+            return lifetime_is_over(lifetimes, &object->siblings[i], wall_ms);
+    return false;
+}
+
+enum rd_err terms_of(const struct object *object, uint64_t wall_ms, struct term **out,
+                     uint32_t *count) {
+    const struct lifetimes lifetimes = lifetimes_of(object);
+    struct term *terms = malloc(((size_t)object->count + 1) * sizeof *terms);
+    bool over = string_is_over(object, &lifetimes, wall_ms);
+    uint32_t n = 0;
+    if (terms == NULL)
+        return RD_ENOMEM;
+    for (uint32_t i = 0; i < object->count; i++) {
+        struct term *term = &terms[n];
+        if (!term_at(object, &lifetimes, i, wall_ms, term))
+            continue;
+        term->alive &= !over || term->sibling.kind != KIND_STRING || term->sibling.part;
+        n++;
+    }
+    if (object->bundle == NULL && n > 1)
+        qsort(terms, n, sizeof *terms, by_name);
+    *out = terms;
+    *count = n;
+    return RD_OK;
+}
+
+uint32_t terms_alike(const struct term *terms, uint32_t count) {
+    uint32_t alike = 1;
+    while (alike < count && compare_names(&terms[0], &terms[alike]) == 0)
+        alike++;
+    return alike;
+}
+
+/* ---- adding up ------------------------------------------------------------------------------- */
+
+static enum counter_role take_base(struct counter *counter, struct resp_slice value) {
+    if (counter->has_base || counter->overruled.data != NULL)
+        return COUNTER_BEATEN;
+    counter->has_base = true;
+    counter->based = value;
+    if (amount_parse(value, counter->score, &counter->base))
+        return COUNTER_BASE;
+    counter->hidden = counter->parts == 0;
+    return COUNTER_TEXT;
+}
+
+enum counter_role counter_take(struct counter *counter, struct resp_slice value, bool is_part) {
+    struct part part;
+    if (!is_part || !part_read(value, &part))
+        return take_base(counter, value);
+    const struct floor *floor = floors_find(counter->floors, part.id);
+    if (floor != NULL && floor->writes >= part.writes) {
+        if (counter->overruled.data == NULL)
+            counter->overruled = part.shown;
+        return COUNTER_OVERRULED;
+    }
+    if (floor != NULL)
+        amount_subtract(&part.sum, &floor->sum);
+    amount_add(&counter->added, &part.sum);
+    if (counter->parts++ == 0) {
+        counter->shown = part.shown;
+        counter->total = part.total;
+    }
+    return COUNTER_PART;
+}
+
+static struct amount total_of(const struct counter *counter) {
+    struct amount total = counter->base;
+    amount_add(&total, &counter->added);
+    return total;
+}
+
+uint64_t counter_total(const struct counter *counter) {
+    const struct amount total = total_of(counter);
+    return amount_hash(&total);
+}
+
+struct resp_slice counter_value(const struct counter *counter, uint8_t room[AMOUNT_TEXT_BYTES]) {
+    if (!counter_adds(counter))
+        return counter->has_base ? counter->based : counter->overruled;
+    const struct amount total = total_of(counter);
+    if (amount_hash(&total) == counter->total)
+        return counter->shown;
+    return (struct resp_slice){room, amount_print(&total, counter->score, room)};
+}
+
+/* ---- for readers ----------------------------------------------------------------------------- */
+
+/* The siblings that a reader is to see, while they are made. */
+struct fold {
+    struct object shown; /* without a vector; has room for all */
+    const struct object *object;
+    struct lifetimes lifetimes;
+    struct floors floors;
+    uint64_t wall_ms;
+    enum rd_err err;
+};
+
+/* Adds a sibling like that of `term`, with `value`. Returns it, or NULL after an error. */
+static struct sibling *show(struct fold *fold, const struct term *term, struct resp_slice value) {
+    struct sibling *sibling = &fold->shown.siblings[fold->shown.count];
+    if (fold->err != RD_OK)
+        return NULL;
+    *sibling = term->sibling;
+    sibling->part = false;
+    if (sibling->kind == KIND_STRING)
+        sibling->expires_ms = lifetime_ms(&fold->lifetimes, &term->sibling);
+    fold->err = packed_new_kind(sibling->kind, term->name, value, &sibling->value);
+    if (fold->err != RD_OK)
+        return NULL;
+    fold->shown.count++;
+    return sibling;
+}
+
+/* Adds the value of a counter as the newest of its name, with the dot of `term`. */
+static void show_value(struct fold *fold, const struct counter *counter, const struct term *term,
+                       const struct term *newest) {
+    uint8_t room[AMOUNT_TEXT_BYTES];
+    struct sibling *sibling = show(fold, term, counter_value(counter, room));
+    if (sibling == NULL)
+        return;
+    if (term != newest)
+        sibling->stamp = newest->sibling.stamp + (newest->sibling.stamp < HLC_MAX_STAMP);
+    sibling->summed = true;
+    if (sibling->kind == KIND_STRING && counter_adds(counter))
+        sibling->expires_ms = lifetime_of_key(fold->object, fold->wall_ms);
+}
+
+/* Adds what is seen of the siblings of one name: the value; bases that it does not include; and
+ * what the newest part showed that it does not include. */
+static void fold_name(struct fold *fold, const struct term *terms, uint32_t count) {
+    const struct counter none = {.floors = &fold->floors,
+                                 .score = terms[0].sibling.kind == KIND_ZSET};
+    struct counter all = none, again = none;
+    bool has_value = false, has_part = false;
+    for (uint32_t i = 0; i < count; i++)
+        if (terms[i].alive)
+            (void)counter_take(&all, terms[i].value, terms[i].sibling.part);
+    for (uint32_t i = 0; i < count; i++) {
+        const struct term *term = &terms[i];
+        struct part part;
+        if (!term->alive) {
+            if (!term->sibling.part && term->sibling.kind != KIND_STRING)
+                (void)show(fold, term, term->value);
+            continue;
+        }
+        enum counter_role role = counter_take(&again, term->value, term->sibling.part);
+        bool included = counter_adds(&all) ? role == COUNTER_BASE || role == COUNTER_PART
+                        : all.has_base     ? role == COUNTER_BASE || role == COUNTER_TEXT
+                                           : true;
+        if (included && !has_value)
+            show_value(fold, &all, term, &terms[0]);
+        has_value |= included;
+        if (included)
+            continue;
+        if (role == COUNTER_BEATEN && again.overruled.data != NULL)
+            continue; /* it is included in what the overruled part shows */
+        if (role == COUNTER_TEXT || role == COUNTER_BEATEN) {
+            (void)show(fold, term, term->value);
+        } else if (!has_part && part_read(term->value, &part)) {
+            (void)show(fold, term, part.shown);
+            has_part = true;
+        }
+    }
+}
+
+static int by_order(const void *a, const void *b) {
+    return sibling_compare(a, b);
+}
+
+/* Puts what is seen of the strings, or of the elements, in the place of all siblings. EXPIREs stay
+ * with elements. */
+static enum rd_err fold_all(struct object *object, uint64_t wall_ms, bool strings) {
+    struct fold fold = {.object = object, .lifetimes = lifetimes_of(object), .wall_ms = wall_ms};
+    struct object *shown = &fold.shown;
+    struct term *terms = NULL;
+    uint32_t count = 0;
+    shown->siblings = malloc(object->count * sizeof *shown->siblings);
+    if (shown->siblings == NULL)
+        return RD_ENOMEM;
+    shown->cap = object->count;
+    fold.err = floors_of(object, wall_ms, &fold.floors);
+    if (fold.err == RD_OK)
+        fold.err = terms_of(object, wall_ms, &terms, &count);
+    for (uint32_t i = 0, alike; i < count; i += alike) {
+        alike = terms_alike(terms + i, count - i);
+        if (!strings || terms[i].sibling.kind == KIND_STRING)
+            fold_name(&fold, terms + i, alike);
+    }
+    for (uint32_t i = 0; !strings && i < object->count; i++) {
+        const struct sibling *sibling = &object->siblings[i];
+        if (sibling->value == NULL || (sibling->kind == KIND_TTL && !sibling_is_floors(sibling))) {
+            shown->siblings[shown->count++] = *sibling;
+            blob_ref(sibling->value);
+        }
+    }
+    if (fold.err == RD_OK) {
+        const struct object old = {
+            .siblings = object->siblings, .count = object->count, .cap = object->cap};
+        qsort(shown->siblings, shown->count, sizeof *shown->siblings, by_order);
+        object->siblings = shown->siblings;
+        object->count = shown->count;
+        object->cap = shown->cap;
+        *shown = old;
+    }
+    free(terms);
+    floors_free(&fold.floors);
+    object_free(shown);
+    return fold.err;
+}
+
+bool counter_is_string(const struct object *object) {
+    bool strings = false, ttls = false;
+    for (uint32_t i = 0; object->bundle == NULL && i < object->count; i++) {
+        const struct sibling *sibling = &object->siblings[i];
+        if (sibling_is_floors(sibling) || (sibling->kind == KIND_STRING && sibling->part))
+            return true;
+        strings |= sibling->kind == KIND_STRING;
+        ttls |= sibling->kind == KIND_TTL;
+    }
+    return strings && ttls;
+}
+
+enum rd_err counter_fold_string(struct object *object, uint64_t wall_ms) {
+    if (!counter_is_string(object))
+        return RD_OK;
+    const struct sibling *winner = object_winner(object, wall_ms);
+    return winner != NULL && winner->kind != KIND_STRING ? RD_OK : fold_all(object, wall_ms, true);
+}
+
+enum rd_err counter_fold_elements(struct object *object, uint64_t wall_ms) {
+    enum rd_err err = object_spread(object);
+    for (uint32_t i = 0; err == RD_OK && i < object->count; i++)
+        if (object->siblings[i].part)
+            return fold_all(object, wall_ms, false);
+    return err;
+}

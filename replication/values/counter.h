@@ -1,0 +1,116 @@
+/* Counters: numbers whose concurrent increments add up (INCR, HINCRBY, ZINCRBY and their kin).
+ * How they are read; counting.h says how they are written.
+ *
+ * A counter is a string, a field or a score with several siblings:
+ * - the *base*: an ordinary value, as SET or HSET wrote it. Increments leave it where it is. Of
+ *   several the newest counts; without one it is 0;
+ * - a *part* for each actor that has incremented it (sibling->part): the sum of its increments. The
+ *   actor replaces its own part with each increment, and nobody else's.
+ *
+ *     value = base + for each part: its sum - its floor (floors.h)
+ *
+ * Merging takes no notice of that, so each increment counts once however often it travels.
+ *
+ * A part also has the value that its writer replied, and a hash of the total that stood for. While
+ * the total is still that one this value is shown, so that fractions are rounded as in Redis.
+ *
+ * A part whose floor is all of it is *overruled*: DYNSET has put a value beside it. It adds
+ * nothing, and is shown as a sibling, in the place of older bases. A base that is no number hides
+ * the parts if it is newer than they. */
+#ifndef RD_REPLICATION_VALUES_COUNTER_H
+#define RD_REPLICATION_VALUES_COUNTER_H
+
+#include "replication/values/floors.h"
+#include "replication/values/lifetime.h"
+
+/* What the value of a part says. */
+struct part {
+    struct resp_slice shown; /* the counter's value, as its writer saw it */
+    uint64_t total;          /* amount_hash of what that was the value of */
+    uint64_t id;             /* dot_name of its first dot */
+    uint64_t writes;         /* how often it has been written, from 1 */
+    struct amount sum;
+};
+
+/* So many bytes a part takes at most beside `shown`. */
+#define PART_MAX_BYTES (8 + 8 + 10 + AMOUNT_MAX_BYTES + 1)
+
+/* Encodes it at `at`, and returns how many bytes it took. */
+size_t part_write(const struct part *part, uint8_t *at);
+
+/* Decodes one; `out->shown` points into `value`. False: it is none, and counts as a base. */
+bool part_read(struct resp_slice value, struct part *out);
+
+/* ---- siblings by name ------------------------------------------------------------------------ */
+
+/* A sibling that holds something, whether or not it lies in a bundle. Borrowed from the object. */
+struct term {
+    struct sibling sibling;        /* its `value` is not to be used */
+    struct resp_slice name, value; /* a string has no name */
+    bool alive;
+};
+
+/* Reads sibling `index` < object->count. False: it is an EXPIRE, floors or a husk. */
+bool term_at(const struct object *object, const struct lifetimes *lifetimes, uint32_t index,
+             uint64_t wall_ms, struct term *out);
+
+/* Returns all terms in `*out` (free it): by kind and name, and of one name the newest first. A
+ * string that is no part is not alive if a newer one has expired. Error: RD_ENOMEM. */
+enum rd_err terms_of(const struct object *object, uint64_t wall_ms, struct term **out,
+                     uint32_t *count);
+
+/* How many of `count` > 0 such terms have the kind and the name of the first. */
+uint32_t terms_alike(const struct term *terms, uint32_t count);
+
+/* ---- adding up ------------------------------------------------------------------------------- */
+
+/* What a sibling is to its counter. */
+enum counter_role {
+    COUNTER_BASE,      /* the newest base, and a number */
+    COUNTER_TEXT,      /* the newest base, and no number */
+    COUNTER_BEATEN,    /* an older base */
+    COUNTER_PART,      /* a part that adds */
+    COUNTER_OVERRULED, /* one that does not */
+};
+
+/* Takes in the living siblings of one name, newest first. Begins zeroed but for the first two. */
+struct counter {
+    const struct floors *floors; /* borrowed */
+    bool score;                  /* values are scores (score.h), and no texts */
+    bool has_base, hidden;       /* `hidden`: the base is no number, and the newest */
+    uint32_t parts;              /* that add */
+    struct amount base, added;
+    uint64_t total;                            /* of the newest part that adds, */
+    struct resp_slice shown, based, overruled; /* what it shows; the base; the newest overruled */
+};
+
+/* Takes in the value of the next sibling, which it borrows. `is_part`: as the sibling says. */
+enum counter_role counter_take(struct counter *counter, struct resp_slice value, bool is_part);
+
+/* True if the value is a sum: else it is that of a single sibling. */
+static inline bool counter_adds(const struct counter *counter) {
+    return counter->parts > 0 && !counter->hidden;
+}
+
+/* The amount_hash of base and parts together. */
+uint64_t counter_total(const struct counter *counter);
+
+/* The value, after at least one sibling: borrowed from a sibling, or written into `room`. */
+struct resp_slice counter_value(const struct counter *counter, uint8_t room[AMOUNT_TEXT_BYTES]);
+
+/* ---- for readers ----------------------------------------------------------------------------- */
+
+/* True if a string is a part, or has an EXPIRE or floors beside it. */
+bool counter_is_string(const struct object *object);
+
+/* Makes of a reader's own copy of such an object one with ordinary strings: the counter's value
+ * first (`summed`), with the key's expiry. The vector stays, so a context of it covers all parts.
+ * It is never to be stored or sent. Any other object stays as it is, also one that shows a
+ * collection. Error: RD_ENOMEM, nothing changed. */
+enum rd_err counter_fold_string(struct object *object, uint64_t wall_ms);
+
+/* The same for the elements of a collection, which are spread afterwards: for those who show
+ * siblings. Errors: RD_ENOMEM, RD_ETOOBIG. */
+enum rd_err counter_fold_elements(struct object *object, uint64_t wall_ms);
+
+#endif

@@ -1,0 +1,142 @@
+/* Floors. See floors.h.
+ *
+ * Encoding of each: the part's id, 8 bytes big-endian; its actor and its writes, as a dot; the
+ * sum. */
+#include "replication/values/floors.h"
+
+#include <stdlib.h>
+
+#include "replication/values/bundle.h"
+#include "replication/values/bytes.h"
+#include "replication/values/varint.h"
+
+#define FLOOR_MAX_BYTES (8 + DOT_MAX_BYTES + AMOUNT_MAX_BYTES)
+
+void floors_free(struct floors *floors) {
+    free(floors->items);
+    *floors = (struct floors){0};
+}
+
+static int by_part(const void *left, const void *right) {
+    const struct floor *a = left, *b = right;
+    return (a->part > b->part) - (a->part < b->part);
+}
+
+struct floor *floors_find(const struct floors *floors, uint64_t part) {
+    const struct floor wanted = {.part = part};
+    if (floors->count == 0)
+        return NULL;
+    return bsearch(&wanted, floors->items, floors->count, sizeof wanted, by_part);
+}
+
+enum rd_err floors_add(struct floors *floors, const struct floor *floor) {
+    if (floors->count == floors->cap) {
+        uint32_t cap = floors->cap == 0 ? 4 : 2 * floors->cap;
+        struct floor *items = realloc(floors->items, cap * sizeof *items);
+        if (items == NULL)
+            return RD_ENOMEM;
+        floors->items = items;
+        floors->cap = cap;
+    }
+    floors->items[floors->count++] = *floor;
+    return RD_OK;
+}
+
+void floors_sort(struct floors *floors) {
+    uint32_t last = 0;
+    if (floors->count < 2)
+        return;
+    qsort(floors->items, floors->count, sizeof *floors->items, by_part);
+    for (uint32_t i = 1; i < floors->count; i++) {
+        const struct floor *floor = &floors->items[i];
+        if (floor->part != floors->items[last].part)
+            floors->items[++last] = *floor;
+        else if (floor->writes > floors->items[last].writes)
+            floors->items[last] = *floor;
+    }
+    floors->count = last + 1;
+}
+
+/* ---- bytes ----------------------------------------------------------------------------------- */
+
+enum rd_err floors_encode(const struct version *version, const struct floors *floors,
+                          struct blob **out) {
+    struct blob *blob;
+    enum rd_err err =
+        blob_alloc(version_write_max(version) + (size_t)floors->count * FLOOR_MAX_BYTES, &blob);
+    if (err != RD_OK)
+        return err;
+    size_t n = version_write(version, blob->bytes);
+    for (uint32_t i = 0; i < floors->count; i++) {
+        const struct floor *floor = &floors->items[i];
+        bytes_put_u64(blob->bytes + n, floor->part);
+        n += 8;
+        n += dot_write(&(struct dot){floor->actor, floor->writes}, blob->bytes + n);
+        n += amount_write(&floor->sum, blob->bytes + n);
+    }
+    blob_shorten(blob, n);
+    *out = blob;
+    return RD_OK;
+}
+
+/* Reads the floor at *at. Error: RD_EPROTO. */
+static enum rd_err read_floor(const struct blob *value, size_t *at, struct floor *out) {
+    struct dot dot;
+    if (value->len - *at < 8)
+        return RD_EPROTO;
+    *out = (struct floor){.part = bytes_get_u64(value->bytes + *at)};
+    *at += 8;
+    if (dot_read(value->bytes, value->len, at, &dot) != RD_OK)
+        return RD_EPROTO;
+    out->actor = dot.actor;
+    out->writes = dot.counter;
+    return amount_read((struct resp_slice){value->bytes, value->len}, at, &out->sum);
+}
+
+enum rd_err floors_check(const struct blob *value) {
+    struct version version;
+    struct floor floor;
+    size_t at = 0;
+    enum rd_err err = version_decode(value->bytes, value->len, &version, &at);
+    if (err == RD_OK)
+        version_free(&version);
+    while (err == RD_OK && at < value->len)
+        err = read_floor(value, &at, &floor);
+    return err;
+}
+
+/* Appends the floors in the value of a sibling, as far as they are sound. Error: RD_ENOMEM. */
+static enum rd_err add_all(const struct blob *value, struct floors *floors) {
+    struct floor floor;
+    struct dot entry;
+    uint64_t entries = 0;
+    size_t at = 0;
+    enum rd_err err = varint_get(value->bytes, value->len, &at, &entries);
+    for (uint64_t i = 0; err == RD_OK && i < entries; i++)
+        err = dot_read(value->bytes, value->len, &at, &entry);
+    while (err == RD_OK && read_floor(value, &at, &floor) == RD_OK)
+        err = floors_add(floors, &floor);
+    return err == RD_ENOMEM ? err : RD_OK;
+}
+
+enum rd_err floors_of(const struct object *object, uint64_t wall_ms, struct floors *out) {
+    const struct bundle *bundle = object->bundle;
+    const struct sibling *siblings = bundle != NULL ? bundle->ttls : object->siblings;
+    uint32_t count = bundle != NULL ? bundle->ttl_count : object->count;
+    bool met_expire = false;
+    enum rd_err err = RD_OK;
+    *out = (struct floors){0};
+    for (uint32_t i = 0; i < count && err == RD_OK; i++) {
+        const struct sibling *sibling = &siblings[i];
+        if (sibling->kind != KIND_TTL)
+            continue;
+        if (sibling_is_floors(sibling) ||
+            (!met_expire && expiry_passed(sibling->key_expires_ms, wall_ms)))
+            err = add_all(sibling->value, out);
+        met_expire |= !sibling_is_floors(sibling);
+    }
+    if (err != RD_OK)
+        floors_free(out);
+    floors_sort(out);
+    return err;
+}

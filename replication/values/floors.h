@@ -1,0 +1,65 @@
+/* Floors: how much of a counter's part (counter.h) has been removed.
+ *
+ * SET, DEL and HDEL drop the parts that they see. The actor of such a part may not know that yet,
+ * and go on with it: then a later sibling of the part turns up, whose sum includes what was
+ * removed. So whoever drops a part of another actor notes what its sum was, and readers take that
+ * away. Of two floors of one part the later one counts.
+ *
+ * Floors stand behind the vector of a KIND_TTL sibling (lifetime.h):
+ * - those of removals in one that is about no dot, and has expired from the start (FLOORS_MS), so
+ *   that nobody takes it for a value or an expiry;
+ * - those of an EXPIRE in its own sibling. They count once its time has come, unless there is a
+ *   newer EXPIRE. */
+#ifndef RD_REPLICATION_VALUES_FLOORS_H
+#define RD_REPLICATION_VALUES_FLOORS_H
+
+#include "replication/values/amount.h"
+#include "replication/values/object.h"
+
+/* `key_expires_ms` of a sibling that has nothing but floors. */
+#define FLOORS_MS 1
+
+struct floor {
+    uint64_t part;      /* its id */
+    uint64_t writes;    /* how often it had been written, */
+    struct amount sum;  /* and its sum then */
+    struct actor actor; /* who writes it */
+    bool needed;        /* not stored: for writers, who sort out the others */
+};
+
+/* Zeroed: none. */
+struct floors {
+    struct floor *items; /* owned; after floors_sort by part, each once */
+    uint32_t count, cap;
+};
+
+/* True of a sibling that has nothing but floors. */
+static inline bool sibling_is_floors(const struct sibling *sibling) {
+    return sibling->kind == KIND_TTL && sibling->key_expires_ms == FLOORS_MS;
+}
+
+/* Makes `*out` (overwritten) the floors that count at `wall_ms`, sorted. Error: RD_ENOMEM, nothing
+ * is owned. */
+enum rd_err floors_of(const struct object *object, uint64_t wall_ms, struct floors *out);
+
+/* Frees all; there are none again. */
+void floors_free(struct floors *floors);
+
+/* The floor of that part among sorted ones, borrowed until the next change; or NULL. */
+struct floor *floors_find(const struct floors *floors, uint64_t part);
+
+/* Appends a copy of `floor`. Error: RD_ENOMEM, nothing changed. */
+enum rd_err floors_add(struct floors *floors, const struct floor *floor);
+
+/* Sorts them, and keeps the latest of each part. */
+void floors_sort(struct floors *floors);
+
+/* Makes the value of a KIND_TTL sibling: `version`, and behind it `floors`. Errors: RD_ENOMEM,
+ * RD_ETOOBIG. */
+enum rd_err floors_encode(const struct version *version, const struct floors *floors,
+                          struct blob **out);
+
+/* Looks at such a value that comes from outside. Errors: RD_EPROTO, RD_ETOOBIG, RD_ENOMEM. */
+enum rd_err floors_check(const struct blob *value);
+
+#endif

@@ -1,0 +1,25 @@
+/* What stories of collections and counters share. They are told on five nodes, about a key whose
+ * homes are n1, n2 and n3. */
+#ifndef RD_SIM_SCENARIO_SHOWN_H
+#define RD_SIM_SCENARIO_SHOWN_H
+
+#include "sim/cluster.h"
+
+/* Founds the cluster, and finds such a key. */
+void shown_begin(struct cluster *c, char key[32]);
+
+/* What the wall clock of n1 shows. */
+uint64_t shown_wall_ms(struct cluster *c);
+
+/* Puts n1 and n4 on one side, the others on the other. Each has a fallback for the homes that it
+ * has lost. */
+void shown_part(struct cluster *c);
+
+/* A read of `r` homes through `node` shows `text`, as bags_text writes it. */
+void shown_expect_by(struct cluster *c, unsigned node, const char *key, uint32_t r,
+                     const char *text);
+
+/* All is well again: the replicas agree, and show this. */
+void shown_expect_in_the_end(struct cluster *c, const char *key, const char *text);
+
+#endif
