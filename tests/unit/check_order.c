@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "server/clock.h"
+#include "server/commands/script_copies.h"
 #include "tests/lib/run.h"
 #include "tests/unit/server_fake.h"
 
@@ -20,13 +21,15 @@ static void send_script(int fd, const char *script, const char *key) {
     buf_free(&command);
 }
 
-/* The node knows the script, and so do others: nothing is stored. */
+/* The node knows the script, and so do others: nothing is stored, and no SCRIPT FLUSH is
+ * looked for. */
 static void make_known(struct fake *fake, const char *script) {
     char name[SCRIPT_SHA_HEX + 1];
     const struct resp_slice body = {(const uint8_t *)script, strlen(script)};
     script_name(body, name);
     ck_assert_int_eq(shelf_put(&fake->server.shelf, name, body), RD_OK);
     shelf_note_stored(&fake->server.shelf, name, clock_now().wall_us / 1000);
+    fake->server.script_copies->flush_mark.renew_us = UINT64_MAX;
 }
 
 /* Sends the script of each connection while the node answers nothing, then lets it answer. Returns
