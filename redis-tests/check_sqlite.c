@@ -184,7 +184,7 @@ START_TEST(what_has_expired_is_not_shown) {
 }
 END_TEST
 
-/* Two nodes write one field, each without knowing of the other. */
+/* Two nodes write one field and increment two counters, each without knowing of the other. */
 START_TEST(both_sides_of_a_partition_are_shown) {
     cluster =
         cluster_start(2, ENGINE "read-quorum 1\nwrite-quorum 1\nanti-entropy-interval 1000\n");
@@ -198,11 +198,18 @@ START_TEST(both_sides_of_a_partition_are_shown) {
         }
         client_open(&client, cluster->nodes[side].port);
         WAIT_FOR(ask(&client, "HSET h same 0 field side%d", side)[0] == ':');
+        expect(&client, ":*", "INCRBY n %d", 10 + side);
+        expect(&client, ":*", "HINCRBY h count %d", 20 + side);
     }
     node_start(&cluster->nodes[0]);
     WAIT_FOR(strcmp(shell("", "SELECT key, element, value, sibling FROM conflicts"),
                     "h|field|side1|side0\n") == 0);
-    expect_rows("SELECT siblings FROM keys WHERE key = 'h'", "1\n");
+    WAIT_FOR(strcmp(shell("", "SELECT key, value, siblings FROM keys ORDER BY key"),
+                    "h||1\nn|21|0\n") == 0);
+    expect_rows("SELECT value FROM elements WHERE element = 'count'", "41\n");
+    expect(&client, ":1", "EXPIREAT n 4102444800");
+    WAIT_FOR(strcmp(shell("", "SELECT value, expires FROM keys WHERE key = 'n'"),
+                    "21|2100-01-01 00:00:00.000\n") == 0);
     finish();
 }
 END_TEST

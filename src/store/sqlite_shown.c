@@ -5,6 +5,7 @@
 #include "base/show.h"
 #include "replication/values/bundle.h"
 #include "replication/values/collection.h"
+#include "replication/values/counter.h"
 #include "replication/values/database.h"
 #include "replication/values/hlc.h"
 #include "replication/values/lifetime.h"
@@ -54,6 +55,15 @@ static bool has_lost(const struct shown *shown, const struct lifetimes *lifetime
            resp_slice_compare(seen->value, out->value) != 0;
 }
 
+/* Decodes the object as readers get it: the parts of each counter are added up to one sibling. In a
+ * bundle that has each name once there is no conflict to look for. */
+static enum rd_err decode(struct blob *row, uint64_t wall_ms, struct object *out) {
+    enum rd_err err = object_decode_blob(row, false, out);
+    err = err == RD_OK ? counter_fold_string(out, wall_ms) : err;
+    bool is_simple = out->bundle != NULL && out->bundle->names == out->bundle->count;
+    return err != RD_OK || is_simple ? err : counter_fold_elements(out, wall_ms);
+}
+
 enum rd_err shown_read(struct blob *row, uint64_t wall_ms, struct shown *out) {
     static const struct sibling lone_string = {.kind = KIND_STRING};
     struct object *object = &out->object;
@@ -65,10 +75,7 @@ enum rd_err shown_read(struct blob *row, uint64_t wall_ms, struct shown *out) {
         out->value = glance.value;
         return RD_OK;
     }
-    enum rd_err err = object_decode_blob(row, false, object);
-    if (err == RD_OK && object->bundle != NULL && object->bundle->names < object->bundle->count) {
-        err = object_spread(object);
-    }
+    enum rd_err err = decode(row, wall_ms, object);
     if (err != RD_OK || (out->winner = object_winner(object, wall_ms)) == NULL) {
         return err == RD_ENOMEM ? err : RD_OK;
     }
