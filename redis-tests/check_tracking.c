@@ -385,6 +385,36 @@ START_TEST(a_lost_link_empties_the_cache) {
 }
 END_TEST
 
+/* The client's node has missed a write, and is the only replica that the client reads. */
+START_TEST(what_repair_brings_is_invalidated) {
+    /* An exchange waits for writes under way, for a multiple of request-timeout. */
+    cluster = cluster_start(
+        3, "hinted-handoff no\nanti-entropy no\nread-repair no\nrequest-timeout 1000\n");
+    client_open(&writer, cluster->nodes[1].port);
+    expect(&writer, "[\"n\", *", "DYNQUORUM W 3");
+    expect(&writer, "+OK", "SET a old");
+    node_stop(&cluster->nodes[0]);
+    expect(&writer, "[\"n\", *", "DYNQUORUM W 2");
+    expect(&writer, "+OK", "SET a new");
+    node_start(&cluster->nodes[0]);
+    cluster_wait(cluster);
+    raw_open(&cache, cluster->nodes[0].port);
+    say(&cache, "HELLO 3", "*");
+    say(&cache, "DYNQUORUM R 1", "{\"n\": *");
+    say(&cache, "CLIENT TRACKING on", "+OK");
+    WAIT_FOR(strcmp(ask_cache("GET a"), "\"old\"") == 0);
+    for (size_t i = 3; i-- > 0;) {
+        client_close(&writer);
+        client_open(&writer, cluster->nodes[i].port);
+        expect(&writer, "+OK", "CONFIG SET anti-entropy-interval 100 anti-entropy yes");
+    }
+    expect(&writer, "[\"n\", *", "DYNQUORUM R 1");
+    WAIT_FOR(strcmp(ask(&writer, "GET a"), "\"new\"") == 0);
+    await_invalidation("a");
+    teardown();
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("tracking");
     TCase *one = tcase_create("one node"), *four = tcase_create("four nodes");
@@ -406,5 +436,9 @@ int main(void) {
     tcase_add_test(four, what_expires_is_invalidated);
     tcase_add_test(four, a_lost_link_empties_the_cache);
     suite_add_tcase(suite, four);
+    TCase *own = tcase_create("repair");
+    tcase_set_timeout(own, 120);
+    tcase_add_test(own, what_repair_brings_is_invalidated);
+    suite_add_tcase(suite, own);
     return run_tests(suite);
 }
