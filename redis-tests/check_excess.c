@@ -48,6 +48,8 @@ static void send_many(struct raw *raw, const char *command, int count, const cha
 
 #define WRITES "redis.call('set', KEYS[1], 'changed') "
 
+#define COUNTS_UP "for i = 1, ARGV[1] do redis.call('incr', KEYS[1] .. i) end return 0 + ARGV[1]"
+
 START_TEST(scripts_without_measure) {
     static const struct exchange endless[] = {
         {"SET k before", "+OK"},
@@ -79,6 +81,11 @@ START_TEST(scripts_without_measure) {
         expect(&c[i], "+OK", "CONFIG SET script-time-limit 5000");
     }
     PLAY(&c[0], large);
+    for (size_t i = 0; i < 2; i++) { /* at most one of these nodes computes it itself */
+        expect(&c[i], ":8191", "EVAL \"" COUNTS_UP "\" 1 {m} 8191");
+    }
+    expect(&c[2], "-ERR *more than 8192 keys*", "EVAL \"" COUNTS_UP "\" 1 {m} 8192");
+    expect(&c[2], "[\"2\", \"2\", nil]", "MGET {m}1 {m}8191 {m}8192");
     expect_service();
     for (size_t i = 0; i < 3; i++) {
         ck_assert_int_lt(client_info(&c[i], "used_memory_lua"), 16 * MB);
@@ -98,13 +105,13 @@ START_TEST(sorts_without_measure) {
     raw_open(&raw, cluster->nodes[0].port);
     raw_command(&raw, "SELECT 2");
     raw_expect(&raw, "+OK");
-    send_many(&raw, "SADD", 301, NULL);
-    raw_expect(&raw, ":300");
+    send_many(&raw, "SADD", 9001, NULL);
+    raw_expect(&raw, ":9000");
     raw_close(&raw);
     expect(&c, "+OK", "SELECT 2");
     expect(&c, "+OK", "MULTI");
     expect(&c, "+QUEUED", "SORT name0 BY w* STORE sorted");
-    expect(&c, "-ERR *more than 256 keys*", "EXEC");
+    expect(&c, "-ERR *more than 8192 keys*", "EXEC");
     expect(&c, ":0", "EXISTS sorted");
     expect(&c, ":1",
            "EVAL \"for i = 1, 200 do redis.call('rpush', KEYS[1], 'large') end "

@@ -23,8 +23,8 @@
 
 struct elements;
 
-/* So many keys a transaction has at most. */
-#define RMW_MOST_KEYS 256
+/* So many keys a transaction has at most. Release 0.1.0 takes 256 (table/transaction.h). */
+#define RMW_MOST_KEYS 8192
 
 /* A key while something is computed on it. */
 struct rmw_place {

@@ -6,10 +6,11 @@
 #define RD_REPLICATION_REQUESTS_TOGETHER_H
 
 #include "replication/core/effects.h"
+#include "replication/core/rmw_port.h"
 #include "replication/core/wire.h"
 
 /* So many writes are in one frame at most. */
-#define TOGETHER_MOST 1024
+#define TOGETHER_MOST RMW_MOST_KEYS
 
 /* The frame that was sent last is one of `name` (never 0). */
 void together_mark(struct effects *effects, uint64_t name);

@@ -397,8 +397,8 @@ static enum call_progress submit(struct call *call, const struct transaction *tr
 }
 
 #define TOO_MANY_KEYS                                                                              \
-    "-ERR the script was stopped: it is about more than 256 keys. Nothing was written\r\n"
-static_assert(TRANSACTION_MOST_KEYS == 256, "the text says so");
+    "-ERR the script was stopped: it is about more than 8192 keys. Nothing was written\r\n"
+static_assert(TRANSACTION_MOST_SCRIPT_KEYS == 8192, "the text says so");
 
 static enum call_progress send_keys(struct call *call, const struct transaction *transaction,
                                     const struct transaction_keys *keys) {
@@ -409,7 +409,7 @@ static enum call_progress send_keys(struct call *call, const struct transaction 
                                         strlen("-" EXEC_ONE_SLOT "\r\n")};
         return conclude(call, &(struct outcome){.reply = text, .stopped = true});
     }
-    if (keys->count > TRANSACTION_MOST_KEYS) {
+    if (keys->count > TRANSACTION_MOST_SCRIPT_KEYS) {
         return order->crew != NULL
                    ? part(call)
                    : conclude(call, &(struct outcome){.reply = crowded, .stopped = true});

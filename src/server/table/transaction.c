@@ -260,6 +260,9 @@ enum rd_err transaction_keys(const struct transaction *transaction,
             memcpy(keys.items, buf_data(&items), buf_len(&items));
         }
         make_unique(&keys, partitioner);
+        if (keys.count > TRANSACTION_MOST_KEYS) {
+            keys.level = LEVEL_ELEMENTS; /* older nodes take no frame of so many writes */
+        }
         if (keys.last_written.data == NULL && keys.count > 0) {
             keys.last_written = keys.items[0]; /* a script may have written any */
         }

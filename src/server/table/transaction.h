@@ -31,7 +31,11 @@ struct value_op;
 #define TRANSACTION_MOST_COMMANDS 65536
 
 /* So many keys at most, watched ones included: each takes a request's place at the node that computes it. */
-#define TRANSACTION_MOST_KEYS RMW_MOST_KEYS
+#define TRANSACTION_MOST_KEYS 256
+
+/* With scripts, which no node of release 0.1.0 gets: those of job queues move or delete a thousand
+ * jobs at once, each with several keys. */
+#define TRANSACTION_MOST_SCRIPT_KEYS RMW_MOST_KEYS
 
 /* So often may its commands name keys, the same ones again and again: each takes its time, and a node does nothing else meanwhile. */
 #define TRANSACTION_MOST_NAMES (1u << 18)

@@ -20,6 +20,8 @@
 #include "server/table/value_compute.h"
 #include "server/values/sort.h"
 
+#define GUESSES_AT_ONCE 64
+
 /* A key that the order does not name, as if it were absent. */
 struct guess {
     struct rmw_place place;
@@ -29,23 +31,37 @@ struct guess {
 
 /* ---- places ---------------------------------------------------------------------------------- */
 
-struct rmw_place *scripted_place(const struct scripted *scripted, struct resp_slice key) {
-    for (size_t i = 0; i < scripted->guess_count; i++) {
-        if (resp_slice_compare(scripted->guesses[i]->place.key, key) == 0) {
-            return &scripted->guesses[i]->place;
+/* Where a key is among the guesses, which are sorted, or where it belongs. */
+static size_t guess_index(const struct scripted *scripted, struct resp_slice key) {
+    size_t low = 0, high = scripted->guess_count;
+    while (low < high) {
+        size_t middle = (low + high) / 2;
+        if (resp_slice_compare(scripted->guesses[middle]->place.key, key) < 0) {
+            low = middle + 1;
+        } else {
+            high = middle;
         }
     }
-    return NULL;
+    return low;
+}
+
+struct rmw_place *scripted_place(const struct scripted *scripted, struct resp_slice key) {
+    size_t at = guess_index(scripted, key);
+    bool found = at < scripted->guess_count &&
+                 resp_slice_compare(scripted->guesses[at]->place.key, key) == 0;
+    return found ? &scripted->guesses[at]->place : NULL;
+}
+
+static int compare_with_place(const void *key, const void *place) {
+    return resp_slice_compare(*(const struct resp_slice *)key,
+                              ((const struct rmw_place *)place)->key);
 }
 
 /* The place of a key that the order names, or NULL. */
 static const struct rmw_place *named_place(const struct run *run, struct resp_slice key) {
-    for (size_t i = 0; i < run->count; i++) {
-        if (resp_slice_compare(run->places[i].key, key) == 0) {
-            return &run->places[i];
-        }
-    }
-    return NULL;
+    return run->count == 0
+               ? NULL
+               : bsearch(&key, run->places, run->count, sizeof *run->places, compare_with_place);
 }
 
 static bool has_place(const struct run *run, struct resp_slice key) {
@@ -61,16 +77,20 @@ static struct rmw_place *first_place(const struct run *run) {
 
 static enum rd_err add_guess(struct run *run, struct resp_slice key) {
     struct scripted *scripted = run->scripted;
-    if (run->count + scripted->guess_count == TRANSACTION_MOST_KEYS) {
+    if (run->count + scripted->guess_count == TRANSACTION_MOST_SCRIPT_KEYS) {
         scripted->stop = SCRIPTED_CROWDED;
         return RD_EFULL;
     }
-    if (scripted->guesses == NULL) {
-        scripted->guesses = calloc(TRANSACTION_MOST_KEYS, sizeof *scripted->guesses);
+    if (scripted->guess_count % GUESSES_AT_ONCE == 0) {
+        struct guess **grown =
+            realloc(scripted->guesses, (scripted->guess_count + GUESSES_AT_ONCE) * sizeof *grown);
+        if (grown == NULL) {
+            return RD_ENOMEM;
+        }
+        scripted->guesses = grown;
     }
     struct guess *guess = malloc(sizeof *guess + key.len);
-    if (scripted->guesses == NULL || guess == NULL) {
-        free(guess);
+    if (guess == NULL) {
         return RD_ENOMEM;
     }
     if (key.len > 0) {
@@ -78,7 +98,10 @@ static enum rd_err add_guess(struct run *run, struct resp_slice key) {
     }
     guess->place = (struct rmw_place){.key = {guess->key, key.len}, .elements = &guess->elements};
     elements_init(&guess->elements, KIND_STRING, scripted->seed + scripted->guess_count);
-    scripted->guesses[scripted->guess_count++] = guess;
+    struct guess **at = &scripted->guesses[guess_index(scripted, key)];
+    memmove(at + 1, at, (size_t)(scripted->guesses + scripted->guess_count - at) * sizeof *at);
+    *at = guess;
+    scripted->guess_count++;
     return RD_OK;
 }
 
@@ -112,7 +135,7 @@ static enum rd_err need_places(struct run *run, const struct command_keys *keys,
 
 /* ---- SORT ------------------------------------------------------------------------------------ */
 
-#define MOST_LOOKUPS 65536 /* each looks through all places */
+#define MOST_LOOKUPS 65536 /* of one SORT; four such are all the work of a transaction */
 
 static enum rd_err find_for_sort(struct sort_op *sort, const struct sort_lookup *lookup,
                                  struct resp_slice *value) {
@@ -453,7 +476,7 @@ enum rd_err scripted_answer(struct run *run, struct buf *reply) {
         enum rd_err err = buf_printf(reply,
                                      "-ERR the script was stopped: it is about more than %d keys. "
                                      "Nothing was written\r\n",
-                                     TRANSACTION_MOST_KEYS);
+                                     TRANSACTION_MOST_SCRIPT_KEYS);
         return err != RD_OK ? err : put_end(reply, 0, TRANSACTION_STOPPED);
     }
     if (scripted->guess_count > 0) {
