@@ -65,21 +65,12 @@ static enum rd_err grow(struct buf *buf, size_t more) {
     return RD_OK;
 }
 
-enum rd_err buf_reserve(struct buf *buf, size_t more, uint8_t **out) {
+enum rd_err buf_make_room(struct buf *buf, size_t more) {
     check(buf);
     if (buf->base == NULL || (more > buf->cap - buf->tail && !compact(buf, more))) {
-        enum rd_err err = grow(buf, more);
-        if (err != RD_OK) {
-            return err;
-        }
+        return grow(buf, more);
     }
-    *out = buf->base + buf->tail;
     return RD_OK;
-}
-
-void buf_commit(struct buf *buf, size_t len) {
-    assert(len <= buf->cap - buf->tail);
-    buf->tail += len;
 }
 
 enum rd_err buf_append(struct buf *buf, const void *bytes, size_t len) {

@@ -6,6 +6,7 @@
 #ifndef RD_BASE_BUF_H
 #define RD_BASE_BUF_H
 
+#include <assert.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -29,12 +30,27 @@ static inline size_t buf_len(const struct buf *buf) {
     return buf->tail - buf->head;
 }
 
-/* Makes room for `more` bytes at the tail and returns where they go; buf_commit then counts how many
- * were written. Errors: RD_ENOMEM, RD_ETOOBIG (more than half the address space). */
-enum rd_err buf_reserve(struct buf *buf, size_t more, uint8_t **out);
+/* buf_reserve for a buffer that may have to move its content, or to grow. */
+enum rd_err buf_make_room(struct buf *buf, size_t more);
+
+/* Makes room for `more` bytes at the tail and returns where they go; buf_commit then counts how
+ * many were written. Errors: RD_ENOMEM, RD_ETOOBIG (more than half the address space). */
+static inline enum rd_err buf_reserve(struct buf *buf, size_t more, uint8_t **out) {
+    if (more >= buf->cap - buf->tail) { /* true without memory, too, where `more` is 0 */
+        enum rd_err err = buf_make_room(buf, more);
+        if (err != RD_OK) {
+            return err;
+        }
+    }
+    *out = buf->base + buf->tail;
+    return RD_OK;
+}
 
 /* Counts `len` bytes, written behind the tail after buf_reserve, as content. */
-void buf_commit(struct buf *buf, size_t len);
+static inline void buf_commit(struct buf *buf, size_t len) {
+    assert(len <= buf->cap - buf->tail);
+    buf->tail += len;
+}
 
 /* Copies `len` bytes to the tail. Errors as buf_reserve. */
 enum rd_err buf_append(struct buf *buf, const void *bytes, size_t len);

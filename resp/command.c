@@ -126,19 +126,20 @@ static enum rd_err fail_marker(struct resp_command_reader *r, char expected, uin
 
 /* The number in the line at pos, behind its marker, when the line is short, whole and plain, as
  * nearly all are: returns the length of the whole line with CR LF. Else returns 0. */
-static size_t read_short_number(const uint8_t *line, size_t len, int64_t *out) {
-    size_t i = 1;
-    uint32_t value = 0;
-    if (len >= 5 && line[2] == '\r' && line[3] == '\n' && (uint8_t)(line[1] - '0') < 10) {
-        *out = line[1] - '0';
-        return 4;
+static inline size_t read_short_number(const uint8_t *line, size_t len, int64_t *out) {
+    if (len < 4 || (uint8_t)(line[1] - '0') >= 10) {
+        return 0;
     }
-    while (i < len && i < 10 && (uint8_t)(line[i] - '0') < 10) {
+    size_t last = len - 2 < 10 ? len - 2 : 10; /* where the CR may stand at the latest */
+    uint32_t value = (uint32_t)(line[1] - '0');
+    size_t i = 2;
+    for (; (uint8_t)(line[i] - '0') < 10; i++) {
+        if (i == last || value == 0) { /* too long, or a zero in front */
+            return 0;
+        }
         value = value * 10 + (uint32_t)(line[i] - '0');
-        i++;
     }
-    if (i == 1 || i + 1 >= len || line[i] != '\r' || line[i + 1] != '\n' ||
-        (line[1] == '0' && i > 2)) {
+    if (memcmp(line + i, "\r\n", 2) != 0) {
         return 0;
     }
     *out = value;

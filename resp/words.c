@@ -38,18 +38,15 @@ static int hex_value(uint8_t c) {
     return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
 }
 
-enum rd_err resp_words_push(struct resp_words *words, struct resp_slice word) {
-    if (words->count == words->cap) {
-        /* Cannot wrap: the items that are there take half as much memory already. */
-        size_t cap = words->cap == 0 ? FIRST_ITEMS : words->cap * 2;
-        struct resp_slice *items = realloc(words->items, cap * sizeof(*items));
-        if (items == NULL) {
-            return RD_ENOMEM;
-        }
-        words->items = items;
-        words->cap = cap;
+enum rd_err resp_words_grow(struct resp_words *words) {
+    /* Cannot wrap: the items that are there take half as much memory already. */
+    size_t cap = words->cap == 0 ? FIRST_ITEMS : words->cap * 2;
+    struct resp_slice *items = realloc(words->items, cap * sizeof(*items));
+    if (items == NULL) {
+        return RD_ENOMEM;
     }
-    words->items[words->count++] = word;
+    words->items = items;
+    words->cap = cap;
     return RD_OK;
 }
 

@@ -28,8 +28,17 @@ struct resp_words {
 enum rd_err resp_words_split(struct resp_words *words, const uint8_t *line, size_t len,
                              size_t max_words);
 
+/* Makes room for more words. Error: RD_ENOMEM, nothing changed. */
+enum rd_err resp_words_grow(struct resp_words *words);
+
 /* Appends one word that lies elsewhere. Error: RD_ENOMEM, nothing changed. */
-enum rd_err resp_words_push(struct resp_words *words, struct resp_slice word);
+static inline enum rd_err resp_words_push(struct resp_words *words, struct resp_slice word) {
+    if (words->count == words->cap && resp_words_grow(words) != RD_OK) {
+        return RD_ENOMEM;
+    }
+    words->items[words->count++] = word;
+    return RD_OK;
+}
 
 /* Frees the memory; the list is empty and usable again. */
 void resp_words_free(struct resp_words *words);

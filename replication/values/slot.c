@@ -56,7 +56,7 @@ static void check_partitions(uint32_t partitions) {
 uint16_t slot_partition(uint16_t slot, uint32_t partitions) {
     check_partitions(partitions);
     assert(slot < SLOT_COUNT);
-    return (uint16_t)(slot / (SLOT_COUNT / partitions));
+    return (uint16_t)(slot * partitions >> SLOT_BITS);
 }
 
 uint16_t slot_first(uint16_t partition, uint32_t partitions) {
