@@ -7,6 +7,8 @@
  * node with no TTLs writes nothing. */
 #include "replication/node_clock.h"
 
+#include <assert.h>
+
 #include "base/text.h"
 #include "replication/node_private.h"
 #include "replication/values/bytes.h"
@@ -146,6 +148,7 @@ static void say_pace(struct node *node, enum time_pace before) {
 static void say_wrong(struct node *node, uint16_t member, int64_t ahead_ms) {
     const struct member *who = &node->members.items[member];
     char text[32], hex[NODE_ID_HEX + 1];
+    assert(member < node->members.count && ahead_ms != 0);
     const char *way = ahead_ms > 0 ? "ahead of" : "behind";
     clock_watch_text(ahead_ms, text);
     text_hex(who->id.bytes, NODE_ID_BYTES, hex);

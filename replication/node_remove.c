@@ -19,6 +19,7 @@ static void let_wait(struct node *node, const struct client_request *client, uin
     const struct node_conf *conf = &node->core.conf;
     uint32_t timeout_ms =
         client->op == CLIENT_JOIN ? conf->failure_timeout_ms : conf->request_timeout_ms;
+    assert(node->removals.count < REMOVALS_MAX);
     node->removals.items[node->removals.count++] =
         (struct removal){.tag = client->tag,
                          .row = row,
@@ -32,6 +33,7 @@ static void let_wait(struct node *node, const struct client_request *client, uin
 static void name_partitions(const struct replace_loss *loss, char out[LOSS_BYTES]) {
     uint32_t named = loss->partitions < REPLACE_LOSS_NAMED ? loss->partitions : REPLACE_LOSS_NAMED;
     int len = snprintf(out, LOSS_BYTES, "partition%s", loss->partitions > 1 ? "s" : "");
+    assert(named > 0);
     for (uint32_t i = 0; i < named; i++)
         len += snprintf(out + len, LOSS_BYTES - (size_t)len, "%s %u", i > 0 ? "," : "",
                         loss->named[i]);
@@ -116,6 +118,7 @@ void node_remove(struct node *node, const struct client_request *client) {
         return;
     }
     struct node_id gone = node->members.items[member].id, estate = estate_of(&gone);
+    assert(done || member != MEMBER_SELF);
     enum rd_err err = done ? RD_OK : birth_replace(&node->birth, &gone, &estate);
     if (err == RD_OK && !done && client->losing > 0)
         err = await_disk(node, &gone, &estate);
@@ -153,6 +156,7 @@ void node_on_adopted(struct node *node, const struct client_request *client) {
         answer(node, client->tag, RD_EREFUSED, obstacle);
         return;
     }
+    assert(member != MEMBER_NONE);
     struct node_id estate = estate_of(&node->members.items[member].id);
     enum rd_err err = birth_raise(&node->birth, &estate, LAYOUT_LEFT);
     if (err == RD_OK)

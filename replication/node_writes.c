@@ -110,6 +110,7 @@ static enum rd_err read_write(struct node *node, uint16_t member, const struct w
                             .repair = question_origin(msg->write.id) == QUESTION_EXCHANGE,
                             .epoch = node->birth.epoch};
     *owed = (struct hint_owed){.must = msg->write.must == 1};
+    assert(msg->kind == WIRE_WRITE);
     if (hint_unpack(msg->write.targets.data, msg->write.targets.len, owed) != RD_OK)
         return RD_EPROTO;
     if (node->birth.state != BIRTH_BORN)
@@ -183,6 +184,7 @@ void node_together_free(struct node *node) {
 /* Answers those from `first` on, whom the replica does not answer. */
 static void refuse(struct node *node, const struct together_writes *writes, size_t first,
                    enum rd_err err) {
+    assert(err != RD_OK && first <= writes->count);
     for (size_t i = first; i < writes->count; i++)
         write_queue_refuse(&node->writes, &writes->items[i].asker, err);
 }
@@ -202,6 +204,7 @@ static void merge_all(struct node *node, struct together_writes *writes,
         replica_bind(to, entries, writes->count);
         return;
     }
+    assert(i > 0 && i <= writes->count);
     refuse(node, writes, i - 1, err);
     for (; i > 0; i--)
         replica_take_back(to, entries[i - 1], err);
@@ -209,6 +212,7 @@ static void merge_all(struct node *node, struct together_writes *writes,
 
 void node_together_gathered(struct node *node, const struct replica_answer *answer) {
     struct together_writes *writes;
+    assert(answer->asker.kind == ASKER_TOGETHER);
     LL_SEARCH_SCALAR(node->together, writes, name, answer->asker.id);
     if (writes == NULL)
         return;

@@ -1,6 +1,7 @@
 /* Facts, their comparison, and proofs. Links and their states are peers.c's. */
 #include "replication/cluster/handshake.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -24,6 +25,7 @@ void handshake_own(struct core *core, const struct certificate *birth,
                                     .born = birth != NULL,
                                     .oldest = NODE_PROTOCOL_OLDEST,
                                     .newest = node_conf_protocol(&core->conf)};
+    assert(out->oldest <= out->newest);
     prng_fill(&core->prng, out->nonce, sizeof(out->nonce));
     if (out->newest > NODE_PROTOCOL_OLDEST)
         memcpy(out->nonce + MARKED_FROM, newer_mark, sizeof(newer_mark));
@@ -66,6 +68,7 @@ static bool same_number(const char *what, uint64_t theirs, uint64_t ours, char *
 /* Compares one cluster-wide choice between two names. */
 static bool same_choice(const char *what, const char *const names[CHOICES], uint64_t theirs,
                         uint64_t ours, char *reason) {
+    assert(ours < CHOICES && names[ours] != NULL);
     if (theirs == ours)
         return true;
     snprintf(reason, HANDSHAKE_REASON_BYTES, "your %s is %s, mine is %s", what,

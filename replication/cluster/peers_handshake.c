@@ -1,6 +1,7 @@
 /* The links' handshakes: who is let in, and who is told why not. What is said in them is handshake.c's. */
 #include "replication/cluster/peers_private.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -85,6 +86,7 @@ static void on_hello(struct peers *peers, struct link *link, const struct wire_h
     char reason[HANDSHAKE_REASON_BYTES];
     bool outcast;
     bool known = handshake_check(peers->core, peers->birth, hello, &link->theirs, reason, &outcast);
+    assert(!link->outgoing && link->state == LINK_AWAIT_HELLO);
     if (!known && !outcast) { /* who is no member may become one when it has proven itself */
         peers_refuse(peers, link, reason, refusal_of(peers, hello));
         return;
@@ -145,6 +147,7 @@ static void prove(struct peers *peers, struct link *link) {
     struct wire_msg msg = {.kind = WIRE_PROOF};
     const struct node_conf *conf = &peers->core->conf;
     const struct resp_slice proven = {proof, sizeof(proof)};
+    assert(link->outgoing);
     handshake_prove(link->secret, true, &link->mine, &link->theirs, proof);
     if (is_to_be_asked(peers, link) &&
         members_encode_one(&peers->members->items[MEMBER_SELF], &entry) == RD_OK) {
@@ -175,6 +178,7 @@ static void on_challenge(struct peers *peers, struct link *link, const struct wi
     char reason[HANDSHAKE_REASON_BYTES];
     bool outcast;
     bool known = handshake_check(peers->core, peers->birth, hello, &link->theirs, reason, &outcast);
+    assert(link->outgoing && link->state == LINK_AWAIT_CHALLENGE);
     link->protocol = handshake_protocol(&link->mine, &link->theirs);
     if (outcast && link->member != MEMBER_NONE &&
         peers_take_proof(peers, link, hello->proof, hello->proofs, false)) {
@@ -214,6 +218,7 @@ static void on_challenge(struct peers *peers, struct link *link, const struct wi
  * without our knowing); of two outgoing ones the older, which works. */
 static void make_ready(struct peers *peers, struct link *link, struct peers_news *news) {
     uint16_t member;
+    assert(link->state != LINK_READY);
     if (peers->birth != NULL && !certificate_has_holder(peers->birth, &link->theirs.node)) {
         *news = (struct peers_news){.change = PEERS_GONE, .member = MEMBER_NONE, .link = link->id};
         return;
@@ -284,6 +289,7 @@ static void admit(struct peers *peers, struct link *link, struct peers_news *new
 /* Two processes say that they are the same node: the one that was there first stays if it answers. */
 static void ask_other(struct peers *peers, struct link *other) {
     struct wire_msg ping = {.kind = WIRE_PING};
+    assert(other->state == LINK_READY);
     peers_say_on(peers, other, &ping);
 }
 
@@ -338,6 +344,7 @@ static void on_proof(struct peers *peers, struct link *link, const struct wire_m
     bool claims = msg->kind == WIRE_CLAIM;
     bool known = peers->birth == NULL || certificate_names(peers->birth, &link->theirs.node);
     const struct resp_slice none = {NULL, 0};
+    assert(!link->outgoing && link->state == LINK_AWAIT_PROOF);
     if (!peers_take_proof(peers, link, claims ? msg->claim.proof : msg->proof.proof, none, known)) {
         peers_refuse(peers, link, peers_wrong_secret(peers), REFUSED);
         return;
@@ -362,6 +369,7 @@ static void on_proof(struct peers *peers, struct link *link, const struct wire_m
 static void on_welcome(struct peers *peers, struct link *link, struct resp_slice seen,
                        struct peers_news *news) {
     struct member *self = &peers->members->items[MEMBER_SELF];
+    assert(link->outgoing && link->state == LINK_AWAIT_WELCOME);
     if (self->address.host[0] == 0 && seen.len > 0 && seen.len < sizeof(self->address.host) &&
         memchr(seen.data, 0, seen.len) == NULL) {
         memcpy(self->address.host, seen.data, seen.len);

@@ -175,6 +175,7 @@ static bool has_no_hints(const struct reap *reap) {
 /* ---- WATCH ------------------------------------------------------------------------------------------ */
 
 static struct asker asker_of(const struct reap_part *part, uint32_t index, bool hint) {
+    assert(index < part->count && part->id <= UINT32_MAX);
     return (struct asker){.kind = ASKER_REAP,
                           .member = part->member,
                           .id = part->id << ID_SHIFT | index << ITEM_SHIFT | hint,
@@ -186,6 +187,7 @@ static void read_item(struct reap *reap, struct reap_part *part, uint32_t index)
     struct asker own = asker_of(part, index, false), hint = asker_of(part, index, true);
     budget_spend(reap->budget, READ_COST);
     budget_work(reap->budget, STEP_US);
+    assert(item->state == ITEM_WAITING && item->reading == 0);
     if (replica_read(reap->replica, item->watch.key, &own) == RD_OK)
         item->reading++;
     else
@@ -208,6 +210,7 @@ static void replace_item(struct reap *reap, struct reap_part *part, uint32_t ind
         return;
     budget_spend(reap->budget, READ_COST);
     budget_work(reap->budget, STEP_US);
+    assert(part->step == REAP_REPLACE && item->watch.in_use);
     if (replica_shrink(reap->replica, item->watch.key, item->digest, &item->kept, &asker) !=
         RD_OK) {
         item->state = ITEM_REFUSED;
@@ -240,6 +243,7 @@ static void pump(struct reap *reap, struct reap_part *part) {
 
 static enum rd_err take_items(struct reap *reap, struct reap_part *part, struct resp_slice items,
                               uint32_t count) {
+    assert(part->items == NULL && part->count == 0);
     part->items = calloc(count, sizeof(*part->items));
     if (part->items == NULL)
         return RD_ENOMEM;
@@ -300,6 +304,7 @@ static void on_check(struct reap *reap, struct reap_part *part) {
         say_error(reap, part->member, part->id, REAP_CHECK, RD_EOVERLOADED);
         return;
     }
+    assert(part->answered && part->step != REAP_REPLACE);
     part->step = REAP_CHECK;
     refuse_touched(reap, part);
     say_states(reap, part);
@@ -411,6 +416,7 @@ void reap_own_answer(struct reap *reap, const struct replica_answer *answer) {
     }
     if (--item->reading > 0)
         return;
+    assert(part->open > 0);
     part->open--;
     if (item->state == ITEM_READING)
         item->state = ITEM_AGREED;

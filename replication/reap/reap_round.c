@@ -147,12 +147,14 @@ bool reap_round_may_begin(const struct reap *reap) {
 }
 
 static void rest(struct reap_round *round, uint64_t until_us) {
+    assert(round->step != REAP_REPLACE);
     round->resting = true;
     round->due_us = until_us;
 }
 
 /* Sends `msg` to all voices that have not answered, itself last: its answer may come at once, and end the round. */
 static void ask(struct reap *reap, struct reap_round *round, const struct wire_msg *msg) {
+    assert(msg->reap.id == round->id && round->count > 0);
     round->resting = false;
     round->due_us = now_us(reap) + (round->step == REAP_REPLACE ? AGAIN_US : PATIENCE_US);
     for (uint16_t i = 1; i < round->voice_count; i++)
@@ -236,6 +238,7 @@ static void ask_replace(struct reap *reap, struct reap_round *round) {
             err = reap_pack_vector(&vectors, i, &round->keys[i].kept);
     msg.reap.id = round->id;
     msg.reap.items = resp_slice_of(&vectors);
+    assert(round->step != REAP_WATCH || RD_PLANTED(reap->core, REAP_UNCHECKED));
     round->step = REAP_REPLACE;
     if (err == RD_OK)
         ask(reap, round, &msg);
@@ -261,6 +264,7 @@ static enum rd_err work_out(const struct reap *reap, struct reap_round *round) {
         enum rd_err err = shrink_keep(&key->living, &key->idle, incarnations, count, &key->kept);
         if (err != RD_OK)
             return err;
+        assert(key->kept.count >= key->living.count);
         key->agreed = key->kept.count < key->living.count + key->idle.count;
     }
     return RD_OK;
@@ -306,6 +310,7 @@ static void finish(struct reap *reap, struct reap_round *round) {
             reap->core->stats.expired_reaped += round->keys[i].expired;
             reap->core->stats.vectors_pruned += !round->keys[i].gone;
         }
+    assert(round->step == REAP_REPLACE);
     end(reap, round, count > 0);
 }
 

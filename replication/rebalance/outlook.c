@@ -1,6 +1,7 @@
 /* Two seatings side by side; see outlook.h. */
 #include "replication/rebalance/outlook.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -117,6 +118,7 @@ static void compare(struct draft *draft, uint16_t partition) {
     for (size_t i = 0; i < count; i++)
         outlook->nodes[before[i]].before++;
     for (size_t i = 0; i < after_count; i++) {
+        assert(after[i] < outlook->node_count);
         outlook->nodes[after[i]].after++;
         if (preflist_contains(before, count, after[i]))
             continue;
@@ -125,6 +127,7 @@ static void compare(struct draft *draft, uint16_t partition) {
         uint16_t from =
             giver_of(draft, next < count ? before[next] : OUTLOOK_NOBODY, before, count);
         next += next < count;
+        assert(from == OUTLOOK_NOBODY || from < outlook->node_count);
         size_t row = from == OUTLOOK_NOBODY ? outlook->node_count : from;
         struct tally *tally = &draft->tallies[after[i] * (outlook->node_count + 1) + row];
         tally->partitions++;
@@ -155,6 +158,7 @@ static enum rd_err sum_up(struct draft *draft) {
         const struct tally *tally = &draft->tallies[i];
         if (tally->partitions == 0)
             continue;
+        assert(next < outlook->moves + outlook->move_count);
         *next++ = (struct outlook_move){
             .from = i % rows == outlook->node_count ? OUTLOOK_NOBODY : (uint16_t)(i % rows),
             .to = (uint16_t)(i / rows),

@@ -36,6 +36,7 @@ void hints_init(struct hints *hints, const struct cluster *cluster, struct repli
 }
 
 static void forget(struct hints *hints, struct delivery *delivery) {
+    assert(hints->on_the_way > 0 && hints->bytes_on_the_way >= delivery->bytes);
     hints->on_the_way--;
     hints->bytes_on_the_way -= delivery->bytes;
     blob_unref(delivery->key);
@@ -162,6 +163,7 @@ static void ask_page(struct hints *hints) {
                         ? LEAST_ROWS
                         : flow_width(&hints->flow) + LEAST_ROWS;
     budget_work(hints->budget, LEAST_ROWS * BUDGET_ROW_US);
+    assert(hints->passing && !hints->scanning && !hints->at_end);
     struct effect *effect = effects_push(hints->core->effects, EFF_STORE_SCAN);
     effect->store_scan =
         (struct store_scan_order){.token = SCAN_TOKEN(SCAN_HINTS, ++hints->scan),
@@ -323,6 +325,7 @@ void hints_tick(struct hints *hints) {
         if (hints->window[i].id != 0 && hints->window[i].deadline_us <= now_us(hints))
             forget(hints, &hints->window[i]);
     if (!hints->passing && hints->next_pass_us <= now_us(hints) && is_wanted(hints)) {
+        assert(!hints->scanning);
         hint_ledger_begin(&hints->ledger);
         hints->passing = true;
         hints->at_end = false;

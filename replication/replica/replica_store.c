@@ -209,6 +209,7 @@ static void burn_dots(struct core *core, struct replica_entry *entry) {
 /* What was to be written cannot be: everybody stacked on the key is told, its dots are burnt,
  * and the row is read again before the key is used. */
 static void fail_entry(struct replica *replica, struct replica_entry *entry, enum rd_err err) {
+    assert(err != RD_OK);
     if (entry->last_batch != 0)
         DL_DELETE(replica->committing, entry);
     burn_dots(replica->core, entry);
@@ -367,6 +368,7 @@ void replica_mirrored(struct replica *replica, const struct blob *key, uint64_t 
         replica_find(replica, (struct resp_slice){key->bytes, key->len}, &hash);
     if (entry == NULL || entry->mirroring < batch || entry->mirrored >= batch)
         return;
+    assert(entry->mirroring != 0);
     entry->mirrored = batch;
     if (entry->stored != 0)
         settle_entry(replica, entry);

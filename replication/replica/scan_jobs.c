@@ -61,6 +61,7 @@ static void answer(struct scan_jobs *jobs, struct scan_job *job, enum rd_err err
         out->page = job->page;
         job->page = (struct buf){0};
     }
+    assert(jobs->used + jobs->answer_count <= SCAN_JOBS);
     jobs->answer_count++;
     jobs->used--;
     job_free(job);
@@ -108,6 +109,7 @@ static void go_on(struct scan_jobs *jobs, struct scan_job *job) {
          next++)
         if (is_wanted(jobs, job, next))
             job->run_last = next;
+    assert(slot <= job->run_last && job->run_last <= job->order.last_slot);
     struct effect *effect = effects_push(jobs->core->effects, EFF_STORE_SCAN);
     uint64_t number = (uint64_t)job->run * SCAN_JOBS + (uint64_t)(job - jobs->jobs);
     effect->store_scan =
@@ -142,6 +144,7 @@ enum rd_err scan_jobs_start(struct scan_jobs *jobs, const struct scan_order_for 
     while (jobs->jobs[i].used)
         i++;
     struct scan_job *job = &jobs->jobs[i];
+    assert(i < SCAN_JOBS && job->rows == 0 && buf_len(&job->page) == 0);
     job->used = true;
     jobs->used++;
     job->order = *order;

@@ -4,6 +4,7 @@
  * sources, one of them a home. */
 #include "replication/requests/op_scan_wave.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "replication/requests/coordinator.h"
@@ -35,6 +36,7 @@ static bool has_bit(const uint8_t *bits, uint16_t member) {
 }
 
 static void set_bit(uint8_t *bits, uint16_t member) {
+    assert(member < RING_MAX_MEMBERS);
     bits[member / 8] |= (uint8_t)(1u << member % 8);
 }
 
@@ -49,6 +51,7 @@ static bool is_prompt(const struct coordinator *co, const struct op_scan *op, ui
 
 static enum rd_err add_source(struct op_scan *op, uint16_t member, bool hints,
                               struct chosen *chosen) {
+    assert(!has_bit(hints ? chosen->hints : chosen->own, member));
     if (op->source_count == op->source_cap) {
         uint32_t cap = op->source_cap == 0 ? 4 : op->source_cap * 2;
         struct scan_source *grown = realloc(op->sources, cap * sizeof(*grown));
@@ -96,6 +99,7 @@ static void look_around(const struct coordinator *co, const struct op_scan *op, 
     }
     uint16_t list[PREFLIST_MAX_N];
     size_t listed = missed > 0 ? coordinator_fallbacks(co, partition, list, PREFLIST_MAX_N) : 0;
+    assert(listed <= PREFLIST_MAX_N && missed <= out->home_count);
     for (unsigned silent = 0; silent < 2; silent++)
         for (size_t i = 0; i < listed && out->fallback_count < missed; i++)
             if (can_ask(co, op, list[i]) && is_prompt(co, op, list[i]) == (silent == 0))

@@ -1,6 +1,8 @@
 /* Writes become requests. See write_begin.h. */
 #include "replication/requests/write_begin.h"
 
+#include <assert.h>
+
 #include <utlist.h>
 
 #include "replication/requests/coordinator.h"
@@ -96,6 +98,7 @@ static bool may_have_level(const struct coordinator *co, const struct write_orde
 /* Gives the write to a coordinator: this node, if it is a home whose disk takes writes. */
 static void start(struct coordinator *co, struct request *request) {
     char why[BIRTH_WHY_BYTES];
+    assert(co->birth->state == BIRTH_BORN && request->kind == REQUEST_PARKED);
     if (!may_have_level(co, &request->order, why)) {
         coordinator_fail(co, request, RD_EOLDNODES, "%s; nothing was written", why);
         return;
@@ -148,6 +151,7 @@ void write_begin_parked(struct coordinator *co) {
     DL_FOREACH_SAFE(co->deadlines, request, next) {
         if (request->kind != REQUEST_PARKED)
             continue;
+        assert(co->parked > 0);
         co->parked--;
         start(co, request);
     }

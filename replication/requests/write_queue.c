@@ -1,6 +1,8 @@
 /* Writes that wait for each other's rows. See write_queue.h. */
 #include "replication/requests/write_queue.h"
 
+#include <assert.h>
+
 #include "replication/core/lent.h"
 #include "replication/replica/new_object.h"
 #include "replication/requests/coordinator.h"
@@ -62,6 +64,7 @@ static bool let_wait(struct write_queue *queue, const struct client_request *cli
     if (homes == 0 || !gains || core->store_err != RD_OK ||
         blob_new(client->key, client->key_len, &write->key) != RD_OK)
         return false;
+    assert(queue->waiting_count < WRITE_QUEUE_MAX);
     write->value = blob_ref(client->value);
     write->tag = client->tag;
     write->expires_ms = client->expires_ms;
@@ -174,6 +177,7 @@ enum rd_err write_queue_add_peer(struct write_queue *queue, struct resp_slice ke
                                  const struct asker *asker) {
     const struct core *core = queue->co->core;
     struct arrived_write *write = &queue->arrived[queue->arrived_count];
+    assert(queue->arrived_count < WRITE_QUEUE_MAX);
     enum rd_err err = blob_new(key.data, key.len, &write->key);
     if (err == RD_OK && sent->bundle != NULL)
         write->row = blob_ref(sent->bundle->row);

@@ -8,6 +8,7 @@
  *   pieces, up to the end: how many old elements stay; twice the number of those that go then, and
  *   one more if a new one comes here; of that one the length, and what it is
  * What is left of the old elements stays. */
+#include <assert.h>
 #include <string.h>
 
 #include "replication/values/bundle_pen.h"
@@ -55,6 +56,7 @@ enum rd_err bundle_delta(const struct bundle *from, const struct bundle *to,
     n += to->elements_at;
     for (size_t i = 0; i < count; i++) {
         const struct bundle_edit *edit = &edits[i];
+        assert(edit->at >= behind && edit->at + edit->drops <= from->count);
         n += varint_write(at + n, edit->at - behind);
         n += varint_write(at + n, 2 * (uint64_t)edit->drops + edit->puts);
         if (edit->puts) {
@@ -66,6 +68,7 @@ enum rd_err bundle_delta(const struct bundle *from, const struct bundle *to,
         behind = edit->at + edit->drops;
         shift += (uint32_t)edit->puts - edit->drops;
     }
+    assert(n <= room && from->count + shift == to->count);
     blob_shorten(delta, n);
     *out = delta;
     return RD_OK;
@@ -130,6 +133,7 @@ static void write_all(struct bundle_pen *pen, const struct bundle *old, struct r
             pen_wrote(pen, piece.element.len);
         }
     }
+    assert(pieces.len == 0 && from <= old->count);
     pen_run(pen, old, from, old->count);
 }
 

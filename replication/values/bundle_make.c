@@ -139,6 +139,7 @@ static enum rd_err start(struct bundle_pen *pen, const struct version *version,
     bytes_put_u64(at + n, head->digest);
     n += 8;
     n += write_ttls(at + n, version, ttls);
+    assert(n <= room);
     pen_begin(pen, n);
     return RD_OK;
 }
