@@ -99,6 +99,16 @@ START_TEST(readers_of_a_stream_are_woken) {
 }
 END_TEST
 
+/* In microseconds this timeout is a multiple of 2^64. */
+START_TEST(a_huge_timeout_of_a_reader_does_not_wrap) {
+    int fd = begin("XREAD BLOCK 2305843009213693952 STREAMS s $");
+    fill("s");
+    expect(fd, "");
+    ck_assert_uint_eq(fake->server.clients->readers.waiter_count, 1);
+    gone(fd);
+}
+END_TEST
+
 START_TEST(what_comes_behind_waits_too) {
     int fd = begin("BLPOP a 0");
     fake_send_words(fd, "PING");
@@ -425,6 +435,7 @@ int main(void) {
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_loop_test(tcase, each_gets_what_comes, 0, 8);
     tcase_add_test(tcase, readers_of_a_stream_are_woken);
+    tcase_add_test(tcase, a_huge_timeout_of_a_reader_does_not_wrap);
     tcase_add_test(tcase, what_comes_behind_waits_too);
     tcase_add_test(tcase, new_elements_wake_one_each);
     tcase_add_test(tcase, who_is_busy_looks_later);

@@ -32,6 +32,7 @@
 
 #define FIRST_PAUSE_MS 20
 #define LONGEST_PAUSE_MS 200
+#define LONGEST_TIMEOUT_MS (INT64_MAX / 2000) /* more is for ever: microseconds would overflow */
 
 /* Readers have a table of lines to themselves, so any kind that it knows will do. */
 #define LINE_KIND KIND_LIST
@@ -292,7 +293,7 @@ static bool begin(struct waiting *waiting) {
     waiting->timer = evtimer_new(call_server(call)->base, on_timer, waiting);
     waiting->peek = read->group_at != 0 ? make_peek(call) : NULL;
     waiting->pause_ms = FIRST_PAUSE_MS;
-    if (read->timeout_ms != 0) {
+    if (read->timeout_ms != 0 && read->timeout_ms < LONGEST_TIMEOUT_MS) {
         waiting->end_us = now_us(call) + (uint64_t)read->timeout_ms * 1000;
     }
     if (waiting->argv == NULL || waiting->ids == NULL || waiting->timer == NULL ||
