@@ -17,6 +17,10 @@
 
 #define GROUP_UNKNOWN (-1) /* of entries_read and active_ms */
 
+/* Of the name of a group or consumer. Each pending entry holds both names, so without a limit one
+ * short command could take any amount of memory. */
+#define GROUP_NAME_MOST_BYTES 1024
+
 /* A group while a command works on it. Changes of the cursor are stored by group_save. */
 struct stream_group {
     struct elements *elements;        /* borrowed, like the next two */

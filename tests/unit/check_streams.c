@@ -55,7 +55,7 @@ __attribute__((format(printf, 2, 3))) static const char *run(struct side *side, 
     struct dot dot = {actor, version_get(&side->object.version, &actor) + 1}, last;
     struct resp_words words = {0};
     struct elements elements;
-    char line[200];
+    char line[2 * GROUP_NAME_MOST_BYTES];
     va_list args;
     va_start(args, format);
     vsnprintf(line, sizeof line, format, args);
@@ -350,6 +350,28 @@ START_TEST(damaged_dumps_do_no_harm) {
 }
 END_TEST
 
+START_TEST(names_of_groups_and_consumers_have_a_limit) {
+    static const struct {
+        const char *before, *behind;
+    } commands[] = {{"XGROUP CREATE s", "0"},
+                    {"XGROUP CREATECONSUMER s g", ""},
+                    {"XREADGROUP GROUP g", "STREAMS s >"},
+                    {"XCLAIM s g", "0 1-1"},
+                    {"XAUTOCLAIM s g", "0 0"}};
+    struct side side = {.actor = 1, .now_ms = 1000};
+    run(&side, "XADD s 1-1 f v");
+    run(&side, "XGROUP CREATE s g 0");
+    for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++) {
+        const char *before = commands[i].before, *behind = commands[i].behind;
+        ck_assert_str_eq(run(&side, "%s %0*d %s", before, GROUP_NAME_MOST_BYTES + 1, 0, behind),
+                         "-ERR the name of a group or consumer can have at most 1024 bytes\r\n");
+        const char *reply = run(&side, "%s %0*d %s", before, GROUP_NAME_MOST_BYTES, 0, behind);
+        ck_assert_msg(reply[0] != '-', "%s: %s", before, reply);
+    }
+    free_side(&side);
+}
+END_TEST
+
 START_TEST(ids_are_read_as_redis_does) {
     static const struct {
         const char *text;
@@ -389,6 +411,7 @@ static Suite *make_suite(void) {
     tcase_add_test(tcase, a_trimmed_stream_costs_what_it_holds);
     tcase_add_test(tcase, a_dump_skips_no_entry);
     tcase_add_test(tcase, damaged_dumps_do_no_harm);
+    tcase_add_test(tcase, names_of_groups_and_consumers_have_a_limit);
     tcase_add_test(tcase, ids_are_read_as_redis_does);
     suite_add_tcase(suite, tcase);
     return suite;

@@ -180,10 +180,16 @@ static void read_state(struct reader *reader) {
 /* Set in the time of a pending entry until its consumer has been read. */
 #define UNOWNED (UINT64_C(1) << 63)
 
+static struct resp_slice read_name(struct reader *reader) {
+    const struct resp_slice name = read_string(reader);
+    note(reader, name.len <= GROUP_NAME_MOST_BYTES ? RD_OK : RD_ETOOLARGE);
+    return name;
+}
+
 /* Returns how many pending entries it has. */
 static uint64_t read_consumer(struct reader *reader, const struct stream_group *group) {
     struct stream_consumer consumer;
-    demand(reader, !group_find_consumer(group, read_string(reader), &consumer));
+    demand(reader, !group_find_consumer(group, read_name(reader), &consumer));
     consumer.seen_ms = read_time(reader);
     consumer.active_ms =
         (int64_t)(reader->type == RDB_STREAM_7_2 ? read_time(reader) : consumer.seen_ms);
@@ -203,7 +209,7 @@ static uint64_t read_consumer(struct reader *reader, const struct stream_group *
 
 static void read_group(struct reader *reader) {
     struct stream_group group;
-    const struct resp_slice name = read_string(reader);
+    const struct resp_slice name = read_name(reader);
     demand(reader, !group_open(reader->elements, &reader->state, name, &group));
     const struct stream_id last = read_id(reader);
     group_rewind(&group, &last);

@@ -84,6 +84,14 @@ bool stream_arg_bound(struct value_op *op, size_t index, bool low, struct stream
     return true;
 }
 
+bool stream_arg_name(struct value_op *op, size_t index) {
+    if (op->argv[index].len > GROUP_NAME_MOST_BYTES) {
+        value_errorf(op, "ERR the name of a group or consumer can have at most %d bytes",
+                     GROUP_NAME_MOST_BYTES);
+    }
+    return !op->replied;
+}
+
 bool stream_is_there(struct value_op *op) {
     if (collection_is(op, KIND_STREAM) && elements_count(op->elements) == 0) {
         value_error(op, "ERR no such key");

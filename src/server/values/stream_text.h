@@ -30,6 +30,9 @@ bool stream_arg_ids(struct value_op *op, size_t first, size_t end);
 /* Parses an end of a range: an id, "(" and an id, "-" or "+". `low`: it is the lower end. */
 bool stream_arg_bound(struct value_op *op, size_t index, bool low, struct stream_id *out);
 
+/* Checks that argument `index` is not too long for the name of a new group or consumer. */
+bool stream_arg_name(struct value_op *op, size_t index);
+
 /* Checks that the key holds a stream, and not nothing. */
 bool stream_is_there(struct value_op *op);
 

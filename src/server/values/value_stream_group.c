@@ -50,7 +50,8 @@ void value_xgroup_create(struct value_op *op) {
     struct options options;
     struct stream_group group;
     struct stream_id id = STREAM_NONE;
-    if (!parse_options(op, true, &options) || !has_stream(op, options.makes_stream)) {
+    if (!parse_options(op, true, &options) || !stream_arg_name(op, 3) ||
+        !has_stream(op, options.makes_stream)) {
         return;
     }
     if (op->argc > 8) {
@@ -103,7 +104,8 @@ void value_xgroup_createconsumer(struct value_op *op) {
     struct stream_state state;
     struct stream_group group;
     struct stream_consumer consumer;
-    if (!has_stream(op, false) || !stream_sub_group(op, &state, &group)) {
+    if (!stream_arg_name(op, 4) || !has_stream(op, false) ||
+        !stream_sub_group(op, &state, &group)) {
         return;
     }
     bool new = !group_find_consumer(&group, op->argv[4], &consumer);

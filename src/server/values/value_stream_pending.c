@@ -204,7 +204,8 @@ void value_xclaim(struct value_op *op) {
     struct stream_id id, last = STREAM_NONE;
     struct resp_deferred list;
     size_t ids_end = 5;
-    if (value_checked(op) || !stream_arg_group(op, &claim.state, &claim.group) ||
+    if (!stream_arg_name(op, 3) || value_checked(op) ||
+        !stream_arg_group(op, &claim.state, &claim.group) ||
         !value_arg_i64(op, 4, "ERR Invalid min-idle-time argument for XCLAIM", &claim.idle_ms)) {
         return;
     }
@@ -285,7 +286,7 @@ static void run_sweep(struct value_op *op, struct claim *claim, struct sweep *sw
 void value_xautoclaim(struct value_op *op) {
     struct claim claim = {.delivered_ms = (int64_t)op->now_ms, .deliveries = -1};
     struct sweep sweep = {.most = AUTOCLAIM_COUNT};
-    if (!parse_sweep(op, &claim, &sweep) || value_checked(op) ||
+    if (!stream_arg_name(op, 3) || !parse_sweep(op, &claim, &sweep) || value_checked(op) ||
         !stream_arg_group(op, &claim.state, &claim.group)) {
         return;
     }

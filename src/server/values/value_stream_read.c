@@ -113,6 +113,7 @@ static bool parse_group_option(struct value_op *op, size_t *at, struct stream_re
     } else if (group) {
         out->group_at = *at + 1;
         *at += 2;
+        stream_arg_name(op, *at);
     } else {
         out->no_ack = true;
     }
