@@ -192,10 +192,11 @@ static size_t count_named(const struct command *row, const struct resp_slice *ar
     return right ? (size_t)count : 0;
 }
 
-/* The index of the key behind the last STORE; 0: there is none. */
+/* The index of the key behind the last STORE; 0: there is none. Options begin behind the required
+ * arguments, one of which may be a member named "store". */
 static size_t find_store(const struct command *row, const struct resp_slice *argv, size_t argc) {
     size_t found = 0;
-    for (size_t i = (size_t)row->first_key + 1; i + 1 < argc; i++) {
+    for (size_t i = (size_t)-row->arity; i + 1 < argc; i++) {
         const char *word = (const char *)argv[i].data;
         if ((argv[i].len == 5 && strncasecmp(word, "store", 5) == 0) ||
             (argv[i].len == 9 && strncasecmp(word, "storedist", 9) == 0)) {
