@@ -364,6 +364,7 @@ START_TEST(the_cluster_counts_before_the_file) {
     ck_assert_ptr_null(acl_accounts_find(&accounts, entries[1].name));
     ck_assert(eve->unreadable && !eve->user.enabled);
     ck_assert_int_eq(check(&eve->user, "ping").reason, ACL_DENIED_COMMAND);
+    ck_assert_int_eq(check(&eve->user, "auth zoe a").reason, ACL_ALLOWED);
     ck_assert(acl_accounts_find(&accounts, resp_slice_text("zoe"))->user.enabled);
     acl_accounts_free(&accounts);
     buf_free(&cluster);

@@ -35,9 +35,6 @@ static bool is_about(const struct acl_command_rule *rule, const struct acl_call 
 }
 
 static bool allows_command(const struct acl_selector *selector, const struct acl_call *call) {
-    if ((call->row->flags & COMMAND_NO_AUTH) != 0) {
-        return true; /* else nobody could become another user */
-    }
     for (size_t i = selector->rule_count; i > 0; i--) {
         if (is_about(&selector->rules[i - 1], call)) {
             return selector->rules[i - 1].text[0] == '+';
@@ -165,6 +162,9 @@ bool acl_allows_all(const struct acl_user *user) {
 }
 
 struct acl_verdict acl_check(const struct acl_user *user, const struct acl_call *call) {
+    if ((call->row->flags & COMMAND_NO_AUTH) != 0) { /* else nobody could become another user */
+        return (struct acl_verdict){.reason = ACL_ALLOWED};
+    }
     struct acl_verdict told = {ACL_DENIED_COMMAND, resp_slice_text(call->row->name), NULL};
     for (size_t i = 0; i < user->selector_count; i++) {
         const struct acl_selector *selector = &user->selectors[i];
