@@ -56,6 +56,7 @@ static const struct {
     {"~a %R~* %W~*", "off sanitize-payload ~* resetchannels -@all"},
     {"+GET +@hash -get +client|id -client +select|0 -psync",
      "off sanitize-payload resetchannels -@all +@hash -get -client +select|0 -psync"},
+    {"+psync|first", "off sanitize-payload resetchannels -@all +psync|first"},
     {"+get +@all -set", "off sanitize-payload resetchannels +@all -set"},
     {"(~a +get) ( &* ) ()",
      "off sanitize-payload resetchannels -@all (~a resetchannels -@all +get) "
@@ -83,6 +84,8 @@ static const struct {
     {"+@nosuch", "+@nosuch", "Unknown command"},
     {"+client|nosuch", "+client|nosuch", "Unknown command"},
     {"-select|0", "-select|0", "Unknown command"},
+    {"-psync|first", "-psync|first", "Unknown command"},
+    {"+nosuch|first", "+nosuch|first", "Unknown command"},
     {"+config|get|port", "+config|get|port", "Allowing first-arg"},
     {"allkeys ~a", "~a", "Adding a pattern after the * pattern (or the 'allkeys'"},
     {"&* &a", "&a", "Adding a pattern after the * pattern (or the 'allchannels'"},

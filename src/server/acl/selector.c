@@ -145,7 +145,13 @@ static const char *resolve(struct acl_command_rule *rule, const struct acl_synta
         rule->first_argument = bar + 1;
         return NULL;
     }
-    return syntax->tolerates == NULL || syntax->tolerates(resp_slice_text(name)) ? NULL : UNKNOWN;
+    if (syntax->tolerates == NULL || syntax->tolerates(resp_slice_text(name))) {
+        return NULL;
+    }
+    bool has_argument = bar != NULL && bar[1] != '\0' && rule->text[0] == '+'; /* "+debug|sleep" */
+    const struct resp_slice command = {(const uint8_t *)name,
+                                       has_argument ? (size_t)(bar - name) : 0};
+    return has_argument && syntax->tolerates(command) ? NULL : UNKNOWN;
 }
 
 /* Drops the rules that one about `name` leaves without effect. */
