@@ -207,6 +207,25 @@ START_TEST(calls_are_checked) {
 }
 END_TEST
 
+/* The rights of a script's user are read each time that it runs. If each pattern were compared with
+ * all before it, this test would take many minutes. */
+START_TEST(many_patterns_are_read_in_linear_time) {
+    struct acl_user user;
+    struct buf packed = {0};
+    bool fine = buf_printf(&packed, "+@all") == RD_OK;
+    for (int i = 0; i < 200000 && fine; i++) {
+        fine = buf_printf(&packed, " ~k%d &c%d", i, i) == RD_OK;
+    }
+    ck_assert(fine);
+    ck_assert_int_eq(acl_user_unpack(&user, command_rows(), resp_slice_of(&packed)), RD_OK);
+    ck_assert_int_eq(check(&user, "get k199999").reason, ACL_ALLOWED);
+    ck_assert_int_eq(check(&user, "get k200000").reason, ACL_DENIED_KEY);
+    ck_assert_int_eq(check(&user, "publish c199999 text").reason, ACL_ALLOWED);
+    acl_user_free(&user);
+    buf_free(&packed);
+}
+END_TEST
+
 /* Else a user who may only read some keys could change them with it. */
 START_TEST(each_command_that_writes_says_which_key) {
     for (size_t i = 0; i < command_total(command_rows()); i++) {
@@ -400,6 +419,7 @@ int main(void) {
     tcase_add_loop_test(tcase, mistakes_are_named, 0, COUNT(mistakes));
     tcase_add_test(tcase, passwords);
     tcase_add_loop_test(tcase, calls_are_checked, 0, COUNT(calls));
+    tcase_add_test(tcase, many_patterns_are_read_in_linear_time);
     tcase_add_test(tcase, each_command_that_writes_says_which_key);
     tcase_add_test(tcase, random_rules);
     tcase_add_loop_test(tcase, bad_files_are_refused, 0, COUNT(bad_files));

@@ -82,8 +82,8 @@ static uint8_t take_rights(struct resp_slice *rule) {
     return rights;
 }
 
-static enum rd_err add_keys(struct acl_selector *selector, struct resp_slice rule,
-                            const char **why) {
+static enum rd_err add_keys(struct acl_selector *selector, const struct acl_syntax *syntax,
+                            struct resp_slice rule, const char **why) {
     if (selector->all_keys) {
         return refuse(why, BEHIND_ALL("allkeys", "resetkeys", "patterns"));
     }
@@ -91,7 +91,7 @@ static enum rd_err add_keys(struct acl_selector *selector, struct resp_slice rul
     if (rights == 0 || !acl_is_word(rule)) {
         return refuse(why, ACL_SYNTAX_ERROR);
     }
-    uint8_t *known = find_pattern(&selector->keys, 1, rule);
+    uint8_t *known = syntax->packed ? NULL : find_pattern(&selector->keys, 1, rule);
     if (known != NULL) {
         rights = *known |= rights;
     }
@@ -104,15 +104,15 @@ static enum rd_err add_keys(struct acl_selector *selector, struct resp_slice rul
                          : append_pattern(&selector->keys, (struct resp_slice){&rights, 1}, rule);
 }
 
-static enum rd_err add_channels(struct acl_selector *selector, struct resp_slice pattern,
-                                const char **why) {
+static enum rd_err add_channels(struct acl_selector *selector, const struct acl_syntax *syntax,
+                                struct resp_slice pattern, const char **why) {
     if (selector->all_channels) {
         return refuse(why, BEHIND_ALL("allchannels", "resetchannels", "channels"));
     }
     if (!acl_is_word(pattern)) {
         return refuse(why, ACL_SYNTAX_ERROR);
     }
-    return find_pattern(&selector->channels, 0, pattern) != NULL
+    return !syntax->packed && find_pattern(&selector->channels, 0, pattern) != NULL
                ? RD_OK
                : append_pattern(&selector->channels, (struct resp_slice){0}, pattern);
 }
@@ -211,9 +211,9 @@ enum rd_err acl_selector_apply(struct acl_selector *selector, const struct acl_s
         drop_rules(selector);
         selector->all_commands = all_commands;
     } else if (rule.data[0] == '~' || rule.data[0] == '%') {
-        return add_keys(selector, rule, why);
+        return add_keys(selector, syntax, rule, why);
     } else if (rule.data[0] == '&') {
-        return add_channels(selector, behind(rule, 1), why);
+        return add_channels(selector, syntax, behind(rule, 1), why);
     } else if (rule.data[0] == '+' || rule.data[0] == '-') {
         return add_commands(selector, syntax, rule, why);
     } else {

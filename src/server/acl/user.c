@@ -227,7 +227,7 @@ enum rd_err acl_user_apply(struct acl_user *user, const struct acl_syntax *synta
 
 enum rd_err acl_user_unpack(struct acl_user *user, const struct command_table *commands,
                             struct resp_slice text) {
-    const struct acl_syntax syntax = {.commands = commands};
+    const struct acl_syntax syntax = {.commands = commands, .packed = true};
     struct acl_mistake mistake;
     struct resp_slice *rules = NULL;
     size_t count = 0;

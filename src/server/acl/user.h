@@ -52,6 +52,7 @@ struct acl_user {
 struct acl_syntax {
     const struct command_table *commands;
     bool all_channels; /* acl-pubsub-default: new users and selectors have them */
+    bool packed;       /* the rules are those of acl_user_pack: no pattern is repeated */
     /* True if rules may name this command ("debug", "cluster|meet"), which is not in the table.
      * NULL: they may name any, as rules must that another node has accepted. */
     bool (*tolerates)(struct resp_slice name);
