@@ -229,7 +229,7 @@ START_TEST(another_machine_takes_its_places) {
     WAIT_FOR(node_log_lines(fresh, "DYNCLUSTER REPLACE") > 0);
     client_open(&client, fresh->port);
     expect(&client, "-CLUSTERDOWN *DYNCLUSTER REPLACE*", "GET a");
-    expect(&client, "-ERR no member has an id that begins so*", "DYNCLUSTER REPLACE 0123456789");
+    expect(&client, "-ERR no member has an id with that prefix*", "DYNCLUSTER REPLACE 0123456789");
     WAIT_FOR(strcmp(ask(&client, "DYNCLUSTER REPLACE %s", id), "+OK") == 0); /* it is down */
     expect(&client, "+OK", "DYNCLUSTER REPLACE %s", id);
     WAIT_FOR(is_whole(c));
@@ -487,7 +487,7 @@ START_TEST(a_dead_node_is_removed_under_load) {
     client_close(&client);
     client_open(&client, other->port);
     expect(&client, "-ERR node * is still connected*", "DYNCLUSTER REMOVE %s", id);
-    expect(&client, "-ERR no member has an id that begins so*", "DYNCLUSTER REMOVE 0123456789");
+    expect(&client, "-ERR no member has an id with that prefix*", "DYNCLUSTER REMOVE 0123456789");
     expect(&client, "-ERR syntax error", "DYNCLUSTER REMOVE %s NOW", id);
     expect(&client, "-ERR node * is still connected*", "DYNCLUSTER REMOVE %s FORCE", id);
     node_kill(dead);

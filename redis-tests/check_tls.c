@@ -278,7 +278,7 @@ static const struct {
      "tls-key-file '*/client.key': the key is not that of tls-cert-file"},
     {"--tls-cert-file $c/late.crt --tls-key-file $c/late.key --tls-ca-cert-file $c/ca.crt "
      "--tls-cluster yes",
-     "tls-cert-file '*/late.crt': other nodes refuse it, since it or who has signed it has "
+     "tls-cert-file '*/late.crt': other nodes refuse it, since it or its issuer's certificate has "
      "expired*"},
     {"--tls-cert-file $c/stranger.crt --tls-key-file $c/stranger.key --tls-ca-cert-file $c/ca.crt "
      "--tls-cluster yes",

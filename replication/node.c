@@ -112,7 +112,8 @@ static enum rd_err init_parts(struct node *node, const struct node_conf *conf, c
     node->claim.co = &node->co;
     err = birth_init(&node->birth, core, &node->members, &node->peers, conf->meta_birth, reason);
     if (err == RD_ECORRUPT)
-        snprintf(reason, 256, "the stored birth certificate is damaged or is another node's");
+        snprintf(reason, 256,
+                 "the stored certificate of the cluster is damaged or belongs to another node");
     return err;
 }
 

@@ -173,8 +173,8 @@ uint16_t node_find_meant(const struct node *node, struct resp_slice text,
     if (held == 1 || (held == 0 && removed == 1))
         return found;
     snprintf(why, REPLACE_REASON_BYTES,
-             held + removed > 0 ? "the ids of several members begin so"
-                                : "no member has an id that begins so (see DYNCLUSTER NODES, "
+             held + removed > 0 ? "several members have an id with that prefix: give more digits"
+                                : "no member has an id with that prefix (see DYNCLUSTER NODES, "
                                   "asked of a member)");
     return MEMBER_NONE;
 }

@@ -108,8 +108,9 @@ void node_remove(struct node *node, const struct client_request *client) {
     if (!claim_read_id((struct resp_slice){client->key, client->key_len}, hex) ||
         removals->count == REMOVALS_MAX) {
         answer(node, client->tag, RD_EREFUSED,
-               removals->count == REMOVALS_MAX ? "too many commands wait for this disk already"
-                                               : CLAIM_NO_ID);
+               removals->count == REMOVALS_MAX
+                   ? "too many such commands are waiting for this node's disk: try again later"
+                   : CLAIM_NO_ID);
         return;
     }
     uint16_t member = find_removable(node, text, client, &done, why);
@@ -151,7 +152,7 @@ void node_on_adopted(struct node *node, const struct client_request *client) {
     if (member != MEMBER_NONE)
         obstacle = find_unclosable(node, member);
     if (node->removals.count == REMOVALS_MAX)
-        obstacle = "too many commands wait for this disk already";
+        obstacle = "too many such commands are waiting for this node's disk: try again later";
     if (obstacle != NULL) {
         answer(node, client->tag, RD_EREFUSED, obstacle);
         return;
@@ -167,7 +168,8 @@ void node_on_adopted(struct node *node, const struct client_request *client) {
 
 void node_on_leave(struct node *node, const struct client_request *client) {
     if (node->removals.count == REMOVALS_MAX)
-        answer(node, client->tag, RD_EREFUSED, "too many commands wait for this disk already");
+        answer(node, client->tag, RD_EREFUSED,
+               "too many such commands are waiting for this node's disk: try again later");
     else if (node_leave(node) != RD_OK)
         answer(node, client->tag, RD_EREFUSED,
                "there is no other member that could take over its data");
@@ -177,7 +179,8 @@ void node_on_leave(struct node *node, const struct client_request *client) {
 
 void node_on_join(struct node *node, const struct client_request *client) {
     if (node->removals.count == REMOVALS_MAX)
-        answer(node, client->tag, RD_EREFUSED, "too many commands wait for this disk already");
+        answer(node, client->tag, RD_EREFUSED,
+               "too many such commands are waiting for this node's disk: try again later");
     else
         let_wait(node, client, 0);
 }
@@ -196,9 +199,10 @@ static void give_up(struct node *node, const struct removal *at) {
            at->op == CLIENT_JOIN    ? "this node has joined, but its disk has not stored that yet"
            : at->op == CLIENT_LEAVE ? "this node is leaving, but its disk has not stored that yet: "
                                       "if it is restarted, repeat the command"
-           : at->op == CLIENT_ADOPTED
-               ? "its disk is not waited for any longer, but this disk could not store that"
-               : "it was removed, but this disk could not store that");
+           : at->op == CLIENT_ADOPTED ? "the cluster no longer waits for that disk, but this node "
+                                        "could not store the decision: repeat the command"
+                                      : "the member was removed, but this node could not store the "
+                                        "decision: repeat the command");
 }
 
 /* Where no cluster is born yet a JOIN brings it about, as the first write would. */

@@ -15,7 +15,7 @@
 #include "base/text.h"
 #include "replication/values/varint.h"
 
-#define MALFORMED "its birth certificate is malformed"
+#define MALFORMED "the certificate of its cluster cannot be decoded"
 #define RETRY_US 100000
 #define ANSWER_US 1000000 /* a proposal without an answer for so long has been lost */
 

@@ -89,7 +89,7 @@ void claim_ask(struct claim *claim, const struct client_request *client) {
     else if (!is_same(peers->claim.gone, gone))
         obstacle = "this node is already asking to replace another member";
     else if (claim->count == CLAIM_WAITERS)
-        obstacle = "too many commands wait for the same already";
+        obstacle = "too many such commands are waiting already: try again later";
     if (obstacle != NULL) {
         answer(claim, client->tag, RD_EREFUSED, obstacle);
         return;

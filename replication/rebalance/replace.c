@@ -123,8 +123,7 @@ bool replace_may(const struct replace *replace, uint16_t gone, enum replace_for 
     }
     /* Nobody who was ever a member is forgotten. With one name too many no node could say any more who holds which place, not even after a restart. */
     if (replace->members->count >= REPLACE_MOST_NAMES) {
-        snprintf(reason, REPLACE_REASON_BYTES,
-                 "so many members have been replaced that there is no room for another name");
+        snprintf(reason, REPLACE_REASON_BYTES, "the cluster's list of replaced members is full");
         return false;
     }
     uint16_t other = being_filled(replace, gone);

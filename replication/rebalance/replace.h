@@ -1,4 +1,4 @@
-/* A node that comes back with an empty dir takes the places of the member that was at its address (INTERFACE section 5).
+/* A node that comes back with an empty dir takes the places of the member that was at its address.
  *
  *     a member M dials member A                     the empty node F, at A's address
  *     meets F, which knows the secret        <----  is born nowhere

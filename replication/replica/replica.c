@@ -445,8 +445,8 @@ static enum rd_err merge_sent(struct replica *replica, struct replica_entry *ent
     if (result.dot_clash) {
         core->stats.dot_clashes++;
         effects_log(core->effects, LOG_WARNING,
-                    "Two values came under the name of one write. This should never happen: please "
-                    "report it");
+                    "Two different values have the same dot. This should never happen: please "
+                    "report it, with this log");
     }
     hlc_seen(&core->hlc, object_newest_stamp(&waiter->sent));
     bool lost = entry->load_err == RD_ECORRUPT && !object_is_empty(&entry->held);

@@ -158,7 +158,8 @@ enum rd_err replica_hint_loaded(struct replica_entry *entry, const struct blob *
 void replica_hint_lost(struct replica *replica) {
     hint_ledger_lost_row(replica->ledger);
     effects_log(replica->core->effects, LOG_WARNING,
-                "A stored hint is damaged; it cannot be delivered");
+                "A stored hint is damaged and cannot be delivered. Anti-entropy will repair its "
+                "replica; check this disk");
 }
 
 enum rd_err replica_hint_row(struct replica *replica, struct replica_entry *entry,

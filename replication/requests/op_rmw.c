@@ -377,7 +377,8 @@ void op_rmw_expired(struct coordinator *co, struct request *request) {
                          "the replicas did not answer in time: the write may have happened");
     else
         coordinator_fail(co, request, RD_ENOQUORUM,
-                         "other commands on the same key took all the time; nothing was written");
+                         "request-timeout passed while earlier commands on the same key ran; "
+                         "nothing was written");
 }
 
 /* ---- peers that take turns too --------------------------------------------------------------------- */

@@ -190,8 +190,8 @@ static enum rd_err complain_of(const struct pair *pair, int verdict,
     char what[200];
     if (verdict == X509_V_ERR_CERT_HAS_EXPIRED) {
         snprintf(what, sizeof what,
-                 "other nodes refuse it, since it or who has signed it has "
-                 "expired: get a new one");
+                 "other nodes refuse it, since it or its issuer's certificate has expired: get a "
+                 "new one");
     } else if (verdict == X509_V_ERR_INVALID_PURPOSE) {
         snprintf(what, sizeof what, "other nodes refuse it, since it is not for %s: %s",
                  pair->purpose[4] == 'c' ? "clients" : "servers",

@@ -30,14 +30,15 @@ void expiry_describe(int64_t ends_s, int64_t now_s, char out[256]) {
     }
     (void)strftime(date, sizeof date, "%Y-%m-%d %H:%M UTC", &at);
     if (ends_s <= now_s) {
-        snprintf(out, 256,
-                 "A TLS certificate of this node, or of who signed it, expired on %s: whoever "
-                 "checks it refuses to connect. Load a new one with CONFIG SET tls-cert-file",
-                 date);
+        snprintf(
+            out, 256,
+            "A TLS certificate of this node, or of its issuer, expired on %s: clients and peers "
+            "that check it refuse to connect. Load a new one with CONFIG SET tls-cert-file",
+            date);
     } else {
         snprintf(
             out, 256,
-            "A TLS certificate of this node, or of who signed it, expires on %s (days left: %lld). "
+            "A TLS certificate of this node, or of its issuer, expires on %s (days left: %lld). "
             "Load a new one before that, with CONFIG SET tls-cert-file",
             date, (long long)days);
     }

@@ -35,7 +35,7 @@ enum { PEAK, LEAD, MOVED, RING_METRICS };
 
 static const struct results_metric ring_metrics[RING_METRICS] = {
     {"peak_load", "peak load / fair", 3},
-    {"peak_first", "peak first homes / fair", 3},
+    {"peak_first", "peak first replicas / fair", 3},
     {"join_moves", "join moves / ideal", 3}};
 
 enum { GOSSIP, PINGS, COMPARING, FRAMES, DEATH, RETURN, REFILLED, WORLD_METRICS };

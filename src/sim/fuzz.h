@@ -46,7 +46,7 @@
     X(ADOPTED, "an object came back from the disk of a lost node")                                 \
     X(SILENT_LINK, "a link was given up because it was silent")                                    \
     X(NIGHT_OFF, "a machine was off for hours")                                                    \
-    X(NIGHT_STILL, "a machine stood still for hours")                                              \
+    X(NIGHT_STILL, "a machine was suspended for hours")                                            \
     X(NIGHT_CUT, "a machine was cut off for hours")                                                \
     X(DIED_UNREADY, "a process died before it served")                                             \
     X(PATIENCE, "a client went on without an answer")                                              \

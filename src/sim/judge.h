@@ -1,4 +1,4 @@
-/* The judge: what the promises of INTERFACE section 7 say about a history, worked out once for all
+/* The judge: what the promises of doc/guarantees.md say about a history, worked out once for all
  * checkers.
  *
  * It knows only what clients know: when each request was made and answered, which context it

@@ -97,7 +97,8 @@ static enum rd_err try_row(const struct blob *row, size_t len, size_t at, uint8_
     if (err == RD_OK)
         node_free(&node);
     else if (err != RD_ECONF)
-        ck_assert_str_eq(reason, "the stored birth certificate is damaged or is another node's");
+        ck_assert_str_eq(
+            reason, "the stored certificate of the cluster is damaged or belongs to another node");
     blob_unref(damaged);
     return err;
 }

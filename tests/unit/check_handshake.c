@@ -373,9 +373,9 @@ static const struct {
 } wishes[] = {
     {"1", "node 11111111 is the node that you are asking"},
     {"33", "node 33333333 itself is still connected"},
-    {"4", "no member has an id that begins so (see DYNCLUSTER NODES, asked of a member)"},
-    {"", "no member has an id that begins so (see DYNCLUSTER NODES, asked of a member)"},
-    {"22222222222222222222222222222222222222222", "no member has an id that begins so (see "
+    {"4", "no member has an id with that prefix (see DYNCLUSTER NODES, asked of a member)"},
+    {"", "no member has an id with that prefix (see DYNCLUSTER NODES, asked of a member)"},
+    {"22222222222222222222222222222222222222222", "no member has an id with that prefix (see "
                                                   "DYNCLUSTER NODES, asked of a member)"},
 };
 

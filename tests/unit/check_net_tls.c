@@ -506,7 +506,7 @@ static const struct {
     {"node", NULL, "ca.crt", NULL},
     {"server", "client", "ca.crt", NULL},
     {"late", NULL, "ca.crt",
-     "late.crt': other nodes refuse it, since it or who has signed it has expired"},
+     "late.crt': other nodes refuse it, since it or its issuer's certificate has expired"},
     {"stranger", NULL, "ca.crt", "does not vouch for it: unable to get local issuer certificate"},
     {"server", NULL, "ca.crt", "since it is not for clients: name one that is"},
     {"node", "server", "ca.crt", "tls-client-cert-file '"},

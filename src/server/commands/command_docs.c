@@ -376,7 +376,8 @@ enum rd_err command_markdown(const struct command_table *table, struct buf *out)
          "`DYNREPLICAS` replies a map per replica: `node`, `address`, `role`, `state`, `siblings`, "
          "`clock`, "
          "`digest`: first the\n"
-         "homes, then fallbacks that keep a hint. Replicas that agree have the same digest. In "
+         "home replicas, then fallback replicas that keep a hint. Replicas that agree have the "
+         "same digest. In "
          "RESP2 a map is an array of names and\n"
          "values.\n\n"},
         {"transactions", "Transactions", ""},

@@ -6,7 +6,8 @@
 
 /* Said of each command that reads a value and writes another one. */
 #define ONE_HOME                                                                                   \
-    "Runs at the key's first healthy home, one at a time for each key. During a partition both "   \
+    "Runs at the key's first healthy home replica, one at a time for each key. During a "          \
+    "partition both "                                                                              \
     "sides accept it: it is no lock."
 #define EACH_ON_ITS_OWN                                                                            \
     "Each key is handled on its own: other clients may see some keys before the others."
@@ -60,11 +61,12 @@ static const struct command_note notes[] = {
     {"client|tracking", "Covers writes at all nodes. A key may be invalidated more than once: see "
                         "[Client-side caching](notifications.md#client-side-caching)."},
     {"cluster|countkeysinslot", "Counts what the node that is asked holds as a replica" BY_MASTER},
-    {"cluster|nodes", "Every node is a master: of the slots whose first healthy home it is. Epochs "
-                      "only number the members."},
-    {"cluster|shards", "A range of slots is a shard, its homes are the shard's nodes."},
+    {"cluster|nodes",
+     "Every node is a master: of the slots whose first healthy home replica it is. Epochs "
+     "only number the members."},
+    {"cluster|shards", "A range of slots is a shard, its home replicas are the shard's nodes."},
     {"cluster|slots",
-     "A node is master of the slots whose first healthy home it is, and replica of "
+     "A node is master of the slots whose first healthy home replica it is, and replica of "
      "those it holds besides; all of them take writes. node-redis 6.4.0 with `useReplicas` expects "
      "it to be one or the other, and does not "
      "connect; 6.3.1 does."},
@@ -72,7 +74,8 @@ static const struct command_note notes[] = {
     {"config|rewrite", "Changes only lines that say something else than what is in force. The file "
                        "keeps its owner and rights, or stays as it is. A file from which no server "
                        "would start (edited meanwhile) is not touched; the error names the line."},
-    {"config|set", "What is fixed at birth or at start is immutable, as are Redis's immutable "
+    {"config|set", "What is fixed at start, or when the cluster is founded, is immutable, as are "
+                   "Redis's immutable "
                    "parameters."},
     {"copy",
      "Reads the source and writes the destination: not one atomic step. A collection is copied "
@@ -85,7 +88,7 @@ static const struct command_note notes[] = {
     {"decrby", ONE_HOME},
     {"del",
      "A write that overlaps with it in time may survive it. Runs at each key's first healthy "
-     "home, in turn with what reads and writes the key. " EACH_ON_ITS_OWN " " ONE_STEP},
+     "home replica, in turn with what reads and writes the key. " EACH_ON_ITS_OWN " " ONE_STEP},
     {"dump",
      "In the format of Redis 7.0, which all later ones read too, and never compressed. Expiries "
      "of single hash fields are not in it, nor when a consumer of a stream was last active."},
@@ -252,7 +255,8 @@ static const struct command_absence absences[] = {
      "A script runs at a home replica of its keys, and may run more than once. `redis.log` writes "
      "to that node's log."},
     {"Replication and failover", "failover psync replconf replicaof slaveof sync",
-     "There are no primaries and no replicas of nodes: each partition has N homes, all of which "
+     "There are no primaries and no replicas of nodes: each partition has N home replicas, all of "
+     "which "
      "take writes, and nothing fails over."},
     {"Snapshots and append-only files", "bgrewriteaof bgsave save",
      "The store is on disk all the time; there is nothing to save. `appendfsync` says what an "

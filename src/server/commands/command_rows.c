@@ -37,15 +37,16 @@ static const struct command cluster_subcommands[] = {
      .since = "3.0.0", .complexity = "O(1)", .summary = "Shows the id of this node."},
     {"cluster|nodes", cmd_cluster_nodes, 2, .flags = COMMAND_STALE, .group = "cluster",
      .since = "3.0.0", .complexity = "O(N) where N is the number of partitions",
-     .summary = "Lists the members, each with the slots that it is the first healthy home of.",
+     .summary =
+         "Lists the members, each with the slots that it is the first healthy home replica of.",
      .tips = "nondeterministic_output"},
     {"cluster|shards", cmd_cluster_shards, 2, .flags = COMMAND_STALE, .group = "cluster",
      .since = "7.0.0", .complexity = "O(N) where N is the number of partitions",
      .summary = "Groups the slots by the nodes that hold them.", .tips = "nondeterministic_output"},
     {"cluster|slots", cmd_cluster_slots, 2, .flags = COMMAND_STALE, .group = "cluster",
      .since = "3.0.0", .complexity = "O(N) where N is the number of partitions",
-     .summary =
-         "Lists ranges of slots with the nodes that hold them, the first healthy home first.",
+     .summary = "Lists ranges of slots with the nodes that hold them, the first healthy home "
+                "replica first.",
      .tips = "nondeterministic_output"},
 };
 
@@ -133,7 +134,7 @@ static const struct command dyncluster_subcommands[] = {
     {"dyncluster|join", cmd_dyncluster_join, 3, .flags = ADMIN | ANYTIME, .group = "dynamo",
      .since = "0.1.0", .complexity = "O(1)",
      .summary = "Has this node, which is in no cluster yet, join the one of the node at that "
-                "address, and get its share of the data; also while other members are away.",
+                "address, and get its share of the data; also while other members are offline.",
      .syntax = "address"},
     {"dyncluster|leave", cmd_dyncluster_leave, 2, .flags = ADMIN | ANYTIME, .group = "dynamo",
      .since = "0.1.0", .complexity = "O(N) where N is the number of keys it holds",
@@ -386,7 +387,8 @@ static const struct command rows[] = {
     {"dynreplicas", cmd_dynreplicas, 2, KEYS(1, 1, 1, "RO access"), .flags = READS,
      .acl = COMMAND_ACL_KEYSPACE, .group = "dynamo", .since = "0.1.0",
      .complexity = "O(N) where N is the number of replicas",
-     .summary = "Asks every home of a key what it holds, and fallbacks what they keep for one.",
+     .summary = "Asks every home replica of a key what it holds, and fallback replicas what they "
+                "keep for one.",
      .syntax = "key", .tips = "nondeterministic_output"},
     {"dynset", cmd_dynset, -3, KEYS(1, 1, 1, "RW access update"), .flags = WRITE | OOM,
      .acl = COMMAND_ACL_STRING, .group = "dynamo", .since = "0.1.0", .complexity = "O(1)",

@@ -70,9 +70,9 @@ static const struct config_directive directives[] = {
     {"timeout", CONFIG_INT, CONFIG_MUTABLE, AT(timeout_s), "0", 0, INT32_MAX, NULL, NULL,
      "Seconds after which an idle client is disconnected; 0: never."},
     {"tcp-keepalive", CONFIG_INT, CONFIG_MUTABLE, AT(tcp_keepalive_s), "300", 0, INT32_MAX, NULL,
-     NULL, "Seconds between TCP's own probes of a silent client; 0: none."},
+     NULL, "Seconds between TCP's own probes of an idle client; 0: none."},
     {"maxclients", CONFIG_INT, CONFIG_MUTABLE, AT(maxclients), "10000", 1, 1000000, NULL, NULL,
-     "Clients connected at once; more are turned away."},
+     "Clients connected at once; more are refused."},
     {"databases", CONFIG_INT, CONFIG_AT_START, AT(databases), "16", 1, INT32_MAX, NULL, NULL,
      "How many databases SELECT offers, at most 16383. All keys of one above 0 are kept by the\n"
      "same nodes, so that transactions and commands on several keys work with any of them."},
@@ -97,7 +97,7 @@ static const struct config_directive directives[] = {
     {"client-output-buffer-limit", CONFIG_OUTPUT_LIMITS, CONFIG_MUTABLE, AT(output_limits),
      "normal 0 0 0 replica 256mb 64mb 60 pubsub 32mb 8mb 60", 0, 0, NULL, NULL,
      "Class, hard limit, soft limit, seconds: a client whose replies pile up past the\n"
-     "hard limit, or past the soft one for so long, is disconnected. 0: no limit."},
+     "hard limit, or past the soft one for that duration, is disconnected. 0: no limit."},
     {"maxmemory-clients", CONFIG_BYTES, CONFIG_MUTABLE, AT(max_clients_bytes), "25%", -100,
      INT64_MAX, NULL, NULL,
      "What all clients together may have in memory, in bytes or as a share of the\n"
@@ -237,8 +237,8 @@ static const struct config_directive directives[] = {
      "Milliseconds between two comparisons of a pair of replicas, on average: more\noften after a "
      "failure or where something was found, less where nothing is."},
     {"sloppy-quorum", CONFIG_BOOL, CONFIG_MUTABLE, AT(sloppy_quorum), "yes", 0, 0, NULL, NULL,
-     "yes: while fewer than W of a key's replicas can be reached, other nodes stand in for\n"
-     "them and count. no: only the key's own replicas count."},
+     "yes: while fewer than W of a key's replicas can be reached, fallback replicas keep\n"
+     "the write and count for W. no: only the key's own replicas count."},
     {"hinted-handoff", CONFIG_BOOL, CONFIG_MUTABLE, AT(hinted_handoff), "yes", 0, 0, NULL, NULL,
      "Whether what a replica misses is kept for it and delivered when it is back; no also\n"
      "means strict quorums."},
@@ -250,7 +250,7 @@ static const struct config_directive directives[] = {
     {"tombstone-grace", CONFIG_INT, CONFIG_MUTABLE, AT(tombstone_grace_s), "86400", 0,
      100 * 365 * 86400LL, NULL, NULL,
      "Seconds for which a deletion or an expiry is remembered at the least; longer while a\n"
-     "node is away. A backup of a node's dir that is older must not be put back."},
+     "node is offline. A backup of a node's dir that is older must not be put back."},
 
     {"appendfsync", CONFIG_CHOICE, CONFIG_MUTABLE, AT(appendfsync), "everysec", 0, 0, fsyncs,
      "Store",
