@@ -393,6 +393,8 @@ static const struct scenario scenarios[] = {
      scenario_birth_answer_lost},
     {"birth_news_lost", "who has not heard of the cluster's birth is told again", 3,
      scenario_birth_news_lost},
+    {"welcomed_and_left_alone", "a fresh node that has met a founded cluster answers no nil", 0,
+     scenario_welcomed_and_left_alone},
     {"wrong_neighbour", "nodes of another cluster are refused, by name or by secret", 0,
      scenario_wrong_neighbour},
     {"handoff_to_self", "hints for a node whose address leads astray are kept for it", 0,

@@ -284,6 +284,7 @@ void scenario_narrow_write_overtakes_a_set(struct cluster *c);
 void scenario_bootstrap_race(struct cluster *c);
 void scenario_birth_answer_lost(struct cluster *c);
 void scenario_birth_news_lost(struct cluster *c);
+void scenario_welcomed_and_left_alone(struct cluster *c);
 void scenario_wrong_neighbour(struct cluster *c);
 void scenario_handoff_to_self(struct cluster *c);
 void scenario_n_val_change(struct cluster *c);

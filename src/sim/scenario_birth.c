@@ -101,6 +101,30 @@ void scenario_birth_news_lost(struct cluster *c) {
     cluster_expect_true(c, stats.born, "n3 knows that the cluster has been founded");
 }
 
+/* ---- welcomed_and_left_alone ----------------------------------------------------------------- */
+
+/* A fresh node has met its only seed, which dies before its word of the cluster has arrived. */
+void scenario_welcomed_and_left_alone(struct cluster *c) {
+    struct world_conf conf;
+    assert(c == NULL);
+    cluster_conf(&conf, 2);
+    c = cluster_make(&conf);
+    world_node_conf(cluster_world(c), 0)->seed_count = 1;
+    cluster_restart(c, 1);
+    cluster_elapse_ms(c, 3000);
+    cluster_set(c, 1, "k", "v");
+    cluster_lose(c, 1, 2, WIRE_BORN, 4);
+    cluster_restart(c, 2);
+    cluster_elapse_ms(c, 200);
+    cluster_crash(c, 1);
+    cluster_elapse_ms(c, 15000);
+    cluster_expect_outcome(c, cluster_get_r_later(c, 2, "k", 1), RD_ECLUSTERDOWN);
+    cluster_restart(c, 1);
+    cluster_elapse_ms(c, 20000);
+    cluster_expect(c, 2, "k", "v");
+    cluster_stop(&c);
+}
+
 /* ---- who does not belong --------------------------------------------------------------------- */
 
 struct refusals {
