@@ -241,9 +241,11 @@ static bool has_entries(const struct elements *elements, const struct stream_run
 /* The run that this writer continues, or a new one. Runs without entries are forgotten whenever a
  * new one begins, so the state never has more runs than the stream has had entries at one time. */
 static struct stream_run *choose_run(const struct elements *elements, struct stream_state *state) {
+    /* A write that continues no earlier one still has one run for all the entries that it adds. */
+    const uint64_t writer = elements->writer != 0 ? elements->writer : elements->unique;
     uint32_t kept = 0;
-    for (uint32_t i = 0; i < state->run_count && elements->writer != 0; i++) {
-        if (state->runs[i].writer == elements->writer) {
+    for (uint32_t i = 0; i < state->run_count && writer != 0; i++) {
+        if (state->runs[i].writer == writer) {
             return &state->runs[i];
         }
     }
@@ -255,7 +257,7 @@ static struct stream_run *choose_run(const struct elements *elements, struct str
     state->run_count = kept + 1;
     state->runs[kept] = (struct stream_run){
         .tag = hash_xxh64(&elements->unique, sizeof elements->unique, state->added),
-        .writer = elements->writer};
+        .writer = writer};
     return &state->runs[kept];
 }
 

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/prng.h"
+#include "replication/replica/new_object.h"
 #include "replication/values/bundle.h"
 #include "replication/values/collection.h"
 #include "resp/words.h"
@@ -350,6 +351,51 @@ START_TEST(damaged_dumps_do_no_harm) {
 }
 END_TEST
 
+/* Computes a command on elements that are not written to the side's object in between. */
+static const char *run_on(struct side *side, struct elements *elements, const char *line) {
+    struct resp_words words = {0};
+    MUST(resp_words_split(&words, (const uint8_t *)line, strlen(line), MOST_WORDS) == RD_OK);
+    side->now_ms++;
+    compute(side, &words, elements);
+    resp_words_free(&words);
+    return (const char *)buf_data(&side->reply);
+}
+
+/* As at a fallback replica, which has no earlier writes to continue. */
+START_TEST(entries_of_one_write_share_a_run) {
+    struct side side = {.actor = 1, .now_ms = 1000};
+    struct elements elements;
+    MUST(collection_read(&side.object, NULL, side.now_ms, 1, &elements) == RD_OK);
+    for (int i = 0; i < 100; i++) {
+        run_on(&side, &elements, "XADD s * f v");
+    }
+    ck_assert_uint_eq(stream_state(&elements).run_count, 1);
+    elements_free(&elements);
+    free_side(&side);
+}
+END_TEST
+
+START_TEST(a_full_stream_leaves_room_for_its_consumers) {
+    struct side side = {.actor = 1, .now_ms = 1000};
+    struct elements elements;
+    uint32_t added = 0;
+    MUST(collection_read(&side.object, NULL, side.now_ms, 1, &elements) == RD_OK);
+    elements.writer = side.actor;
+    run_on(&side, &elements, "XGROUP CREATE s g 0 MKSTREAM");
+    while (added < COLLECTION_MOST && run_on(&side, &elements, "XADD s * f v")[0] != '-') {
+        added++;
+    }
+    ck_assert_uint_eq(added, 120000);
+    ck_assert(resp_slice_begins(resp_slice_of(&side.reply), "-TOOLARGE the stream is full"));
+    ck_assert_int_eq(run_on(&side, &elements, "XREADGROUP GROUP g c COUNT 1000 STREAMS s >")[0],
+                     '*');
+    ck_assert_uint_le(elements_count(&elements), COLLECTION_MOST);
+    ck_assert_int_eq(run_on(&side, &elements, "XADD s MAXLEN 119000 * f v")[0], '$');
+    elements_free(&elements);
+    free_side(&side);
+}
+END_TEST
+
 START_TEST(names_of_groups_and_consumers_have_a_limit) {
     static const struct {
         const char *before, *behind;
@@ -411,6 +457,8 @@ static Suite *make_suite(void) {
     tcase_add_test(tcase, a_trimmed_stream_costs_what_it_holds);
     tcase_add_test(tcase, a_dump_skips_no_entry);
     tcase_add_test(tcase, damaged_dumps_do_no_harm);
+    tcase_add_test(tcase, entries_of_one_write_share_a_run);
+    tcase_add_test(tcase, a_full_stream_leaves_room_for_its_consumers);
     tcase_add_test(tcase, names_of_groups_and_consumers_have_a_limit);
     tcase_add_test(tcase, ids_are_read_as_redis_does);
     suite_add_tcase(suite, tcase);

@@ -1,4 +1,5 @@
-/* Redis's packed forms of small collections, read one item after the other; and listpacks, written. */
+/* Redis's packed forms of small collections, read one item after the other; and listpacks,
+ * written. */
 #ifndef RD_SERVER_VALUES_RDB_PACKED_H
 #define RD_SERVER_VALUES_RDB_PACKED_H
 

@@ -220,6 +220,10 @@ void value_xtrim(struct value_op *op) {
 
 /* ---- adding ------------------------------ */
 
+/* Entries of a stream that nobody trims. Pending entries take room in the key, too, so this is
+ * below its limit of elements: consumers can still work the backlog off. */
+#define BACKLOG_MOST 120000
+
 /* Makes `addition->id` the one that the entry gets; or writes the error. */
 static bool choose_id(struct value_op *op, struct stream_id last, struct addition *addition) {
     struct stream_id *id = &addition->id;
@@ -250,6 +254,11 @@ void value_xadd(struct value_op *op) {
     }
     if (addition.only_old && elements_count(op->elements) == 0) {
         resp_write_null(&op->w);
+        return;
+    }
+    if (addition.trim.by == TRIM_NOT && stream_length(op->elements) >= BACKLOG_MOST) {
+        value_error(op, "TOOLARGE the stream is full: trim it, or give XADD a MAXLEN; nothing was "
+                        "written");
         return;
     }
     struct stream_state state = stream_state(op->elements);
