@@ -16,13 +16,14 @@ bool node_glance(struct node *node, struct instant now, struct client_request *r
     struct peeked_row row;
     struct object_glance seen = {0};
     assert(node->magic == NODE_MAGIC && !node->stepping && request->op == CLIENT_READ);
-    if (core->view.peek == NULL || request->monotonic ||
+    uint32_t r = request->r != 0 ? request->r : core->conf.r;
+    bool needs_others = r > 1 && core->conf.n > 1 && node->placement.present > 1;
+    if (needs_others || core->view.peek == NULL || request->monotonic ||
         !peers_is_awake(&node->peers, now.mono_us) || node_was_away(node, now))
         return false;
     uint16_t slot = slot_of_key(core->conf.partitioner, key.data, key.len);
     size_t homes =
         coordinator_homes_with_self(&node->co, slot_partition(slot, core->conf.partitions));
-    uint32_t r = request->r != 0 ? request->r : core->conf.r;
     if (homes == 0 || (homes > 1 && r > 1) || replica_in_flight(&node->replica, key))
         return false;
     if (homes > 1 && core->conf.read_repair && prng_chance(&core->prng, 1, READ_CHECKED_SHARE)) {

@@ -63,6 +63,22 @@ static inline void digest_word(struct digest *digest, uint64_t word) {
     digest->used += 8;
 }
 
+/* The same for each of `words`, with one look at the room for all of them. */
+static inline void digest_words(struct digest *digest, const uint64_t *words, size_t count) {
+    size_t used = digest->used;
+    if (used + 8 * count > sizeof digest->bytes) {
+        for (size_t i = 0; i < count; i++) {
+            digest_word(digest, words[i]);
+        }
+        return;
+    }
+#pragma GCC unroll 5
+    for (size_t i = 0; i < count; i++) {
+        bytes_put_u64(digest->bytes + used + 8 * i, words[i]);
+    }
+    digest->used = used + 8 * count;
+}
+
 /* Of a collection: what its siblings add up to, so that it can be told anew when a few of them have
  * changed. */
 static uint64_t digest_of_elements(const struct digest *digest, const struct object *object) {
@@ -80,9 +96,8 @@ uint64_t object_digest(const struct object *object) {
     digest_word(&digest, object->version.count);
     for (uint32_t i = 0; i < object->version.count; i++) {
         const struct version_entry *entry = &object->version.entries[i];
-        digest_word(&digest, entry->actor.incarnation);
-        digest_word(&digest, entry->actor.epoch);
-        digest_word(&digest, entry->counter);
+        const uint64_t words[] = {entry->actor.incarnation, entry->actor.epoch, entry->counter};
+        digest_words(&digest, words, 3);
     }
     digest_word(&digest, object->deleted_stamp);
     if (!object_is_plain(object)) {
@@ -90,11 +105,9 @@ uint64_t object_digest(const struct object *object) {
     }
     for (uint32_t i = 0; i < object->count; i++) {
         const struct sibling *sibling = &object->siblings[i];
-        digest_word(&digest, sibling->dot.actor.incarnation);
-        digest_word(&digest, sibling->dot.actor.epoch);
-        digest_word(&digest, sibling->dot.counter);
-        digest_word(&digest, sibling->stamp);
-        digest_word(&digest, sibling->expires_ms);
+        const uint64_t words[] = {sibling->dot.actor.incarnation, sibling->dot.actor.epoch,
+                                  sibling->dot.counter, sibling->stamp, sibling->expires_ms};
+        digest_words(&digest, words, 5);
     }
     uint64_t hash = hash_xxh64(digest.bytes, digest.used, digest.hash);
     return hash != 0 ? hash : 1; /* 0 is the empty object's alone */

@@ -127,12 +127,9 @@ void store_tidy(struct store *store) {
     }
 }
 
-size_t store_poll(struct store *store, const struct store_handler *handler, void *arg, size_t max) {
-    checked(store);
-    assert(!store->polling);
-    if (!store->committing && store->awaited == 0 && store->ring_count == store->held) {
-        return 0;
-    }
+/* Not inlined: most polls find nothing, and should not pay for this function's registers. */
+__attribute__((noinline)) static size_t
+deliver_ready(struct store *store, const struct store_handler *handler, void *arg, size_t max) {
     finish_commit(store, false);
     if (store->awaited > 0) {
         store->ops->collect(store);
@@ -149,6 +146,13 @@ size_t store_poll(struct store *store, const struct store_handler *handler, void
     }
     store->polling = false;
     return count;
+}
+
+size_t store_poll(struct store *store, const struct store_handler *handler, void *arg, size_t max) {
+    checked(store);
+    assert(!store->polling);
+    bool idle = !store->committing && store->awaited == 0 && store->ring_count == store->held;
+    return idle ? 0 : deliver_ready(store, handler, arg, max);
 }
 
 size_t store_pending(const struct store *store) {
@@ -248,14 +252,15 @@ uint64_t store_leaf_share(const struct store_key *at, uint64_t digest) {
 
 void store_counts_change(struct store *store, const struct store_key *at, uint64_t hash,
                          bool was_live, bool is_live, uint64_t old_digest, uint64_t new_digest) {
-    bool above = was_live != is_live && store_is_above(at);
     if (is_live && !was_live) {
         store_live_add(store, at->slot, 1);
-        store_above_add(store, at->slot, above);
+        if (store_is_above(at)) {
+            store_above_add(store, at->slot, 1);
+        }
     } else if (was_live && !is_live && store->live[at->slot] > 0) {
         store->live[at->slot]--;
         store->stats.live_keys--;
-        if (above && store->above[at->slot] > 0) {
+        if (store_is_above(at) && store->above[at->slot] > 0) {
             store->above[at->slot]--;
             store->stats.above_keys--;
         }
@@ -319,12 +324,11 @@ static void counts_update(struct store *store) {
         if (i + AHEAD < store->under_way.count) {
             __builtin_prefetch(leaves_of(store, row[AHEAD].at.slot) + leaf_of(row[AHEAD].hash), 1);
         }
-        if (store_leaf_mend(store, &row->at)) {
-            continue;
-        }
         if (row->at.space == STORE_OBJECTS) {
             store_counts_change(store, &row->at, row->hash, row->was_live, row->now.live,
                                 row->old_digest, row->now.digest);
+        } else {
+            (void)store_leaf_mend(store, &row->at);
         }
     }
 }
