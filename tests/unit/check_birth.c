@@ -720,7 +720,7 @@ START_TEST(places_are_taken_a_thousand_times) {
     ck_assert_uint_gt(rig_stats(&rig).partitions_owned, 0);
     uint16_t last = members_find(&rig.node->members, &gone);
     ck_assert(!replace_may(&rig.node->replace, last, REPLACE_BY_EMPTY, reason));
-    ck_assert_ptr_nonnull(strstr(reason, "no room"));
+    ck_assert_ptr_nonnull(strstr(reason, "list of replaced members is full"));
     rig_restart(&rig);
     ck_assert_uint_gt(rig_stats(&rig).partitions_owned, 0);
     buf_free(&bytes);

@@ -125,7 +125,7 @@ START_TEST(who_can_ask_nobody_says_so) {
     expect(ask("00000000000000000000000000000000000000000"), RD_EREFUSED, "40 hex digits");
     for (unsigned i = 0; i < CLAIM_WAITERS; i++)
         tags[i] = ask("ab");
-    expect(ask("ab"), RD_EREFUSED, "too many commands wait");
+    expect(ask("ab"), RD_EREFUSED, "too many such commands are waiting");
     rig_elapse(&rig, 5100);
     for (unsigned i = 0; i < CLAIM_WAITERS; i++)
         expect(tags[i], RD_ECLUSTERDOWN, "");

@@ -404,7 +404,7 @@ START_TEST(stock_file_is_accepted) {
     for (const char *p = stock; *p != '\0'; p++) {
         lines += *p == '\n';
     }
-    ck_assert_uint_eq(warnings, lines - 20);
+    ck_assert_uint_eq(warnings, lines - 21);
     config_free(&config);
 }
 END_TEST
