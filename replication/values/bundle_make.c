@@ -1,4 +1,4 @@
-/* Bundles that are made: of siblings, and of another bundle with some changes. And the way back.
+/* Bundles that are made: of siblings, and of another bundle with some changes.
  * See bundle.h, and bundle.c for the encoding.
  *
  * What stays of an old bundle is copied in runs between the changes, so that a write costs little
@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "replication/values/bundle_pen.h"
+#include "replication/values/bundle_tally.h"
 #include "replication/values/bytes.h"
 #include "replication/values/collection.h"
 #include "replication/values/counting.h"
@@ -18,51 +19,6 @@
 
 #define SHORTEST_WITH_DELTA 256
 #define HEAD_BYTES (1 + 1 + 8 + 8 * VARINT_MAX_BYTES) /* all but the vector and the EXPIREs */
-
-/* ---- what the head says ---------------------------------------------------------------------- */
-
-struct head {
-    uint32_t count, names, own, newest_at;
-    uint64_t first_ms, last_ms, digest;
-};
-
-/* A head that is made by looking at all siblings: zeroed, then add_element for each, by name. */
-struct tally {
-    struct head head;
-    struct sibling newest;
-    struct resp_slice name; /* of the last one */
-};
-
-/* The earlier of two times, of which 0 is never. */
-static uint64_t earlier(uint64_t a, uint64_t b) {
-    return a == 0 || (b != 0 && b < a) ? b : a;
-}
-
-static void add_element(struct tally *tally, const struct lifetimes *ttls, struct resp_slice name,
-                        const struct sibling *sibling) {
-    struct head *head = &tally->head;
-    uint64_t over_ms = lifetime_ms(ttls, sibling);
-    head->names += head->count == 0 || resp_slice_compare(tally->name, name) != 0;
-    tally->name = name;
-    head->own += sibling->expires_ms != 0;
-    head->digest += sibling_digest(sibling);
-    head->first_ms = earlier(head->first_ms, over_ms);
-    if (head->count == 0 || (head->last_ms != 0 && (over_ms == 0 || over_ms > head->last_ms)))
-        head->last_ms = over_ms;
-    if (head->count == 0 || sibling_compare(sibling, &tally->newest) < 0) {
-        tally->newest = *sibling;
-        head->newest_at = head->count;
-    }
-    head->count++;
-}
-
-static void add_ttls(struct head *head, const struct lifetimes *ttls) {
-    for (uint32_t i = 0; i < ttls->count; i++) {
-        head->digest += sibling_digest(ttls->ttls[i]);
-        if (!sibling_is_floors(ttls->ttls[i]))
-            head->first_ms = earlier(head->first_ms, ttls->ttls[i]->key_expires_ms);
-    }
-}
 
 /* ---- writing --------------------------------------------------------------------------------- */
 
@@ -219,10 +175,10 @@ enum rd_err bundle_encode(const struct object *object, struct blob **out) {
         return RD_OK;
     }
     for (uint32_t i = 0; i < count; i++) {
-        add_element(&tally, &ttls, sorted[i].line.name, sorted[i].line.sibling);
+        tally_element(&tally, &ttls, sorted[i].line.name, sorted[i].line.sibling);
         bytes += line_bytes(&sorted[i].line);
     }
-    add_ttls(&tally.head, &ttls);
+    tally_ttls(&tally.head, &ttls);
     enum rd_err err = start(&pen, &object->version, object->deleted_stamp, tally.newest.kind,
                             &tally.head, &ttls, bytes);
     for (uint32_t i = 0; i < count && err == RD_OK; i++)
@@ -364,13 +320,13 @@ static void tally_all(struct plan *plan) {
         for (; from < (edit == NULL ? end : edit->at); from++) {
             bundle_at(plan->base, from, &old);
             struct sibling sibling = bundle_sibling(plan->base, plan->old, &old);
-            add_element(&tally, &plan->ttls, old.name, &sibling);
+            tally_element(&tally, &plan->ttls, old.name, &sibling);
         }
         from += edit == NULL ? 0 : edit->drops;
         if (edit != NULL && !edit->element->removed)
-            add_element(&tally, &plan->ttls, edit->element->name, &edit->sibling);
+            tally_element(&tally, &plan->ttls, edit->element->name, &edit->sibling);
     }
-    add_ttls(&tally.head, &plan->ttls);
+    tally_ttls(&tally.head, &plan->ttls);
     plan->head = tally.head;
 }
 
@@ -541,118 +497,4 @@ enum rd_err bundle_write(struct object *object, const struct collection_change *
     }
     close_plan(&plan);
     return err;
-}
-
-/* ---- a closer look --------------------------------------------------------------------------- */
-
-/* Dots that have been met, by dot_name. */
-struct met {
-    uint64_t *names;
-    uint32_t mask;
-};
-
-/* Notes a dot; false if it was met before. */
-static bool meet(struct met *met, const struct dot *dot) {
-    uint64_t name = dot_name(dot);
-    uint32_t at = (uint32_t)name & met->mask;
-    for (; met->names[at] != 0; at = (at + 1) & met->mask)
-        if (met->names[at] == name)
-            return false;
-    met->names[at] = name;
-    return true;
-}
-
-static enum rd_err check_ttls(const struct bundle *bundle, struct met *met) {
-    for (uint32_t i = 0; i < bundle->ttl_count; i++) {
-        enum rd_err err = floors_check(bundle->ttls[i].value);
-        if (err != RD_OK)
-            return err;
-        if (!meet(met, &bundle->ttls[i].dot) ||
-            (i > 0 && sibling_compare(&bundle->ttls[i - 1], &bundle->ttls[i]) >= 0))
-            return RD_EPROTO;
-    }
-    return RD_OK;
-}
-
-static enum rd_err check_elements(const struct object *object, const struct lifetimes *ttls,
-                                  struct met *met, struct tally *tally) {
-    const struct bundle *bundle = object->bundle;
-    struct bundle_element element;
-    struct sibling before = {.stamp = 0};
-    uint32_t offset = 0;
-    for (uint32_t i = 0; i < bundle->count; i++) {
-        if (bundle_offset(bundle, i) != offset ||
-            bundle_read(bundle, &object->version, &offset, &element) != RD_OK)
-            return RD_EPROTO;
-        struct sibling sibling = bundle_sibling(bundle, &object->version, &element);
-        int order = i == 0 ? -1 : resp_slice_compare(tally->name, element.name);
-        if (order > 0 || (order == 0 && sibling_compare(&before, &sibling) >= 0) ||
-            !meet(met, &sibling.dot))
-            return RD_EPROTO;
-        add_element(tally, ttls, element.name, &sibling);
-        before = sibling;
-    }
-    return offset == bundle_offset(bundle, bundle->count) ? RD_OK : RD_EPROTO;
-}
-
-enum rd_err bundle_check(const struct object *object) {
-    const struct bundle *bundle = object->bundle;
-    struct lifetimes ttls = lifetimes_of(object);
-    struct tally tally = {.head.count = 0};
-    struct met met = {.mask = 15};
-    while (met.mask < 2 * object->count)
-        met.mask = 2 * met.mask + 1;
-    met.names = calloc((size_t)met.mask + 1, sizeof(*met.names));
-    if (met.names == NULL)
-        return RD_ENOMEM;
-    enum rd_err err = check_ttls(bundle, &met);
-    if (err == RD_OK)
-        err = check_elements(object, &ttls, &met, &tally);
-    free(met.names);
-    if (err != RD_OK)
-        return err;
-    add_ttls(&tally.head, &ttls);
-    const struct head *head = &tally.head;
-    return head->names == bundle->names && head->own == bundle->own &&
-                   head->newest_at == bundle->newest_at && head->first_ms == bundle->first_ms &&
-                   head->last_ms == bundle->last_ms && head->digest == bundle->digest
-               ? RD_OK
-               : RD_EPROTO;
-}
-
-/* ---- apart again ----------------------------------------------------------------------------- */
-
-static int by_order(const void *a, const void *b) {
-    return sibling_compare(a, b);
-}
-
-enum rd_err bundle_spread(struct object *object) {
-    struct bundle *bundle = object->bundle;
-    struct sibling *siblings = malloc(object->count * sizeof(*siblings));
-    enum rd_err err = siblings == NULL ? RD_ENOMEM : RD_OK;
-    uint32_t count = 0;
-    for (; count < bundle->count && err == RD_OK; count++) {
-        struct bundle_element element;
-        bundle_at(bundle, count, &element);
-        siblings[count] = bundle_sibling(bundle, &object->version, &element);
-        err = packed_new(element.name, element.value, &siblings[count].value);
-        if (err != RD_OK)
-            break;
-    }
-    if (err != RD_OK) {
-        while (count > 0)
-            blob_unref(siblings[--count].value);
-        free(siblings);
-        return err;
-    }
-    for (uint32_t i = 0; i < bundle->ttl_count; i++) {
-        siblings[count] = bundle->ttls[i];
-        blob_ref(siblings[count++].value);
-    }
-    qsort(siblings, count, sizeof(*siblings), by_order);
-    bundle_unref(bundle);
-    object->bundle = NULL;
-    object->siblings = siblings;
-    object->cap = count;
-    return RD_OK;
 }

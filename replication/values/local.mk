@@ -21,6 +21,9 @@ replication_values_libvalues_a_SOURCES = \
 	replication/values/floors.h \
 	replication/values/bundle_pen.c \
 	replication/values/bundle_pen.h \
+	replication/values/bundle_tally.c \
+	replication/values/bundle_tally.h \
+	replication/values/bundle_walk.c \
 	replication/values/bytes.h \
 	replication/values/cargo.h \
 	replication/values/collection.c \

@@ -49,6 +49,7 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/stored.c src/sim/stored.h \
 	src/sim/scenario_counters.c src/sim/scenario_shown.c src/sim/scenario_shown.h \
 	src/sim/sums.c src/sim/sums.h src/sim/tallies.c src/sim/tallies.h \
+	src/sim/tally_order.c src/sim/tally_order.h src/sim/check_tallies.c \
 	src/sim/trace.c src/sim/trace.h \
 	src/sim/workload.c src/sim/workload.h \
 	src/sim/world.c src/sim/world.h src/sim/world_conf.h

@@ -7,7 +7,7 @@
 #include "sim/bags.h"
 #include "sim/feeds.h"
 #include "sim/mem.h"
-#include "sim/tallies.h"
+#include "sim/tally_order.h"
 
 static enum rd_err set_if_absent(const struct rmw_input *in, struct rmw_output *out) {
     if (in->value != NULL) {

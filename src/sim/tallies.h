@@ -1,15 +1,7 @@
-/* Tallies: counters (values/counter.h), in a string or in the fields of a hash.
+/* Tallies: counters (values/counter.h), in a string or in the fields of a hash, in fuzz runs.
+ * tally_order.h has the commands on them.
  *
- * An order is "#", the name of the field (none: the key is a string), and one of:
- *
- *     +12     adds 12, as INCRBY does
- *     =12     puts 12 in its place, as GETSET does
- *     !       removes it, as GETDEL does
- *     @5000   the key expires at that wall time in ms; @0: never
- *
- * The reply is the value that was there before; nothing if there was none.
- *
- * In fuzz runs each increment of a counter adds another power of 4. So the digits of a value to
+ * Each increment of a counter adds another power of 4. So the digits of a value to
  * the base 4 say which increments are in it, and how often. */
 #ifndef RD_SIM_TALLIES_H
 #define RD_SIM_TALLIES_H
@@ -24,18 +16,14 @@
 #define TALLIES_LANES 4
 #define TALLIES_PER_LANE 12
 #define TALLIES_DIGITS 30
+#define TALLIES_HAS_REMOVALS 1 /* bits of a lane's number */
+#define TALLIES_IN_A_HASH 2
 
 /* What a fuzz run has done with its counters. Begins zeroed. */
 struct tallies {
     uint32_t increments[TALLIES_LANES];
     bool gathered[TALLIES_LANES][TALLIES_PER_LANE]; /* parts have been made a base (counting.h) */
 };
-
-/* True of such an order. */
-bool tallies_is_order(const struct blob *order);
-
-/* Computes one, on a single key. */
-enum rd_err tallies_compute(const struct rmw_input *in, struct rmw_output *out);
 
 /* Fills key and order of the next request, with new blobs. Strings are counted once all running
  * nodes know the level at which they add up. */

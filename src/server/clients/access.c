@@ -33,19 +33,6 @@ void access_free(struct access **access) {
 
 /* ---- logging in ------------------------------------------------------------------------------ */
 
-bool access_is_open(const struct clients *clients) {
-    const struct acl_user *user = &clients->access->accounts.standard->user;
-    return user->enabled && acl_user_is_nopass(user, clients->server->config->requirepass);
-}
-
-void access_assign(struct client *client, struct acl_account *account, bool authenticated) {
-    client->account = account;
-    client->authenticated = authenticated;
-    client->guarded =
-        !authenticated || client->clients->access->loading || !acl_allows_all(&account->user);
-    resp_command_set_authenticated(&client->reader, authenticated);
-}
-
 static void note(const struct call *call, const struct acl_verdict *verdict, const char *context,
                  struct resp_slice user) {
     struct buf line = {0};
@@ -74,7 +61,7 @@ bool access_log_in(struct call *call, struct resp_slice name, struct resp_slice 
     bool admitted = acl_user_admits(account != NULL ? &account->user : &nobody,
                                     server->config->requirepass, password);
     if (admitted && account != NULL) {
-        access_assign(call->client, account, true);
+        client_assign(call->client, account, true);
         return true;
     }
     note(call, &(struct acl_verdict){ACL_DENIED_AUTH, call->argv[0], NULL}, "toplevel", name);
@@ -158,7 +145,7 @@ static void check_waiting(struct client *client) {
  * it should not have. */
 static void revisit(struct client *client, bool missed) {
     struct acl_account *account = client->account;
-    access_assign(client, account, client->authenticated);
+    client_assign(client, account, client->authenticated);
     if (!account->changed || !client->authenticated || client->doomed) {
         return;
     }

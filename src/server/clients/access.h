@@ -34,12 +34,6 @@ void access_free(struct access **access);
  * driver's sake. */
 void access_on_users(void *arg, const struct users_view *users);
 
-/* True if a new connection is the default user without a password. */
-bool access_is_open(const struct clients *clients);
-
-/* Makes the connection that of `account`; `authenticated`: it has proven so, or need not. */
-void access_assign(struct client *client, struct acl_account *account, bool authenticated);
-
 /* Logs the call's connection in, if the password is that user's. Else false: the refusal is in the
  * logs, the connection is who it was, and the caller writes the error. */
 bool access_log_in(struct call *call, struct resp_slice name, struct resp_slice password);

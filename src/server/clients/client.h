@@ -169,6 +169,12 @@ size_t client_room_for_large(const struct client *client);
 /* A reply was added to the output: checks the limits of client-output-buffer-limit. */
 void client_check_output(struct client *client);
 
+/* True if a new connection is the default user without a password. */
+bool clients_need_no_login(const struct clients *clients);
+
+/* Makes the connection that of `account`; `authenticated`: it has proven so, or need not. */
+void client_assign(struct client *client, struct acl_account *account, bool authenticated);
+
 /* No password is asked for any more: the connection may go on without one, as if it had just
  * come. */
 void client_let_in(struct client *client);

@@ -203,7 +203,7 @@ static void follow_config(struct clients *clients) {
 
 /* When the password goes, those who have not said it go on without one. */
 static void follow_password(struct clients *clients) {
-    bool open = access_is_open(clients);
+    bool open = clients_need_no_login(clients);
     struct client *client = open && !clients->open ? clients->first : NULL;
     for (; client != NULL; client = client->next) {
         client_let_in(client);

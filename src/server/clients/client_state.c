@@ -24,14 +24,27 @@ void client_stop_listening(struct client *client) {
     }
 }
 
+bool clients_need_no_login(const struct clients *clients) {
+    const struct acl_user *user = &clients->access->accounts.standard->user;
+    return user->enabled && acl_user_is_nopass(user, clients->server->config->requirepass);
+}
+
+void client_assign(struct client *client, struct acl_account *account, bool authenticated) {
+    client->account = account;
+    client->authenticated = authenticated;
+    client->guarded =
+        !authenticated || client->clients->access->loading || !acl_allows_all(&account->user);
+    resp_command_set_authenticated(&client->reader, authenticated);
+}
+
 void client_reset(struct client *client) {
     client_stop_listening(client);
     if (client->clients->observed) {
         client->clients->hooks->leave(client, false);
     }
     client->proto = 2;
-    access_assign(client, client->clients->access->accounts.standard,
-                  access_is_open(client->clients));
+    client_assign(client, client->clients->access->accounts.standard,
+                  clients_need_no_login(client->clients));
     client->monotonic = false;
     client->database = 0;
     transaction_free(&client->transaction);
@@ -44,7 +57,7 @@ void client_reset(struct client *client) {
 }
 
 void client_let_in(struct client *client) {
-    access_assign(client, client->account, true);
+    client_assign(client, client->account, true);
 }
 
 bool client_text_is_plain(const struct resp_slice *text) {

@@ -38,7 +38,7 @@ static bool is_loopback(int fd) {
 
 const char *client_denial(const struct clients *clients, int fd) {
     const struct config *config = clients->server->config;
-    if (config->protected_mode && access_is_open(clients) && !is_loopback(fd)) {
+    if (config->protected_mode && clients_need_no_login(clients) && !is_loopback(fd)) {
         struct net_address peer;
         char address[NET_ADDRESS_TEXT] = "that is gone";
         if (net_address_peer(fd, &peer)) {

@@ -15,6 +15,7 @@
 #include "server/log.h"
 #include "server/server.h"
 #include "server/table/command_access.h"
+#include "server/table/command_table.h"
 
 #define GENPASS_MOST_BITS 4096
 #define LOG_ENTRIES 10
@@ -37,7 +38,8 @@ static enum call_progress refuse_arguments(struct call *call) {
 }
 
 enum call_progress cmd_acl_help(struct call *call) {
-    command_write_help(&acl_rows.rows[0], call_reply(call));
+    command_write_help(command_find(call->clients->commands, "acl", strlen("acl")),
+                       call_reply(call));
     return CALL_DONE;
 }
 

@@ -21,7 +21,7 @@
 #include "server/config/config_users.h"
 
 #define MAX_DEPTH 16
-#define MAX_FILE_BYTES (16u * 1024 * 1024)
+
 #define MAX_ARGS 1024
 
 static void place_of(const struct config_source *source, char out[CONFIG_REASON_BYTES]) {
@@ -223,24 +223,6 @@ static enum rd_err parse(struct config *config, struct config_source *source, co
     return err;
 }
 
-enum rd_err config_read_text(FILE *file, struct buf *out) {
-    for (;;) {
-        uint8_t *to;
-        enum rd_err err = buf_reserve(out, 65536, &to);
-        if (err != RD_OK) {
-            return err;
-        }
-        size_t n = fread(to, 1, 65536, file);
-        buf_commit(out, n);
-        if (buf_len(out) > MAX_FILE_BYTES) {
-            return RD_ETOOBIG;
-        }
-        if (n == 0) {
-            return ferror(file) ? RD_EIO : RD_OK;
-        }
-    }
-}
-
 static enum rd_err parse_file(struct config *config, const struct config_source *from,
                               const char *path, unsigned depth, char reason[CONFIG_REASON_BYTES]) {
     struct config_source source = {.name = path, .origin = CONFIG_FROM_FILE, .depth = depth};
@@ -255,7 +237,7 @@ static enum rd_err parse_file(struct config *config, const struct config_source 
         int saved = errno;
         fail(reason, from, "cannot read '%s': %s", path, strerror(saved));
     } else if (err == RD_ETOOBIG) {
-        err = fail(reason, from, "'%s' is larger than %u bytes", path, MAX_FILE_BYTES);
+        err = fail(reason, from, "'%s' is larger than %u bytes", path, CONFIG_TEXT_MAX_BYTES);
     } else if (err == RD_OK && buf_len(&text) == 0 && file != stdin && S_ISREG(status.st_mode)) {
         err = buf_printf(&config->warnings,
                          "%s: the file is empty, as a full disk may leave it: it sets nothing\n",

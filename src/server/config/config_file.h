@@ -29,9 +29,6 @@ enum rd_err config_apply(struct config *config, const struct config_source *sour
 enum rd_err config_read_file(struct config *config, const char *path,
                              char reason[CONFIG_REASON_BYTES]);
 
-/* Appends all of a file. Errors: RD_EIO (see errno), RD_ETOOBIG (no configuration is that large), RD_ENOMEM. */
-enum rd_err config_read_text(FILE *file, struct buf *out);
-
 /* Applies `--name value... --name value...`. Errors as config_apply. */
 enum rd_err config_read_arguments(struct config *config, int argc, char *const *argv,
                                   char reason[CONFIG_REASON_BYTES]);

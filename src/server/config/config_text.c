@@ -12,6 +12,24 @@ static bool begins(const struct resp_slice *text, const void *with, size_t len) 
     return text->len >= len && memcmp(text->data, with, len) == 0;
 }
 
+enum rd_err config_read_text(FILE *file, struct buf *out) {
+    for (;;) {
+        uint8_t *to;
+        enum rd_err err = buf_reserve(out, 65536, &to);
+        if (err != RD_OK) {
+            return err;
+        }
+        size_t n = fread(to, 1, 65536, file);
+        buf_commit(out, n);
+        if (buf_len(out) > CONFIG_TEXT_MAX_BYTES) {
+            return RD_ETOOBIG;
+        }
+        if (n == 0) {
+            return ferror(file) ? RD_EIO : RD_OK;
+        }
+    }
+}
+
 const char *config_text_wrong(const void *bytes, size_t len) {
     const struct resp_slice text = {bytes, len};
     bool marked = begins(&text, "\xff\xfe", 2) || begins(&text, "\xfe\xff", 2);

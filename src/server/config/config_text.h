@@ -9,9 +9,16 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdio.h>
 
 #include "resp/slice.h"
 #include "server/config/config_table.h"
+
+#define CONFIG_TEXT_MAX_BYTES (16u * 1024 * 1024)
+
+/* Appends all of a file. Errors: RD_EIO (see errno), RD_ETOOBIG (above CONFIG_TEXT_MAX_BYTES),
+ * RD_ENOMEM. */
+enum rd_err config_read_text(FILE *file, struct buf *out);
 
 /* NULL if the bytes can be a configuration, else the sentence (static) that says what they are:
  * UTF-16 has half of its bytes zero. */

@@ -8,8 +8,8 @@
 #include <unistd.h>
 #include <utlist.h>
 
-#include "server/config/config_file.h"
 #include "server/config/config_replace.h"
+#include "server/config/config_text.h"
 
 /* A directive is one allocation: the struct, its slices, their bytes, and the place. */
 enum rd_err config_users_add(struct config *config, const char *place,

@@ -1,0 +1,30 @@
+/* The head of a bundle, worked out from its siblings; see bundle_tally.h. */
+#include "replication/values/bundle_tally.h"
+
+#include "replication/values/floors.h"
+
+void tally_element(struct tally *tally, const struct lifetimes *ttls, struct resp_slice name,
+                   const struct sibling *sibling) {
+    struct head *head = &tally->head;
+    uint64_t over_ms = lifetime_ms(ttls, sibling);
+    head->names += head->count == 0 || resp_slice_compare(tally->name, name) != 0;
+    tally->name = name;
+    head->own += sibling->expires_ms != 0;
+    head->digest += sibling_digest(sibling);
+    head->first_ms = earlier(head->first_ms, over_ms);
+    if (head->count == 0 || (head->last_ms != 0 && (over_ms == 0 || over_ms > head->last_ms)))
+        head->last_ms = over_ms;
+    if (head->count == 0 || sibling_compare(sibling, &tally->newest) < 0) {
+        tally->newest = *sibling;
+        head->newest_at = head->count;
+    }
+    head->count++;
+}
+
+void tally_ttls(struct head *head, const struct lifetimes *ttls) {
+    for (uint32_t i = 0; i < ttls->count; i++) {
+        head->digest += sibling_digest(ttls->ttls[i]);
+        if (!sibling_is_floors(ttls->ttls[i]))
+            head->first_ms = earlier(head->first_ms, ttls->ttls[i]->key_expires_ms);
+    }
+}
