@@ -425,7 +425,7 @@ static enum rd_err merge_sent(struct replica *replica, struct replica_entry *ent
         return err;
     if (entry->hint == NULL &&
         actors_forgot(&core->actors, &entry->held.version, &waiter->sent.version)) {
-        core_renew_names(core);
+        replica_renew_names(replica, entry);
     }
     uint64_t before = entry->digest;
     if (RD_PLANTED(core, HINT_BLIND_PUT) && question_origin(waiter->asker.id) == QUESTION_HINT)

@@ -188,6 +188,9 @@ void replica_hint_strike(struct replica *replica, struct replica_entry *entry,
 /* Takes a row as the store held it into the entry. Errors: as hint_decode. */
 enum rd_err replica_hint_loaded(struct replica_entry *entry, const struct blob *row);
 
+/* Another replica has writes of this node under the entry's key that its own copy lacks. */
+void replica_renew_names(struct replica *replica, const struct replica_entry *entry);
+
 /* The row of a hint is damaged: nobody knows to whom it was owed. */
 void replica_hint_lost(struct replica *replica);
 

@@ -1,6 +1,7 @@
 /* Scenarios: reads and writes that are under way while the places of their keys change hands. */
 #include <assert.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "sim/scenario.h"
 #include "sim/scenario_places.h"
@@ -265,5 +266,32 @@ void scenario_new_home_out_of_reach(struct cluster *c) {
     const struct op *read = cluster_await(c, cluster_get_later(c, 2, key));
     cluster_expect_true(c, read->err == RD_ENOQUORUM, "the home of the key cannot be reached");
     cluster_expect_true(c, read->answered_us - read->asked_us < 100000, "it says so at once");
+    cluster_stop(&c);
+}
+
+/* ---- partition_comes_back -------------------------------------------------------------------- */
+
+static void count_alarms(void *arg, uint32_t node, enum log_level level, const char *text) {
+    (void)node;
+    (void)level;
+    *(unsigned *)arg += strstr(text, "check the disk") != NULL;
+}
+
+/* A node gets its own writes back after it has given them away and dropped its copies. */
+void scenario_partition_comes_back(struct cluster *c) {
+    unsigned alarms = 0;
+    struct node_stats stats;
+    assert(c == NULL);
+    c = places_begin(4, 3);
+    struct world *world = cluster_world(c);
+    world_set_hooks(world, &(struct world_hooks){.arg = &alarms, .on_log = count_alarms});
+    places_write(c, 1, "v");
+    cluster_restart(c, 4);
+    cluster_elapse_ms(c, 60000);
+    cluster_expect_true(c, node_leave(world_node(world, 3)) == RD_OK, "a node may leave");
+    places_await(c, 4, MEMBER_REMOVED);
+    node_stats(world_node(world, 0), &stats);
+    cluster_expect_true(c, stats.fresh_incarnations > 0, "n1 has met writes that it had dropped");
+    cluster_expect_true(c, alarms == 0, "no log blames a disk");
     cluster_stop(&c);
 }
