@@ -20,7 +20,8 @@ struct resp_slice {
 
 /* What a buffer holds, until that changes. */
 static inline struct resp_slice resp_slice_of(const struct buf *buf) {
-    return (struct resp_slice){buf_data(buf), buf_len(buf)};
+    const uint8_t *data = buf_data(buf);
+    return (struct resp_slice){data, data == NULL ? 0 : buf_len(buf)};
 }
 
 /* A text, without the zero at its end. */

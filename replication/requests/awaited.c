@@ -62,7 +62,7 @@ static struct awaited_key *add_key(struct awaited *awaited, struct resp_slice na
 }
 
 static void remove_key(struct awaited *awaited, struct awaited_key *key) {
-    assert(key->oldest == NULL);
+    assert(key->oldest == NULL && awaited->keys != NULL);
     awaited->bytes -= bytes_of(key);
     HASH_DEL(awaited->keys, key);
     free(key);

@@ -481,7 +481,7 @@ enum rd_err counting_plan(const struct object *object, const struct collection_c
         ledger->err = gather(&planner);
     if (may_be && ledger->err == RD_OK && is_about_counters(&planner))
         ledger->err = make_room(&planner);
-    if (out->names != NULL && ledger->err == RD_OK) {
+    if (planner.parts != NULL && ledger->err == RD_OK) {
         plan_names(&planner);
         plan_floors(&planner);
         name_new(&planner, *dot);

@@ -66,6 +66,7 @@ static void give_up(struct lost *lost, unsigned node) {
     struct op *op = tell(lost, CLIENT_REMOVE, node, 0);
     const char *says = strstr(op->text, "LOSING ");
     cluster_expect_true(lost->c, says != NULL, "it says what is lost");
+    assert(says != NULL);
     unsigned losing = (unsigned)strtoul(says + strlen("LOSING "), NULL, 10);
     cluster_expect_outcome(lost->c, tell(lost, CLIENT_REMOVE, node, losing), RD_OK);
 }

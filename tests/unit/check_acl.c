@@ -101,7 +101,7 @@ static const struct {
 
 START_TEST(mistakes_are_named) {
     struct acl_user user;
-    struct acl_mistake mistake;
+    struct acl_mistake mistake = {.why = ""};
     ck_assert_int_eq(make(&user, mistakes[_i].rules, &mistake), RD_ECONF);
     ck_assert_str_eq(mistake.rule, mistakes[_i].shown);
     ck_assert(mistakes[_i].why == NULL

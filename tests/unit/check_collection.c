@@ -620,7 +620,7 @@ END_TEST
 
 /* The same where two are merged. */
 START_TEST(without_memory_nothing_is_merged) {
-    struct site a = {.actor = 1}, b = {.actor = 2}, c = {.actor = 3};
+    struct site a = {.actor = 1}, b = {.actor = 2};
     write_hash(&a, "x=1 y=1 z=1");
     merge(&b, &a);
     write_hash(&a, "x=2 v=1");
@@ -628,7 +628,7 @@ START_TEST(without_memory_nothing_is_merged) {
         write_hash(&b, "-y w=1");
     bool failed = true;
     for (unsigned n = 1; failed; n++) {
-        c = b;
+        struct site c = b;
         MUST(object_copy(&b.object, &c.object) == RD_OK);
         oom_fail_at(n);
         enum rd_err err = object_merge(&c.object, &a.object, NULL);

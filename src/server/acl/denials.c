@@ -28,10 +28,12 @@ static void free_entry(struct acl_denied *entry) {
 }
 
 void acl_denials_keep(struct acl_denials *denials, size_t count) {
-    for (; denials->count > count; denials->count--) {
-        struct acl_denied *last = denials->first->prev;
-        DL_DELETE(denials->first, last);
-        free_entry(last);
+    struct acl_denied *last = denials->first == NULL ? NULL : denials->first->prev;
+    for (; denials->count > count && last != NULL; denials->count--) {
+        struct acl_denied *gone = last;
+        last = gone == denials->first ? NULL : gone->prev;
+        DL_DELETE(denials->first, gone);
+        free_entry(gone);
     }
 }
 

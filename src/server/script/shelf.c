@@ -1,6 +1,7 @@
 /* Scripts by name; see shelf.h. */
 #include "server/script/shelf.h"
 
+#include <assert.h>
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,6 +15,7 @@ struct shelf_item {
 };
 
 static void drop(struct shelf *shelf, struct shelf_item *item) {
+    assert((item == shelf->items) == (item->hh.prev == NULL));
     HASH_DEL(shelf->items, item);
     shelf->bytes -= item->body->len;
     blob_unref(item->body);

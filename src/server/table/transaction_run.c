@@ -409,6 +409,7 @@ static enum rd_err run_scripts(struct run *run, const struct rmw_input *in,
         err = scripted_answer(run, &out->reply);
     }
     scripted_free(&scripted);
+    run->scripted = NULL;
     return err;
 }
 

@@ -207,7 +207,9 @@ static int compare_names(const void *a, const void *b) {
 static int compare_weights(const void *a, const void *b) {
     const struct item *left = a, *right = b;
     int order = (left->weight.data != NULL) - (right->weight.data != NULL);
-    order = order != 0 ? order : resp_slice_compare(left->weight, right->weight);
+    if (left->weight.data != NULL && right->weight.data != NULL) {
+        order = resp_slice_compare(left->weight, right->weight);
+    }
     return order != 0 ? order : compare_names(a, b);
 }
 
