@@ -31,7 +31,8 @@ static inline struct resp_slice resp_slice_text(const char *text) {
 
 /* True if the bytes begin with a text. */
 static inline bool resp_slice_begins(struct resp_slice slice, const char *text) {
-    return slice.len >= strlen(text) && memcmp(slice.data, text, strlen(text)) == 0;
+    size_t len = strlen(text);
+    return len == 0 || (slice.len >= len && memcmp(slice.data, text, len) == 0);
 }
 
 /* Below 0, 0, above 0: a comes before, is, comes behind b, by bytes. */

@@ -1,6 +1,7 @@
 /* The log of denials; see denials.h. */
 #include "server/acl/denials.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <utlist.h>
 
@@ -31,6 +32,7 @@ void acl_denials_keep(struct acl_denials *denials, size_t count) {
     struct acl_denied *last = denials->first == NULL ? NULL : denials->first->prev;
     for (; denials->count > count && last != NULL; denials->count--) {
         struct acl_denied *gone = last;
+        assert((gone == denials->first) == (gone->prev == gone));
         last = gone == denials->first ? NULL : gone->prev;
         DL_DELETE(denials->first, gone);
         free_entry(gone);
