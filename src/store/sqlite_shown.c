@@ -108,7 +108,7 @@ void shown_free(struct shown *shown) {
 
 /* UTF-8 that a terminal can show, in lines and with tabs. */
 static bool is_text(struct resp_slice bytes) {
-    if (bytes.len == 0 || show_is_plain(bytes.data, bytes.len)) {
+    if (bytes.data == NULL || show_is_plain(bytes.data, bytes.len)) {
         return true;
     }
     size_t from = 0;
