@@ -277,7 +277,20 @@ static void count_alarms(void *arg, uint32_t node, enum log_level level, const c
     *(unsigned *)arg += strstr(text, "check the disk") != NULL;
 }
 
-/* A node gets its own writes back after it has given them away and dropped its copies. */
+static bool has_dropped_a_key(struct cluster *c, unsigned node) {
+    bool dropped = false;
+    for (unsigned i = 0; i < PLACES_KEYS && !dropped; i++) {
+        char key[16];
+        struct buf stored = {0};
+        places_key(i, key);
+        cluster_stored(c, node, key, &stored);
+        dropped = strcmp((const char *)buf_data(&stored), "nothing") == 0;
+        buf_free(&stored);
+    }
+    return dropped;
+}
+
+/* A node gets its own writes back while it is dropping the copies that it has given away. */
 void scenario_partition_comes_back(struct cluster *c) {
     unsigned alarms = 0;
     struct node_stats stats;
@@ -286,8 +299,14 @@ void scenario_partition_comes_back(struct cluster *c) {
     struct world *world = cluster_world(c);
     world_set_hooks(world, &(struct world_hooks){.arg = &alarms, .on_log = count_alarms});
     places_write(c, 1, "v");
+    cluster_elapse_ms(c, 100);
     cluster_restart(c, 4);
-    cluster_elapse_ms(c, 60000);
+    for (unsigned i = 0; i < 600 && !has_dropped_a_key(c, 1); i++) {
+        cluster_elapse_ms(c, 100);
+    }
+    node_stats(world_node(world, 0), &stats);
+    cluster_expect_true(c, has_dropped_a_key(c, 1) && stats.fresh_incarnations == 0,
+                        "n1 has begun to drop copies, and is not through");
     cluster_expect_true(c, node_leave(world_node(world, 3)) == RD_OK, "a node may leave");
     places_await(c, 4, MEMBER_REMOVED);
     node_stats(world_node(world, 0), &stats);
