@@ -251,15 +251,25 @@ static void count_json(struct json_size *size) {
     }
 }
 
-/* The first value is the library's own function. */
+static void keep_json_buffer(lua_State *lua, bool keep) {
+    lua_pushvalue(lua, lua_upvalueindex(2));
+    lua_pushboolean(lua, keep);
+    lua_call(lua, 1, 0);
+}
+
+/* Its values are the library's own function, and encode_keep_buffer. A buffer that the library does
+ * not keep leaks if there is no memory for the result, so it is kept just while it is in use. */
 static int json_encode(lua_State *lua) {
     if (lua_gettop(lua) == 1) {
         struct json_size size = {.lua = lua};
         count_json(&size);
     }
+    keep_json_buffer(lua, true);
     lua_pushvalue(lua, lua_upvalueindex(1));
     lua_insert(lua, 1);
-    if (lua_pcall(lua, lua_gettop(lua) - 1, 1, 0) != 0) {
+    int failed = lua_pcall(lua, lua_gettop(lua) - 1, 1, 0);
+    keep_json_buffer(lua, false);
+    if (failed != 0) {
         luaL_where(lua, 1); /* the library has looked for the line here */
         lua_insert(lua, -2);
         lua_concat(lua, 2);
@@ -297,7 +307,8 @@ static void mend_json(lua_State *lua) {
     lua_pushboolean(lua, 0);
     lua_call(lua, 1, 0);
     lua_getfield(lua, -1, "encode");
-    lua_pushcclosure(lua, json_encode, 1);
+    lua_getfield(lua, -2, "encode_keep_buffer");
+    lua_pushcclosure(lua, json_encode, 2);
     lua_setfield(lua, -2, "encode");
     lua_getfield(lua, -1, "new");
     lua_pushcclosure(lua, json_new, 1);
