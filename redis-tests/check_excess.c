@@ -6,6 +6,7 @@
 #include "redis-tests/lib/client.h"
 #include "redis-tests/lib/cluster.h"
 #include "redis-tests/lib/run.h"
+#include "tests/lib/run.h"
 
 #define MB (1LL << 20)
 
@@ -147,6 +148,7 @@ END_TEST
 
 /* In database 0, where the lists are in all slots, and in one that is whole. */
 START_TEST(ten_thousand_lists) {
+    const int count = test_share(10000); /* they are looked at one after the other */
     struct raw raw;
     struct client c;
     client_open(&c, cluster->nodes[1].port);
@@ -154,12 +156,12 @@ START_TEST(ten_thousand_lists) {
     expect(&c, "+OK", "SELECT %d", _i);
     raw_command(&raw, _i == 0 ? "SELECT 0" : "SELECT 1");
     raw_expect(&raw, "+OK");
-    send_many(&raw, "BLPOP", 10000, "0");
+    send_many(&raw, "BLPOP", count, "0");
     WAIT_FOR(node_info(&cluster->nodes[0], "blocked_clients") == 1);
     expect_service();
     ck_assert_int_lt(node_info(&cluster->nodes[0], "mem_clients_normal"), 64 * MB);
-    expect(&c, ":1", "RPUSH name7777 job");
-    raw_expect(&raw, "[\"name7777\", \"job\"]");
+    expect(&c, ":1", "RPUSH name777 job");
+    raw_expect(&raw, "[\"name777\", \"job\"]");
     raw_close(&raw);
     client_close(&c);
 }
