@@ -257,6 +257,7 @@ void scenario_join_is_stored_when_answered(struct cluster *c);
 void scenario_former_home_says_nothing(struct cluster *none);
 void scenario_former_home_is_asked(struct cluster *c);
 void scenario_new_home_out_of_reach(struct cluster *c);
+void scenario_write_waits_and_its_partition_comes(struct cluster *c);
 void scenario_partition_comes_back(struct cluster *c);
 void scenario_given_up_before_it_heard(struct cluster *c);
 void scenario_tree_answers_come_twice(struct cluster *c);

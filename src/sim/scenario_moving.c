@@ -314,3 +314,38 @@ void scenario_partition_comes_back(struct cluster *c) {
     cluster_expect_true(c, alarms == 0, "no log blames a disk");
     cluster_stop(&c);
 }
+
+/* ---- write_waits_and_its_partition_comes ----------------------------------------------------- */
+
+/* With N=1 node 2 has writes wait for a sign of life of node 1, and becomes their home meanwhile. */
+void scenario_write_waits_and_its_partition_comes(struct cluster *c) {
+    struct op *writes[PLACES_KEYS];
+    struct world_conf conf;
+    struct node_stats stats = {0};
+    char key[16];
+    assert(c == NULL);
+    cluster_conf(&conf, 2);
+    conf.node.n = conf.node.r = conf.node.w = 1;
+    conf.node.partitions = 8;
+    c = cluster_make(&conf);
+    world_node_conf(cluster_world(c), 0)->seed_count = 1;
+    cluster_restart(c, 1);
+    cluster_elapse_ms(c, 3000);
+    places_write(c, 1, "v1");
+    cluster_keep(c, 1, 2, WIRE_LAYOUT, UINT32_MAX);
+    cluster_restart(c, 2);
+    cluster_elapse_ms(c, 800);
+    cluster_keep(c, 1, 2, WIRE_PROBE_ANSWER, UINT32_MAX);
+    for (unsigned i = 0; i < PLACES_KEYS; i++) {
+        places_key(i, key);
+        writes[i] = cluster_set_later(c, 2, key, "v2");
+    }
+    cluster_elapse_ms(c, 5);
+    cluster_release(c);
+    for (unsigned i = 0; i < PLACES_KEYS; i++) {
+        cluster_expect_outcome(c, writes[i], RD_OK);
+    }
+    node_stats(world_node(cluster_world(c), 1), &stats);
+    cluster_expect_true(c, stats.partitions_owned > 0, "partitions have come to n2");
+    cluster_stop(&c);
+}
