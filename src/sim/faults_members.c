@@ -49,6 +49,25 @@ static void correct_seeds(struct faults *faults) {
     }
 }
 
+static bool has_run(const struct faults *faults, uint32_t node) {
+    return world_node(faults->world, node) != NULL ||
+           node < world_nodes(faults->world) - faults->plan->late ||
+           (faults->joined >> node & 1) != 0;
+}
+
+/* The last but one member has left, and its copies with it. A key whose row was destroyed on the
+ * one that stays has lost both replicas. */
+static void note_last_copies(struct faults *faults, uint32_t leaver) {
+    uint32_t staying = 0;
+    for (uint32_t i = 0; i < world_nodes(faults->world); i++) {
+        staying += i != leaver && has_run(faults, i);
+    }
+    for (size_t i = 0, count = faults->losses.count; staying == 1 && i < count; i++) {
+        const struct loss loss = faults->losses.items[i];
+        losses_add(&faults->losses, loss.key, leaver, loss.at_us);
+    }
+}
+
 bool faults_rejoin(struct faults *faults) {
     bool all = true;
     for (uint32_t i = 0; faults->plan->members_us > 0 && i < world_nodes(faults->world); i++) {
@@ -70,6 +89,7 @@ bool faults_rejoin(struct faults *faults) {
             }
         } else if (anew) {
             world_crash(faults->world, i, CRASH_PROCESS);
+            note_last_copies(faults, i);
             faults_empty(faults, i);
             faults->fresh |= UINT32_C(1) << i;
             world_node_conf(faults->world, i)->seed_count = world_nodes(faults->world);
@@ -83,12 +103,6 @@ bool faults_rejoin(struct faults *faults) {
         all = false;
     }
     return all;
-}
-
-static bool has_run(const struct faults *faults, uint32_t node) {
-    return world_node(faults->world, node) != NULL ||
-           node < world_nodes(faults->world) - faults->plan->late ||
-           (faults->joined >> node & 1) != 0;
 }
 
 void faults_change_members(struct faults *faults) {

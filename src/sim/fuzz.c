@@ -446,6 +446,18 @@ static void judge_sums(struct run *run) {
     }
 }
 
+/* A read that meets the reaper's last step leaves the tombstone at one home alone, and the next
+ * round needs it at all of them. Without anti-entropy only another read brings it there. */
+static void judge_reaped(struct run *run) {
+    bool was_fine = fine(run);
+    check_reaped(run->world, &run->plan, &run->violation);
+    if (was_fine && !fine(run) && !run->plan.world.node.anti_entropy) {
+        buf_truncate(&run->violation, 0);
+        read_and_repair(run);
+        check_reaped(run->world, &run->plan, &run->violation);
+    }
+}
+
 static void judge_all(struct run *run) {
     struct judge judge;
     if (run->plan.world.node.anti_entropy) {
@@ -461,7 +473,7 @@ static void judge_all(struct run *run) {
     judge_bags(run);
     judge_tallies(run);
     check_husks(run->world, &run->plan, &run->violation);
-    check_reaped(run->world, &run->plan, &run->violation);
+    judge_reaped(run);
     if (fine(run)) {
         read_and_repair(
             run); /* where the reaper and the first reading met, homes may have other vectors */
