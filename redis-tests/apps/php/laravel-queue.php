@@ -34,6 +34,7 @@ scenario(function () {
         $job = $queue->pop();
         $job && $job->fire();
     }
-    same([42, 8, 10], Double::$results);
+    sort(Double::$results); // due times are whole seconds, so the delayed job may come before the repeated one
+    same([8, 10, 42], Double::$results);
     same(0, $queue->size());
 });
