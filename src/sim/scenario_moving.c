@@ -317,7 +317,7 @@ void scenario_partition_comes_back(struct cluster *c) {
 
 /* ---- write_waits_and_its_partition_comes ----------------------------------------------------- */
 
-/* With N=1 node 2 has writes wait for a sign of life of node 1, and becomes their home meanwhile. */
+/* With N=1, writes at n2 wait for a sign of life of n1, and n2 becomes their home meanwhile. */
 void scenario_write_waits_and_its_partition_comes(struct cluster *c) {
     struct op *writes[PLACES_KEYS];
     struct world_conf conf;
