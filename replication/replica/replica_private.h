@@ -188,8 +188,19 @@ void replica_hint_strike(struct replica *replica, struct replica_entry *entry,
 /* Takes a row as the store held it into the entry. Errors: as hint_decode. */
 enum rd_err replica_hint_loaded(struct replica_entry *entry, const struct blob *row);
 
-/* Another replica has writes of this node under the entry's key that its own copy lacks. */
-void replica_renew_names(struct replica *replica, const struct replica_entry *entry);
+/* Another replica has writes of this node under the entry's key that its own copy lacks.
+ * A partition that comes back to a former home brings what that node has dropped on purpose. Its
+ * disk is not to blame then. */
+static inline void replica_renew_names(struct replica *replica, const struct replica_entry *entry) {
+    struct core *core = replica->core;
+    uint16_t partition = slot_partition(entry->slot, core->conf.partitions);
+    if (replica->mirror == NULL || mirror_from(replica->mirror, partition) == MEMBER_NONE) {
+        core_renew_names(core);
+        return;
+    }
+    core->stats.fresh_incarnations++;
+    actors_begin(&core->actors, &core->prng);
+}
 
 /* The row of a hint is damaged: nobody knows to whom it was owed. */
 void replica_hint_lost(struct replica *replica);

@@ -70,19 +70,6 @@ static void lost_row(struct replica *replica, const struct replica_entry *entry)
                 slot_partition(entry->slot, core->conf.partitions), entry->slot);
 }
 
-/* A partition that comes back to a former home brings what that node has dropped on purpose. Its
- * disk is not to blame then. */
-void replica_renew_names(struct replica *replica, const struct replica_entry *entry) {
-    struct core *core = replica->core;
-    uint16_t partition = slot_partition(entry->slot, core->conf.partitions);
-    if (replica->mirror == NULL || mirror_from(replica->mirror, partition) == MEMBER_NONE) {
-        core_renew_names(core);
-        return;
-    }
-    core->stats.fresh_incarnations++;
-    actors_begin(&core->actors, &core->prng);
-}
-
 void replica_got(struct replica *replica, uint64_t token, enum rd_err err, struct blob *value) {
     struct replica_entry *entry = replica->loading; /* stores answer in order: it is the first */
     while (entry != NULL && entry->token != token)
