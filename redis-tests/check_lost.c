@@ -115,7 +115,8 @@ static void adopt_too_late(const struct cluster *c, struct client *client) {
              node_info(&c->nodes[1], "tombstones") == 0);
     ck_assert_uint_gt(adopt(c, &c->nodes[2], ""), 0);
     ck_assert_int_eq(count_old(client), 0);
-    ck_assert_uint_eq(adopt(c, &c->nodes[2], "key1 key2 key3 key4 key5 key6 key7 key8 key9"), 0);
+    /* The disk has half of all keys, so name enough that some are on it. */
+    ck_assert_uint_eq(adopt(c, &c->nodes[2], "$(seq -f key%g 60)"), 0);
     ck_assert_int_gt(count_old(client), 0); /* who names them wants them */
 }
 
