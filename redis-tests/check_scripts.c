@@ -62,7 +62,7 @@ START_TEST(scripts_beside_redis) {
     pid_t pid = start_redis(&port);
     for (int proto = 2; proto <= 3; proto++) {
         struct raw redis, redynamo;
-        char line[LINE_BYTES], hello[16];
+        char line[LINE_BYTES], hello[24];
         unsigned count = 0;
         raw_open(&redis, port);
         raw_open(&redynamo, cluster->nodes[0].port);
@@ -316,7 +316,7 @@ START_TEST(a_library_is_known_everywhere) {
     struct cluster *cluster = cluster_start(4, "");
     struct node *nodes = cluster->nodes;
     for (int round = 0; round < 4; round++) { /* each node has just used the one before */
-        char reply[8];
+        char reply[16];
         snprintf(reply, sizeof reply, ":%d", round);
         load_at(&nodes[round], "lib", "f", round);
         for (size_t i = 0; i < 4; i++) {

@@ -256,7 +256,7 @@ static void remember_hash(const char *value) {
     char names[500][5];
     elements_init(&elements, KIND_HASH, 1);
     for (int i = 0; i < 500; i++) {
-        snprintf(names[i], sizeof names[i], "%04d", i);
+        snprintf(names[i], sizeof names[i], "%04u", (unsigned)i % 10000);
         ck_assert_int_eq(elements_put(&elements, (struct resp_slice){(uint8_t *)names[i], 4},
                                       (struct resp_slice){(const uint8_t *)value, strlen(value)},
                                       0),
