@@ -1,10 +1,14 @@
 /* What a node does with what all its protocols share. See core.h. */
 #include "replication/core/core.h"
 
+void core_begin_incarnation(struct core *core) {
+    actors_begin(&core->actors, &core->prng);
+    core->stats.fresh_incarnations++;
+}
+
 void core_renew_names(struct core *core) {
     effects_log(core->effects, LOG_WARNING,
                 "Another replica has writes of this node that its own disk has lost. Repairs bring "
                 "them back; if this is logged again, check the disk");
-    actors_begin(&core->actors, &core->prng);
-    core->stats.fresh_incarnations++;
+    core_begin_incarnation(core);
 }

@@ -95,6 +95,9 @@ enum scan_user {
             effects_log((core)->effects, LOG_DEBUG, __VA_ARGS__);                                  \
     } while (0)
 
+/* From now on this node's writes get dots that none of its earlier ones can have. */
+void core_begin_incarnation(struct core *core);
+
 /* To be called when others have writes of this node that its own disk has lost: says so, and has it
  * name its next writes in a way that none of those can have. */
 void core_renew_names(struct core *core);

@@ -100,8 +100,7 @@ static void begin_incarnation(struct leftovers *leftovers) {
     if (!leftovers->erased)
         return;
     leftovers->erased = false;
-    actors_begin(&core->actors, &core->prng);
-    core->stats.fresh_incarnations++;
+    core_begin_incarnation(core);
 }
 
 static void look(struct leftovers *leftovers) {

@@ -198,8 +198,7 @@ static inline void replica_renew_names(struct replica *replica, const struct rep
         core_renew_names(core);
         return;
     }
-    core->stats.fresh_incarnations++;
-    actors_begin(&core->actors, &core->prng);
+    core_begin_incarnation(core);
 }
 
 /* The row of a hint is damaged: nobody knows to whom it was owed. */

@@ -62,8 +62,7 @@ static void lost_row(struct replica *replica, const struct replica_entry *entry)
         replica_hint_lost(replica);
         return;
     }
-    core->stats.fresh_incarnations++;
-    actors_begin(&core->actors, &core->prng);
+    core_begin_incarnation(core);
     effects_log(core->effects, LOG_WARNING,
                 "A stored object of partition %u (slot %u) is damaged. It is not served, and will "
                 "be repaired from the other replicas",
@@ -202,8 +201,7 @@ static void burn_dots(struct core *core, struct replica_entry *entry) {
     if ((known && version_newest_epoch(&entry->held.version, core->actors.incarnation) == NULL) ||
         RD_PLANTED(core, DOTS_NOT_BURNT))
         return;
-    actors_begin(&core->actors, &core->prng);
-    core->stats.fresh_incarnations++;
+    core_begin_incarnation(core);
 }
 
 /* What was to be written cannot be: everybody stacked on the key is told, its dots are burnt,

@@ -45,8 +45,8 @@ static void make_message(const struct request *request, struct wire_msg *msg) {
 
 /* True if this node may coordinate the write itself: as a fallback, or since it has become a home
  * while the write waited. A read-modify-write of a home is begun in its turn (is_for_here). */
-static bool may_stand_in(const struct coordinator *co, const struct request *request,
-                         const uint16_t *homes, size_t count) {
+static bool may_coordinate(const struct coordinator *co, const struct request *request,
+                           const uint16_t *homes, size_t count) {
     const struct node_conf *conf = &co->core->conf;
     for (size_t i = 0; i < count; i++)
         if (homes[i] == MEMBER_SELF)
@@ -191,7 +191,7 @@ static bool try_next(struct coordinator *co, struct request *request) {
         return true;
     }
     make_message(request, &msg);
-    bool fallback = may_stand_in(co, request, homes, count);
+    bool fallback = may_coordinate(co, request, homes, count);
     quickest_first(co, request, homes, count);
     request->forward.checking = false;
     if (give_to_home(co, request, homes, count, &msg))
