@@ -594,8 +594,14 @@ static void on_link_up(struct node *node, const struct event *event) {
     peers_link_up(&node->peers, event->link_up.link, event->link_up.dial, event->link_up.host);
 }
 
-static void dispatch(struct node *node, const struct event *event) {
+/* All events but those that may bring a write. The writes that wait come first. */
+static void on_other_event(struct node *node, const struct event *event) {
+    write_queue_run(&node->writes);
     switch (event->kind) {
+    case EV_CLIENT:
+    case EV_FRAME:
+        assert(false);
+        break;
     case EV_TIMER:
         on_timer(node);
         break;
@@ -603,9 +609,6 @@ static void dispatch(struct node *node, const struct event *event) {
         op_compare_ask(&node->compares);
         settle(node); /* what time has brought about since the last step belongs to this batch */
         on_turn_end(node);
-        break;
-    case EV_CLIENT:
-        (event->client->op == CLIENT_REMOVE ? node_remove : node_on_client)(node, event->client);
         break;
     case EV_LINK_UP:
         on_link_up(node, event);
@@ -615,9 +618,6 @@ static void dispatch(struct node *node, const struct event *event) {
         break;
     case EV_DIAL_FAILED:
         peers_dial_failed(&node->peers, event->dial_failed.dial, event->dial_failed.reason);
-        break;
-    case EV_FRAME:
-        on_frame(node, event);
         break;
     case EV_MOVES:
         cargo_moves(&node->core.cargo, node->core.now.mono_us);
@@ -659,9 +659,14 @@ void node_step(struct node *node, struct instant now, const struct event *event,
     /* time has passed, or a peer has said that this node was away */
     if (node->peers.failure.step_us != node->core.now.mono_us)
         peers_step(&node->peers);
-    if (event->kind != EV_CLIENT && event->kind != EV_FRAME)
-        write_queue_run(&node->writes);
-    dispatch(node, event);
+    if (event->kind == EV_FRAME)
+        on_frame(node, event);
+    else if (event->kind != EV_CLIENT)
+        on_other_event(node, event);
+    else if (!client_op_writes(event->client->op))
+        node_on_client(node, event->client);
+    else if (node_admits(node, event->client))
+        write_queue_add(&node->writes, event->client); /* on its way to the replicas */
     settle(node);
     together_join(effects);
     node->core.turns += event->kind == EV_TURN_END; /* all that was sent until here leaves now */

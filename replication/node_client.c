@@ -35,38 +35,43 @@ static void start_read(struct node *node, const struct client_request *client) {
         requests_start(&node->co, &read);
 }
 
-void node_on_client(struct node *node, const struct client_request *client) {
+bool node_admits(struct node *node, const struct client_request *client) {
     const struct requester from = {.tag = client->tag};
     budget_note_client(&node->budget, node->core.now.mono_us);
-    if (client->op == CLIENT_REPLACE) {
-        claim_ask(&node->claim, client);
-        return;
-    }
-    if (client->op == CLIENT_LEAVE) {
-        node_on_leave(node, client);
-        return;
-    }
-    if (client->op == CLIENT_ADOPTED) {
-        node_on_adopted(node, client);
-        return;
-    }
-    if (client->op == CLIENT_JOIN) {
-        node_on_join(node, client);
-        return;
-    }
     if (!node_is_open(node)) {
         coordinator_turn_away(&node->co, &from, node_has_left(node) ? RD_EREMOVED : RD_ECLUSTERDOWN,
                               closed_reason(node));
-        return;
+        return false;
     }
     if (client->op == CLIENT_RMW && node->core.rmw == NULL) {
         coordinator_turn_away(&node->co, &from, RD_EREFUSED, "this node computes nothing");
-        return;
+        return false;
     }
-    if (client->op == CLIENT_WRITE || client->op == CLIENT_RMW || client->op == CLIENT_ADOPT) {
-        write_queue_add(&node->writes, client);
+    return true;
+}
+
+/* A request that changes who is a member, which a node takes also while it serves no data. False:
+ * it is another one. */
+static bool change_members(struct node *node, const struct client_request *client) {
+    if (client->op == CLIENT_REPLACE)
+        claim_ask(&node->claim, client);
+    else if (client->op == CLIENT_REMOVE)
+        node_remove(node, client);
+    else if (client->op == CLIENT_LEAVE)
+        node_on_leave(node, client);
+    else if (client->op == CLIENT_ADOPTED)
+        node_on_adopted(node, client);
+    else if (client->op == CLIENT_JOIN)
+        node_on_join(node, client);
+    else
+        return false;
+    return true;
+}
+
+void node_on_client(struct node *node, const struct client_request *client) {
+    assert(!client_op_writes(client->op));
+    if (change_members(node, client) || !node_admits(node, client))
         return;
-    }
     write_queue_run_clients(&node->writes); /* what came first is found by what comes now */
     if (client->op == CLIENT_READ)
         start_read(node, client);

@@ -146,7 +146,10 @@ bool node_is_open(const struct node *node);
  * want to know of changed or expired keys (node_notices.c). */
 void node_notice_rows(struct node *node, size_t first);
 
-/* A client's request (node_client.c). */
+/* True if this node serves the request; else the client has been told why not (node_client.c). */
+bool node_admits(struct node *node, const struct client_request *client);
+
+/* A client's request that is no write (node_client.c). */
 void node_on_client(struct node *node, const struct client_request *client);
 
 /* Peers' WRITE and TOGETHER (node_writes.c). Error: RD_EPROTO. */

@@ -30,6 +30,11 @@ enum client_op {
                  * member, and its disk has that */
 };
 
+/* True if a request of this kind writes its key. */
+static inline bool client_op_writes(enum client_op op) {
+    return op == CLIENT_WRITE || op == CLIENT_RMW || op == CLIENT_ADOPT;
+}
+
 struct client_request {
     uint64_t
         tag; /* the driver's name for it, given back in EFF_REPLY; exactly one reply per request */

@@ -95,36 +95,36 @@ static bool may_have_level(const struct coordinator *co, const struct write_orde
                               : birth_use_level(co->birth, order->level, why);
 }
 
-/* Gives the write to a coordinator: this node, if it is a home whose disk takes writes. */
-static void start(struct coordinator *co, struct request *request) {
+/* True if this node is to coordinate the write: it is a home whose disk takes writes. Else the
+ * write has been forwarded, or refused. */
+static bool stays_here(struct coordinator *co, struct request *request) {
     char why[BIRTH_WHY_BYTES];
     assert(co->birth->state == BIRTH_BORN && request->kind == REQUEST_PARKED);
     if (!may_have_level(co, &request->order, why)) {
         coordinator_fail(co, request, RD_EOLDNODES, "%s; nothing was written", why);
-        return;
+        return false;
     }
     bool home = placement_is_home(co->placement, request->partition);
     if (home && co->core->store_err == RD_OK && request->rmw == NULL) {
         request->kind = REQUEST_WRITE;
-        op_write_start(co, request);
-    } else {
-        request->kind = REQUEST_FORWARD;
-        op_forward_start(co, request);
+        return true;
     }
+    request->kind = REQUEST_FORWARD;
+    op_forward_start(co, request);
+    return false;
 }
 
-void write_begin(struct coordinator *co, const struct client_request *client, struct blob *key,
-                 uint16_t slot) {
+struct request *write_begin(struct coordinator *co, const struct client_request *client,
+                            struct blob *key, uint16_t slot) {
     const struct requester from = {.tag = client->tag};
     struct request *request = open_request(co, &from, client, key, slot);
     if (request == NULL)
-        return;
-    if (co->birth->state == BIRTH_BORN) {
-        start(co, request);
-        return;
-    }
+        return NULL;
+    if (co->birth->state == BIRTH_BORN)
+        return stays_here(co, request) ? request : NULL;
     co->parked++;
     birth_want(co->birth);
+    return NULL;
 }
 
 void write_begin_forwarded(struct coordinator *co, const struct requester *from,
@@ -142,8 +142,8 @@ void write_begin_forwarded(struct coordinator *co, const struct requester *from,
         return;
     if (request->rmw != NULL && !stands_in && !mirror_is_closing(co->mirror, request->partition))
         op_rmw_start(co, request); /* the peer has chosen this home: it is not forwarded again */
-    else
-        start(co, request);
+    else if (stays_here(co, request))
+        op_write_start(co, request);
 }
 
 void write_begin_parked(struct coordinator *co) {
@@ -153,6 +153,7 @@ void write_begin_parked(struct coordinator *co) {
             continue;
         assert(co->parked > 0);
         co->parked--;
-        start(co, request);
+        if (stays_here(co, request))
+            op_write_start(co, request);
     }
 }

@@ -17,12 +17,14 @@
 struct blob;
 struct client_request;
 struct coordinator;
+struct request;
 struct requester;
 
 /* Begins a client's CLIENT_WRITE or CLIENT_RMW of `key` (a reference is taken), which is of `slot`;
- * what `client` says of the key is not looked at. May answer it at once, with an error too. */
-void write_begin(struct coordinator *co, const struct client_request *client, struct blob *key,
-                 uint16_t slot);
+ * what `client` says of the key is not looked at. Returns the request if this node is to
+ * coordinate it: then op_write_start must follow. NULL: it is forwarded, parked or answered. */
+struct request *write_begin(struct coordinator *co, const struct client_request *client,
+                            struct blob *key, uint16_t slot);
 
 /* Begins a write that the peer `from` has forwarded to this node, which may take it. `stands_in`:
  * as a fallback, since no home could. Answers the peer if that fails. */

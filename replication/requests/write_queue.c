@@ -88,7 +88,10 @@ void write_queue_add(struct write_queue *queue, const struct client_request *cli
         coordinator_turn_away(co, &(struct requester){.tag = client->tag}, err, rd_err_text(err));
         return;
     }
-    write_begin(co, client, key, slot_of_key(co->core->conf.partitioner, key->bytes, key->len));
+    uint16_t slot = slot_of_key(co->core->conf.partitioner, key->bytes, key->len);
+    struct request *request = write_begin(co, client, key, slot);
+    if (request != NULL)
+        op_write_start(co, request); /* this goes to the replicas */
     blob_unref(key);
 }
 
@@ -123,8 +126,11 @@ void write_queue_run_clients(struct write_queue *queue) {
                                               .value = write->value,
                                               .expires_ms = write->expires_ms,
                                               .w = write->w};
+        struct request *request = NULL;
         if (!put_alone(queue->co, write))
-            write_begin(queue->co, &client, write->key, write->slot);
+            request = write_begin(queue->co, &client, write->key, write->slot);
+        if (request != NULL)
+            op_write_start(queue->co, request);
         blob_unref(write->key);
         blob_unref(write->value);
     }

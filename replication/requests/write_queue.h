@@ -6,7 +6,8 @@
  *                          |                     this is the only home, and memory has the row?
  *                          |                         |                       | yes
  *                          |                         | no                    v
- *                          +--any other write-----> write_begin           replica_put, the reply
+ *                          +--any other write-----> write_begin,          replica_put, the reply
+ *                                                   op_write_start
  *
  *   a peer's WRITE --write_queue_add_peer--> WAITING --write_queue_run--> replica_take, its answer
  *

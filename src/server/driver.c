@@ -79,10 +79,15 @@ struct driver {
     struct driver_stats stats;
 };
 
-static void step(struct driver *driver, const struct event *event) {
+/* Notes that this turn has an event, and so needs an end. Returns the time of the step. */
+static struct instant begin_step(struct driver *driver) {
     driver->stepped = true;
     driver->stats.events++;
-    node_step(driver->node, driver->now, event, &driver->pending);
+    return driver->now;
+}
+
+static void step(struct driver *driver, const struct event *event) {
+    node_step(driver->node, begin_step(driver), event, &driver->pending);
 }
 
 struct instant driver_read_clock(struct driver *driver) {
@@ -98,7 +103,7 @@ struct instant driver_now(const struct driver *driver) {
 
 void driver_submit(struct driver *driver, const struct client_request *request) {
     const struct event event = {.kind = EV_CLIENT, .client = request};
-    step(driver, &event);
+    node_step(driver->node, begin_step(driver), &event, &driver->pending);
 }
 
 void driver_listen(struct driver *driver, bool listens) {

@@ -563,15 +563,17 @@ bool call_glance(struct call *call, struct client_request *request, struct clien
     return node_glance(driver_node(driver), driver_now(driver), request, out);
 }
 
-enum rd_err call_submit(struct call *call, uint32_t part, struct client_request *request) {
-    enum rd_err err =
-        tickets_open(&call->clients->tickets, call, part, call->clients->now_us, &request->tag);
-    if (err != RD_OK) {
-        return err;
-    }
+enum rd_err call_await(struct call *call, uint32_t part, struct client_request *request) {
     fill_in(call, request);
-    driver_submit(call->clients->server->driver, request);
-    return RD_OK;
+    return tickets_open(&call->clients->tickets, call, part, call->clients->now_us, &request->tag);
+}
+
+enum rd_err call_submit(struct call *call, uint32_t part, struct client_request *request) {
+    enum rd_err err = call_await(call, part, request);
+    if (err == RD_OK) {
+        driver_submit(call->clients->server->driver, request);
+    }
+    return err;
 }
 
 /* Puts the read off if there is no room for what it has brought; else counts that. */

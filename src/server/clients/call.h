@@ -148,6 +148,10 @@ bool call_glance(struct call *call, struct client_request *request, struct clien
  * the call. `part` comes back to on_reply. Error: RD_ENOMEM, nothing was sent. */
 enum rd_err call_submit(struct call *call, uint32_t part, struct client_request *request);
 
+/* The first half of that: the call awaits the reply, and driver_submit must follow. Error:
+ * RD_ENOMEM. */
+enum rd_err call_await(struct call *call, uint32_t part, struct client_request *request);
+
 /* ---- for dispatch.c, client.c and client_list.c ---------------------------------------------------- */
 
 /* A new call at the end of the connection's queue, not yet run; borrows the arguments. NULL: out of memory. */

@@ -86,37 +86,51 @@ static bool parse_set(struct call *call, uint64_t *expires_ms) {
     return expiry_resolve(call, &expiry, expires_ms);
 }
 
-/* Writes a value without looking at what is there. */
-static enum call_progress write_plain(struct call *call, const struct resp_slice *value,
-                                      uint64_t expires_ms) {
+/* Makes `*out` the write of a value without a look at what is there, which the call then awaits.
+ * Its value is a reference. False: the call has failed. */
+static bool make_write(struct call *call, const struct resp_slice *value, uint64_t expires_ms,
+                       struct client_request *out) {
     const struct resp_slice *key = &call->argv[1];
-    struct client_request request = {
+    *out = (struct client_request){
         .op = CLIENT_WRITE, .key = key->data, .key_len = key->len, .expires_ms = expires_ms};
-    enum rd_err err = call_arg_blob(call, value, &request.value);
-    if (err != RD_OK) {
-        return call_fail(call, err, NULL);
-    }
     call->on_reply = set_reply;
-    err = call_submit(call, 0, &request);
-    blob_unref(request.value);
-    return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
+    enum rd_err err = call_arg_blob(call, value, &out->value);
+    if (err == RD_OK) {
+        err = call_await(call, 0, out);
+    }
+    if (err != RD_OK) {
+        blob_unref(out->value);
+        (void)call_fail(call, err, NULL);
+    }
+    return err == RD_OK;
 }
 
 enum call_progress cmd_set(struct call *call) {
+    struct client_request write;
     uint64_t expires_ms = 0;
     if (((unsigned)value_set_reads(call->argv, call->argc) | call->observation.reads_first) != 0) {
         return cmd_value_change(call);
     }
-    return parse_set(call, &expires_ms) ? write_plain(call, &call->argv[2], expires_ms) : CALL_DONE;
+    if (!parse_set(call, &expires_ms) || !make_write(call, &call->argv[2], expires_ms, &write)) {
+        return CALL_DONE;
+    }
+    driver_submit(call_server(call)->driver, &write);
+    blob_unref(write.value);
+    return CALL_WAITS;
 }
 
 enum call_progress cmd_setex(struct call *call) {
     struct expiry_option expiry = {.at = 2, .seconds = call->row->name[0] != 'p', .relative = true};
+    struct client_request write;
     uint64_t expires_ms = 0;
     if (call->observation.reads_first) {
         return cmd_value_change(call);
     }
-    return expiry_resolve(call, &expiry, &expires_ms)
-               ? write_plain(call, &call->argv[3], expires_ms)
-               : CALL_DONE;
+    if (!expiry_resolve(call, &expiry, &expires_ms) ||
+        !make_write(call, &call->argv[3], expires_ms, &write)) {
+        return CALL_DONE;
+    }
+    driver_submit(call_server(call)->driver, &write);
+    blob_unref(write.value);
+    return CALL_WAITS;
 }
