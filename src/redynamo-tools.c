@@ -42,6 +42,7 @@ static enum tool_status run(const struct tool *tool, int count, char **args) {
 int main(int argc, char **argv) {
     const char *name = argc > 1 ? argv[1] : "";
     (void)signal(SIGXFSZ, SIG_IGN); /* the write fails instead, and the tool can say why */
+    (void)signal(SIGPIPE, SIG_IGN);
     (void)setvbuf(stdout, NULL, _IOLBF, 0);
     if (strcmp(name, "--version") == 0 || strcmp(name, "-v") == 0) {
         printf("redynamo-tools %s\n", PACKAGE_VERSION);

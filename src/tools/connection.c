@@ -1,0 +1,325 @@
+/* A blocking client of the Redis protocol; see connection.h. OpenSSL's chain of BIOs resolves the
+ * name, connects, encrypts and buffers what is read. */
+#include "tools/connection.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+
+#include "base/arena.h"
+#include "base/show.h"
+#include "base/text.h"
+#include "resp/writer.h"
+
+#define SILENCE_S 120 /* a server that takes or says nothing for so long is given up */
+#define LINE_BYTES 4096
+#define READ_BUFFER_BYTES 65536
+#define KEPT_BYTES ((size_t)1 << 20)
+#define MOST_STRING_BYTES ((int64_t)4 << 30)
+#define MOST_ITEMS ((int64_t)1 << 26)
+#define MOST_DEPTH 16
+#define MOST_WORDS 16 /* of connection_call */
+
+struct connection {
+    const char *address;
+    BIO *out, *in; /* `in` owns the chain: a buffer, then `out` */
+    struct buf queued;
+    struct arena arena; /* of the last reply */
+    struct reply reply;
+    char error[512];
+};
+
+bool connection_take_option(struct connection_options *options, const char *prefix, int count,
+                            char **args, int *at) {
+    const struct {
+        const char *name, **value;
+    } valued[] = {{"user", &options->user},
+                  {"pass", &options->password},
+                  {"cacert", &options->ca},
+                  {"cert", &options->cert},
+                  {"key", &options->key}};
+    if (strncmp(args[*at], prefix, strlen(prefix)) != 0) {
+        return false;
+    }
+    const char *name = args[*at] + strlen(prefix);
+    if (strcmp(name, "tls") == 0) {
+        options->tls = true;
+        *at += 1;
+        return true;
+    }
+    for (size_t i = 0; i < sizeof valued / sizeof valued[0] && *at + 1 < count; i++) {
+        if (strcmp(name, valued[i].name) == 0) {
+            *valued[i].value = args[*at + 1];
+            *at += 2;
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Remembers the first failure, and returns false. */
+static bool fail(struct connection *connection, const char *what, const char *why) {
+    char shown[256];
+    show_plainly(shown, sizeof shown, why, strlen(why));
+    if (connection->error[0] == 0) {
+        snprintf(connection->error, sizeof connection->error, "%s %s: %s", what,
+                 connection->address, shown);
+    }
+    return false;
+}
+
+/* Why the last call of OpenSSL has failed; errno was 0 before it. */
+static const char *last_failure(void) {
+    unsigned long error = ERR_get_error();
+    if (error != 0) {
+        const char *reason = ERR_GET_LIB(error) == ERR_LIB_SYS ? strerror(ERR_GET_REASON(error))
+                                                               : ERR_reason_error_string(error);
+        return reason == NULL ? "unknown error" : reason;
+    }
+    return errno == 0        ? "the server has closed the connection"
+           : errno == EAGAIN ? "the server does not answer"
+                             : strerror(errno);
+}
+
+/* ---- opening --------------------------------------------------------------------------------- */
+
+static bool dial(struct connection *connection) {
+    const struct timeval silence = {.tv_sec = SILENCE_S};
+    const int yes = 1;
+    if (strchr(connection->address, ':') == NULL) {
+        return fail(connection, "cannot connect to", "the address must be HOST:PORT");
+    }
+    errno = 0;
+    connection->in = BIO_new(BIO_f_buffer());
+    connection->out = connection->in == NULL ? NULL : BIO_new_connect(connection->address);
+    BIO_push(connection->in, connection->out);
+    if (connection->out == NULL || BIO_do_connect(connection->out) <= 0) {
+        bool is_unknown = ERR_GET_LIB(ERR_peek_error()) == ERR_LIB_BIO;
+        return fail(connection, "cannot connect to",
+                    is_unknown ? "there is no such host or port" : last_failure());
+    }
+    int fd = (int)BIO_get_fd(connection->out, NULL);
+    (void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &silence, sizeof silence);
+    (void)setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &silence, sizeof silence);
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
+    (void)BIO_set_read_buffer_size(connection->in, READ_BUFFER_BYTES);
+    return true;
+}
+
+static bool load_files(SSL_CTX *context, const struct connection_options *options) {
+    const char *key = options->key == NULL ? options->cert : options->key;
+    int loaded = options->ca == NULL ? SSL_CTX_set_default_verify_paths(context)
+                                     : SSL_CTX_load_verify_locations(context, options->ca, NULL);
+    return loaded == 1 && (options->cert == NULL ||
+                           (SSL_CTX_use_certificate_chain_file(context, options->cert) == 1 &&
+                            SSL_CTX_use_PrivateKey_file(context, key, SSL_FILETYPE_PEM) == 1));
+}
+
+static bool begin_tls(struct connection *connection, const struct connection_options *options) {
+    const char *host = BIO_get_conn_hostname(connection->out);
+    SSL_CTX *context = SSL_CTX_new(TLS_client_method());
+    BIO *tls = context != NULL && load_files(context, options) ? BIO_new_ssl(context, 1) : NULL;
+    SSL *session = NULL;
+    SSL_CTX_free(context);
+    if (tls == NULL) {
+        return fail(connection, "cannot read the certificates or the key for", last_failure());
+    }
+    BIO_pop(connection->out);
+    connection->out = BIO_push(tls, connection->out);
+    BIO_push(connection->in, connection->out);
+    BIO_get_ssl(tls, &session);
+    SSL_set_verify(session, SSL_VERIFY_PEER, NULL);
+    errno = 0;
+    if (SSL_set_tlsext_host_name(session, host) == 1 &&
+        (options->ca != NULL || SSL_set1_host(session, host) == 1) && BIO_do_handshake(tls) > 0) {
+        return true;
+    }
+    long verdict = SSL_get_verify_result(session);
+    return fail(connection, "cannot use TLS with",
+                verdict == X509_V_OK ? last_failure() : X509_verify_cert_error_string(verdict));
+}
+
+/* Without a password, PING finds out whether the server wants one. */
+static void log_in(struct connection *connection, const struct connection_options *options) {
+    const char *password = options->password == NULL ? "" : options->password;
+    const struct reply *reply =
+        options->user != NULL ? connection_call(connection, "AUTH", options->user, password, NULL)
+        : password[0] != 0    ? connection_call(connection, "AUTH", password, NULL)
+                              : connection_call(connection, "PING", NULL);
+    if (reply != NULL && reply->type == REPLY_ERROR) {
+        fail(connection, "cannot log in to", (const char *)reply->text.data);
+    }
+}
+
+struct connection *connection_open(const struct connection_options *options) {
+    struct connection *connection = calloc(1, sizeof *connection);
+    if (connection == NULL) {
+        return NULL;
+    }
+    connection->address = options->address;
+    ERR_clear_error();
+    if (dial(connection) && (!options->tls || begin_tls(connection, options))) {
+        ERR_clear_error(); /* of the addresses that were tried first */
+        log_in(connection, options);
+    }
+    return connection;
+}
+
+void connection_close(struct connection **connection) {
+    if (*connection != NULL) {
+        BIO_free_all((*connection)->in);
+        buf_free(&(*connection)->queued);
+        arena_free(&(*connection)->arena);
+        free(*connection);
+        *connection = NULL;
+    }
+}
+
+const char *connection_error(const struct connection *connection) {
+    return connection == NULL          ? rd_err_text(RD_ENOMEM)
+           : connection->error[0] == 0 ? NULL
+                                       : connection->error;
+}
+
+/* ---- commands -------------------------------------------------------------------------------- */
+
+enum rd_err connection_encode(struct buf *out, size_t count, const struct resp_slice *words) {
+    struct resp_writer writer;
+    resp_writer_init(&writer, out, 2);
+    resp_write_array(&writer, count);
+    for (size_t i = 0; i < count; i++) {
+        resp_write_bulk(&writer, words[i].data, words[i].len);
+    }
+    return resp_writer_end(&writer);
+}
+
+void connection_send(struct connection *connection, size_t count, const struct resp_slice *words) {
+    if (connection->error[0] == 0 &&
+        connection_encode(&connection->queued, count, words) != RD_OK) {
+        fail(connection, "cannot write to", rd_err_text(RD_ENOMEM));
+    }
+}
+
+static bool flush(struct connection *connection) {
+    struct buf *queued = &connection->queued;
+    while (buf_len(queued) > 0) {
+        size_t len = buf_len(queued) < KEPT_BYTES ? buf_len(queued) : KEPT_BYTES;
+        errno = 0;
+        int written = BIO_write(connection->out, buf_data(queued), (int)len);
+        if (written <= 0) {
+            return fail(connection, "cannot write to", last_failure());
+        }
+        buf_consume(queued, (size_t)written);
+    }
+    buf_reset(queued, KEPT_BYTES);
+    return true;
+}
+
+/* ---- replies --------------------------------------------------------------------------------- */
+
+static bool malformed(struct connection *connection) {
+    return fail(connection, "cannot read from", "the answer is not in the Redis protocol");
+}
+
+static bool out_of_memory(struct connection *connection) {
+    return fail(connection, "cannot read from", rd_err_text(RD_ENOMEM));
+}
+
+/* Reads a line, without its end. Of a very long one, which can only be an error, the beginning. */
+static bool read_line(struct connection *connection, char line[LINE_BYTES]) {
+    char rest[LINE_BYTES];
+    for (char *to = line;; to = rest) {
+        errno = 0;
+        int len = BIO_gets(connection->in, to, LINE_BYTES);
+        if (len > 0 && to[len - 1] == '\n') {
+            line[strcspn(line, "\r\n")] = 0;
+            return true;
+        }
+        if (len < LINE_BYTES - 1) {
+            return fail(connection, "cannot read from", last_failure());
+        }
+    }
+}
+
+static bool read_string(struct connection *connection, size_t len, struct reply *out) {
+    uint8_t *bytes = arena_alloc(&connection->arena, len + 2);
+    if (bytes == NULL) {
+        return out_of_memory(connection);
+    }
+    for (size_t have = 0; have < len + 2;) {
+        size_t missing = len + 2 - have;
+        errno = 0;
+        int got = BIO_read(connection->in, bytes + have,
+                           (int)(missing < KEPT_BYTES ? missing : KEPT_BYTES));
+        if (got <= 0) {
+            return fail(connection, "cannot read from", last_failure());
+        }
+        have += (size_t)got;
+    }
+    bool is_ended = memcmp(bytes + len, "\r\n", 2) == 0;
+    bytes[len] = 0;
+    *out = (struct reply){.type = REPLY_STRING, .text = {bytes, len}};
+    return is_ended || malformed(connection);
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): at most MOST_DEPTH deep */
+static bool read_reply(struct connection *connection, int depth, struct reply *out) {
+    char line[LINE_BYTES];
+    int64_t number = 0;
+    if (!read_line(connection, line)) {
+        return false;
+    }
+    size_t len = line[0] == 0 ? 0 : strlen(line + 1);
+    bool has_number = text_i64(line + 1, len, &number) == RD_OK;
+    *out = (struct reply){.type = REPLY_NIL, .text = resp_slice_text("")};
+    if (line[0] == '+' || line[0] == '-' || (line[0] == ':' && has_number)) {
+        out->type = line[0] == '+' ? REPLY_STATUS : line[0] == '-' ? REPLY_ERROR : REPLY_INTEGER;
+        out->integer = number;
+        out->text = (struct resp_slice){arena_copy(&connection->arena, line + 1, len), len};
+        return out->text.data != NULL || out_of_memory(connection);
+    }
+    int64_t most = line[0] == '$' ? MOST_STRING_BYTES : MOST_ITEMS;
+    if ((line[0] != '$' && line[0] != '*') || !has_number || number > most || depth > MOST_DEPTH) {
+        return malformed(connection);
+    }
+    if (number < 0 || line[0] == '$') {
+        return number < 0 || read_string(connection, (size_t)number, out);
+    }
+    out->type = REPLY_ARRAY;
+    out->count = (size_t)number;
+    out->items = arena_calloc(&connection->arena, out->count, sizeof *out->items);
+    bool is_read = out->items != NULL || out_of_memory(connection);
+    for (size_t i = 0; is_read && i < out->count; i++) {
+        is_read = read_reply(connection, depth + 1, &out->items[i]);
+    }
+    return is_read;
+}
+
+const struct reply *connection_receive(struct connection *connection) {
+    arena_reset(&connection->arena);
+    return connection->error[0] == 0 && flush(connection) &&
+                   read_reply(connection, 0, &connection->reply)
+               ? &connection->reply
+               : NULL;
+}
+
+const struct reply *connection_call(struct connection *connection, const char *word, ...) {
+    struct resp_slice words[MOST_WORDS];
+    size_t count = 0;
+    va_list args;
+    va_start(args, word);
+    for (; word != NULL; word = va_arg(args, const char *)) {
+        assert(count < MOST_WORDS);
+        words[count++] = resp_slice_text(word);
+    }
+    va_end(args);
+    connection_send(connection, count, words);
+    return connection_receive(connection);
+}

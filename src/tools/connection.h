@@ -1,0 +1,65 @@
+/* A blocking client of the Redis protocol (RESP2) for the tools: address, user, password, TLS.
+ *
+ * connection_send queues commands, and connection_receive returns their replies in the same order,
+ * so any number of them can be under way (pipelining). A server stops reading from a client that
+ * does not take its replies: receive at least after every few hundred commands.
+ *
+ * The first failure of the connection is remembered. From then on nothing is sent or received, and
+ * connection_error says why. An error reply is not a failure. The program must ignore SIGPIPE. */
+#ifndef RD_TOOLS_CONNECTION_H
+#define RD_TOOLS_CONNECTION_H
+
+#include "base/err.h"
+#include "resp/slice.h"
+
+/* All texts are borrowed until the connection is closed; NULL means not given. */
+struct connection_options {
+    const char *address; /* HOST:PORT or [IPv6]:PORT */
+    const char *user, *password;
+    bool tls;
+    /* PEM files. Without `ca` the system's authorities must vouch for the server and its name. */
+    const char *ca, *cert, *key;
+};
+
+enum reply_type { REPLY_NIL, REPLY_STATUS, REPLY_ERROR, REPLY_INTEGER, REPLY_STRING, REPLY_ARRAY };
+
+struct reply {
+    enum reply_type type;
+    struct resp_slice text; /* followed by a zero; empty for an array and for nil */
+    int64_t integer;
+    size_t count; /* of an array, else 0 */
+    struct reply *items;
+};
+
+struct connection; /* opaque */
+
+/* Takes args[*at], and its value, if it is one of the options that redis-cli has, too: --user,
+ * --pass, --tls, --cacert, --cert, --key. They begin with `prefix`, which is "--" or, for a second
+ * server, something like "--from-". True: `*at` has moved behind it. */
+bool connection_take_option(struct connection_options *options, const char *prefix, int count,
+                            char **args, int *at);
+
+/* Connects and logs in. Returns NULL only if memory is out: see connection_error for the rest. */
+struct connection *connection_open(const struct connection_options *options);
+
+/* Closes, frees and nulls; commands that are still queued are dropped. NULL is fine. */
+void connection_close(struct connection **connection);
+
+/* NULL while all is well, else a sentence that names the server. `connection` may be NULL. */
+const char *connection_error(const struct connection *connection);
+
+/* Queues a command; its words are copied. */
+void connection_send(struct connection *connection, size_t count, const struct resp_slice *words);
+
+/* Sends what is queued and waits for the next reply, which is borrowed until the next one is asked
+ * for. NULL: the connection has failed. */
+const struct reply *connection_receive(struct connection *connection);
+
+/* Sends one command, whose words are texts and end with NULL, and receives the next reply. */
+const struct reply *connection_call(struct connection *connection, const char *word, ...)
+    __attribute__((sentinel));
+
+/* Appends a command to `out` as it goes over the wire. Errors as buf_append. */
+enum rd_err connection_encode(struct buf *out, size_t count, const struct resp_slice *words);
+
+#endif
