@@ -1,6 +1,7 @@
 /* What monitoring agents ask for: fields of INFO with real values, and replies in the shapes of
  * Redis. The fields are those that the public Redis checks of
  * Prometheus' redis_exporter, Datadog and Telegraf read. */
+#include <regex.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -175,6 +176,35 @@ START_TEST(info_has_what_agents_read) {
 }
 END_TEST
 
+/* The fixture has a pattern for each line that release 0.1.0 wrote after the same commands. */
+START_TEST(info_has_all_of_the_first_release) {
+    struct client c;
+    struct buf patterns = {0};
+    size_t count = 0;
+    char *rest;
+    client_open(&c, cluster->nodes[0].port);
+    expect(&c, "+OK", "SET a b");
+    expect(&c, "-ERR*", "SET a b c");
+    redisReply *info = redisCommand(c.redis, "INFO everything");
+    ck_assert_ptr_nonnull(info);
+    ck_assert(proc_read_file(proc_source("redis-tests/fixtures/info-de37ad4.txt"), &patterns));
+    const char *at = info->str;
+    for (char *line = strtok_r((char *)patterns.base, "\n", &rest); line != NULL;
+         line = strtok_r(NULL, "\n", &rest), count++) {
+        regex_t pattern;
+        regmatch_t match;
+        ck_assert_int_eq(regcomp(&pattern, line, REG_EXTENDED | REG_NEWLINE), 0);
+        ck_assert_msg(regexec(&pattern, at, 1, &match, 0) == 0, "INFO has no line %s", line);
+        at += match.rm_eo; /* they keep their order, and with it their sections */
+        regfree(&pattern);
+    }
+    ck_assert_uint_gt(count, 100);
+    buf_free(&patterns);
+    freeReplyObject(info);
+    client_close(&c);
+}
+END_TEST
+
 START_TEST(figures_are_real) {
     struct client c;
     client_open(&c, cluster->nodes[0].port);
@@ -331,6 +361,7 @@ int main(void) {
     Suite *suite = suite_create("monitoring");
     TCase *shared = run_group(suite, start, stop);
     tcase_add_test(shared, info_has_what_agents_read);
+    tcase_add_test(shared, info_has_all_of_the_first_release);
     tcase_add_test(shared, figures_are_real);
     tcase_add_loop_test(shared, replies_have_the_shape_of_redis, 2, 4);
     tcase_add_test(shared, switches_of_clients_are_accepted);

@@ -69,6 +69,9 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/give_back.c src/server/commands/give_back.h \
 	src/server/commands/hll_rows.c src/server/commands/hll_rows.h \
 	src/server/commands/info.c src/server/commands/info.h \
+	src/server/commands/info_facts.c src/server/commands/info_facts.h \
+	src/server/commands/info_fields.c src/server/commands/info_fields.h \
+	src/server/commands/info_manual.c src/server/commands/info_value.c \
 	src/server/commands/joint_rows.c src/server/commands/joint_rows.h \
 	src/server/commands/master_view.c src/server/commands/master_view.h \
 	src/server/commands/options.c src/server/commands/options.h \

@@ -10,6 +10,7 @@
 #include "server/commands/command_notes.h"
 #include "server/commands/command_rows.h"
 #include "server/commands/command_syntax.h"
+#include "server/commands/info_fields.h"
 #include "tests/lib/reader.h"
 #include "tests/lib/run.h"
 
@@ -314,13 +315,16 @@ START_TEST(each_command_of_redis_is_here_or_explained) {
 }
 END_TEST
 
-/* doc/commands.md is what the table says; UPDATE_DOCS=1 in the environment writes it anew. */
+/* doc/commands.md and doc/info.md are what their tables say; UPDATE_DOCS=1 in the environment
+ * writes them anew. */
 START_TEST(the_document_is_up_to_date) {
     struct buf wanted = {0}, found = {0};
     char path[4096];
-    ck_assert_int_eq(command_markdown(command_rows(), &wanted), RD_OK);
+    ck_assert_int_eq(_i == 0 ? command_markdown(command_rows(), &wanted) : info_markdown(&wanted),
+                     RD_OK);
     const char *folder = getenv("TOP_SRCDIR");
-    snprintf(path, sizeof(path), "%s/doc/commands.md", folder == NULL ? "." : folder);
+    snprintf(path, sizeof(path), "%s/doc/%s.md", folder == NULL ? "." : folder,
+             _i == 0 ? "commands" : "info");
     if (getenv("UPDATE_DOCS") != NULL) {
         FILE *file = fopen(path, "we");
         ck_assert_ptr_nonnull(file);
@@ -336,7 +340,7 @@ START_TEST(the_document_is_up_to_date) {
     fclose(file);
     ck_assert_msg(buf_len(&found) == buf_len(&wanted) &&
                       memcmp(buf_data(&found), buf_data(&wanted), buf_len(&wanted)) == 0,
-                  "doc/commands.md is not what the table says; UPDATE_DOCS=1 writes it anew");
+                  "%s is not what the table says; UPDATE_DOCS=1 writes it anew", path);
     buf_free(&wanted);
     buf_free(&found);
 }
@@ -385,7 +389,7 @@ int main(void) {
     tcase_add_test(tcase, info_and_docs_are_well_formed);
     tcase_add_test(tcase, remarks_are_on_commands);
     tcase_add_test(tcase, each_command_of_redis_is_here_or_explained);
-    tcase_add_test(tcase, the_document_is_up_to_date);
+    tcase_add_loop_test(tcase, the_document_is_up_to_date, 0, 2);
     tcase_add_test(tcase, categories_follow_flags);
     tcase_add_test(tcase, what_older_releases_cannot_compute_needs_a_level);
     suite_add_tcase(suite, tcase);
