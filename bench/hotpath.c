@@ -27,12 +27,17 @@
 #endif
 
 #include "base/blob.h"
+#include "bench/replies.h"
 #include "server/config/config.h"
 #include "server/driver.h"
 #include "server/run/server_run.h"
 #include "store/store_blocks.h"
 
 enum { NODES_MAX = 3, KEYS = 64, VALUE_BYTES = 100, ROUNDS = 4, DEPTH = 16, FIELDS = 500 };
+enum { ELEMENTS = 20 };
+
+#define SET "SET key:# @"
+#define GET "GET key:#"
 
 struct rig {
     struct server *servers[NODES_MAX];
@@ -153,62 +158,71 @@ static void rig_stop(struct rig *rig) {
 
 /* ---- requests ------------------------------------------------------------------------------------ */
 
-enum command { SET, GET, HSET, HGET };
-
-/* Requests about each key, or each of some fields of one hash, made before anything is counted. */
+/* Requests about each of KEYS keys, or fields of one hash, made before anything is counted. */
 struct requests {
-    char bytes[KEYS][256];
-    size_t len[KEYS];
-    enum command command;
+    char *bytes;         /* owned */
+    size_t at[KEYS + 1]; /* where each begins, and the last one ends */
 };
 
-/* What stands before the name, and how long the reply is. */
-static const struct {
-    const char *begin;
-    bool writes;
-    size_t reply;
-} commands[] = {
-    [SET] = {"*3\r\n$3\r\nSET\r\n", true, sizeof "+OK\r\n" - 1},
-    [GET] = {"*2\r\n$3\r\nGET\r\n", false, VALUE_BYTES + 8},
-    [HSET] = {"*4\r\n$4\r\nHSET\r\n$4\r\nhash\r\n", true, sizeof ":0\r\n" - 1},
-    [HGET] = {"*3\r\n$4\r\nHGET\r\n$4\r\nhash\r\n", false, VALUE_BYTES + 8},
-};
+/* Writes one word of a command. In it `#` stands for `number`, `@` for a value of 100 bytes and `%`
+ * for one of 50 that ends in `element`. */
+static void put_word(FILE *out, const char *word, size_t len, unsigned number, unsigned element) {
+    char text[2 * VALUE_BYTES];
+    char last = word[len - 1];
+    int kept = (int)len - (strchr("#@%", last) != NULL);
+    int digits = last == '#' ? 12 : last == '@' ? VALUE_BYTES : last == '%' ? VALUE_BYTES / 2 : 0;
+    snprintf(text, sizeof text, "%.*s%.*u", kept, word, digits,
+             last == '#'   ? number
+             : last == '%' ? element
+                           : 0);
+    fprintf(out, "$%zu\r\n%s\r\n", strlen(text), text);
+}
 
-static void make_requests(struct requests *out, enum command command) {
-    char value[VALUE_BYTES + 1];
-    memset(value, 'v', VALUE_BYTES);
-    value[VALUE_BYTES] = '\0';
-    out->command = command;
-    for (unsigned i = 0; i < KEYS; i++) {
-        char *at = out->bytes[i];
-        int len = snprintf(at, sizeof out->bytes[i], "%s$16\r\nkey:%012u\r\n",
-                           commands[command].begin, i);
-        if (commands[command].writes) {
-            len += snprintf(at + len, sizeof out->bytes[i] - (size_t)len, "$%d\r\n%s\r\n",
-                            VALUE_BYTES, value);
-        }
-        out->len[i] = (size_t)len;
+/* `command`: words with one space between them. Request i is about element i + `first`. */
+static void make_requests(struct requests *out, const char *command, unsigned first) {
+    size_t size = 0, words = 1;
+    FILE *file = open_memstream(&out->bytes, &size);
+    if (file == NULL) {
+        die("out of memory");
     }
+    for (const char *at = command; *at != '\0'; at++) {
+        words += *at == ' ';
+    }
+    for (unsigned i = 0; i < KEYS; i++) {
+        out->at[i] = (size_t)ftell(file);
+        fprintf(file, "*%zu\r\n", words);
+        for (const char *at = command; *at != '\0'; at += *at == ' ') {
+            size_t len = strcspn(at, " ");
+            put_word(file, at, len, i, (i + first) % ELEMENTS);
+            at += len;
+        }
+    }
+    fclose(file);
+    out->at[KEYS] = size;
 }
 
 /* Sends `depth` requests about consecutive keys and turns the servers until all replies have come. */
 static void ask(struct rig *rig, const struct requests *requests, unsigned key, unsigned depth) {
-    char bytes[DEPTH * 256];
-    size_t len = 0;
-    for (unsigned i = key; i < key + depth; i++) {
-        memcpy(bytes + len, requests->bytes[i], requests->len[i]);
-        len += requests->len[i];
-    }
-    if (send(rig->fd, bytes, len, MSG_NOSIGNAL) != (ssize_t)len) {
+    size_t len = requests->at[key + depth] - requests->at[key], got = 0, read = 0;
+    uint8_t bytes[DEPTH * 1024];
+    if (send(rig->fd, requests->bytes + requests->at[key], len, MSG_NOSIGNAL) != (ssize_t)len) {
         die("cannot send");
     }
-    size_t wanted = depth * commands[requests->command].reply;
-    char reply[DEPTH * 256];
-    for (size_t got = 0; got < wanted;) {
-        turn(rig);
-        ssize_t n = recv(rig->fd, reply, sizeof reply, MSG_DONTWAIT);
-        if (n == 0 || (n > 0 && (reply[0] == '-' || (size_t)n > wanted - got))) {
+    while (depth > 0) {
+        struct reply reply;
+        enum reply_kind kind = reply_read(bytes + read, got - read, &reply);
+        if (kind == REPLY_BAD || kind == REPLY_ERROR || kind == REPLY_NULL) {
             die("not the reply that was expected");
+        }
+        if (kind != REPLY_INCOMPLETE) {
+            read += reply.bytes;
+            depth--;
+            continue;
+        }
+        turn(rig);
+        ssize_t n = recv(rig->fd, bytes + got, sizeof bytes - got, MSG_DONTWAIT);
+        if (n == 0) {
+            die("the connection was closed");
         }
         got += n > 0 ? (size_t)n : 0;
     }
@@ -229,9 +243,9 @@ static void dump(const char *name, unsigned operations) {
 }
 
 /* Once uncounted, since first times differ, then counted. */
-static void measure(struct rig *rig, const char *name, enum command command, unsigned depth) {
+static void measure(struct rig *rig, const char *name, const char *command, unsigned depth) {
     struct requests requests;
-    make_requests(&requests, command);
+    make_requests(&requests, command, 0);
     repeat(rig, &requests, depth);
     CALLGRIND_START_INSTRUMENTATION;
     CALLGRIND_ZERO_STATS;
@@ -239,6 +253,32 @@ static void measure(struct rig *rig, const char *name, enum command command, uns
         repeat(rig, &requests, depth);
     }
     dump(name, ROUNDS * KEYS);
+    free(requests.bytes);
+}
+
+/* Counters, and collections of ELEMENTS elements, with pipeline 16. */
+static void measure_types(struct rig *rig, const char *prefix) {
+    static const struct {
+        const char *name, *command;
+        bool fills; /* it makes the keys first */
+    } paths[] = {
+        {"incr", "INCR counter:#", false},      {"hset", "HSET hash:# % %", true},
+        {"hget", "HGET hash:# %", false},       {"hincrby", "HINCRBY sums:# % 1", true},
+        {"sadd", "SADD set:# %", true},         {"zadd", "ZADD zset:# % %", true},
+        {"zrange", "ZRANGE zset:# 0 9", false}, {"lpush", "LPUSH list:# %", true},
+        {"rpop", "RPOP list:#", false},
+    };
+    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
+        char name[32];
+        for (unsigned element = 0; paths[i].fills && element < ELEMENTS; element++) {
+            struct requests requests;
+            make_requests(&requests, paths[i].command, element);
+            repeat(rig, &requests, DEPTH);
+            free(requests.bytes);
+        }
+        snprintf(name, sizeof name, "%s%s_16", prefix, paths[i].name);
+        measure(rig, name, paths[i].command, DEPTH);
+    }
 }
 
 /* Makes a hash of many fields, those that are measured among them. */
@@ -350,6 +390,7 @@ int main(int argc, char **argv) {
     }
     measure(&rig, "get_cache_1", GET, 1);
     measure(&rig, "get_cache_16", GET, DEPTH);
+    measure_types(&rig, "");
     rig_stop(&rig);
 
     snprintf(dir + len, sizeof dir - len, "/three");
@@ -359,8 +400,9 @@ int main(int argc, char **argv) {
     measure(&rig, "three_get_1", GET, 1);
     measure(&rig, "three_get_16", GET, DEPTH);
     fill_hash(&rig);
-    measure(&rig, "three_hset_of_500", HSET, 1);
-    measure(&rig, "three_hget_of_500", HGET, 1);
+    measure(&rig, "three_hset_of_500", "HSET hash key:# @", 1);
+    measure(&rig, "three_hget_of_500", "HGET hash key:#", 1);
+    measure_types(&rig, "three_");
     rig_stop(&rig);
 
     snprintf(dir + len, sizeof dir - len, "/store");

@@ -43,6 +43,28 @@ static void make_tail(struct batch_maker *maker) {
     maker->write_tail_len = head + bytes + 2;
 }
 
+/* What stands around the key of --command. */
+static void make_command(struct batch_maker *maker, size_t key_bytes) {
+    const char *command = maker->conf->command;
+    size_t name = strcspn(command, " "), words = 2;
+    FILE *tail = open_memstream(&maker->write_tail, &maker->write_tail_len);
+    if (tail == NULL) {
+        abort();
+    }
+    fputs("\r\n", tail);
+    for (const char *at = command + name; *(at += strspn(at, " ")) != '\0'; words++) {
+        size_t len = strcspn(at, " ");
+        fprintf(tail, "$%zu\r\n%.*s\r\n", len, (int)len, at);
+        at += len;
+    }
+    int len = asprintf(&maker->write_head, "*%zu\r\n$%zu\r\n%.*s\r\n$%zu\r\n%s", words, name,
+                       (int)name, command, key_bytes, maker->conf->prefix);
+    if (fclose(tail) != 0 || len < 0) {
+        abort();
+    }
+    maker->write_head_len = (size_t)len;
+}
+
 void batch_maker_init(struct batch_maker *maker, const struct load_conf *conf,
                       const uint64_t *homes) {
     *maker = (struct batch_maker){.conf = conf, .homes = homes};
@@ -55,9 +77,13 @@ void batch_maker_init(struct batch_maker *maker, const struct load_conf *conf,
     prng_seed(&maker->prng, conf->seed);
     maker->read_head =
         text_of(write_formats[LOAD_DEL], "GET", key_bytes, conf->prefix, &maker->read_head_len);
-    maker->write_head = text_of(write_formats[conf->write], write_names[conf->write], key_bytes,
-                                conf->prefix, &maker->write_head_len);
-    make_tail(maker);
+    if (conf->command != NULL) {
+        make_command(maker, key_bytes);
+    } else {
+        maker->write_head = text_of(write_formats[conf->write], write_names[conf->write], key_bytes,
+                                    conf->prefix, &maker->write_head_len);
+        make_tail(maker);
+    }
     char number[16];
     int digits = snprintf(number, sizeof number, "%u", conf->wait);
     maker->wait = text_of("*3\r\n$4\r\nWAIT\r\n$%s%zu\r\n%s\r\n$4\r\n5000\r\n", "", (size_t)digits,
@@ -104,6 +130,18 @@ static uint8_t *put(uint8_t *at, const char *text, size_t len) {
     return at + len;
 }
 
+/* Writes what stands behind the key of a write. */
+static uint8_t *put_tail(struct batch_maker *maker, uint8_t *at) {
+    const char *tail = maker->write_tail;
+    uint8_t *end = put(at, tail, maker->write_tail_len);
+    for (const char *mark = tail;
+         maker->conf->command != NULL && (mark = strstr(mark, LOAD_ELEMENT)) != NULL;
+         mark += LOAD_KEY_DIGITS) {
+        put_digits(at + (mark - tail), prng_below(&maker->prng, maker->conf->elements));
+    }
+    return end;
+}
+
 /* Writes head and key at `at`; draws again while `node` is not named for the key's slot. */
 static uint8_t *put_key(struct batch_maker *maker, size_t node, uint8_t *at, const char *head,
                         size_t head_len) {
@@ -131,8 +169,8 @@ static unsigned make_fill(struct batch_maker *maker, uint8_t *out, size_t *len, 
         at = put(at, read ? maker->read_head : maker->write_head,
                  read ? maker->read_head_len : maker->write_head_len);
         put_digits(at, maker->fill_left % maker->conf->keys);
-        at = put(at + LOAD_KEY_DIGITS, read ? "\r\n" : maker->write_tail,
-                 read ? 2 : maker->write_tail_len);
+        at += LOAD_KEY_DIGITS;
+        at = read ? put(at, "\r\n", 2) : put_tail(maker, at);
         expected[n] = read ? EXPECT_VALUE : EXPECT_WRITE;
     }
     *len = (size_t)(at - out);
@@ -156,7 +194,7 @@ unsigned batch_make(struct batch_maker *maker, size_t node, uint8_t *out, size_t
             continue;
         }
         at = put_key(maker, node, at, maker->write_head, maker->write_head_len);
-        at = put(at, maker->write_tail, maker->write_tail_len);
+        at = put_tail(maker, at);
         held = conf->wait > 0;
         expected[n++] = held ? EXPECT_HELD : EXPECT_WRITE;
         if (held && !conf->wait_once) {

@@ -32,6 +32,10 @@ static const char HELP[] =
     "  --reads SHARE        share of GETs, 0 to 1 (0); the others are writes\n"
     "  --write set|del|dynset\n"
     "                       what a write is; dynset without context makes a sibling (set)\n"
+    "  --command \"NAME ARGUMENT...\"\n"
+    "                       a write is this command, with the key behind its name; each\n"
+    "                       " LOAD_ELEMENT " in it becomes 12 random digits\n"
+    "  --elements N         different numbers that these digits can be (20)\n"
     "  --value-bytes N      of each value written (100)\n"
     "  --wait N             WAIT N behind each write, in the same pipeline; the write counts when "
     "WAIT has answered (0: no WAIT)\n"
@@ -74,6 +78,8 @@ static const struct option OPTIONS[] = {
     {"pipeline", required_argument, NULL, 'P'},
     {"reads", required_argument, NULL, 'g'},
     {"write", required_argument, NULL, 'o'},
+    {"command", required_argument, NULL, 'C'},
+    {"elements", required_argument, NULL, 'e'},
     {"value-bytes", required_argument, NULL, 'd'},
     {"wait", required_argument, NULL, 'w'},
     {"wait-once", no_argument, NULL, 'O'},
@@ -154,6 +160,11 @@ static bool apply_shape(struct load_conf *c, int letter, const char *arg) {
         return fraction(arg, 0, 1, &c->reads);
     case 'o':
         return write_kind(arg, &c->write);
+    case 'C':
+        c->command = arg;
+        return *arg != '\0' && *arg != ' ';
+    case 'e':
+        return number(arg, 1, UINT64_C(999999999999), &c->elements);
     case 'd':
         if (!number(arg, 0, 64 << 20, &value)) {
             return false;
@@ -234,6 +245,7 @@ enum load_args_verdict load_args(int argc, char *const argv[], struct load_conf 
     struct load_conf c = {.clients = 50,
                           .pipeline = 1,
                           .keys = 200000,
+                          .elements = 20,
                           .prefix = "key:",
                           .value_bytes = 100,
                           .requests = UINT64_MAX,

@@ -11,6 +11,7 @@
 #define LOAD_PREFIX_BYTES 32
 #define LOAD_REASON_BYTES 256
 #define LOAD_KEY_DIGITS 12
+#define LOAD_ELEMENT "__rand_int__" /* as in redis-benchmark; as long as the digits in its place */
 
 struct load_node {
     char host[LOAD_HOST_BYTES];
@@ -26,7 +27,8 @@ struct load_conf {
     unsigned clients, pipeline, idle;
     double reads; /* share, 0 to 1 */
     enum load_write write;
-    uint64_t keys;
+    const char *command; /* in place of `write`: words without the key; borrowed; NULL: none */
+    uint64_t keys, elements;
     char prefix[LOAD_PREFIX_BYTES];
     double theta; /* of zipfian keys; 0: uniform */
     size_t value_bytes;

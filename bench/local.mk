@@ -25,7 +25,7 @@ bench_limits_LDADD = $(BENCH_LIBS)
 # Instruction counts of the hot paths, compared with committed ones. Sanitized they would say nothing.
 EXTRA_PROGRAMS += bench/hotpath
 bench_hotpath_SOURCES = bench/hotpath.c
-bench_hotpath_LDADD = $(UP_TO_SERVER)
+bench_hotpath_LDADD = bench/libbench.a $(UP_TO_SERVER)
 if PLAIN
 check_DATA += bench/hotpath
 TESTS += bench/regress
@@ -35,7 +35,7 @@ EXTRA_DIST += bench/instructions.txt
 
 bench: bench/store bench/load bench/limits
 .PHONY: bench
-EXTRA_DIST += bench/run bench/lib
+EXTRA_DIST += bench/run bench/peers bench/lib
 
 check_PROGRAMS += \
 	tests/unit/check_bench_histogram \

@@ -39,7 +39,8 @@ static enum reply_kind bulk_read(size_t head, size_t len, const uint8_t *data, s
     return data[head + bytes] == '\r' && data[head + bytes + 1] == '\n' ? REPLY_BULK : REPLY_BAD;
 }
 
-enum reply_kind reply_read(const uint8_t *data, size_t len, struct reply *out) {
+/* Reads a reply, or only the first line of an array. */
+static enum reply_kind single_read(const uint8_t *data, size_t len, struct reply *out) {
     if (len < 3) {
         return REPLY_INCOMPLETE;
     }
@@ -70,8 +71,27 @@ enum reply_kind reply_read(const uint8_t *data, size_t len, struct reply *out) {
             kind = bulk_read(reply.bytes, len, data, &reply);
         }
         break;
+    case '*':
+        kind = number_read(data + 1, cr, &reply.number) ? REPLY_ARRAY : REPLY_BAD;
+        break;
     default:
         break;
+    }
+    if (kind > REPLY_BAD) {
+        *out = reply;
+    }
+    return kind;
+}
+
+enum reply_kind reply_read(const uint8_t *data, size_t len, struct reply *out) {
+    struct reply reply, item;
+    enum reply_kind kind = single_read(data, len, &reply);
+    for (int64_t i = 0; kind == REPLY_ARRAY && i < reply.number; i++) {
+        enum reply_kind inner = single_read(data + reply.bytes, len - reply.bytes, &item);
+        if (inner <= REPLY_BAD || inner == REPLY_ARRAY) {
+            return inner == REPLY_ARRAY ? REPLY_BAD : inner;
+        }
+        reply.bytes += item.bytes;
     }
     if (kind > REPLY_BAD) {
         *out = reply;

@@ -1,4 +1,4 @@
-/* Just enough of RESP2 to count replies fast: those that GET, SET, DEL, DYNSET and WAIT give. (tests/lib/reader.h reads all there are.) */
+/* Just enough of RESP2 to count replies fast: single ones, and arrays of those. (tests/lib/reader.h reads all there are.) */
 #ifndef RD_BENCH_REPLIES_H
 #define RD_BENCH_REPLIES_H
 
@@ -12,7 +12,8 @@ enum reply_kind {
     REPLY_ERROR,      /* -text */
     REPLY_NUMBER,     /* :number */
     REPLY_BULK,       /* its length in `number` */
-    REPLY_NULL
+    REPLY_NULL,
+    REPLY_ARRAY /* its length in `number` */
 };
 
 struct reply {

@@ -3,6 +3,7 @@ import os
 import random
 import re
 import resource
+import shlex
 import shutil
 import signal
 import socket
@@ -147,17 +148,37 @@ def info(server, *fields):
     return values[0] if len(fields) == 1 else values
 
 
+def is_kvrocks(peer: list[str]) -> bool:
+    return "kvrocks" in os.path.basename(peer[0])
+
+
+def peer_settings(text: str) -> list[list[str]]:
+    """The command lines to try for a --peer: the one given if it has flags, else one thread and all processors."""
+    peer = shlex.split(text)
+    peer[0] = os.path.abspath(shutil.which(peer[0]) or peer[0])
+    if len(peer) > 1:
+        return [peer]
+    flag = "--workers" if is_kvrocks(peer) else "--io-threads"
+    return [peer + [flag, str(threads)] for threads in sorted({1, min(8, os.cpu_count() or 1)})]
+
+
 class Redis(Server):
-    def __init__(self, parent, fsync, primary=None):
+    """Redis, or another peer: `peer` is its path and flags."""
+
+    def __init__(self, parent, fsync, primary=None, peer=("redis-server",)):
         super().__init__("redis" if primary is None else "replica", parent)
-        self.fsync, self.primary = fsync, primary
+        self.fsync, self.primary, self.peer = fsync, primary, list(peer)
 
     def command(self):
-        words = ["redis-server", "--port", str(self.port), "--bind", "127.0.0.1", "--dir", self.folder, "--appendonly", "yes",
-                 "--appendfsync", self.fsync, "--save", "", "--auto-aof-rewrite-percentage", "0"]
+        words = [self.peer[0], "--port", str(self.port), "--bind", "127.0.0.1", "--dir", self.folder]
+        if is_kvrocks(self.peer):
+            words += ["--rocksdb.write_options.sync", "yes" if self.fsync == "always" else "no"]
+        else:
+            words += ["--appendonly", "yes", "--appendfsync", self.fsync, "--save", "", "--auto-aof-rewrite-percentage", "0",
+                      "--repl-diskless-sync-delay", "0"]
         if self.primary is not None:
-            words += ["--replicaof", f"127.0.0.1 {self.primary.port}", "--repl-diskless-sync-delay", "0"]
-        return words
+            words += ["--slaveof", f"127.0.0.1 {self.primary.port}"]
+        return words + self.peer[1:]
 
     def is_open(self):
         if self.primary is None:
@@ -259,13 +280,17 @@ class Bench:
             member.wait()
         return group
 
-    def redis(self, fsync, replicas=0):
-        primary = Redis(self.folder, fsync)
-        group = self.keep(Group("redis", [primary], [primary]))
+    def peers(self, fsync: str, replicas: int = 0) -> list[Group]:
+        """One group for each setting of each --peer."""
+        return [self.redis(fsync, replicas, peer) for peer in self.options.peers]
+
+    def redis(self, fsync, replicas=0, peer=("redis-server",)):
+        primary = Redis(self.folder, fsync, peer=peer)
+        group = self.keep(Group(" ".join([os.path.basename(peer[0]), *peer[1:]]), [primary], [primary]))
         primary.start()
         primary.wait()
         for _ in range(replicas):
-            replica = Redis(self.folder, fsync, primary)
+            replica = Redis(self.folder, fsync, primary, peer)
             group.servers.append(replica)
             replica.start()
         for replica in group.servers[1:]:

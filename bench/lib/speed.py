@@ -2,12 +2,15 @@
 import re
 import statistics
 import subprocess
+from typing import Callable
 
 from measure import alternate, load
 from servers import settle
 
 CLIENTS = 50
 VALUE_BYTES = 100
+
+Measure = Callable[[], dict]
 
 
 def asker(bench, group, **options):
@@ -29,6 +32,13 @@ def asker(bench, group, **options):
     return measure
 
 
+def fastest(measures: dict[str, Measure]) -> tuple[str, Measure]:
+    """The peer and setting that answers most requests in the better of two trials."""
+    if len(measures) == 1:
+        return next(iter(measures.items()))
+    return max(measures.items(), key=lambda item: max(item[1]()["ops_per_s"] for _ in range(2)))
+
+
 def cost(table, what, results):
     """The servers' processor time, which says more than the clock on a machine that others use too."""
     kernel = [statistics.median(result["kernel_us"] for result in side) for side in results]
@@ -44,23 +54,24 @@ def short(keys):
 
 
 def one(bench, table):
-    """One node beside Redis with an append-only file."""
+    """One node beside the fastest peer, with an append-only file."""
     o = bench.options
     for fsync in o.modes:
         for keys in o.keys:
-            table.heading("one", f"N=R=W=1 beside redis-server, appendfsync {fsync}, {short(keys)}; requests/s, then p99 in us")
-            pair = bench.node(fsync), bench.redis(fsync)
-            for group in pair:
+            table.heading("one", f"N=R=W=1 beside a peer, appendfsync {fsync}, {short(keys)}; requests/s, then p99 in us")
+            ours, peers = bench.node(fsync), bench.peers(fsync)
+            for group in [ours] + peers:
                 fill(bench, group, keys)
             for test in o.tests:
                 for pipeline in o.pipelines:
-                    reads = 1 if test == "get" else 0
-                    results = alternate(o.rounds, *(asker(bench, group, keys=keys, reads=reads, pipeline=pipeline) for group in pair))
+                    options = {"keys": keys, "reads": 1 if test == "get" else 0, "pipeline": pipeline}
+                    name, theirs = fastest({peer.name: asker(bench, peer, **options) for peer in peers})
+                    results = alternate(o.rounds, asker(bench, ours, **options), theirs)
                     what = f"{test.upper()} P{pipeline} {fsync} {short(keys)}"
-                    table.compare(what, results, 1.0)
+                    table.compare(what, results, 1.0, note=name)
                     table.compare(what + " p99", results, 1.2, "p99_us", most=True)
                     cost(table, what, results)
-            bench.drop(*pair)
+            bench.drop(ours, *peers)
 
 
 def three(bench, table):
@@ -69,13 +80,13 @@ def three(bench, table):
     for fsync in o.modes:
         keys = o.keys[0]
         table.heading("three", f"N=3 R=2 W=2 beside a primary with two replicas, appendfsync {fsync}, {short(keys)}")
-        pair = bench.nodes(3, fsync), bench.redis(fsync, replicas=2)
-        for group in pair:
+        nodes, peers = bench.nodes(3, fsync), bench.peers(fsync, replicas=2)
+        for group in [nodes] + peers:
             fill(bench, group, keys)
         for pipeline in o.pipelines:
             def both(ours, theirs, pipeline=pipeline):
-                return alternate(o.rounds, asker(bench, pair[0], keys=keys, pipeline=pipeline, **ours),
-                                 asker(bench, pair[1], keys=keys, pipeline=pipeline, **theirs))
+                _, best = fastest({peer.name: asker(bench, peer, keys=keys, pipeline=pipeline, **theirs) for peer in peers})
+                return alternate(o.rounds, asker(bench, nodes, keys=keys, pipeline=pipeline, **ours), best)
             deep = pipeline >= 16
             at = f"P{pipeline} {fsync}"
             if "set" in o.tests:
@@ -91,7 +102,7 @@ def three(bench, table):
                 table.compare(f"GET R=2 / GET {at}", results, 0.5 if deep else 0.7)
                 cost(table, f"GET R=2 / GET {at}", results)
                 table.compare(f"GET R=1 to homes / GET {at}", both({"reads": 1, "read_quorum": 1, "homes": True}, {"reads": 1}), 0.9)
-        bench.drop(*pair)
+        bench.drop(nodes, *peers)
 
 
 def familiar_once(bench, server, test, pipeline, requests):

@@ -141,6 +141,21 @@ START_TEST(requests_are_what_they_should_be) {
 }
 END_TEST
 
+START_TEST(a_command_gets_its_key_and_elements) {
+    struct load_conf conf;
+    struct batch_maker maker;
+    uint8_t bytes[128] = {0}, expected[2];
+    size_t len = 0;
+    args("--keys 1 --elements 1 --command x h:1", &conf);
+    conf.command = "ZADD  __rand_int__ m__rand_int__ ";
+    batch_maker_init(&maker, &conf, NULL);
+    ck_assert_uint_eq(batch_make(&maker, 0, bytes, &len, expected), 1);
+    ck_assert_str_eq((char *)bytes, "*4\r\n$4\r\nZADD\r\n$16\r\nkey:000000000000\r\n"
+                                    "$12\r\n000000000000\r\n$13\r\nm000000000000\r\n");
+    batch_maker_free(&maker);
+}
+END_TEST
+
 START_TEST(filling_writes_every_key_and_then_reads_it) {
     struct load_conf conf;
     args("--keys 100 --fill=2 --read-all h:1", &conf);
@@ -207,7 +222,8 @@ static const struct {
     {"$-2\r\n", REPLY_BAD, 0, NULL},
     {":1x\r\n", REPLY_BAD, 0, NULL},
     {":\r\n", REPLY_BAD, 0, NULL},
-    {"*1\r\n", REPLY_BAD, 0, NULL},
+    {"*2\r\n$1\r\na\r\n:7\r\n", REPLY_ARRAY, 2, NULL},
+    {"*1\r\n*0\r\n", REPLY_BAD, 0, NULL},
     {"+OK\n", REPLY_BAD, 0, NULL},
 };
 
@@ -242,6 +258,7 @@ int main(void) {
     tcase_add_loop_test(group, bad_options_are_refused, 0, sizeof BAD / sizeof *BAD);
     tcase_add_test(group, help_names_every_option);
     tcase_add_test(group, requests_are_what_they_should_be);
+    tcase_add_test(group, a_command_gets_its_key_and_elements);
     tcase_add_test(group, filling_writes_every_key_and_then_reads_it);
     tcase_add_test(group, keys_go_home);
     tcase_add_loop_test(group, replies_are_read, 0, sizeof REPLIES / sizeof *REPLIES);
