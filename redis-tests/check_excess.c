@@ -54,12 +54,13 @@ static void send_many(struct raw *raw, const char *command, int count, const cha
 START_TEST(scripts_without_measure) {
     static const struct exchange endless[] = {
         {"SET k before", "+OK"},
+        {"CONFIG SET script-time-limit 150", "+OK"},
         {"EVAL \"" WRITES "while true do end\" 1 k",
-         "-ERR the script was stopped: it took more than 100 ms*"},
+         "-ERR the script was stopped: it took more than 150 ms*"},
         {"FUNCTION LOAD \"#!lua name=l\\nredis.register_function('f', function(KEYS) " WRITES
          "while true do end end)\"",
          "\"l\""},
-        {"FCALL f 1 k", "-ERR the script was stopped: it took more than 100 ms*"},
+        {"FCALL f 1 k", "-ERR the script was stopped: it took more than 150 ms*"},
         {"SCRIPT KILL", "-NOTBUSY *"},
     };
     static const struct exchange large[] = {

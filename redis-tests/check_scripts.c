@@ -57,7 +57,7 @@ static const char *run(struct raw *raw, const char *script) {
 
 /* Each line of fixtures/scripts.txt is a script. */
 START_TEST(scripts_beside_redis) {
-    struct cluster *cluster = cluster_start(3, "script-time-limit 5000\n");
+    struct cluster *cluster = cluster_start(3, "busy-reply-threshold 5000\n");
     int port;
     pid_t pid = start_redis(&port);
     for (int proto = 2; proto <= 3; proto++) {
@@ -124,7 +124,7 @@ static unsigned compare_lines(const char *file, int redis_port, int our_port, in
 START_TEST(commands_beside_redis) {
     static const char *const files[] = {"redis-tests/fixtures/functions.txt",
                                         "redis-tests/fixtures/sort.txt"};
-    struct cluster *cluster = cluster_start(_i == 2 ? 3 : 1, "script-time-limit 5000\n");
+    struct cluster *cluster = cluster_start(_i == 2 ? 3 : 1, "busy-reply-threshold 5000\n");
     int port;
     pid_t pid = start_redis(&port);
     unsigned wrong = 0;
@@ -420,7 +420,7 @@ static const char count_up[] =
     "return a";
 
 START_TEST(a_script_is_whole_while_nodes_die) {
-    struct cluster *cluster = cluster_start(3, "script-time-limit 5000\n");
+    struct cluster *cluster = cluster_start(3, "busy-reply-threshold 5000\n");
     struct counters counters;
     counters_open(&counters, cluster, CLIENTS);
     for (size_t round = 0; round < ROUNDS; round++) {
@@ -463,6 +463,213 @@ START_TEST(a_script_is_whole_while_nodes_die) {
 }
 END_TEST
 
+/* ---- long scripts ---------------------------------------------------------------------------- */
+
+/* Spins for so many seconds of processor time, on any machine. */
+#define SPIN(seconds) "local t = os.clock() while os.clock() - t < " seconds " do end "
+
+START_TEST(an_endless_script_is_killed_while_others_are_served) {
+    struct cluster *cluster =
+        cluster_start(3, "script-time-limit 600000\nbusy-reply-threshold 9\n");
+    struct client other;
+    struct raw endless, next;
+    client_open(&other, cluster->nodes[0].port);
+    raw_open(&endless, cluster->nodes[0].port);
+    raw_open(&next, cluster->nodes[0].port);
+    expect(&other, "+OK", "SET k 0");
+    expect(&other, "\"l\"",
+           "FUNCTION LOAD \"#!lua name=l\\nredis.register_function('f', "
+           "function() while true do pcall(function() while true do end end) end end)\"");
+    raw_command(&endless, "EVAL \"redis.call('set', KEYS[1], 'x') while true do end\" 1 k");
+    for (int i = 1; i <= 20; i++) {
+        expect(&other, ":*", "EVAL \"return redis.call('incr', KEYS[1])\" 1 k");
+    }
+    WAIT_FOR(strcmp(ask(&other, "SCRIPT KILL"), "+OK") == 0);
+    raw_expect(&endless, "-ERR Script killed by user with SCRIPT KILL...");
+    expect(&other, "\"20\"", "GET k");
+    expect(&other, "-NOTBUSY *", "FUNCTION KILL");
+    raw_command(&endless, "FCALL f 0");
+    raw_command(&next, "EVAL \"" SPIN("0.02") "return 7\" 0");
+    WAIT_FOR(strcmp(ask(&other, "FUNCTION KILL"), "+OK") == 0 && !raw_is_quiet(&endless, 200));
+    raw_expect(&endless, "-ERR Script killed *");
+    ck_assert_str_ne(raw_reply(&next), "closed"); /* it may have been first, and killed too */
+    raw_command(&endless, "FCALL f 1 k");
+    expect(&other, "\"20\"", "GET k");
+    node_stop(&cluster->nodes[0]); /* which does not wait for the script */
+    raw_close(&next);
+    raw_close(&endless);
+    client_close(&other);
+    cluster_free(&cluster);
+}
+END_TEST
+
+START_TEST(a_long_script_ends_and_loses_no_write) {
+    static const struct exchange table[] = {
+        {"SELECT 1", "+OK"},
+        {"CONFIG SET notify-keyspace-events El", "+OK"},
+        {"HSET h a 1 b 2", ":2"},
+        {"SET name list EX 1000", "+OK"},
+        {"EVAL \"" SPIN("0.02") "redis.call('hdel', KEYS[1], 'a') redis.call('publish', 'c', 'm') "
+                                "redis.call('rpush', redis.call('get', 'name'), 'x') "
+                                "return {redis.call('hincrby', KEYS[1], 'b', 5), redis.call('ttl', "
+                                "'name') > 0}\" 1 h",
+         "[:7, :1]"},
+        {"HGETALL h", "[\"b\", \"7\"]"},
+        {"LRANGE list 0 -1", "[\"x\"]"},
+        {"MULTI", "+OK"},
+        {"SET n 0", "+QUEUED"},
+        {"EVAL \"" SPIN("0.02") "return redis.call('del', 'h')\" 0", "+QUEUED"},
+        {"EXEC", "[+OK, :1]"},
+    };
+    struct cluster *cluster = cluster_start(3, "busy-reply-threshold 5\n");
+    struct client c;
+    struct raw raw;
+    client_open(&c, cluster->nodes[0].port);
+    raw_open(&raw, cluster->nodes[1].port);
+    raw_command(&raw, "SUBSCRIBE c __keyevent@1__:rpush");
+    raw_expect(&raw, "*:1]");
+    raw_expect(&raw, "*:2]");
+    PLAY(&c, table);
+    raw_expect(&raw, "*rpush\", \"list\"]");
+    raw_expect(&raw, "*\"c\", \"m\"]");
+    raw_command(&raw, "RESET");
+    raw_expect(&raw, "+RESET"); /* so each came once */
+    raw_command(&raw, "SELECT 1");
+    raw_expect(&raw, "+OK");
+    /* While its key is written all the time the script cannot succeed, and overwrites nothing. */
+    raw_command(&raw, "EVAL \"local n = redis.call('get', 'n') " SPIN(
+                          "0.05") "return redis.call('set', 'n', n + 1000000)\" 1 n");
+    long long count = 0;
+    for (; raw_is_quiet(&raw, 2); count++) {
+        expect(&c, ":*", "INCR n");
+    }
+    const char *reply = raw_reply(&raw);
+    ck_assert_msg(reply[0] == '+' || strstr(reply, "other clients changed") != NULL, "%s", reply);
+    count += reply[0] == '+' ? 1000000 : 0;
+    ck_assert_int_eq(strtoll(ask(&c, "GET n") + 1, NULL, 10), count);
+    raw_close(&raw);
+    client_close(&c);
+    cluster_free(&cluster);
+}
+END_TEST
+
+/* ---- random scripts -------------------------------------------------------------------------- */
+
+static void add(struct buf *out, const char *text) {
+    ck_assert_int_eq(buf_append(out, text, strlen(text)), RD_OK);
+}
+
+/* Appends one of the forms, with a random expression in place of each '@' and a key for each '?'. */
+static void add_random(struct prng *prng, const char *const *forms, size_t count, unsigned depth,
+                       struct buf *out) {
+    static const char *const keys[] = {"KEYS[1]", "KEYS[2]", "'{r}c'", "'{r}d'"};
+    static const char *const values[] = {"1",
+                                         "-7",
+                                         "2.5",
+                                         "'a'",
+                                         "'10'",
+                                         "''",
+                                         "x",
+                                         "ARGV[1]", /* these nest nothing */
+                                         "#tostring(@)",
+                                         "type(@)",
+                                         "(tonumber(@) or 3)",
+                                         "(@ == @ and 'y' or 'n')",
+                                         "cjson.encode({@, @})",
+                                         "cmsgpack.unpack(cmsgpack.pack(@))",
+                                         "redis.sha1hex(@)",
+                                         "bit.bxor(#tostring(@), 5)",
+                                         "struct.pack('>I2', #tostring(@))",
+                                         "string.rep(@, 2)",
+                                         "say('get', ?)",
+                                         "say('set', ?, @)",
+                                         "say('incrby', ?, #tostring(@))",
+                                         "say('del', ?)",
+                                         "say('append', ?, @)",
+                                         "say('rpush', ?, @, @)",
+                                         "say('lpop', ?)",
+                                         "say('lrange', ?, 0, -1)",
+                                         "say('hset', ?, @, @)",
+                                         "say('hincrby', ?, 'a', 2)",
+                                         "say('hdel', ?, @)",
+                                         "say('hget', ?, @)",
+                                         "say('sadd', ?, @)",
+                                         "say('scard', ?)",
+                                         "say('zadd', ?, 2, @)",
+                                         "say('zincrby', ?, 1, @)",
+                                         "say('zrange', ?, 0, -1, 'withscores')",
+                                         "say('zpopmin', ?)",
+                                         "say('rename', ?, ?)",
+                                         "say('lmove', ?, ?, 'left', 'right')",
+                                         "say('type', ?)",
+                                         "say('expire', ?, 5000)",
+                                         "say('persist', ?)",
+                                         "say('xadd', ?, '1-*', 'f', @)",
+                                         "say('xrange', ?, '-', '+')"};
+    if (forms == NULL) {
+        forms = values;
+        count = depth == 0 ? 8 : sizeof values / sizeof *values;
+    }
+    for (const char *at = forms[prng_below(prng, count)]; *at != '\0'; at++) {
+        if (*at == '@') {
+            add_random(prng, NULL, 0, depth - 1, out);
+        } else {
+            add(out, *at == '?' ? keys[prng_below(prng, 4)] : (char[]){*at, '\0'});
+        }
+    }
+}
+
+/* `spins`: it takes long enough to run in the background. Redis 7.0 has no os.clock. */
+static const char *random_script(struct prng *prng, bool spins, struct buf *out) {
+    static const char *const statements[] = {
+        "x = @ ", "r[#r + 1] = @ ", "r[#r + 1] = {@, @} ", "for i = 1, 3 do x = @ end ",
+        "if #tostring(@) % 2 == 0 then x = @ else r[#r + 1] = @ end "};
+    buf_truncate(out, 0);
+    add(out, spins ? "EVAL \"for i = 1, 1000000 do end " : "EVAL \"");
+    add(out, "local r, x = {}, 0 local function say(...) local said = redis.pcall(...) "
+             "r[#r + 1] = said return type(said) == 'table' and #said or said or 'nil' end ");
+    for (uint64_t left = 1 + prng_below(prng, 6); left > 0; left--) {
+        add_random(prng, statements, sizeof statements / sizeof *statements, 3, out);
+    }
+    add(out, "return {x, r}\" 2 {r}a {r}b 42");
+    ck_assert_int_eq(buf_append(out, "", 1), RD_OK);
+    return (const char *)buf_data(out);
+}
+
+/* Each script goes on from what those before it have left, at another node. */
+START_TEST(random_scripts_beside_redis) {
+    struct cluster *cluster = cluster_start(3, "busy-reply-threshold 1\n");
+    struct raw redis, ours[3];
+    struct buf script = {0};
+    struct prng prng;
+    int port, errors = 0;
+    const int count = test_share(600);
+    pid_t pid = start_redis(&port);
+    prng_seed(&prng, 5);
+    raw_open(&redis, port);
+    for (size_t i = 0; i < 3; i++) {
+        raw_open(&ours[i], cluster->nodes[i].port);
+    }
+    for (int i = 0; i < count; i++) {
+        const char *line = random_script(&prng, i % 8 == 0, &script);
+        raw_command(&redis, line);
+        raw_command(&ours[i % 3], line);
+        const char *theirs = raw_reply(&redis), *mine = raw_reply(&ours[i % 3]);
+        ck_assert_msg(strcmp(theirs, mine) == 0, "%.1500s\nRedis: %.1200s\nours:  %.1200s", line,
+                      theirs, mine);
+        errors += theirs[0] == '-';
+    }
+    ck_assert_int_lt(errors, count / 4);
+    for (size_t i = 0; i < 3; i++) {
+        raw_close(&ours[i]);
+    }
+    raw_close(&redis);
+    buf_free(&script);
+    stop_redis(pid, port);
+    cluster_free(&cluster);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("scripts");
     TCase *tcase = tcase_create("scripts");
@@ -478,6 +685,9 @@ int main(void) {
     tcase_add_test(tcase, libraries_of_both_sides_stay);
     tcase_add_test(tcase, a_cluster_aware_client_may_repeat_a_change);
     tcase_add_test(tcase, a_script_is_whole_while_nodes_die);
+    tcase_add_test(tcase, an_endless_script_is_killed_while_others_are_served);
+    tcase_add_test(tcase, a_long_script_ends_and_loses_no_write);
+    tcase_add_test(tcase, random_scripts_beside_redis);
     suite_add_tcase(suite, tcase);
     return run_tests(suite);
 }

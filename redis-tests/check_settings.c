@@ -156,18 +156,20 @@ static void script_time_limit(struct client *c) {
     expect(c, "-*script-time-limit*", "%s", loop);
     set(c, "script-time-limit", "60000");
     expect(c, ":1", "%s", loop);
-    set(c, "script-time-limit", "100");
+    set(c, "script-time-limit", "10000");
 }
 
+/* A script in the background has a Lua of its own, so the node's does not grow by what it leaves. */
 static void busy_reply_threshold(struct client *c) {
-    static const char loop[] = "EVAL \"for i = 1, 20000000 do end return 1\" 0";
-    set(c, "script-time-limit", "1");
-    set(c, "busy-reply-threshold", "2");
-    expect(c, "-*more than 2 ms*", "%s", loop);
+    static const char loop[] =
+        "EVAL \"for i = 1, 2000000 do end return #string.rep('x', 3000000 + ARGV[1])\" 0";
+    set(c, "busy-reply-threshold", "1");
+    expect(c, ":3000000", "%s 0", loop);
+    ck_assert_int_lt(client_info(c, "used_memory_lua"), 3000000);
     set(c, "busy-reply-threshold", "9223372036854775807");
-    expect(c, ":1", "%s", loop);
-    set(c, "busy-reply-threshold", "0");
-    set(c, "script-time-limit", "100");
+    expect(c, ":3000001", "%s 1", loop);
+    ck_assert_int_gt(client_info(c, "used_memory_lua"), 3000000);
+    set(c, "busy-reply-threshold", "100");
 }
 
 static void requirepass(struct client *c) {

@@ -4,16 +4,15 @@
 #include "server/acl/check.h"
 #include "server/log.h"
 #include "server/server.h"
-#include "server/table/transaction.h"
 
 #define SHOWN_BYTES 1024
-#define MOST_SCRIPT_MS 60000
+#define MOST_HOLD_MS 60000
 
-uint64_t server_script_limit_us(const struct server *server) {
+uint64_t server_script_hold_us(const struct server *server) {
     int64_t ms = server->config->busy_reply_threshold_ms;
-    ms = ms < MOST_SCRIPT_MS ? ms : MOST_SCRIPT_MS;
-    ms = ms > server->config->script_time_limit_ms ? ms : server->config->script_time_limit_ms;
-    return (uint64_t)ms * 1000;
+    int64_t limit_ms = server->config->script_time_limit_ms;
+    ms = ms == 0 || ms > limit_ms ? limit_ms : ms;
+    return (uint64_t)(ms < MOST_HOLD_MS ? ms : MOST_HOLD_MS) * 1000;
 }
 
 /* The levels are those of the configuration. */
@@ -54,24 +53,35 @@ static const char *permits(void *arg, struct resp_slice rights, const struct com
     return author->why;
 }
 
-enum rd_err server_compute(const struct server *server, const struct command_table *commands,
-                           const struct rmw_input *in, struct rmw_output *out) {
-    char why[ACL_REASON_BYTES];
-    struct author author = {.commands = commands, .why = why};
-    const struct transaction_tools tools = {
+struct transaction_tools server_tools(const struct server *server,
+                                      const struct command_table *commands) {
+    return (struct transaction_tools){
         .commands = commands,
         .max_bytes = server->config->proto_max_bulk_bytes,
         .engine = server->scripts,
         .partitioner = (enum partitioner)server->config->partitioner,
-        .most_script_us = server_script_limit_us(server),
+        .most_script_us = server_script_hold_us(server),
         .log = server_script_log,
         .log_arg = (void *)server,
-        .permits = permits,
-        .permits_arg = &author,
     };
-    enum rd_err err = transaction_run(&tools, in, out);
+}
+
+enum rd_err compute_with_rights(const struct transaction_tools *tools, const struct rmw_input *in,
+                                struct rmw_output *out) {
+    char why[ACL_REASON_BYTES];
+    struct author author = {.commands = tools->commands, .why = why};
+    struct transaction_tools checking = *tools;
+    checking.permits = permits;
+    checking.permits_arg = &author;
+    enum rd_err err = transaction_run(&checking, in, out);
     if (author.read) {
         acl_user_free(&author.user);
     }
     return err;
+}
+
+enum rd_err server_compute(const struct server *server, const struct command_table *commands,
+                           const struct rmw_input *in, struct rmw_output *out) {
+    const struct transaction_tools tools = server_tools(server, commands);
+    return compute_with_rights(&tools, in, out);
 }

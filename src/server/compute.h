@@ -7,18 +7,26 @@
 
 #include "base/err.h"
 #include "resp/slice.h"
+#include "server/table/transaction.h"
 
 struct command_table;
-struct rmw_input;
-struct rmw_output;
 struct server;
 
 /* As transaction_run (table/transaction.h). */
 enum rd_err server_compute(const struct server *server, const struct command_table *commands,
                            const struct rmw_input *in, struct rmw_output *out);
 
-/* The processor time that a script may take, in microseconds. */
-uint64_t server_script_limit_us(const struct server *server);
+/* What server_compute computes with, but for `permits`. */
+struct transaction_tools server_tools(const struct server *server,
+                                      const struct command_table *commands);
+
+/* As transaction_run, with `permits` filled in: scripts have the rights that the order names. Any
+ * thread may call it. */
+enum rd_err compute_with_rights(const struct transaction_tools *tools, const struct rmw_input *in,
+                                struct rmw_output *out);
+
+/* The processor time for which a script may hold up the server's loop, in microseconds. */
+uint64_t server_script_hold_us(const struct server *server);
 
 /* redis.log, as script_host has it: `arg` is the server. */
 void server_script_log(void *arg, int level, struct resp_slice text);

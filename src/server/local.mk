@@ -126,6 +126,7 @@ noinst_LIBRARIES += src/server/libserver.a
 src_server_libserver_a_SOURCES = \
 	src/server/allocator.c src/server/allocator.h \
 	src/server/clock.c src/server/clock.h \
+	src/server/script_worker.c src/server/script_worker.h \
 	src/server/compute.c src/server/compute.h \
 	src/server/describe.c src/server/describe.h \
 	src/server/driver.c src/server/driver.h \
@@ -165,6 +166,7 @@ src_server_table_libtable_a_SOURCES = \
 	src/server/table/single_events.c src/server/table/single_events.h \
 	src/server/table/transaction.c src/server/table/transaction.h \
 	src/server/table/transaction_run.c src/server/table/transaction_run.h \
+	src/server/table/snapshot.c src/server/table/snapshot.h \
 	src/server/table/transaction_script.c src/server/table/transaction_script.h \
 	src/server/table/value_compute.c src/server/table/value_compute.h
 

@@ -95,6 +95,7 @@ START_TEST(one_that_is_stopped_stops_no_other) {
     struct fake *fake = fake_new(1);
     int fds[CLIENTS];
     const char *scripts[CLIENTS], *keys[CLIENTS];
+    fake->server.config->script_time_limit_ms = 100; /* it does not go on in the background */
     connect_all(fake, fds);
     for (size_t i = 0; i < CLIENTS; i++) {
         scripts[i] = i == 4 ? "redis.call('incr', KEYS[1]) while true do end"

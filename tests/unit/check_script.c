@@ -57,7 +57,7 @@ static void expect(struct script_engine *engine, const char *body, const char *w
     ck_assert_int_eq(buf_append(&reply, "", 1), RD_OK);
     const char *text = (const char *)buf_data(&reply);
     ck_assert_msg(strncmp(text, wanted, strlen(wanted)) == 0, "%s: %.200s", body, text);
-    ck_assert_int_eq(end, strstr(text, "-ERR the script was stopped") == text);
+    ck_assert_int_eq(end != SCRIPT_ENDED, strstr(text, "-ERR the script was stopped") == text);
     buf_free(&reply);
 }
 

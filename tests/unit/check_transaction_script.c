@@ -12,6 +12,7 @@
 #include "resp/words.h"
 #include "server/commands/command_rows.h"
 #include "server/script/script.h"
+#include "server/table/snapshot.h"
 #include "tests/lib/run.h"
 
 #define MAX_BYTES (1u << 20)
@@ -136,7 +137,7 @@ START_TEST(a_stopped_script_changes_nothing) {
     open_table(&table);
     add_place(&table, "{k}a");
     compute(&table, lines, 3);
-    ck_assert_int_eq(table.answer.outcome, TRANSACTION_STOPPED);
+    ck_assert_int_eq(table.answer.outcome, TRANSACTION_LATE);
     ck_assert(table.answer.reply.data[0] == '-' && !table.places[0].changed);
     close_table(&table);
 }
@@ -249,6 +250,87 @@ START_TEST(orders_that_lie) {
 }
 END_TEST
 
+/* Fills a table with a string, a hash and an absent key. */
+static void open_filled(struct table *table) {
+    static const char *const lines[] = {"set {k}a 5", "hset {k}b f 1 g 2"};
+    open_table(table);
+    add_place(table, "{k}a");
+    add_place(table, "{k}b");
+    add_place(table, "{k}c");
+    compute(table, lines, 2);
+    for (size_t i = 0; i < table->count; i++) {
+        elements_settle(&table->elements[i]);
+        table->places[i].increment = (struct increment){0};
+        table->places[i].changed = false;
+    }
+}
+
+/* Runs commands on a snapshot of the table. */
+static void change_copy(const struct table *table, struct buf *snapshot, struct buf *changes) {
+    static const char *const lines[] = {"incrby {k}a 2", "hdel {k}b f", "hincrby {k}b g 3"};
+    const struct transaction_tools tools = tools_of(table);
+    struct snapshot copy = {0};
+    struct rmw_output out = {0};
+    struct blob *order = pack(lines, 3, NULL);
+    ck_assert_int_eq(snapshot_take(table->places, table->count, snapshot), RD_OK);
+    ck_assert_int_eq(snapshot_load(resp_slice_of(snapshot), &copy), RD_OK);
+    const struct rmw_input in = {.order = order, .places = copy.places, .place_count = copy.count};
+    ck_assert_int_eq(transaction_run(&tools, &in, &out), RD_OK);
+    ck_assert_int_eq(snapshot_changes(&copy, changes), RD_OK);
+    snapshot_free(&copy);
+    buf_free(&out.reply);
+    blob_unref(order);
+}
+
+/* `_i`: a key that is written in between, though the commands do not touch the last; 3: none is. */
+START_TEST(changes_of_a_copy_apply_to_unchanged_keys) {
+    struct table table;
+    struct buf snapshot = {0}, changes = {0};
+    bool applied;
+    open_filled(&table);
+    change_copy(&table, &snapshot, &changes);
+    table.places[_i].version++;
+    ck_assert_int_eq(snapshot_apply(resp_slice_of(&changes), table.places, 3, &applied), RD_OK);
+    ck_assert(applied == (_i == 3) && table.places[0].changed == applied);
+    ck_assert(!table.places[2].changed);
+    ck_assert_int_eq(table.places[0].value->bytes[0], applied ? '7' : '5');
+    ck_assert_uint_eq(elements_count(&table.elements[1]), applied ? 1 : 2);
+    if (applied) { /* increments stay increments, so that those of others add up with them */
+        ck_assert_uint_eq(table.places[0].increment.step.low, 2);
+        ck_assert_uint_eq(elements_change_at(&table.elements[1], 1)->increment->step.low, 3);
+    }
+    close_table(&table);
+    buf_free(&snapshot);
+    buf_free(&changes);
+}
+END_TEST
+
+START_TEST(snapshots_that_lie) {
+    struct prng prng;
+    int refused = 0;
+    prng_seed(&prng, 4);
+    for (int round = 0; round < test_share(1000); round++) {
+        struct table table;
+        struct snapshot copy = {0};
+        struct buf both[2] = {{0}};
+        bool applied;
+        open_filled(&table);
+        change_copy(&table, &both[0], &both[1]);
+        for (size_t i = 0; i < 2; i++) {
+            uint8_t *bytes = (uint8_t *)buf_data(&both[i]);
+            bytes[prng_below(&prng, buf_len(&both[i]))] = (uint8_t)prng_below(&prng, 8);
+        }
+        refused += snapshot_load(resp_slice_of(&both[0]), &copy) != RD_OK;
+        refused += snapshot_apply(resp_slice_of(&both[1]), table.places, 3, &applied) != RD_OK;
+        snapshot_free(&copy);
+        close_table(&table);
+        buf_free(&both[0]);
+        buf_free(&both[1]);
+    }
+    ck_assert_int_gt(refused, test_share(1000) / 4);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("transaction_script");
     TCase *tcase = tcase_create("transaction_script");
@@ -259,6 +341,8 @@ int main(void) {
     tcase_add_test(tcase, one_key_is_left_as_it_was);
     tcase_add_test(tcase, messages_come_with_the_answer);
     tcase_add_test(tcase, orders_that_lie);
+    tcase_add_loop_test(tcase, changes_of_a_copy_apply_to_unchanged_keys, 0, 4);
+    tcase_add_test(tcase, snapshots_that_lie);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }

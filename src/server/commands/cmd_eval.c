@@ -371,7 +371,9 @@ enum call_progress cmd_script_exists(struct call *call) {
     return lease_use(call, &script_flush_mark, exists);
 }
 
-/* And FUNCTION KILL. A script runs to its end, or its limit, before the node reads a command. */
+/* And FUNCTION KILL. */
 enum call_progress cmd_script_kill(struct call *call) {
-    return call_error(call, "NOTBUSY No scripts in execution right now.");
+    return order_kill_long(call_server(call))
+               ? call_ok(call)
+               : call_error(call, "NOTBUSY No scripts in execution right now.");
 }

@@ -138,7 +138,7 @@ static enum call_progress stats(struct call *call) {
     struct resp_writer *w = call_reply(call);
     resp_write_map(w, 2);
     resp_write_text(w, "running_script");
-    resp_write_null(w); /* while one runs the node takes no command */
+    resp_write_null(w); /* one in the background is not shown */
     resp_write_text(w, "engines");
     resp_write_map(w, 1);
     resp_write_text(w, ENGINE);

@@ -15,7 +15,7 @@
 #include "server/values/rdb_string.h"
 
 #define MOST_TRIES 100
-#define LOAD_CPU_US 500000 /* as in Redis; script-time-limit, if that is more */
+#define LOAD_CPU_US 500000 /* as in Redis; busy-reply-threshold, if that is more */
 #define SHOWN(slice) (int)((slice).len < 128 ? (slice).len : 128), (const char *)(slice).data
 
 /* What becomes of the libraries that are there. */
@@ -177,7 +177,7 @@ static enum call_progress write_change(struct call *call) {
 
 static struct library_loader loader_of(const struct call *call) {
     struct server *server = call_server(call);
-    uint64_t limit_us = server_script_limit_us(server);
+    uint64_t limit_us = server_script_hold_us(server);
     return (struct library_loader){.engine = server->scripts,
                                    .most_cpu_us = limit_us > LOAD_CPU_US ? limit_us : LOAD_CPU_US,
                                    .most_bytes = transaction_max_bytes(server->config),

@@ -5,7 +5,15 @@
  * that use the same keys do not take turns with a round trip for each.
  *
  * Such an order shares its fate. Where one script spoils it for the others (it is stopped, or is
- * about too many keys) all of them are sent again, each for itself. */
+ * about too many keys) all of them are sent again, each for itself.
+ *
+ * An order that needs more than busy-reply-threshold is given up at the home replica. It waits in
+ * the lane for long ones, of which a node runs one at a time, and then goes through these stages:
+ *
+ *     STAGE_SNAPSHOT --> STAGE_BACKGROUND --> STAGE_APPLY --> reply
+ *           ^              | more keys          | a key has changed meanwhile
+ *           +--------------+--------------------+
+ */
 #include "server/commands/order.h"
 
 #include <assert.h>
@@ -26,14 +34,29 @@
 #include "server/compute.h"
 #include "server/config/config.h"
 #include "server/driver.h"
+#include "server/script_worker.h"
 #include "server/server.h"
+#include "server/table/key_events.h"
 
 /* A script is sent so often: each time it may have found the name of another key in the last. */
 #define MOST_TRIES 16
 
+/* A long one runs so often while others change its keys. */
+#define MOST_OVERTAKEN 5
+
+/* Behind the lanes of the slots. */
+#define LONG_LANE SLOT_COUNT
+
 /* What goes together: so many scripts, and so many bytes of them. */
 #define MOST_TOGETHER 64
 #define MOST_TOGETHER_BYTES (1u << 20)
+
+enum stage {
+    STAGE_AT_HOME,    /* a home replica computes it */
+    STAGE_SNAPSHOT,   /* a home replica sends what its keys hold */
+    STAGE_BACKGROUND, /* a thread of this node computes it on that */
+    STAGE_APPLY       /* a home replica takes the changes */
+};
 
 /* What is kept while it is computed, since it may have to be sent again. */
 struct order {
@@ -47,16 +70,21 @@ struct order {
     size_t key_count;
     bool only;
     bool alone; /* it goes with no others */
+    enum stage stage;
+    struct script_worker *worker; /* owned: from STAGE_BACKGROUND on */
+    unsigned overtaken;
+    bool killed;
 };
 
 /* The scripts about one slot that wait for the one that is under way. */
 struct order_lane {
     struct order *first, *last;
-    bool busy;
+    struct order *holder; /* NULL: none is under way */
 };
 
 static void free_order(void *arg) {
     struct order *order = arg;
+    script_worker_free(&order->worker);
     transaction_free(&order->transaction);
     free(order);
 }
@@ -84,7 +112,7 @@ static struct order *take_first(struct order_lane *lane) {
 /* Sends what has waited, as much as goes together. */
 static void lane_go_on(struct order_lane *lane) {
     if (lane->first == NULL) {
-        lane->busy = false;
+        lane->holder = NULL;
         return;
     }
     struct order *lead = take_first(lane), **end = &lead->crew;
@@ -100,31 +128,27 @@ static void lane_go_on(struct order_lane *lane) {
         end = &(*end)->next;
     }
     lead->lane = lane;
+    lane->holder = lead;
     if (send(lead->call) == CALL_DONE) {
         call_end(lead->call);
     }
 }
 
-/* Takes the lane of the order's slot. False: somebody has it, and the order waits. */
-static bool enter_lane(struct order *order, const struct transaction_keys *keys) {
-    struct server *server = call_server(order->call);
-    if (order->lane != NULL || order->alone || !order->only) {
-        return true;
-    }
+/* NULL: there is no memory for lanes. */
+static struct order_lane *find_lane(struct server *server, size_t index) {
     if (server->order_lanes == NULL) {
-        server->order_lanes = calloc(SLOT_COUNT, sizeof *server->order_lanes);
+        server->order_lanes = calloc(LONG_LANE + 1, sizeof *server->order_lanes);
     }
-    if (server->order_lanes == NULL) {
-        return true; /* without memory for it each goes its way */
-    }
-    struct order_lane *lane = &server->order_lanes[slot_of_key(
-        (enum partitioner)server->config->partitioner, keys->items[0].data, keys->items[0].len)];
-    if (!lane->busy) {
-        lane->busy = true;
+    return server->order_lanes == NULL ? NULL : &server->order_lanes[index];
+}
+
+/* Takes the lane. False: somebody has it, and the order waits. */
+static bool enter_lane(struct order *order, struct order_lane *lane) {
+    if (lane->holder == NULL) {
+        lane->holder = order;
         order->lane = lane;
         return true;
     }
-    order->key_count = keys->count;
     order->call->on_reply = on_reply;
     if (lane->first == NULL) {
         lane->first = order;
@@ -135,7 +159,22 @@ static bool enter_lane(struct order *order, const struct transaction_keys *keys)
     return false;
 }
 
+/* The same for the lane of the order's slot, if it has to take that. */
+static bool enter_slot_lane(struct order *order, const struct transaction_keys *keys) {
+    struct server *server = call_server(order->call);
+    if (order->lane != NULL || order->alone || !order->only) {
+        return true;
+    }
+    struct order_lane *lane =
+        find_lane(server, slot_of_key((enum partitioner)server->config->partitioner,
+                                      keys->items[0].data, keys->items[0].len));
+    order->key_count = keys->count;
+    return lane == NULL || enter_lane(order, lane); /* without memory each goes its way */
+}
+
 /* ---- the end --------------------------------------------------------------------------------- */
+
+#define NOT_UNDERSTOOD "another node has sent a reply that is not understood"
 
 /* How an order has ended. */
 struct outcome {
@@ -186,7 +225,7 @@ static void write_reply(struct order *order, const struct outcome *outcome, size
     } else if (skip_value(outcome->reply, at)) {
         resp_write_raw(call_reply(call), outcome->reply.data + from, *at - from);
     } else {
-        call_fail(call, RD_EREFUSED, "another node has sent a reply that is not understood");
+        call_fail(call, RD_EREFUSED, NOT_UNDERSTOOD);
     }
 }
 
@@ -216,6 +255,11 @@ static enum call_progress conclude(struct call *call, const struct outcome *outc
 
 static enum call_progress fail(struct call *call, enum rd_err err, const char *text) {
     return conclude(call, &(struct outcome){.err = err, .text = text});
+}
+
+/* `error`: a whole reply. */
+static enum call_progress give_up(struct call *call, const char *error) {
+    return conclude(call, &(struct outcome){.reply = resp_slice_text(error), .stopped = true});
 }
 
 /* Sends each for itself. */
@@ -264,32 +308,82 @@ static void note_denials(const struct call *call, struct resp_slice messages) {
 static enum call_progress send_again(struct call *call, const struct transaction_answer *answer) {
     struct order *order = call->state;
     if (++order->tries == MOST_TRIES) {
-        const struct resp_slice text = {(const uint8_t *)NEVER_ENDS, strlen(NEVER_ENDS)};
-        return order->crew != NULL
-                   ? part(call)
-                   : conclude(call, &(struct outcome){.reply = text, .stopped = true});
+        return order->crew != NULL ? part(call) : give_up(call, NEVER_ENDS);
     }
     order->now_ms = answer->now_ms;
     enum rd_err err = buf_append(&order->transaction.asked, answer->keys.data, answer->keys.len);
     return err != RD_OK ? fail(call, err, NULL) : send(call);
 }
 
-static enum call_progress take_answer(struct call *call, const struct buf *reply) {
+static enum call_progress run_in_background(struct call *call, struct resp_slice snapshot);
+
+/* The order has needed more time than a home replica gives it. */
+static enum call_progress become_long(struct call *call) {
+    struct order *order = call->state;
+    struct order_lane *slot_lane = order->lane, *lane = find_lane(call_server(call), LONG_LANE);
+    if (lane == NULL) {
+        return fail(call, RD_ENOMEM, NULL);
+    }
+    order->lane = NULL;
+    order->alone = true;
+    order->now_ms = 0;
+    order->stage = STAGE_SNAPSHOT;
+    if (slot_lane != NULL) {
+        lane_go_on(slot_lane);
+    }
+    return enter_lane(order, lane) ? send(call) : CALL_WAITS;
+}
+
+static bool may_become_long(const struct call *call) {
     const struct order *order = call->state;
+    const struct server *server = call_server(call);
+    return order->stage == STAGE_AT_HOME &&
+           server_script_hold_us(server) < (uint64_t)server->config->script_time_limit_ms * 1000;
+}
+
+#define OVERTAKEN                                                                                  \
+    "-ERR the script was given up: it ran in the background, and each time other clients changed " \
+    "its keys before it had ended. Nothing was written. Make it shorter, or raise "                \
+    "busy-reply-threshold\r\n"
+
+static enum call_progress take_answer(struct call *call, struct resp_slice bytes) {
+    struct order *order = call->state;
     struct transaction_answer answer;
-    if (transaction_read_answer(resp_slice_of(reply), &answer) != RD_OK) {
-        return fail(call, RD_EREFUSED, "another node has sent a reply that is not understood");
+    enum rd_err err = transaction_read_answer(bytes, &answer);
+    if (err == RD_OK && answer.outcome == TRANSACTION_DONE && order->stage == STAGE_APPLY) {
+        err = transaction_read_answer(script_worker_result(order->worker).answer, &answer);
+    }
+    if (err != RD_OK) {
+        return fail(call, RD_EREFUSED, NOT_UNDERSTOOD);
+    }
+    const bool done = answer.outcome == TRANSACTION_DONE;
+    if (done && order->stage == STAGE_SNAPSHOT) {
+        return run_in_background(call,
+                                 (struct resp_slice){answer.reply.data + 1, answer.reply.len - 1});
+    }
+    if (done && order->stage == STAGE_BACKGROUND) {
+        order->stage = STAGE_APPLY;
+        return send(call);
+    }
+    if (order->stage != STAGE_AT_HOME) {
+        order->stage = STAGE_SNAPSHOT; /* if it is sent again */
     }
     if (answer.outcome == TRANSACTION_ASKS) {
         return send_again(call, &answer);
     }
-    if (answer.outcome == TRANSACTION_STOPPED && order->crew != NULL) {
+    if (answer.outcome == TRANSACTION_OVERTAKEN) {
+        order->now_ms = 0;
+        return ++order->overtaken == MOST_OVERTAKEN ? give_up(call, OVERTAKEN) : send(call);
+    }
+    if (!done && order->crew != NULL) {
         return part(call);
+    }
+    if (answer.outcome == TRANSACTION_LATE && may_become_long(call)) {
+        return become_long(call);
     }
     publish(call, answer.messages);
     note_denials(call, answer.messages);
-    return conclude(call, &(struct outcome){.reply = answer.reply,
-                                            .stopped = answer.outcome == TRANSACTION_STOPPED});
+    return conclude(call, &(struct outcome){.reply = answer.reply, .stopped = !done});
 }
 
 static enum call_progress on_reply(struct call *call, uint32_t part_number,
@@ -304,7 +398,7 @@ static enum call_progress on_reply(struct call *call, uint32_t part_number,
         return part(call);
     }
     return reply->err != RD_OK ? fail(call, reply->err, reply->text)
-                               : take_answer(call, &reply->reply);
+                               : take_answer(call, resp_slice_of(&reply->reply));
 }
 
 /* ---- the question ---------------------------------------------------------------------------- */
@@ -341,17 +435,28 @@ static enum rd_err pack(const struct call *call, const struct transaction *trans
                         const struct transaction_keys *keys, struct blob **out) {
     const struct order *order = call->state;
     struct buf rights = {0};
+    struct transaction other = {0}; /* in place of its commands */
     enum rd_err err = pack_rights(call, &rights);
     const struct transaction_head head = {
+        .task = order->stage == STAGE_SNAPSHOT ? TRANSACTION_SNAPSHOT
+                : order->stage == STAGE_APPLY  ? TRANSACTION_APPLY
+                                               : TRANSACTION_COMPUTE,
         .key = keys->count > 0 ? &keys->items[0] : NULL,
         .now_ms = order->now_ms,
         .seed = order->seed,
         .database = order->only ? call->database : transaction->began_in,
         .rights = resp_slice_of(&rights),
     };
-    if (err == RD_OK) {
-        err = transaction_pack_scripted(transaction, &head, call->proto, out);
+    if (err == RD_OK && order->stage == STAGE_APPLY) {
+        const struct script_result result = script_worker_result(order->worker);
+        const struct resp_slice parts[] = {result.changes, result.events};
+        err = transaction_add(&other, parts, 2, UINT64_MAX);
     }
+    if (err == RD_OK) {
+        err = transaction_pack_scripted(head.task == TRANSACTION_COMPUTE ? transaction : &other,
+                                        &head, call->proto, out);
+    }
+    transaction_free(&other);
     buf_free(&rights);
     return err;
 }
@@ -368,7 +473,7 @@ static enum call_progress compute_here(struct call *call, const struct transacti
         err = server_compute(call_server(call), call->clients->commands, &in, &out);
     }
     enum call_progress progress =
-        err != RD_OK ? fail(call, err, NULL) : take_answer(call, &out.reply);
+        err != RD_OK ? fail(call, err, NULL) : take_answer(call, resp_slice_of(&out.reply));
     blob_unref(packed);
     buf_free(&out.reply);
     return progress;
@@ -384,12 +489,14 @@ static void note_writes(const struct order *lead, const struct transaction_keys 
 }
 
 static enum call_progress submit(struct call *call, const struct transaction *transaction,
-                                 const struct transaction_keys *keys) {
+                                 struct transaction_keys *keys) {
+    const struct order *order = call->state;
     struct client_request request = {0};
+    keys->writes = keys->writes && order->stage != STAGE_SNAPSHOT;
     enum rd_err err = pack(call, transaction, keys, &request.value);
     if (err == RD_OK) {
         call->on_reply = on_reply;
-        note_writes(call->state, keys);
+        note_writes(order, keys);
         err = slot_submit(call, 0, keys, &request);
     }
     blob_unref(request.value);
@@ -401,23 +508,18 @@ static enum call_progress submit(struct call *call, const struct transaction *tr
 static_assert(TRANSACTION_MOST_SCRIPT_KEYS == 8192, "the text says so");
 
 static enum call_progress send_keys(struct call *call, const struct transaction *transaction,
-                                    const struct transaction_keys *keys) {
+                                    struct transaction_keys *keys) {
     struct order *order = call->state;
-    const struct resp_slice crowded = {(const uint8_t *)TOO_MANY_KEYS, strlen(TOO_MANY_KEYS)};
     if (!keys->one_slot) {
-        const struct resp_slice text = {(const uint8_t *)"-" EXEC_ONE_SLOT "\r\n",
-                                        strlen("-" EXEC_ONE_SLOT "\r\n")};
-        return conclude(call, &(struct outcome){.reply = text, .stopped = true});
+        return give_up(call, "-" EXEC_ONE_SLOT "\r\n");
     }
     if (keys->count > TRANSACTION_MOST_SCRIPT_KEYS) {
-        return order->crew != NULL
-                   ? part(call)
-                   : conclude(call, &(struct outcome){.reply = crowded, .stopped = true});
+        return order->crew != NULL ? part(call) : give_up(call, TOO_MANY_KEYS);
     }
     if (keys->count == 0) {
         return compute_here(call, transaction, keys);
     }
-    return enter_lane(order, keys) ? submit(call, transaction, keys) : CALL_WAITS;
+    return enter_slot_lane(order, keys) ? submit(call, transaction, keys) : CALL_WAITS;
 }
 
 static enum call_progress send(struct call *call) {
@@ -435,6 +537,62 @@ static enum call_progress send(struct call *call) {
     free(keys.items);
     transaction_free(&all);
     return progress;
+}
+
+/* ---- in the background ----------------------------------------------------------------------- */
+
+static void on_worker_end(void *arg) {
+    struct call *call = arg;
+    const struct order *order = call->state;
+    const struct script_result result = script_worker_result(order->worker);
+    call->clients->now_us = driver_read_clock(call_server(call)->driver).mono_us;
+    enum call_progress progress =
+        call_server(call)->stopping
+            ? give_up(call, "-ERR the script was stopped: this node is shutting down. Nothing was "
+                            "written\r\n")
+        : order->killed       ? give_up(call, "-ERR Script killed by user with SCRIPT KILL...\r\n")
+        : result.err != RD_OK ? fail(call, result.err, NULL)
+                              : take_answer(call, result.answer);
+    if (progress == CALL_DONE) {
+        call_end(call);
+    }
+}
+
+static enum call_progress run_in_background(struct call *call, struct resp_slice snapshot) {
+    struct order *order = call->state;
+    struct server *server = call_server(call);
+    struct script_work work = {
+        .snapshot = snapshot, .now_ms = call_time_ms(call), .on_end = on_worker_end, .arg = call};
+    script_worker_free(&order->worker);
+    order->stage = STAGE_BACKGROUND;
+    enum rd_err err = pack(call, &order->transaction, &(struct transaction_keys){0}, &work.order);
+    if (err == RD_OK && call->clients->observed) {
+        work.order->bytes[0] |= KEY_EVENTS_WANTED;
+    }
+    if (err == RD_OK) {
+        err = script_worker_start(server, call->clients->commands, &work, &order->worker);
+    }
+    if (err != RD_OK) {
+        return fail(call, err, NULL);
+    }
+    if (order->killed || server->stopping) {
+        script_worker_cancel(order->worker);
+    }
+    call->on_reply = on_reply;
+    return CALL_WAITS;
+}
+
+bool order_kill_long(struct server *server) {
+    struct order *order =
+        server->order_lanes == NULL ? NULL : server->order_lanes[LONG_LANE].holder;
+    if (order == NULL || order->stage == STAGE_APPLY) {
+        return false;
+    }
+    order->killed = true;
+    if (order->worker != NULL) {
+        script_worker_cancel(order->worker);
+    }
+    return true;
 }
 
 enum call_progress order_run(struct call *call, struct transaction *transaction, bool only) {

@@ -102,15 +102,15 @@ static const struct config_directive directives[] = {
      INT64_MAX, NULL, NULL,
      "What all clients together may have in memory, in bytes or as a share of the\n"
      "machine's: past it those that have most are disconnected. 0: no limit."},
-    {"script-time-limit", CONFIG_INT, CONFIG_MUTABLE, AT(script_time_limit_ms), "100", 1, 60000,
+    {"script-time-limit", CONFIG_INT, CONFIG_MUTABLE, AT(script_time_limit_ms), "10000", 1, 3600000,
      NULL, NULL,
      "Milliseconds of processor time for one script (EVAL). One that needs more is stopped, and\n"
-     "nothing of it takes effect. The node serves nobody meanwhile, and others may take it for\n"
-     "dead: keep it below request-timeout and failure-timeout."},
-    {"busy-reply-threshold", CONFIG_INT, CONFIG_MUTABLE, AT(busy_reply_threshold_ms), "0", 0,
+     "nothing of it takes effect."},
+    {"busy-reply-threshold", CONFIG_INT, CONFIG_MUTABLE, AT(busy_reply_threshold_ms), "100", 0,
      INT64_MAX, NULL, NULL,
-     "Redis's name for how many milliseconds a script may run undisturbed. If it is above\n"
-     "script-time-limit it takes its place, up to 60000. There is no BUSY reply."},
+     "Milliseconds for which a script may hold up its node. One that needs more starts again in\n"
+     "the background, where SCRIPT KILL can end it. Keep it below request-timeout. 0: as long as\n"
+     "script-time-limit allows. More than 60000 counts as 60000."},
 
     {"daemonize", CONFIG_BOOL, CONFIG_AT_START, AT(daemonize), "no", 0, 0, NULL, "Process",
      "yes: run in the background."},

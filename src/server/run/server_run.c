@@ -27,6 +27,7 @@
 #include "server/clock.h"
 #include "server/commands/blocking.h"
 #include "server/commands/command_rows.h"
+#include "server/commands/order.h"
 #include "server/commands/script_copies.h"
 #include "server/compute.h"
 #include "server/config/peer_secrets.h"
@@ -162,6 +163,7 @@ void server_stop(struct server *server) {
     stop_listening(server);
     driver_stop_listening(server->driver);
     clients_stop(server->clients);
+    (void)order_kill_long(server);
     event_add(server->stop_deadline, &limit);
 }
 

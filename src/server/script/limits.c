@@ -53,9 +53,14 @@ void script_check_err(lua_State *lua, enum rd_err err) {
     }
 }
 
+static bool is_late(const struct script_run *run) {
+    const atomic_bool *cancelled = run->order->cancelled;
+    return script_cpu_us() >= run->deadline_us || (cancelled != NULL && atomic_load(cancelled));
+}
+
 void script_look(lua_State *lua) {
     struct script_run *run = script_running(lua);
-    if (run->stop != STOP_NOT || script_cpu_us() >= run->deadline_us) {
+    if (run->stop != STOP_NOT || is_late(run)) {
         script_give_up(lua, STOP_TIME);
     }
 }
@@ -76,7 +81,7 @@ static bool may_grow(struct script_engine *engine, size_t more) {
         return true;
     }
     engine->grown = 0;
-    if (script_cpu_us() >= run->deadline_us) {
+    if (is_late(run)) {
         run->stop = run->stop == STOP_NOT ? STOP_TIME : run->stop;
         lua_sethook(engine->lua, script_on_count, LUA_MASKCOUNT, 1);
         return false;

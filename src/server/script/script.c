@@ -333,7 +333,9 @@ static enum rd_err carry_out(struct script_engine *engine, const struct script_o
     }
     buf_free(&run.said);
     buf_free(&run.packed);
-    *end = run.stop != STOP_NOT ? SCRIPT_STOPPED : SCRIPT_ENDED;
+    *end = run.stop == STOP_NOT    ? SCRIPT_ENDED
+           : run.stop == STOP_TIME ? SCRIPT_LATE
+                                   : SCRIPT_STOPPED;
     return err;
 }
 

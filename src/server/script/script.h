@@ -9,6 +9,7 @@
 #ifndef RD_SERVER_SCRIPT_SCRIPT_H
 #define RD_SERVER_SCRIPT_SCRIPT_H
 
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -53,16 +54,18 @@ struct script_order {
     struct resp_slice function; /* to call, if `body` is a library (library.h); else empty */
     const struct resp_slice *keys, *args; /* KEYS and ARGV */
     size_t key_count, arg_count;
-    int proto;         /* of the reply */
-    uint64_t seed;     /* of math.random */
-    uint64_t most_cpu; /* microseconds of processor time, */
-    uint64_t used_cpu; /* of which others have had so many */
+    int proto;                    /* of the reply */
+    uint64_t seed;                /* of math.random */
+    uint64_t most_cpu;            /* microseconds of processor time, */
+    uint64_t used_cpu;            /* of which others have had so many */
+    const atomic_bool *cancelled; /* another thread may set it: the time is over then. Or NULL */
 };
 
 /* How a script came to its end. */
 enum script_end {
-    SCRIPT_ENDED,  /* the reply is its own, or says what its mistake was */
-    SCRIPT_STOPPED /* it took too long or too much: the reply says so */
+    SCRIPT_ENDED,   /* the reply is its own, or says what its mistake was */
+    SCRIPT_STOPPED, /* it took too much memory: the reply says so */
+    SCRIPT_LATE     /* the same of time */
 };
 
 /* Makes an engine; it takes little until a script runs. Error: RD_ENOMEM. */

@@ -36,17 +36,6 @@ void transaction_fail(struct transaction *transaction) {
     transaction->failed = true;
 }
 
-static enum rd_err add(struct buf *to, const struct resp_slice *argv, size_t argc) {
-    uint64_t bytes = value_args_bytes(argv, argc);
-    uint8_t *at;
-    enum rd_err err = buf_reserve(to, bytes, &at);
-    if (err == RD_OK) {
-        value_put_args(at, argv, argc);
-        buf_commit(to, bytes);
-    }
-    return err;
-}
-
 enum rd_err transaction_add(struct transaction *transaction, const struct resp_slice *argv,
                             size_t argc, uint64_t max_bytes) {
     uint64_t bytes = value_args_bytes(argv, argc), used = buf_len(&transaction->commands);
@@ -54,7 +43,7 @@ enum rd_err transaction_add(struct transaction *transaction, const struct resp_s
         used > max_bytes - bytes) {
         return RD_ETOOLARGE;
     }
-    enum rd_err err = add(&transaction->commands, argv, argc);
+    enum rd_err err = value_add_args(&transaction->commands, argv, argc);
     transaction->count += err == RD_OK;
     return err;
 }
@@ -92,7 +81,7 @@ enum rd_err transaction_watch(struct transaction *transaction, struct resp_slice
         used > max_bytes - bytes) {
         return RD_ETOOLARGE;
     }
-    err = add(&transaction->watches, pair, 2);
+    err = value_add_args(&transaction->watches, pair, 2);
     transaction->watched += err == RD_OK;
     return err;
 }
@@ -147,10 +136,10 @@ enum rd_err transaction_pack_scripted(const struct transaction *transaction,
     }
     if (err == RD_OK) {
         parts[2] = resp_slice_of(&client);
-        err = add(&packed, parts, head->key != NULL ? 4 : 3);
+        err = value_add_args(&packed, parts, head->key != NULL ? 4 : 3);
     }
     if (err == RD_OK) {
-        err = pack(transaction, (uint8_t)(proto + TRANSACTION_SCRIPTED_MARK),
+        err = pack(transaction, (uint8_t)(proto + TRANSACTION_SCRIPTED_MARK + head->task),
                    resp_slice_of(&packed), out);
     }
     buf_free(&client);

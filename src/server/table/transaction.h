@@ -10,6 +10,7 @@
 #ifndef RD_SERVER_TABLE_TRANSACTION_H
 #define RD_SERVER_TABLE_TRANSACTION_H
 
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -98,8 +99,17 @@ enum rd_err transaction_pack(const struct transaction *transaction, int proto, s
 
 /* ---- with scripts ---------------------------------------------------------------------------- */
 
+/* What a home replica is to do with such an order. Scripts that take too long there run at the
+ * client's node instead, between the last two steps (snapshot.h). The numbers stand in orders. */
+enum transaction_task {
+    TRANSACTION_COMPUTE = 0,  /* run its commands */
+    TRANSACTION_SNAPSHOT = 4, /* reply a snapshot of its keys, behind one byte */
+    TRANSACTION_APPLY = 8     /* its one command has two arguments: changes, and their events */
+};
+
 /* What an order with scripts is computed with besides. */
 struct transaction_head {
+    enum transaction_task task;
     const struct resp_slice *key; /* the first one; NULL: there is none */
     uint64_t now_ms;              /* 0: the time at the node that computes it */
     uint64_t seed;                /* of what is left to chance */
@@ -117,9 +127,11 @@ void value_script(struct value_op *op);
 
 /* What the computation of such an order replies. */
 enum transaction_outcome {
-    TRANSACTION_DONE,    /* `reply` is that of EXEC */
-    TRANSACTION_STOPPED, /* nothing was written: `reply` is an error that says why */
-    TRANSACTION_ASKS     /* nothing was written: it needs other keys, too */
+    TRANSACTION_DONE,     /* `reply` is that of EXEC */
+    TRANSACTION_STOPPED,  /* nothing was written: `reply` is an error that says why */
+    TRANSACTION_ASKS,     /* nothing was written: it needs other keys, too */
+    TRANSACTION_LATE,     /* as STOPPED, because the time of its scripts was over */
+    TRANSACTION_OVERTAKEN /* TRANSACTION_APPLY: nothing was written, since a key has changed */
 };
 
 struct transaction_answer {
@@ -155,6 +167,7 @@ struct transaction_tools {
     struct script_engine *engine; /* NULL: orders with scripts are refused */
     enum partitioner partitioner;
     uint64_t most_script_us;                                   /* of processor time */
+    const atomic_bool *cancelled;                              /* as of struct script_order */
     void (*log)(void *arg, int level, struct resp_slice text); /* redis.log (script.h) */
     void *log_arg;
 

@@ -326,6 +326,10 @@ static enum rd_err repeat_changes(const struct elements *from, struct elements *
     return elements_error(to);
 }
 
+static enum rd_err run_task(struct run *run) {
+    return run->scripted->task == TRANSACTION_COMPUTE ? run_all(run) : scripted_exchange(run);
+}
+
 /* The key may have a turn together with others, whose changes stay when this order gives up: so it
  * works on a copy. */
 static enum rd_err run_scripts_on_one(struct run *run, const struct rmw_input *in,
@@ -341,7 +345,7 @@ static enum rd_err run_scripts_on_one(struct run *run, const struct rmw_input *i
     run->places = &place;
     run->count = 1;
     if (err == RD_OK) {
-        err = run_all(run);
+        err = run_task(run);
     }
     place.changed = place.changed && !scripted_is_void(run->scripted);
     if (err == RD_OK && place.changed && in->elements != NULL) {
@@ -384,9 +388,9 @@ static enum rd_err read_head(struct run *run, const struct rmw_input *in, bool *
     return right ? RD_OK : RD_EREFUSED;
 }
 
-static enum rd_err run_scripts(struct run *run, const struct rmw_input *in,
-                               struct rmw_output *out) {
-    struct scripted scripted = {0};
+static enum rd_err run_scripts(struct run *run, enum transaction_task task,
+                               const struct rmw_input *in, struct rmw_output *out) {
+    struct scripted scripted = {.task = task};
     struct resp_slice key = {0};
     bool has_key = false;
     run->scripted = &scripted;
@@ -395,7 +399,7 @@ static enum rd_err run_scripts(struct run *run, const struct rmw_input *in,
     if (err == RD_OK && in->places == NULL && has_key) {
         err = run_scripts_on_one(run, in, key, out);
     } else if (err == RD_OK) {
-        err = run_all(run);
+        err = run_task(run);
     }
     if (scripted_is_void(&scripted)) {
         for (size_t i = 0; i < in->place_count; i++) {
@@ -418,7 +422,9 @@ static enum rd_err run_order(const struct transaction_tools *tools, const struct
     const struct blob *order = in->order;
     unsigned first = order->len == 0 ? 0 : order->bytes[0] & ~KEY_EVENTS_WANTED;
     unsigned mark = first & ~3u, proto = first & 3u;
-    if (proto < 2 || (mark != TRANSACTION_MARK && mark != TRANSACTION_SCRIPTED_MARK)) {
+    unsigned task = mark - TRANSACTION_SCRIPTED_MARK;
+    bool scripted = task <= TRANSACTION_APPLY;
+    if (proto < 2 || (mark != TRANSACTION_MARK && !scripted)) {
         return in->places != NULL ? RD_EREFUSED
                : events != NULL
                    ? single_events_compute(tools->commands, tools->max_bytes, in, out, events)
@@ -433,9 +439,9 @@ static enum rd_err run_order(const struct transaction_tools *tools, const struct
                       .at = 1,
                       .proto = (int)proto,
                       .reply = &out->reply};
-    enum rd_err err = mark == TRANSACTION_SCRIPTED_MARK ? run_scripts(&run, in, out)
-                      : in->places != NULL              ? run_all(&run)
-                                                        : run_on_one(&run, in, out);
+    enum rd_err err = scripted             ? run_scripts(&run, (enum transaction_task)task, in, out)
+                      : in->places != NULL ? run_all(&run)
+                                           : run_on_one(&run, in, out);
     buf_free(&run.one);
     return err;
 }

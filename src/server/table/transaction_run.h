@@ -7,7 +7,7 @@
 /* The first byte of an order is the protocol of the reply (2 or 3) and one of these; without one it
  * is of value_pack. */
 #define TRANSACTION_MARK 0x10
-#define TRANSACTION_SCRIPTED_MARK 0x20 /* there are scripts among the commands */
+#define TRANSACTION_SCRIPTED_MARK 0x20 /* there are scripts; enum transaction_task is added */
 
 #define TRANSACTION_KEPT_BYTES 4096
 
@@ -16,12 +16,15 @@ struct guess;
 /* Why an order with scripts has to be given up. */
 enum scripted_stop {
     SCRIPTED_GOES_ON,
-    SCRIPTED_LONG,   /* a script took too long or too much */
-    SCRIPTED_CROWDED /* they are about too many keys */
+    SCRIPTED_LARGE,    /* a script took too much memory */
+    SCRIPTED_LATE,     /* or too much time */
+    SCRIPTED_CROWDED,  /* they are about too many keys */
+    SCRIPTED_OVERTAKEN /* their changes come after those of somebody else */
 };
 
 /* What only an order with scripts has. */
 struct scripted {
+    enum transaction_task task;
     uint64_t seed;
     uint32_t database;        /* of the client */
     struct resp_slice rights; /* of its user; empty: all */
@@ -31,7 +34,7 @@ struct scripted {
     size_t guess_count;
     struct buf messages; /* packed: the calls of PUBLISH and SPUBLISH */
     enum scripted_stop stop;
-    size_t stopped_at; /* SCRIPTED_LONG: where in the reply the error begins */
+    size_t stopped_at; /* LARGE, LATE: where in the reply the error begins */
     bool no_writes;    /* the script under way must not write */
 };
 

@@ -17,6 +17,7 @@
 #include "server/script/script.h"
 #include "server/table/command_table.h"
 #include "server/table/key_names.h"
+#include "server/table/snapshot.h"
 #include "server/table/value_compute.h"
 #include "server/values/sort.h"
 
@@ -189,17 +190,11 @@ static enum rd_err note_message(struct run *run, const struct resp_slice *argv, 
                                 struct buf *reply) {
     struct buf *messages = &run->scripted->messages;
     uint64_t bytes = value_args_bytes(argv, argc);
-    uint8_t *at;
     if (bytes > TRANSACTION_MOST_REPLY || buf_len(messages) > TRANSACTION_MOST_REPLY - bytes) {
         return RD_ETOOLARGE;
     }
-    enum rd_err err = buf_reserve(messages, bytes, &at);
-    if (err != RD_OK) {
-        return err;
-    }
-    value_put_args(at, argv, argc);
-    buf_commit(messages, bytes);
-    return buf_printf(reply, ":0\r\n"); /* nobody has it yet */
+    enum rd_err err = value_add_args(messages, argv, argc);
+    return err != RD_OK ? err : buf_printf(reply, ":0\r\n"); /* nobody has it yet */
 }
 
 /* What a collection is given must last until that is written, and what a script has does not. */
@@ -411,7 +406,8 @@ enum rd_err scripted_run(struct run *run, const struct command *row, const struc
     struct script_order order = {.proto = run->proto,
                                  .seed = scripted->seed,
                                  .most_cpu = run->tools->most_script_us,
-                                 .used_cpu = scripted->cpu_us};
+                                 .used_cpu = scripted->cpu_us,
+                                 .cancelled = run->tools->cancelled};
     char wrong[SCRIPT_WRONG_BYTES];
     size_t key_count = 0, replied = buf_len(run->reply);
     enum rd_err err = check_arguments(run, row, argv, argc, &key_count);
@@ -437,12 +433,37 @@ enum rd_err scripted_run(struct run *run, const struct command *row, const struc
     scripted->cpu_us += script_cpu_us() - begun_us;
     scripted->database = database; /* its own SELECT holds no longer */
     free(keys);
-    if (err == RD_OK && end == SCRIPT_STOPPED) {
-        scripted->stop = SCRIPTED_LONG;
+    if (err == RD_OK && end != SCRIPT_ENDED) {
+        scripted->stop = end == SCRIPT_LATE ? SCRIPTED_LATE : SCRIPTED_LARGE;
         scripted->stopped_at = replied;
         err = RD_EFULL;
     }
     return err != RD_OK ? err : transaction_check_limits(run);
+}
+
+/* ---- scripts that run elsewhere -------------------------------------------------------------- */
+
+enum rd_err scripted_exchange(struct run *run) {
+    const size_t counts = 2 * sizeof(uint64_t); /* of watched keys and of commands */
+    struct resp_slice *parts;
+    size_t count, at = run->at + counts;
+    bool applied = true;
+    enum rd_err err = buf_append(run->reply, "+", 1); /* no reply is empty */
+    if (err != RD_OK || run->scripted->task == TRANSACTION_SNAPSHOT) {
+        return err != RD_OK ? err : snapshot_take(run->places, run->count, run->reply);
+    }
+    err = at > run->order.len ? RD_EREFUSED : value_take_args(run->order, &at, &parts, &count);
+    if (err != RD_OK) {
+        return err;
+    }
+    err = count != 2 ? RD_EREFUSED : snapshot_apply(parts[0], run->places, run->count, &applied);
+    if (err == RD_OK && !applied) {
+        run->scripted->stop = SCRIPTED_OVERTAKEN;
+    } else if (err == RD_OK && run->events != NULL) {
+        err = buf_append(run->events, parts[1].data, parts[1].len);
+    }
+    free(parts);
+    return err;
 }
 
 /* ---- the answer ------------------------------------------------------------------------------ */
@@ -482,9 +503,13 @@ enum rd_err scripted_answer(struct run *run, struct buf *reply) {
     if (scripted->guess_count > 0) {
         return ask_for_keys(run, reply);
     }
-    if (scripted->stop == SCRIPTED_LONG) {
+    if (scripted->stop == SCRIPTED_OVERTAKEN) {
+        return put_end(reply, 0, TRANSACTION_OVERTAKEN);
+    }
+    if (scripted->stop != SCRIPTED_GOES_ON) {
         buf_consume(reply, scripted->stopped_at); /* what came before it in a transaction */
-        return put_end(reply, 0, TRANSACTION_STOPPED);
+        return put_end(reply, 0,
+                       scripted->stop == SCRIPTED_LATE ? TRANSACTION_LATE : TRANSACTION_STOPPED);
     }
     enum rd_err err = buf_append(reply, buf_data(messages), buf_len(messages));
     return err != RD_OK ? err : put_end(reply, buf_len(messages), TRANSACTION_DONE);
@@ -501,6 +526,8 @@ enum rd_err transaction_read_answer(struct resp_slice bytes, struct transaction_
                                        .reply = {bytes.data, len}};
     switch (outcome) {
     case TRANSACTION_STOPPED:
+    case TRANSACTION_LATE:
+    case TRANSACTION_OVERTAKEN:
         return len > 0 ? RD_OK : RD_EREFUSED;
     case TRANSACTION_ASKS:
         out->keys = out->reply;

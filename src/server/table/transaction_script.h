@@ -25,6 +25,10 @@ enum rd_err scripted_pack_function(struct resp_slice name, bool no_writes, struc
  * asked for as those of a script are. Errors as of run->command. */
 enum rd_err scripted_sort(struct run *run, struct value_op *op);
 
+/* Does TRANSACTION_SNAPSHOT or TRANSACTION_APPLY; run->at is behind the order's head. Errors as of
+ * run->command. */
+enum rd_err scripted_exchange(struct run *run);
+
 /* The place of a key that a script has asked for, or NULL. */
 struct rmw_place *scripted_place(const struct scripted *scripted, struct resp_slice key);
 

@@ -191,6 +191,17 @@ uint8_t *value_put_args(uint8_t *at, const struct resp_slice *argv, size_t argc)
     return at;
 }
 
+enum rd_err value_add_args(struct buf *to, const struct resp_slice *argv, size_t argc) {
+    uint64_t bytes = value_args_bytes(argv, argc);
+    uint8_t *at;
+    enum rd_err err = buf_reserve(to, bytes, &at);
+    if (err == RD_OK) {
+        value_put_args(at, argv, argc);
+        buf_commit(to, bytes);
+    }
+    return err;
+}
+
 enum rd_err value_take_args(struct resp_slice bytes, size_t *at, struct resp_slice **argv,
                             size_t *argc) {
     size_t here = *at;

@@ -112,4 +112,7 @@ uint8_t *value_put_args(uint8_t *at, const struct resp_slice *argv, size_t argc)
 enum rd_err value_take_args(struct resp_slice bytes, size_t *at, struct resp_slice **argv,
                             size_t *argc);
 
+/* Appends arguments to `to` as value_put_args puts them. Error: RD_ENOMEM. */
+enum rd_err value_add_args(struct buf *to, const struct resp_slice *argv, size_t argc);
+
 #endif

@@ -1,0 +1,186 @@
+/* The thread for long scripts; see script_worker.h.
+ *
+ * While the thread runs, the loop touches only `cancelled`, `ended` and `event`. */
+#include "server/script_worker.h"
+
+#include <event2/event.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#include "server/compute.h"
+#include "server/script/script.h"
+#include "server/server.h"
+#include "server/table/key_events.h"
+#include "server/table/snapshot.h"
+#include "server/table/transaction.h"
+#include "server/values/value.h"
+
+#define STACK_BYTES (8u << 20)    /* as the loop's: scripts may nest as deeply in both */
+#define MOST_LOG_BYTES (1u << 20) /* further lines of redis.log are dropped */
+
+struct script_worker {
+    struct server *server;
+    struct script_work work;
+    struct transaction_tools tools;
+    struct buf snapshot;
+    pthread_t thread;
+    bool running; /* the thread has not been joined */
+    atomic_bool cancelled;
+    int ended;           /* eventfd */
+    struct event *event; /* owned: of `ended` */
+
+    struct script_result result;
+    struct buf reply, changes;
+    struct buf log; /* packed: level, text. The server's log is the loop's alone */
+};
+
+/* ---- the thread ------------------------------------------------------------------------------ */
+
+static void keep_log_line(void *arg, int level, struct resp_slice text) {
+    struct script_worker *worker = arg;
+    const uint8_t byte = (uint8_t)level;
+    const struct resp_slice parts[] = {{&byte, 1}, text};
+    if (buf_len(&worker->log) + text.len < MOST_LOG_BYTES) {
+        (void)value_add_args(&worker->log, parts, 2);
+    }
+}
+
+static enum rd_err compute(struct script_worker *worker, struct snapshot *snapshot) {
+    struct script_result *result = &worker->result;
+    struct rmw_output out = {0};
+    const struct rmw_input in = {.order = worker->work.order,
+                                 .now_ms = worker->work.now_ms,
+                                 .places = snapshot->places,
+                                 .place_count = snapshot->count};
+    enum rd_err err = compute_with_rights(&worker->tools, &in, &out);
+    blob_unref(out.value);
+    worker->reply = out.reply;
+    result->answer = resp_slice_of(&worker->reply);
+    if (err == RD_OK && (in.order->bytes[0] & KEY_EVENTS_WANTED) != 0 &&
+        !key_events_find(result->answer, &result->answer.len, &result->events)) {
+        err = RD_EREFUSED;
+    }
+    err = err != RD_OK ? err : snapshot_changes(snapshot, &worker->changes);
+    result->changes = resp_slice_of(&worker->changes);
+    return err;
+}
+
+static void *run(void *arg) {
+    struct script_worker *worker = arg;
+    struct snapshot snapshot = {0};
+    enum rd_err err = script_engine_new(&worker->tools.engine);
+    err = err != RD_OK ? err : snapshot_load(resp_slice_of(&worker->snapshot), &snapshot);
+    err = err != RD_OK ? err : compute(worker, &snapshot);
+    if (err != RD_OK) {
+        worker->result = (struct script_result){.err = err};
+    }
+    snapshot_free(&snapshot);
+    buf_free(&worker->snapshot);
+    script_engine_free(worker->tools.engine);
+    (void)eventfd_write(worker->ended, 1);
+    return NULL;
+}
+
+/* ---- the loop's side ------------------------------------------------------------------------- */
+
+static void join(struct script_worker *worker) {
+    if (worker->running) {
+        pthread_join(worker->thread, NULL);
+    }
+    worker->running = false;
+}
+
+static void on_ended(evutil_socket_t fd, short what, void *arg) {
+    struct script_worker *worker = arg;
+    struct resp_slice *parts;
+    size_t count, at = 0;
+    (void)fd;
+    (void)what;
+    join(worker);
+    while (value_take_args(resp_slice_of(&worker->log), &at, &parts, &count) == RD_OK) {
+        server_script_log(worker->server, parts[0].data[0], parts[1]);
+        free(parts);
+    }
+    worker->work.on_end(worker->work.arg);
+}
+
+/* Signals are for the loop. */
+static bool create_thread(struct script_worker *worker) {
+    pthread_attr_t attributes;
+    sigset_t all, before;
+    if (pthread_attr_init(&attributes) != 0) {
+        return false;
+    }
+    sigfillset(&all);
+    pthread_sigmask(SIG_BLOCK, &all, &before);
+    bool created = pthread_attr_setstacksize(&attributes, STACK_BYTES) == 0 &&
+                   pthread_create(&worker->thread, &attributes, run, worker) == 0;
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    pthread_attr_destroy(&attributes);
+    return created;
+}
+
+enum rd_err script_worker_start(struct server *server, const struct command_table *commands,
+                                const struct script_work *work, struct script_worker **out) {
+    struct script_worker *worker = calloc(1, sizeof *worker);
+    if (worker == NULL) {
+        blob_unref(work->order);
+        return RD_ENOMEM;
+    }
+    worker->server = server;
+    worker->work = *work;
+    worker->tools = server_tools(server, commands);
+    worker->tools.engine = NULL;
+    worker->tools.most_script_us = (uint64_t)server->config->script_time_limit_ms * 1000;
+    worker->tools.cancelled = &worker->cancelled;
+    worker->tools.log = keep_log_line;
+    worker->tools.log_arg = worker;
+    worker->ended = eventfd(0, EFD_CLOEXEC);
+    if (worker->ended >= 0) {
+        worker->event = event_new(server->base, worker->ended, EV_READ, on_ended, worker);
+    }
+    worker->running =
+        worker->event != NULL && event_add(worker->event, NULL) == 0 &&
+        buf_append(&worker->snapshot, work->snapshot.data, work->snapshot.len) == RD_OK &&
+        create_thread(worker);
+    if (!worker->running) {
+        script_worker_free(&worker);
+        return RD_ENOMEM;
+    }
+    *out = worker;
+    return RD_OK;
+}
+
+void script_worker_cancel(struct script_worker *worker) {
+    atomic_store(&worker->cancelled, true);
+}
+
+struct script_result script_worker_result(const struct script_worker *worker) {
+    return worker->result;
+}
+
+void script_worker_free(struct script_worker **worker) {
+    struct script_worker *w = *worker;
+    if (w == NULL) {
+        return;
+    }
+    script_worker_cancel(w);
+    join(w);
+    if (w->event != NULL) {
+        event_free(w->event);
+    }
+    if (w->ended >= 0) {
+        close(w->ended);
+    }
+    blob_unref(w->work.order);
+    buf_free(&w->snapshot);
+    buf_free(&w->reply);
+    buf_free(&w->changes);
+    buf_free(&w->log);
+    free(w);
+    *worker = NULL;
+}
