@@ -159,16 +159,16 @@ static void script_time_limit(struct client *c) {
     set(c, "script-time-limit", "10000");
 }
 
-/* A script in the background has a Lua of its own, so the node's does not grow by what it leaves. */
+/* os.clock is the processor time of a thread, and that of the background has only just begun. */
 static void busy_reply_threshold(struct client *c) {
-    static const char loop[] =
-        "EVAL \"for i = 1, 2000000 do end return #string.rep('x', 3000000 + ARGV[1])\" 0";
+    static const char in_background[] =
+        "EVAL \"local t = os.clock() for i = 1, 2000000 do end return t < 0 + ARGV[1]\" 0";
+    char before[32];
+    snprintf(before, sizeof before, "%s", ask(c, "EVAL 'return tostring(os.clock())' 0"));
     set(c, "busy-reply-threshold", "1");
-    expect(c, ":3000000", "%s 0", loop);
-    ck_assert_int_lt(client_info(c, "used_memory_lua"), 3000000);
+    expect(c, ":1", "%s %s", in_background, before);
     set(c, "busy-reply-threshold", "9223372036854775807");
-    expect(c, ":3000001", "%s 1", loop);
-    ck_assert_int_gt(client_info(c, "used_memory_lua"), 3000000);
+    expect(c, "nil", "%s %s", in_background, before);
     set(c, "busy-reply-threshold", "100");
 }
 
