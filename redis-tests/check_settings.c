@@ -87,6 +87,37 @@ static void tracking_table_max_keys(struct client *c) {
     ck_assert_int_eq(client_info(c, "tracking_total_keys"), 2);
 }
 
+/* `small` sets small values, then `large` one of 4 MB. Returns how many have had to wait. */
+static long long delayed_after(struct client *small, struct client *large) {
+    static const char value[4 << 20];
+    const char *argv[] = {"SET", "large", value};
+    const size_t lengths[] = {3, 5, sizeof value};
+    for (int i = 0; i < 3; i++) {
+        expect(small, "+OK", "SET small %d", i);
+    }
+    redisReply *reply = client_call(large, 3, argv, lengths);
+    ck_assert(reply != NULL && reply->type == REDIS_REPLY_STATUS);
+    freeReplyObject(reply);
+    return client_info(large, "large_values_delayed");
+}
+
+static void large_value_share(struct client *c) {
+    struct client other;
+    client_open(&other, cluster->nodes[0].port);
+    set(c, "large-value-share", "100");
+    for (int i = 0; i < 2; i++) {
+        ck_assert_int_eq(delayed_after(&other, c), 0);
+    }
+    set(c, "large-value-share", "1");
+    for (int i = 0; i < 2; i++) {
+        ck_assert_int_eq(delayed_after(c, c), 0); /* nobody waits for his own small writes */
+    }
+    WAIT_FOR(delayed_after(&other, c) > 0);
+    set(c, "large-value-share", "100");
+    expect(c, ":2", "DEL small large");
+    client_close(&other);
+}
+
 static void maxclients(struct client *c) {
     struct raw raw;
     WAIT_FOR(client_info(c, "connected_clients") == 1);
@@ -531,6 +562,7 @@ static const struct setting of_one[] = {
     {"acl-pubsub-default", acl_pubsub_default},
     {"acllog-max-len", acllog_max_len},
     {"script-time-limit", script_time_limit},
+    {"large-value-share", large_value_share},
     {"proto-max-bulk-len", proto_max_bulk_len},
     {"client-query-buffer-limit", client_query_buffer_limit},
     {"client-output-buffer-limit", client_output_buffer_limit},

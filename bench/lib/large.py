@@ -46,14 +46,23 @@ def one_round(bench: Any, group: Any, wait: int | None = None) -> Round:
     busy = small(bench, group, wait)
     large_per_s, errors = writers.result()
     return {"quiet": quiet["p99_us"], "busy": busy["p99_us"], "large_per_s": large_per_s,
+            "worst": busy["max_us"], "quiet_per_s": quiet["ops_per_s"], "busy_per_s": busy["ops_per_s"],
             "errors": errors + quiet["errors"] + busy["errors"]}
+
+
+def ratios(rounds: list[Round], name: str, base: str) -> list[float]:
+    """Leaves out rounds without an answer: Redis gives none to WAIT while its replicas catch up."""
+    return [one[name] / one[base] for one in rounds if one[base] > 0]
 
 
 def report(table: Any, what: str, rounds: list[Round], target: float | None = None) -> None:
     busy, quiet, per_s = (statistics.median(one[name] for one in rounds) for name in ("busy", "quiet", "large_per_s"))
     errors = sum(one["errors"] for one in rounds)
-    table.add(what, busy, quiet, [one["busy"] / one["quiet"] for one in rounds], target,
+    table.add(what, busy, quiet, ratios(rounds, "busy", "quiet"), target,
               f"{per_s:.1f} large ones/s, {errors:.0f} errors", most=True)
+    busy, quiet = (statistics.median(one[name] for one in rounds) for name in ("busy_per_s", "quiet_per_s"))
+    table.add("  small SETs per second", busy, quiet, ratios(rounds, "busy_per_s", "quiet_per_s"), None)
+    table.tell("  the worst wait of all rounds, in us", max(one["worst"] for one in rounds))
 
 
 def large(bench: Any, table: Any) -> None:

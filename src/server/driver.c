@@ -34,6 +34,7 @@
 #include "replication/node_level.h"
 #include "replication/node_users.h"
 #include "server/clock.h"
+#include "server/large_share.h"
 #include "server/links.h"
 #include "server/log.h"
 #include "store/port.h"
@@ -77,6 +78,7 @@ struct driver {
     uint64_t timer_us;       /* when the timer is set to go off; UINT64_MAX: it is not */
     struct scanned_row page[SCAN_MAX_ROWS]; /* of the scan that is being delivered */
     struct driver_stats stats;
+    struct large_share *large_share;
 };
 
 /* Notes that this turn has an event, and so needs an end. Returns the time of the step. */
@@ -183,6 +185,7 @@ static void on_store_done(void *arg, uint64_t token, enum rd_err err) {
         driver->stats.unsaved_rows -= driver->rows_in_commit;
     }
     driver->rows_in_commit = 0;
+    large_share_end(driver->large_share, driver->now.mono_us);
     if (driver->on_commit != NULL && driver->now.mono_us > driver->commit_begun_us) {
         driver->on_commit(driver->arg, driver->now.mono_us - driver->commit_begun_us);
     }
@@ -271,6 +274,17 @@ static void give_users(struct driver *driver) {
     }
 }
 
+static void put_row(struct driver *driver, const struct effect *effect) {
+    const struct blob *value = effect->store_put.value;
+    assert(!driver->committing);
+    /* Out of memory poisons the batch: the commit will say so. */
+    (void)port_put(driver->store, effect);
+    driver->stats.unsaved_rows++;
+    if (value != NULL && effect->store_put.at.space == STORE_OBJECTS) {
+        large_share_row(driver->large_share, value->len);
+    }
+}
+
 static void carry_out(struct driver *driver, const struct effect *effect) {
     switch (effect->kind) {
     case EFF_DIAL:
@@ -287,10 +301,7 @@ static void carry_out(struct driver *driver, const struct effect *effect) {
         port_get(driver->store, effect);
         break;
     case EFF_STORE_PUT:
-        assert(!driver->committing);
-        /* Out of memory poisons the batch: the commit will say so. */
-        (void)port_put(driver->store, effect);
-        driver->stats.unsaved_rows++;
+        put_row(driver, effect);
         break;
     case EFF_STORE_SCAN:
         make_room_in_store(driver);
@@ -391,6 +402,7 @@ static void commit(struct driver *driver) {
     driver->stats.commits++;
     driver->rows_in_commit = driver->stats.unsaved_rows;
     driver->commit_begun_us = driver->now.mono_us;
+    large_share_begin(driver->large_share, driver->now.mono_us);
     store_commit(driver->store, driver->commit_token);
     driver_read_clock(driver);
 }
@@ -566,6 +578,7 @@ enum rd_err driver_new(const struct driver_conf *conf, struct driver **out, char
     driver->volley = conf->volley;
     driver->log = conf->log;
     driver->store = store;
+    driver->large_share = conf->large_share;
     driver->on_reply = conf->on_reply;
     driver->on_glance = conf->on_glance;
     driver->on_commit = conf->on_commit;

@@ -23,6 +23,7 @@
 
 struct driver; /* opaque */
 struct event_base;
+struct large_share;
 struct log;
 struct store;
 struct tls_context;
@@ -30,10 +31,11 @@ struct users_view;
 struct volley;
 
 struct driver_conf {
-    struct event_base *base; /* borrowed */
-    struct volley *volley;   /* borrowed: each turn begins and ends with firing it */
-    struct log *log;         /* borrowed */
-    struct store *store;     /* taken, also on error */
+    struct event_base *base;         /* borrowed */
+    struct volley *volley;           /* borrowed: each turn begins and ends with firing it */
+    struct log *log;                 /* borrowed */
+    struct store *store;             /* taken, also on error */
+    struct large_share *large_share; /* borrowed: it is told of every commit */
     /* Both borrowed during driver_new: the node's configuration, whose meta rows are read from the store; and
      * the addresses of the port for peers, as net/listener.h has them. */
     const struct node_conf *node;

@@ -108,6 +108,7 @@ src_server_clients_libclients_a_SOURCES = \
 	src/server/clients/key_timers.c src/server/clients/key_timers.h \
 	src/server/clients/keyspace.c src/server/clients/keyspace.h \
 	src/server/clients/lanes.c src/server/clients/lanes.h \
+	src/server/clients/large_line.c src/server/clients/large_line.h \
 	src/server/clients/listening.c src/server/clients/listening.h \
 	src/server/clients/monitor.c src/server/clients/monitor.h \
 	src/server/clients/observation.h \
@@ -133,6 +134,7 @@ src_server_libserver_a_SOURCES = \
 	src/server/expiry.c src/server/expiry.h \
 	src/server/heap.c src/server/heap.h \
 	src/server/histogram.c src/server/histogram.h \
+	src/server/large_share.c src/server/large_share.h \
 	src/server/links.c src/server/links.h \
 	src/server/log.c src/server/log.h \
 	src/server/old_disk.c src/server/old_disk.h \

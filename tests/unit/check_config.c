@@ -155,6 +155,7 @@ static const struct {
     {"sloppy-quorum no", "sloppy-quorum", "no"},
     {"hinted-handoff no", "hinted-handoff", "no"},
     {"max-hints 5mb", "max-hints", "5242880"},
+    {"large-value-share 100", "large-value-share", "100"},
     {"handoff-rate 0", "handoff-rate", "0"},
     {"tombstone-grace 5", "tombstone-grace", "5"},
     {"appendfsync always", "appendfsync", "always"},

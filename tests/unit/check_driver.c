@@ -12,6 +12,7 @@
 #include "replication/node.h"
 #include "replication/values/slot.h"
 #include "server/driver.h"
+#include "server/large_share.h"
 #include "server/log.h"
 #include "store/store_mem.h"
 #include "tests/lib/run.h"
@@ -26,6 +27,7 @@ struct rig {
     struct log *log;
     uint16_t ports[NODES];
     struct driver *drivers[NODES];
+    struct large_share shares[NODES];
     struct store *stores[NODES]; /* the drivers' */
     bool idle[NODES];
     size_t replies;
@@ -146,7 +148,9 @@ static enum rd_err start_node(struct rig *rig, size_t i, size_t count, struct st
         ck_assert_int_eq(store_mem_new(&store), RD_OK);
     }
     rig->stores[i] = store;
+    rig->shares[i] = (struct large_share){.percent = 100};
     const struct driver_conf conf = {.base = rig->base,
+                                     .large_share = &rig->shares[i],
                                      .volley = rig->volley,
                                      .log = rig->log,
                                      .store = store,

@@ -1,6 +1,7 @@
 /* server/pace: the window follows how long answers take, against a model of a node that serves so many requests a second. */
 #include "server/clients/pace.h"
 
+#include "server/large_share.h"
 #include "tests/lib/run.h"
 
 #define TIMEOUT_US 500000
@@ -69,6 +70,85 @@ START_TEST(settles_below_the_timeout) {
 }
 END_TEST
 
+/* ---- the share of large values ---- */
+
+#define VALUE_BYTES (10 * LARGE_SHARE_BYTES)
+#define TICK_US 1000
+#define RUN_US UINT64_C(100000000)
+
+/* Stores one row in a commit that takes `took_us`; returns the time at its end. */
+static uint64_t commit(struct large_share *share, uint64_t bytes, uint64_t now_us,
+                       uint64_t took_us) {
+    large_share_row(share, bytes);
+    large_share_begin(share, now_us);
+    large_share_end(share, now_us + took_us);
+    return now_us + took_us;
+}
+
+/* One client sends large values back to back, each of which takes `took_us` to store. With `small`
+ * another one writes whenever the store is free. Returns how many large ones were stored. */
+static uint64_t large_ones_stored(uint32_t percent, uint64_t took_us, bool small) {
+    struct large_share share = {.percent = percent};
+    uint64_t count = 0, now_us = RUN_US, since_us = now_us;
+    while (now_us < 2 * RUN_US) {
+        now_us = small ? commit(&share, 10, now_us, TICK_US) : now_us + TICK_US;
+        if (large_share_admit(&share, VALUE_BYTES, since_us, now_us)) {
+            since_us = now_us = commit(&share, VALUE_BYTES, now_us, took_us);
+            count++;
+        }
+    }
+    return count;
+}
+
+START_TEST(large_values_get_their_share) {
+    static const struct {
+        uint32_t percent;
+        bool small;
+        uint64_t took_us, each_us;
+    } cases[] = {
+        {10, true, 20000, 200000},
+        {50, true, 20000, 40000},
+        {100, true, 20000, 20000 + TICK_US},
+        {10, false, 20000, 20000 + TICK_US},              /* alone they run at full speed */
+        {10, true, 500000, 500000 + LARGE_SHARE_MOST_US}, /* and they never starve */
+    };
+    uint64_t count = large_ones_stored(cases[_i].percent, cases[_i].took_us, cases[_i].small);
+    ck_assert_double_eq_tol((double)count, (double)RUN_US / (double)cases[_i].each_us, 2);
+}
+END_TEST
+
+START_TEST(large_values_go_on_when_small_writes_stop) {
+    struct large_share share = {.percent = 1};
+    uint64_t now_us = commit(&share, 10, RUN_US, TICK_US);
+    /* Longer than the quiet time, but no small write could be stored meanwhile. */
+    now_us = commit(&share, VALUE_BYTES, now_us, 3 * LARGE_SHARE_QUIET_US);
+    ck_assert(!large_share_admit(&share, VALUE_BYTES, now_us, now_us + LARGE_SHARE_QUIET_US - 1));
+    ck_assert(large_share_admit(&share, VALUE_BYTES, now_us, now_us + LARGE_SHARE_QUIET_US));
+}
+END_TEST
+
+START_TEST(a_busy_client_may_be_silent_for_longer) {
+    struct large_share share = {.percent = 1};
+    uint64_t now_us = RUN_US;
+    for (int i = 0; i < 5000; i++) {
+        now_us = commit(&share, 10, now_us, TICK_US);
+    }
+    now_us = commit(&share, VALUE_BYTES, now_us, 20000);
+    uint64_t quiet_us = now_us + LARGE_SHARE_QUIET_MOST_US;
+    ck_assert(!large_share_admit(&share, VALUE_BYTES, now_us, quiet_us - 1));
+    ck_assert(large_share_admit(&share, VALUE_BYTES, now_us, quiet_us));
+}
+END_TEST
+
+START_TEST(large_values_that_wait_go_one_by_one) {
+    struct large_share share = {.percent = 10};
+    uint64_t since_us = commit(&share, VALUE_BYTES, RUN_US, 20000);
+    uint64_t now_us = commit(&share, 10, since_us + 180000, TICK_US);
+    ck_assert(large_share_admit(&share, VALUE_BYTES, since_us, now_us));
+    ck_assert(!large_share_admit(&share, VALUE_BYTES, since_us, now_us));
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("pace");
     TCase *tcase = tcase_create("pace");
@@ -76,6 +156,10 @@ int main(void) {
     tcase_add_test(tcase, does_not_grow_unused);
     tcase_add_test(tcase, a_late_window_is_cut_once);
     tcase_add_loop_test(tcase, settles_below_the_timeout, 0, 5);
+    tcase_add_loop_test(tcase, large_values_get_their_share, 0, 5);
+    tcase_add_test(tcase, large_values_go_on_when_small_writes_stop);
+    tcase_add_test(tcase, a_busy_client_may_be_silent_for_longer);
+    tcase_add_test(tcase, large_values_that_wait_go_one_by_one);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }

@@ -1,6 +1,6 @@
 /* One connection. Not here: what commands mean (dispatch.c, cmd_*.c), and the order of replies (call.c).
  *
- * Invariants: `readable` is armed unless the peer has ended, the connection says its last words, or commands wait for room;
+ * Invariants: `readable` is armed unless the peer has ended, the connection says its last words, or commands wait for room or in the line of large values;
  * `writable` only while the socket refused bytes. A connection is freed only from the loop's callbacks and clients_flush,
  * never while one of its calls is on the stack; until then `doomed` marks it.
  */
@@ -31,6 +31,7 @@
 
 #define RECV_LEAST_BYTES (16u << 10)
 #define RECV_MOST_BYTES (1u << 20)
+#define RECV_SLICE_BYTES (256u << 10) /* of a long argument, whose memory is new and so slow */
 #define KEPT_BYTES (64u << 10)
 #define COMMANDS_AHEAD 16
 #define COMMANDS_PER_TURN 16 /* of a connection that has waited for the pace */
@@ -147,6 +148,7 @@ void client_free(struct client *client) {
         client->clients->hooks->leave(client, true);
     }
     leave_line(client);
+    large_line_leave(client);
     if (client->readable != NULL) {
         event_free(client->readable);
     }
@@ -235,7 +237,7 @@ static void follow_patience(struct client *client) {
 
 /* Arms or disarms reading. Who waits for the pace may fill a buffer meanwhile, no more. */
 static void follow_room(struct client *client) {
-    bool full = client->starved && buf_len(&client->in) >= KEPT_BYTES;
+    bool full = client->large.held || (client->starved && buf_len(&client->in) >= KEPT_BYTES);
     bool on_trust = client->stalled && !client->last_words && !client->doomed;
     bool waits = client->alone != NULL && buf_len(&client->in) < KEPT_BYTES; /* for its end */
     bool wanted = (may_take(client) || on_trust || waits) && !client->ended && !full;
@@ -287,6 +289,19 @@ static void expect(const struct clients *clients, const struct resp_slice *keys,
     }
 }
 
+/* The input holds only a part of a command. */
+static void await_rest(struct client *client) {
+    size_t wanted = resp_command_wanted(&client->reader);
+    client->hungry = true;
+    if (wanted >= LARGE_SHARE_BYTES) {
+        large_line_ask(client, wanted);
+    }
+    if (client->tls == NULL) { /* a TLS session needs room behind what it reads */
+        buf_truncate(&client->in, resp_command_part(&client->reader, buf_data(&client->in),
+                                                    buf_len(&client->in)));
+    }
+}
+
 /* Takes one command from the input, if a whole one is there. Returns false if no further one can be taken. */
 static bool take_command(struct client *client) {
     size_t consumed = 0, argc = 0;
@@ -299,11 +314,7 @@ static bool take_command(struct client *client) {
     enum rd_err err = resp_command_read(&client->reader, buf_data(&client->in),
                                         buf_len(&client->in), &consumed, &argv, &argc);
     if (err == RD_EINCOMPLETE) {
-        client->hungry = true;
-        if (client->tls == NULL) { /* a TLS session needs room behind what it reads */
-            buf_truncate(&client->in, resp_command_part(&client->reader, buf_data(&client->in),
-                                                        buf_len(&client->in)));
-        }
+        await_rest(client);
         return false;
     }
     if (err == RD_EPROTO || err == RD_ETOOBIG) {
@@ -319,6 +330,7 @@ static bool take_command(struct client *client) {
     if (bytes > client->expected_bytes) {
         client->expected_bytes = bytes; /* what it writes is held meanwhile, too */
     }
+    client->large.commands++;
     if (argc > 0) {
         dispatch(client, argv, argc);
     }
@@ -499,7 +511,7 @@ static struct client_read *begin_read(struct client *client, size_t bytes, uint8
     size_t missing = resp_command_room(&client->reader, to);
     read->apart = missing > 0;
     if (read->apart) {
-        read->asked = missing < RECV_MOST_BYTES ? missing : RECV_MOST_BYTES;
+        read->asked = missing < RECV_SLICE_BYTES ? missing : RECV_SLICE_BYTES;
     } else if (buf_reserve(input_of(read), bytes, to) != RD_OK) {
         client->doomed = true;
         return NULL;

@@ -22,6 +22,7 @@
 #include "base/buf.h"
 #include "resp/command.h"
 #include "server/clients/channels.h"
+#include "server/clients/large_line.h"
 #include "server/table/key_names.h"
 #include "server/table/transaction.h"
 
@@ -93,6 +94,7 @@ struct client {
     bool ended;                   /* the peer sends no more */
     bool hungry;                  /* the input holds no whole command */
     size_t turn_bytes; /* so many of commands may be taken before others have their turn */
+    struct large_place large;
 
     /* Calls, oldest first. */
     struct call *first_call, *last_call;

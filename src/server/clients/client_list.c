@@ -43,6 +43,7 @@ enum rd_err clients_new(struct server *server, const struct command_table *comma
     clients->next_id = 1;
     resp_limits_default(&clients->limits);
     pace_init(&clients->pace);
+    clients->large_line.share.percent = 100; /* until follow_config */
     hash_random_bytes(&clients->listening.channels.seed, sizeof clients->listening.channels.seed);
     hash_random_bytes(&clients->waits.seed, sizeof clients->waits.seed);
     clients->readers.seed = clients->waits.seed;
@@ -87,6 +88,7 @@ void clients_free(struct clients **clients_at) {
     if (clients->look != NULL) {
         event_free(clients->look);
     }
+    large_line_free(&clients->large_line);
     pause_free(&clients->pause);
     for (size_t i = 0; i < CLIENT_READS; i++) {
         buf_free(&clients->reads[i].scratch);
@@ -199,6 +201,7 @@ static void follow_config(struct clients *clients) {
     const struct config *config = clients->server->config;
     clients->limits.max_bulk_bytes = config->proto_max_bulk_bytes;
     clients->limits.max_command_bytes = config->client_query_buffer_bytes;
+    clients->large_line.share.percent = (uint32_t)config->large_value_percent;
 }
 
 /* When the password goes, those who have not said it go on without one. */
@@ -348,7 +351,7 @@ static void sample_rates(struct clients *clients) {
 
 /* True if the next move is the peer's: to ask for something, or to take what there is, so that reads find room. */
 static bool waits_for_peer(const struct client *client) {
-    return client->in_flight == 0 || client->first_call->put_off != NULL;
+    return !client->large.held && (client->in_flight == 0 || client->first_call->put_off != NULL);
 }
 
 static void on_tick(evutil_socket_t fd, short what, void *arg) {

@@ -11,6 +11,7 @@
 #include "replication/core/client_op.h"
 #include "resp/command.h"
 #include "server/clients/lanes.h"
+#include "server/clients/large_line.h"
 #include "server/clients/listening.h"
 #include "server/clients/pace.h"
 #include "server/clients/pause.h"
@@ -72,6 +73,7 @@ struct clients {
     struct client *first_dirty;
     struct client *first_starved, *last_starved; /* they wait for room in the pace's window */
     struct pace pace;
+    struct large_line large_line;
     uint64_t now_us; /* monotonic; as of the last bytes or answer that came */
 
     struct resp_limits limits; /* shared by all readers; follow the configuration */

@@ -270,6 +270,8 @@ static const struct info_field stats_fields[] = {
     COUNTER("evicted_clients", clients.evicted, PLAIN,
             "Clients that were disconnected because all together used more than "
             "`maxmemory-clients`."),
+    COUNTER("large_values_delayed", counters.large_values_delayed, PLAIN,
+            "Commands with a value over 1 MB that had to wait because of `large-value-share`."),
     GAUGE("tracking_total_keys", clients.tracked_keys, PLAIN,
           "Keys that are tracked for client-side caching.", .metric = "tracking_keys"),
     GAUGE("tracking_total_items", clients.tracked_items, PLAIN,

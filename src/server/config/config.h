@@ -115,6 +115,7 @@ struct config {
     int64_t anti_entropy_interval_ms;
     bool sloppy_quorum, hinted_handoff;
     uint64_t max_hint_bytes, handoff_rate;
+    int64_t large_value_percent;
     int64_t tombstone_grace_s;
 
     /* The store. */

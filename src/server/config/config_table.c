@@ -247,6 +247,8 @@ static const struct config_directive directives[] = {
      "dropped; writes that would rest on it are refused."},
     {"handoff-rate", CONFIG_BYTES, CONFIG_MUTABLE, AT(handoff_rate), "64mb", 0, 1024 * GB, NULL,
      NULL, "Bytes per second that are delivered to nodes that are back; 0: no limit."},
+    {"large-value-share", CONFIG_INT, CONFIG_MUTABLE, AT(large_value_percent), "3", 1, 100, NULL,
+     NULL, "Per cent of the time for storing values over 1 MB while small ones are written."},
     {"tombstone-grace", CONFIG_INT, CONFIG_MUTABLE, AT(tombstone_grace_s), "86400", 0,
      100 * 365 * 86400LL, NULL, NULL,
      "Seconds for which a deletion or an expiry is remembered at the least; longer while a\n"

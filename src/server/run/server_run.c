@@ -277,6 +277,7 @@ static enum rd_err make_driver(struct server *server, const struct config *confi
             .volley = server->volley,
             .log = server->log,
             .store = server->store,
+            .large_share = &server->clients->large_line.share,
             .node = &node,
             .bind = (const char *const *)config->bind.items,
             .bind_count = config->bind.count,
