@@ -91,13 +91,19 @@ void engine_let_go(struct store_blocks *engine) {
     }
 }
 
+/* Large values are not copied into a memtable. If they are most of what it holds, memory that is
+ * brought for the next one would not be used. */
+static bool needs_chunks(const struct memtable *mem) {
+    return mem->chunk_bytes >= mem->used_bytes / 2;
+}
+
 void engine_settle(struct store_blocks *engine) {
     double full = filled(engine);
     if (engine->frozen && full >= KEPT) {
         engine_let_go(engine);
     }
     if (!engine->frozen && !engine->prepared && full >= PREPARED && full < 1 &&
-        merger_state(engine->merger) == MERGE_IDLE &&
+        merger_state(engine->merger) == MERGE_IDLE && needs_chunks(&engine_active(engine)->mem) &&
         memtable_is_short(&engine_other(engine)->mem)) {
         engine->prepared = true;
         engine->frozen_memory = engine->memtable_limit;
