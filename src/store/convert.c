@@ -213,6 +213,24 @@ static enum rd_err convert(const struct store_conf *conf, const char *folder,
     return move_in(conf, folder, old, reason);
 }
 
+/* The check would report a database that another program has open as one that has problems. */
+static enum rd_err try_alone(const char *dir, char *reason) {
+    bool is_sqlite = store_engine_in(dir, STORE_ENGINE_BLOCKS) == STORE_ENGINE_SQLITE;
+    const struct sqlite_file_spec spec = {.dir = dir,
+                                          .name = SQLITE_FILE_NAME,
+                                          .format_offset = is_sqlite ? SQLITE_FILE_ROWS_OFFSET : 0};
+    sqlite3 *db = NULL;
+    enum rd_err err = sqlite_file_open(&spec, SQLITE_FILE_INSPECT, &db, reason);
+    sqlite_file_close(&db);
+    reason[0] = 0;
+    return err != RD_EEXIST
+               ? RD_OK
+               : disk_say(err, reason,
+                          "%s/" SQLITE_FILE_NAME " is open in another program, such as "
+                          "sqlite3; close it there and try again",
+                          dir);
+}
+
 enum rd_err store_convert(const struct store_conf *conf, FILE *report,
                           char reason[STORE_REASON_BYTES]) {
     char path[PATH_MAX];
@@ -227,7 +245,11 @@ enum rd_err store_convert(const struct store_conf *conf, FILE *report,
     if (err != RD_OK) {
         return err;
     }
+    err = try_alone(conf->dir, reason);
     close(lock); /* the check takes it itself */
+    if (err != RD_OK) {
+        return err;
+    }
     fprintf(report, "checking the original: ");
     if (store_check(conf->dir, report) != 0) {
         return disk_say(RD_ECORRUPT, reason,

@@ -170,7 +170,7 @@ START_TEST(a_store_in_use_stays) {
     store_close(&rig.store);
     sqlite3_open_v2(disk_path(path, rig.dir, "data.db"), &reader, SQLITE_OPEN_READONLY, NULL);
     ck_assert_int_eq(sqlite3_exec(reader, "SELECT * FROM sqlite_master", NULL, NULL, NULL), 0);
-    expect_refused(_i, RD_ECORRUPT, "the check found problems");
+    expect_refused(_i, RD_EEXIST, "is open in another program, such as sqlite3; close it there");
     sqlite3_close(reader);
     expect_all(ROWS);
 }
