@@ -10,6 +10,7 @@
 #include "replication/values/key_order.h"
 #include "store/disk.h"
 #include "store/sqlite_schema.h"
+#include "store/sqlite_synced.h"
 
 static_assert(DATABASE_SCRIPTS == 16383 && KEY_PLACE_BITS == 49, "the views have these numbers");
 
@@ -96,7 +97,7 @@ static enum rd_err prepare(struct sqlite_rows *rows) {
 struct sqlite_file_spec rows_spec(const struct store_conf *conf, const char *name) {
     return (struct sqlite_file_spec){.dir = conf->dir,
                                      .name = name,
-                                     .schema = SCHEMA_TABLES SCHEMA_VIEWS,
+                                     .schema = SCHEMA_TABLES SYNCED_SCHEMA SCHEMA_VIEWS,
                                      .vfs = conf->vfs,
                                      .page_bytes = ROWS_PAGE_BYTES,
                                      .format_offset = SQLITE_FILE_ROWS_OFFSET,
@@ -131,7 +132,7 @@ void rows_close(struct sqlite_rows *rows) {
     *rows = (struct sqlite_rows){0};
 }
 
-uint64_t rows_wall_ms(void) {
+static uint64_t wall_ms(void) {
     struct timespec now;
     clock_gettime(CLOCK_REALTIME, &now);
     return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
@@ -284,17 +285,20 @@ static enum rd_err put_carefully(struct sqlite_rows *rows, const struct store_ke
                : err;
 }
 
-enum rd_err rows_put(struct sqlite_rows *rows, const struct store_key *at,
-                     const struct row_value *now, uint64_t wall_ms) {
-    uint64_t hash = row_hash(at) + at->space;
-    struct known_id *known = &rows->known[hash % KNOWN_IDS];
-    uint32_t tag = (uint32_t)(hash >> 32);
+static struct known_id *known_of(const struct sqlite_rows *rows, const struct batch_row *row) {
+    return &rows->known[(row->hash + row->at.space) % KNOWN_IDS];
+}
+
+static enum rd_err put_row(struct sqlite_rows *rows, const struct batch_row *row, uint64_t now_ms) {
+    const struct store_key *at = &row->at;
+    const struct row_value *now = &row->now;
+    struct known_id *known = known_of(rows, row);
+    uint32_t tag = (uint32_t)(row->hash >> 32);
     struct shown shown = {0};
     bool done = false;
     enum rd_err err = RD_OK;
-    __builtin_prefetch(known);
     if (at->space == STORE_OBJECTS && now->value != NULL) {
-        err = shown_read(now->value, wall_ms, &shown);
+        err = shown_read(now->value, now_ms, &shown);
     }
     /* Most writes put one string in the place of another. That takes one statement. */
     if (err == RD_OK && known->tag == tag && now->value != NULL && !shown_has_parts(&shown)) {
@@ -310,5 +314,18 @@ enum rd_err rows_put(struct sqlite_rows *rows, const struct store_key *at,
         *known = (struct known_id){tag, (uint32_t)id};
     }
     shown_free(&shown);
+    return err;
+}
+
+enum rd_err rows_put(struct sqlite_rows *rows, const struct batch_row *batch, size_t count) {
+    uint64_t now_ms = wall_ms();
+    enum rd_err err = RD_OK;
+    for (size_t i = 0; i < count && err == RD_OK; i++) {
+        if (i + 1 < count) {
+            __builtin_prefetch(known_of(rows, &batch[i + 1]));
+            __builtin_prefetch(batch[i + 1].now.value);
+        }
+        err = put_row(rows, &batch[i], now_ms);
+    }
     return err;
 }

@@ -5,8 +5,8 @@
 #ifndef RD_STORE_SQLITE_ROWS_H
 #define RD_STORE_SQLITE_ROWS_H
 
+#include "store/batch.h"
 #include "store/conf.h"
-#include "store/row.h"
 #include "store/sqlite_file.h"
 #include "store/sqlite_shown.h"
 
@@ -63,12 +63,7 @@ enum rd_err rows_next(sqlite3_stmt *stmt, enum store_space space, struct sqlite_
  * the row is damaged that is RD_OK, with a zeroed `*out`. */
 enum rd_err rows_get(struct sqlite_rows *rows, const struct store_key *at, struct row_value *out);
 
-/* Puts a row, or erases it if `now->value` is NULL, in the open transaction.
- * Readers see it as of `wall_ms`. */
-enum rd_err rows_put(struct sqlite_rows *rows, const struct store_key *at,
-                     const struct row_value *now, uint64_t wall_ms);
-
-/* The wall clock, for rows_put. */
-uint64_t rows_wall_ms(void);
+/* Puts `count` rows, or erases those without a value, in the open transaction. */
+enum rd_err rows_put(struct sqlite_rows *rows, const struct batch_row *batch, size_t count);
 
 #endif

@@ -9,10 +9,13 @@
 
 #include "base/hash.h"
 #include "store/disk.h"
+#include "store/sqlite_synced.h"
 #include "store/store_sqlite.h"
 
 #define REBUILT_FILE "data.rebuilt.db"
 #define DAMAGED_FILE "data.damaged.db"
+#define LOG_DAMAGED SQLITE_FILE_NAME "-wal is damaged, and acknowledged writes in it are lost"
+#define START_EMPTY "start the node with an empty dir, and the other replicas will fill it"
 #define ROWS_PER_REPORT 4096 /* to the watch; a rebuild commits as often */
 
 struct survey {
@@ -37,12 +40,12 @@ static enum rd_err take_row(struct survey *survey, const struct sqlite_row *row)
         }
         return RD_OK;
     }
+    const struct batch_row put = {.at = *at, .now = row->now, .hash = row_hash(at)};
     survey->sound++;
     if (survey->counts != NULL && at->space == STORE_OBJECTS) {
-        store_counts_change(survey->counts, at, row_hash(at), false, row->now.live, 0,
-                            row->now.digest);
+        store_counts_change(survey->counts, at, put.hash, false, row->now.live, 0, row->now.digest);
     }
-    return survey->copy == NULL ? RD_OK : rows_put(survey->copy, at, &row->now, rows_wall_ms());
+    return survey->copy == NULL ? RD_OK : rows_put(survey->copy, &put, 1);
 }
 
 static enum rd_err tell_progress(const struct survey *survey) {
@@ -146,11 +149,8 @@ static enum rd_err rebuild(struct sqlite_rows *rows, const struct store_conf *co
     rows_close(rows);
     if (err != RD_OK) {
         disk_remove(conf->dir, REBUILT_FILE);
-        return disk_say(
-            err, reason, "%s/" SQLITE_FILE_NAME " is damaged and cannot be rebuilt: %s", conf->dir,
-            err != RD_ECORRUPT
-                ? rd_err_text(err)
-                : "start the node with an empty dir, and the other replicas will fill it");
+        return disk_say(err, reason, "%s/" SQLITE_FILE_NAME " is damaged and cannot be rebuilt: %s",
+                        conf->dir, err != RD_ECORRUPT ? rd_err_text(err) : START_EMPTY);
     }
     disk_remove(conf->dir, DAMAGED_FILE);
     int kept = link(disk_path(path, conf->dir, SQLITE_FILE_NAME),
@@ -191,7 +191,12 @@ enum rd_err survey_open(struct sqlite_rows *rows, const struct store_conf *conf,
         return err;
     }
     bool marked = access(disk_path(mark, conf->dir, SQLITE_REBUILD_MARK), F_OK) == 0;
-    err = marked ? RD_ECORRUPT : count(rows, conf, store);
+    bool lost = false;
+    err = synced_look(rows->db, ROWS_PAGE_BYTES, &lost);
+    if (lost) {
+        return disk_say(RD_ECORRUPT, reason, "%s/" LOG_DAMAGED ": " START_EMPTY, conf->dir);
+    }
+    err = err != RD_OK ? err : marked ? RD_ECORRUPT : count(rows, conf, store);
     if (err == RD_ECORRUPT) {
         err = rebuild(rows, conf, reason);
         err =
@@ -206,6 +211,11 @@ enum rd_err survey_open(struct sqlite_rows *rows, const struct store_conf *conf,
 static uint64_t check_rows(struct sqlite_rows *rows, FILE *report) {
     uint64_t counts[STORE_SPACES];
     uint64_t problems = sqlite_file_check(rows->db, report);
+    bool lost = false;
+    if (synced_look(rows->db, ROWS_PAGE_BYTES, &lost) != RD_OK || lost) {
+        fprintf(report, "%s\n", lost ? LOG_DAMAGED : "the count of synced commits cannot be read");
+        problems++;
+    }
     for (int space = 0; space < STORE_SPACES; space++) {
         struct survey survey = {.rows = rows, .report = report};
         enum rd_err err = walk_table(&survey, (enum store_space)space, 0);

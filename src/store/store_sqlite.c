@@ -19,6 +19,7 @@
 #include "store/checkpointer.h"
 #include "store/disk.h"
 #include "store/sqlite_survey.h"
+#include "store/sqlite_synced.h"
 #include "store/timing.h"
 #include "store/wal_gather.h"
 #include "store/writable.h"
@@ -40,7 +41,7 @@ struct store_sqlite {
     int lock_fd;
     char *dir; /* owned */
     struct sqlite_rows rows;
-    sqlite3_stmt *begin, *begin_writing, *commit, *rollback;
+    sqlite3_stmt *begin, *begin_writing, *commit, *rollback, *count_synced;
     struct wal_gather gather;
     struct cache cache;
     struct blob *peeked; /* the last value that was peeked at and not in the cache */
@@ -272,7 +273,7 @@ static enum rd_err heal_log(struct store_sqlite *engine) {
 /* `stamp`: write the format, too. That is also how an empty commit tries the disk. */
 static enum rd_err transact(struct store_sqlite *engine, const struct batch *batch, bool stamp) {
     sqlite3 *db = engine->rows.db;
-    uint64_t wall_ms = rows_wall_ms();
+    bool syncs = engine->fsync == STORE_FSYNC_ALWAYS;
     end_reading(&engine->store);
     sqlite3_busy_timeout(db, engine->probe ? LOCK_RETRY_MS : LOCK_WAIT_MS);
     enum rd_err err = sqlite_file_finish(engine->begin_writing, SQLITE_OK);
@@ -281,18 +282,30 @@ static enum rd_err transact(struct store_sqlite *engine, const struct batch *bat
         snprintf(sql, sizeof sql, "PRAGMA user_version=%u", FIRST_FORMAT + engine->store.level);
         err = sqlite_file_run(db, sql);
     }
-    for (size_t i = 0; i < batch->count && err == RD_OK; i++) {
-        const struct batch_row *row = &batch->rows[i];
-        err = rows_put(&engine->rows, &row->at, &row->now, wall_ms);
-    }
-    if (err == RD_OK) {
-        err =
-            wal_gather_commit(&engine->gather, engine->commit, engine->fsync == STORE_FSYNC_ALWAYS);
-    }
+    err = err == RD_OK ? rows_put(&engine->rows, batch->rows, batch->count) : err;
+    err = err == RD_OK && syncs ? sqlite_file_finish(engine->count_synced, SQLITE_OK) : err;
+    err = err == RD_OK ? wal_gather_commit(&engine->gather, engine->commit, syncs) : err;
     if (!sqlite3_get_autocommit(db)) {
         (void)sqlite_file_step(engine->rollback);
     }
     return note_error(engine, err);
+}
+
+/* SQLite's work has pushed the entries out of the processor's caches, so they are fetched ahead. */
+static void update_cache(struct cache *cache, const struct batch *batch) {
+    enum { AHEAD = 4 };
+    for (size_t i = 0; i < batch->count; i++) {
+        cache_fetch_bucket(cache, batch_place(&batch->rows[i]));
+    }
+    for (size_t i = 0; i < batch->count; i++) {
+        const struct batch_row *row = &batch->rows[i];
+        if (i + AHEAD < batch->count) {
+            cache_fetch_row(cache, batch_place(row + AHEAD));
+        }
+        if (!cache_update(cache, &row->at, batch_place(row), &row->now) && row->now.value != NULL) {
+            cache_add(cache, &row->at, batch_place(row), &row->now);
+        }
+    }
 }
 
 static enum rd_err sqlite_finish(struct store *store, const struct batch *batch, bool wait) {
@@ -316,13 +329,7 @@ static enum rd_err sqlite_finish(struct store *store, const struct batch *batch,
     } else {
         wal_sync_written(engine->sync);
     }
-    for (size_t i = 0; i < batch->count; i++) {
-        const struct batch_row *row = &batch->rows[i];
-        if (!cache_update(&engine->cache, &row->at, batch_place(row), &row->now) &&
-            row->now.value != NULL) {
-            cache_add(&engine->cache, &row->at, batch_place(row), &row->now);
-        }
-    }
+    update_cache(&engine->cache, batch);
     return RD_OK;
 }
 
@@ -449,6 +456,7 @@ static enum rd_err set_up(struct store_sqlite *engine, const struct store_conf *
     err = err == RD_OK ? sqlite_file_prepare(db, &engine->begin_writing, "BEGIN IMMEDIATE") : err;
     err = err == RD_OK ? sqlite_file_prepare(db, &engine->commit, "COMMIT") : err;
     err = err == RD_OK ? sqlite_file_prepare(db, &engine->rollback, "ROLLBACK") : err;
+    err = err == RD_OK ? sqlite_file_prepare(db, &engine->count_synced, SYNCED_COUNT_ONE) : err;
     err = err == RD_OK ? wal_gather_attach(&engine->gather, db) : err;
     err = err == RD_OK ? start_threads(engine, conf, log_bytes, reason) : err;
     err = err == RD_OK ? disk_sync_dir(conf->dir) : err;

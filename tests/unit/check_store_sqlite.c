@@ -256,6 +256,46 @@ static uint64_t log_bytes(void) {
     return stats.journal_bytes;
 }
 
+/* Leaves the files as a crash does: after 20 commits, which are still in the log. Returns where
+ * the key `damaged` stands in it. */
+static long crash_with_log(enum store_fsync fsync, unsigned damaged) {
+    char value[VALUE + 1];
+    store_close(&rig.store);
+    const struct store_conf conf = {.dir = rig.dir, .fsync = fsync};
+    ck_assert_int_eq(store_open(&conf, &rig.store, reason), RD_OK);
+    for (unsigned key = 0; key < 20; key++) {
+        MUST(put(key, false) == RD_OK);
+    }
+    sqlite3 *reader = connect_to(SQLITE_OPEN_READONLY, "SELECT * FROM meta");
+    store_close(&rig.store); /* not the last connection, so the log is not copied back */
+    sqlite3_close(reader);
+    value_of(damaged, value);
+    disk_path(path, rig.dir, "data.db-wal");
+    return find_in_file(0, 0, value);
+}
+
+/* _i: the damage is in a commit, or in the header of the log. */
+START_TEST(damage_before_a_synced_commit_is_noticed) {
+    long at = crash_with_log(STORE_FSYNC_ALWAYS, 18);
+    overwrite(_i == 0 ? at : 16, 0xa5, 4);
+    expect_check(false, "data.db-wal is damaged");
+    for (int again = 0; again < 2; again++) {
+        ck_assert_int_eq(rig_start(&rig, reason), RD_ECORRUPT);
+        ck_assert_msg(strstr(reason, "acknowledged writes in it are lost"), "%s", reason);
+    }
+}
+END_TEST
+
+/* As a power failure leaves it. _i: the last commit is torn, or one of those that were not synced. */
+START_TEST(a_torn_log_is_no_damage) {
+    unsigned torn = _i == 0 ? 19 : 10;
+    overwrite(crash_with_log(_i == 0 ? STORE_FSYNC_ALWAYS : STORE_FSYNC_NO, torn), 0xa5, 4);
+    expect_check(true, "0 problems");
+    start();
+    ck_assert_uint_eq(readable(), torn);
+}
+END_TEST
+
 START_TEST(the_log_stays_short) {
     for (unsigned key = 0; key < 4 * KEYS; key++) {
         MUST(put(key, false) == RD_OK);
@@ -348,6 +388,8 @@ int main(void) {
     tcase_add_test(tcase, a_wrong_byte_in_an_index_is_noticed);
     tcase_add_loop_test(tcase, with_too_little_left_it_does_not_start, 0, 2);
     tcase_add_loop_test(tcase, random_damage_is_never_served, 0, test_long() ? 300 : 8);
+    tcase_add_loop_test(tcase, damage_before_a_synced_commit_is_noticed, 0, 2);
+    tcase_add_loop_test(tcase, a_torn_log_is_no_damage, 0, 2);
     tcase_add_test(tcase, the_log_stays_short);
     tcase_add_test(tcase, a_reader_holds_up_no_commit);
     tcase_add_test(tcase, a_commit_waits_a_little_for_the_write_lock);
