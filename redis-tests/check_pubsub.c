@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 
 #include "redis-tests/lib/client.h"
 #include "redis-tests/lib/cluster.h"
@@ -179,6 +180,50 @@ START_TEST(one_connection_has_100000_channels) {
 }
 END_TEST
 
+/* A subscription holds before the keys are read, and its messages follow the reply. */
+START_TEST(a_transaction_subscribes) {
+    struct raw raw;
+    raw_open(&raw, cluster->nodes[0].port);
+    say(&raw, "MULTI", "+OK");
+    say(&raw, "SET k v", "+QUEUED");
+    say(&raw, "SUBSCRIBE news", "+QUEUED");
+    say(&raw, "PUBLISH news first", "+QUEUED");
+    say(&raw, "GET k", "+QUEUED");
+    say(&raw, "PUBSUB NUMSUB news", "+QUEUED");
+    say(&raw, "SCRIPT LOAD 'return 1'", "+QUEUED");
+    say(&raw, "EXEC", "[+OK, [\"subscribe\", \"news\", :1], :0, \"v\", [\"news\", :1], \"*\"]");
+    raw_expect(&raw, "[\"message\", \"news\", \"first\"]");
+    say(&raw, "RESET", "+RESET");
+    say(&raw, "WATCH k", "+OK");
+    say(&raw, "SET k changed", "+OK");
+    say(&raw, "MULTI", "+OK");
+    say(&raw, "PSUBSCRIBE n*", "+QUEUED");
+    say(&raw, "GET k", "+QUEUED");
+    say(&raw, "EXEC", "*nil*");
+    say(&raw, "PUBSUB NUMPAT", ":0");
+    raw_close(&raw);
+}
+END_TEST
+
+/* It is carried out to its end, whichever step the connection's end meets. */
+START_TEST(a_transaction_outlives_its_connection) {
+    static const char sent[] = "MULTI\r\nSUBSCRIBE c\r\nSCRIPT FLUSH\r\nCLIENT SETNAME x\r\n"
+                               "INCR n\r\nCLIENT TRACKING ON\r\nINCR n\r\nINFO\r\nEXEC\r\n";
+    const struct linger reset = {.l_onoff = 1};
+    struct client c;
+    struct raw raw;
+    client_open(&c, cluster->nodes[0].port);
+    raw_open(&raw, cluster->nodes[0].port);
+    ck_assert(raw_send(&raw, sent, strlen(sent)));
+    raw_expect(&raw, "+OK");
+    ck_assert_int_eq(setsockopt(raw.fd, SOL_SOCKET, SO_LINGER, &reset, sizeof reset), 0);
+    raw_close(&raw);
+    WAIT_FOR(strcmp(ask(&c, "GET n"), "\"2\"") == 0);
+    WAIT_FOR(client_info(&c, "pubsub_channels") == 0);
+    client_close(&c);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("pubsub");
     TCase *tcase = tcase_create("pubsub");
@@ -189,6 +234,8 @@ int main(void) {
     tcase_add_test(tcase, others_go_on_when_a_node_dies);
     tcase_add_test(tcase, slow_readers_are_cut_off);
     tcase_add_test(tcase, one_connection_has_100000_channels);
+    tcase_add_test(tcase, a_transaction_subscribes);
+    tcase_add_test(tcase, a_transaction_outlives_its_connection);
     suite_add_tcase(suite, tcase);
     return run_tests(suite);
 }

@@ -113,6 +113,24 @@ START_TEST(what_was_read_is_invalidated_once) {
 }
 END_TEST
 
+START_TEST(tracking_begins_in_a_transaction) {
+    say(&cache, "MULTI", "+OK");
+    say(&cache, "CLIENT TRACKING ON OPTIN", "+QUEUED");
+    say(&cache, "CLIENT CACHING YES", "+QUEUED");
+    say(&cache, "GET k", "+QUEUED");
+    say(&cache, "EXEC", "[+OK, +OK, *]");
+    expect(&writer, "+OK", "SET k v");
+    raw_expect(&cache, ">[\"invalidate\", [\"k\"]]");
+    say(&cache, "CLIENT TRACKING OFF", "+OK");
+    say(&cache, "WATCH k", "+OK"); /* now the key is read before tracking begins */
+    say(&cache, "MULTI", "+OK");
+    say(&cache, "CLIENT TRACKING ON", "+QUEUED");
+    say(&cache, "GET k", "+QUEUED");
+    say(&cache, "EXEC", "[+OK, \"v\"]");
+    raw_expect(&cache, ALL);
+}
+END_TEST
+
 START_TEST(clients_opt_in_and_out) {
     say(&cache, "CLIENT TRACKING on OPTIN", "+OK");
     say(&cache, "GET a", "nil");
@@ -422,6 +440,7 @@ int main(void) {
     tcase_set_timeout(one, 120);
     tcase_add_test(one, what_was_read_is_invalidated_once);
     tcase_add_test(one, clients_opt_in_and_out);
+    tcase_add_test(one, tracking_begins_in_a_transaction);
     tcase_add_test(one, own_writes_are_left_out_with_noloop);
     tcase_add_test(one, invalidations_are_redirected);
     tcase_add_test(one, the_table_is_bounded);

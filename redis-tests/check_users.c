@@ -322,6 +322,37 @@ START_TEST(users_in_files) {
 }
 END_TEST
 
+START_TEST(users_and_functions_in_a_transaction) {
+    static const struct exchange table[] = {
+        {"MULTI", "+OK"},
+        {"ACL SETUSER ann on >a +@all ~*", "+QUEUED"},
+        {"FUNCTION LOAD \"#!lua name=l\\nredis.register_function('f', function() return 7 end)\"",
+         "+QUEUED"},
+        {"FCALL f 1 k", "+QUEUED"},
+        {"ACL SETUSER bob +nosuch", "+QUEUED"},
+        {"FUNCTION DELETE l", "+QUEUED"},
+        {"ACL USERS", "+QUEUED"},
+        {"EXEC", "[+OK, \"l\", :7, -ERR *nosuch*, +OK, [\"ann\", \"default\"]]"},
+        {"MULTI", "+OK"},
+        {"ACL DELUSER ann", "+QUEUED"},
+        {"MGET a b", "+QUEUED"},
+        {"EXEC", "-CROSSSLOT *"},
+        {"MULTI", "+OK"},
+        {"CONFIG SET script-time-limit 1", "+QUEUED"},
+        {"EVAL 'while true do end' 0", "+QUEUED"},
+        {"ACL DELUSER ann", "+QUEUED"},
+        {"EXEC", "[+OK, -ERR the script was stopped*, -ERR the script was stopped*]"},
+        {"AUTH ann a", "+OK"},
+    };
+    struct cluster *c = cluster_start(2, "");
+    struct client client;
+    client_open(&client, c->nodes[0].port);
+    PLAY(&client, table);
+    client_close(&client);
+    cluster_free(&c);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("users");
     TCase *own = run_group(suite, NULL, NULL);
@@ -331,5 +362,6 @@ int main(void) {
     tcase_add_test(own, no_node_is_open_by_ignorance);
     tcase_add_test(own, requirepass_is_the_default_users);
     tcase_add_test(own, users_in_files);
+    tcase_add_test(own, users_and_functions_in_a_transaction);
     return run_tests(suite);
 }

@@ -112,6 +112,9 @@ void call_free(struct call *call) {
         call->clients->hooks->drop(call);
     }
     release(call);
+    if (call->steps != NULL) {
+        call->steps->free(call->steps);
+    }
     buf_free(&call->out);
     key_names_trim(&call->names, 0);
     slowlog_copy_free(&call->copy);
@@ -197,6 +200,22 @@ static void drop_args(struct call *call) {
     call->kept = NULL;
 }
 
+void call_become(struct call *call, const struct command *row, const struct resp_slice *argv,
+                 size_t argc) {
+    release_state(call);
+    if (call->client != NULL) {
+        drop_args(call);
+    }
+    free(call->kept);
+    call->kept = NULL;
+    call->row = row;
+    call->argv = argv;
+    call->argc = argc;
+    call->free_state = NULL;
+    call->number = 0;
+    call->muted = call->failed = false;
+}
+
 /* The connection has `bytes` in memory for the call from now on. */
 static void hold(struct call *call, size_t bytes) {
     call->client->held_bytes += bytes - call->held_bytes;
@@ -247,6 +266,13 @@ struct resp_slice call_written_reply(const struct call *call) {
     const struct buf *out = call->direct ? &call->client->out : &call->out;
     size_t len = buf_len(out) - call->reply_at;
     return (struct resp_slice){len == 0 ? NULL : buf_data(out) + call->reply_at, len};
+}
+
+enum rd_err call_take_reply(struct call *call, struct buf *out) {
+    const struct resp_slice reply = call_written_reply(call);
+    enum rd_err err = reply.len == 0 ? RD_ENOMEM : buf_append(out, reply.data, reply.len);
+    buf_truncate(call->direct ? &call->client->out : &call->out, call->reply_at);
+    return err;
 }
 
 bool call_arg_is(const struct call *call, size_t index, const char *word) {
@@ -397,6 +423,12 @@ static void advance(struct client *client) {
 
 static void finish(struct call *call) {
     end_reply(call);
+    while (call->steps != NULL) {
+        if (call->steps->next(call) == CALL_WAITS) {
+            return;
+        }
+        end_reply(call);
+    }
     if (call->observation.begun) {
         call->clients->hooks->end(call);
     }

@@ -37,6 +37,15 @@ enum wait_end {
     WAIT_ENDS_GONE     /* the connection has gone */
 };
 
+/* Of a call that runs several commands one after the other, and makes one reply of theirs. */
+struct call_steps {
+    /* Called whenever a command has ended: takes its reply and begins the next one. At last it sets
+     * call->steps to NULL, frees them, and writes the call's reply. */
+    enum call_progress (*next)(struct call *call);
+    void (*free)(struct call_steps *steps); /* if the call is freed before that */
+    struct buf messages; /* published meanwhile for the connection: they go behind the reply */
+};
+
 struct call {
     struct call *next;     /* the connection's next call; or of the free list, or of the orphans */
     struct call *previous; /* of the orphans */
@@ -66,6 +75,7 @@ struct call {
     /* Set as long as it waits for what may never come: has it end, at once or soon. */
     void (*end_wait)(struct call *call, enum wait_end why);
     struct observation observation;
+    struct call_steps *steps; /* owned; NULL: it is one command */
 
     /* The rest belongs to call.c and dispatch.c. */
     struct resp_slice *kept;   /* owned copy of the arguments, one allocation */
@@ -127,6 +137,14 @@ bool call_arg_i64(struct call *call, size_t index, int64_t *out);
 
 /* Makes the arguments last as long as the call. Error: RD_ENOMEM. */
 enum rd_err call_keep_args(struct call *call);
+
+/* For call->steps: moves the reply of the command that has ended to `out`. Error: RD_ENOMEM. */
+enum rd_err call_take_reply(struct call *call, struct buf *out);
+
+/* For call->steps: forgets the command that has ended, and makes the call one of `row`, whose
+ * function may be called next. Borrows the arguments. */
+void call_become(struct call *call, const struct command *row, const struct resp_slice *argv,
+                 size_t argc);
 
 /* The connection has `bytes` more in memory for the call, until that is done. */
 void call_note_bytes(struct call *call, size_t bytes);

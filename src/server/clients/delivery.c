@@ -11,6 +11,9 @@
 #include "server/driver.h"
 #include "server/server.h"
 
+/* Of messages that wait for the reply of a transaction. */
+#define MOST_WITHHELD_BYTES (32u << 20)
+
 struct waiter {
     struct waiter *prev, *next;
     struct call *call;
@@ -92,7 +95,8 @@ static void send(void *owner, const struct message *message, const struct resp_s
     if (client->doomed) {
         return;
     }
-    resp_writer_init(&w, &client->out, client->proto);
+    struct call_steps *steps = client->alone != NULL ? client->alone->steps : NULL;
+    resp_writer_init(&w, steps != NULL ? &steps->messages : &client->out, client->proto);
     resp_write_push(&w, pattern != NULL ? 4 : 3);
     resp_write_text(&w, message->sharded ? "smessage" : pattern != NULL ? "pmessage" : "message");
     if (pattern != NULL) {
@@ -100,7 +104,8 @@ static void send(void *owner, const struct message *message, const struct resp_s
     }
     resp_write_bulk(&w, message->channel.data, message->channel.len);
     resp_write_bulk(&w, message->text.data, message->text.len);
-    if (resp_writer_end(&w) != RD_OK) {
+    if (resp_writer_end(&w) != RD_OK ||
+        (steps != NULL && buf_len(&steps->messages) > MOST_WITHHELD_BYTES)) {
         client->doomed = true; /* it could not know that it has missed something */
     }
     client_check_output(client);

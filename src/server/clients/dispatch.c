@@ -101,7 +101,7 @@ static void queue(struct call *call) {
     const struct resp_slice *argv = call->argv;
     struct resp_slice selecting[2];
     enum rd_err err = RD_OK;
-    if (call->row->value == NULL) {
+    if (call->row->value == NULL && !transaction_is_local(call->row)) {
         transaction_fail(transaction);
         call_errorf(call, "ERR Command not allowed inside a transaction: '%s'", call->row->name);
         call_refused(call);
@@ -124,6 +124,7 @@ static void queue(struct call *call) {
         call_refused(call);
         return;
     }
+    transaction->has_local |= call->row->value == NULL;
     resp_write_simple(call_reply(call), "QUEUED");
     call_end(call);
 }

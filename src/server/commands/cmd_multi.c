@@ -14,6 +14,7 @@
 #include "server/commands/cmd_value.h"
 #include "server/commands/commands.h"
 #include "server/commands/exec_reply.h"
+#include "server/commands/exec_steps.h"
 #include "server/commands/gather.h"
 #include "server/commands/options.h"
 #include "server/commands/slot_submit.h"
@@ -141,6 +142,8 @@ enum call_progress cmd_exec(struct call *call) {
         progress = call_error(call, "EXECABORT Transaction discarded because of previous errors.");
     } else if (call->account != NULL && cmd_acl_check_queued(call, &transaction) != RD_OK) {
         progress = call_fail(call, RD_ENOMEM, NULL);
+    } else if (transaction.has_local) {
+        progress = exec_steps_run(call, &transaction);
     } else if ((err = transaction_keys(&transaction, call->clients->commands,
                                        (enum partitioner)call_server(call)->config->partitioner,
                                        &keys)) != RD_OK) {

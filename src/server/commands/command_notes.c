@@ -138,8 +138,14 @@ static const struct command_note notes[] = {
      "`EXEC` answers `-CROSSSLOT`); in others any keys will do. At most 256, and `EXEC`'s reply "
      "has 128 MB at most. What reads and writes "
      "values can be part of it, and `PING`, "
-     "`ECHO` and `TIME`; in it commands on several keys are one step, too. Refused are those about "
-     "the server, the connection or all keys, `DYN...`, `COPY`, `BITOP` and `LCS`."},
+     "`ECHO` and `TIME`; in it commands on several keys are one step, too. `SUBSCRIBE` and its "
+     "kin, "
+     "`PUBSUB`, `ACL`, `CLIENT` (but for `REPLY`), `COMMAND`, `CONFIG`, `FUNCTION`, `INFO`, "
+     "`SCRIPT` and `SLOWLOG` are no part of that step: they run just before it, or just after it "
+     "if "
+     "they stand behind all other commands or keys are watched. If the step fails after some of "
+     "them have run, its error is the reply of each remaining command. Refused are the other "
+     "commands about the server, the connection or all keys, `DYN...`, `COPY`, `BITOP` and `LCS`."},
     {"object|encoding", "Follows from the bytes alone. Redis also remembers that a value was "
                         "changed in place, and then says `raw`."},
     {"object|freq",

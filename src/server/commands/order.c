@@ -20,7 +20,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/text.h"
 #include "replication/values/slot.h"
 #include "server/acl/describe.h"
 #include "server/clients/access.h"
@@ -184,46 +183,18 @@ struct outcome {
     bool stopped;            /* it is the latter */
 };
 
-/* Moves *at behind the value that begins there. False: there is none. */
-static bool skip_value(struct resp_slice reply, size_t *at) {
-    for (uint64_t owed = 1; owed > 0; owed--) {
-        const uint8_t *line = reply.data + *at;
-        const uint8_t *cr = *at < reply.len ? memchr(line, '\r', reply.len - *at) : NULL;
-        int64_t count = 0;
-        if (cr == NULL) {
-            return false;
-        }
-        *at = (size_t)(cr - reply.data) + 2;
-        if (strchr("$=!*~%", line[0]) == NULL) {
-            continue;
-        }
-        if (text_i64((const char *)line + 1, (size_t)(cr - line) - 1, &count) != RD_OK) {
-            return false;
-        }
-        if (strchr("*~%", line[0]) != NULL) {
-            owed += count > 0 ? (uint64_t)count << (line[0] == '%') : 0;
-        } else if (count >= 0) {
-            *at += (size_t)count + 2;
-        }
-        if (*at > reply.len) {
-            return false;
-        }
-    }
-    return true;
-}
-
 /* Writes the reply of one call; *at: where in an array of replies its own begins. */
 static void write_reply(struct order *order, const struct outcome *outcome, size_t *at) {
     struct call *call = order->call;
-    size_t from = *at;
+    struct resp_slice own;
     if (outcome->err != RD_OK) {
         call_fail(call, outcome->err, outcome->text);
     } else if (outcome->stopped) {
         resp_write_raw(call_reply(call), outcome->reply.data, outcome->reply.len);
     } else if (!order->only) {
         exec_reply_write(call, outcome->reply);
-    } else if (skip_value(outcome->reply, at)) {
-        resp_write_raw(call_reply(call), outcome->reply.data + from, *at - from);
+    } else if (exec_reply_next(outcome->reply, at, &own)) {
+        resp_write_raw(call_reply(call), own.data, own.len);
     } else {
         call_fail(call, RD_EREFUSED, NOT_UNDERSTOOD);
     }
@@ -233,9 +204,7 @@ static void write_reply(struct order *order, const struct outcome *outcome, size
 static enum call_progress conclude(struct call *call, const struct outcome *outcome) {
     struct order *order = call->state, *crew = order->crew;
     struct order_lane *lane = order->lane;
-    const uint8_t *lf =
-        outcome->reply.len == 0 ? NULL : memchr(outcome->reply.data, '\n', outcome->reply.len);
-    size_t at = lf == NULL ? 0 : (size_t)(lf - outcome->reply.data) + 1;
+    size_t at = exec_reply_first(outcome->reply);
     order->crew = NULL;
     order->lane = NULL;
     write_reply(order, outcome, &at);

@@ -17,6 +17,16 @@
 
 /* ---- the queue ------------------------------------------------------------------------------------- */
 
+bool transaction_is_local(const struct command *row) {
+    static const char *const beginnings[] = {"acl|",    "client|", "config|",  "function|",
+                                             "script|", "info",    "slowlog|", "command"};
+    bool local = (row->flags & COMMAND_PUBSUB) != 0;
+    for (size_t i = 0; i < sizeof beginnings / sizeof *beginnings; i++) {
+        local = local || strncmp(row->name, beginnings[i], strlen(beginnings[i])) == 0;
+    }
+    return local && row->value == NULL && strcmp(row->name, "client|reply") != 0;
+}
+
 uint64_t transaction_max_bytes(const struct config *config) {
     return config->client_query_buffer_bytes < config->max_object_bytes
                ? config->client_query_buffer_bytes

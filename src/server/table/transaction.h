@@ -51,6 +51,7 @@ struct value_op;
 struct transaction {
     bool open;           /* since MULTI */
     bool failed;         /* a command could not be queued, or a WATCH failed: EXEC will refuse */
+    bool has_local;      /* transaction_is_local is true of one of the commands */
     uint32_t count;      /* commands */
     uint32_t began_in;   /* the database when MULTI came, */
     uint32_t database;   /* and that of the next command: SELECT may be one of them */
@@ -59,6 +60,10 @@ struct transaction {
     struct buf watches;  /* packed: key, version */
     struct buf asked;    /* packed: keys that only its scripts know of (TRANSACTION_ASKS) */
 };
+
+/* True of a command without a function on values that may be queued all the same: it is about the
+ * connection or the node, which runs it itself (commands/exec_steps.h). */
+bool transaction_is_local(const struct command *row);
 
 /* How long the commands may be together, and the watched keys. */
 uint64_t transaction_max_bytes(const struct config *config);
