@@ -92,8 +92,9 @@ static void write_histogram(struct resp_writer *w, const struct histogram *histo
 static bool is_asked(const struct call *call, const char *name) {
     for (size_t i = 2; i < call->argc; i++) {
         const struct resp_slice *asked = &call->argv[i];
-        if (strncasecmp(name, (const char *)asked->data, asked->len) == 0 &&
-            (name[asked->len] == '\0' || name[asked->len] == '|') && asked->len <= strlen(name)) {
+        if (asked->len <= strlen(name) &&
+            strncasecmp(name, (const char *)asked->data, asked->len) == 0 &&
+            (name[asked->len] == '\0' || name[asked->len] == '|')) {
             return true;
         }
     }
