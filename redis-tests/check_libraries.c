@@ -147,6 +147,105 @@ START_TEST(redis_benchmark) {
 }
 END_TEST
 
+/* ---- watching by hand, as doc/monitoring.md describes it ---- */
+
+/* Three nodes with a key of each type. The hash is large. */
+static void start_with_all_types(void) {
+    cluster = cluster_start(3, "");
+    cli(0,
+        "{ printf '%%s\\n' 'SET string hello' 'INCR counter' 'PFADD hll a' 'SADD set a b c' "
+        "'ZADD zset 1 a 2 b' 'RPUSH list a b c d' 'XADD stream * f v'; "
+        "echo HSET hash $(seq 100001 104000); } | redis-cli -p %d | grep -c .",
+        "8\n");
+    for (size_t i = 0; i < cluster->count; i++) {
+        struct client c;
+        client_open(&c, cluster->nodes[i].port);
+        WAIT_FOR(strstr(ask(&c, "MEMORY STATS"), "\"keys.count\", :8,") != NULL);
+        client_close(&c);
+    }
+}
+
+static void stop(void) {
+    cluster_free(&cluster);
+}
+
+START_TEST(big_keys_are_found) {
+    cli(1,
+        "redis-cli -p %d --bigkeys | grep -e ^Biggest -e ^Sampled | tr -d \"'\" | tr -s ' ' | sort",
+        "Biggest hash found \"hash\" has 2000 fields\n"
+        "Biggest list found \"list\" has 4 items\n"
+        "Biggest set found \"set\" has 3 members\n"
+        "Biggest stream found \"stream\" has 1 entries\n"
+        "Biggest string found \"hll\" has * bytes\n"
+        "Biggest zset found \"zset\" has 2 members\n"
+        "Sampled 8 keys in the keyspace!\n");
+    cli(2, "redis-cli -p %d --memkeys | grep -c '^Biggest .* has [1-9][0-9]* bytes'", "6\n");
+}
+END_TEST
+
+START_TEST(memory_is_reported) {
+    struct client c;
+    client_open(&c, cluster->nodes[2].port);
+    long long hash_bytes = strtoll(ask(&c, "MEMORY USAGE hash") + 1, NULL, 10);
+    ck_assert_int_ge(hash_bytes, 4000 * 6); /* the names and values */
+    ck_assert_int_le(hash_bytes, 4000 * 6 * 4);
+    if (!test_is_slow()) { /* what a sanitizer holds back looks like fragmentation */
+        expect(&c, "\"Nothing is wrong with the memory*", "MEMORY DOCTOR");
+    }
+    expect(&c, ":12345", "EVAL 'return 12345' 0");
+    expect(&c, "*\"lua.caches\", :12,*", "MEMORY STATS");
+    client_close(&c);
+}
+END_TEST
+
+/* --stat runs until it cannot write: head ends after the second line of figures. */
+START_TEST(stat_and_latency_show_figures) {
+    cli(1, "stdbuf -oL redis-cli -p %d --stat -i 0.02 2>/dev/null | head -n 4 | tail -n 1",
+        "8 * (+1) *\n");
+    cli(1, "redis-cli -p %d --latency -i 0.05 | grep -cE '^[0-9]+ [0-9]+ [0-9.]+ [1-9][0-9]*$'",
+        "1\n");
+    cli(0, "redis-cli -p %d latency histogram hset zadd | grep -c -x -e hset -e zadd", "2\n");
+}
+END_TEST
+
+START_TEST(monitors_and_subscribers_are_listed) {
+    struct raw monitor, subscriber;
+    raw_open(&monitor, cluster->nodes[1].port);
+    raw_open(&subscriber, cluster->nodes[1].port);
+    raw_command(&subscriber, "SUBSCRIBE news");
+    raw_expect(&subscriber, "[\"subscribe\", *]");
+    raw_command(&monitor, "MONITOR");
+    raw_expect(&monitor, "+OK");
+    cli(0, "redis-cli -p %d scard set", "3\n"); /* not shown: a client of another node */
+    cli(1, "redis-cli -p %d llen list", "4\n");
+    raw_expect(&monitor, "+* [0 127.0.0.1:*] *llen*list*");
+    cli(1, "redis-cli -p %d client list type pubsub | grep -o 'flags=[^ ]*'", "flags=P\n");
+    cli(1, "redis-cli -p %d client list type normal | grep -o 'flags=[^ ]*' | sort -u",
+        "flags=N\nflags=O\n");
+    cli(1,
+        "{ redis-cli -p %d client list type master; redis-cli -p %d client list type replica; } "
+        "| wc -w",
+        "0\n");
+    raw_close(&monitor);
+    raw_close(&subscriber);
+}
+END_TEST
+
+START_TEST(what_does_not_work_says_why) {
+    static const char *const options[] = {"--rdb dump.rdb", "--functions-rdb dump.rdb",
+                                          "--replica"};
+    char folder[PROC_PATH], line[PROC_PATH + 128];
+    proc_temp_dir(folder);
+    for (size_t i = 0; i < sizeof options / sizeof *options; i++) {
+        snprintf(line, sizeof line, "cd %s && ! redis-cli -p %%d %s 2>&1 && ! test -e dump.rdb",
+                 folder, options[i]);
+        cli(0, line, "*ERR unknown command '*`redynamo-tools export`*`redynamo-tools backup`*");
+    }
+    cli(0, "redis-cli -p %d BgSave", "ERR unknown command 'BgSave', *`redynamo-tools backup`*");
+    cli(0, "! redis-cli -p %d --hotkeys 2>&1", "*never evicts keys. MONITOR shows *");
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("libraries");
     TCase *own = run_group(suite, NULL, NULL);
@@ -158,5 +257,11 @@ int main(void) {
         tcase_add_test(own, ioredis);
         tcase_add_test(own, node_redis);
     }
+    TCase *watching = run_group(suite, start_with_all_types, stop);
+    tcase_add_test(watching, big_keys_are_found);
+    tcase_add_test(watching, memory_is_reported);
+    tcase_add_test(watching, stat_and_latency_show_figures);
+    tcase_add_test(watching, monitors_and_subscribers_are_listed);
+    tcase_add_test(watching, what_does_not_work_says_why);
     return run_tests(suite);
 }

@@ -32,6 +32,13 @@ static int shown_len(const struct resp_slice *arg, size_t max) {
 }
 
 static void unknown_command(struct call *call) {
+    const struct command_table *table = call->clients->commands;
+    const char *why = table->why_absent == NULL ? NULL : table->why_absent(call->argv[0]);
+    if (why != NULL) { /* it begins as Redis's error does, by which libraries recognise it */
+        call_errorf(call, "ERR unknown command '%.*s', which Redynamo does not have. %s",
+                    (int)call->argv[0].len, (const char *)call->argv[0].data, why);
+        return;
+    }
     char args[SHOWN_ARGUMENT_BYTES * 2] = "";
     size_t used = 0;
     for (size_t i = 1; i < call->argc && used < SHOWN_ARGUMENT_BYTES; i++) {

@@ -1,4 +1,4 @@
-/* MEMORY: figures of this node's memory. MEMORY USAGE is about a value: value_simple.c. */
+/* MEMORY: figures of this node's memory. MEMORY USAGE is about a value: value_objects.c. */
 #include "base/buf.h"
 #include "server/allocator.h"
 #include "server/clients/call.h"
@@ -29,8 +29,8 @@ static void put_pair(struct resp_writer *w, const char *ratio_name, const char *
     resp_write_int(w, (int64_t)(a - b));
 }
 
-/* The names are Redis's. What this server does not have takes no memory: scripts, replicas of a
- * primary, a table of keys. */
+/* The names are Redis's. What this server does not have takes no memory: replicas of a primary,
+ * a table of keys. Functions and links to peers are not counted apart from the overhead. */
 enum call_progress cmd_memory_stats(struct call *call) {
     struct memory_figures m;
     struct resp_writer *w = call_reply(call);
@@ -45,7 +45,7 @@ enum call_progress cmd_memory_stats(struct call *call) {
     put_int(w, "clients.normal", m.clients);
     put_int(w, "cluster.links", 0);
     put_int(w, "aof.buffer", 0);
-    put_int(w, "lua.caches", 0);
+    put_int(w, "lua.caches", m.scripts);
     put_int(w, "functions.caches", 0);
     resp_write_text(w, "db.0");
     resp_write_map(w, 3);

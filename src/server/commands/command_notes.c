@@ -2,6 +2,10 @@
  */
 #include "server/commands/command_notes.h"
 
+#include <strings.h>
+
+#include "server/acl/user.h"
+
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
 /* Said of each command that reads a value and writes another one. */
@@ -148,8 +152,8 @@ static const struct command_note notes[] = {
      "commands about the server, the connection or all keys, `DYN...`, `COPY`, `BITOP` and `LCS`."},
     {"object|encoding", "Follows from the bytes alone. Redis also remembers that a value was "
                         "changed in place, and then says `raw`."},
-    {"object|freq",
-     "There are no such counters: always the error of a server without an LFU policy."},
+    {"object|freq", "There is no LFU policy. [Hot keys](monitoring.md#hot-keys) says how to find "
+                    "the keys that are used most."},
     {"object|idletime", "Reads are not noted: the seconds since the value was written."},
     {"pfcount", ONE_SLOT " It never writes, so it does not cache the count in the value."},
     {"pfmerge", ONE_SLOT},
@@ -260,13 +264,16 @@ static const struct command_absence absences[] = {
     {"The debugger of scripts", "script|debug",
      "A script runs at a home replica of its keys, and may run more than once. `redis.log` writes "
      "to that node's log."},
-    {"Replication and failover", "failover psync replconf replicaof slaveof sync",
+    {"Replication and failover", "failover replicaof slaveof",
      "There are no primaries and no replicas of nodes: each partition has N home replicas, all of "
      "which "
      "take writes, and nothing fails over."},
+    {"RDB files and the replication stream", "psync replconf sync",
+     "A node sends no RDB file and no stream of changes. Use `redynamo-tools export` to copy the "
+     "data to Redis, or `redynamo-tools backup` to back it up."},
     {"Snapshots and append-only files", "bgrewriteaof bgsave save",
      "The store is on disk all the time; there is nothing to save. `appendfsync` says what an "
-     "acknowledgement is worth."},
+     "acknowledgement is worth, and `redynamo-tools backup` makes a copy."},
     {"Changing the cluster, Redis's way",
      "cluster|addslots cluster|addslotsrange cluster|bumpepoch cluster|count-failure-reports "
      "cluster|delslots cluster|delslotsrange cluster|failover cluster|flushslots cluster|forget "
@@ -309,4 +316,17 @@ const struct command_note *command_notes(size_t *count) {
 const struct command_absence *command_absences(size_t *count) {
     *count = COUNT(absences);
     return absences;
+}
+
+const char *command_why_absent(struct resp_slice name) {
+    for (size_t i = 0; i < COUNT(absences); i++) {
+        struct resp_slice names = resp_slice_text(absences[i].names), word;
+        while (acl_next_word(&names, &word)) {
+            if (word.len == name.len &&
+                strncasecmp((const char *)word.data, (const char *)name.data, name.len) == 0) {
+                return absences[i].why;
+            }
+        }
+    }
+    return NULL;
 }

@@ -8,6 +8,7 @@
 
 #include "server/commands/client_rows.h"
 #include "server/commands/cmd_acl.h"
+#include "server/commands/command_notes.h"
 #include "server/commands/commands.h"
 #include "server/commands/pubsub_rows.h"
 #include "server/commands/row_words.h"
@@ -242,7 +243,7 @@ static const struct command object_subcommands[] = {
      .tips = "nondeterministic_output", .value = value_object},
     {"object|freq", cmd_value_read, 3, KEYS(2, 2, 1, "RO"), .flags = READS,
      .acl = COMMAND_ACL_KEYSPACE, .group = "generic", .since = "4.0.0", .complexity = "O(1)",
-     .summary = "Replies the error that Redis gives without an LFU policy.", .syntax = "key",
+     .summary = "Replies an error: accesses are not counted by key.", .syntax = "key",
      .tips = "nondeterministic_output", .value = value_object},
     {"object|help", cmd_object_help, 2, .flags = ANYTIME | AT_ONCE, .acl = COMMAND_ACL_KEYSPACE,
      .group = "generic", .since = "6.2.0", HELP_TEXT},
@@ -738,6 +739,6 @@ static const struct command rows[] = {
 
 const struct command_table *command_rows(void) {
     static const struct command_table table = {
-        .rows = rows, .count = COUNT(rows), .next = &acl_rows};
+        .rows = rows, .count = COUNT(rows), .next = &acl_rows, .why_absent = command_why_absent};
     return &table;
 }

@@ -11,17 +11,7 @@
 static_assert(ACL_REASON_BYTES == CONFIG_REASON_BYTES, "one is passed as the other");
 
 static bool is_absent(struct resp_slice name) {
-    size_t count;
-    const struct command_absence *absences = command_absences(&count);
-    for (size_t i = 0; i < count; i++) {
-        struct resp_slice names = resp_slice_text(absences[i].names), word;
-        while (acl_next_word(&names, &word)) {
-            if (resp_slice_compare(word, name) == 0) {
-                return true;
-            }
-        }
-    }
-    return false;
+    return command_why_absent(name) != NULL;
 }
 
 struct acl_syntax user_sources_syntax(const struct config *config,

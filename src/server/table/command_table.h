@@ -12,6 +12,8 @@ struct command_table {
         *rows; /* without subcommands, which their parents hold; sorted by name, as those are */
     size_t count;
     const struct command_table *next; /* more rows, of other commands; NULL: these are all */
+    /* Of the first table, or NULL: says why a command of Redis is not here; NULL for other names. */
+    const char *(*why_absent)(struct resp_slice name);
 };
 
 /* How many commands there are, without subcommands: command_by_ordinal has them first. */

@@ -40,8 +40,8 @@ void value_object(struct value_op *op) {
     } else {
         value_error(op,
                     "ERR An LFU maxmemory policy is not selected, access frequency not tracked. "
-                    "Please note that when switching between policies at runtime LRU and LFU "
-                    "data will take some time to adjust.");
+                    "Redynamo has no such policy, since it never evicts keys. MONITOR shows which "
+                    "keys are used: see 'Hot keys' in doc/monitoring.md.");
     }
 }
 
