@@ -20,6 +20,10 @@ dist_check_SCRIPTS =
 BUILT_SOURCES =
 CLEANFILES = $(EXTRA_PROGRAMS)
 EXTRA_DIST = LICENSE .clang-format .clang-tidy .ci/run doc scripts/deps scripts/experiment-tables scripts/format scripts/lint scripts/lint.exempt scripts/musl scripts/test
+EXTRA_DIST += scripts/picture scripts/quickstart scripts/release
+
+# Packages, the image, and their tests.
+EXTRA_DIST += Containerfile debian scripts/package tests/package
 
 # What a program of a floor links: the floor's library and everything below it. Two folders of one
 # floor do not see each other. A wrong dependency fails to link.

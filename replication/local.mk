@@ -169,6 +169,7 @@ FUZZED_DECODERS = replication/certificate.c replication/context.c replication/hi
 	replication/object_codec.c replication/reap_pack.c replication/scan_page.c replication/wire.c
 
 EXTRA_DIST += \
+	tests/fuzz/corpus/fuzz_node/nobody_has_a_place \
 	tests/fuzz/corpus/fuzz_node/places_taken \
 	tests/fuzz/corpus/fuzz_node/reaping \
 	tests/fuzz/corpus/fuzz_wire/born \

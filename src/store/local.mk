@@ -214,6 +214,7 @@ EXTRA_PROGRAMS += tests/fuzz/fuzz_block
 tests_fuzz_fuzz_block_LDADD = $(UP_TO_STORE)
 tests_fuzz_fuzz_block_LDFLAGS = $(FUZZ_LDFLAGS)
 EXTRA_DIST += \
+	tests/fuzz/corpus/fuzz_block/crowded \
 	tests/fuzz/corpus/fuzz_block/hints \
 	tests/fuzz/corpus/fuzz_block/long_key \
 	tests/fuzz/corpus/fuzz_block/objects

@@ -1,0 +1,184 @@
+"""The life of the installed packages under a real systemd. Each step begins where the one before it ended."""
+
+import json
+import re
+
+from root import APT_INSTALL, Machine, wait_for
+
+PACKAGES = "/packages/redynamo-server_*.deb /packages/redynamo-tools_*.deb"
+CONF = "/etc/redynamo/redynamo.conf"
+PORTS = range(7001, 7007)
+NODES = " ".join(f"redynamo@{port}" for port in PORTS)
+# liburing makes these calls, so they are not among the server's symbols.
+IO_URING = {"io_uring_setup", "io_uring_enter"}
+
+
+def unit(m: Machine, name: str, field: str) -> str:
+    return m.sh(f"systemctl show --value -p {field} {name}")
+
+
+def installing_starts_nothing(m: Machine) -> None:
+    m.sh(f"{APT_INSTALL} {PACKAGES}")
+    assert (unit(m, "redynamo", "ActiveState"), unit(m, "redynamo", "UnitFileState")) == ("inactive", "disabled")
+    rights = m.sh(f"stat -c '%U %a' /etc/redynamo {CONF} /var/lib/redynamo")
+    assert rights.splitlines() == ["redynamo 750", "redynamo 640", "redynamo 700"], rights
+    assert m.sh(f"runuser -u redynamo -- redynamo-server {CONF} --check-config") == "the configuration is good"
+
+
+def the_tools_run(m: Machine) -> None:
+    assert "convert" in m.sh("redynamo-tools --help")
+    assert m.sh("redynamo-sim scenario one_coordinator_two_clients").endswith("1 passed, 0 failed")
+
+
+def debug_symbols_match_the_programs(m: Machine) -> None:
+    m.sh(f"{APT_INSTALL} /packages/redynamo-server-dbgsym_*.deb /packages/redynamo-tools-dbgsym_*.deb")
+    for program in ("server", "tools", "sim"):
+        build_id = m.sh(f"readelf -n /usr/bin/redynamo-{program} | sed -n 's/.*Build ID: //p'")
+        m.sh(f"readelf -S /usr/lib/debug/.build-id/{build_id[:2]}/{build_id[2:]}.debug | grep -q debug_info")
+
+
+def systemd_accepts_the_units(m: Machine) -> None:
+    for name in ("redynamo.service", "redynamo@7001.service"):
+        assert m.sh(f"systemd-analyze verify --man=no {name} 2>&1") == ""
+        print(m.sh(f"systemd-analyze security --offline=yes --threshold=20 {name}").splitlines()[-1])
+
+
+def the_filter_allows_each_call_that_the_server_links(m: Machine) -> None:
+    """Also those that no test reaches, such as mincore, which needs a heap of gigabytes."""
+    known = set(m.sh("systemd-analyze syscall-filter @known").split())
+    symbols = m.sh("nm -D --undefined-only --just-symbols --without-symbol-versions /usr/bin/redynamo-server").split()
+    called = known & {symbol.removesuffix("64") for symbol in symbols} | IO_URING
+    assert {"fsync", "mincore", "setpriority"} <= called, called
+    denied = called - set(unit(m, "redynamo", "SystemCallFilter").split())
+    assert not denied, denied
+
+
+def the_node_serves_when_start_returns(m: Machine) -> None:
+    # From here on a system call that the filter denies kills the node, instead of failing unnoticed.
+    for name in ("redynamo", "redynamo@"):
+        folder = f"/run/systemd/system/{name}.service.d"
+        m.sh(f"mkdir -p {folder}; printf '[Service]\\nSystemCallErrorNumber=kill\\n' >{folder}/kill.conf")
+    m.sh("systemctl enable --now redynamo")
+    assert m.cli("set greeting hello") == "OK"
+    assert m.cli("""eval "return redis.call('hset', KEYS[1], 'f', cjson.encode({1}))" 1 hash""") == "1"
+    wait_for("the log in the journal", lambda: "is ready" in m.sh("journalctl -u redynamo"))
+
+
+def the_node_is_confined(m: Machine) -> None:
+    pid = unit(m, "redynamo", "MainPID")
+    status = dict(line.split(":\t", 1) for line in m.sh(f"cat /proc/{pid}/status").splitlines() if ":\t" in line)
+    assert status["Uid"].split() == [m.sh("id -u redynamo")] * 4
+    assert (int(status["CapBnd"], 16), status["NoNewPrivs"], status["Seccomp"]) == (0, "1", "2")
+    files = min(65536, int(m.sh("ulimit -Hn")))  # a container may not exceed the limit of its host
+    assert re.search(rf"open files +{files} +{files} ", m.sh(f"cat /proc/{pid}/limits"))
+    m.sh("install -d -o redynamo /srv/elsewhere")
+    writable = m.sh(f"nsenter -t {pid} -m find /etc/redynamo /var/lib/redynamo /srv/elsewhere /usr -maxdepth 0 -writable")
+    assert writable.split() == ["/etc/redynamo", "/var/lib/redynamo"], writable
+
+
+def the_node_has_io_uring(m: Machine) -> None:
+    """Without it the node works too, but slower, so only its files tell."""
+    if m.sh("cat /proc/sys/kernel/io_uring_disabled 2>/dev/null || echo 0") != "0":
+        print("skipped: io_uring inside the unit: this kernel has it switched off")
+        return
+    assert "[io_uring]" in m.sh(f"ls -l /proc/{unit(m, 'redynamo', 'MainPID')}/fd")
+
+
+def config_rewrite_works(m: Machine) -> None:
+    assert m.cli("config set slowlog-max-len 77") == "OK"
+    assert m.cli("config rewrite") == "OK"
+    assert m.sh(f"stat -c '%U %a' {CONF}") == "redynamo 640"
+    assert unit(m, "redynamo", "NRestarts") == "0"
+    m.sh("systemctl stop redynamo")
+    assert unit(m, "redynamo", "Result") == "success"
+    m.sh("systemctl start redynamo")
+    assert m.cli("config get slowlog-max-len").split() == ["slowlog-max-len", "77"]
+
+
+def a_killed_node_is_restarted(m: Machine) -> None:
+    m.sh("systemctl kill --signal=KILL redynamo")
+    wait_for("the restart", lambda: unit(m, "redynamo", "NRestarts") == "1" and m.cli("get greeting") == "hello")
+
+
+def an_upgrade_leaves_the_node_running(m: Machine) -> None:
+    pid = unit(m, "redynamo", "MainPID")
+    m.sh("dpkg -i /packages/redynamo-server_*.deb")
+    assert (unit(m, "redynamo", "MainPID"), unit(m, "redynamo", "UnitFileState")) == (pid, "enabled")
+    m.sh(f"grep -qx 'slowlog-max-len 77' {CONF}")
+
+
+def a_dir_elsewhere_needs_an_override(m: Machine) -> None:
+    """As doc/install.md says."""
+    m.sh("printf 'port 7009\\ndir /srv/elsewhere\\n' >/etc/redynamo/node-7009.conf; chown redynamo /etc/redynamo/*")
+    m.sh("! systemctl start redynamo@7009 && systemctl stop redynamo@7009")
+    wait_for("the reason in the journal", lambda: "Read-only file system" in m.sh("journalctl -u redynamo@7009"))
+    folder = "/etc/systemd/system/redynamo@7009.service.d"
+    m.sh(f"mkdir {folder}; printf '[Service]\\nReadWritePaths=/srv/elsewhere\\n' >{folder}/override.conf")
+    m.sh("systemctl daemon-reload; systemctl start redynamo@7009")
+    assert m.cli("set greeting there", 7009) == "OK"
+    m.sh(f"systemctl stop redynamo@7009; rm -r {folder}; systemctl daemon-reload")
+
+
+def the_template_needs_a_port(m: Machine) -> None:
+    m.sh("! systemctl start redynamo@first && systemctl stop redynamo@first")
+    wait_for("the reason in the journal", lambda: "'first' is not a port" in m.sh("journalctl -u redynamo@first"))
+
+
+def replicas_never_share_a_machine(m: Machine) -> None:
+    """Three machines with two nodes each, as far as the template can tell: by the host name."""
+    m.sh("printf '127.0.0.1 localhost\\n::1 localhost\\n' >/etc/hosts")
+    m.sh(f"echo 'seed localhost:17001 localhost:17003 localhost:17005' >>{CONF}")
+    for port in PORTS[::2]:
+        m.sh(f"hostname machine{port}; systemctl enable --now redynamo@{port} redynamo@{port + 1}")
+    wait_for("six members", lambda: all("members_up:6" in m.cli("info dynamo", port) for port in PORTS))
+    wait_for("the first write", lambda: m.cli("set spread yes", 7001) == "OK")
+    zones = {node["id"]: node["zone"] for node in json.loads(m.cli("--json dyncluster nodes", 7001))}
+    assert sorted(zones.values()) == sorted([f"machine{port}" for port in PORTS[::2]] * 2), zones
+    ring = json.loads(m.cli("--json dyncluster ring", 7001))
+    assert {node for partition in ring for node in partition["nodes"][:3]} == set(zones)
+    assert all(len({zones[node] for node in partition["nodes"][:3]}) == 3 for partition in ring)
+
+
+def a_node_rewrites_only_its_own_file(m: Machine) -> None:
+    shared = m.sh(f"cat {CONF}")
+    assert m.cli("config set slowlog-max-len 88", 7002) == "OK"
+    assert m.cli("config rewrite", 7002) == "OK"
+    assert m.sh(f"cat {CONF}") == shared
+    assert all(unit(m, name, "NRestarts") == "0" for name in NODES.split())
+    m.sh("systemctl restart redynamo@7002")
+    assert m.cli("config get slowlog-max-len", 7002).split() == ["slowlog-max-len", "88"]
+
+
+def removal_stops_the_nodes_and_keeps_the_data(m: Machine) -> None:
+    m.sh("apt-get remove -y -qq redynamo-server")
+    m.sh("! test -e /usr/bin/redynamo-server && ! grep -qsx redynamo-server /proc/[0-9]*/comm")
+    m.sh(f"{APT_INSTALL} {PACKAGES}; systemctl start redynamo {NODES}")
+    assert m.cli("get greeting") == "hello"
+    wait_for("the cluster's data", lambda: m.cli("get spread", 7006) == "yes")
+
+
+def purge_leaves_nothing(m: Machine) -> None:
+    m.sh("apt-get purge -y -qq redynamo-server redynamo-tools")
+    left = m.sh("find /etc /usr /var -name '*redynamo*'; dpkg-statoverride --list '*redynamo*' || true")
+    assert left == "", left
+
+
+STEPS = [
+    installing_starts_nothing,
+    the_tools_run,
+    debug_symbols_match_the_programs,
+    systemd_accepts_the_units,
+    the_filter_allows_each_call_that_the_server_links,
+    the_node_serves_when_start_returns,
+    the_node_is_confined,
+    the_node_has_io_uring,
+    config_rewrite_works,
+    a_killed_node_is_restarted,
+    an_upgrade_leaves_the_node_running,
+    a_dir_elsewhere_needs_an_override,
+    the_template_needs_a_port,
+    replicas_never_share_a_machine,
+    a_node_rewrites_only_its_own_file,
+    removal_stops_the_nodes_and_keeps_the_data,
+    purge_leaves_nothing,
+]
