@@ -1,6 +1,7 @@
 /* Finding damage in SQLite's write-ahead log; see sqlite_synced.h. */
 #include "store/sqlite_synced.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -17,18 +18,20 @@ static bool has_mark(const char *frame, size_t len, const char least[2 * PART_BY
 }
 
 static enum rd_err find_mark(const char *path, size_t frame_bytes, const char *least, bool *out) {
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) {
+        return errno == ENOENT ? RD_OK : RD_EIO; /* a copy made by VACUUM INTO has no log */
+    }
     char *frame = malloc(frame_bytes);
-    int fd = frame == NULL ? -1 : open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t got = fd < 0 ? -1 : 0;
+    ssize_t got = 0;
     for (off_t at = LOG_HEADER_BYTES;
-         got >= 0 && !*out && (got = pread(fd, frame, frame_bytes, at)) == (ssize_t)frame_bytes;
+         frame != NULL && !*out &&
+         (got = pread(fd, frame, frame_bytes, at)) == (ssize_t)frame_bytes;
          at += got) {
         *out = has_mark(frame, frame_bytes, least);
     }
     enum rd_err err = frame == NULL ? RD_ENOMEM : got < 0 ? RD_EIO : RD_OK;
-    if (fd >= 0) {
-        close(fd);
-    }
+    close(fd);
     free(frame);
     return err;
 }
