@@ -273,7 +273,7 @@ static void on_gone(struct node *node, struct link *link) {
     peers_refuse(&node->peers, link, reason, REFUSED);
 }
 
-/* A member comes with a disk that is older than tombstone-grace. It is to begin with an empty one; but not if what it has may be needed. */
+/* A member comes with a disk that is older than tombstone-grace, or was restored. It is to begin with an empty one; but not if what it has may be needed. */
 static void on_outdated(struct node *node, uint16_t member, struct link *link) {
     char why[REPLACE_REASON_BYTES], hex[NODE_ID_HEX + 1];
     if (replace_may(&node->replace, member, REPLACE_BY_ITSELF, why)) {

@@ -1,6 +1,7 @@
 /* redynamo-tools: what an operator does beside a node. Finds the subcommand; no logic. */
 #include "config.h"
 
+#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -13,6 +14,15 @@ static const struct tool {
     int least_args, most_args;
     const char *args, *summary;
 } tools[] = {
+    {"backup", tool_backup, 3, INT_MAX, "FOLDER --from HOST:PORT [--full] [CONNECTION OPTION]...",
+     "copies a running node: all of it the first time, then what has changed"},
+    {"verify", tool_verify, 1, INT_MAX, "BACKUP...",
+     "checks backups: a folder's newest, or the file that is named"},
+    {"restore", tool_restore, 1, INT_MAX,
+     "BACKUP --dir DIR [--storage-engine blocks|sqlite] [--replace]\n"
+     "        | BACKUP... --to HOST:PORT [--merge] [--force] [CONNECTION OPTION]...\n"
+     "        | BACKUP... --to HOST:PORT --only KEY|--prefix TEXT [--db N] [--as NAME] [--replace]",
+     "restores a node's directory; all keys to a new cluster; or some keys to any cluster"},
     {"convert", tool_convert, 2, 2, "DIR blocks|sqlite",
      "changes the storage engine of a stopped node's data directory"},
 };

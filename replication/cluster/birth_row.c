@@ -24,6 +24,17 @@ static void pack_settings(const struct node_conf *conf, uint8_t out[BIRTH_SETTIN
     out[4] = (uint8_t)conf->partitions;
 }
 
+bool birth_row_settings(const struct blob *row, struct node_conf *conf) {
+    if (row->len < HEAD_BYTES || row->bytes[0] != BIRTH_BORN)
+        return false;
+    const uint8_t *packed = row->bytes + 1;
+    conf->n = packed[0];
+    conf->partitioner = packed[1];
+    conf->conflict_resolution = packed[2];
+    conf->partitions = (uint32_t)packed[3] << 8 | packed[4];
+    return true;
+}
+
 static enum rd_err put_part(struct buf *out, const struct buf *part) {
     enum rd_err err = varint_put(out, buf_len(part));
     return err != RD_OK ? err : buf_append(out, buf_data(part), buf_len(part));

@@ -9,6 +9,8 @@
 
 #define SHORTEST_AGE_MS 60000 /* a commit is on disk long before */
 #define AGE_SHIFT MEMBER_AGE_SHIFT
+#define RESTORES_SHIFT 56
+#define MOST_RESTORES 126 /* a generation stays below INT64_MAX */
 
 /* The row: id, generation, the last incarnation, the birth key, when the disk has aged last (not in old rows); numbers big-endian. */
 #define OLD_BYTES (NODE_ID_BYTES + 16 + CONTEXT_KEY_BYTES)
@@ -103,6 +105,42 @@ void identity_tick(struct identity *identity, struct core *core, struct member *
     identity->dirty = true;
 }
 
+static uint64_t without_restores(uint64_t generation) {
+    return generation % ((uint64_t)1 << RESTORES_SHIFT);
+}
+
 bool identity_is_outdated(uint64_t generation, uint64_t known) {
-    return (generation >> AGE_SHIFT) + 1 < known >> AGE_SHIFT;
+    return (without_restores(generation) >> AGE_SHIFT) + 1 < without_restores(known) >> AGE_SHIFT;
+}
+
+/* ---- restored disks -------------------------------------------------------------------------------- */
+
+static uint64_t most_restores(const struct members *members) {
+    uint64_t highest = 0;
+    for (uint16_t i = 0; i < members->count; i++)
+        if (members->items[i].generation > highest)
+            highest = members->items[i].generation;
+    return highest >> RESTORES_SHIFT;
+}
+
+bool identity_is_old_copy(uint64_t generation, const struct members *members, uint16_t member) {
+    uint64_t known = members->items[member].generation;
+    return identity_is_outdated(generation, known) ||
+           (known > 0 && generation >> RESTORES_SHIFT > most_restores(members));
+}
+
+enum rd_err identity_restored(struct resp_slice row, const struct members *members,
+                              struct blob **out) {
+    if (row.len != OLD_BYTES && row.len != ROW_BYTES)
+        return RD_ECORRUPT;
+    uint64_t generation = bytes_get_u64(row.data + NODE_ID_BYTES);
+    uint64_t restores = most_restores(members);
+    if (restores < generation >> RESTORES_SHIFT)
+        restores = generation >> RESTORES_SHIFT;
+    restores = restores < MOST_RESTORES ? restores + 1 : MOST_RESTORES;
+    enum rd_err err = blob_new(row.data, row.len, out);
+    if (err == RD_OK)
+        bytes_put_u64((*out)->bytes + NODE_ID_BYTES,
+                      restores << RESTORES_SHIFT | without_restores(generation));
+    return err;
 }

@@ -4,6 +4,11 @@
  * remember it. A node that comes back younger than they know it by two has an old copy of its disk, from before deletions that
  * may be forgotten by now. (By one it may be: a power failure can take back the last commits. That is never two, since
  * the disk does not age again before the last time is long on it, nor while it takes no writes.) No clocks of different machines are compared.
+ *
+ * A disk that redynamo-tools has restored from a backup is recognized at any age. The highest byte of a
+ * generation counts restores, and the tool sets it above that of all members that the backup knew. Who
+ * has a higher count than all that a member knows was restored while that member was not. Where all were
+ * restored their counts are equal, and ages decide.
  */
 #ifndef RD_REPLICATION_CLUSTER_IDENTITY_H
 #define RD_REPLICATION_CLUSTER_IDENTITY_H
@@ -32,5 +37,14 @@ void identity_tick(struct identity *identity, struct core *core, struct member *
 
 /* True if a disk of this generation lacks what the one of generation `known` had: more than a power failure can take. */
 bool identity_is_outdated(uint64_t generation, uint64_t known);
+
+/* The same for what a member that knows `members` hears from the one with the index `member`: its disk is
+ * too old, or was restored. */
+bool identity_is_old_copy(uint64_t generation, const struct members *members, uint16_t member);
+
+/* Returns in `*out` the identity row of a disk that is restored with `row`, and that knew `members`.
+ * Errors: RD_ECORRUPT, RD_ENOMEM. */
+enum rd_err identity_restored(struct resp_slice row, const struct members *members,
+                              struct blob **out);
 
 #endif

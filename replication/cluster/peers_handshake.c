@@ -283,7 +283,7 @@ void peers_let_in(struct peers *peers, struct link *link, struct peers_news *new
 static void admit(struct peers *peers, struct link *link, struct peers_news *news) {
     uint16_t member = members_find(peers->members, &link->theirs.node);
     if (member != MEMBER_NONE &&
-        identity_is_outdated(link->theirs.generation, peers->members->items[member].generation))
+        identity_is_old_copy(link->theirs.generation, peers->members, member))
         *news = (struct peers_news){.change = PEERS_OUTDATED, .member = member, .link = link->id};
     else
         peers_let_in(peers, link, news);

@@ -30,6 +30,7 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/blocking_rows.c src/server/commands/blocking_rows.h \
 	src/server/commands/client_rows.c src/server/commands/client_rows.h \
 	src/server/commands/cmd_adopt.c \
+	src/server/commands/cmd_backup.c \
 	src/server/commands/cmd_upgraded.c \
 	src/server/commands/cmd_client.c \
 	src/server/commands/cmd_cluster.c \
@@ -364,7 +365,8 @@ check_PROGRAMS += tests/unit/check_clients_random
 tests_unit_check_clients_random_SOURCES = tests/unit/check_clients_random.c $(SERVER_FAKE)
 tests_unit_check_clients_random_LDADD = $(READER) $(TEST_LIBS) $(CLIENT_SIDE)
 
-SERVER_FAKE = tests/unit/server_fake.c tests/unit/server_fake_send.c tests/unit/server_fake.h
+SERVER_FAKE = tests/unit/server_fake.c tests/unit/server_fake_feed.c \
+	tests/unit/server_fake_send.c tests/unit/server_fake.h
 
 dist_check_SCRIPTS += redis-tests/compare_with_redis.py
 TESTS += redis-tests/compare_with_redis.py

@@ -230,6 +230,8 @@ static const struct scenario scenarios[] = {
      scenario_full_disk_is_no_old_copy},
     {"backups_of_different_ages", "of old disks that come back together one is set aside at most",
      0, scenario_backups_of_different_ages},
+    {"restored_by_the_tool", "a node that is restored alone is rebuilt; all together are not", 0,
+     scenario_restored_by_the_tool},
     {"copied_disk_in_use_twice", "of two processes with one disk's data the first one is the node",
      0, scenario_copied_disk_in_use_twice},
     {"clocks_set_back",

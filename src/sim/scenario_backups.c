@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "replication/cluster/identity.h"
 #include "sim/mem.h"
 #include "sim/scenario.h"
 
@@ -323,5 +324,79 @@ void scenario_backups_of_different_ages(struct cluster *c) {
         cluster_elapse_ms(c, 60000);
         cluster_expect_everywhere(c, "k", "v");
         cluster_stop(&c);
+    }
+}
+
+/* ---- restored_by_the_tool ------------------------------------------------------------------------ */
+
+static void on_marked(void *arg, uint64_t token, enum rd_err err) {
+    (void)arg, (void)token;
+    mem_must(err);
+}
+
+/* Gives a node the disk that redynamo-tools restore makes of `image`, which is freed. */
+static void restore(struct cluster *c, unsigned node, struct store_mem_image **image) {
+    static const struct members none;
+    static const struct store_handler handler = {.on_commit = on_marked};
+    struct store *disk = disk_of(c, node);
+    struct store_put put = {.at = {.space = STORE_META, .key = "identity", .key_len = 8}};
+    struct blob *row = NULL;
+    cluster_crash(c, node);
+    mem_must(store_mem_restore(disk, *image));
+    store_mem_image_free(image);
+    mem_must(store_meta_get(disk, "identity", &row));
+    mem_must(identity_restored((struct resp_slice){row->bytes, row->len}, &none, &put.value));
+    mem_must(store_put(disk, &put));
+    store_commit(disk, 0);
+    store_mem_release(disk, SIZE_MAX);
+    (void)store_poll(disk, &handler, NULL, 1);
+    store_mem_sync(disk, SIZE_MAX);
+    blob_unref(row);
+    blob_unref(put.value);
+}
+
+/* All nodes are restored: none is taken for an old copy. Then n3 alone is, from a backup that is
+ * seconds old, too young for its age to tell: the deletion that it lacks is forgotten already. */
+static void restore_all_then_one(unsigned seed) {
+    struct store_mem_image *images[3] = {NULL};
+    struct cluster *c = begin_slow(3, seed);
+    for (unsigned i = 0; i < 3; i++) {
+        mem_must(store_mem_snapshot(disk_of(c, i + 1), &images[i]));
+    }
+    cluster_set(c, 1, "k", "later");
+    for (unsigned i = 0; i < 3; i++) {
+        restore(c, i + 1, &images[i]);
+    }
+    for (unsigned i = 0; i < 3; i++) {
+        cluster_restart(c, (i + seed) % 3 + 1);
+        cluster_elapse_ms(c, seed % 2 * 2000);
+    }
+    cluster_elapse_ms(c, 3000);
+    cluster_expect_true(c, !is_outdated(c, 1) && !is_outdated(c, 2) && !is_outdated(c, 3),
+                        "nodes that were all restored stay as they are");
+    cluster_expect_everywhere(c, "k", "v");
+
+    mem_must(store_mem_snapshot(disk_of(c, 3), &images[2]));
+    cluster_del(c, 1, "k");
+    cluster_elapse_ms(c, 20000);
+    cluster_expect_true(c, tombstones(c) == 0, "the deletion is forgotten");
+    restore(c, 3, &images[2]);
+    cluster_restart(c, 3);
+    cluster_elapse_ms(c, 1000);
+    cluster_expect_true(c, is_outdated(c, 3), "a node that was restored alone is told so");
+    cluster_crash(c, 3);
+    cluster_wipe(c, 3);
+    cluster_restart(c, 3);
+    cluster_elapse_ms(c, 30000);
+    cluster_expect_true(c, !is_outdated(c, 1) && !is_outdated(c, 2),
+                        "its successor, which was never restored, takes no other for an old copy");
+    cluster_expect_everywhere(c, "k", "");
+    cluster_stop(&c);
+}
+
+void scenario_restored_by_the_tool(struct cluster *c) {
+    assert(c == NULL);
+    for (unsigned seed = 1; seed <= 6; seed++) {
+        restore_all_then_one(seed);
     }
 }

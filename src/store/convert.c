@@ -1,29 +1,21 @@
-/* Changing the engine of a folder; see convert.h.
- *
- * data.db alone says which engine a folder has (open.c), and each engine ignores the other's files.
- * So the files of blocks arrive before their data.db and leave after it. */
+/* Changing the engine of a folder; see convert.h. */
 #include "store/convert.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <limits.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "store/block_file.h"
 #include "store/disk.h"
 #include "store/open.h"
 #include "store/sqlite_file.h"
-#include "store/store_blocks.h"
+#include "store/staging.h"
 #include "store/store_engine.h"
 
 #define FOLDER "converting"
 #define PAGE_ROWS 4096
 #define PAGE_BYTES ((size_t)4 << 20)
-#define MERGE_BYTES ((uint64_t)64 << 20)
-
-static const char *const files_of_blocks[] = {BLOCK_FILE, "journal0", "journal1", NULL};
 
 /* ---- copying and comparing ------------------------------------------------------------------- */
 
@@ -64,14 +56,6 @@ static enum rd_err each_page(struct job *job, struct store *store, enum store_sp
     return err;
 }
 
-static enum rd_err commit(struct store *store) {
-    store_commit(store, 0);
-    store_await_commit(store);
-    enum rd_err err = store_waiting(store, 0)->err;
-    store_forget(store);
-    return err;
-}
-
 static enum rd_err copy_page(struct job *job, enum store_space space, const struct page *page) {
     enum rd_err err = RD_OK;
     for (size_t i = 0; i < page->count && err == RD_OK; i++) {
@@ -84,16 +68,9 @@ static enum rd_err copy_page(struct job *job, enum store_space space, const stru
         }
         err = row->err == RD_OK ? store_put(job->to, &put) : row->err;
     }
-    err = err == RD_OK ? commit(job->to) : err;
     job->rows += page->count;
     job->unmerged_bytes += page->bytes;
-    /* The blocks engine would refuse commits that come faster than it merges. */
-    if (err == RD_OK && job->unmerged_bytes >= MERGE_BYTES &&
-        store_engine_of(job->to) == STORE_ENGINE_BLOCKS) {
-        job->unmerged_bytes = 0;
-        err = store_blocks_merge(job->to);
-    }
-    return err;
+    return err == RD_OK ? staging_commit(job->to, &job->unmerged_bytes) : err;
 }
 
 /* A page of the new store: each of its rows must be in the old one. */
@@ -125,7 +102,7 @@ static enum rd_err copy_all(struct job *job, const struct store_conf *fresh, cha
     enum rd_err err = store_open(fresh, &job->to, reason);
     if (err == RD_OK) {
         store_set_level(job->to, job->from->level);
-        err = commit(job->to);
+        err = staging_commit(job->to, &job->unmerged_bytes);
     }
     for (int space = 0; space < STORE_SPACES && err == RD_OK; space++) {
         err = each_page(job, job->from, (enum store_space)space, "copying", copy_page);
@@ -145,46 +122,6 @@ static enum rd_err copy_all(struct job *job, const struct store_conf *fresh, cha
 
 /* ---- files ----------------------------------------------------------------------------------- */
 
-/* Removes the subfolder, and the files of blocks if the store does not use them. */
-static void clean_up(const char *dir, const char *folder) {
-    DIR *list = opendir(folder);
-    for (const struct dirent *entry; list != NULL && (entry = readdir(list)) != NULL;) {
-        disk_remove(folder, entry->d_name);
-    }
-    if (list != NULL) {
-        closedir(list);
-        (void)rmdir(folder);
-    }
-    if (store_engine_in(dir, STORE_ENGINE_BLOCKS) == STORE_ENGINE_SQLITE &&
-        disk_sync_dir(dir) == RD_OK) {
-        for (size_t i = 0; files_of_blocks[i] != NULL; i++) {
-            disk_remove(dir, files_of_blocks[i]);
-        }
-    }
-}
-
-/* Root may convert the folder of a node that runs as another user. */
-static bool take_rights(const char *path, const struct stat *old) {
-    return (geteuid() != 0 || chown(path, old->st_uid, old->st_gid) == 0) &&
-           chmod(path, old->st_mode & 0777) == 0;
-}
-
-static enum rd_err move_in(const struct store_conf *conf, const char *folder,
-                           const struct stat *old, char *reason) {
-    char from[PATH_MAX];
-    char to[PATH_MAX];
-    for (size_t i = 0; conf->engine == STORE_ENGINE_BLOCKS && files_of_blocks[i] != NULL; i++) {
-        if (!take_rights(disk_path(from, folder, files_of_blocks[i]), old) ||
-            rename(from, disk_path(to, conf->dir, files_of_blocks[i])) != 0) {
-            return disk_say(disk_errno(errno), reason, "cannot move %s: %s", from, strerror(errno));
-        }
-    }
-    if (!take_rights(disk_path(from, folder, SQLITE_FILE_NAME), old)) {
-        return disk_say(RD_EIO, reason, "cannot set the owner of %s: %s", from, strerror(errno));
-    }
-    return sqlite_file_replace(conf->dir, from, reason);
-}
-
 static enum rd_err convert(const struct store_conf *conf, const char *folder,
                            const struct stat *old, FILE *report, char *reason) {
     struct job job = {.watch = &conf->watch};
@@ -203,14 +140,8 @@ static enum rd_err convert(const struct store_conf *conf, const char *folder,
         return reason[0] != 0 ? err
                               : disk_say(err, reason, "cannot copy the rows: %s", rd_err_text(err));
     }
-    fprintf(report, "checking the copy: ");
-    if (store_check(folder, report) != 0) {
-        return disk_say(RD_ECORRUPT, reason, "the copy is damaged");
-    }
-    if (disk_file_bytes(folder, SQLITE_FILE_NAME "-wal") == 0) { /* the check leaves an empty one */
-        disk_remove(folder, SQLITE_FILE_NAME "-wal");
-    }
-    return move_in(conf, folder, old, reason);
+    err = staging_check(folder, report, reason);
+    return err == RD_OK ? staging_move_in(conf, folder, old, reason) : err;
 }
 
 /* The check would report a database that another program has open as one that has problems. */
@@ -259,10 +190,10 @@ enum rd_err store_convert(const struct store_conf *conf, FILE *report,
     if ((err = sqlite_dir_lock(conf->dir, &lock, reason)) != RD_OK) {
         return err;
     }
-    clean_up(conf->dir, disk_path(path, conf->dir, FOLDER));
+    staging_clean_up(conf->dir, disk_path(path, conf->dir, FOLDER));
     if (store_engine_in(conf->dir, STORE_ENGINE_BLOCKS) != conf->engine) {
         err = convert(conf, path, &old, report, reason);
-        clean_up(conf->dir, path);
+        staging_clean_up(conf->dir, path);
     }
     close(lock);
     return err;

@@ -2,6 +2,9 @@
 
 noinst_LIBRARIES += src/store/libstore.a
 src_store_libstore_a_SOURCES = \
+	src/store/backup_row.c src/store/backup_row.h \
+	src/store/feed.c src/store/feed.h \
+	src/store/staging.c src/store/staging.h \
 	src/store/batch.c src/store/batch.h \
 	src/store/block.c src/store/block.h \
 	src/store/block_batch.c src/store/block_batch.h \

@@ -7,6 +7,7 @@
 #include <endian.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "store/block_file.h"
@@ -20,6 +21,14 @@
 
 const char *store_engine_name(enum store_engine engine) {
     return engine == STORE_ENGINE_SQLITE ? "sqlite" : "blocks";
+}
+
+enum store_engine store_engine_named(const char *name) {
+    enum store_engine engine = STORE_ENGINE_BLOCKS;
+    while (engine < STORE_ENGINES && strcmp(name, store_engine_name(engine)) != 0) {
+        engine++;
+    }
+    return engine;
 }
 
 /* Read without SQLite, which would recover the log of a killed node. 0: there is no header. */

@@ -11,6 +11,9 @@
 /* "blocks" or "sqlite"; static storage. */
 const char *store_engine_name(enum store_engine engine);
 
+/* The engine with this name; STORE_ENGINES if there is none. */
+enum store_engine store_engine_named(const char *name);
+
 /* The engine of the store in `dir`, or `otherwise` if there is none. Changes nothing. Not for a
  * store that this process has open: SQLite would lose its locks. */
 enum store_engine store_engine_in(const char *dir, enum store_engine otherwise);

@@ -480,6 +480,9 @@ static void conclude(struct store *store, uint64_t token, enum rd_err err) {
     if (err == RD_OK) {
         counts_update(store);
         done.commit = ++store->stats.commits;
+        if (store->on_commit != NULL) {
+            store->on_commit(store->on_commit_arg, &store->under_way);
+        }
     } else {
         store->stats.commit_errors++;
     }

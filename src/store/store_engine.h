@@ -103,6 +103,9 @@ struct store {
     uint64_t leafy[SLOT_COUNT / 64]; /* a bit per slot; clear: its leaves are all 0 */
     uint8_t doubted[SLOT_COUNT / 8]; /* a bit per slot: see store_doubt */
     bool doubting;                   /* there is one */
+    /* Is shown the rows of each commit that has succeeded (feed.h); NULL: nobody is. */
+    void (*on_commit)(void *arg, const struct batch *batch);
+    void *on_commit_arg;
 };
 
 /* Prepares the shared part of a zeroed engine struct. Error: RD_ENOMEM. */

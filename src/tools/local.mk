@@ -4,8 +4,25 @@ bin_PROGRAMS += src/redynamo-tools
 src_redynamo_tools_SOURCES = src/redynamo-tools.c src/tools/tool.h \
 	src/tools/connection.c src/tools/connection.h \
 	src/tools/tool_convert.c
-src_redynamo_tools_LDADD = $(UP_TO_STORE) $(SSL_LIBS)
+src_redynamo_tools_LDADD = src/server/values/libservervalues.a $(UP_TO_STORE) $(SSL_LIBS) -lm
 src_redynamo_tools_LDFLAGS = $(LTO_LDFLAGS)
+
+# backup, verify and restore.
+BACKUP_RUNS = src/tools/row_run.c src/tools/row_run.h src/tools/row_sorter.c src/tools/row_sorter.h
+src_redynamo_tools_SOURCES += $(BACKUP_RUNS) \
+	src/tools/backup.h src/tools/backup_check.c src/tools/backup_files.c \
+	src/tools/restore.h src/tools/restore_cluster.c src/tools/restore_dir.c \
+	src/tools/restore_checks.c src/tools/restore_checks.h \
+	src/tools/restore_sender.c src/tools/restore_sender.h \
+	src/tools/tool_backup.c src/tools/tool_restore.c
+
+check_PROGRAMS += tests/unit/check_backup_rows
+tests_unit_check_backup_rows_SOURCES = tests/unit/check_backup_rows.c $(BACKUP_RUNS) \
+	tests/lib/store_rig.c tests/lib/store_rig.h
+tests_unit_check_backup_rows_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+
+check_PROGRAMS += redis-tests/check_restore
+redis_tests_check_restore_LDADD = $(REDIS_TEST_LIBS)
 
 # The sqlite engine through the sqlite3 shell, and redynamo-tools convert.
 check_PROGRAMS += redis-tests/check_sqlite

@@ -14,6 +14,15 @@ enum tool_status {
  * Says on stderr what went wrong. */
 typedef enum tool_status tool_fn(int count, char **args);
 
+/* backup FOLDER --from HOST:PORT [OPTION]... */
+tool_fn tool_backup;
+
+/* verify BACKUP... */
+tool_fn tool_verify;
+
+/* restore BACKUP... --dir DIR | --to HOST:PORT [OPTION]... */
+tool_fn tool_restore;
+
 /* convert DIR ENGINE */
 tool_fn tool_convert;
 

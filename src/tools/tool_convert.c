@@ -1,6 +1,5 @@
 /* redynamo-tools convert: changes the storage engine of a stopped node. */
 #include <stdio.h>
-#include <string.h>
 
 #include "base/hash.h"
 #include "store/convert.h"
@@ -26,9 +25,7 @@ enum tool_status tool_convert(int count, char **args) {
     struct store_conf conf = {
         .dir = args[0], .cache_bytes = CACHE_BYTES, .watch = {tell_progress, &told_us}};
     (void)count;
-    while (conf.engine < STORE_ENGINES && strcmp(args[1], store_engine_name(conf.engine)) != 0) {
-        conf.engine++;
-    }
+    conf.engine = store_engine_named(args[1]);
     if (conf.engine == STORE_ENGINES) {
         fprintf(stderr, "redynamo-tools: the engine must be blocks or sqlite\n");
         return TOOL_USAGE;

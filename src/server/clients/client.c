@@ -149,6 +149,9 @@ void client_free(struct client *client) {
     }
     leave_line(client);
     large_line_leave(client);
+    if (client->backup != NULL) {
+        client->end_backup(client);
+    }
     if (client->readable != NULL) {
         event_free(client->readable);
     }

@@ -42,6 +42,7 @@ struct acl_account;
 struct call;
 struct clients;
 struct event;
+struct store_feed;
 struct tls;
 struct tracker;
 
@@ -82,6 +83,10 @@ struct client {
     bool is_target;          /* some connection has named it with REDIRECT */
     bool monitors;
     struct client *next_monitor;
+
+    /* DYNCLUSTER BACKUP. */
+    struct store_feed *backup; /* owned, and freed by `end_backup`; NULL: none is running */
+    void (*end_backup)(struct client *client);
 
     /* Input. */
     struct buf in;

@@ -126,6 +126,11 @@ static const struct command dyncluster_subcommands[] = {
      .summary = "Sent to any member: the disk of that node, which was removed with LOSING, has "
                 "been adopted, or is gone for good. Until then no deletion is forgotten.",
      .syntax = "node-id"},
+    {"dyncluster|backup", cmd_dyncluster_backup, -3, .flags = ADMIN, .group = "dynamo",
+     .since = "0.2.0", .complexity = "O(N) where N is the number of rows in the reply",
+     .summary = "Sends all data of this node, a portion at a time. `redynamo-tools backup` gives "
+                "these commands.",
+     .syntax = "step [leaves]", .tips = "nondeterministic_output"},
     {"dyncluster|help", cmd_dyncluster_help, 2, .flags = ANYTIME | AT_ONCE, .group = "dynamo",
      .since = "0.1.0", HELP_TEXT},
     {"dyncluster|hints", cmd_dyncluster_hints, 2, .flags = ANYTIME, .group = "dynamo",

@@ -1,0 +1,433 @@
+/* redynamo-tools backup, verify and restore, with running nodes. */
+#include <signal.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "redis-tests/lib/client.h"
+#include "redis-tests/lib/cluster.h"
+#include "redis-tests/lib/load.h"
+#include "redis-tests/lib/run.h"
+#include "redis-tests/lib/show.h"
+
+#define FEW "partitions 16\n"
+#define COUNT(table) (sizeof(table) / sizeof((table)[0]))
+
+/* Backups lie here, in a folder for each node: 0, 1, 2. */
+static char folder[PROC_PATH];
+
+/* Runs the tool in `folder`; it must end with `status`, and have said `text`. */
+__attribute__((format(printf, 3, 4))) static void tool(int status, const char *text,
+                                                       const char *format, ...) {
+    char args[4 * PROC_PATH];
+    struct buf out = {0};
+    va_list list;
+    va_start(list, format);
+    vsnprintf(args, sizeof args, format, list);
+    va_end(list);
+    int ended = proc_run(&out, "cd %s && %s %s", folder, proc_built("src/redynamo-tools"), args);
+    ck_assert_msg(ended == status && strstr(show_text(&out), text) != NULL, "%s: %d: %.1500s", args,
+                  ended, show_text(&out));
+    buf_free(&out);
+}
+
+static void shell(const char *line) {
+    ck_assert_msg(proc_run(NULL, "cd %s && %s", folder, line) == 0, "%s", line);
+}
+
+static struct cluster *begin(size_t count, size_t sqlite, const char *directives) {
+    proc_temp_dir(folder);
+    return cluster_start_mixed(count, sqlite, directives);
+}
+
+static void back_up(const struct cluster *c, const char *file) {
+    for (size_t i = 0; i < c->count; i++) {
+        tool(0, file, "backup %zu --from 127.0.0.1:%d", i, c->nodes[i].port);
+    }
+}
+
+static void play(const struct node *node, const struct exchange *table, size_t count) {
+    struct client client;
+    client_open(&client, node->port);
+    client_play(&client, table, count);
+    client_close(&client);
+}
+
+static void say(const struct node *node, const char *command, const char *reply) {
+    play(node, &(struct exchange){command, reply}, 1);
+}
+
+/* Writes the keys bulk:0 and so on, with values of 100 bytes. */
+static void fill(const struct node *node, int count) {
+    struct client client;
+    client_open(&client, node->port);
+    for (int i = 0; i < count; i++) {
+        redisAppendCommand(client.redis, "SET bulk:%d %0100d", i, i);
+    }
+    int stored = 0;
+    for (int i = 0; i < count; i++) {
+        redisReply *reply = NULL;
+        if (redisGetReply(client.redis, (void **)&reply) == REDIS_OK) {
+            stored += reply->type == REDIS_REPLY_STATUS;
+            freeReplyObject(reply);
+        }
+    }
+    ck_assert_int_eq(stored, count);
+    client_close(&client);
+}
+
+/* ---- all types and databases ----------------------------------------------------------------- */
+
+static const struct exchange first_writes[] = {
+    {"SET t:string old", "+OK"},
+    {"SET t:deleted v", "+OK"},
+    {"SET \"t:\\x00\\xff\" \"\"", "+OK"},
+    {"SET \"\" nameless", "+OK"},
+    {"SET t:expiring v PXAT 4102444800000", "+OK"},
+    {"INCRBY t:counter 40", ":40"},
+    {"HSET t:hash a 1 b 2 c 3", ":3"},
+    {"HINCRBY t:hash a 5", ":6"},
+    {"HPEXPIREAT t:hash 4070908800000 FIELDS 1 b", "[:1]"},
+    {"SADD t:set x y", ":2"},
+    {"PEXPIREAT t:set 4102444800000", ":1"},
+    {"ZADD t:zset 1.5 x 2 y", ":2"},
+    {"RPUSH t:list a b c", ":3"},
+    {"XADD t:stream 1-1 f v", "\"1-1\""},
+    {"XGROUP CREATE t:stream g 0", "+OK"},
+    {"XREADGROUP GROUP g me STREAMS t:stream >", "*1-1*"},
+    {"PFADD t:hll a b c", ":1"},
+    {"DYNSET cart milk", "\"*\""},
+    {"DYNSET cart bread", "\"*\""},
+    {"FUNCTION LOAD \"#!lua name=l\\nredis.register_function('f', function() return 7 end)\"", "*"},
+    {"SELECT 3", "+OK"},
+    {"RPUSH t:list three", ":1"},
+};
+
+static const struct exchange later_writes[] = {
+    {"SET t:string new", "+OK"}, {"DEL t:deleted", ":1"},  {"INCRBY t:counter 2", ":42"},
+    {"HDEL t:hash c", ":1"},     {"LPOP t:list", "\"a\""}, {"SETRANGE t:large 300000 end", ":*"},
+};
+
+#define NAMED_KEYS "11 keys" /* of database 0 that begin with "t:" */
+
+static const struct exchange named_keys[] = {
+    {"MGET t:string t:deleted \"t:\\x00\\xff\" t:counter", "[\"new\", nil, \"\", \"42\"]"},
+    {"PEXPIRETIME t:expiring", ":4102444800000"},
+    {"GETRANGE t:large 300000 -1", "\"end\""},
+    {"HMGET t:hash a b c", "[\"6\", \"2\", nil]"},
+    {"HPEXPIRETIME t:hash FIELDS 2 a b", "[:-1, :4070908800000]"},
+    {"SMISMEMBER t:set x y z", "[:1, :1, :0]"},
+    {"PEXPIRETIME t:set", ":4102444800000"},
+    {"ZRANGE t:zset 0 -1 WITHSCORES", "[\"x\", \"1.5\", \"y\", \"2\"]"},
+    {"LRANGE t:list 0 -1", "[\"b\", \"c\"]"},
+    {"XPENDING t:stream g", "[:1, \"1-1\", \"1-1\", [[\"me\", \"1\"]]]"},
+    {"PFCOUNT t:hll", ":3"},
+    {"SELECT 3", "+OK"},
+    {"LRANGE t:list 0 -1", "[\"three\"]"},
+};
+
+static const struct exchange other_keys[] = {
+    {"GET \"\"", "\"nameless\""},
+    {"DYNGET cart", "[\"*\", [\"bread\", \"milk\"]]"},
+    {"FCALL f 0", ":7"},
+    {"GET too-late", "nil"},
+    /* A dot that was issued again would make these writes look old. */
+    {"SET t:string newer", "+OK"},
+    {"INCR t:counter", ":43"},
+    {"MGET t:string t:counter", "[\"newer\", \"43\"]"},
+};
+
+static void expect_all(const struct cluster *c, const struct load *load) {
+    play(&c->nodes[0], named_keys, COUNT(named_keys));
+    play(&c->nodes[c->count - 1], other_keys, COUNT(other_keys));
+    load_verify(load, &c->nodes[0]);
+}
+
+static void restore_dirs(struct cluster *c, const char *options) {
+    for (size_t i = 0; i < c->count; i++) {
+        tool(0, "has been restored", "restore %zu --dir %s/data %s", i, c->nodes[i].dir, options);
+        node_launch(&c->nodes[i]);
+    }
+    cluster_wait(c);
+    for (size_t i = 0; i < c->count; i++) {
+        ck_assert_uint_eq(node_log_lines(&c->nodes[i], "old copy"), 0);
+    }
+}
+
+static void restore_keys(size_t nodes, const struct load *load) {
+    struct cluster *c = cluster_start(nodes, "partitions 64\n");
+    tool(0, "keys restored", "restore 0 1 2 --to 127.0.0.1:%d", c->nodes[0].port);
+    tool(1, "not empty", "restore 0 1 2 --to 127.0.0.1:%d", c->nodes[0].port);
+    tool(0, "\n0 keys restored", "restore 2 1 0 --to 127.0.0.1:%d --merge", c->nodes[0].port);
+    expect_all(c, load);
+    cluster_free(&c);
+}
+
+/* Both backups are made under load; the second has all that the first load has written. */
+START_TEST(a_cluster_is_restored_in_each_way) {
+    struct cluster *c = begin(3, 1, FEW);
+    struct load loads[2];
+    play(&c->nodes[0], first_writes, COUNT(first_writes));
+    for (int i = 0; i < 2; i++) {
+        load_start(&loads[i], c, 10 * i);
+        load_wait(&loads[i], c, 20);
+        back_up(c, i == 0 ? "000001.full" : "000002.incr");
+        load_stop(&loads[i]);
+        ck_assert_int_eq(load_errors(&loads[i]), 0);
+        play(&c->nodes[2], later_writes, i == 0 ? COUNT(later_writes) : 0);
+    }
+    say(&c->nodes[0], "SET too-late v", "+OK");
+    tool(1, "Nothing was restored", "restore 0 --dir %s/data --replace", c->nodes[0].dir);
+    cluster_stop(c);
+    tool(1, "already has a node's data", "restore 0 --dir %s/data", c->nodes[0].dir);
+    restore_dirs(c, "--replace");
+    expect_all(c, loads);
+    ck_assert_int_eq(proc_run(NULL, "ls %s/data/outdated-*/data.db", c->nodes[1].dir), 0);
+    ck_assert_int_ne(proc_run(NULL, "ls %s/data/data.blocks", c->nodes[1].dir), 0);
+    cluster_stop(c);
+
+    struct cluster *elsewhere = cluster_make(3, FEW "storage-engine sqlite\n");
+    restore_dirs(elsewhere, "--storage-engine sqlite");
+    expect_all(elsewhere, loads);
+    cluster_free(&elsewhere);
+    restore_keys(1, loads);
+    restore_keys(4, loads);
+    cluster_free(&c);
+    load_free(&loads[0]);
+    load_free(&loads[1]);
+}
+END_TEST
+
+/* ---- deletions ------------------------------------------------------------------------------- */
+
+static bool has_forgotten(const struct cluster *c) {
+    long long reaped = 0;
+    long long left = 0;
+    for (size_t i = 0; i < c->count; i++) {
+        reaped += node_info(&c->nodes[i], "tombstones_reaped");
+        left += node_info(&c->nodes[i], "tombstones");
+    }
+    return reaped > 0 && left == 0;
+}
+
+START_TEST(a_forgotten_deletion_stays) {
+    struct cluster *c = begin(3, 3, FEW "tombstone-grace 0\nrequest-timeout 1000\n");
+    struct node *node = &c->nodes[2];
+    struct client client;
+    client_open(&client, node->port);
+    WAIT_FOR(strcmp(ask(&client, "MSET deleted v kept v"), "+OK") == 0);
+    back_up(c, "000001.full");
+    WAIT_FOR(ask(&client, "DEL deleted")[0] == ':');
+    client_close(&client);
+    WAIT_FOR(has_forgotten(c));
+    tool(0, "1 keys", "backup 0 --from 127.0.0.1:%d", c->nodes[0].port);
+    tool(1, "more than tombstone-grace older", "restore 0 1 2 --to 127.0.0.1:%d", node->port);
+    tool(1, "the backups were made of", "restore 1 --to 127.0.0.1:%d --merge", node->port);
+
+    node_kill(node);
+    tool(0, "has been restored", "restore 2 --dir %s/data --replace", node->dir);
+    node_launch(node);
+    WAIT_FOR(node_log_lines(node, "This node has been rebuilt") > 0);
+    client_open(&client, node->port);
+    WAIT_FOR(strcmp(ask(&client, "MGET deleted kept"), "[nil, \"v\"]") == 0);
+    client_close(&client);
+    tool(1, "another node", "backup 2 --from 127.0.0.1:%d", node->port);
+    tool(0, "000002.full", "backup 2 --from 127.0.0.1:%d --full", node->port);
+    cluster_free(&c);
+}
+END_TEST
+
+/* The older backup has a value, the newer one its deletion; and only a hint has the other key. */
+START_TEST(backups_of_several_nodes_are_merged) {
+    struct cluster *c = begin(2, 2, FEW "replication-factor 1\nread-quorum 1\nwrite-quorum 1\n");
+    struct cluster *other = cluster_start(1, "");
+    int port = other->nodes[0].port;
+    fill(&c->nodes[0], 50);
+    tool(0, "checked", "backup 1 --from 127.0.0.1:%d", c->nodes[1].port);
+    node_stop(&c->nodes[1]);
+    cluster_wait(c);
+    say(&c->nodes[0], "MSET a 1 b 2 c 3 d 4 e 5 f 6 g 7 h 8 i 9 j 10 k 11 l 12 m 13 n 14", "+OK");
+    tool(0, "checked", "backup 0 --from 127.0.0.1:%d", c->nodes[0].port);
+    tool(0, "0 keys", "backup other --from 127.0.0.1:%d", port);
+    tool(1, "different clusters", "restore 0 other --to 127.0.0.1:%d", port);
+    tool(1, "not the only backup of its node", "restore 0 0 --to 127.0.0.1:%d", port);
+    tool(1, "1 of 2 nodes are missing", "restore 0 --to 127.0.0.1:%d", port);
+    say(&other->nodes[0], "DBSIZE", ":0");
+    tool(0, "\n64 keys restored", "restore 0 1 --to 127.0.0.1:%d", port);
+    cluster_free(&other);
+    cluster_free(&c);
+}
+END_TEST
+
+/* ---- some keys ------------------------------------------------------------------------------- */
+
+START_TEST(keys_are_restored_beside_the_living_data) {
+    struct cluster *c = begin(1, 1, "");
+    const struct node *node = c->nodes;
+    char to[64];
+    snprintf(to, sizeof to, "--to 127.0.0.1:%d", node->port);
+    play(node, first_writes, COUNT(first_writes));
+    back_up(c, "000001.full");
+    play(node, later_writes, COUNT(later_writes));
+    back_up(c, "000002.incr");
+    say(node, "FLUSHALL", "+OK");
+    say(node, "HSET t:hash b living", ":1");
+
+    tool(0, "1 keys exist already", "restore 0 %s --only t:hash", to);
+    say(node, "HPEXPIRETIME t:hash FIELDS 2 a b", "[:-2, :-1]");
+    tool(0, "1 keys restored", "restore 0/000001.full %s --only t:string --as then", to);
+    tool(0, "3 keys restored", "restore 0/000002.incr %s --prefix t:s --as old:s", to);
+    say(node, "MGET then old:string t:string cart", "[\"old\", \"new\", nil, nil]");
+    tool(1, "no such key", "restore 0 %s --only t:deleted", to);
+    tool(1, "no such key", "restore 0 %s --only t:", to);
+    tool(0, NAMED_KEYS " restored", "restore 0 %s --prefix t: --replace", to);
+    tool(0, "\n1 keys restored", "restore 0 %s --prefix '' --db 3", to);
+    play(node, named_keys, COUNT(named_keys));
+
+    say(node, "SETRANGE huge 2000000 x", ":2000001");
+    say(node, "CONFIG SET proto-max-bulk-len 1mb requirepass secret", "+OK");
+    tool(1, "No backup was made", "backup 0 --from 127.0.0.1:%d", node->port);
+    tool(0, "000003.incr", "backup 0 --from 127.0.0.1:%d --pass secret", node->port);
+    tool(1, "not restored: huge2: it is larger",
+         "restore 0 %s --pass secret --only huge --as huge2", to);
+    tool(2, "--as and --db go with", "restore 0 %s --as x", to);
+    cluster_free(&c);
+}
+END_TEST
+
+/* ---- one moment ------------------------------------------------------------------------------ */
+
+/* The writer's keys are written one after the other, all over the ring: the backup must have the
+ * first ones, and no others. _i: 0 for sqlite. */
+START_TEST(a_backup_under_load_shows_one_moment) {
+    struct cluster *c = begin(1, (size_t)_i, "");
+    struct client client;
+    struct load load;
+    fill(c->nodes, 10000);
+    load_start(&load, c, 0);
+    load_wait(&load, c, 20);
+    int before = load.writers[0].acknowledged / 2; /* some writes are to the register */
+    back_up(c, "000001.full");
+    load_stop(&load);
+    back_up(c, "000002.incr");
+    say(c->nodes, "SET bulk:7 changed", "+OK");
+    back_up(c, "000003.incr");
+    shell("test $(wc -c <0/000001.full) -gt 1000000 -a $(wc -c <0/000003.incr) -lt 1000");
+    node_stop(c->nodes);
+    tool(0, "0 problems", "restore 0/000001.full --dir %s/data --replace", c->nodes[0].dir);
+    node_start(c->nodes);
+    client_open(&client, c->nodes[0].port);
+    long long written = strtoll(ask(&client, "DBSIZE") + 1, NULL, 10) - 10000 - 1;
+    ck_assert_int_ge(written, before);
+    for (long long i = 0; i < written; i++) {
+        expect(&client, ":1", "EXISTS 0.%lld", i);
+    }
+    client_close(&client);
+    load_free(&load);
+    cluster_free(&c);
+}
+END_TEST
+
+/* ---- interruptions and damage ---------------------------------------------------------------- */
+
+/* Kills the node or the tool while a backup runs. False: that was done before. */
+static bool interrupt(struct node *node, bool the_node) {
+    char address[32];
+    char output[PROC_PATH + 8];
+    snprintf(address, sizeof address, "127.0.0.1:%d", node->port);
+    snprintf(output, sizeof output, "%s/output", folder);
+    char *const argv[] = {
+        (char *)proc_built("src/redynamo-tools"), "backup", "0", "--from", address, "--full", NULL};
+    size_t begun = node_log_lines(node, "has begun a backup");
+    pid_t pid = proc_start(argv, folder, output);
+    WAIT_FOR(node_log_lines(node, "has begun a backup") > begun);
+    if (the_node) {
+        node_kill(node);
+        node_start(node);
+    } else {
+        kill(pid, SIGKILL);
+    }
+    return proc_wait(pid) != 0;
+}
+
+START_TEST(an_interrupted_backup_spoils_nothing) {
+    struct cluster *c = begin(1, 1, "");
+    struct client other;
+    fill(c->nodes, 20000);
+    back_up(c, "000001.full");
+    shell("cp 0/000001.full before");
+    for (int the_node = 0; the_node < 2; the_node++) {
+        WAIT_FOR(interrupt(c->nodes, the_node));
+        tool(0, "20000 keys, checked", "verify 0");
+    }
+    shell("head -c 5000 before >0/unfinished");
+    client_open(&other, c->nodes[0].port);
+    expect(&other, "-ERR no backup was started*", "DYNCLUSTER BACKUP NEXT");
+    expect(&other, "[*", "DYNCLUSTER BACKUP START");
+    expect(&other, "-ERR syntax error", "DYNCLUSTER BACKUP NEXT short");
+    tool(1, "another backup of this node", "backup 0 --from 127.0.0.1:%d", c->nodes[0].port);
+    client_close(&other);
+    say(c->nodes, "SET one more", "+OK");
+    back_up(c, ".incr: node");
+    tool(0, "20001 keys, checked", "verify 0");
+    shell("cmp 0/000001.full before && test ! -e 0/unfinished");
+    cluster_free(&c);
+}
+END_TEST
+
+#define OVERWRITE(at) "printf 'XXXX' | dd bs=1 conv=notrunc seek=" #at " of="
+
+static const struct {
+    const char *harm, *error;
+} harms[] = {
+    {OVERWRITE(5000) "b/000001.full", "b/000001.full is damaged, behind byte 98"},
+    {OVERWRITE(120) "b/000003.incr", "b/000003.incr is damaged, behind byte 98"},
+    {OVERWRITE(40) "b/000002.incr", "b/000002.incr is damaged, in its header"},
+    {OVERWRITE(16) "b/000002.incr", "made by a newer release"},
+    {"truncate -s -1 b/000001.full", "bytes instead of"},
+    {"truncate -s 0 b/000003.incr", "is not a backup of Redynamo"},
+    {"rm b/000002.incr", "the file with the number 2 is missing"},
+    {"rm b/000001.full", "the file with the number 1 is missing"},
+    {"cp foreign/000001.full b", "they are of different backups"},
+};
+
+START_TEST(a_bad_backup_changes_nothing) {
+    struct cluster *c = begin(1, 1, "");
+    struct cluster *empty = cluster_start(1, "");
+    int port = c->nodes[0].port;
+    for (int i = 0; i < 3; i++) {
+        fill(c->nodes, 100);
+        back_up(c, "checked");
+    }
+    tool(0, "checked", "backup foreign --from 127.0.0.1:%d", port);
+    for (size_t i = 0; i < COUNT(harms); i++) {
+        shell("rm -rf b && cp -r 0 b");
+        shell(harms[i].harm);
+        tool(1, harms[i].error, "verify 0 b");
+        tool(1, harms[i].error, "restore b --dir new");
+        tool(1, harms[i].error, "restore b --to 127.0.0.1:%d", empty->nodes[0].port);
+        tool(1, harms[i].error, "backup b --from 127.0.0.1:%d", port);
+        shell("test ! -e new && ! ls b/000004.*");
+    }
+    say(empty->nodes, "DBSIZE", ":0");
+    tool(1, "there is no backup in", "restore %s/data --dir new", c->nodes[0].dir);
+    tool(0, "000004.full", "backup b --from 127.0.0.1:%d --full", port);
+    cluster_free(&empty);
+    cluster_free(&c);
+}
+END_TEST
+
+int main(void) {
+    Suite *suite = suite_create("restore");
+    TCase *own = run_group(suite, NULL, NULL);
+    tcase_add_test(own, a_cluster_is_restored_in_each_way);
+    tcase_add_test(own, a_forgotten_deletion_stays);
+    tcase_add_test(own, backups_of_several_nodes_are_merged);
+    tcase_add_test(own, keys_are_restored_beside_the_living_data);
+    tcase_add_loop_test(own, a_backup_under_load_shows_one_moment, 0, 2);
+    tcase_add_test(own, an_interrupted_backup_spoils_nothing);
+    tcase_add_test(own, a_bad_backup_changes_nothing);
+    return run_tests(suite);
+}

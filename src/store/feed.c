@@ -1,0 +1,307 @@
+/* The rows of a store that is in use; see feed.h.
+ *
+ * 1. A change is left out only if the scan will come to its row. The scan never goes back, so once
+ *    a change of a row has been collected, all later ones are: the last is the row's final state.
+ * 2. Scans go to the engine directly, and do not wait for a commit that is under way. They do not
+ *    see it, and neither do the leaves; its rows are collected when it ends. */
+#include "store/feed.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "replication/values/bytes.h"
+#include "store/store_engine.h"
+#include "store/timing.h"
+
+#define PAGE_ROWS 256
+#define PAGE_BYTES ((size_t)256 << 10)
+#define SCAN_US 1000 /* no further page is begun: clients wait meanwhile */
+#define REST_FACTOR 9
+#define LONGEST_WAIT_US 10000           /* changes are to be fetched also while the scan rests */
+#define CHANGES_BYTES ((size_t)4 << 20) /* in a portion */
+#define ROW_OVERHEAD_BYTES 160          /* of a row in a batch, about */
+
+struct store_feed {
+    struct store *store; /* NULL once the scan has ended, or the feed has failed */
+    enum rd_err err;
+    uint64_t asked_us;
+    bool begun; /* `leaf_set` is known */
+    uint8_t leaf_set[BACKUP_LEAF_SET_BYTES];
+
+    /* The scan: it has not been behind this slot of this space. */
+    enum store_space space;
+    unsigned slot;
+    struct page page; /* it goes on behind the last of these rows, if there is one */
+    uint64_t rests_until_us;
+
+    struct batch collected;
+    size_t collected_bytes; /* at most: a row that changed twice may count twice */
+    struct batch leaving;   /* collected earlier */
+    size_t left;            /* so many of its rows have been given */
+
+    struct buf rows; /* of the last portion */
+    struct feed_portion end;
+    uint8_t leaves[BACKUP_LEAVES_BYTES];
+};
+
+static void detach(struct store_feed *feed) {
+    if (feed->store != NULL) {
+        feed->store->on_commit = NULL;
+        feed->store->on_commit_arg = NULL;
+        feed->store = NULL;
+    }
+    page_free(&feed->page);
+}
+
+static void fail(struct store_feed *feed, enum rd_err err) {
+    feed->err = err;
+    detach(feed);
+    batch_free(&feed->collected);
+    batch_free(&feed->leaving);
+    buf_free(&feed->rows);
+}
+
+static struct resp_slice note_leaves(struct store_feed *feed) {
+    for (size_t i = 0; i < BACKUP_LEAVES; i++) {
+        bytes_put_u64(feed->leaves + 8 * i, feed->store->leaves[i]);
+    }
+    return (struct resp_slice){feed->leaves, sizeof feed->leaves};
+}
+
+static enum rd_err append(struct store_feed *feed, const struct store_key *at, uint64_t place,
+                          const struct row_value *value) {
+    struct block_row row = {
+        .at = *at, .place = place, .due_ms = value->due_ms, .live = value->live};
+    if (value->value != NULL) {
+        row.value = value->value->bytes;
+        row.value_len = value->value->len;
+    }
+    return backup_row_append(&feed->rows, &row);
+}
+
+/* ---- changes --------------------------------------------------------------------------------- */
+
+static size_t bytes_of(const struct batch_row *row) {
+    size_t value_bytes = row->now.value == NULL ? 0 : row->now.value->len;
+    return ROW_OVERHEAD_BYTES + row->at.key_len + value_bytes;
+}
+
+/* Invariant 1. */
+static bool will_be_scanned(const struct store_feed *feed, const struct batch_row *row) {
+    bool ahead =
+        row->at.space == feed->space ? row->at.slot > feed->slot : row->at.space > feed->space;
+    return ahead && feed->begun && backup_reads(feed->leaf_set, row->at.space, batch_place(row));
+}
+
+/* The exact count takes a pass over all rows, so it is made only a good way beyond the limit. */
+static bool is_too_far_behind(struct store_feed *feed) {
+    if (feed->collected_bytes < FEED_BACKLOG_BYTES + FEED_BACKLOG_BYTES / 8) {
+        return false;
+    }
+    feed->collected_bytes = 0;
+    for (size_t i = 0; i < feed->collected.count; i++) {
+        feed->collected_bytes += bytes_of(&feed->collected.rows[i]);
+    }
+    return feed->collected_bytes >= FEED_BACKLOG_BYTES;
+}
+
+static void collect(void *arg, const struct batch *batch) {
+    struct store_feed *feed = arg;
+    for (size_t i = 0; i < batch->count; i++) {
+        const struct batch_row *row = &batch->rows[i];
+        if (row->at.space == STORE_LEAVES || will_be_scanned(feed, row)) {
+            continue;
+        }
+        const struct store_put put = {.at = row->at,
+                                      .value = row->now.value,
+                                      .due_ms = row->now.due_ms,
+                                      .is_live = row->now.live};
+        (void)batch_put(&feed->collected, &put);
+        feed->collected_bytes += bytes_of(row);
+    }
+    if (feed->collected.poisoned) {
+        fail(feed, RD_ENOMEM);
+    } else if (is_too_far_behind(feed)) {
+        fail(feed, RD_ETOOBIG);
+    }
+}
+
+static enum rd_err give_changes(struct store_feed *feed) {
+    enum rd_err err = RD_OK;
+    if (feed->left == feed->leaving.count) {
+        struct batch given = feed->leaving;
+        batch_clear(&given);
+        feed->leaving = feed->collected;
+        feed->collected = given;
+        feed->collected_bytes = feed->left = 0;
+    }
+    while (err == RD_OK && feed->left < feed->leaving.count &&
+           buf_len(&feed->rows) < CHANGES_BYTES) {
+        const struct batch_row *row = &feed->leaving.rows[feed->left++];
+        err = append(feed, &row->at, batch_place(row), &row->now);
+    }
+    return err;
+}
+
+/* ---- the scan -------------------------------------------------------------------------------- */
+
+static bool wants_slot(const struct store_feed *feed, unsigned slot) {
+    const uint8_t *bits = feed->leaf_set + (size_t)slot * (STORE_LEAVES_PER_SLOT / 8);
+    return feed->space != STORE_OBJECTS || (bits[0] | bits[1]) != 0;
+}
+
+static struct store_key address_of(const struct store_feed *feed, const struct store_row *row) {
+    return (struct store_key){feed->space,  row->slot, row->key,
+                              row->key_len, row->sub,  row->sub_len};
+}
+
+static enum rd_err give_page(struct store_feed *feed) {
+    enum rd_err err = RD_OK;
+    for (size_t i = 0; i < feed->page.count && err == RD_OK; i++) {
+        const struct store_row *row = &feed->page.rows[i];
+        const struct store_key at = address_of(feed, row);
+        const struct row_value value = {
+            .value = row->value, .due_ms = row->due_ms, .live = row->is_live};
+        uint64_t place = row_place(&at);
+        feed->slot = row->slot;
+        if (row->err == RD_OK && backup_reads(feed->leaf_set, feed->space, place)) {
+            err = append(feed, &at, place, &value);
+        }
+    }
+    return err;
+}
+
+/* Reads a page of the run of wanted slots that the scan stands in. */
+static enum rd_err scan_page(struct store_feed *feed) {
+    struct store_range range = {feed->space, (uint16_t)feed->slot, (uint16_t)feed->slot, true};
+    struct store_key behind = {0};
+    struct page page = {0};
+    bool goes_on = feed->page.count > 0;
+    while (range.last_slot + 1 < SLOT_COUNT && range.last_slot - range.first_slot < PAGE_ROWS &&
+           wants_slot(feed, range.last_slot + 1U)) {
+        range.last_slot++;
+    }
+    if (goes_on) {
+        behind = address_of(feed, &feed->page.rows[feed->page.count - 1]);
+    }
+    enum rd_err err = feed->store->ops->scan(feed->store, &range, goes_on ? &behind : NULL,
+                                             PAGE_ROWS, PAGE_BYTES, &page);
+    page_free(&feed->page);
+    feed->page = page;
+    if (err == RD_OK) {
+        page_seal(&feed->page);
+        err = give_page(feed);
+    }
+    if (page.end) {
+        page_free(&feed->page);
+        feed->slot = range.last_slot + 1U;
+    }
+    return err;
+}
+
+/* This is the moment that the feed shows. */
+static void end_scan(struct store_feed *feed) {
+    feed->end = (struct feed_portion){
+        .leaves = note_leaves(feed), .level = feed->store->level, .damaged = feed->store->doubting};
+    detach(feed);
+}
+
+static enum rd_err scan_a_while(struct store_feed *feed) {
+    uint64_t began_us = timing_now_us();
+    uint64_t now_us = began_us;
+    enum rd_err err = RD_OK;
+    while (err == RD_OK && feed->store != NULL && now_us - began_us < SCAN_US) {
+        if (feed->slot == SLOT_COUNT && feed->space == STORE_META) {
+            end_scan(feed);
+        } else if (feed->slot == SLOT_COUNT) {
+            feed->space++;
+            feed->slot = 0;
+        } else if (wants_slot(feed, feed->slot)) {
+            err = scan_page(feed);
+            now_us = timing_now_us();
+        } else {
+            feed->slot++;
+        }
+    }
+    feed->rests_until_us = now_us + REST_FACTOR * (now_us - began_us);
+    return err;
+}
+
+/* ---- life ------------------------------------------------------------------------------------ */
+
+enum rd_err store_feed_open(struct store *store, struct store_feed **out,
+                            struct resp_slice *leaves) {
+    struct store_feed *other = store->on_commit_arg;
+    if (other != NULL && timing_now_us() - other->asked_us < FEED_SILENCE_S * UINT64_C(1000000)) {
+        return RD_EEXIST;
+    }
+    if (other != NULL) {
+        fail(other, RD_ECLOSED);
+    }
+    struct store_feed *feed = calloc(1, sizeof *feed);
+    if (feed == NULL) {
+        return RD_ENOMEM;
+    }
+    feed->store = store;
+    feed->asked_us = timing_now_us();
+    feed->collected.secret = feed->leaving.secret = store->batch.secret;
+    memset(feed->leaf_set, 0xff, sizeof feed->leaf_set);
+    store->on_commit = collect;
+    store->on_commit_arg = feed;
+    *leaves = note_leaves(feed);
+    *out = feed;
+    return RD_OK;
+}
+
+/* Until now all changes were collected. Invariant 1 wants those dropped that the scan comes to. */
+static void begin(struct store_feed *feed, const uint8_t *leaf_set) {
+    struct batch early = feed->collected;
+    if (leaf_set != NULL) {
+        memcpy(feed->leaf_set, leaf_set, sizeof feed->leaf_set);
+    }
+    feed->begun = true;
+    feed->collected = (struct batch){.secret = early.secret};
+    feed->collected_bytes = 0;
+    collect(feed, &early);
+    batch_free(&early);
+}
+
+static uint64_t wait_us(const struct store_feed *feed) {
+    uint64_t now_us = timing_now_us();
+    if (feed->store == NULL || feed->left < feed->leaving.count || now_us >= feed->rests_until_us) {
+        return 0;
+    }
+    uint64_t rest_us = feed->rests_until_us - now_us;
+    return rest_us < LONGEST_WAIT_US ? rest_us : LONGEST_WAIT_US;
+}
+
+enum rd_err store_feed_next(struct store_feed *feed, const uint8_t *leaf_set,
+                            struct feed_portion *out) {
+    if (!feed->begun) {
+        begin(feed, leaf_set);
+    }
+    feed->asked_us = timing_now_us();
+    buf_reset(&feed->rows, 2 * CHANGES_BYTES);
+    enum rd_err err = feed->err == RD_OK ? give_changes(feed) : feed->err;
+    if (err == RD_OK && feed->asked_us >= feed->rests_until_us) {
+        err = scan_a_while(feed);
+    }
+    if (err != RD_OK) {
+        fail(feed, err);
+        return err;
+    }
+    *out = feed->end;
+    out->rows = (struct resp_slice){buf_data(&feed->rows), buf_len(&feed->rows)};
+    out->wait_us = wait_us(feed);
+    out->percent = feed->space == STORE_OBJECTS ? feed->slot * 100 / SLOT_COUNT : 100;
+    out->last =
+        feed->store == NULL && feed->left == feed->leaving.count && feed->collected.count == 0;
+    return RD_OK;
+}
+
+void store_feed_close(struct store_feed *feed) {
+    if (feed != NULL) {
+        fail(feed, RD_ECLOSED);
+        free(feed);
+    }
+}

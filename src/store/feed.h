@@ -1,0 +1,52 @@
+/* A feed: all rows of a store that is in use, a portion at a time, for a backup.
+ *
+ * It scans the store, and meanwhile collects the rows that commits change where the scan has been.
+ * Of the versions of a row that it gives, the last one counts. Together they are the store as it
+ * was between two commits, at the moment when the scan ended. It works alike for every engine,
+ * holds up no merge, and writes nothing.
+ *
+ * For an incremental backup the scan is limited to a set of leaves: those that differed from the
+ * last backup when the feed was opened. Changes in all other leaves are collected.
+ *
+ * The scan takes a tenth of the loop's time at most, however often portions are asked for. */
+#ifndef RD_STORE_FEED_H
+#define RD_STORE_FEED_H
+
+#include "store/backup_row.h"
+#include "store/store.h"
+
+/* A feed fails when so many bytes of changed rows wait to be fetched. */
+#define FEED_BACKLOG_BYTES ((size_t)256 << 20)
+
+/* A feed that nobody has asked for so long gives way to a new one. */
+#define FEED_SILENCE_S 60
+
+struct store_feed; /* opaque */
+
+/* Its slices are borrowed until the feed is asked again. */
+struct feed_portion {
+    struct resp_slice rows; /* backup_row.h; may be empty */
+    uint64_t wait_us;       /* it is no use to ask again sooner */
+    unsigned percent;       /* of the scan that is done */
+    bool last;
+    /* Of the last portion: the store at the moment that the feed shows. */
+    struct resp_slice leaves; /* BACKUP_LEAVES_BYTES */
+    unsigned level;
+    bool damaged; /* the store has lost rows since it was opened: some may still be missing */
+};
+
+/* Opens a feed, which is to be closed before the store. `*leaves`: those of the store now, borrowed
+ * until the feed is asked. Errors: RD_EEXIST (the store has a feed), RD_ENOMEM. */
+enum rd_err store_feed_open(struct store *store, struct store_feed **out,
+                            struct resp_slice *leaves);
+
+/* Gives the next portion. `leaf_set`: what is to be scanned, BACKUP_LEAF_SET_BYTES, or NULL for
+ * everything; only that of the first call counts. Errors, after which the feed is of no more use:
+ * RD_ETOOBIG (FEED_BACKLOG_BYTES), RD_ECLOSED (FEED_SILENCE_S), RD_ENOMEM, those of a scan. */
+enum rd_err store_feed_next(struct store_feed *feed, const uint8_t *leaf_set,
+                            struct feed_portion *out);
+
+/* Closes and frees. NULL is fine. */
+void store_feed_close(struct store_feed *feed);
+
+#endif

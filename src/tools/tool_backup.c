@@ -1,0 +1,361 @@
+/* redynamo-tools backup: copies a running node to the next file of a folder (backup.h).
+ *
+ * 1. The newest backup there is checked, which gives its Merkle leaves.
+ * 2. The node sends the rows of the leaves that differ, and what is written meanwhile
+ *    (store/feed.h). They are sorted in a temporary file.
+ * 3. Those that differ from the newest backup are written to the file UNFINISHED.
+ * 4. That is synced, read back and checked. Only then does it get its name.
+ *
+ * No file of an earlier backup is ever written to. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/hash.h"
+#include "store/disk.h"
+#include "store/thread.h"
+#include "store/timing.h"
+#include "tools/backup.h"
+#include "tools/connection.h"
+#include "tools/row_sorter.h"
+#include "tools/tool.h"
+
+#define UNFINISHED "unfinished"
+#define RUN_BYTES ((size_t)64 << 20)
+#define TELL_US 5000000
+#define MOST_WAIT_US 999999
+
+/* The items of a reply to NEXT (server/commands/cmd_backup.c). */
+enum { ROWS, WAIT_US, PERCENT, LEAVES, LEVEL, ENGINE, DAMAGED, TIME_MS, GRACE_S, LAST_ITEMS };
+
+struct job {
+    const char *folder;
+    struct connection_options from;
+    bool full;
+    unsigned number;      /* of the new file */
+    struct backup backup; /* the newest one; in the end the new one */
+    struct backup_facts facts;
+    uint8_t leaf_set[BACKUP_LEAF_SET_BYTES];
+    struct row_sorter sorter;
+    uint64_t fetched_bytes;
+    char path[PATH_MAX]; /* of UNFINISHED */
+    char reason[STORE_REASON_BYTES];
+};
+
+static enum rd_err cannot_write(struct job *job, enum rd_err err) {
+    return disk_say(err, job->reason, "cannot write to %s: %s", job->folder,
+                    err == RD_EIO ? strerror(errno) : rd_err_text(err));
+}
+
+/* What a killed backup has left is replaced. */
+static enum rd_err make_unfinished(struct job *job, int *fd) {
+    (void)unlink(job->path);
+    *fd = open(job->path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    return *fd < 0 ? cannot_write(job, disk_errno(errno)) : RD_OK;
+}
+
+/* ---- fetching -------------------------------------------------------------------------------- */
+
+static enum rd_err refused(struct job *job, const struct connection *node,
+                           const struct reply *reply) {
+    if (reply == NULL) {
+        return disk_say(RD_ECLOSED, job->reason, "%s", connection_error(node));
+    }
+    if (reply->type != REPLY_ERROR) {
+        return disk_say(RD_EPROTO, job->reason, "%s sent a reply that this tool does not know",
+                        job->from.address);
+    }
+    const char *text = (const char *)reply->text.data;
+    if (strncmp(text, "ERR unknown", strlen("ERR unknown")) == 0) {
+        text = "it is not a Redynamo node of release 0.2.0 or later";
+    }
+    return disk_say(RD_EREFUSED, job->reason, "cannot back up %s: %s", job->from.address, text);
+}
+
+static enum rd_err start(struct job *job, struct connection *node) {
+    const struct backup *last = &job->backup;
+    const struct reply *reply = connection_error(node) != NULL
+                                    ? NULL
+                                    : connection_call(node, "DYNCLUSTER", "BACKUP", "START", NULL);
+    if (reply == NULL || reply->count != 2 || reply->items[0].text.len != NODE_ID_BYTES ||
+        reply->items[1].text.len != BACKUP_LEAVES_BYTES) {
+        return refused(job, node, reply);
+    }
+    if (!job->full && memcmp(reply->items[0].text.data, last->node.bytes, NODE_ID_BYTES) != 0) {
+        return disk_say(RD_ECONF, job->reason,
+                        "the backups in %s are of another node than %s; use a folder for each "
+                        "node, or --full if this one has replaced the other",
+                        job->folder, job->from.address);
+    }
+    const uint8_t *leaves = reply->items[1].text.data;
+    for (size_t i = 0; i < BACKUP_LEAVES; i++) {
+        bool differs = job->full || memcmp(leaves + 8 * i, last->leaves + 8 * i, 8) != 0;
+        job->leaf_set[i / 8] |= (uint8_t)((unsigned)differs << (i % 8));
+    }
+    return RD_OK;
+}
+
+static void note_facts(struct job *job, const struct reply *items) {
+    job->facts = (struct backup_facts){.parent = job->backup.facts.id,
+                                       .time_ms = (uint64_t)items[TIME_MS].integer,
+                                       .grace_s = (uint64_t)items[GRACE_S].integer,
+                                       .level = (uint64_t)items[LEVEL].integer,
+                                       .engine = (uint64_t)items[ENGINE].integer,
+                                       .damaged = (uint64_t)items[DAMAGED].integer,
+                                       .leaves_hash = backup_leaves_hash(items[LEAVES].text.data)};
+    hash_random_bytes(&job->facts.id, sizeof job->facts.id);
+    job->facts.id |= 1;
+}
+
+static void pause_us(int64_t us) {
+    const struct timespec pause = {.tv_nsec = 1000 * (us < MOST_WAIT_US ? us : MOST_WAIT_US)};
+    (void)nanosleep(&pause, NULL);
+}
+
+static enum rd_err fetch_rows(struct job *job, struct connection *node) {
+    const struct resp_slice next[] = {resp_slice_text("DYNCLUSTER"),
+                                      resp_slice_text("BACKUP"),
+                                      resp_slice_text("NEXT"),
+                                      {job->leaf_set, sizeof job->leaf_set}};
+    uint64_t told_us = timing_now_us();
+    for (size_t words = 4;; words = 3) {
+        connection_send(node, words, next);
+        const struct reply *reply = connection_receive(node);
+        bool last = reply != NULL && reply->count == LAST_ITEMS &&
+                    reply->items[LEAVES].text.len == BACKUP_LEAVES_BYTES;
+        if (reply == NULL || (!last && reply->count != LEAVES)) {
+            return refused(job, node, reply);
+        }
+        job->fetched_bytes += reply->items[ROWS].text.len;
+        enum rd_err err = row_sorter_add(&job->sorter, reply->items[ROWS].text);
+        if (err == RD_OK && last) {
+            note_facts(job, reply->items);
+            err = row_sorter_flush(&job->sorter);
+        }
+        if (err != RD_OK) {
+            return err == RD_ECORRUPT ? refused(job, node, reply) : cannot_write(job, err);
+        }
+        if (last) {
+            return RD_OK;
+        }
+        if (timing_now_us() - told_us >= TELL_US) {
+            told_us = timing_now_us();
+            printf("fetching: %lld %% done\n", (long long)reply->items[PERCENT].integer);
+        }
+        if (reply->items[WAIT_US].integer > 0) {
+            pause_us(reply->items[WAIT_US].integer);
+        }
+    }
+}
+
+static enum rd_err fetch(struct job *job) {
+    enum rd_err err = make_unfinished(job, &job->sorter.fd);
+    if (err != RD_OK) {
+        return err;
+    }
+    (void)unlink(job->path); /* the temporary file goes with this process */
+    struct connection *node = connection_open(&job->from);
+    err = start(job, node);
+    err = err == RD_OK ? fetch_rows(job, node) : err;
+    connection_close(&node);
+    return err;
+}
+
+/* ---- writing --------------------------------------------------------------------------------- */
+
+static bool is_unchanged(const struct block_row *old, const struct block_row *now) {
+    return now->value != NULL && old->live == now->live && old->due_ms == now->due_ms &&
+           old->value_len == now->value_len && memcmp(old->value, now->value, now->value_len) == 0;
+}
+
+/* Writes what has become of the first row of either merge, and goes past it. */
+static enum rd_err write_difference(const struct job *job, struct run_merge *old,
+                                    struct run_merge *now, struct run_writer *writer) {
+    enum rd_err err = RD_OK;
+    int order = old->row == NULL ? 1 : -1;
+    if (old->row != NULL && now->row != NULL) {
+        order = backup_row_compare(old->row, now->row);
+    }
+    if (order < 0) {
+        const struct block_row gone = {.at = old->row->at, .place = old->row->place};
+        if (backup_reads(job->leaf_set, gone.at.space, gone.place)) {
+            err = run_write(writer, &gone);
+        }
+    } else if (order == 0 ? !is_unchanged(old->row, now->row) : now->row->value != NULL) {
+        err = run_write(writer, now->row);
+    }
+    if (order <= 0) {
+        run_merge_next(old);
+    }
+    if (order >= 0) {
+        run_merge_next(now);
+    }
+    return err;
+}
+
+static enum rd_err write_file(struct job *job, int fd) {
+    struct run_writer writer = {
+        .run = {fd, BACKUP_HEADER_BYTES, BACKUP_HEADER_BYTES, job->facts.id, job->path}};
+    struct run_merge old;
+    struct run_merge now;
+    enum rd_err err = RD_OK;
+    run_merge_begin(&old, job->backup.runs, job->backup.count, false);
+    run_merge_begin(&now, job->sorter.runs, job->sorter.run_count, true);
+    while (err == RD_OK && (old.row != NULL || now.row != NULL)) {
+        err = write_difference(job, &old, &now, &writer);
+    }
+    err = run_end(&writer, err);
+    err = err == RD_OK ? backup_write_header(&writer.run, &job->facts) : err;
+    if (err == RD_OK && fsync(fd) != 0) {
+        err = disk_errno(errno);
+    }
+    err = err == RD_OK ? RD_OK : cannot_write(job, err);
+    (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED); /* the check is to read the disk */
+    err = run_merge_free(&old, err, job->reason);
+    return run_merge_free(&now, err, job->reason);
+}
+
+static enum rd_err finish(struct job *job) {
+    char name[PATH_MAX];
+    int fd = -1;
+    enum rd_err err = make_unfinished(job, &fd);
+    if (err != RD_OK) {
+        return err;
+    }
+    err = write_file(job, fd);
+    close(fd);
+    err = err == RD_OK ? backup_add_file(&job->backup, job->path, job->reason) : err;
+    err = err == RD_OK ? backup_check(&job->backup, job->reason) : err;
+    backup_path(name, job->folder, job->number, job->full);
+    if (err == RD_OK && (rename(job->path, name) != 0 || disk_sync_dir(job->folder) != RD_OK)) {
+        err = cannot_write(job, disk_errno(errno));
+    }
+    if (err != RD_OK) {
+        (void)unlink(job->path);
+        return err;
+    }
+    backup_describe(&job->backup, name, stdout);
+    printf("%llu bytes fetched, %llu bytes written\n", (unsigned long long)job->fetched_bytes,
+           (unsigned long long)job->backup.runs[job->backup.count - 1].to);
+    return RD_OK;
+}
+
+/* ---- the whole ------------------------------------------------------------------------------- */
+
+static enum rd_err open_last(struct job *job) {
+    char why[STORE_REASON_BYTES];
+    enum rd_err err = job->full ? RD_OK : backup_open(&job->backup, job->folder, why);
+    if (err != RD_OK) {
+        return disk_say(err, job->reason, "%s; --full makes a backup that needs no earlier one",
+                        why);
+    }
+    if (job->backup.count == BACKUP_MOST_FILES) {
+        backup_close(&job->backup);
+        job->full = true;
+    }
+    return RD_OK;
+}
+
+struct step {
+    enum rd_err (*run)(struct job *job);
+    struct job *job;
+    enum rd_err err;
+};
+
+static void *run_step(void *arg) {
+    struct step *step = arg;
+    thread_give_way();
+    step->err = step->run(step->job);
+    return NULL;
+}
+
+/* The node may run on this machine, so work on files alone has a low priority. It needs a thread
+ * for that: fetching must keep up with the node's writes, and a priority cannot be raised again. */
+static enum rd_err run_gently(enum rd_err (*run)(struct job *job), struct job *job) {
+    struct step step = {run, job, RD_OK};
+    pthread_t thread;
+    if (thread_start(&thread, "backup", run_step, &step) != RD_OK) {
+        return run(job);
+    }
+    pthread_join(thread, NULL);
+    return step.err;
+}
+
+static enum rd_err back_up(struct job *job) {
+    if (mkdir(job->folder, 0700) != 0 && errno != EEXIST) {
+        return cannot_write(job, RD_EIO);
+    }
+    int lock = open(job->folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (lock < 0) {
+        return cannot_write(job, RD_EIO);
+    }
+    enum rd_err err = RD_OK;
+    if (flock(lock, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
+        err = disk_say(RD_EEXIST, job->reason, "another backup is writing to %s", job->folder);
+    }
+    disk_path(job->path, job->folder, UNFINISHED);
+    job->number = backup_newest(job->folder) + 1;
+    job->full = job->full || job->number == 1;
+    err = err == RD_OK ? run_gently(open_last, job) : err;
+    err = err == RD_OK ? fetch(job) : err;
+    err = err == RD_OK ? run_gently(finish, job) : err;
+    close(lock);
+    return err;
+}
+
+static bool parse(struct job *job, int count, char **args) {
+    for (int at = 0; at < count;) {
+        if (connection_take_option(&job->from, "--", count, args, &at)) {
+            continue;
+        }
+        const char *arg = args[at++];
+        if (strcmp(arg, "--from") == 0 && at < count) {
+            job->from.address = args[at++];
+        } else if (strcmp(arg, "--full") == 0) {
+            job->full = true;
+        } else if (arg[0] != '-' && job->folder == NULL) {
+            job->folder = arg;
+        } else {
+            return false;
+        }
+    }
+    return job->folder != NULL && job->from.address != NULL;
+}
+
+enum tool_status tool_backup(int count, char **args) {
+    struct job job = {.sorter = {.fd = -1, .run_bytes = RUN_BYTES}};
+    if (!parse(&job, count, args)) {
+        return TOOL_USAGE;
+    }
+    enum rd_err err = back_up(&job);
+    if (err != RD_OK) {
+        fprintf(stderr, "redynamo-tools: %s. No backup was made.\n", job.reason);
+    }
+    if (job.sorter.fd >= 0) {
+        close(job.sorter.fd);
+    }
+    row_sorter_free(&job.sorter);
+    backup_close(&job.backup);
+    return err == RD_OK ? TOOL_DONE : TOOL_FAILED;
+}
+
+enum tool_status tool_verify(int count, char **args) {
+    enum tool_status status = TOOL_DONE;
+    for (int i = 0; i < count; i++) {
+        char reason[STORE_REASON_BYTES];
+        struct backup backup = {0};
+        if (backup_open(&backup, args[i], reason) == RD_OK) {
+            backup_describe(&backup, backup_name(&backup), stdout);
+        } else {
+            fprintf(stderr, "redynamo-tools: %s.\n", reason);
+            status = TOOL_FAILED;
+        }
+        backup_close(&backup);
+    }
+    return status;
+}
