@@ -206,7 +206,7 @@ src_server_values_libservervalues_a_SOURCES = \
 	src/server/values/hll_count.c src/server/values/hll_count.h \
 	src/server/values/hll_values.c src/server/values/hll_values.h \
 	src/server/values/rdb_stream.h src/server/values/rdb_stream_read.c src/server/values/rdb_stream_write.c \
-	src/server/values/rdb_string.c src/server/values/rdb_string.h \
+	src/server/values/rdb_string.c src/server/values/rdb_string.h src/server/values/rdb_types.h \
 	src/server/values/stream_text.c src/server/values/stream_text.h \
 	src/server/values/sort.h \
 	src/server/values/stream_read.h \

@@ -117,6 +117,9 @@ START_TEST(what_cannot_be_is_refused) {
                          more[] = {2, 1, 1, 'a', 0};
     static const uint8_t no_number[] = {5, 1, 1, 'a', 0, 0, 0, 0, 0, 0, 0xf8, 0x7f};
     static const uint8_t unknown[] = {15, 1, 1, 'a'}, stream[] = {21, 1, 1, 'a'};
+    /* Valkey's hash with expiries, in a payload that has a version of Redis. */
+    static const uint8_t foreign[] = {22, 1, 1, 'a', 1, 'b', 1, 0, 0, 0, 0, 0, 0, 0};
+    ck_assert_ptr_null(restore(foreign, sizeof foreign));
     ck_assert_ptr_null(restore(twice, sizeof twice));
     ck_assert_ptr_null(restore(empty, sizeof empty));
     ck_assert_ptr_null(restore(more, sizeof more));
@@ -151,7 +154,7 @@ int main(void) {
     tcase_add_loop_test(tcase, they_come_back, KIND_HASH, KIND_LIST + 1);
     tcase_add_test(tcase, packed_ones_are_read);
     tcase_add_test(tcase, what_cannot_be_is_refused);
-    tcase_add_loop_test(tcase, lies_do_no_harm, 0, 22);
+    tcase_add_loop_test(tcase, lies_do_no_harm, 0, 29);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }

@@ -119,26 +119,6 @@ static enum rd_err add_restore(struct call *call, const struct move *move,
     return err;
 }
 
-/* Payloads know nothing of fields that expire on their own. */
-static enum rd_err add_field_times(struct call *call, const struct move *move,
-                                   const struct elements *elements, struct transaction *out) {
-    uint64_t most = transaction_max_bytes(call_server(call)->config);
-    enum rd_err err = RD_OK;
-    for (uint32_t i = 0; i < elements_count(elements) && err == RD_OK; i++) {
-        const struct element *at = elements_at(elements, i);
-        char time[24];
-        if (at->expires_ms == 0) {
-            continue;
-        }
-        snprintf(time, sizeof time, "%llu", (unsigned long long)at->expires_ms);
-        const struct resp_slice argv[] = {resp_slice_text("hpexpireat"), resp_slice_of(&move->to),
-                                          resp_slice_text(time),         resp_slice_text("fields"),
-                                          resp_slice_text("1"),          at->name};
-        err = transaction_add(out, argv, 6, most);
-    }
-    return err;
-}
-
 /* Makes the transaction that writes the destination. */
 static enum rd_err compose(struct call *call, const struct move *move,
                            const struct client_reply *reply, const struct sibling *winner,
@@ -156,9 +136,6 @@ static enum rd_err compose(struct call *call, const struct move *move,
     }
     if (err == RD_OK) {
         err = add_restore(call, move, &elements, winner, expires_ms, out);
-    }
-    if (err == RD_OK) {
-        err = add_field_times(call, move, &elements, out);
     }
     elements_free(&elements);
     return err;

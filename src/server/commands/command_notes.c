@@ -94,8 +94,9 @@ static const struct command_note notes[] = {
      "A write that overlaps with it in time may survive it. Runs at each key's first healthy "
      "home replica, in turn with what reads and writes the key. " EACH_ON_ITS_OWN " " ONE_STEP},
     {"dump",
-     "In the format of Redis 7.0, which all later ones read too, and never compressed. Expiries "
-     "of single hash fields are not in it, nor when a consumer of a stream was last active."},
+     "In the format of Redis 7.0, which all later ones read too, and never compressed; a hash "
+     "whose fields expire in that of Redis 7.4. It does not say when a consumer of a stream was "
+     "last active."},
     {"exists", EACH_ON_ITS_OWN},
     {"expire", ONE_HOME},
     {"flushall",
@@ -178,7 +179,8 @@ static const struct command_note notes[] = {
     {"renamenx", "As `RENAME`. The new key is set by one read-modify-write: two that run at the "
                  "same time cannot "
                  "both succeed, unless a partition keeps their nodes apart."},
-    {"restore", "Takes what `DUMP` of Redynamo has given, or of a Redis up to 7.2."},
+    {"restore", "Takes what `DUMP` of Redynamo has given, of Redis up to 8.8, or of Valkey up to "
+                "9.1; but no arrays, and no types of modules."},
     {"rpop", BOTH_SIDES},
     {"rpoplpush", ONE_SLOT " " BOTH_SIDES},
     {"scan", "Lists the whole cluster, not the node alone" BY_MASTER

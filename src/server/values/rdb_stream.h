@@ -4,7 +4,10 @@
  *     the length and the last id; since Redis 7.0 the first id, the greatest deleted one, and how
  *         many entries were ever added
  *     groups: how many; for each its name, its last id, since 7.0 the entries read; its pending
- *         entries (id, time, deliveries); its consumers (name, seen, since 7.2 active, pending ids)
+ *         entries (id, time, deliveries); its consumers (name, seen, since 7.2 active, pending ids);
+ *         since 8.8 the pending ids that were given back with XNACK and have no consumer
+ *     since 8.6 what XADD IDMP remembers: two settings; the producers (name; how many ids, each
+ *         with the entry's id); two counters. It is not kept.
  *
  * A node's listpack begins with the number of its entries, that of deleted ones, a number of field
  * names, these, and a zero. Each entry then has flags, its id less the node's (two numbers), either
@@ -15,9 +18,7 @@
 
 #include "replication/values/elements.h"
 #include "server/values/rdb_string.h"
-
-/* The first byte of a payload, by the release of Redis that began to write it. */
-enum { RDB_STREAM_5 = 15, RDB_STREAM_7_0 = 19, RDB_STREAM_7_2 = 21 };
+#include "server/values/rdb_types.h"
 
 /* Appends a stream, as RDB_STREAM_7_0 but without that byte. The format has only a last id for a
  * group, so where earlier entries are still due that id is set back to before them. Errors:
@@ -28,6 +29,9 @@ enum rd_err rdb_put_stream(struct elements *elements, struct buf *out);
  * RD_EPROTO, RD_ENOMEM, RD_ETOOLARGE (unpacked it is many times `max_bytes`). */
 enum rd_err rdb_read_stream(struct rdb_reader *r, uint8_t type, uint64_t max_bytes,
                             struct elements *elements);
+
+/* Passes over what XADD IDMP remembers; false if it is not all there. */
+bool rdb_skip_producers(struct rdb_reader *r);
 
 /* The flags of an entry. */
 #define RDB_ENTRY_DELETED 1u

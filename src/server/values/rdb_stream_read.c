@@ -186,23 +186,40 @@ static struct resp_slice read_name(struct reader *reader) {
     return name;
 }
 
+/* Gives the pending entries whose ids follow to a consumer; returns how many they are. */
+static uint64_t read_owned(struct reader *reader, const struct stream_group *group,
+                           struct resp_slice consumer) {
+    uint64_t count = read_count(reader);
+    for (uint64_t i = 0; i < count && spend(reader, consumer.len); i++) {
+        struct stream_pending pending = {0};
+        if (demand(reader, group_find_pending(group, read_raw_id(reader), &pending) &&
+                               (pending.delivered_ms & UNOWNED) != 0)) {
+            pending.consumer = consumer;
+            pending.delivered_ms &= ~UNOWNED;
+            group_put_pending(group, &pending);
+        }
+    }
+    return count;
+}
+
 /* Returns how many pending entries it has. */
 static uint64_t read_consumer(struct reader *reader, const struct stream_group *group) {
     struct stream_consumer consumer;
     demand(reader, !group_find_consumer(group, read_name(reader), &consumer));
     consumer.seen_ms = read_time(reader);
     consumer.active_ms =
-        (int64_t)(reader->type == RDB_STREAM_7_2 ? read_time(reader) : consumer.seen_ms);
+        (int64_t)(reader->type >= RDB_STREAM_7_2 ? read_time(reader) : consumer.seen_ms);
     group_put_consumer(group, &consumer);
-    uint64_t count = read_count(reader);
-    for (uint64_t i = 0; i < count && spend(reader, consumer.name.len); i++) {
-        struct stream_pending pending = {0};
-        if (demand(reader, group_find_pending(group, read_raw_id(reader), &pending) &&
-                               (pending.delivered_ms & UNOWNED) != 0)) {
-            pending.consumer = consumer.name;
-            pending.delivered_ms &= ~UNOWNED;
-            group_put_pending(group, &pending);
-        }
+    return read_owned(reader, group, consumer.name);
+}
+
+/* Here each pending entry has a consumer, so those without one go to that with the empty name. */
+static uint64_t read_given_back(struct reader *reader, const struct stream_group *group) {
+    const struct resp_slice nobody = resp_slice_text("");
+    struct stream_consumer consumer;
+    uint64_t count = read_owned(reader, group, nobody);
+    if (count > 0 && !group_find_consumer(group, nobody, &consumer)) {
+        group_put_consumer(group, &consumer);
     }
     return count;
 }
@@ -226,7 +243,25 @@ static void read_group(struct reader *reader) {
     for (uint64_t count = read_count(reader); count > 0 && spend(reader, name.len); count--) {
         unowned -= read_consumer(reader, &group);
     }
+    unowned -= reader->type >= RDB_STREAM_8_8 ? read_given_back(reader, &group) : 0;
     demand(reader, unowned == 0);
+}
+
+static bool skip_two_counts(struct rdb_reader *r) {
+    uint64_t first, second;
+    return rdb_read_count(r, &first) && rdb_read_count(r, &second);
+}
+
+bool rdb_skip_producers(struct rdb_reader *r) {
+    uint64_t producers = 0, ids = 0, len;
+    bool whole = skip_two_counts(r) && rdb_read_count(r, &producers);
+    for (; whole && producers > 0; producers--) {
+        whole = rdb_skip_string(r, &len) && rdb_read_count(r, &ids);
+        for (; whole && ids > 0; ids--) {
+            whole = rdb_skip_string(r, &len) && skip_two_counts(r);
+        }
+    }
+    return whole && skip_two_counts(r);
 }
 
 enum rd_err rdb_read_stream(struct rdb_reader *r, uint8_t type, uint64_t max_bytes,
@@ -245,5 +280,6 @@ enum rd_err rdb_read_stream(struct rdb_reader *r, uint8_t type, uint64_t max_byt
     for (uint64_t count = read_count(&reader); count > 0 && is_fine(&reader); count--) {
         read_group(&reader);
     }
+    demand(&reader, type < RDB_STREAM_8_6 || rdb_skip_producers(r));
     return elements_error(elements) != RD_OK ? elements_error(elements) : reader.err;
 }

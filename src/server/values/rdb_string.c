@@ -9,8 +9,8 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "server/values/rdb_types.h"
 
-#define TYPE_STRING 0
 #define FOOTER_BYTES 10
 #define INT8 0xC0
 #define INT16 0xC1
@@ -100,9 +100,9 @@ enum rd_err rdb_put_string(struct buf *out, const void *bytes, size_t len) {
     return err == RD_OK ? buf_append(out, bytes, len) : err;
 }
 
-enum rd_err rdb_close(struct buf *out, size_t from) {
+enum rd_err rdb_close_as(struct buf *out, size_t from, unsigned version) {
     uint8_t footer[FOOTER_BYTES];
-    rdb_put_le(footer, RDB_VERSION_WRITTEN, 2);
+    rdb_put_le(footer, version, 2);
     enum rd_err err = buf_append(out, footer, 2);
     if (err == RD_OK) {
         rdb_put_le(footer, rdb_crc64(0, buf_data(out) + from, buf_len(out) - from), 8);
@@ -112,7 +112,7 @@ enum rd_err rdb_close(struct buf *out, size_t from) {
 }
 
 enum rd_err rdb_dump(const void *bytes, size_t len, struct buf *out) {
-    static const uint8_t type = TYPE_STRING;
+    static const uint8_t type = RDB_STRING;
     size_t from = buf_len(out);
     enum rd_err err = buf_append(out, &type, 1);
     err = err != RD_OK ? err : rdb_put_string(out, bytes, len);
@@ -215,6 +215,11 @@ static enum rd_err read_packed(struct rdb_reader *r, uint64_t max_bytes, struct 
     return RD_OK;
 }
 
+/* 0: that form is no integer. */
+static size_t integer_bytes(uint8_t special) {
+    return special == INT8 ? 1 : special == INT16 ? 2 : special == INT32 ? 4 : 0;
+}
+
 enum rd_err rdb_read_string(struct rdb_reader *r, uint64_t max_bytes, struct blob **out) {
     uint64_t len = 0;
     uint8_t special;
@@ -228,7 +233,7 @@ enum rd_err rdb_read_string(struct rdb_reader *r, uint64_t max_bytes, struct blo
     if (special == LZF) {
         return read_packed(r, max_bytes, out);
     }
-    size_t size = special == INT8 ? 1 : special == INT16 ? 2 : special == INT32 ? 4 : 0;
+    size_t size = integer_bytes(special);
     const uint8_t *bytes = rdb_take(r, size);
     if (size == 0 || bytes == NULL) {
         return RD_EPROTO;
@@ -245,9 +250,24 @@ bool rdb_read_count(struct rdb_reader *r, uint64_t *out) {
     return read_len(r, out, &special) && special == 0;
 }
 
+bool rdb_skip_string(struct rdb_reader *r, uint64_t *len) {
+    uint64_t stored = 0;
+    uint8_t special;
+    if (!read_len(r, &stored, &special) || special > LZF) {
+        return false;
+    }
+    *len = stored = special == 0 ? stored : integer_bytes(special);
+    return (special != LZF || (rdb_read_count(r, &stored) && rdb_read_count(r, len))) &&
+           rdb_take(r, stored) != NULL;
+}
+
+unsigned rdb_version(const void *payload, size_t len) {
+    return (unsigned)rdb_get_le((const uint8_t *)payload + len - FOOTER_BYTES, 2);
+}
+
 enum rd_err rdb_open(const void *payload, size_t len, struct rdb_reader *out, uint8_t *type) {
     const uint8_t *bytes = payload;
-    if (len < FOOTER_BYTES || rdb_get_le(bytes + len - FOOTER_BYTES, 2) > RDB_VERSION_READ ||
+    if (len < FOOTER_BYTES || !rdb_version_is_read(rdb_version(payload, len)) ||
         rdb_get_le(bytes + len - 8, 8) != rdb_crc64(0, bytes, len - 8)) {
         return RD_ECORRUPT;
     }
@@ -264,5 +284,5 @@ enum rd_err rdb_restore(const void *payload, size_t len, uint64_t max_bytes, str
     if (err != RD_OK) {
         return err;
     }
-    return type == TYPE_STRING ? rdb_read_string(&r, max_bytes, out) : RD_EPROTO;
+    return type == RDB_STRING ? rdb_read_string(&r, max_bytes, out) : RD_EPROTO;
 }
