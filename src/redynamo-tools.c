@@ -25,6 +25,11 @@ static const struct tool {
      "restores a node's directory; all keys to a new cluster; or some keys to any cluster"},
     {"convert", tool_convert, 2, 2, "DIR blocks|sqlite",
      "changes the storage engine of a stopped node's data directory"},
+    {"import", tool_import, 3, 32,
+     "FILE.rdb|--from HOST:PORT --to HOST:PORT [--replace] [OPTION]...",
+     "copies the keys and functions of Redis or Valkey into a cluster"},
+    {"export", tool_export, 2, 16, "--from HOST:PORT [OPTION]...",
+     "writes the keys and functions of a cluster as commands for redis-cli --pipe"},
 };
 
 #define TOOL_COUNT (sizeof tools / sizeof tools[0])

@@ -3,6 +3,9 @@
 bin_PROGRAMS += src/redynamo-tools
 src_redynamo_tools_SOURCES = src/redynamo-tools.c src/tools/tool.h \
 	src/tools/connection.c src/tools/connection.h \
+	src/tools/rdb_file.c src/tools/rdb_file.h \
+	src/tools/transfer.c src/tools/transfer.h src/tools/transfer_file.c src/tools/transfer_server.c \
+	src/tools/tool_export.c src/tools/tool_import.c \
 	src/tools/tool_convert.c
 src_redynamo_tools_LDADD = src/server/values/libservervalues.a $(UP_TO_STORE) $(SSL_LIBS) -lm
 src_redynamo_tools_LDFLAGS = $(LTO_LDFLAGS)
@@ -27,3 +30,7 @@ redis_tests_check_restore_LDADD = $(REDIS_TEST_LIBS)
 # The sqlite engine through the sqlite3 shell, and redynamo-tools convert.
 check_PROGRAMS += redis-tests/check_sqlite
 redis_tests_check_sqlite_LDADD = $(REDIS_TEST_LIBS)
+
+# import and export, with files that real servers have written.
+check_PROGRAMS += redis-tests/check_import
+redis_tests_check_import_LDADD = $(REDIS_TEST_LIBS)

@@ -7,7 +7,8 @@
 enum tool_status {
     TOOL_DONE = 0,
     TOOL_FAILED = 1,
-    TOOL_USAGE = 2 /* the arguments are wrong: the program adds how the subcommand is called */
+    TOOL_USAGE = 2, /* the arguments are wrong: the program adds how the subcommand is called */
+    TOOL_PARTLY = 3 /* it ran to its end, but some keys were left out, and are listed */
 };
 
 /* Runs a subcommand with the `count` arguments that follow its name, as many as its row allows.
@@ -25,5 +26,11 @@ tool_fn tool_restore;
 
 /* convert DIR ENGINE */
 tool_fn tool_convert;
+
+/* import FILE|--from ADDRESS --to ADDRESS [OPTION]... */
+tool_fn tool_import;
+
+/* export --from ADDRESS [OPTION]... */
+tool_fn tool_export;
 
 #endif

@@ -3,7 +3,9 @@
  * any kind, is tested by redis-tests/check_differential_random. */
 #include "server/values/rdb_collection.h"
 
+#include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/prng.h"
@@ -12,6 +14,7 @@
 #include "server/values/zset_range.h"
 #include "tests/lib/run.h"
 #include "tests/unit/must.h"
+#include "tools/rdb_file.h"
 
 #define MOST 300
 
@@ -148,6 +151,68 @@ START_TEST(lies_do_no_harm) {
 }
 END_TEST
 
+/* ---- whole files, which real servers have written -------------------------------------------- */
+
+/* Reads a file and decodes its collections; returns how many of them were right, or -1. */
+static int decode(struct resp_slice bytes) {
+    struct rdb_file file;
+    struct rdb_entry entry;
+    int right = 0;
+    if (rdb_file_open(bytes, &file) != RD_OK) {
+        MUST(file.error[0] != 0);
+        return -1;
+    }
+    while (rdb_file_next(&file, &entry) == RD_OK) {
+        struct buf payload = {0};
+        struct elements elements;
+        elements_init(&elements, KIND_STRING, 1);
+        MUST(buf_append(&payload, &entry.type, 1) == RD_OK &&
+             buf_append(&payload, entry.value.data, entry.value.len) == RD_OK &&
+             rdb_close_as(&payload, 0, file.version) == RD_OK);
+        right += rdb_restore_elements(resp_slice_of(&payload), 1 << 16, &elements) == RD_OK;
+        elements_free(&elements);
+        buf_free(&payload);
+    }
+    return right;
+}
+
+/* Without a checksum the decoders meet the damage themselves. Each copy has its exact size, so that
+ * a sanitizer sees a read behind its end. */
+START_TEST(damaged_files_do_no_harm) {
+    static const char *const names[] = {"redis-6.2.6", "redis-7.2.11", "redis-8.8.0",
+                                        "valkey-9.1.0"};
+    static uint8_t bytes[4096];
+    const char *top = getenv("TOP_SRCDIR");
+    char path[PATH_MAX];
+    struct prng prng;
+    int refused = 0;
+    const int rounds = test_long() ? 20000 : test_share(1000);
+    prng_seed(&prng, (uint64_t)_i);
+    snprintf(path, sizeof path, "%s/redis-tests/fixtures/rdb/%s.rdb", top == NULL ? "." : top,
+             names[_i]);
+    FILE *file = fopen(path, "rb");
+    ck_assert_msg(file != NULL, "cannot open %s: run it by make check", path);
+    const struct resp_slice whole = {bytes, fread(bytes, 1, sizeof bytes, file)};
+    fclose(file);
+    ck_assert_int_ge(decode(whole), 13);
+    for (size_t len = 0; len < whole.len; len++) {
+        MUST(decode((struct resp_slice){whole.data, len}) == -1);
+    }
+    for (int round = 0; round < rounds; round++) {
+        size_t len = round % 8 == 0 ? 20 + prng_below(&prng, whole.len - 20) : whole.len;
+        struct blob *copy = NULL;
+        MUST(blob_new(whole.data, len, &copy) == RD_OK);
+        memcpy(copy->bytes + len - 9, "\xff\0\0\0\0\0\0\0", 9);
+        for (uint64_t left = 1 + prng_below(&prng, 3); left > 0; left--) {
+            copy->bytes[9 + prng_below(&prng, len - 18)] = (uint8_t)prng_u64(&prng);
+        }
+        refused += decode((struct resp_slice){copy->bytes, len}) < 0;
+        blob_unref(copy);
+    }
+    ck_assert(refused > 0 && refused < rounds);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("rdb");
     TCase *tcase = tcase_create("collections");
@@ -155,6 +220,8 @@ int main(void) {
     tcase_add_test(tcase, packed_ones_are_read);
     tcase_add_test(tcase, what_cannot_be_is_refused);
     tcase_add_loop_test(tcase, lies_do_no_harm, 0, 29);
+    tcase_add_loop_test(tcase, damaged_files_do_no_harm, 0, 4);
+    tcase_set_timeout(tcase, 120);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }

@@ -27,6 +27,7 @@ tests_unit_check_streams_SOURCES = tests/unit/check_streams.c $(SERVER_FAKE)
 tests_unit_check_streams_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
 check_PROGRAMS += tests/unit/check_rdb
+tests_unit_check_rdb_SOURCES = tests/unit/check_rdb.c src/tools/rdb_file.c
 tests_unit_check_rdb_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
 check_PROGRAMS += tests/unit/check_hll

@@ -1,0 +1,314 @@
+/* redynamo-tools import and export, with RDB files that real servers have written
+ * (fixtures/rdb/make), and with a running Redis. */
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "redis-tests/lib/client.h"
+#include "redis-tests/lib/cluster.h"
+#include "redis-tests/lib/run.h"
+#include "redis-tests/lib/show.h"
+#include "tests/lib/certificates.h"
+
+enum { DONE, FAILED, USAGE, PARTLY }; /* exit statuses */
+enum { FUNCTIONS = 1, TIMED = 2, DATABASES = 4, NEWEST = 8 };
+
+static const struct {
+    const char *name;
+    unsigned has;
+} files[] = {{"redis-8.8.0", FUNCTIONS | TIMED | DATABASES | NEWEST},
+             {"redis-6.2.6", DATABASES},
+             {"redis-7.0.15", FUNCTIONS | DATABASES},
+             {"redis-7.2.11", FUNCTIONS | DATABASES},
+             {"redis-7.4.7", FUNCTIONS | TIMED | DATABASES},
+             {"redis-7.4.7-cluster", FUNCTIONS | TIMED},
+             {"valkey-9.1.0", FUNCTIONS | TIMED | DATABASES}};
+enum {
+    REDIS_8_8,
+    REDIS_6_2,
+    REDIS_7_0,
+    REDIS_7_2,
+    REDIS_7_4,
+    FILES = sizeof files / sizeof *files
+};
+
+static struct cluster *cluster;
+static struct client client;
+static struct buf said;
+static int port;
+static char dir[PROC_PATH];
+
+static void start(size_t nodes, const char *directives) {
+    cluster = cluster_start(nodes, directives);
+    port = cluster->nodes[0].port;
+    client_open(&client, cluster->nodes[nodes - 1].port);
+    proc_temp_dir(dir);
+}
+
+static void finish(void) {
+    client_close(&client);
+    cluster_free(&cluster);
+    buf_free(&said);
+}
+
+static const char *path_of(int file) {
+    char name[100];
+    snprintf(name, sizeof name, "redis-tests/fixtures/rdb/%s.rdb", files[file].name);
+    return proc_source(name);
+}
+
+/* Runs the tool, and demands its exit status. */
+#define run_tool(status, format, ...)                                                              \
+    do {                                                                                           \
+        char tool[PROC_PATH];                                                                      \
+        snprintf(tool, sizeof tool, "%s", proc_built("src/redynamo-tools"));                       \
+        int got = proc_run(&said, "%s " format, tool, __VA_ARGS__);                                \
+        ck_assert_msg(got == (status), "status %d: %s", got, show_text(&said));                    \
+    } while (0)
+
+#define expect_said(text) ck_assert_msg(strstr(show_text(&said), text), "%s", show_text(&said))
+
+static void import_file(int file, const char *options, int status) {
+    run_tool(status, "import %s --to 127.0.0.1:%d %s", path_of(file), port, options);
+}
+
+/* What fixtures/rdb/commands.txt leaves in a server that knows the commands of `has`. */
+static void expect_data(struct client *c, unsigned has) {
+    static const struct exchange everywhere[] = {
+        {"GET greeting", "\"hello\""},
+        {"PTTL greeting", ":-1"},
+        {"GET empty", "\"\""},
+        {"GET number", "\"-123456\""},
+        {"GET \"bin\\x00\\xff\"", "\"\\x00\\x01\\r\\n\""},
+        {"GETRANGE compressed 4999 -1", "\"\\x00end\""},
+        {"PEXPIRETIME session", ":4102444800123"},
+        {"PFCOUNT visitors", ":3"},
+        {"LRANGE list 0 -1", "[\"a\", \"1\", \"-70000\", \"\", \"9007199254740993\"]"},
+        {"LRANGE long-list 4 -1", "[\"5\", \"6\", \"7\", \"8\", \"9\", \"ten\"]"},
+        {"SMISMEMBER integers 1 2 3 70000", "[:1, :0, :1, :1]"},
+        {"SMISMEMBER set a b c", "[:1, :1, :0]"},
+        {"SCARD large-set", ":6"},
+        {"HMGET hash a b", "[\"1\", \"two\"]"},
+        {"HMGET large-hash a e", "[\"1\", \"5\"]"},
+        {"PEXPIRETIME large-hash", ":4102444800456"},
+        {"ZRANGE zset 0 -1 WITHSCORES", "[\"b\", \"-inf\", \"a\", \"1.5\"]"},
+        {"ZRANGE large-zset 3 -1 WITHSCORES", "[\"d\", \"4\", \"e\", \"5.25\"]"},
+        {"XRANGE stream - 2",
+         "[[\"1-1\", [\"a\", \"1\"]], [\"2-0\", [\"b\", \"3\", \"c\", \"4\"]]]"},
+        {"XPENDING stream workers", "[:2, \"1-1\", \"2-0\", *\"ann\"*"},
+        {"XINFO GROUPS empty-stream", "[[\"name\", \"idle\", *"},
+        {"HMGET large-timed a b e", "[\"1\", \"2\", \"5\"]"}};
+    static const struct exchange timed[] = {
+        {"HPEXPIRETIME timed FIELDS 3 a b c", "[:4102444800000, :4102444800789, :-1]"},
+        {"HPEXPIRETIME large-timed FIELDS 3 a b c", "[:4102444800000, :4102444800789, :-1]"}};
+    static const struct exchange databases[] = {
+        {"SELECT 3", "+OK"}, {"GET greeting", "\"third\""}, {"EXISTS soon", ":0"}};
+    static const struct exchange expired[] = {{"HGETALL fading", "[\"b\", \"2\"]"},
+                                              {"EXISTS faded", ":0"}};
+    PLAY(c, everywhere);
+    if (has & FUNCTIONS) {
+        expect(c, ":5", "FCALL add 0 2 3");
+    }
+    if (has & TIMED) {
+        PLAY(c, timed);
+    }
+    if (has & DATABASES) {
+        PLAY(c, databases);
+        client_play(c, expired, has & TIMED ? 2 : 0);
+        expect(c, "+OK", "SELECT 0");
+    }
+}
+
+/* ---- files ----------------------------------------------------------------------------------- */
+
+START_TEST(files_of_real_servers) {
+    start(_i == REDIS_8_8 ? 3 : 1, "");
+    import_file(_i, "", files[_i].has & NEWEST ? PARTLY : DONE);
+    expect_data(&client, files[_i].has);
+    if (files[_i].has & NEWEST) {
+        expect_said("db 0 key \"array\": it is an array");
+        expect_said("db 0 key \"vectors\": its type vectorset belongs to a module");
+        expect_said("Imported 24 keys and 1 library of functions. Already expired: 1. Left out "
+                    "and listed: 2.");
+        expect(&client, ":1", "XLEN once");
+        expect(&client, "[\"2-0\"]", "XCLAIM stream workers bob 999999999999 1-1 2-0 JUSTID");
+    }
+    finish();
+}
+END_TEST
+
+START_TEST(what_is_there_stays_unless_replaced) {
+    start(1, "");
+    expect(&client, "+OK", "SET \"bin\\x00\\xff\" mine");
+    import_file(REDIS_7_0, "", PARTLY);
+    expect_said("db 0 key \"bin\\x00\\xff\": the key exists already; --replace");
+    expect(&client, "\"mine\"", "GET \"bin\\x00\\xff\"");
+    import_file(REDIS_7_0, "", PARTLY);
+    expect_said("library \"#!lua name=sums\": ERR Library 'sums' already exists");
+    import_file(REDIS_7_0, "--replace", DONE);
+    expect_data(&client, files[REDIS_7_0].has);
+    finish();
+}
+END_TEST
+
+/* A file with one key of `bytes` zeros, and "small" behind it. It has no checksum. */
+static void write_large(const char *path, size_t bytes) {
+    static const char end[] = "\0\5small\1v\xff\0\0\0\0\0\0\0";
+    FILE *file = fopen(path, "wb");
+    ck_assert_ptr_nonnull(file);
+    fprintf(file, "REDIS0009%c\5large\x80%c%c%c%c", 0, 0, (int)(bytes >> 16), 0, 0);
+    ck_assert_int_eq(fseek(file, (long)bytes, SEEK_CUR), 0);
+    fwrite(end, 1, sizeof end, file);
+    fclose(file);
+}
+
+START_TEST(what_does_not_fit_is_listed) {
+    char path[PROC_PATH + 16];
+    start(1, "databases 2\nproto-max-bulk-len 1mb\n");
+    import_file(REDIS_6_2, "", PARTLY);
+    expect_said("db 3 key \"greeting\": its database cannot be selected: ERR DB index is out of");
+    expect_data(&client, 0);
+    snprintf(path, sizeof path, "%s/large.rdb", dir);
+    write_large(path, 2 << 20);
+    run_tool(PARTLY, "import %s --to 127.0.0.1:%d", path, port);
+    expect_said("db 0 key \"large\": it has 2097152 bytes, and the server's proto-max-bulk-len is");
+    expect(&client, "\"v\"", "GET small");
+    finish();
+}
+END_TEST
+
+START_TEST(a_bad_file_imports_nothing) {
+    static const struct {
+        const char *filter, *error;
+    } cases[] = {{"head -c 700", "it is truncated"},
+                 {"head -c -1", "truncated"},
+                 {"sed s/hello/jello/", "its checksum is wrong"},
+                 {"sed s/REDIS0010/REDIS0099/", "has RDB version 99"},
+                 {"gzip", "is not an RDB file"},
+                 {"head -c 0", "is empty"}};
+    start(1, "");
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        ck_assert_int_eq(
+            proc_run(NULL, "LC_ALL=C %s <%s >%s/bad", cases[i].filter, path_of(REDIS_7_0), dir), 0);
+        run_tool(FAILED, "import %s/bad --to 127.0.0.1:%d", dir, port);
+        expect_said(cases[i].error);
+    }
+    run_tool(FAILED, "import %s/none --to 127.0.0.1:%d", dir, port);
+    expect_said("No such file");
+    run_tool(USAGE, "import %s/bad --from 127.0.0.1:%d --to 127.0.0.1:%d", dir, port, port);
+    expect(&client, ":0", "DBSIZE");
+    finish();
+}
+END_TEST
+
+/* ---- servers --------------------------------------------------------------------------------- */
+
+/* To Redis, and from there into the emptied cluster again; more keys than one SCAN brings. */
+START_TEST(there_and_back_again) {
+    struct client redis;
+    char number[16];
+    char log[PROC_PATH + 16];
+    int redis_port = proc_port();
+    start(3, "");
+    snprintf(number, sizeof number, "%d", redis_port);
+    snprintf(log, sizeof log, "%s/redis.log", dir);
+    char *const argv[] = {"redis-server", "--port", number, "--bind", "127.0.0.1", NULL};
+    pid_t pid = proc_start(argv, dir, log);
+    WAIT_FOR(client_try_open(&redis, redis_port));
+    import_file(REDIS_7_0, "", DONE);
+    ck_assert_int_eq(
+        proc_run(NULL, "seq 700 | sed 's/.*/SET k& v/' | redis-cli -p %d --pipe", port), 0);
+    run_tool(0, "export --from 127.0.0.1:%d | redis-cli -p %d --pipe", port, redis_port);
+    expect_said("Exported 723 keys and 1 library");
+    expect_data(&redis, files[REDIS_7_0].has);
+    expect(&client, "+OK", "FLUSHALL");
+    expect(&client, "+OK", "FUNCTION FLUSH");
+    expect(&redis, "+OK", "ACL SETUSER reader on >secret ~* +@read +@connection +function|list");
+    run_tool(DONE,
+             "import --from 127.0.0.1:%d --from-user reader --from-pass secret "
+             "--to 127.0.0.1:%d",
+             redis_port, port);
+    expect_said("Imported 723 keys and 1 library");
+    expect_data(&client, files[REDIS_7_0].has);
+    client_close(&redis);
+    kill(pid, SIGKILL);
+    proc_wait(pid);
+    finish();
+}
+END_TEST
+
+START_TEST(an_export_has_the_expiries_of_fields) {
+    start(1, "");
+    import_file(REDIS_7_4, "", DONE);
+    run_tool(FAILED, "export --from 127.0.0.1:%d >/dev/full", port);
+    run_tool(DONE, "export --from 127.0.0.1:%d >%s/out", port, dir);
+    expect(&client, "+OK", "FLUSHALL");
+    ck_assert_int_eq(proc_run(&said, "redis-cli -p %d --pipe <%s/out", port, dir), 0);
+    expect_data(&client, files[REDIS_7_4].has);
+    finish();
+}
+END_TEST
+
+START_TEST(with_tls_and_a_password) {
+    char directives[4 * PROC_PATH];
+    char files_dir[PROC_PATH];
+    int tls_port = proc_port();
+    proc_temp_dir(files_dir);
+    certificates_make(files_dir);
+    snprintf(directives, sizeof directives,
+             "tls-port %d\ntls-cert-file %s/node.crt\ntls-key-file %s/node.key\n"
+             "tls-ca-cert-file %s/ca.crt\n",
+             tls_port, files_dir, files_dir, files_dir);
+    start(1, directives);
+    expect(&client, "+OK", "CONFIG SET requirepass secret");
+    import_file(REDIS_7_0, "--pass wrong", FAILED);
+    expect_said("cannot log in to 127.0.0.1:");
+    port = tls_port;
+    import_file(REDIS_7_0, "--tls --pass secret", FAILED); /* the authority is not known */
+    expect_said("cannot use TLS with 127.0.0.1:");
+    snprintf(directives, sizeof directives,
+             "--tls --pass secret --cacert %s/ca.crt --cert %s/node.crt --key %s/node.key",
+             files_dir, files_dir, files_dir);
+    import_file(REDIS_7_0, directives, DONE);
+    expect(&client, "+OK", "AUTH secret");
+    expect_data(&client, files[REDIS_7_0].has);
+    finish();
+}
+END_TEST
+
+START_TEST(it_waits_for_a_quorum) {
+    char tool[PROC_PATH];
+    char address[32];
+    char log[PROC_PATH + 16];
+    start(2, "");
+    node_kill(&cluster->nodes[1]);
+    cluster_wait(cluster);
+    snprintf(tool, sizeof tool, "%s", proc_built("src/redynamo-tools"));
+    snprintf(address, sizeof address, "127.0.0.1:%d", port);
+    snprintf(log, sizeof log, "%s/import.log", dir);
+    char *const argv[] = {tool,        "import", (char *)path_of(REDIS_6_2), "--to", address,
+                          "--replace", NULL};
+    pid_t pid = proc_start(argv, dir, log);
+    WAIT_FOR(node_info(&cluster->nodes[0], "total_error_replies") > 0);
+    node_start(&cluster->nodes[1]);
+    ck_assert_int_eq(proc_wait(pid), DONE);
+    client_close(&client);
+    client_open(&client, port);
+    expect_data(&client, files[REDIS_6_2].has);
+    finish();
+}
+END_TEST
+
+int main(void) {
+    Suite *suite = suite_create("import");
+    TCase *own = run_group(suite, NULL, NULL);
+    tcase_add_loop_test(own, files_of_real_servers, 0, FILES);
+    tcase_add_test(own, what_is_there_stays_unless_replaced);
+    tcase_add_test(own, what_does_not_fit_is_listed);
+    tcase_add_test(own, a_bad_file_imports_nothing);
+    tcase_add_test(own, there_and_back_again);
+    tcase_add_test(own, an_export_has_the_expiries_of_fields);
+    tcase_add_test(own, with_tls_and_a_password);
+    tcase_add_test(own, it_waits_for_a_quorum);
+    return run_tests(suite);
+}

@@ -1,0 +1,43 @@
+/* An RDB file of Redis or Valkey, one key after the other.
+ *
+ * This only finds where each value ends. A value has the same bytes as in a DUMP payload, so
+ * RESTORE decodes it (server/values/rdb_collection.h). Nothing is allocated for a count or a length
+ * that the file claims. */
+#ifndef RD_TOOLS_RDB_FILE_H
+#define RD_TOOLS_RDB_FILE_H
+
+#include "resp/slice.h"
+#include "server/values/rdb_string.h"
+
+struct rdb_file {
+    unsigned version;
+    char error[256]; /* after RD_ECORRUPT: what is wrong, to be put behind the file's name */
+    /* The rest is private. */
+    const uint8_t *start;
+    struct rdb_reader r;
+    uint64_t db, longest_bytes;
+    bool has_checksum, failed;
+};
+
+/* A key, or a library of functions. The bytes are borrowed from the file. */
+struct rdb_entry {
+    bool is_library;        /* then only `name` is set, and is its code */
+    struct rdb_reader name; /* for rdb_read_string */
+    uint64_t db;
+    int64_t expires_ms; /* since 1970; -1: never */
+    uint8_t type;       /* enum rdb_type */
+    struct resp_slice value;
+    uint64_t longest_bytes; /* of the strings in `value`, once they are decompressed */
+};
+
+/* Checks the version, the checksum and the structure of the whole file, whose `bytes` must stay,
+ * and goes to its beginning. Error: RD_ECORRUPT. */
+enum rd_err rdb_file_open(struct resp_slice bytes, struct rdb_file *out);
+
+/* The next entry. Errors: RD_ENOTFOUND (the end); RD_ECORRUPT (the bytes have changed). */
+enum rd_err rdb_file_next(struct rdb_file *file, struct rdb_entry *out);
+
+/* How much of the file has been read, from 0 to 1. */
+double rdb_file_share(const struct rdb_file *file);
+
+#endif

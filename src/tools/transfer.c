@@ -1,0 +1,150 @@
+/* What import and export have in common; see transfer.h. */
+#include "tools/transfer.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/show.h"
+#include "store/timing.h"
+
+#define BAR_EVERY_US 100000
+#define LINE_EVERY_US 5000000
+
+struct resp_slice transfer_number(char text[TRANSFER_NUMBER_BYTES], uint64_t number) {
+    snprintf(text, TRANSFER_NUMBER_BYTES, "%" PRIu64, number);
+    return resp_slice_text(text);
+}
+
+size_t transfer_restore_words(const struct transfer *transfer, const struct transfer_key *key,
+                              char time[TRANSFER_NUMBER_BYTES], struct resp_slice *words) {
+    words[0] = resp_slice_text("RESTORE");
+    words[1] = key->name;
+    words[2] = transfer_number(time, key->expires_ms);
+    words[3] = key->payload;
+    words[4] = resp_slice_text("ABSTTL");
+    words[5] = resp_slice_text("REPLACE");
+    return transfer->replace ? 6 : 5;
+}
+
+size_t transfer_load_words(const struct transfer *transfer, struct resp_slice code,
+                           struct resp_slice *words) {
+    size_t count = transfer->replace ? 4 : 3;
+    words[0] = resp_slice_text("FUNCTION");
+    words[1] = resp_slice_text("LOAD");
+    words[2] = resp_slice_text("REPLACE");
+    words[count - 1] = code;
+    return count;
+}
+
+uint64_t transfer_now_ms(void) {
+    struct timespec now;
+    (void)timespec_get(&now, TIME_UTC);
+    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
+void transfer_fail(struct transfer *transfer, const char *format, ...) {
+    if (transfer_goes_on(transfer)) {
+        va_list args;
+        va_start(args, format);
+        vsnprintf(transfer->error, sizeof transfer->error, format, args);
+        va_end(args);
+    }
+}
+
+bool transfer_is_connected(struct transfer *transfer, const struct connection *connection) {
+    if (connection_error(connection) != NULL) {
+        transfer_fail(transfer, "%s", connection_error(connection));
+    }
+    return transfer_goes_on(transfer);
+}
+
+/* ---- what the user sees ---------------------------------------------------------------------- */
+
+static void remove_bar(struct transfer *transfer) {
+    if (transfer->has_bar) {
+        fputs("\r\x1b[K", stderr);
+        transfer->has_bar = false;
+    }
+}
+
+void transfer_show(struct transfer *transfer, double share) {
+    static const char full[] = "########################################";
+    const int width = (int)sizeof full - 1;
+    uint64_t now_us = timing_now_us();
+    if (now_us - transfer->shown_us < BAR_EVERY_US) {
+        return;
+    }
+    share = share < 1 ? share : 1;
+    if (isatty(STDERR_FILENO)) {
+        fprintf(stderr, "\r[%-*.*s] %3.0f %%  %" PRIu64 " keys", width, (int)(share * width), full,
+                100 * share, transfer->keys);
+        transfer->has_bar = true;
+    } else if (now_us - transfer->shown_us < LINE_EVERY_US) {
+        return;
+    } else if (transfer->shown_us != 0) {
+        fprintf(stderr, "%.0f %% done, %" PRIu64 " keys\n", 100 * share, transfer->keys);
+    }
+    transfer->shown_us = now_us;
+}
+
+/* The name is quoted so that redis-cli reads it back as the same bytes. */
+static void leave(struct transfer *transfer, const char *what, struct resp_slice name,
+                  const char *reason) {
+    char shown[sizeof transfer->error];
+    bool is_plain = show_is_plain(name.data, name.len);
+    remove_bar(transfer);
+    fprintf(transfer->list, "%s \"", what);
+    for (size_t i = 0; i < name.len; i++) {
+        uint8_t byte = name.data[i];
+        if (is_plain || (byte >= ' ' && byte <= '~')) {
+            fprintf(transfer->list, byte == '"' || byte == '\\' ? "\\%c" : "%c", byte);
+        } else {
+            fprintf(transfer->list, "\\x%02x", byte);
+        }
+    }
+    show_plainly(shown, sizeof shown, reason, strlen(reason));
+    fprintf(transfer->list, "\": %s\n", shown);
+    transfer->left_out++;
+}
+
+void transfer_leave_key(struct transfer *transfer, uint64_t db, struct resp_slice name,
+                        const char *reason) {
+    char what[48];
+    snprintf(what, sizeof what, "db %" PRIu64 " key", db);
+    leave(transfer, what, name, reason);
+}
+
+void transfer_leave_library(struct transfer *transfer, struct resp_slice code, const char *reason) {
+    const uint8_t *end = code.len == 0 ? NULL : memchr(code.data, '\n', code.len);
+    code.len = end == NULL ? code.len : (size_t)(end - code.data);
+    leave(transfer, "library", code, reason);
+}
+
+static const char *plural(uint64_t count, const char *one, const char *many) {
+    return count == 1 ? one : many;
+}
+
+enum tool_status transfer_end(struct transfer *transfer, const char *verb) {
+    char shown[sizeof transfer->error];
+    remove_bar(transfer);
+    if (!transfer_goes_on(transfer)) {
+        size_t len = show_plainly(shown, sizeof shown, transfer->error, strlen(transfer->error));
+        fprintf(stderr, "redynamo-tools: %s%s\n", shown, shown[len - 1] == '.' ? "" : ".");
+    }
+    fprintf(stderr, "%s %" PRIu64 " %s and %" PRIu64 " %s of functions%s.", verb, transfer->keys,
+            plural(transfer->keys, "key", "keys"), transfer->libraries,
+            plural(transfer->libraries, "library", "libraries"),
+            transfer_goes_on(transfer) ? "" : " before that");
+    if (transfer->expired > 0) {
+        fprintf(stderr, " Already expired: %" PRIu64 ".", transfer->expired);
+    }
+    if (transfer->left_out > 0) {
+        fprintf(stderr, " Left out and listed: %" PRIu64 ".", transfer->left_out);
+    }
+    fputc('\n', stderr);
+    return !transfer_goes_on(transfer) ? TOOL_FAILED
+           : transfer->left_out > 0    ? TOOL_PARTLY
+                                       : TOOL_DONE;
+}

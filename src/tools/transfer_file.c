@@ -1,0 +1,88 @@
+/* An RDB file as the source of a transfer; see transfer.h. The file is mapped, so it may be larger
+ * than memory. */
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "tools/rdb_file.h"
+#include "tools/transfer.h"
+
+#define MOST_NAME_BYTES ((uint64_t)512 << 20) /* as in Redis */
+
+static enum rd_err hand_key(struct transfer *transfer, const struct rdb_file *file,
+                            const struct rdb_entry *entry, struct resp_slice name) {
+    if (entry->expires_ms >= 0 && (uint64_t)entry->expires_ms <= transfer_now_ms()) {
+        transfer->expired++;
+        return RD_OK;
+    }
+    struct buf payload = {0};
+    enum rd_err err = buf_append(&payload, &entry->type, 1);
+    err = err == RD_OK ? buf_append(&payload, entry->value.data, entry->value.len) : err;
+    err = err == RD_OK ? rdb_close_as(&payload, 0, file->version) : err;
+    if (err == RD_OK) {
+        const struct transfer_key key = {
+            .db = entry->db,
+            .name = name,
+            .expires_ms = entry->expires_ms < 0 ? 0 : (uint64_t)entry->expires_ms,
+            .payload = resp_slice_of(&payload),
+            .longest_bytes = entry->longest_bytes};
+        transfer->take_key(transfer, &key);
+    }
+    buf_free(&payload);
+    return err;
+}
+
+static enum rd_err hand_entry(struct transfer *transfer, const struct rdb_file *file,
+                              struct rdb_entry *entry) {
+    struct blob *name = NULL;
+    enum rd_err err = rdb_read_string(&entry->name, MOST_NAME_BYTES, &name);
+    if (err == RD_OK && entry->is_library) {
+        transfer->take_library(transfer, (struct resp_slice){name->bytes, name->len});
+    } else if (err == RD_OK) {
+        err = hand_key(transfer, file, entry, (struct resp_slice){name->bytes, name->len});
+    }
+    blob_unref(name);
+    return err;
+}
+
+static void hand_all(struct transfer *transfer, const char *path, struct resp_slice bytes) {
+    struct rdb_file file;
+    struct rdb_entry entry;
+    transfer_show(transfer, 0);
+    enum rd_err err = rdb_file_open(bytes, &file);
+    while (err == RD_OK && transfer_goes_on(transfer) &&
+           (err = rdb_file_next(&file, &entry)) == RD_OK) {
+        err = hand_entry(transfer, &file, &entry);
+        transfer_show(transfer, rdb_file_share(&file));
+    }
+    if (err == RD_ECORRUPT) {
+        transfer_fail(transfer, "%s %s", path, file.error);
+    } else if (err != RD_OK && err != RD_ENOTFOUND) {
+        transfer_fail(transfer, "cannot read %s: %s", path, rd_err_text(err));
+    }
+}
+
+void transfer_from_file(struct transfer *transfer, const char *path) {
+    struct stat status;
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (fd < 0 || fstat(fd, &status) != 0) {
+        transfer_fail(transfer, "cannot open %s: %s", path, strerror(errno));
+    } else if (!S_ISREG(status.st_mode) || status.st_size == 0) {
+        transfer_fail(transfer, "%s is %s", path,
+                      S_ISREG(status.st_mode) ? "empty" : "not a regular file");
+    } else {
+        size_t len = (size_t)status.st_size;
+        void *bytes = mmap(NULL, len, PROT_READ, MAP_PRIVATE, fd, 0);
+        if (bytes == MAP_FAILED) {
+            transfer_fail(transfer, "cannot read %s: %s", path, strerror(errno));
+        } else {
+            hand_all(transfer, path, (struct resp_slice){bytes, len});
+            (void)munmap(bytes, len);
+        }
+    }
+    if (fd >= 0) {
+        close(fd);
+    }
+}

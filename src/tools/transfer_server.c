@@ -1,0 +1,162 @@
+/* A running server as the source of a transfer; see transfer.h. It is only read, with SCAN and
+ * DUMP, so it may be Redis, Valkey or Redynamo, and needs no right to replicate. */
+#include "base/arena.h"
+#include "tools/transfer.h"
+
+#define SCAN_COUNT "200"
+#define MOST_DATABASES 65536 /* a proxy may accept any SELECT */
+
+struct source {
+    struct transfer *transfer;
+    struct connection *connection;
+    const char *address;
+    bool has_times; /* it knows PEXPIRETIME, as Redis does from 7.0 on; else PTTL is asked */
+    uint64_t db;
+    uint64_t seen, expected; /* keys */
+};
+
+static bool mentions(const struct reply *reply, const char *text) {
+    return reply != NULL && reply->type == REPLY_ERROR &&
+           strstr((const char *)reply->text.data, text) != NULL;
+}
+
+/* True if the reply to `command` has that type; else the transfer stops. */
+static bool demand(struct source *source, const struct reply *reply, enum reply_type type,
+                   const char *command) {
+    if (transfer_is_connected(source->transfer, source->connection) && reply->type != type) {
+        transfer_fail(source->transfer, "%s has answered %s with: %s", source->address, command,
+                      reply->type == REPLY_ERROR ? (const char *)reply->text.data
+                                                 : "a reply of the wrong type");
+    }
+    return transfer_goes_on(source->transfer);
+}
+
+/* False: there is no such database, or the transfer has stopped. */
+static bool select_db(struct source *source, uint64_t db) {
+    char number[TRANSFER_NUMBER_BYTES];
+    transfer_number(number, db);
+    const struct reply *reply = connection_call(source->connection, "SELECT", number, NULL);
+    source->db = db;
+    return !mentions(reply, "out of range") && !mentions(reply, "cluster mode") &&
+           demand(source, reply, REPLY_STATUS, "SELECT");
+}
+
+/* ---- libraries ------------------------------------------------------------------------------- */
+
+static void hand_libraries(struct source *source) {
+    const struct reply *reply =
+        connection_call(source->connection, "FUNCTION", "LIST", "WITHCODE", NULL);
+    if (mentions(reply, "unknown command") ||
+        !demand(source, reply, REPLY_ARRAY, "FUNCTION LIST")) {
+        return;
+    }
+    for (size_t i = 0; i < reply->count && transfer_goes_on(source->transfer); i++) {
+        const struct reply *fields = reply->items[i].items;
+        for (size_t k = 0; k + 1 < reply->items[i].count; k += 2) {
+            if (strcmp((const char *)fields[k].text.data, "library_code") == 0) {
+                source->transfer->take_library(source->transfer, fields[k + 1].text);
+            }
+        }
+    }
+}
+
+/* ---- keys ------------------------------------------------------------------------------------ */
+
+/* Receives the two replies about a key. One that has gone meanwhile is passed over. */
+static void hand_key(struct source *source, struct resp_slice name) {
+    enum { NO_KEY = -2 };
+    struct transfer *transfer = source->transfer;
+    struct transfer_key key = {.db = source->db, .name = name};
+    const struct reply *reply = connection_receive(source->connection);
+    bool is_wanted = reply != NULL && reply->type == REPLY_INTEGER && reply->integer != NO_KEY;
+    if (is_wanted && reply->integer >= 0) {
+        key.expires_ms = (uint64_t)reply->integer + (source->has_times ? 0 : transfer_now_ms());
+    } else if (reply != NULL && reply->type == REPLY_ERROR) {
+        transfer_leave_key(transfer, key.db, name, (const char *)reply->text.data);
+    }
+    reply = connection_receive(source->connection);
+    if (!transfer_is_connected(transfer, source->connection) || !is_wanted) {
+        return;
+    }
+    if (reply->type == REPLY_ERROR) {
+        transfer_leave_key(transfer, key.db, name, (const char *)reply->text.data);
+    } else if (reply->text.len > 0) {
+        key.payload = reply->text;
+        transfer->take_key(transfer, &key);
+    }
+}
+
+static void hand_keys(struct source *source, const struct reply *found) {
+    struct arena arena = {0}; /* `found` lasts only until the next reply */
+    size_t count = found->count;
+    struct resp_slice *names = arena_calloc(&arena, count, sizeof *names);
+    bool is_copied = names != NULL;
+    for (size_t i = 0; i < count && is_copied; i++) {
+        const struct resp_slice name = found->items[i].text;
+        const struct resp_slice time[] = {
+            resp_slice_text(source->has_times ? "PEXPIRETIME" : "PTTL"), name};
+        const struct resp_slice dump[] = {resp_slice_text("DUMP"), name};
+        connection_send(source->connection, 2, time);
+        connection_send(source->connection, 2, dump);
+        names[i] = (struct resp_slice){arena_copy(&arena, name.data, name.len), name.len};
+        is_copied = names[i].data != NULL;
+    }
+    if (!is_copied) {
+        transfer_fail(source->transfer, "%s", rd_err_text(RD_ENOMEM));
+    }
+    for (size_t i = 0; is_copied && i < count && transfer_goes_on(source->transfer); i++) {
+        hand_key(source, names[i]);
+        source->seen++;
+        transfer_show(source->transfer, (double)source->seen / (double)(source->expected + 1));
+    }
+    arena_free(&arena);
+}
+
+static void hand_database(struct source *source) {
+    char cursor[64] = "0";
+    do {
+        const struct reply *reply =
+            connection_call(source->connection, "SCAN", cursor, "COUNT", SCAN_COUNT, NULL);
+        if (!demand(source, reply, REPLY_ARRAY, "SCAN") ||
+            !demand(source, reply->count == 2 ? &reply->items[0] : reply, REPLY_STRING, "SCAN")) {
+            return;
+        }
+        snprintf(cursor, sizeof cursor, "%s", (const char *)reply->items[0].text.data);
+        hand_keys(source, &reply->items[1]);
+    } while (strcmp(cursor, "0") != 0 && transfer_goes_on(source->transfer));
+}
+
+/* Finds out what the server can do and how many keys it has; returns how many databases. */
+static uint64_t survey(struct source *source) {
+    const struct reply *reply = connection_call(source->connection, "PEXPIRETIME", "", NULL);
+    source->has_times = !mentions(reply, "unknown command");
+    reply = connection_call(source->connection, "INFO", NULL);
+    const char *info = reply == NULL ? "" : (const char *)reply->text.data;
+    if (strstr(info, "cluster_enabled:1") != NULL && strstr(info, "redynamo_version:") == NULL) {
+        fprintf(stderr,
+                "%s is a node of a cluster, and only its own keys are read. Do the same "
+                "for each other primary.\n",
+                source->address);
+    }
+    uint64_t count = 0;
+    for (; count < MOST_DATABASES && (count == 0 || select_db(source, count)); count++) {
+        reply = connection_call(source->connection, "DBSIZE", NULL);
+        source->expected += reply != NULL && reply->integer > 0 ? (uint64_t)reply->integer : 0;
+    }
+    return count;
+}
+
+void transfer_from_server(struct transfer *transfer, const struct connection_options *options) {
+    struct source source = {
+        .transfer = transfer, .connection = connection_open(options), .address = options->address};
+    if (transfer_is_connected(transfer, source.connection)) {
+        uint64_t databases = survey(&source);
+        hand_libraries(&source);
+        for (uint64_t db = 0; db < databases && transfer_goes_on(transfer); db++) {
+            if (databases == 1 || select_db(&source, db)) {
+                hand_database(&source);
+            }
+        }
+    }
+    connection_close(&source.connection);
+}
