@@ -71,6 +71,7 @@ include src/tools/local.mk
 include src/local.mk
 include tests/local.mk
 include man/local.mk
+include contrib/local.mk
 include bench/local.mk
 
 # What the programs are made of; see configure.ac.

@@ -148,6 +148,12 @@ EXTRA_DIST += redis-tests/clients/redis_py.py redis-tests/clients/node.js redis-
 # Not part of make check: scripts/test --long apps runs them.
 EXTRA_DIST += redis-tests/apps
 
+check_PROGRAMS += redis-tests/check_web
+redis_tests_check_web_LDADD = $(REDIS_TEST_LIBS)
+
+# Not part of make check: scripts/test --long page runs it.
+EXTRA_DIST += redis-tests/page
+
 check_PROGRAMS += redis-tests/check_excess
 redis_tests_check_excess_LDADD = $(REDIS_TEST_LIBS)
 

@@ -18,6 +18,7 @@
 #include "base/err.h"
 #include "replication/core/client_op.h"
 #include "replication/core/effects.h"
+#include "replication/core/latency.h"
 #include "replication/core/message.h"
 #include "replication/core/node_conf.h"
 #include "replication/core/node_stats.h"
@@ -179,6 +180,9 @@ size_t node_member_count(const struct node *node);
 /* Describes one member; asserts index < count. */
 void node_member(const struct node *node, size_t index, struct instant now,
                  struct member_view *out);
+
+/* How long a member has taken to answer the reads and writes of this node. */
+void node_member_times(const struct node *node, size_t index, struct latency_counts *out);
 
 /* The preference list of `partition`, homes first, then fallbacks, as indices for node_member. Writes up to `max`, returns how many;
  * `homes`: how many of them are homes. */

@@ -78,6 +78,11 @@ void node_member(const struct node *node, size_t index, struct instant now,
     out->partitions = placement_homes_of(&node->placement, (uint16_t)index);
 }
 
+void node_member_times(const struct node *node, size_t index, struct latency_counts *out) {
+    *out = index < node->peers.peer_count ? node->peers.peers[index].times
+                                          : (struct latency_counts){0};
+}
+
 size_t node_preflist(const struct node *node, uint16_t partition, uint16_t *out, size_t max,
                      size_t *homes) {
     uint16_t first[PREFLIST_MAX_N];

@@ -80,6 +80,8 @@ struct peer {                         /* by member index */
     struct watch watch;
     enum watch_state said; /* the state that the log has heard of */
     uint64_t checked_us;   /* when peers_check_on probed it last */
+
+    struct latency_counts times; /* of its answers to reads and writes */
 };
 
 #define PEERS_WHY_BYTES 120 /* with the terminating zero */
@@ -287,6 +289,9 @@ bool peers_take_revived(struct peers *peers);
 
 /* Notes that `member` answered a request in time. */
 void peers_served(struct peers *peers, uint16_t member);
+
+/* The same for a read or write that was sent at `asked_us`: the time that it took is counted. */
+void peers_served_since(struct peers *peers, uint16_t member, uint64_t asked_us);
 
 /* Notes that `member` left a request that it was asked at `asked_us` without an answer. */
 void peers_missed(struct peers *peers, uint16_t member, uint64_t asked_us);

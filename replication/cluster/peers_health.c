@@ -66,6 +66,12 @@ bool peers_is_proven(const struct peers *peers, uint16_t member) {
            watch_is_proven(&peers->failure, &peers->peers[member].watch);
 }
 
+void peers_served_since(struct peers *peers, uint16_t member, uint64_t asked_us) {
+    if (member != MEMBER_SELF && member < peers->peer_count)
+        latency_count(&peers->peers[member].times, now_us(peers) - asked_us);
+    peers_served(peers, member);
+}
+
 void peers_answered(struct peers *peers, uint16_t member, uint64_t us) {
     if (member < peers->peer_count)
         latency_add(&peers->peers[member].latency, us);

@@ -15,6 +15,23 @@ struct latency {
     uint32_t p99_us;  /* over the ring, computed every few samples */
 };
 
+#define LATENCY_BUCKETS 20
+#define LATENCY_FIRST_OCTAVE 4
+
+/* All times ever taken, for operators. Bucket i counts those below 2^(LATENCY_FIRST_OCTAVE + i)
+ * microseconds that no lower bucket has; the last one has no bound. Zeroed: none was taken. */
+struct latency_counts {
+    uint64_t buckets[LATENCY_BUCKETS];
+    uint64_t sum_us;
+};
+
+/* Counts one time. */
+static inline void latency_count(struct latency_counts *counts, uint64_t us) {
+    unsigned bucket = 63u - (unsigned)__builtin_clzll(us >> (LATENCY_FIRST_OCTAVE - 1) | 1);
+    counts->buckets[bucket < LATENCY_BUCKETS ? bucket : LATENCY_BUCKETS - 1]++;
+    counts->sum_us += us;
+}
+
 /* Takes one sample; above an hour counts as an hour. */
 void latency_add(struct latency *latency, uint64_t us);
 

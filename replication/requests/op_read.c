@@ -508,7 +508,7 @@ void op_read_answer(struct coordinator *co, struct request *request,
     }
     if (home->member != MEMBER_SELF && request->rmw == NULL)
         peers_answered(co->peers, home->member, co->core->now.mono_us - home->asked_us);
-    peers_served(co->peers, home->member);
+    peers_served_since(co->peers, home->member, home->asked_us);
     if (answer->object != NULL && home->member != MEMBER_SELF)
         coordinator_carries(co, home->member, object_bytes(answer->object));
     bool good = take(co, op, home, answer);

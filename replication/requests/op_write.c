@@ -586,7 +586,7 @@ void op_write_answer(struct coordinator *co, struct request *request,
         co->core->stats.late_answers++;
         return;
     }
-    peers_served(co->peers, answer->member);
+    peers_served_since(co->peers, answer->member, target->asked_us);
     enum rd_err err = answer->err;
     if (err == RD_EAGAIN && write_targets_send_whole(co, request, target))
         return;

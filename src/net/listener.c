@@ -203,7 +203,7 @@ static enum rd_err add_door(struct event_base *base, struct listener *listener, 
     if (listener->port == 0 && net_address_local(fd, &local)) {
         listener->port = net_address_port(&local);
     }
-    return event_add(door->readable, NULL) == 0 ? RD_OK : RD_ENOMEM;
+    return listener->on_accept == NULL || event_add(door->readable, NULL) == 0 ? RD_OK : RD_ENOMEM;
 }
 
 /* What is wrong if `fd`, the result of open_door, is none; errno says why. */
@@ -295,6 +295,11 @@ uint16_t listener_port(const struct listener *listener) {
 
 size_t listener_count(const struct listener *listener) {
     return listener->count;
+}
+
+int listener_socket(const struct listener *listener, size_t index) {
+    assert(index < listener->count);
+    return listener->doors[index].fd;
 }
 
 void listener_free(struct listener **listener) {

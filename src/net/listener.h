@@ -27,7 +27,7 @@ struct listener_conf {
     size_t bind_count;
     uint16_t port; /* 0: one that the system chooses, the same on all addresses */
     int backlog;
-    listener_on_accept *on_accept;
+    listener_on_accept *on_accept; /* NULL: the caller accepts, from listener_socket */
     listener_on_error *on_error;
     void *arg;
 };
@@ -46,6 +46,9 @@ uint16_t listener_port(const struct listener *listener);
 
 /* How many addresses it listens on. */
 size_t listener_count(const struct listener *listener);
+
+/* The socket of one of them; borrowed. */
+int listener_socket(const struct listener *listener, size_t index);
 
 /* Leaves who connects in the backlog for so long, or until listener_resume. */
 void listener_pause(struct listener *listener, unsigned ms);

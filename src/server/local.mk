@@ -3,6 +3,7 @@
 # A library for each folder. It uses only those below it in this list.
 SERVER_LIBS = \
 	src/server/run/librun.a \
+	src/server/web/libweb.a \
 	src/server/commands/libcommands.a \
 	src/server/clients/libclients.a \
 	src/server/libserver.a \
@@ -18,6 +19,16 @@ src_server_run_librun_a_SOURCES = \
 	src/server/run/user_setup.c src/server/run/user_setup.h \
 	src/server/run/server_run.c src/server/run/server_run.h \
 	src/server/run/settings.c src/server/run/settings.h
+
+# What metrics-port serves.
+noinst_LIBRARIES += src/server/web/libweb.a
+src_server_web_libweb_a_SOURCES = \
+	src/server/web/exposition.c src/server/web/exposition.h \
+	src/server/web/http.c src/server/web/http.h \
+	src/server/web/metrics.c src/server/web/metrics.h \
+	src/server/web/survey.c src/server/web/survey.h \
+	src/server/web/visitor.c src/server/web/visitor.h \
+	src/server/web/web.c src/server/web/web.h
 
 # A file for each group of commands.
 noinst_LIBRARIES += src/server/commands/libcommands.a

@@ -27,6 +27,7 @@ struct store;
 struct tls_context;
 struct vitals;
 struct volley;
+struct web;
 
 /* What INFO shows and CONFIG RESETSTAT zeroes; counted by the client side. */
 struct server_counters {
@@ -69,6 +70,7 @@ struct server {
     uint64_t told_us; /* monotonic: when the log heard last how far the store is */
     struct listener *listeners
         [4]; /* for clients: port, tls-port, and the same two for those that know the cluster; NULL where that is 0 */
+    struct web *web; /* owned; NULL without metrics-port */
     struct event *sigterm, *sigint, *stop_deadline;
     uint64_t
         waiting_until_us; /* monotonic: clients are let in then, or when the other members have been met; 0: they are */

@@ -123,6 +123,7 @@ static const struct {
     {"cluster-announce-tls-port 3", "cluster-announce-tls-port", "3"},
     {"cluster-announce-bus-port 2", "cluster-announce-bus-port", "2"},
     {"cluster-client-port 7", "cluster-client-port", "7"},
+    {"metrics-port 9121", "metrics-port", "9121"},
     {"cluster-client-tls-port 8", "cluster-client-tls-port", "8"},
     {"cluster-announce-client-port 5", "cluster-announce-client-port", "5"},
     {"cluster-announce-client-tls-port 6", "cluster-announce-client-tls-port", "6"},
@@ -303,6 +304,7 @@ static const struct {
     {"port 60000",
      "test.conf, line 1: 'port' above 55535 leaves no default for 'cluster-port': set it"},
     {"port 60000\ncluster-port 61000", NULL},
+    {"metrics-port 6379", "test.conf, line 1: 'metrics-port' must differ from the other ports"},
     {"port 7000\ncluster-port 7000", "test.conf, line 2: 'port' and 'cluster-port' must differ"},
     {"port 0\ntls-port 55536", "test.conf, line 2: 'tls-port' above 55535 leaves no default for "
                                "'cluster-port': set it"},

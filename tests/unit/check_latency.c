@@ -63,10 +63,24 @@ START_TEST(ranks_are_coarse_and_follow_the_mean) {
 }
 END_TEST
 
+START_TEST(a_time_is_counted_below_the_next_power_of_two) {
+    static const uint64_t times[][2] = {
+        {0, 0},        {15, 0},         {16, 1}, {31, 1}, {32, 2}, {1023, 6}, {(1 << 22) - 1, 18},
+        {1 << 22, 19}, {1ULL << 40, 19}};
+    for (size_t i = 0; i < sizeof times / sizeof times[0]; i++) {
+        struct latency_counts counts = {0};
+        latency_count(&counts, times[i][0]);
+        ck_assert_uint_eq(counts.buckets[times[i][1]], 1);
+        ck_assert_uint_eq(counts.sum_us, times[i][0]);
+    }
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("latency");
     TCase *tcase = tcase_create("latency");
     tcase_add_loop_test(tcase, the_percentile_is_that_of_a_sorted_list, 0, 20);
+    tcase_add_test(tcase, a_time_is_counted_below_the_next_power_of_two);
     tcase_add_test(tcase, too_few_samples_say_nothing);
     tcase_add_test(tcase, ranks_are_coarse_and_follow_the_mean);
     suite_add_tcase(suite, tcase);

@@ -53,14 +53,20 @@ void access_note(const struct call *call, const struct acl_verdict *verdict, con
     note(call, verdict, context, call->account->name);
 }
 
-bool access_log_in(struct call *call, struct resp_slice name, struct resp_slice password) {
+struct acl_account *access_find_user(const struct clients *clients, struct resp_slice name,
+                                     struct resp_slice password) {
     static const struct acl_user
         nobody; /* so that a wrong name takes as long as a wrong password */
-    const struct server *server = call->clients->server;
-    struct acl_account *account = acl_accounts_find(&call->clients->access->accounts, name);
+    struct acl_account *account = acl_accounts_find(&clients->access->accounts, name);
     bool admitted = acl_user_admits(account != NULL ? &account->user : &nobody,
-                                    server->config->requirepass, password);
-    if (admitted && account != NULL) {
+                                    clients->server->config->requirepass, password);
+    return admitted ? account : NULL;
+}
+
+bool access_log_in(struct call *call, struct resp_slice name, struct resp_slice password) {
+    const struct server *server = call->clients->server;
+    struct acl_account *account = access_find_user(call->clients, name, password);
+    if (account != NULL) {
         client_assign(call->client, account, true);
         return true;
     }

@@ -34,6 +34,10 @@ void access_free(struct access **access);
  * driver's sake. */
 void access_on_users(void *arg, const struct users_view *users);
 
+/* The account of the user with this name, if it is on and has this password; else NULL. */
+struct acl_account *access_find_user(const struct clients *clients, struct resp_slice name,
+                                     struct resp_slice password);
+
 /* Logs the call's connection in, if the password is that user's. Else false: the refusal is in the
  * logs, the connection is who it was, and the caller writes the error. */
 bool access_log_in(struct call *call, struct resp_slice name, struct resp_slice password);

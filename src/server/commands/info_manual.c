@@ -7,7 +7,9 @@ static const char introduction[] =
     "# All fields of INFO\n\n"
     "`INFO` describes the node that you ask, not the cluster. `INFO everything` shows all "
     "sections.\n[health.md](health.md) says which fields to watch, and what to do.\n\n"
-    "Tools made for Redis find the fields that they look for:\nthose that "
+    "The last column is the field's name in [`/metrics`](monitoring.md), where times are in "
+    "seconds. A field whose metric ends in `_total`\ncounts since the node's start; the others "
+    "say what is true now. Tools made for Redis find the fields that they look for:\nthose that "
     "have no meaning here are [always the same](#always-the-same).\n\n"
     "This page is made from the table in `src/server/commands/info_fields.c`, by\n"
     "`UPDATE_DOCS=1 make check TESTS=tests/unit/check_command_table`.\n";
@@ -19,13 +21,31 @@ static const char *const unit_names[] = {
 };
 
 static enum rd_err put_row(const struct info_field *field, struct buf *out) {
-    return buf_printf(out, "| `%s%s` | %s | %s |\n", field->name,
-                      field->kind == INFO_LIST ? "..." : "", unit_names[field->unit], field->help);
+    char metric[INFO_METRIC_BYTES];
+    enum rd_err err =
+        buf_printf(out, "| `%s%s` | %s | %s | ", field->name, field->kind == INFO_LIST ? "..." : "",
+                   unit_names[field->unit], field->help);
+    if (err != RD_OK) {
+        return err;
+    }
+    switch (field->kind) {
+    case INFO_COUNTER:
+    case INFO_GAUGE:
+        info_metric_name(field, metric);
+        return buf_printf(out, "%s%s |\n", metric, field->kind == INFO_COUNTER ? "_total" : "");
+    case INFO_LABEL:
+        return buf_printf(out, "a label of redynamo_node_info |\n");
+    case INFO_LIST:
+        return buf_printf(out, "[with labels](monitoring.md#metrics-with-labels) |\n");
+    default:
+        return buf_printf(out, "|\n");
+    }
 }
 
 static enum rd_err put_section(const struct info_section *section, struct buf *out) {
-    enum rd_err err = buf_printf(out, "\n## %s\n\n| field | unit | what it says |\n|---|---|---|\n",
-                                 section->name);
+    enum rd_err err =
+        buf_printf(out, "\n## %s\n\n| field | unit | what it says | metric |\n|---|---|---|---|\n",
+                   section->name);
     for (size_t i = 0; i < section->count && err == RD_OK; i++) {
         if (section->fields[i].kind != INFO_FIXED) {
             err = put_row(&section->fields[i], out);

@@ -85,6 +85,8 @@ struct config {
     int64_t latency_monitor_threshold_ms; /* 0: off */
     int enable_debug_command;             /* enum config_debug */
 
+    int64_t metrics_port; /* 0: none */
+
     /* The cluster. */
     int64_t cluster_port; /* 0 until config_finish: then port, or tls_port if that is 0, + 10000 */
     char *cluster_announce_ip;

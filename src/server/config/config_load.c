@@ -66,16 +66,20 @@ void config_free(struct config **config) {
 
 /* ---- loading -------------------------------------------------------------------------------------- */
 
-/* The ports for clients that know the cluster. */
+/* The ports for clients that know the cluster, and for metrics. */
 static const char *check_client_ports(const struct config *config) {
     const int64_t others[] = {config->port, config->tls_port, config->cluster_port};
     const int64_t plain = config->cluster_client_port, tls = config->cluster_client_tls_port;
+    const int64_t metrics = config->metrics_port;
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
         if (plain != 0 && plain == others[i]) {
             return "'cluster-client-port' must differ from 'port', 'tls-port' and 'cluster-port'";
         }
         if (tls != 0 && (tls == others[i] || tls == plain)) {
             return "'cluster-client-tls-port' must differ from the other ports";
+        }
+        if (metrics != 0 && (metrics == others[i] || metrics == plain || metrics == tls)) {
+            return "'metrics-port' must differ from the other ports";
         }
     }
     if ((plain != 0 || tls != 0) && config->partitioner != PARTITIONER_CRC16) {

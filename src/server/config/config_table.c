@@ -147,6 +147,9 @@ static const struct config_directive directives[] = {
      "yes, no, or local (clients of this machine): whether DEBUG is served. Without\n"
      "effect: this version has no DEBUG."},
 
+    {"metrics-port", CONFIG_INT, CONFIG_AT_START, AT(metrics_port), "0", 0, 65535, NULL, NULL,
+     "The port for HTTP, with metrics for Prometheus at /metrics; 0: none. It has the same\n"
+     "addresses, users and passwords as the port for clients, and is not encrypted."},
     {"cluster-port", CONFIG_INT, CONFIG_AT_START, AT(cluster_port), "0", 0, 65535, NULL, "Cluster",
      "The port for peers; 0: port + 10000 (with port 0: tls-port + 10000)."},
     {"cluster-announce-ip", CONFIG_TEXT, CONFIG_AT_START, AT(cluster_announce_ip), "", 0,
@@ -299,9 +302,6 @@ static const struct config_stranger strangers[] = {
     {"tls-replication", STRANGER_ONLY, "no", NULL, "there are no masters; peers use 'tls-cluster'"},
     {"tls-session-*", STRANGER_IGNORED, NULL, NULL, NULL},
     {"tls-*", STRANGER_REFUSED, NULL, NULL, NOT_YET},
-
-    /* Redynamo's own, of later versions. */
-    {"metrics-port", STRANGER_ONLY, "0", NULL, NOT_YET},
 
     /* Of a stock redis.conf: tuning of what does not exist here. */
     {"active-*", STRANGER_IGNORED, NULL, NULL, NULL},

@@ -5,6 +5,8 @@
 #include "net/tls.h"
 #include "server/config/setup.h"
 
+#define CHANGE "read and change"
+
 /* A new node needs the password for clients where there is no cluster-secret. */
 static enum rd_err describe_peers(const struct config *config, struct buf *out) {
     if (config->protected_mode || config->cluster_secret[0] != '\0' || config->tls_cluster ||
@@ -18,12 +20,13 @@ static enum rd_err describe_peers(const struct config *config, struct buf *out) 
                       (int)config->cluster_port);
 }
 
-static enum rd_err describe_clients(int64_t port, const char *kind, struct buf *out) {
+static enum rd_err describe_clients(int64_t port, const char *kind, const char *can,
+                                    struct buf *out) {
     return buf_printf(out,
-                      "OPEN: any machine that reaches port %d%s can read and change all data: no "
+                      "OPEN: any machine that reaches port %d%s can %s all data: no "
                       "requirepass is set and protected-mode is off. Set requirepass, or let bind "
                       "name only addresses of this machine such as 127.0.0.1\n",
-                      (int)port, kind);
+                      (int)port, kind, can);
 }
 
 enum rd_err doors_describe(const struct config *config, struct buf *out) {
@@ -33,18 +36,21 @@ enum rd_err doors_describe(const struct config *config, struct buf *out) {
     bool strangers = !config->protected_mode && config->requirepass[0] == '\0';
     enum rd_err err = RD_OK;
     if (strangers && config->port != 0) {
-        err = describe_clients(config->port, "", out);
+        err = describe_clients(config->port, "", CHANGE, out);
     }
     if (err == RD_OK && strangers && config->tls_port != 0 &&
         config->tls_auth_clients != TLS_AUTH_YES) {
-        err = describe_clients(config->tls_port, " (TLS)", out);
+        err = describe_clients(config->tls_port, " (TLS)", CHANGE, out);
     }
     if (err == RD_OK && strangers && config->cluster_client_port != 0) {
-        err = describe_clients(config->cluster_client_port, "", out);
+        err = describe_clients(config->cluster_client_port, "", CHANGE, out);
     }
     if (err == RD_OK && strangers && config->cluster_client_tls_port != 0 &&
         config->tls_auth_clients != TLS_AUTH_YES) {
-        err = describe_clients(config->cluster_client_tls_port, " (TLS)", out);
+        err = describe_clients(config->cluster_client_tls_port, " (TLS)", CHANGE, out);
+    }
+    if (err == RD_OK && strangers && config->metrics_port != 0) {
+        err = describe_clients(config->metrics_port, " (HTTP)", "read", out);
     }
     return err != RD_OK ? err : describe_peers(config, out);
 }

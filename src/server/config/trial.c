@@ -172,5 +172,8 @@ enum rd_err trial_start(struct config *config, char reason[CONFIG_REASON_BYTES])
     if (err == RD_OK) {
         err = try_port(config, "cluster-client-tls-port", config->cluster_client_tls_port, reason);
     }
+    if (err == RD_OK) {
+        err = try_port(config, "metrics-port", config->metrics_port, reason);
+    }
     return err != RD_OK ? err : try_pidfile(config);
 }

@@ -40,6 +40,7 @@
 #include "server/run/user_setup.h"
 #include "server/table/command_table.h"
 #include "server/vitals.h"
+#include "server/web/web.h"
 #include "store/aside.h"
 #include "store/open.h"
 
@@ -151,6 +152,7 @@ static void stop_listening(struct server *server) {
     for (size_t i = 0; i < LISTENERS; i++) {
         listener_free(&server->listeners[i]);
     }
+    web_free(&server->web);
 }
 
 void server_stop(struct server *server) {
@@ -337,6 +339,9 @@ static enum rd_err make_listeners(struct server *server, char reason[CONFIG_REAS
     for (size_t i = 0; i < LISTENERS && err == RD_OK; i++) {
         err = make_listener(server, ports[i], i % 2 == 0 ? on_client : on_tls_client,
                             &server->listeners[i], reason);
+    }
+    if (err == RD_OK && config->metrics_port != 0) {
+        err = web_new(server, &server->web, reason);
     }
     return err;
 }

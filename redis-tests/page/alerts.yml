@@ -1,0 +1,31 @@
+# For `promtool test rules`: a node is healthy for an hour, and then all goes wrong. No alert is
+# raised in the first hour, and each one in the end.
+rule_files: [../../contrib/prometheus/redynamo-alerts.yml]
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="redynamo"}', values: 1+0x60 0+0x90}
+      - {series: 'redynamo_cluster_open', values: 1+0x60 0+0x90}
+      - {series: 'redynamo_peer_up', values: 1+0x60 0+0x90}
+      - {series: 'redynamo_quorum_failures_read_total', values: 0+0x60 0+0x90}
+      - {series: 'redynamo_quorum_failures_write_total', values: 0+0x60 1+1x90}
+      - {series: 'redynamo_peer_replication_lag_seconds', values: 20+0x60 4000+0x90}
+      - {series: 'redynamo_hint_bytes', values: 10+0x60 90+0x90}
+      - {series: 'redynamo_max_hint_bytes', values: 100+0x60 100+0x90}
+      - {series: 'redynamo_hints_dropped_total', values: 0+0x60 0+0x90}
+      - {series: 'redynamo_hints_refused_total', values: 0+0x60 1+1x90}
+      - {series: 'redynamo_store_writable', values: 1+0x60 0+0x90}
+      - {series: 'redynamo_store_errors_total', values: 0+0x60 1+1x90}
+      - {series: 'redynamo_store_merge_errors_total', values: 0+0x60 0+0x90}
+      - {series: 'redynamo_corrupt_rows_total', values: 0+0x60 1+1x90}
+      - {series: 'redynamo_transfers_pending', values: 0+0x60 7+0x90}
+      - {series: 'redynamo_clock_ahead_seconds', values: 0.1+0x60 -2+0x90}
+      - {series: 'redynamo_connected_clients', values: 5+0x60 95+0x90}
+      - {series: 'redynamo_max_clients', values: 100+0x60 100+0x90}
+      - {series: 'redynamo_tls_certificate_left_seconds', values: 9000000+0x60 86400+0x90}
+      - {series: 'redynamo_command_duration_seconds_bucket{cmd="get",le="0.001024"}', values: 0+100x60 6000+0x90}
+      - {series: 'redynamo_command_duration_seconds_bucket{cmd="get",le="0.524288"}', values: 0+100x151}
+      - {series: 'redynamo_command_duration_seconds_bucket{cmd="get",le="+Inf"}', values: 0+100x151}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 60m, exp_samples: []}
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 150m, exp_samples: [{value: 15}]}

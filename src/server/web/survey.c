@@ -1,0 +1,77 @@
+/* Members and commands, for metrics and the status page. See survey.h. */
+#include "server/web/survey.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/text.h"
+#include "replication/node_clock.h"
+#include "server/clients/client_list.h"
+#include "server/clock.h"
+#include "server/commands/info_facts.h"
+
+static void add_transfers(const struct node *node, struct survey *survey) {
+    struct transfer_view moves;
+    for (uint32_t p = 0; p < node_partitions(node); p++) {
+        if (!node_transfer(node, (uint16_t)p, &moves)) {
+            continue;
+        }
+        bool comes = survey->members[moves.to].view.self;
+        struct survey_member *other = &survey->members[comes ? moves.from : moves.to];
+        struct survey_transfers *sum = &other->transfers[comes ? SURVEY_IN : SURVEY_OUT];
+        other->shown = true;
+        sum->partitions++;
+        sum->keys += moves.keys > 0 ? (uint64_t)moves.keys : 0;
+        sum->keys_done += moves.keys_done;
+        sum->bytes_done += moves.bytes_done;
+    }
+}
+
+enum rd_err survey_take(struct server *server, struct survey *out) {
+    const struct node *node = driver_node(server->driver);
+    struct instant now = clock_now();
+    struct survey survey = {.count = node_member_count(node)};
+    survey.members = calloc(survey.count, sizeof *survey.members);
+    if (survey.members == NULL) {
+        return RD_ENOMEM;
+    }
+    for (size_t i = 0; i < survey.count; i++) {
+        struct survey_member *member = &survey.members[i];
+        const struct member_view *view = &member->view;
+        node_member(node, i, now, &member->view);
+        member->shown = view->self || view->status != MEMBER_REMOVED ||
+                        (!view->twice && (view->hints_pending > 0 || view->partitions > 0));
+        text_hex(view->id.bytes, NODE_ID_BYTES, member->id);
+        snprintf(member->address, sizeof member->address, "%s:%u", view->address.host,
+                 (unsigned)view->address.port);
+        member->hint_age_ms = info_hint_age_ms(view, now);
+        member->clock_known =
+            view->state != MEMBER_DOWN && node_clock_ahead(node, i, now, &member->clock_ahead_ms);
+        node_member_times(node, i, &member->times);
+    }
+    add_transfers(node, &survey);
+    node_transfer_pace(node, now, &survey.pace);
+    *out = survey;
+    return RD_OK;
+}
+
+void survey_free(struct survey *survey) {
+    free(survey->members);
+    *survey = (struct survey){0};
+}
+
+bool survey_command(const struct server *server, size_t ordinal, struct latency_counts *out) {
+    const struct histogram *times = server->vitals->commands[ordinal];
+    uint64_t counted = 0;
+    if (times == NULL) {
+        return false;
+    }
+    for (unsigned i = 0; i < LATENCY_BUCKETS; i++) {
+        uint64_t below = i + 1 < LATENCY_BUCKETS ? histogram_below(times, LATENCY_FIRST_OCTAVE + i)
+                                                 : times->count;
+        out->buckets[i] = below - counted;
+        counted = below;
+    }
+    out->sum_us = server->clients->command_stats[ordinal].usec;
+    return true;
+}

@@ -1,0 +1,60 @@
+/* The port, and which path leads where. */
+#include "server/web/web.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "server/server.h"
+#include "server/web/http.h"
+#include "server/web/metrics.h"
+#include "server/web/visitor.h"
+
+struct web {
+    struct server *server; /* borrowed */
+    struct http *http;     /* owned */
+};
+
+static void on_request(struct evhttp_request *request, void *arg) {
+    struct web *web = arg;
+    struct visitor visitor;
+    const char *path = evhttp_uri_get_path(evhttp_request_get_evhttp_uri(request));
+    if (!visitor_admit(web->server, request, &visitor)) {
+        return;
+    }
+    path = path != NULL ? path : "";
+    if (strcmp(path, "/metrics") == 0) {
+        metrics_answer(&visitor);
+    } else {
+        http_refuse(request, HTTP_NOTFOUND, "There is no such page. Try /metrics.");
+    }
+}
+
+enum rd_err web_new(struct server *server, struct web **out, char reason[256]) {
+    const struct config *config = server->config;
+    struct web *web = calloc(1, sizeof *web);
+    if (web == NULL) {
+        snprintf(reason, 256, "%s", rd_err_text(RD_ENOMEM));
+        return RD_ENOMEM;
+    }
+    web->server = server;
+    const struct listener_conf where = {.bind = (const char *const *)config->bind.items,
+                                        .bind_count = config->bind.count,
+                                        .port = (uint16_t)config->metrics_port,
+                                        .backlog = (int)config->tcp_backlog,
+                                        .arg = web};
+    enum rd_err err = http_new(server->base, &where, on_request, &web->http, reason);
+    if (err != RD_OK) {
+        web_free(&web);
+        return err;
+    }
+    *out = web;
+    return RD_OK;
+}
+
+void web_free(struct web **web) {
+    if (*web != NULL) {
+        http_free(&(*web)->http);
+        free(*web);
+        *web = NULL;
+    }
+}
