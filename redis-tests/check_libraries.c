@@ -189,7 +189,8 @@ START_TEST(memory_is_reported) {
     long long hash_bytes = strtoll(ask(&c, "MEMORY USAGE hash") + 1, NULL, 10);
     ck_assert_int_ge(hash_bytes, 4000 * 6); /* the names and values */
     ck_assert_int_le(hash_bytes, 4000 * 6 * 4);
-    if (!test_is_slow()) { /* what a sanitizer holds back looks like fragmentation */
+    /* What the allocator of a sanitizer holds back looks like fragmentation. */
+    if (strstr(ask(&c, "INFO memory"), "mem_allocator:jemalloc") != NULL) {
         expect(&c, "\"Nothing is wrong with the memory*", "MEMORY DOCTOR");
     }
     expect(&c, ":12345", "EVAL 'return 12345' 0");
