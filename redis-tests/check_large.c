@@ -20,7 +20,7 @@
 static struct cluster *cluster;
 
 static void start(void) {
-    cluster = cluster_start(3, "request-timeout 500\nfailure-timeout 20000\n");
+    cluster = cluster_start(3, "request-timeout 500\nfailure-timeout 20000\nanti-entropy no\n");
 }
 
 static void stop(void) {
@@ -130,23 +130,44 @@ START_TEST(large_and_small_values_at_once) {
 }
 END_TEST
 
+/* What all nodes have sent to each other. */
+static long long peer_bytes(void) {
+    long long sum = 0;
+    for (size_t i = 0; i < cluster->count; i++) {
+        sum += node_info(&cluster->nodes[i], "total_net_repl_output_bytes");
+    }
+    return sum;
+}
+
+/* None of the changes sends the bitmap, and every replica has them all. */
 START_TEST(bits_of_one_large_bitmap) {
     struct worker workers[BIT_CLIENTS] = {0};
     struct client client;
     client_open(&client, cluster->nodes[0].port);
+    expect(&client, "*", "DYNQUORUM W 3");
     expect(&client, ":0", "SETBIT bitmap %zu 0", BITMAP_BYTES * 8 - 1);
+    long long before = peer_bytes();
     begin(workers, BIT_CLIENTS, set_bits);
     end(workers, BIT_CLIENTS);
     expect_good(workers, BIT_CLIENTS);
-    expect(&client, ":60", "BITCOUNT bitmap");
+    expect(&client, ":*", "SETRANGE bitmap 1000000 \"\\x01\"");
+    expect(&client, ":*", "APPEND bitmap \"\\x03\"");
+    expect(&client, "[:0]", "BITFIELD bitmap SET u8 #2000000 7");
+    ck_assert_int_lt(peer_bytes() - before, BITMAP_BYTES / 10);
     client_close(&client);
+    for (size_t i = 0; i < cluster->count; i++) {
+        client_open(&client, cluster->nodes[i].port);
+        expect(&client, "*", "DYNQUORUM R 1");
+        expect(&client, ":66", "BITCOUNT bitmap");
+        client_close(&client);
+    }
 }
 END_TEST
 
 int main(void) {
     Suite *suite = suite_create("large");
     TCase *group = run_group(suite, start, stop);
+    tcase_add_test(group, bits_of_one_large_bitmap); /* first: no other value may be on its way */
     tcase_add_test(group, large_and_small_values_at_once);
-    tcase_add_test(group, bits_of_one_large_bitmap);
     return run_tests(suite);
 }

@@ -10,7 +10,7 @@
 #include "replication/node_lend.h"
 #include "replication/node_private.h"
 #include "replication/requests/together.h"
-#include "replication/values/bundle.h"
+#include "replication/values/delta.h"
 
 void node_answer_write(struct node *node, const struct asker *asker, enum rd_err err,
                        uint32_t uncovered, const struct object *object, const struct version *met) {
@@ -87,14 +87,14 @@ static bool has_moved(struct node *node, const struct wire_msg *msg) {
 static enum rd_err read_object(struct node *node, const struct wire_msg *msg, struct object *out) {
     struct object old;
     enum rd_err err;
-    if (!bundle_is_delta(msg->write.object)) {
+    if (!delta_is(msg->write.object)) {
         err = lent_decode(node->core.lent, msg->write.object, out);
         return err == RD_OK || err == RD_ENOMEM ? err : RD_EPROTO;
     }
     write_queue_run(&node->writes); /* the one before may be waiting there */
     if (!replica_at_hand(&node->replica, msg->write.key, &old))
         return RD_EAGAIN;
-    err = bundle_patch(&old, msg->write.object, out);
+    err = delta_patch(&old, msg->write.object, out);
     object_free(&old);
     return err == RD_OK || err == RD_ENOMEM || err == RD_EAGAIN ? err : RD_EPROTO;
 }

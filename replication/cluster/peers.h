@@ -262,6 +262,7 @@ bool peers_is_proven(const struct peers *peers, uint16_t member);
  *
  *   12  the frames and fields of wire.c's table that have no number there. Anything else ends the link.
  *   13  those marked with 13. Fields at the end that the peer does not know are passed over, unknown frames still end the link.
+ *   14  the object of a WRITE may be a delta (values/delta.h).
  *
  * What goes to all members, or is handed on by them (entries, layouts, objects), has to wait until all of them can read it. */
 uint64_t peers_protocol(const struct peers *peers, uint16_t member);

@@ -5,7 +5,7 @@
 
 #include "replication/replica/new_object.h"
 #include "replication/requests/coordinator.h"
-#include "replication/values/bundle.h"
+#include "replication/values/delta.h"
 #include "replication/values/key_order.h"
 
 void op_write_release(struct request *request) {
@@ -292,8 +292,9 @@ static enum rd_err encode(const struct coordinator *co, struct request *request,
     blob_unref(request->write.delta);
     request->write.encoded = encoded;
     request->write.delta = NULL;
-    if (next->bundle != NULL && !(computes(request) && request->rmw->adopts)) /* it is no change */
-        request->write.delta = blob_ref(next->bundle->delta);
+    /* What is adopted is no change of the object before. */
+    if (computes(request) && !request->rmw->adopts && request->write.to.home_count > 1)
+        request->write.delta = delta_make(&request->rmw->basis, next);
     return RD_OK;
 }
 

@@ -8,6 +8,7 @@
 
 #include "replication/requests/coordinator.h"
 #include "replication/requests/together.h"
+#include "replication/values/delta.h"
 
 static uint32_t bit(uint8_t home) {
     return UINT32_C(1) << home;
@@ -152,7 +153,8 @@ static bool send(struct coordinator *co, const struct request *request, uint16_t
                  struct blob *frame) {
     if (!peers_send(co->peers, member, frame))
         return false;
-    coordinator_carries(co, member, frame->len);
+    coordinator_carries(co, member,
+                        request->write.encoded->len); /* it stores all, of a delta too */
     if (request->rmw != NULL && request->rmw->together != 0)
         together_mark(co->core->effects, request->rmw->together);
     return true;
@@ -234,13 +236,25 @@ static void make_room(struct coordinator *co, struct request *request) {
             to->all[i].answered = true;
 }
 
+/* All homes are sent one frame, so all that have a link must be able to read it. */
+static bool may_send_delta(const struct coordinator *co, const struct request *request) {
+    const struct write_targets *to = &request->write.to;
+    for (uint8_t i = 0; i < to->home_count; i++) {
+        uint16_t home = to->all[i].member;
+        uint64_t protocol = home == MEMBER_SELF ? 0 : peers_protocol(co->peers, home);
+        if (protocol != 0 && protocol < DELTA_PROTOCOL)
+            return false;
+    }
+    return request->rmw->together == 0;
+}
+
 void write_targets_send(struct coordinator *co, struct request *request) {
     struct write_targets *to = &request->write.to;
     static const struct hint_owed nothing;
     struct blob *frame = NULL;
     uint8_t planned = to->count;
     uint32_t kept = to->kept;
-    bool made = true, delta = request->rmw != NULL && request->rmw->together == 0;
+    bool made = true, delta = request->write.delta != NULL && may_send_delta(co, request);
     assert(to->home_count > 0 && planned >= to->home_count);
     for (uint8_t i = 0; i < to->home_count; i++) {
         struct write_target *home = &to->all[i];

@@ -7,7 +7,7 @@
 #include "replication/replica/new_object.h"
 #include "replication/requests/coordinator.h"
 #include "replication/requests/write_begin.h"
-#include "replication/values/bundle.h"
+#include "replication/values/delta.h"
 #include "replication/values/slot.h"
 
 void write_queue_init(struct write_queue *queue, struct coordinator *co) {
@@ -185,10 +185,12 @@ enum rd_err write_queue_add_peer(struct write_queue *queue, struct resp_slice ke
     struct arrived_write *write = &queue->arrived[queue->arrived_count];
     assert(queue->arrived_count < WRITE_QUEUE_MAX);
     enum rd_err err = blob_new(key.data, key.len, &write->key);
-    if (err == RD_OK && sent->bundle != NULL)
-        write->row = blob_ref(sent->bundle->row);
-    else if (err == RD_OK && (err = lent_keep(core->lent, row, &write->row)) != RD_OK)
-        blob_unref(write->key);
+    if (err == RD_OK) {
+        err = sent->bundle != NULL || delta_is(row) ? object_encode_blob(sent, &write->row)
+                                                    : lent_keep(core->lent, row, &write->row);
+        if (err != RD_OK)
+            blob_unref(write->key);
+    }
     if (err != RD_OK) {
         object_free(sent);
         return err;

@@ -8,7 +8,7 @@
 #include "base/hash.h"
 #include "replication/cluster/acks.h"
 #include "replication/core/wire.h"
-#include "replication/values/bundle.h"
+#include "replication/values/delta.h"
 #include "sim/mem.h"
 
 #define LONGEST_SHOWN 40
@@ -80,7 +80,7 @@ void trace_text_object(struct buf *out, const struct object *object) {
 
 static void encoded_object(struct buf *out, struct resp_slice bytes) {
     struct object object;
-    if (bundle_is_delta(bytes)) {
+    if (delta_is(bytes)) {
         mem_printf(out, "{what has changed}");
         return;
     }

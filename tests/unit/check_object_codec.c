@@ -4,6 +4,7 @@
 #include "base/hash.h"
 #include "base/prng.h"
 #include "base/text.h"
+#include "replication/values/delta.h"
 #include "replication/values/hlc.h"
 #include "tests/lib/oom.h"
 #include "tests/lib/run.h"
@@ -500,6 +501,111 @@ START_TEST(decodes_nothing_when_memory_runs_out) {
 }
 END_TEST
 
+/* ---- deltas of strings ---- */
+
+#define LONG_BYTES ((size_t)5 * DELTA_LEAST_STRING_BYTES)
+
+/* The object of `text`, with one sibling, which gets `len` of `bytes` as its value. */
+static struct object with_value(const char *text, const uint8_t *bytes, size_t len) {
+    struct object object = object_of(text);
+    blob_unref(object.siblings[0].value);
+    MUST(blob_new(bytes, len, &object.siblings[0].value) == RD_OK);
+    return object;
+}
+
+struct change {
+    struct object old, now;
+    struct blob *delta;
+};
+
+/* A long string that grows by zeros or is cut short, and gets three runs of up to 100 new bytes. */
+static struct change random_change(struct prng *prng) {
+    uint8_t bytes[2 * LONG_BYTES] = {0};
+    struct change change;
+    size_t old_len = prng_below(prng, 2 * LONG_BYTES);
+    size_t len = DELTA_LEAST_STRING_BYTES + prng_below(prng, LONG_BYTES);
+    prng_fill(prng, bytes, old_len);
+    change.old = with_value("A1 | A1@5=x", bytes, old_len);
+    for (int i = 0; i < 3; i++) {
+        prng_fill(prng, bytes + prng_below(prng, len), prng_below(prng, 100));
+    }
+    change.now = with_value("A1 B1 | B1@6=x/1700000000000", bytes, len);
+    change.delta = delta_make(&change.old, &change.now);
+    MUST(change.delta != NULL && change.delta->len < 600);
+    return change;
+}
+
+static void change_free(struct change *change) {
+    object_free(&change->old);
+    object_free(&change->now);
+    blob_unref(change->delta);
+}
+
+/* Patches `old` with the first `len` bytes of the delta. What comes of it must be the new object. */
+static enum rd_err patch(const struct change *change, const struct object *old, size_t len) {
+    struct object made;
+    enum rd_err err = delta_patch(old, (struct resp_slice){change->delta->bytes, len}, &made);
+    if (err == RD_OK) {
+        const struct blob *got = made.siblings[0].value, *wanted = change->now.siblings[0].value;
+        MUST(object_equal(&made, &change->now) && got->len == wanted->len);
+        MUST(memcmp(got->bytes, wanted->bytes, got->len) == 0);
+        object_free(&made);
+    }
+    return err;
+}
+
+START_TEST(a_delta_gives_the_new_string_or_nothing) {
+    struct prng prng;
+    const struct object none = {0};
+    prng_seed(&prng, 1);
+    for (int i = 0; i < 500; i++) {
+        struct change change = random_change(&prng);
+        size_t len = change.delta->len;
+        MUST(patch(&change, &change.old, len) == RD_OK);
+        MUST(patch(&change, &change.now, len) == RD_EAGAIN);
+        MUST(patch(&change, &none, len) == RD_EAGAIN);
+        (void)patch(&change, &change.old, prng_below(&prng, len));
+        for (int k = 0; k < 10; k++) {
+            uint8_t *byte = &change.delta->bytes[prng_below(&prng, len)];
+            uint8_t bit = (uint8_t)(1 << prng_below(&prng, 8));
+            *byte ^= bit;
+            (void)patch(&change, &change.old, len);
+            *byte ^= bit;
+        }
+        change_free(&change);
+    }
+}
+END_TEST
+
+START_TEST(a_delta_has_to_save_half) {
+    static const size_t lengths[] = {DELTA_LEAST_STRING_BYTES - 1, LONG_BYTES, LONG_BYTES};
+    static const size_t changed[] = {1, LONG_BYTES / 2 + 1, LONG_BYTES / 2};
+    uint8_t bytes[LONG_BYTES] = {0};
+    struct change change = {.old = with_value("A1 | A1@5=x", bytes, lengths[_i])};
+    memset(bytes, 1, changed[_i]);
+    change.now = with_value("A2 | A2@6=x", bytes, lengths[_i]);
+    change.delta = delta_make(&change.old, &change.now);
+    MUST((change.delta != NULL) == (_i == 2));
+    change_free(&change);
+}
+END_TEST
+
+START_TEST(deltas_do_without_memory) {
+    struct prng prng;
+    prng_seed(&prng, 2);
+    struct change change = random_change(&prng);
+    for (unsigned n = 1, failed = 1; failed; n++) {
+        oom_fail_at(n);
+        struct blob *delta = delta_make(&change.old, &change.now);
+        enum rd_err err = patch(&change, &change.old, change.delta->len);
+        failed = (unsigned)oom_stop();
+        MUST((delta == NULL || err == RD_ENOMEM) == (failed != 0));
+        blob_unref(delta);
+    }
+    change_free(&change);
+}
+END_TEST
+
 #define COUNT(table) ((int)(sizeof(table) / sizeof *(table)))
 
 int main(void) {
@@ -519,6 +625,9 @@ int main(void) {
     tcase_add_test(tcase, digests_all_but_the_values);
     tcase_add_test(tcase, digests_long_objects_to_the_end);
     tcase_add_loop_test(tcase, decodes_nothing_when_memory_runs_out, 0, COUNT(examples));
+    tcase_add_test(tcase, a_delta_gives_the_new_string_or_nothing);
+    tcase_add_loop_test(tcase, a_delta_has_to_save_half, 0, 3);
+    tcase_add_test(tcase, deltas_do_without_memory);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }
