@@ -24,7 +24,8 @@ def measure(bench: Bench, group: Group, folder: str, **options: Any) -> tuple[fl
         return float(load(bench, group.addresses(), clients=CLIENTS, value_bytes=VALUE_BYTES,
                           seconds=WINDOW_S, warmup=0.05, **options)["ops_per_s"])
 
-    calm = [rate() for _ in range(CALM_WINDOWS)]
+    windows = 1 if bench.options.quick else CALM_WINDOWS
+    calm = [rate() for _ in range(windows)]
     began = time.monotonic()
     command = [tools, "backup", folder, "--from", group.servers[0].address(), "--full"]
     with subprocess.Popen(command, stdout=subprocess.DEVNULL) as tool:
@@ -32,13 +33,14 @@ def measure(bench: Bench, group: Group, folder: str, **options: Any) -> tuple[fl
         while tool.poll() is None and len(during) < MOST_WINDOWS:
             during.append(rate())
     note = f"backup in {time.monotonic() - began:.1f} s" if tool.returncode == 0 else "THE BACKUP FAILED"
-    calm += [rate() for _ in range(CALM_WINDOWS)]
+    calm += [rate() for _ in range(windows)]
     return statistics.mean(calm), during, note
 
 
 def backup(bench: Bench, table: Table) -> None:
     """Least and most are of windows of half a second."""
-    for engine, keys in KEYS.items():
+    for engine, all_keys in KEYS.items():
+        keys = all_keys // 10 if bench.options.quick else all_keys
         table.heading("backup", f"N=R=W=1, {engine}, {keys} keys; ours: during a full backup, theirs: without")
         group = bench.node("everysec", "--storage-engine", engine)
         fill(bench, group, keys)
