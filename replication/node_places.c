@@ -273,6 +273,15 @@ static void on_gone(struct node *node, struct link *link) {
     peers_refuse(&node->peers, link, reason, REFUSED);
 }
 
+/* Right after its start a node has not met the members that could rebuild a restored one. That dials
+ * again. */
+static bool is_too_soon_for(const struct node *node, uint16_t member, const struct link *link) {
+    uint64_t until_us =
+        node->peers.started_us + (uint64_t)node->core.conf.failure_timeout_ms * 1000;
+    return node->core.now.mono_us < until_us &&
+           identity_was_restored(link->theirs.generation, &node->members, member);
+}
+
 /* A member comes with a disk that is older than tombstone-grace, or was restored. It is to begin with an empty one; but not if what it has may be needed. */
 static void on_outdated(struct node *node, uint16_t member, struct link *link) {
     char why[REPLACE_REASON_BYTES], hex[NODE_ID_HEX + 1];
@@ -281,6 +290,10 @@ static void on_outdated(struct node *node, uint16_t member, struct link *link) {
                      "your disk is an old copy: keys may have been deleted since, and could come "
                      "back. Set it aside, and you will be rebuilt",
                      REFUSED_OUTDATED);
+        return;
+    }
+    if (is_too_soon_for(node, member, link)) {
+        peers_close(&node->peers, link);
         return;
     }
     text_hex(node->members.items[member].id.bytes, NODE_ID_BYTES, hex);

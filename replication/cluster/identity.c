@@ -123,10 +123,9 @@ static uint64_t most_restores(const struct members *members) {
     return highest >> RESTORES_SHIFT;
 }
 
-bool identity_is_old_copy(uint64_t generation, const struct members *members, uint16_t member) {
-    uint64_t known = members->items[member].generation;
-    return identity_is_outdated(generation, known) ||
-           (known > 0 && generation >> RESTORES_SHIFT > most_restores(members));
+bool identity_was_restored(uint64_t generation, const struct members *members, uint16_t member) {
+    return members->items[member].generation > 0 &&
+           generation >> RESTORES_SHIFT > most_restores(members);
 }
 
 enum rd_err identity_restored(struct resp_slice row, const struct members *members,

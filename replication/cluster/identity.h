@@ -38,9 +38,9 @@ void identity_tick(struct identity *identity, struct core *core, struct member *
 /* True if a disk of this generation lacks what the one of generation `known` had: more than a power failure can take. */
 bool identity_is_outdated(uint64_t generation, uint64_t known);
 
-/* The same for what a member that knows `members` hears from the one with the index `member`: its disk is
- * too old, or was restored. */
-bool identity_is_old_copy(uint64_t generation, const struct members *members, uint16_t member);
+/* True if `member`, which has come with this generation, was restored while the node that knows
+ * `members` was not. */
+bool identity_was_restored(uint64_t generation, const struct members *members, uint16_t member);
 
 /* Returns in `*out` the identity row of a disk that is restored with `row`, and that knew `members`.
  * Errors: RD_ECORRUPT, RD_ENOMEM. */

@@ -282,8 +282,10 @@ void peers_let_in(struct peers *peers, struct link *link, struct peers_news *new
 /* Lets a proven node in, unless its disk is an old copy: then those above decide. */
 static void admit(struct peers *peers, struct link *link, struct peers_news *news) {
     uint16_t member = members_find(peers->members, &link->theirs.node);
+    uint64_t generation = link->theirs.generation;
     if (member != MEMBER_NONE &&
-        identity_is_old_copy(link->theirs.generation, peers->members, member))
+        (identity_is_outdated(generation, peers->members->items[member].generation) ||
+         identity_was_restored(generation, peers->members, member)))
         *news = (struct peers_news){.change = PEERS_OUTDATED, .member = member, .link = link->id};
     else
         peers_let_in(peers, link, news);

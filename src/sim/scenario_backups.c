@@ -381,8 +381,17 @@ static void restore_all_then_one(unsigned seed) {
     cluster_elapse_ms(c, 20000);
     cluster_expect_true(c, tombstones(c) == 0, "the deletion is forgotten");
     restore(c, 3, &images[2]);
+    if (seed % 2 == 0) { /* all start again, and n1 meets it before it has met n2 */
+        cluster_crash(c, 1);
+        cluster_crash(c, 2);
+        cluster_restart(c, 1);
+    }
     cluster_restart(c, 3);
     cluster_elapse_ms(c, 1000);
+    if (seed % 2 == 0) {
+        cluster_restart(c, 2);
+        cluster_elapse_ms(c, 3000);
+    }
     cluster_expect_true(c, is_outdated(c, 3), "a node that was restored alone is told so");
     cluster_crash(c, 3);
     cluster_wipe(c, 3);
