@@ -158,9 +158,9 @@ static void restore_dirs(struct cluster *c, const char *options) {
 
 static void restore_keys(size_t nodes, const struct load *load) {
     struct cluster *c = cluster_start(nodes, "partitions 64\n");
-    tool(0, "keys restored", "restore 0 1 2 --to 127.0.0.1:%d", c->nodes[0].port);
+    tool(0, "Restored ", "restore 0 1 2 --to 127.0.0.1:%d", c->nodes[0].port);
     tool(1, "not empty", "restore 0 1 2 --to 127.0.0.1:%d", c->nodes[0].port);
-    tool(0, "\n0 keys restored", "restore 2 1 0 --to 127.0.0.1:%d --merge", c->nodes[0].port);
+    tool(0, "Restored 0 keys", "restore 2 1 0 --to 127.0.0.1:%d --merge", c->nodes[0].port);
     expect_all(c, load);
     cluster_free(&c);
 }
@@ -222,7 +222,7 @@ START_TEST(a_forgotten_deletion_stays) {
     WAIT_FOR(ask(&client, "DEL deleted")[0] == ':');
     client_close(&client);
     WAIT_FOR(has_forgotten(c));
-    tool(0, "1 keys", "backup 0 --from 127.0.0.1:%d", c->nodes[0].port);
+    tool(0, "keys: 1,", "backup 0 --from 127.0.0.1:%d", c->nodes[0].port);
     tool(1, "more than tombstone-grace older", "restore 0 1 2 --to 127.0.0.1:%d", node->port);
     tool(1, "the backups were made of", "restore 1 --to 127.0.0.1:%d --merge", node->port);
 
@@ -250,12 +250,12 @@ START_TEST(backups_of_several_nodes_are_merged) {
     cluster_wait(c);
     say(&c->nodes[0], "MSET a 1 b 2 c 3 d 4 e 5 f 6 g 7 h 8 i 9 j 10 k 11 l 12 m 13 n 14", "+OK");
     tool(0, "checked", "backup 0 --from 127.0.0.1:%d", c->nodes[0].port);
-    tool(0, "0 keys", "backup other --from 127.0.0.1:%d", port);
+    tool(0, "keys: 0,", "backup other --from 127.0.0.1:%d", port);
     tool(1, "different clusters", "restore 0 other --to 127.0.0.1:%d", port);
     tool(1, "not the only backup of its node", "restore 0 0 --to 127.0.0.1:%d", port);
     tool(1, "1 of 2 nodes are missing", "restore 0 --to 127.0.0.1:%d", port);
     say(&other->nodes[0], "DBSIZE", ":0");
-    tool(0, "\n64 keys restored", "restore 0 1 --to 127.0.0.1:%d", port);
+    tool(0, "Restored 64 keys", "restore 0 1 --to 127.0.0.1:%d", port);
     cluster_free(&other);
     cluster_free(&c);
 }
@@ -275,23 +275,23 @@ START_TEST(keys_are_restored_beside_the_living_data) {
     say(node, "FLUSHALL", "+OK");
     say(node, "HSET t:hash b living", ":1");
 
-    tool(0, "1 keys exist already", "restore 0 %s --only t:hash", to);
+    tool(0, "stay as they are: 1.", "restore 0 %s --only t:hash", to);
     say(node, "HPEXPIRETIME t:hash FIELDS 2 a b", "[:-2, :-1]");
-    tool(0, "1 keys restored", "restore 0/000001.full %s --only t:string --as then", to);
-    tool(0, "3 keys restored", "restore 0/000002.incr %s --prefix t:s --as old:s", to);
+    tool(0, "Restored 1 key.", "restore 0/000001.full %s --only t:string --as then", to);
+    tool(0, "Restored 3 keys", "restore 0/000002.incr %s --prefix t:s --as old:s", to);
     say(node, "MGET then old:string t:string cart", "[\"old\", \"new\", nil, nil]");
     tool(1, "no such key", "restore 0 %s --only t:deleted", to);
     tool(1, "no such key", "restore 0 %s --only t:", to);
-    tool(0, NAMED_KEYS " restored", "restore 0 %s --prefix t: --replace", to);
-    tool(0, "\n1 keys restored", "restore 0 %s --prefix '' --db 3", to);
+    tool(0, "Restored " NAMED_KEYS, "restore 0 %s --prefix t: --replace", to);
+    tool(0, "Restored 1 key.", "restore 0 %s --prefix '' --db 3", to);
     play(node, named_keys, COUNT(named_keys));
 
     say(node, "SETRANGE huge 2000000 x", ":2000001");
     say(node, "CONFIG SET proto-max-bulk-len 1mb requirepass secret", "+OK");
     tool(1, "No backup was made", "backup 0 --from 127.0.0.1:%d", node->port);
     tool(0, "000003.incr", "backup 0 --from 127.0.0.1:%d --pass secret", node->port);
-    tool(1, "not restored: huge2: it is larger",
-         "restore 0 %s --pass secret --only huge --as huge2", to);
+    tool(3, "proto-max-bulk-len is 1048576", "restore 0 %s --pass secret --only huge --as huge2",
+         to);
     tool(2, "--as and --db go with", "restore 0 %s --as x", to);
     cluster_free(&c);
 }
@@ -360,7 +360,7 @@ START_TEST(an_interrupted_backup_spoils_nothing) {
     shell("cp 0/000001.full before");
     for (int the_node = 0; the_node < 2; the_node++) {
         WAIT_FOR(interrupt(c->nodes, the_node));
-        tool(0, "20000 keys, checked", "verify 0");
+        tool(0, "keys: 20000, checked", "verify 0");
     }
     shell("head -c 5000 before >0/unfinished");
     client_open(&other, c->nodes[0].port);
@@ -371,7 +371,7 @@ START_TEST(an_interrupted_backup_spoils_nothing) {
     client_close(&other);
     say(c->nodes, "SET one more", "+OK");
     back_up(c, ".incr: node");
-    tool(0, "20001 keys, checked", "verify 0");
+    tool(0, "keys: 20001, checked", "verify 0");
     shell("cmp 0/000001.full before && test ! -e 0/unfinished");
     cluster_free(&c);
 }

@@ -179,7 +179,7 @@ void backup_describe(const struct backup *backup, const char *name, FILE *to) {
         (void)strftime(when, sizeof when, "%Y-%m-%d %H:%M:%S UTC", &parts);
     }
     text_hex(backup->node.bytes, NODE_ID_BYTES, node);
-    fprintf(to, "%s: node %.8s as of %s, %llu keys, checked\n", name, node, when,
+    fprintf(to, "%s: node %.8s as of %s, keys: %llu, checked\n", name, node, when,
             (unsigned long long)backup->keys);
     if (backup->facts.damaged != 0) {
         fprintf(to, "Warning: that node had found damaged rows on its disk. Those that the other "

@@ -5,6 +5,7 @@ src_redynamo_tools_SOURCES = src/redynamo-tools.c src/tools/tool.h \
 	src/tools/connection.c src/tools/connection.h \
 	src/tools/rdb_file.c src/tools/rdb_file.h \
 	src/tools/transfer.c src/tools/transfer.h src/tools/transfer_file.c src/tools/transfer_server.c \
+	src/tools/sender.c src/tools/sender.h \
 	src/tools/tool_export.c src/tools/tool_import.c \
 	src/tools/tool_convert.c
 src_redynamo_tools_LDADD = src/server/values/libservervalues.a $(UP_TO_STORE) $(SSL_LIBS) -lm
@@ -16,7 +17,7 @@ src_redynamo_tools_SOURCES += $(BACKUP_RUNS) \
 	src/tools/backup.h src/tools/backup_check.c src/tools/backup_files.c \
 	src/tools/restore.h src/tools/restore_cluster.c src/tools/restore_dir.c \
 	src/tools/restore_checks.c src/tools/restore_checks.h \
-	src/tools/restore_sender.c src/tools/restore_sender.h \
+	src/tools/restore_walk.c src/tools/restore_walk.h \
 	src/tools/tool_backup.c src/tools/tool_restore.c
 
 check_PROGRAMS += tests/unit/check_backup_rows

@@ -5,6 +5,7 @@
 #include "store/conf.h"
 #include "tools/backup.h"
 #include "tools/connection.h"
+#include "tools/tool.h"
 
 /* Texts are borrowed; NULL means not given. */
 struct restore {
@@ -27,10 +28,10 @@ struct restore {
  * `reason`: as staging_build. */
 enum rd_err restore_dir(const struct restore *restore, char reason[STORE_REASON_BYTES]);
 
-/* Sends the keys of the backups to the running cluster restore->to. Keys that it does not take are
- * listed on stderr. Errors, with a sentence in `reason`: RD_ECONF (the backups do not fit each
- * other or the cluster; nothing was sent), RD_ENOTFOUND (no key has that name), RD_EREFUSED (not
- * all keys were taken), RD_ECLOSED (the connection failed), as backup_check. */
-enum rd_err restore_cluster(const struct restore *restore, char reason[STORE_REASON_BYTES]);
+/* Sends the keys of the backups to the running cluster restore->to, says how that has gone, and
+ * sets `*status`. Errors, with a sentence in `reason`, before anything is sent: RD_ECONF (the
+ * backups do not fit each other or the cluster), RD_ECLOSED (it cannot be reached). */
+enum rd_err restore_cluster(const struct restore *restore, enum tool_status *status,
+                            char reason[STORE_REASON_BYTES]);
 
 #endif

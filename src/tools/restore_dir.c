@@ -47,5 +47,9 @@ enum rd_err restore_dir(const struct restore *restore, char reason[STORE_REASON_
         printf("%s has been restored, with the engine %s.\n", conf.dir,
                store_engine_name(conf.engine));
     }
+    if (err == RD_OK && buf_len(&backup->holders) > NODE_ID_BYTES) {
+        printf("Restore all other nodes before you start any. If they still have their newer "
+               "data, this node is rebuilt from them instead.\n");
+    }
     return err;
 }

@@ -328,7 +328,8 @@ static bool parse(struct job *job, int count, char **args) {
 }
 
 enum tool_status tool_backup(int count, char **args) {
-    struct job job = {.sorter = {.fd = -1, .run_bytes = RUN_BYTES}};
+    struct job job = {.from.password = getenv("REDISCLI_AUTH"),
+                      .sorter = {.fd = -1, .run_bytes = RUN_BYTES}};
     if (!parse(&job, count, args)) {
         return TOOL_USAGE;
     }

@@ -1,4 +1,4 @@
-/* redynamo-tools restore: reads its arguments, and checks all backups before it changes anything. */
+/* redynamo-tools restore: reads its arguments, and checks all backups before any change. */
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
@@ -108,26 +108,28 @@ static void allow_many_files(void) {
 
 static enum tool_status run(const struct restore *restore, const char **paths) {
     char reason[STORE_REASON_BYTES] = "";
+    enum tool_status status = TOOL_DONE;
+    enum rd_err err = RD_OK;
     allow_many_files();
-    for (size_t i = 0; i < restore->count; i++) {
-        if (backup_open(&restore->backups[i], paths[i], reason) != RD_OK) {
-            fprintf(stderr, "redynamo-tools: %s. Nothing was restored.\n", reason);
-            return TOOL_FAILED;
+    for (size_t i = 0; i < restore->count && err == RD_OK; i++) {
+        err = backup_open(&restore->backups[i], paths[i], reason);
+        if (err == RD_OK) {
+            backup_describe(&restore->backups[i], backup_name(&restore->backups[i]), stdout);
         }
-        backup_describe(&restore->backups[i], backup_name(&restore->backups[i]), stdout);
     }
-    enum rd_err err =
-        restore->dir != NULL ? restore_dir(restore, reason) : restore_cluster(restore, reason);
+    if (err == RD_OK) {
+        err = restore->dir != NULL ? restore_dir(restore, reason)
+                                   : restore_cluster(restore, &status, reason);
+    }
     if (err != RD_OK) {
-        bool is_unchanged = restore->dir != NULL || err == RD_ECONF;
-        fprintf(stderr, "redynamo-tools: %s.%s\n", reason,
-                is_unchanged ? " Nothing was restored." : "");
+        fprintf(stderr, "redynamo-tools: %s. Nothing was restored.\n", reason);
     }
-    return err == RD_OK ? TOOL_DONE : TOOL_FAILED;
+    return err == RD_OK ? status : TOOL_FAILED;
 }
 
 enum tool_status tool_restore(int count, char **args) {
-    struct restore restore = {.backups = calloc((size_t)count, sizeof *restore.backups)};
+    struct restore restore = {.backups = calloc((size_t)count, sizeof *restore.backups),
+                              .to.password = getenv("REDISCLI_AUTH")};
     struct arguments given = {.paths = calloc((size_t)count, sizeof *given.paths)};
     enum tool_status status = TOOL_FAILED;
     if (restore.backups == NULL || given.paths == NULL) {

@@ -133,10 +133,13 @@ enum tool_status transfer_end(struct transfer *transfer, const char *verb) {
         size_t len = show_plainly(shown, sizeof shown, transfer->error, strlen(transfer->error));
         fprintf(stderr, "redynamo-tools: %s%s\n", shown, shown[len - 1] == '.' ? "" : ".");
     }
-    fprintf(stderr, "%s %" PRIu64 " %s and %" PRIu64 " %s of functions%s.", verb, transfer->keys,
-            plural(transfer->keys, "key", "keys"), transfer->libraries,
-            plural(transfer->libraries, "library", "libraries"),
-            transfer_goes_on(transfer) ? "" : " before that");
+    fprintf(stderr, "%s %" PRIu64 " %s", verb, transfer->keys,
+            plural(transfer->keys, "key", "keys"));
+    if (transfer->take_library != NULL) {
+        fprintf(stderr, " and %" PRIu64 " %s of functions", transfer->libraries,
+                plural(transfer->libraries, "library", "libraries"));
+    }
+    fputs(transfer_goes_on(transfer) ? "." : " before that.", stderr);
     if (transfer->expired > 0) {
         fprintf(stderr, " Already expired: %" PRIu64 ".", transfer->expired);
     }

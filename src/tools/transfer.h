@@ -1,6 +1,6 @@
-/* What import and export have in common: keys and libraries of functions go from a source (a file,
- * or a running server) to a destination, and the user sees the progress, what was left out, and
- * how it has ended. */
+/* What import, export and restore have in common: keys and libraries of functions go from a source
+ * (a file, or a running server) to a destination, and the user sees the progress, what was left
+ * out, and how it has ended. */
 #ifndef RD_TOOLS_TRANSFER_H
 #define RD_TOOLS_TRANSFER_H
 

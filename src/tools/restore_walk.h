@@ -1,0 +1,22 @@
+/* A walk over the keys of several backups. What they have of a key, as replicas and as hints, is
+ * merged into one object, so a deletion that one of them knows of counts for all. */
+#ifndef RD_TOOLS_RESTORE_WALK_H
+#define RD_TOOLS_RESTORE_WALK_H
+
+#include "replication/values/object.h"
+#include "tools/restore.h"
+#include "tools/transfer.h"
+
+/* Keys have the names under which they are stored (replication/values/database.h). */
+struct key_taker {
+    bool (*wants)(const struct transfer *transfer, struct resp_slice key);
+    /* Borrows the object, and may change it. After an error the key is listed as left out. */
+    enum rd_err (*take)(struct transfer *transfer, struct resp_slice key, struct object *object);
+};
+
+/* Gives the taker each key that it wants, and shows the progress. Ends early if the transfer stops,
+ * and stops it if a backup cannot be read. */
+void restore_walk(const struct restore *restore, struct transfer *transfer,
+                  const struct key_taker *taker);
+
+#endif

@@ -1,0 +1,48 @@
+/* A destination (transfer.h) that is a running cluster. Commands are sent a batch at a time. Those
+ * that the cluster cannot take at the moment are sent again after a pause, so each must be safe to
+ * repeat; if that goes on for 20 seconds, the transfer stops. */
+#ifndef RD_TOOLS_SENDER_H
+#define RD_TOOLS_SENDER_H
+
+#include "base/arena.h"
+#include "tools/transfer.h"
+
+#define SENDER_BATCH_COMMANDS 256
+#define SENDER_REASON_BYTES 256
+
+struct sender_command {
+    int kind; /* for the caller, who sees it again with the reply */
+    size_t count;
+    struct resp_slice words[TRANSFER_MOST_WORDS];
+};
+
+/* The first member of its user's own struct. Begins zeroed, but for the first two fields. */
+struct sender {
+    struct transfer transfer; /* first */
+    /* Is given the last reply to each command. */
+    void (*note_reply)(struct sender *sender, const struct sender_command *command,
+                       const struct reply *reply);
+    struct connection *connection; /* owned; may be used for other commands after sender_flush */
+    const char *address;
+    uint64_t bulk_bytes; /* the server closes a connection that sends a longer word */
+    struct sender_command batch[SENDER_BATCH_COMMANDS];
+    size_t count, bytes; /* of the batch */
+    struct arena words;  /* of the batch */
+};
+
+/* Connects. False: that has failed, and the transfer has stopped. To be closed in either case. */
+bool sender_open(struct sender *sender, const struct connection_options *to);
+
+/* False, with the reason: it is of no use to send a word of that length. */
+bool sender_fits(const struct sender *sender, uint64_t bytes, char reason[SENDER_REASON_BYTES]);
+
+/* Copies a command, and sends it now or with later ones. */
+void sender_add(struct sender *sender, struct sender_command command);
+
+/* Returns when all commands have been answered, or the transfer has stopped. */
+void sender_flush(struct sender *sender);
+
+/* Sends what is left, and closes. */
+void sender_close(struct sender *sender);
+
+#endif
