@@ -239,6 +239,28 @@ START_TEST(passwords_and_rights_count) {
 }
 END_TEST
 
+START_TEST(the_page_shows_only_what_a_user_may_read) {
+    static const char *const paths[] = {"/", "/status", "/lookup?key=secret"};
+    start(1, "slowlog-log-slower-than 0\n");
+    expect(&client, "+OK", "SET secret treasure");
+    expect(&client, "+OK", "SET \"ann\\x00&\" hers");
+    expect(&client, "+OK", "ACL SETUSER ann on >pw ~ann* %%W~secret +@read");
+    expect(&client, "+OK", "CONFIG SET requirepass ???~~~:x");
+    for (size_t i = 0; i < COUNT(paths); i++) {
+        ck_assert_int_eq(get(paths[i], ""), 401);
+        ck_assert_int_eq(get(paths[i], AS_ANN), 200);
+        ck_assert(!find("treasure"));
+        ck_assert_int_eq(get(paths[i], AS_DEFAULT), 200);
+        ck_assert(find(i == 0 ? "Content-Security-Policy: default-src 'none'" : "treasure"));
+    }
+    expect(&client, "[*\"key\"*\"secret\"*\"ann\"*name=status-page*]", "ACL LOG");
+    ck_assert_int_eq(get("/lookup?monkey=1&key=ann%00%26", AS_ANN), 200);
+    ck_assert(find("hers"));
+    ck_assert_int_eq(get("/lookup", AS_ANN), 400);
+    stop();
+}
+END_TEST
+
 START_TEST(bind_and_protected_mode_count) {
     char outer[64], directives[128] = "";
     bool has_outer = proc_outer_address(outer);
@@ -331,8 +353,37 @@ START_TEST(endless_requests_are_cut_off) {
 }
 END_TEST
 
+START_TEST(lookups_are_few_and_small) {
+    int fds[8];
+    start(1, "");
+    expect(&client, ":3000001", "SETRANGE large 3000000 x");
+    ck_assert_int_eq(get("/lookup?key=large", ""), 200);
+    ck_assert_uint_lt(buf_len(&answer), 1100000);
+    WAIT_FOR(client_info(&client, "connected_clients") == 1);
+    expect(&client, "+OK", "CONFIG SET maxclients 1");
+    ck_assert_int_eq(get("/lookup?key=large", ""), 503);
+    expect(&client, "+OK", "CONFIG SET maxclients 100");
+    expect(&client, "+OK", "CLIENT PAUSE 60000");
+    for (size_t i = 0; i < COUNT(fds); i++) {
+        fds[i] = dial(LOOPBACK);
+        ck_assert(say(fds[i], "GET /lookup?key=a HTTP/1.1\r\n\r\n"));
+    }
+    WAIT_FOR(scrape("connected_clients ") == 9);
+    ck_assert_int_eq(get("/lookup?key=a", ""), 503);
+    for (size_t i = 0; i < COUNT(fds) / 2; i++) {
+        close(fds[i]);
+    }
+    ck_assert_int_eq(get("/status", ""), 200);
+    stop(); /* with lookups under way, of visitors who wait and of those who have left */
+    for (size_t i = COUNT(fds) / 2; i < COUNT(fds); i++) {
+        close(fds[i]);
+    }
+}
+END_TEST
+
 START_TEST(damaged_requests_do_no_harm) {
-    static const char sound[] = "GET /metrics HTTP/1.1\r\nHost: [::1]:1\r\n" AS_DEFAULT "\r\n";
+    static const char sound[] =
+        "GET /lookup?db=1&key=a%00b HTTP/1.1\r\nHost: [::1]:1\r\n" AS_DEFAULT "\r\n";
     static const char bytes[] = "%&=:[]/+ \r\n\xff\x01Zz09";
     struct prng prng;
     prng_seed(&prng, 33);
@@ -364,9 +415,11 @@ int main(void) {
     tcase_add_test(own, an_offline_member_lags_until_it_is_back);
     tcase_add_test(own, manual_alerts_and_dashboard_name_real_metrics);
     tcase_add_test(own, passwords_and_rights_count);
+    tcase_add_test(own, the_page_shows_only_what_a_user_may_read);
     tcase_add_test(own, bind_and_protected_mode_count);
     tcase_add_test(own, half_open_connections_keep_nobody_out);
     tcase_add_test(own, endless_requests_are_cut_off);
+    tcase_add_test(own, lookups_are_few_and_small);
     tcase_add_test(own, damaged_requests_do_no_harm);
     return run_tests(suite);
 }

@@ -9,12 +9,11 @@ from typing import Any
 import redis
 from nodes import HOST, claim_port
 from prometheus_client.openmetrics.parser import text_string_to_metric_families
-from watched import ROOT, ClusterTest, wait_for
+from watched import OPENER, ROOT, ClusterTest, wait_for
 
 PROGRAMS = ROOT / "build/page/usr/bin"
 RULES = ROOT / "contrib/prometheus/redynamo-alerts.yml"
 OPEN_METRICS = "application/openmetrics-text; version=1.0.0"
-OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 # What a figure of INFO is multiplied by in its metric.
 UNITS = {"": 1, "bytes": 1, "s": 1, "ms": 1e-3, "µs": 1e-6}
 

@@ -3,6 +3,7 @@ import os
 import tempfile
 import time
 import unittest
+import urllib.request
 from collections.abc import Callable
 from pathlib import Path
 from typing import TypeVar
@@ -12,6 +13,7 @@ from nodes import HOST, Nodes, claim_port
 
 ROOT = Path(__file__).resolve().parent.parent.parent
 WAIT_SECONDS = 40
+OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 T = TypeVar("T")
 
 

@@ -70,6 +70,9 @@ const struct info_section *info_sections(size_t *count);
 /* False if the field has no value now, and is left out. */
 bool info_has_value(const struct info_field *field, const struct info_facts *facts);
 
+/* True if the field is a counter or a gauge, and has a value. */
+bool info_is_measured(const struct info_field *field, const struct info_facts *facts);
+
 /* Appends the value as INFO shows it. Not for a list. Error: RD_ENOMEM. */
 enum rd_err info_put_value(const struct info_field *field, const struct info_facts *facts,
                            struct buf *out);

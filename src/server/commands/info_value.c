@@ -27,6 +27,11 @@ bool info_has_value(const struct info_field *field, const struct info_facts *fac
     return field->type != INFO_I64 || MEMBER(int64_t, field, facts) != INFO_NO_VALUE;
 }
 
+bool info_is_measured(const struct info_field *field, const struct info_facts *facts) {
+    return (field->kind == INFO_COUNTER || field->kind == INFO_GAUGE) &&
+           info_has_value(field, facts);
+}
+
 const char *info_text(const struct info_field *field, const struct info_facts *facts) {
     assert(field->type == INFO_TEXT || field->type == INFO_CHARS);
     return field->type == INFO_TEXT ? MEMBER(const char *, field, facts)

@@ -148,7 +148,7 @@ static const struct config_directive directives[] = {
      "effect: this version has no DEBUG."},
 
     {"metrics-port", CONFIG_INT, CONFIG_AT_START, AT(metrics_port), "0", 0, 65535, NULL, NULL,
-     "The port for HTTP, with metrics for Prometheus at /metrics; 0: none. It has the same\n"
+     "The port for HTTP: a status page, and /metrics for Prometheus; 0: none. It has the same\n"
      "addresses, users and passwords as the port for clients, and is not encrypted."},
     {"cluster-port", CONFIG_INT, CONFIG_AT_START, AT(cluster_port), "0", 0, 65535, NULL, "Cluster",
      "The port for peers; 0: port + 10000 (with port 0: tls-port + 10000)."},

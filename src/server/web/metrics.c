@@ -47,8 +47,7 @@ static void put_fields(struct exposition *text, const struct info_facts *facts) 
     for (const struct info_section *section = sections; section < end; section++) {
         for (size_t i = 0; i < section->count; i++) {
             const struct info_field *field = &section->fields[i];
-            if ((field->kind == INFO_COUNTER || field->kind == INFO_GAUGE) &&
-                info_has_value(field, facts)) {
+            if (info_is_measured(field, facts)) {
                 put_field(text, field, facts);
             }
         }

@@ -6,12 +6,15 @@
 
 #include "server/server.h"
 #include "server/web/http.h"
+#include "server/web/lookup.h"
 #include "server/web/metrics.h"
+#include "server/web/status.h"
 #include "server/web/visitor.h"
 
 struct web {
     struct server *server; /* borrowed */
     struct http *http;     /* owned */
+    struct lookups lookups;
 };
 
 static void on_request(struct evhttp_request *request, void *arg) {
@@ -24,8 +27,14 @@ static void on_request(struct evhttp_request *request, void *arg) {
     path = path != NULL ? path : "";
     if (strcmp(path, "/metrics") == 0) {
         metrics_answer(&visitor);
+    } else if (strcmp(path, "/") == 0) {
+        status_answer_page(&visitor);
+    } else if (strcmp(path, "/status") == 0) {
+        status_answer_figures(&visitor);
+    } else if (strcmp(path, "/lookup") == 0) {
+        lookups_answer(&web->lookups, &visitor);
     } else {
-        http_refuse(request, HTTP_NOTFOUND, "There is no such page. Try /metrics.");
+        http_refuse(request, HTTP_NOTFOUND, "There is no such page. Try / or /metrics.");
     }
 }
 
@@ -53,6 +62,7 @@ enum rd_err web_new(struct server *server, struct web **out, char reason[256]) {
 
 void web_free(struct web **web) {
     if (*web != NULL) {
+        lookups_end(&(*web)->lookups);
         http_free(&(*web)->http);
         free(*web);
         *web = NULL;

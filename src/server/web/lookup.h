@@ -1,0 +1,32 @@
+/* Looking up a key for the status page.
+ *
+ * A lookup is an ordinary client of the server, over a pair of sockets, that is logged in as the
+ * visitor. So rights, limits, ACL LOG and MONITOR apply as to any other client. It sends SELECT,
+ * DYNPREFLIST, DYNREPLICAS, DYNSIBLINGS and QUIT, and the page gets the replies as they are.
+ */
+#ifndef RD_SERVER_WEB_LOOKUP_H
+#define RD_SERVER_WEB_LOOKUP_H
+
+#define LOOKUPS_AT_A_TIME 8
+#define LOOKUP_MOST_BYTES (1u << 20) /* of replies; the rest is cut off */
+
+struct bufferevent;
+struct evhttp_request;
+struct visitor;
+
+/* Zeroed: none is under way. */
+struct lookups {
+    struct lookup {
+        struct evhttp_request *request; /* that waits for the answer; NULL: the place is free */
+        struct bufferevent *stream;     /* owned: our end of the connection */
+    } places[LOOKUPS_AT_A_TIME];
+};
+
+/* Answers a request with the query "key=KEY", or "db=NUMBER&key=KEY", now or later. SELECT is sent
+ * only for the latter. */
+void lookups_answer(struct lookups *lookups, const struct visitor *visitor);
+
+/* Answers all that are under way with an error. */
+void lookups_end(struct lookups *lookups);
+
+#endif

@@ -1,0 +1,218 @@
+/* The server's side of the status page. page/data.js reads what is written here. */
+#include "server/web/status.h"
+
+#include <stdio.h>
+
+#include "base/hash.h"
+#include "base/text.h"
+#include "replication/values/preflist.h"
+#include "server/clients/client_list.h"
+#include "server/commands/info_facts.h"
+#include "server/commands/info_fields.h"
+#include "server/describe.h"
+#include "server/table/command_table.h"
+#include "server/web/http.h"
+#include "server/web/page_files.h"
+#include "server/web/survey.h"
+#include "server/web/visitor.h"
+
+#define NONCE_BYTES 16
+#define SLOW_REQUESTS 20
+
+/* The policy lets only the page's own style and script run, lets the script ask only this server,
+ * and makes the browser refuse to take any text for HTML. */
+void status_answer_page(const struct visitor *visitor) {
+    uint8_t random[NONCE_BYTES];
+    char nonce[2 * NONCE_BYTES + 1], policy[400];
+    struct buf page = {0};
+    hash_random_bytes(random, sizeof random);
+    text_hex(random, sizeof random, nonce);
+    snprintf(policy, sizeof policy,
+             "default-src 'none'; script-src 'nonce-%s'; style-src 'nonce-%s'; connect-src 'self'; "
+             "base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
+             "require-trusted-types-for 'script'; trusted-types 'none'",
+             nonce, nonce);
+    enum rd_err err = buf_printf(&page,
+                                 "<!doctype html>\n<html lang=\"en\">\n<style nonce=\"%s\">\n%s"
+                                 "</style>\n%s<script type=\"module\" nonce=\"%s\">\n%s</script>\n",
+                                 nonce, page_css, page_html, nonce, page_js);
+    http_add_header(visitor->request, "Content-Security-Policy", policy);
+    http_answer(visitor->request, err, "text/html; charset=utf-8", resp_slice_of(&page));
+    buf_free(&page);
+}
+
+static void write_number(struct resp_writer *w, const char *name, uint64_t number) {
+    resp_write_text(w, name);
+    resp_write_int(w, (int64_t)number);
+}
+
+static void write_word(struct resp_writer *w, const char *name, const char *word) {
+    resp_write_text(w, name);
+    resp_write_text(w, word);
+}
+
+static void write_times(struct resp_writer *w, const char *name,
+                        const struct latency_counts *times) {
+    resp_write_text(w, name);
+    resp_write_array(w, LATENCY_BUCKETS);
+    for (size_t i = 0; i < LATENCY_BUCKETS; i++) {
+        resp_write_int(w, (int64_t)times->buckets[i]);
+    }
+}
+
+/* ---- this node ------------------------------------------------------------------------------- */
+
+/* The fields that are metrics, under their names in INFO but in base units. */
+static void write_fields(struct resp_writer *w, const struct info_facts *facts) {
+    size_t count;
+    const struct info_section *sections = info_sections(&count);
+    for (size_t s = 0; s < count; s++) {
+        for (size_t i = 0; i < sections[s].count; i++) {
+            const struct info_field *field = &sections[s].fields[i];
+            if (field->kind == INFO_LABEL) {
+                write_word(w, field->name, info_text(field, facts));
+            } else if (info_is_measured(field, facts)) {
+                resp_write_text(w, field->name);
+                resp_write_double(w, info_base_value(field, facts));
+            }
+        }
+    }
+}
+
+static enum rd_err write_node(struct server *server, struct resp_writer *w) {
+    const struct command_table *table = server->clients->commands;
+    struct resp_deferred all, commands;
+    struct latency_counts times;
+    struct info_facts facts;
+    info_gather(server, INFO_NEEDS_ALL, &facts);
+    resp_write_open(w, &all);
+    write_fields(w, &facts);
+    write_word(w, "run_id", server->run_id);
+    write_number(w, "keys", facts.store.live_keys);
+    resp_write_text(w, "commands");
+    resp_write_open(w, &commands);
+    for (size_t i = 0; i < command_total(table); i++) {
+        if (survey_command(server, i, &times)) {
+            write_times(w, command_by_ordinal(table, i)->name, &times);
+        }
+    }
+    resp_write_close_map(w, &commands);
+    return resp_write_close_map(w, &all);
+}
+
+/* ---- the cluster ----------------------------------------------------------------------------- */
+
+/* What is left to move. */
+static void write_transfers(struct resp_writer *w, const char *name,
+                            const struct survey_transfers *sum) {
+    resp_write_text(w, name);
+    resp_write_map(w, 2);
+    write_number(w, "partitions", sum->partitions);
+    write_number(w, "keys", sum->keys > sum->keys_done ? sum->keys - sum->keys_done : 0);
+}
+
+static void write_member(struct resp_writer *w, const struct survey_member *member, size_t index) {
+    const struct member_view *view = &member->view;
+    resp_write_map(w, 14);
+    write_number(w, "index", index);
+    write_word(w, "id", member->id);
+    write_word(w, "address", member->address);
+    write_word(w, "zone", view->zone);
+    write_word(w, "state", describe_state(view->state));
+    write_word(w, "status", describe_status(view->status));
+    write_number(w, "partitions", view->partitions);
+    write_number(w, "heardMs", view->heard_ms);
+    write_number(w, "hints", view->hints_pending);
+    write_number(w, "hintBytes", view->hint_bytes);
+    write_number(w, "hintAgeMs", member->hint_age_ms);
+    write_times(w, "times", &member->times);
+    write_transfers(w, "in", &member->transfers[SURVEY_IN]);
+    write_transfers(w, "out", &member->transfers[SURVEY_OUT]);
+}
+
+/* For each partition the indices of its home replicas. */
+static void write_ring(struct resp_writer *w, const struct node *node) {
+    uint32_t n, r, quorum;
+    node_quorum(node, &n, &r, &quorum);
+    resp_write_array(w, node_partitions(node));
+    for (uint32_t p = 0; p < node_partitions(node); p++) {
+        uint16_t list[PREFLIST_MAX_N];
+        size_t homes = 0;
+        (void)node_preflist(node, (uint16_t)p, list, n, &homes);
+        resp_write_array(w, homes);
+        for (size_t i = 0; i < homes; i++) {
+            resp_write_int(w, list[i]);
+        }
+    }
+}
+
+static enum rd_err write_cluster(struct server *server, struct resp_writer *w) {
+    struct resp_deferred members;
+    struct survey survey;
+    if (survey_take(server, &survey) != RD_OK) {
+        return RD_ENOMEM;
+    }
+    resp_write_map(w, 4);
+    resp_write_text(w, "members");
+    resp_write_open(w, &members);
+    for (size_t i = 0; i < survey.count; i++) {
+        if (survey.members[i].shown) {
+            write_member(w, &survey.members[i], i);
+        }
+    }
+    resp_write_close_array(w, &members);
+    resp_write_text(w, "ring");
+    write_ring(w, driver_node(server->driver));
+    write_number(w, "bytesPerSecond", survey.pace.bytes_per_s);
+    resp_write_text(w, "secondsLeft");
+    resp_write_int(w, survey.pace.eta_s);
+    survey_free(&survey);
+    return RD_OK;
+}
+
+/* ---- all parts ------------------------------------------------------------------------------- */
+
+static enum rd_err write_slow(struct server *server, struct resp_writer *w) {
+    slowlog_write(&server->clients->slowlog, SLOW_REQUESTS, w);
+    return RD_OK;
+}
+
+static const struct part {
+    const char *name;
+    enum rd_err (*write)(struct server *server, struct resp_writer *w);
+    const char *commands[5]; /* that the visitor must be allowed; NULL behind the last */
+} parts[] = {
+    {"node", write_node, {"info"}},
+    {"cluster",
+     write_cluster,
+     {"dyncluster|nodes", "dyncluster|ring", "dyncluster|hints", "dyncluster|transfers"}},
+    {"slow", write_slow, {"slowlog|get"}},
+};
+
+static enum rd_err write_part(const struct visitor *visitor, const struct part *part,
+                              struct resp_writer *w) {
+    char why[ACL_REASON_BYTES];
+    resp_write_text(w, part->name);
+    for (const char *const *command = part->commands; *command != NULL; command++) {
+        if (!visitor_may(visitor, *command, why)) {
+            return resp_write_errorf(w, "NOPERM %s", why);
+        }
+    }
+    return part->write(visitor->server, w);
+}
+
+void status_answer_figures(const struct visitor *visitor) {
+    const size_t count = sizeof parts / sizeof parts[0];
+    struct buf body = {0};
+    struct resp_writer w;
+    resp_writer_init(&w, &body, 3);
+    enum rd_err err = resp_write_map(&w, count);
+    for (size_t i = 0; i < count && err == RD_OK; i++) {
+        err = write_part(visitor, &parts[i], &w);
+    }
+    if (err == RD_OK) {
+        err = resp_writer_end(&w);
+    }
+    http_answer(visitor->request, err, STATUS_DATA_TYPE, resp_slice_of(&body));
+    buf_free(&body);
+}
