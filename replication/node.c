@@ -18,6 +18,8 @@
 #include "replication/values/bytes.h"
 
 #define PROBE_US 1000000 /* between two looks at a store that takes no writes */
+#define TELL_TRANSFERS_FIRST_US 5000000
+#define TELL_TRANSFERS_US 30000000
 
 /* ---- start and end -------------------------------------------------------------------------------- */
 
@@ -305,6 +307,27 @@ static bool has_background(const struct node *node) {
 }
 
 /* What nobody waits for: a bit at a time. */
+/* Says in the log how long it will take, once there is a pace to tell that from. */
+static void tell_transfers(struct node *node) {
+    const struct mirror *mirror = &node->transfer.mirror;
+    uint64_t now = node->core.now.mono_us;
+    struct transfer_pace pace;
+    if (mirror->taking == 0 && mirror->giving == 0)
+        return;
+    if (node->tell_transfers_us + TELL_TRANSFERS_US < now) /* they have just begun */
+        node->tell_transfers_us = now + TELL_TRANSFERS_FIRST_US;
+    if (node->tell_transfers_us > now)
+        return;
+    node->tell_transfers_us = now + TELL_TRANSFERS_US;
+    node_transfer_pace(node, node->core.now, &pace);
+    if (pace.eta_s > 0)
+        effects_log(node->core.effects, LOG_NOTICE,
+                    "%u partitions are still to move to or from this node, at %llu keys per "
+                    "second: done in about %lld seconds",
+                    transfer_pending(&node->transfer), (unsigned long long)pace.keys_per_s,
+                    (long long)pace.eta_s);
+}
+
 static void tick_background(struct node *node) {
     for (size_t i = 0; i < node->hints.ledger.target_count; i++) {
         struct hint_target *target = &node->hints.ledger.targets[i];
@@ -318,6 +341,7 @@ static void tick_background(struct node *node) {
     if (replace_tick(&node->replace))
         node_spread(node);
     transfer_tick(&node->transfer);
+    tell_transfers(node);
     leftovers_tick(&node->leftovers);
     exchange_tick(&node->exchange);
     scrub_tick(&node->scrub);

@@ -106,6 +106,7 @@ struct node {
     struct husks husks;
     struct expirations expirations;
     struct transfer transfer;
+    uint64_t tell_transfers_us; /* when the log hears next how far they are */
     struct leftovers leftovers;
     struct identity identity;
     uint64_t next_batch;

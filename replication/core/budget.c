@@ -7,8 +7,8 @@
 #define BESIDE_CLIENTS_US 1000 /* or than this, while there are clients; */
 #define LATE_REST 4            /* so many times as long is rested then, */
 #define LONGEST_REST_US 100000 /* at the most */
-#define COMMIT_US 5000    /* a commit that takes longer is held back, or the disk has much to do */
-#define MOST_OWED_US 2000 /* of work in a slice that makes up for a delay */
+#define COMMIT_US 5000     /* a commit that takes longer is held back, or the disk has much to do */
+#define MOST_OWED_US 10000 /* of work in a slice that makes up for a delay */
 
 void budget_init(struct budget *budget, uint64_t rate, uint64_t now_us) {
     *budget = (struct budget){.rate = rate, .allowed = rate, .filled_us = now_us};
@@ -64,22 +64,22 @@ uint32_t budget_pulse(const struct budget *budget, uint64_t *next_us, uint64_t n
     return (uint32_t)(256 * BUDGET_PULSE_US / (BUDGET_PULSE_US + late_us));
 }
 
-/* As much as slices that had all come in time would have done since the last one. */
+/* Its part of all the time since the last slice began, also of what was spent waiting for peers. */
 static void owed_slice(struct budget *budget, uint64_t now_us) {
     uint64_t since_us = now_us - budget->next_slice_us + BUDGET_PULSE_US;
-    uint64_t work_us = since_us * BUDGET_SLICE_US / BUDGET_PULSE_US;
+    uint64_t work_us = since_us / BUDGET_OWED_TIME;
     budget->slice_us = (int64_t)(work_us < MOST_OWED_US ? work_us : MOST_OWED_US);
     budget->next_slice_us = now_us + BUDGET_PULSE_US;
     budget->held = false;
 }
 
 void budget_next_slice(struct budget *budget, uint64_t now_us) {
-    if (!budget->held)
-        budget->next_slice_us = now_us;
     if (budget->owed) {
         owed_slice(budget, now_us);
         return;
     }
+    if (!budget->held)
+        budget->next_slice_us = now_us;
     budget->slice_us =
         BUDGET_SLICE_US * budget_pulse(budget, &budget->next_slice_us, now_us) / 256 + 1;
     budget->held = false;

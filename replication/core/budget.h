@@ -8,7 +8,7 @@
  *    the processor, or the store holds
  *    commits back until its merge has caught up, which is as if the slice came later.
  * 3. What is owed is done in proportion all the same: while a member waits for its data, a slice makes up for its delay, so that the background
- *    has a twentieth of the time whatever the clients do, and the rate keeps a larger part.
+ *    has a quarter of the time whatever the clients do, and the rate keeps a larger part.
  */
 #ifndef RD_REPLICATION_CORE_BUDGET_H
 #define RD_REPLICATION_CORE_BUDGET_H
@@ -20,6 +20,7 @@
 #define BUDGET_BURST_MS 200   /* what the bucket holds, in time */
 #define BUDGET_LEAST_SHARE 64 /* the rate never falls below this part of what is configured; */
 #define BUDGET_OWED_SHARE 8   /* or, while something is owed, this one */
+#define BUDGET_OWED_TIME 4    /* and it has this part of the time */
 
 #define BUDGET_PULSE_US 1000     /* between two slices, if they come in time */
 #define BUDGET_SLICE_US 50       /* of work in one */

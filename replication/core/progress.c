@@ -16,7 +16,10 @@ static struct progress_mark mark(const struct progress *progress, uint64_t now_u
 }
 
 void progress_start(struct progress *progress, uint64_t now_us) {
-    progress->marks[0] = progress->marks[1] = mark(progress, now_us);
+    bool goes_on =
+        progress->keys > progress->marks[0].keys && now_us < progress->marks[1].us + 2 * WINDOW_US;
+    if (!goes_on)
+        progress->marks[0] = progress->marks[1] = mark(progress, now_us);
 }
 
 void progress_begin(struct progress *progress, uint32_t partitions, uint16_t partition) {

@@ -28,7 +28,8 @@ struct progress {
 /* Frees all; zeroed again. */
 void progress_free(struct progress *progress);
 
-/* The first place after a while begins to move: what was before says nothing about how fast it will go. */
+/* A place begins to move while no other does. After a long pause the rate is measured anew; between
+ * two batches of one transfer it is kept. */
 void progress_start(struct progress *progress, uint64_t now_us);
 
 /* A place of `partition`, of so many partitions, begins to move. Without memory it is not counted. */

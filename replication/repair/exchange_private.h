@@ -192,4 +192,11 @@ void exchange_mend_lost(struct exchange *x);
 /* Frees what a key owns. */
 void exchange_key_free(struct exchange_key *key);
 
+/* How many pieces of one of the session's flows may be under way. Clients that keep a node busy
+ * make every answer late, and a flow that narrows for it gets next to nothing beside them. So while
+ * a member waits for its data, only the budget bounds the work. */
+static inline uint32_t exchange_width(const struct exchange *x, const struct flow *flow) {
+    return x->budget->owed ? flow->most : flow_width(flow);
+}
+
 #endif

@@ -439,7 +439,7 @@ bool exchange_list(struct exchange *x) {
     struct exchange_session *s = x->session;
     bool busy = false;
     for (unsigned i = 0; i < EXCHANGE_LANES; i++) {
-        if (s->lanes[i].busy || i < flow_width(&x->pages))
+        if (s->lanes[i].busy || i < exchange_width(x, &x->pages))
             run_lane(x, &s->lanes[i]);
         busy |= s->lanes[i].busy;
     }

@@ -390,6 +390,8 @@ static const struct scenario scenarios[] = {
      scenario_partition_comes_back},
     {"given_up_before_it_heard", "a fresh node that nobody waited for begins anew", 0,
      scenario_given_up_before_it_heard},
+    {"join_beside_busy_clients", "a node that joins gets its keys however busy the others are", 0,
+     scenario_join_beside_busy_clients},
     {"tree_answers_come_twice", "a node that joins misses nothing where frames come twice", 0,
      scenario_tree_answers_come_twice},
     {"strangers_introduced_by_a_leaver", "who leaves tells the others where they are", 0,

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "sim/lab_disk.h"
 #include "sim/scenario.h"
 #include "sim/scenario_places.h"
 
@@ -89,6 +90,54 @@ void scenario_tree_answers_come_twice(struct cluster *c) {
         }
         cluster_stop(&c);
     }
+}
+
+/* ---- join_beside_busy_clients ---------------------------------------------------------------- */
+
+#define STORED_KEYS 30000
+#define BUSY_TURN_US 20000
+
+/* Clients write through both nodes, for a second. */
+static void busy_second(struct cluster *c) {
+    for (unsigned i = 0; i < 100; i++) {
+        cluster_set_later(c, 1 + i % 2, i % 4 < 2 ? "busy" : "busy too", "x");
+        cluster_elapse_ms(c, 10);
+    }
+}
+
+/* Clients keep the loops so busy that every frame waits up to 20 ms. The node that joins gets
+ * its keys all the same, and what it says of its end comes true. */
+void scenario_join_beside_busy_clients(struct cluster *c) {
+    struct world_conf conf;
+    struct transfer_pace pace = {.eta_s = -1};
+    assert(c == NULL);
+    cluster_conf(&conf, 2);
+    conf.node.n = conf.node.r = conf.node.w = 1;
+    conf.node.partitions = 2048; /* they move in several batches */
+    conf.turn_us = BUSY_TURN_US;
+    conf.check_every = 0;
+    c = cluster_make(&conf);
+    struct world *world = cluster_world(c);
+    world_node_conf(world, 0)->seed_count = 1;
+    cluster_restart(c, 1);
+    cluster_elapse_ms(c, 3000);
+    cluster_set(c, 1, "busy", "x");
+    (void)lab_disk_fill(world_disk(world, 0)->store, STORED_KEYS, 0);
+    cluster_restart(c, 2);
+    unsigned seconds = 0, promised = 0;
+    for (; seconds < 30 && (promised == 0 || places_status(c, 2, 2) != MEMBER_MEMBER); seconds++) {
+        if (promised == 0 && lab_disk_rows(world_disk(world, 1)->store) > STORED_KEYS / 8) {
+            node_transfer_pace(world_node(world, 1), world_instant(world, 1), &pace);
+            promised = seconds + (unsigned)pace.eta_s;
+        }
+        busy_second(c);
+    }
+    uint64_t keys = lab_disk_rows(world_disk(world, 1)->store);
+    cluster_expect_true(c, keys > STORED_KEYS / 6 && keys / seconds >= 800,
+                        "it has got 800 keys a second or more");
+    cluster_expect_true(c, pace.eta_s > 0 && seconds <= 2 * promised && promised <= 2 * seconds,
+                        "it has said when it would be done, within a factor of two");
+    cluster_stop(&c);
 }
 
 /* ---- strangers_introduced_by_a_leaver -------------------------------------------------------- */

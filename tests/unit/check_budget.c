@@ -121,7 +121,7 @@ START_TEST(a_store_that_is_behind_gets_a_rest) {
 }
 END_TEST
 
-/* However late they come, what is owed gets a twentieth of the time, about. */
+/* However late they come, what is owed gets a quarter of the time, about. */
 START_TEST(what_is_owed_is_done_in_proportion) {
     static const uint64_t late_us[] = {0, 1000, 3000, 10000, 30000};
     struct budget budget;
@@ -129,8 +129,8 @@ START_TEST(what_is_owed_is_done_in_proportion) {
     budget.owed = true;
     budget_note_client(&budget, 0);
     uint64_t worked_us = work_until(&budget, 0, BUDGET_CLIENTS_US, late_us[_i]);
-    ck_assert_uint_ge(worked_us, BUDGET_CLIENTS_US / 25);
-    ck_assert_uint_le(worked_us, BUDGET_CLIENTS_US / 9);
+    ck_assert_uint_ge(worked_us, BUDGET_CLIENTS_US / 5);
+    ck_assert_uint_le(worked_us, BUDGET_CLIENTS_US / 3);
 }
 END_TEST
 
