@@ -257,11 +257,8 @@ END_TEST
 START_TEST(waitaof_says_what_is_synced) {
     static const struct exchange table[] = {
         {"SET k v", "+OK"},
-        {"WAITAOF 1 1 0", "[:1, :1]"},
-        {"WAITAOF 0 2 0", "[:1, :1]"},
-        {"DYNQUORUM W 3", "*"},
-        {"SET k v", "+OK"},
-        {"WAITAOF 0 2 0", "[:1, :2]"},
+        {"WAITAOF 1 2 0", "[:1, :2]"},
+        {"WAITAOF 0 3 20", "[:1, :2]"},
         {"WAITAOF x 0 0", "-ERR value is not an integer or out of range"},
         {"WAITAOF 2 0 0", "-ERR value is out of range, value must between 0 and 1"},
         {"WAITAOF 0 -1 0", "-ERR value is out of range, must be positive"},
@@ -276,6 +273,18 @@ START_TEST(waitaof_says_what_is_synced) {
         expect(&client, "+OK", "CONFIG SET appendfsync always");
         client_close(&client);
     }
+    struct raw raw; /* it waits for a replica that is suspended, and does not count it before */
+    raw_open(&raw, cluster->nodes[0].port);
+    raw_command(&raw, "SET k first");
+    raw_expect(&raw, "+OK");
+    node_pause(&cluster->nodes[2]);
+    raw_command(&raw, "SET k second");
+    raw_expect(&raw, "+OK");
+    raw_command(&raw, "WAITAOF 1 2 0");
+    ck_assert(raw_is_quiet(&raw, 100));
+    node_resume(&cluster->nodes[2]);
+    raw_expect(&raw, "[:1, :2]");
+    raw_close(&raw);
     client_open(&client, cluster->nodes[0].port);
     PLAY(&client, table);
     client_close(&client);

@@ -27,6 +27,7 @@ struct wait {
     uint64_t until_us; /* UINT64_MAX: no end */
     uint64_t pause_ms;
     int64_t have;
+    bool on_disk; /* it is a WAITAOF */
 };
 
 static void free_wait(void *arg) {
@@ -46,9 +47,13 @@ static enum call_progress ask(struct call *call) {
     return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
 }
 
-static enum call_progress finish(struct call *call) {
-    const struct wait *wait = call->state;
-    resp_write_int(call_reply(call), wait->have);
+/* The first copy counts as the local one of WAITAOF, whichever node has it. */
+static enum call_progress reply_count(struct call *call, bool on_disk, int64_t replicas) {
+    if (on_disk) {
+        resp_write_array(call_reply(call), 2);
+        resp_write_int(call_reply(call), 1);
+    }
+    resp_write_int(call_reply(call), replicas);
     return CALL_DONE;
 }
 
@@ -74,7 +79,7 @@ static enum call_progress on_reply(struct call *call, uint32_t part, struct clie
     uint64_t now_us = clock_now().mono_us;
     if (wait->have >= wait->wanted || now_us >= wait->until_us || call->client == NULL ||
         call->client->ended) { /* nobody may be there to end it */
-        return finish(call);
+        return reply_count(call, wait->on_disk, wait->have);
     }
     uint64_t pause_us = wait->pause_ms * 1000, left_us = wait->until_us - now_us;
     pause_us = pause_us < left_us ? pause_us : left_us;
@@ -85,24 +90,20 @@ static enum call_progress on_reply(struct call *call, uint32_t part, struct clie
 }
 
 /* Replicas that a write of this connection would have, beside one: nothing was written yet. */
-static enum call_progress reply_all(struct call *call) {
+static enum call_progress reply_all(struct call *call, bool on_disk) {
     struct node_stats stats;
     uint32_t n, r, w;
     const struct node *node = driver_node(call_server(call)->driver);
     node_stats(node, &stats);
     node_quorum(node, &n, &r, &w);
     uint64_t up = stats.members_up < n ? stats.members_up : n;
-    resp_write_int(call_reply(call), up > 0 ? (int64_t)up - 1 : 0);
-    return CALL_DONE;
+    return reply_count(call, on_disk, up > 0 ? (int64_t)up - 1 : 0);
 }
 
-enum call_progress cmd_wait(struct call *call) {
-    int64_t wanted, timeout_ms;
-    if (!call_arg_i64(call, 1, &wanted) || !timeout_parse(call, 2, &timeout_ms)) {
-        return CALL_DONE;
-    }
+static enum call_progress begin(struct call *call, bool on_disk, int64_t wanted,
+                                int64_t timeout_ms) {
     if (call->client == NULL || buf_len(&call->client->wrote) == 0) {
-        return reply_all(call);
+        return reply_all(call, on_disk);
     }
     struct wait *wait = calloc(1, sizeof *wait);
     if (wait == NULL) {
@@ -114,6 +115,7 @@ enum call_progress cmd_wait(struct call *call) {
     const struct buf *wrote = &call->client->wrote; /* with a byte before it: a key may be empty */
     wait->call = call;
     wait->wanted = wanted;
+    wait->on_disk = on_disk;
     wait->pause_ms = FIRST_PAUSE_MS;
     wait->until_us = UINT64_MAX;
     if (timeout_ms > 0 && timeout_ms < INT64_MAX / 2000) {
@@ -125,6 +127,14 @@ enum call_progress cmd_wait(struct call *call) {
         return call_fail(call, RD_ENOMEM, NULL);
     }
     return ask(call);
+}
+
+enum call_progress cmd_wait(struct call *call) {
+    int64_t wanted, timeout_ms;
+    if (!call_arg_i64(call, 1, &wanted) || !timeout_parse(call, 2, &timeout_ms)) {
+        return CALL_DONE;
+    }
+    return begin(call, false, wanted, timeout_ms);
 }
 
 /* ---- WAITAOF --------------------------------------------------------------------------------- */
@@ -140,13 +150,12 @@ static bool parse_count(struct call *call, size_t index, int64_t most, const cha
     return true;
 }
 
-/* The writes before it have been answered by now. Replicas tell of a sync only by acknowledging a
- * write with appendfsync always, so waiting longer would not make more of them known. */
+/* With appendfsync always a replica shows only what it has synced, so this waits as WAIT does. In
+ * the other modes no node learns when another one syncs. */
 enum call_progress cmd_waitaof(struct call *call) {
     const struct server *server = call_server(call);
     const bool synced = server->config->appendfsync == APPENDFSYNC_ALWAYS;
     int64_t local, replicas, timeout_ms;
-    uint32_t n, r, w;
     if (!call_arg_i64(call, 1, &local) ||
         !parse_count(call, 1, 1, "ERR value is out of range, value must between 0 and 1", &local) ||
         !parse_count(call, 2, INT64_MAX, "ERR value is out of range, must be positive",
@@ -159,13 +168,11 @@ enum call_progress cmd_waitaof(struct call *call) {
                           "ERR WAITAOF cannot be used when numlocal is set but appendfsync is "
                           "not always: set that on all nodes");
     }
-    struct node_stats stats;
-    node_stats(driver_node(server->driver), &stats);
-    node_quorum(driver_node(server->driver), &n, &r, &w);
-    uint64_t copies = call->w != 0 ? call->w : w;
-    copies = copies < stats.members ? copies : stats.members; /* W is capped in a small cluster */
+    if (synced) {
+        return begin(call, true, replicas, timeout_ms);
+    }
     resp_write_array(call_reply(call), 2);
-    resp_write_int(call_reply(call), synced);
-    resp_write_int(call_reply(call), synced && copies > 0 ? (int64_t)copies - 1 : 0);
+    resp_write_int(call_reply(call), 0);
+    resp_write_int(call_reply(call), 0);
     return CALL_DONE;
 }

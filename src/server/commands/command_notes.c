@@ -226,10 +226,8 @@ static const struct command_note notes[] = {
              "several keys the "
              "last one counts."},
     {"waitaof",
-     "Never waits. With `appendfsync always`, which all nodes are taken to have if this one has, "
-     "an "
-     "acknowledged write is synced on W replicas: the reply is 1 and W - 1. It takes the present W "
-     "and `appendfsync` for those of the earlier writes, so raise W before you write. In "
+     "With `appendfsync always`, which all nodes are taken to have if this one has, it waits as "
+     "`WAIT` does, and the first synced copy counts as the local one. In "
      "the other modes a node does not learn when others sync: the reply is 0 and 0, or an error if "
      "`numlocal` is not 0."},
     {"watch",
