@@ -96,6 +96,24 @@ START_TEST(scripts_without_measure) {
 }
 END_TEST
 
+START_TEST(one_entry_is_claimed_600_times) {
+    struct client c;
+    struct buf ids = {0};
+    for (int i = 0; i < 600; i++) {
+        ck_assert_int_eq(buf_printf(&ids, " 1-0"), RD_OK);
+    }
+    client_open(&c, cluster->nodes[0].port);
+    expect(&c, "\"1-0\"", "EVAL \"return redis.call('xadd', 'x', 1, 'f', ('v'):rep(500000))\" 1 x");
+    expect(&c, "+OK", "XGROUP CREATE x g 0");
+    expect(&c, "-TOOLARGE *may repeat*", "XCLAIM x g ann 0%.*s FORCE", (int)buf_len(&ids),
+           (const char *)buf_data(&ids));
+    expect(&c, "[:0, *", "XPENDING x g");
+    expect(&c, "[\"1-0\", \"1-0\"]", "XCLAIM x g ann 0 1 1 FORCE JUSTID");
+    buf_free(&ids);
+    client_close(&c);
+}
+END_TEST
+
 START_TEST(sorts_without_measure) {
     struct raw raw;
     struct client c;
@@ -173,6 +191,7 @@ int main(void) {
     TCase *shared = run_group(suite, start, stop);
     tcase_add_test(shared, scripts_without_measure);
     tcase_add_test(shared, sorts_without_measure);
+    tcase_add_test(shared, one_entry_is_claimed_600_times);
     tcase_add_test(shared, a_hundred_thousand_channels);
     tcase_add_loop_test(shared, ten_thousand_lists, 0, 2);
     return run_tests(suite);

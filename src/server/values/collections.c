@@ -158,6 +158,14 @@ uint32_t *collection_draw(struct prng *prng, uint32_t total, bool repeats, uint3
     return out;
 }
 
+bool collection_repeats_fit(struct value_op *op, uint64_t bytes) {
+    if (bytes > COLLECTION_MOST_REPEATED_BYTES) {
+        value_errorf(op, "TOOLARGE a reply whose elements may repeat has at most %u bytes",
+                     COLLECTION_MOST_REPEATED_BYTES);
+    }
+    return bytes <= COLLECTION_MOST_REPEATED_BYTES;
+}
+
 /* True if a reply of what was drawn is not larger than all of `op` may hold. */
 static bool draw_fits(struct value_op *op, const uint32_t *drawn, uint32_t count) {
     uint64_t bytes = 0;
@@ -165,12 +173,7 @@ static bool draw_fits(struct value_op *op, const uint32_t *drawn, uint32_t count
         const struct element *element = elements_at(op->elements, drawn[i]);
         bytes += element->name.len + element->value.len;
     }
-    if (bytes > COLLECTION_MOST_REPEATED_BYTES) {
-        value_errorf(op, "TOOLARGE a reply whose elements may repeat has at most %u bytes",
-                     COLLECTION_MOST_REPEATED_BYTES);
-        return false;
-    }
-    return true;
+    return collection_repeats_fit(op, bytes);
 }
 
 void collection_reply_draw(struct value_op *op, const struct collection_draw *draw,

@@ -17,6 +17,9 @@
 #define COLLECTION_MOST_REPEATS (1u << 20)
 #define COLLECTION_MOST_REPEATED_BYTES (256u << 20)
 
+/* True if a reply may have so many bytes of elements that may repeat; else writes the error. */
+bool collection_repeats_fit(struct value_op *op, uint64_t bytes);
+
 /* True if the key holds a collection of that kind, or nothing, which becomes one then. Else the
  * error is written. */
 bool collection_is(struct value_op *op, enum kind kind);

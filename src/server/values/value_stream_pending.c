@@ -199,6 +199,17 @@ static void claim_one(struct value_op *op, struct claim *claim, struct stream_id
     }
 }
 
+/* As in Redis, an id that is named twice is claimed and replied twice. */
+static bool claims_fit(struct value_op *op, size_t ids_end) {
+    struct stream_id id;
+    uint64_t bytes = 0;
+    for (size_t i = 5; i < ids_end && stream_id_parse(op->argv[i], 0, &id, NULL); i++) {
+        const struct element *entry = stream_find(op->elements, id);
+        bytes += entry != NULL ? entry->value.len : 0;
+    }
+    return collection_repeats_fit(op, bytes);
+}
+
 void value_xclaim(struct value_op *op) {
     struct claim claim = {.delivered_ms = -1, .deliveries = -1};
     struct stream_id id, last = STREAM_NONE;
@@ -217,6 +228,9 @@ void value_xclaim(struct value_op *op) {
         if (op->replied) {
             return;
         }
+    }
+    if (!claim.only_ids && !claims_fit(op, ids_end)) {
+        return;
     }
     if (claim.delivered_ms < 0 || (uint64_t)claim.delivered_ms > op->now_ms) {
         claim.delivered_ms = (int64_t)op->now_ms;
