@@ -144,7 +144,9 @@ static const char *const commands[] = {
     "XDEL x 9-9", "XDEL x 2-1", "XTRIM x MAXLEN 5", "XTRIM x MAXLEN 0", "XSETID x 9-9", "DEL x",
     "XGROUP CREATE x g $ MKSTREAM", "XGROUP CREATE x g $", "XGROUP CREATECONSUMER x g c",
     "XGROUP CREATECONSUMER x g c", "XADD x 1-1 f v", "XREADGROUP GROUP g c STREAMS x >",
-    "XACK x g 1-1", "XGROUP SETID x g 0", "XGROUP DELCONSUMER x g c", "XGROUP DESTROY x g",
+    "XACK x g 1-1", "XGROUP SETID x g 0", "XGROUP DELCONSUMER x g c",
+    "XGROUP DELCONSUMER x g c", "XREADGROUP COUNT 1 GROUP g new STREAMS x >",
+    "XCLAIM x g claimer 0 1-1", "XAUTOCLAIM x g sweeper 0 0", "XGROUP DESTROY x g",
     "XGROUP DESTROY x g", "DEL x",
     /* transactions and scripts */
     "MULTI|SET {t}a 1|INCR {t}a|LPUSH {t}a x|SADD {t}s x|SADD {t}s x|GET {t}no|SREM {t}s x|EXEC",
@@ -287,6 +289,31 @@ static void expect_each_expiry_once(struct client *writer, struct raw *listener)
     ck_assert(raw_is_quiet(listener, 200));
 }
 
+START_TEST(fields_that_expire_are_announced_once) {
+    struct client writer;
+    struct raw listener;
+    set_classes(0, "hxE");
+    client_open(&writer, cluster->nodes[0].port);
+    raw_open(&listener, cluster->nodes[1].port);
+    raw_command(&listener, "PSUBSCRIBE __keyevent@0__:*expired");
+    raw_expect(&listener, "*:1]");
+    expect(&writer, ":3", "HSET h a 1 b 2 stays 3");
+    expect(&writer, "[:1]", "HPEXPIRE h 300 FIELDS 1 a");
+    raw_expect(&listener, "*:hexpired\", \"h\"]");
+    expect(&writer, "[:1]",
+           "EVAL \"redis.call('hsetex', 'h', 'px', 1500, 'fields', 1, 'c', 1) "
+           "return redis.call('hpexpire', 'h', 300, 'fields', 1, 'b')\" 1 h");
+    raw_expect(&listener, "*:hexpired\", \"h\"]");
+    WAIT_FOR(strcmp(ask(&writer, "HLEN h"), ":1") == 0);
+    expect(&writer, "+OK", "SET last x PX 500");
+    const char *next = raw_reply(&listener); /* on a slow machine one event is for b and c */
+    next = strstr(next, "hexpired") != NULL ? raw_reply(&listener) : next;
+    ck_assert_msg(strstr(next, ":expired\", \"last\"]") != NULL, "%s", next);
+    raw_close(&listener);
+    client_close(&writer);
+}
+END_TEST
+
 START_TEST(what_expires_is_announced_once) {
     struct pair pair;
     set_classes(0, "xE");
@@ -320,6 +347,7 @@ int main(void) {
     tcase_set_timeout(tcase, 180);
     tcase_add_test(tcase, events_are_those_of_redis);
     tcase_add_test(tcase, newer_and_own_commands);
+    tcase_add_test(tcase, fields_that_expire_are_announced_once);
     tcase_add_test(tcase, what_expires_is_announced_once);
     tcase_add_test(tcase, a_node_that_was_offline_learns_the_setting);
     suite_add_tcase(suite, tcase);

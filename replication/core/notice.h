@@ -19,7 +19,8 @@ enum notice_kind {
     NOTICE_ALL_CHANGED, /* any key may have changed: caches are to be emptied */
     /* From the node. */
     NOTICE_CHANGED, /* a replica has another copy of each of `keys`, or its copy has expired */
-    NOTICE_EXPIRED  /* `keys` have expired, and this node is the one to announce that */
+    NOTICE_EXPIRED, /* `keys` have expired, and this node is the one to announce that */
+    NOTICE_FIELDS_EXPIRED /* the same of fields in the hashes `keys` */
 };
 
 struct notice {

@@ -5,6 +5,8 @@
 
 #include "base/hash.h"
 #include "replication/replica/shrink.h"
+#include "replication/values/bundle.h"
+#include "replication/values/collection.h"
 #include "replication/values/object.h"
 #include "replication/values/slot.h"
 
@@ -12,6 +14,7 @@
 #define PATIENCE_US 10000000 /* for a page: there may have been no memory for the answer */
 #define LATE_MS 5000         /* what arrives longer after its expiry is old data that is moved */
 #define PEEKED_BYTES 16384   /* larger collections are not decoded when they are replaced */
+#define MOST_FIELDS (EXPIRATIONS_MOST_POSTPONED / 2) /* leaves room for keys */
 
 void expirations_init(struct expirations *expirations, struct core *core,
                       struct placement *placement, struct notices *notices) {
@@ -24,6 +27,7 @@ void expirations_init(struct expirations *expirations, struct core *core,
 void expirations_free(struct expirations *expirations) {
     due_walk_rewind(&expirations->walk, 0);
     buf_free(&expirations->expired);
+    buf_free(&expirations->thinned);
     for (size_t i = 0; i < expirations->postponed_count; i++)
         blob_unref(expirations->postponed[i].key);
     free(expirations->postponed);
@@ -63,20 +67,30 @@ static bool is_first_home(const struct expirations *expirations, uint16_t slot) 
     return false;
 }
 
+static uint64_t hash_key(const struct expirations *expirations, const struct row_name *row) {
+    return hash_xxh64(row->key.data, row->key.len, expirations->core->conf.hash_secret);
+}
+
+/* `key_hash`: inverted for fields, which may expire at the same time as their key. */
+static bool is_first_time(struct expirations *expirations, uint64_t key_hash, uint64_t at_ms) {
+    /* The time is not the seed: short keys and close times would cancel each other out. */
+    uint64_t hash = key_hash + at_ms;
+    uint64_t *reported = &expirations->reported[hash % EXPIRATIONS_REMEMBERED];
+    bool first = *reported != hash;
+    *reported = hash;
+    return first;
+}
+
 /* Reports the key if readers of `object` have seen it until `at_ms`, and no longer. */
 static void report(struct expirations *expirations, const struct row_name *row,
                    const struct object *object, uint64_t at_ms) {
     if (object_winner(object, at_ms) == NULL || object_winner(object, at_ms + 1) != NULL)
         return;
-    /* The time is not the seed: short keys and close times would cancel each other out. */
-    uint64_t secret = expirations->core->conf.hash_secret;
-    uint64_t hash = hash_xxh64(row->key.data, row->key.len, secret) + at_ms;
-    uint64_t *reported = &expirations->reported[hash % EXPIRATIONS_REMEMBERED];
     if (messages_anybody_tracks(expirations->notices->messages))
         notices_changed(expirations->notices, row->key, 0);
-    if (*reported != hash && events_wanted(expirations) && is_first_home(expirations, row->slot))
+    if (is_first_time(expirations, hash_key(expirations, row), at_ms) &&
+        events_wanted(expirations) && is_first_home(expirations, row->slot))
         (void)client_reply_add_key(&expirations->expired, row->key); /* events may be lost */
-    *reported = hash;
 }
 
 /* When readers stop seeing the key; 0: never. Of a string the newest sibling decides. */
@@ -86,13 +100,54 @@ static uint64_t end_ms(const struct object *object) {
 }
 
 static void postpone(struct expirations *expirations, const struct row_name *row, uint64_t at_ms) {
-    struct postponed later = {.slot = row->slot, .at_ms = at_ms};
+    struct postponed later = {
+        .slot = row->slot, .at_ms = at_ms, .key_hash = hash_key(expirations, row)};
     if (expirations->postponed == NULL)
         expirations->postponed = malloc(EXPIRATIONS_MOST_POSTPONED * sizeof later);
     if (expirations->postponed != NULL &&
         expirations->postponed_count < EXPIRATIONS_MOST_POSTPONED &&
         blob_new(row->key.data, row->key.len, &later.key) == RD_OK)
         expirations->postponed[expirations->postponed_count++] = later;
+}
+
+/* True if the row will be looked at by `at_ms` anyway. */
+static bool is_noted(const struct expirations *expirations, const struct row_name *row,
+                     uint64_t at_ms) {
+    const uint64_t hash = hash_key(expirations, row), passed = passed_ms(expirations);
+    for (size_t i = 0; i < expirations->postponed_count; i++) {
+        const struct postponed *later = &expirations->postponed[i];
+        if (later->key_hash == hash && later->at_ms > passed && later->at_ms <= at_ms)
+            return true;
+    }
+    return false;
+}
+
+/* Reports a hash of which fields have expired after `since_ms`, and notes when the next will. */
+static void look_at_fields(struct expirations *expirations, const struct row_name *row,
+                           const struct object *object, uint64_t since_ms) {
+    if (!events_wanted(expirations) || object_is_plain(object) ||
+        (object->bundle != NULL && object->bundle->own == 0))
+        return;
+    const struct sibling *winner = object_winner(object, since_ms + 1);
+    uint64_t last_ms = 0, next_ms = UINT64_MAX;
+    struct elements fields;
+    if (winner == NULL || winner->kind != KIND_HASH || !is_first_home(expirations, row->slot) ||
+        collection_read(object, winner, since_ms + 1, 0, &fields) != RD_OK)
+        return;
+    for (uint32_t i = 0; i < elements_count(&fields); i++) {
+        uint64_t at_ms = elements_at(&fields, i)->expires_ms;
+        if (at_ms > passed_ms(expirations))
+            next_ms = at_ms < next_ms ? at_ms : next_ms;
+        else
+            last_ms = at_ms > last_ms ? at_ms : last_ms;
+    }
+    elements_free(&fields);
+    if (last_ms > since_ms && object_winner(object, last_ms) != NULL &&
+        is_first_time(expirations, ~hash_key(expirations, row), last_ms))
+        (void)client_reply_add_key(&expirations->thinned, row->key);
+    if (next_ms != UINT64_MAX && expirations->postponed_count < MOST_FIELDS &&
+        !is_noted(expirations, row, next_ms))
+        postpone(expirations, row, next_ms);
 }
 
 /* A row that is due. An expiry at `since_ms` or before is not reported. */
@@ -119,11 +174,13 @@ static void look_again(struct expirations *expirations, const struct postponed *
         notices_changed(expirations->notices, row.key, 0);
     } else if (now.bytes.data != NULL &&
                object_decode(now.bytes.data, now.bytes.len, &object) == RD_OK) {
+        look_at_fields(expirations, &row, &object, later->at_ms - 1);
         report(expirations, &row, &object, later->at_ms);
         object_free(&object);
     }
 }
 
+/* Looking at a row may note it once more, at the end of the list. */
 static void look_at_postponed(struct expirations *expirations) {
     size_t kept = 0;
     for (size_t i = 0; i < expirations->postponed_count; i++) {
@@ -139,13 +196,18 @@ static void look_at_postponed(struct expirations *expirations) {
     expirations_flush(expirations);
 }
 
-void expirations_flush(struct expirations *expirations) {
-    notices_flush(expirations->notices);
-    if (buf_len(&expirations->expired) == 0)
+static void emit(struct expirations *expirations, enum notice_kind kind, struct buf *keys) {
+    if (buf_len(keys) == 0)
         return;
     effects_push(expirations->core->effects, EFF_NOTICE)->notice =
-        (struct notice){.kind = NOTICE_EXPIRED, .keys = expirations->expired};
-    expirations->expired = (struct buf){0};
+        (struct notice){.kind = kind, .keys = *keys};
+    *keys = (struct buf){0};
+}
+
+void expirations_flush(struct expirations *expirations) {
+    notices_flush(expirations->notices);
+    emit(expirations, NOTICE_FIELDS_EXPIRED, &expirations->thinned);
+    emit(expirations, NOTICE_EXPIRED, &expirations->expired);
 }
 
 /* ---- rows that are stored ------------------------------ */
@@ -170,6 +232,17 @@ static void look_at_old_row(struct expirations *expirations, const struct row_na
     object_free(&object);
 }
 
+static void look_at_new_fields(struct expirations *expirations, const struct row_name *row,
+                               struct blob *value) {
+    struct object_glance seen;
+    struct object object;
+    if (object_glance(value->bytes, value->len, passed_ms(expirations), &seen) == RD_OK ||
+        object_decode_blob(value, false, &object) != RD_OK)
+        return;
+    look_at_fields(expirations, row, &object, passed_ms(expirations));
+    object_free(&object);
+}
+
 void expirations_storing(struct expirations *expirations, const struct effect *put) {
     const struct blob *key = put->store_put.at.key;
     const struct row_name row = {put->store_put.at.slot, {key->bytes, key->len}};
@@ -178,6 +251,8 @@ void expirations_storing(struct expirations *expirations, const struct effect *p
         expirations->done_ms = expirations->until_ms = passed_ms(expirations);
     if (put->store_put.was_live && events_wanted(expirations))
         look_at_old_row(expirations, &row);
+    if (put->store_put.is_live && events_wanted(expirations))
+        look_at_new_fields(expirations, &row, put->store_put.value);
     uint64_t passed = passed_ms(expirations);
     if (put->store_put.is_live && due_ms != 0 && due_ms <= expirations->until_ms)
         look_at_row(expirations, &row, put->store_put.value,

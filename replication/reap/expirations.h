@@ -7,6 +7,7 @@
  *
  * A row may be due before its key expires: an older sibling expires first, or its vector is to be
  * shortened. The walk meets it only then, so it is noted, and looked at again at the right time.
+ * No row is due for a field of a hash: such a one is noted when it is stored.
  *
  * Every replica reports the key as changed (notices.h). Only the first healthy home replica reports
  * it as expired (NOTICE_EXPIRED), so that the cluster announces it once. It goes by its own copy
@@ -21,11 +22,12 @@
 #define EXPIRATIONS_REMEMBERED 256
 #define EXPIRATIONS_MOST_POSTPONED 16384 /* further ones are not reported */
 
-/* A key that expires later than its row was due. */
+/* A key that expires later than its row was due, or a hash of which a field will. */
 struct postponed {
     struct blob *key; /* owned */
     uint16_t slot;
     uint64_t at_ms;
+    uint64_t key_hash;
 };
 
 struct expirations {
@@ -37,6 +39,7 @@ struct expirations {
     uint64_t until_ms;  /* the walk under way ends there; else the same as done_ms */
     uint64_t asked_us;  /* when the last page was asked for */
     struct buf expired; /* keys for the next NOTICE_EXPIRED */
+    struct buf thinned; /* and for the next NOTICE_FIELDS_EXPIRED */
     struct postponed *postponed; /* owned, in no order; NULL: there never was one */
     size_t postponed_count;
     uint64_t reported[EXPIRATIONS_REMEMBERED]; /* hashes of key and time: each is reported once */

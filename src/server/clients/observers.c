@@ -52,6 +52,11 @@ void observers_on_notice(void *arg, const struct notice *notice) {
             keyspace_publish(clients, EVENTS_EXPIRED, resp_slice_text("expired"), key);
         }
         break;
+    case NOTICE_FIELDS_EXPIRED:
+        for (size_t at = 0; client_reply_next_key(&notice->keys, &at, &key);) {
+            keyspace_publish(clients, EVENTS_HASH, resp_slice_text("hexpired"), key);
+        }
+        break;
     case NOTICE_CHANGED:
         tracking_changed(clients, &notice->keys);
         break;

@@ -21,7 +21,9 @@ enum event_condition {
     IF_SHRANK,   /* it has fewer */
     IF_TOUCHED,  /* an element that an argument names is new, or has another value or expiry */
     IF_PERSISTS, /* the key has lost its expiry */
-    IF_TRIMMED   /* a stream has not grown, though an entry was added */
+    IF_TRIMMED,  /* a stream has not grown, though an entry was added */
+    IF_JOINED,   /* the consumer that the command names is new */
+    IF_LEFT      /* it is gone */
 };
 
 #define EACH_KEY (-1)

@@ -13,6 +13,7 @@
 #include "base/hash.h"
 #include "base/text.h"
 #include "replication/values/bytes.h"
+#include "replication/values/stream_group.h"
 #include "server/config/event_classes.h"
 #include "server/table/key_event_rules.h"
 #include "server/values/value_kind.h"
@@ -25,8 +26,9 @@ struct key_facts {
     bool exists;
     struct blob *value; /* a reference, or NULL */
     uint64_t expires_ms;
-    uint64_t count; /* of its elements; of a stream, of its entries */
-    uint64_t named; /* a hash of the elements that the arguments name */
+    uint64_t count;    /* of its elements; of a stream, of its entries */
+    uint64_t named;    /* a hash of the elements that the arguments name */
+    bool has_consumer; /* of a stream: the one that the arguments name */
 };
 
 struct key_state {
@@ -37,6 +39,17 @@ struct key_state {
 
 static const struct resp_slice *key_at(const struct key_watch *watch, size_t index) {
     return &watch->argv[command_key(&watch->keys, index)];
+}
+
+static bool is_among(struct resp_slice arg, const char *words) {
+    while (*words != '\0') {
+        size_t len = strcspn(words, " ");
+        if (len == arg.len && strncasecmp(words, (const char *)arg.data, len) == 0) {
+            return true;
+        }
+        words += len + (words[len] == ' ');
+    }
+    return false;
 }
 
 /* ---- facts ------------------------------ */
@@ -68,6 +81,21 @@ static uint64_t hash_named(const struct key_watch *watch, const struct elements 
     return hash;
 }
 
+/* Its name follows that of its group, which follows the key, or in XREADGROUP the word GROUP. */
+static bool has_consumer(const struct key_watch *watch, struct elements *elements) {
+    const struct stream_state state = stream_state(elements);
+    struct stream_group group;
+    struct stream_consumer consumer;
+    size_t at = command_key(&watch->keys, 0) + 1;
+    if ((watch->row->flags & COMMAND_STREAMS) != 0) {
+        for (at = 2; at < watch->argc && !is_among(watch->argv[at - 1], "group");) {
+            at++;
+        }
+    }
+    return at + 1 < watch->argc && group_open(elements, &state, watch->argv[at], &group) &&
+           group_find_consumer(&group, watch->argv[at + 1], &consumer);
+}
+
 static bool has_condition(const struct key_watch *watch, enum event_condition condition) {
     for (size_t i = 0; i < watch->rule_count; i++) {
         if (watch->rules[i].condition == condition) {
@@ -91,6 +119,8 @@ static struct key_facts facts_of(const struct key_watch *watch, size_t index) {
         facts.named = has_condition(watch, IF_TOUCHED) ? hash_named(watch, place->elements) : 0;
     } else if (has_condition(watch, IF_TRIMMED) || has_condition(watch, IF_SHRANK)) {
         facts.count = count_entries(watch, key_at(watch, index), place->elements);
+    } else if (has_condition(watch, IF_JOINED) || has_condition(watch, IF_LEFT)) {
+        facts.has_consumer = has_consumer(watch, place->elements);
     }
     return facts;
 }
@@ -174,22 +204,15 @@ static bool holds(const struct key_watch *watch, enum event_condition condition,
         return after->named != before->named && after->count >= before->count;
     case IF_PERSISTS:
         return after->exists && before->expires_ms != 0 && after->expires_ms == 0;
+    case IF_JOINED:
+        return after->has_consumer && !before->has_consumer;
+    case IF_LEFT:
+        return before->has_consumer && !after->has_consumer;
     case IF_TRIMMED:
         return !is_nil(reply) && after->count <= before->count;
     default:
         return is_positive(reply);
     }
-}
-
-static bool is_among(struct resp_slice arg, const char *words) {
-    while (*words != '\0') {
-        size_t len = strcspn(words, " ");
-        if (len == arg.len && strncasecmp(words, (const char *)arg.data, len) == 0) {
-            return true;
-        }
-        words += len + (words[len] == ' ');
-    }
-    return false;
 }
 
 static bool has_options(const struct key_watch *watch, const struct key_event_rule *rule) {
