@@ -31,6 +31,10 @@ static const struct {
     {"--bind 127.0.0.1 -192.0.2.77 --protected-mode no", true, false, true},
     {"--bind 0.0.0.0 --protected-mode no --cluster-secret x", true, false, false},
     {"--bind 0.0.0.0 --protected-mode no --cluster-secret x --requirepass x", false, false, false},
+    {"--bind 0.0.0.0 --protected-mode no --cluster-secret x --user default off", false, false,
+     false},
+    {"--bind 0.0.0.0 --protected-mode no --requirepass x --user default on nopass", true, false,
+     false},
     {TLS_FILES "--bind 0.0.0.0 --protected-mode no --cluster-secret x --tls-auth-clients no", true,
      true, false},
     {TLS_FILES "--tls-ca-cert-file $c/ca.crt --bind 0.0.0.0 --protected-mode no --tls-cluster yes",
@@ -91,6 +95,9 @@ START_TEST(log_names_doors_when_they_are_opened) {
     expect(&c, "+OK", "CONFIG SET protected-mode yes");
     expect(&c, "+OK", "CONFIG SET protected-mode no");
     ck_assert_uint_eq(node_log_lines(node, line), 4);
+    expect(&c, "+OK", "ACL SETUSER default >x");
+    expect(&c, "+OK", "ACL SETUSER default nopass");
+    ck_assert_uint_eq(node_log_lines(node, line), 5);
     client_close(&c);
     cluster_free(&one);
 }
@@ -138,7 +145,7 @@ START_TEST(refused_clients) {
     }
     ck_assert_uint_eq(
         node_log_lines(
-            node, "Refused a client, since protected-mode is on and no requirepass is set: client"),
+            node, "Refused a client, since protected-mode is on and no password is needed: client"),
         has_outer);
     WAIT_FOR(client_info(&c, "connected_clients") == 1);
     raw_open(&second, node->port);

@@ -353,6 +353,55 @@ START_TEST(users_and_functions_in_a_transaction) {
 }
 END_TEST
 
+START_TEST(a_load_replaces_the_files_of_others) {
+    struct cluster *c = cluster_make(2, "aclfile ../users.acl\n");
+    struct client clients[2];
+    char path[PROC_PATH + 16];
+    for (size_t i = 0; i < 2; i++) {
+        snprintf(path, sizeof path, "%s/users.acl", c->nodes[i].dir);
+        proc_write_file(path, i == 0 ? "user ann on\n" : "user bob on\n");
+        node_launch(&c->nodes[i]);
+    }
+    cluster_wait(c);
+    client_open(&clients[0], c->nodes[0].port);
+    expect(&clients[0], "+OK", "ACL LOAD");
+    for (int round = 0; round < 3; round++) { /* at once, after a restart, with a newer file */
+        ck_assert_str_eq(first_reply(&clients[1], &c->nodes[1], "ACL USERS"),
+                         round < 2 ? "[\"ann\", \"default\"]" : "[\"ann\", \"default\", \"eve\"]");
+        client_close(&clients[1]);
+        node_stop(&c->nodes[1]);
+        if (round == 1) {
+            proc_write_file(path, "user eve on\n");
+        }
+        node_launch(&c->nodes[1]);
+    }
+    cluster_wait(c);
+    client_close(&clients[0]);
+    cluster_free(&c);
+}
+END_TEST
+
+START_TEST(a_node_alone_serves_until_it_learns_better) {
+    struct cluster *c = cluster_start(2, "write-quorum 1\n");
+    struct client admin, ann;
+    client_open(&admin, c->nodes[0].port);
+    expect(&admin, "+OK", "ACL SETUSER ann on >a +@all");
+    node_stop(&c->nodes[1]);
+    expect(&admin, ":1", "ACL DELUSER ann");
+    client_close(&admin);
+    node_stop(&c->nodes[0]);
+    node_launch(&c->nodes[1]);
+    ck_assert_str_eq(first_reply(&ann, &c->nodes[1], "AUTH ann a"), "+OK");
+    node_launch(&c->nodes[0]);
+    WAIT_FOR(strcmp(ask(&ann, "PING"), "closed") == 0);
+    client_close(&ann);
+    ck_assert_str_eq(first_reply(&ann, &c->nodes[1], "AUTH ann a"), WRONGPASS);
+    client_close(&ann);
+    cluster_wait(c);
+    cluster_free(&c);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("users");
     TCase *own = run_group(suite, NULL, NULL);
@@ -363,5 +412,7 @@ int main(void) {
     tcase_add_test(own, requirepass_is_the_default_users);
     tcase_add_test(own, users_in_files);
     tcase_add_test(own, users_and_functions_in_a_transaction);
+    tcase_add_test(own, a_load_replaces_the_files_of_others);
+    tcase_add_test(own, a_node_alone_serves_until_it_learns_better);
     return run_tests(suite);
 }

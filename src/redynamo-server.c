@@ -231,7 +231,10 @@ static int check_config(struct config *config) {
     if (!enter_dir(config)) {
         return EXIT_FAILURE;
     }
-    if (trial_start(config, reason) != RD_OK || user_setup_check(config, reason) != RD_OK) {
+    bool no_login = false;
+    if (trial_start(config, reason) != RD_OK ||
+        user_setup_check(config, &no_login, reason) != RD_OK ||
+        doors_describe(config, no_login, &config->warnings) != RD_OK) {
         print_line(stderr, "redynamo-server: ", reason, strlen(reason));
         return EXIT_FAILURE;
     }
@@ -316,7 +319,6 @@ static int configure_and(const struct options *options, const char *executable) 
     }
     if (err == RD_OK) {
         make_dir_absolute(config);
-        err = doors_describe(config, &config->warnings);
     }
     int status = EXIT_FAILURE;
     if (err != RD_OK) {

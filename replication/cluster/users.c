@@ -227,7 +227,15 @@ void users_tick(struct users *users) {
     go_on(users);
 }
 
+static void end_behind(struct users *users) {
+    if (users->behind)
+        effects_push(users->core->effects, EFF_USERS);
+    users->behind = false;
+}
+
 void users_lost(struct users *users, uint16_t member) {
+    if (users->behind && peers_reachable_count(users->peers) == 0)
+        end_behind(users); /* nobody is left to send the roster */
     if (member < users->known_count && !peers_reachable(users->peers, member)) {
         users->known[member].awaited = false;
         go_on(users);
@@ -238,9 +246,7 @@ void users_lost(struct users *users, uint16_t member) {
 
 static void note_compared(struct users *users, uint16_t member) {
     users->known[member].compared = users->heard = true;
-    if (users->behind)
-        effects_push(users->core->effects, EFF_USERS);
-    users->behind = false;
+    end_behind(users);
 }
 
 void users_compare(struct users *users, uint16_t member, uint64_t hash) {

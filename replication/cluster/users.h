@@ -10,7 +10,8 @@
  *     hash that gossip compares. Who hears another hash than its own asks for the whole roster.
  *
  * So a node that was offline, or joins, hears that it lacks something before it can serve a request
- * with that member. It is then `behind`, and serves nobody until it has the roster.
+ * with that member. It is then `behind`, and serves nobody until it has the roster, or has
+ * lost all members again.
  *
  * A cluster in which no user was ever changed sends and stores nothing of this. The first change
  * needs LEVEL_ELEMENTS, so nodes that could not read the frames are gone by then. */

@@ -213,7 +213,7 @@ static void tell_refused(struct log *log, enum log_refusal why) {
     static const char *const texts[REFUSALS] = {
         [REFUSED_PASSWORD] = "Wrong password",
         [REFUSED_PROTECTED] =
-            "Refused a client, since protected-mode is on and no requirepass is set",
+            "Refused a client, since protected-mode is on and no password is needed",
         [REFUSED_CROWD] = "Refused a client, since maxclients are connected",
     };
     size_t others = log->refused[why].count - 1;

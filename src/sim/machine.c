@@ -172,6 +172,13 @@ static void queue_out(struct machine *machine, uint64_t link, struct blob *frame
     machine->out[machine->out_count++] = (struct outgoing){link, blob_ref(frame)};
 }
 
+static void count_notice(struct world_notices *counts, const struct notice *notice) {
+    counts->changed += notice->kind == NOTICE_CHANGED;
+    counts->all_changed += notice->kind == NOTICE_ALL_CHANGED;
+    counts->expired += notice->kind == NOTICE_EXPIRED;
+    counts->classes = notice->kind == NOTICE_CLASSES ? notice->classes : counts->classes;
+}
+
 static void carry_out(struct world *world, uint32_t i, struct effect *effect) {
     struct machine *machine = &world->machines[i];
     switch (effect->kind) {
@@ -215,8 +222,10 @@ static void carry_out(struct world *world, uint32_t i, struct effect *effect) {
         break;
     case EFF_USERS:
     case EFF_HEARD:
-    case EFF_NOTICE:
     case EFF_MESSAGE: /* for clients that listen: the simulator's do not */
+        break;
+    case EFF_NOTICE:
+        count_notice(&machine->notices, &effect->notice);
         break;
     case EFF_FILLED:
         machine->filled++;

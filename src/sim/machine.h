@@ -30,7 +30,8 @@ struct machine {
     uint64_t timer_us;   /* true time of the WORLD_TIMER that counts; UINT64_MAX: none */
     uint64_t resumed_us; /* when it was started, or went on after a pause */
     uint64_t steps;
-    uint64_t filled;      /* so often was it told that a key has elements (EFF_FILLED) */
+    uint64_t filled; /* so often was it told that a key has elements (EFF_FILLED) */
+    struct world_notices notices;
     uint64_t crash_after; /* effects; 0: not planned */
     enum world_crash crash_how;
     struct sim_event *backlog; /* what came while it was paused */

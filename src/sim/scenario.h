@@ -282,6 +282,13 @@ void scenario_users_reach_who_was_away(struct cluster *c);
 void scenario_users_on_both_sides(struct cluster *c);
 void scenario_users_need_all_nodes(struct cluster *c);
 void scenario_users_at_random(struct cluster *c);
+void scenario_users_lost_while_fetched(struct cluster *c);
+
+/* scenario_notices.c */
+void scenario_caches_hear_of_repair(struct cluster *c);
+void scenario_no_cache_stays_stale(struct cluster *c);
+void scenario_event_classes_converge(struct cluster *c);
+void scenario_expiry_is_announced_once(struct cluster *c);
 
 /* scenario_overtaken.c: writes that arrive behind those that have replaced them. */
 void scenario_narrow_write_overtakes_a_set(struct cluster *c);

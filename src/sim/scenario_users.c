@@ -98,6 +98,28 @@ void scenario_users_reach_who_was_away(struct cluster *c) {
     expect_all(c, "ann", "one");
 }
 
+/* It is then one side of a partition, like a node that has reached nobody since its start. */
+void scenario_users_lost_while_fetched(struct cluster *c) {
+    change(c, 1, "ann", "one");
+    cluster_crash(c, 3);
+    change(c, 1, "ann", "two");
+    cluster_lose(c, 1, 3, WIRE_USERS, 2); /* its own question, and its answer */
+    cluster_cut(c, 2, 3);
+    cluster_restart(c, 3);
+    for (unsigned ms = 0; !view_of(c, 3).behind; ms++) {
+        cluster_expect_true(c, ms < 20000, "it hears that it lacks a change");
+        cluster_elapse_ms(c, 1);
+    }
+    cluster_elapse_ms(c, 10);
+    cluster_isolate(c, 3);
+    cluster_elapse_ms(c, 1000);
+    cluster_expect_true(c, !view_of(c, 3).behind && has(c, 3, "ann", "one"), "it serves as it can");
+    cluster_heal_all(c);
+    cluster_elapse_ms(c, 5000);
+    expect_all(c, "ann", "two");
+    cluster_expect_true(c, view_of(c, 3).catch_ups == 1, "it knows that it has missed the change");
+}
+
 void scenario_users_on_both_sides(struct cluster *c) {
     change(c, 1, "ann", "first");
     change(c, 1, "bob", "first");

@@ -402,6 +402,14 @@ uint64_t world_died_unready(const struct world *world) {
     return world->died_unready;
 }
 
+struct world_notices world_notices(const struct world *world, uint32_t node) {
+    return world->machines[node].notices;
+}
+
+void world_give(struct world *world, uint32_t node, const struct event *event) {
+    machine_step(world, node, event);
+}
+
 uint64_t world_filled(const struct world *world, uint32_t node) {
     return world->machines[node].filled;
 }

@@ -118,6 +118,12 @@ uint64_t world_died_unready(const struct world *world);
 /* How often the node was told of elements for which its clients wait. */
 uint64_t world_filled(const struct world *world, uint32_t node);
 
+/* What the node has been told for its clients. */
+struct world_notices world_notices(const struct world *world, uint32_t node);
+
+/* Steps a running node with an event that only a server's clients cause: EV_NOTICE, EV_LISTEN. */
+void world_give(struct world *world, uint32_t node, const struct event *event);
+
 /* Steps of all nodes so far. */
 uint64_t world_steps(const struct world *world);
 

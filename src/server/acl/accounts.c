@@ -27,6 +27,11 @@ struct acl_account *acl_accounts_find(const struct acl_accounts *accounts, struc
     return found && acl_account_exists(accounts->items[at]) ? accounts->items[at] : NULL;
 }
 
+bool acl_accounts_need_no_login(const struct acl_accounts *accounts, const char *requirepass) {
+    const struct acl_user *user = &accounts->standard->user;
+    return user->enabled && acl_user_is_nopass(user, requirepass);
+}
+
 /* The account of that name, made if need be. NULL: there is no memory. */
 static struct acl_account *open_account(struct acl_accounts *accounts, struct resp_slice name) {
     bool found;
@@ -76,7 +81,22 @@ static enum rd_err take_entry(struct acl_accounts *accounts, const struct roster
     return err == RD_ENOMEM ? err : RD_OK;
 }
 
+static bool is_last_load(const struct roster_entry *entry) {
+    return resp_slice_compare(entry->name, resp_slice_text(ACL_LAST_LOAD)) == 0;
+}
+
+static bool file_is_replaced(const struct acl_accounts *accounts, struct resp_slice cluster) {
+    struct roster_entry entry;
+    for (size_t at = 0; accounts->file_us != 0 && roster_next(cluster, &at, &entry);) {
+        if (is_last_load(&entry)) {
+            return entry.stamp > accounts->file_us;
+        }
+    }
+    return false;
+}
+
 enum rd_err acl_accounts_follow(struct acl_accounts *accounts, struct resp_slice cluster) {
+    const bool replaced = file_is_replaced(accounts, cluster);
     struct buf both = {0};
     struct roster_entry entry;
     for (size_t i = 0; i < accounts->count; i++) {
@@ -84,7 +104,10 @@ enum rd_err acl_accounts_follow(struct acl_accounts *accounts, struct resp_slice
     }
     enum rd_err err = roster_merge(resp_slice_of(&accounts->configured), cluster, &both);
     for (size_t at = 0; err == RD_OK && roster_next(resp_slice_of(&both), &at, &entry);) {
-        err = take_entry(accounts, &entry);
+        if (replaced && entry.stamp == 0) { /* only the file has it; ACL LOAD sets "default" */
+            entry.text = (struct resp_slice){0};
+        }
+        err = is_last_load(&entry) ? RD_OK : take_entry(accounts, &entry);
     }
     buf_free(&both);
     return err;

@@ -2,7 +2,8 @@
  *
  * They come from two rosters (replication/values/roster.h) of packed users: that of the node's own
  * configuration, and that of the cluster, which commands have made. Where both have a name the
- * cluster's entry counts, also if it says that the user was deleted. */
+ * cluster's entry counts, also if it says that the user was deleted. A user of an ACL
+ * file counts only if that file was written after the cluster's last ACL LOAD. */
 #ifndef RD_SERVER_ACL_ACCOUNTS_H
 #define RD_SERVER_ACL_ACCOUNTS_H
 
@@ -10,6 +11,9 @@
 
 /* The user "default" until a rule changes it, packed. */
 #define ACL_FIRST_DEFAULT "requirepass on sanitize-payload ~* &* +@all"
+
+/* The name of the entry whose stamp says when ACL LOAD was sent last. No user can have it. */
+#define ACL_LAST_LOAD " "
 
 /* It keeps its place in memory as long as the accounts do, also when its user is deleted: so
  * connections and calls simply point to it. */
@@ -27,6 +31,7 @@ struct acl_accounts {
     size_t count;
     struct acl_account *standard; /* the user "default" */
     struct buf configured;        /* the roster of this node's configuration */
+    uint64_t file_us;             /* when its ACL file was written, in wall time; 0: it has none */
 };
 
 /* Makes the accounts of a node that has the default user only. Error: RD_ENOMEM. Free with
@@ -44,6 +49,9 @@ enum rd_err acl_accounts_follow(struct acl_accounts *accounts, struct resp_slice
 static inline bool acl_account_exists(const struct acl_account *account) {
     return buf_len(&account->packed) > 0;
 }
+
+/* True if a new connection is the default user without a password. */
+bool acl_accounts_need_no_login(const struct acl_accounts *accounts, const char *requirepass);
 
 /* The account of a user who exists, or NULL. */
 struct acl_account *acl_accounts_find(const struct acl_accounts *accounts, struct resp_slice name);

@@ -25,8 +25,8 @@ void client_stop_listening(struct client *client) {
 }
 
 bool clients_need_no_login(const struct clients *clients) {
-    const struct acl_user *user = &clients->access->accounts.standard->user;
-    return user->enabled && acl_user_is_nopass(user, clients->server->config->requirepass);
+    return acl_accounts_need_no_login(&clients->access->accounts,
+                                      clients->server->config->requirepass);
 }
 
 void client_assign(struct client *client, struct acl_account *account, bool authenticated) {

@@ -159,11 +159,16 @@ enum call_progress cmd_acl_deluser(struct call *call) {
     return submit(call, PART_COUNT, err, &roster);
 }
 
-/* Makes a roster of those who are `listed`, in which all other users are deleted. */
+/* Makes a roster of those who are `listed`, in which all other users are deleted: those of this
+ * node by name, those in the files of others by ACL_LAST_LOAD. */
 static enum rd_err replace_all(const struct acl_accounts *accounts, struct resp_slice listed,
                                struct buf *roster) {
-    struct buf deleted = {0}, newer = {0};
-    enum rd_err err = roster_stamp(listed, (struct resp_slice){0}, 1, &newer);
+    const struct roster_entry load = {resp_slice_text(ACL_LAST_LOAD), resp_slice_text("load"), 0};
+    struct buf deleted = {0}, mark = {0}, marked = {0}, newer = {0};
+    enum rd_err err = roster_add(&mark, &load);
+    err = err != RD_OK ? err : roster_merge(listed, resp_slice_of(&mark), &marked);
+    err = err != RD_OK ? err
+                       : roster_stamp(resp_slice_of(&marked), (struct resp_slice){0}, 1, &newer);
     for (size_t i = 0; i < accounts->count && err == RD_OK; i++) {
         if (acl_account_exists(accounts->items[i])) {
             err = roster_add(&deleted, &(struct roster_entry){.name = accounts->items[i]->name});
@@ -173,6 +178,8 @@ static enum rd_err replace_all(const struct acl_accounts *accounts, struct resp_
         err = roster_merge(resp_slice_of(&deleted), resp_slice_of(&newer), roster);
     }
     buf_free(&deleted);
+    buf_free(&mark);
+    buf_free(&marked);
     buf_free(&newer);
     return err;
 }

@@ -23,17 +23,18 @@ static enum rd_err describe_peers(const struct config *config, struct buf *out) 
 static enum rd_err describe_clients(int64_t port, const char *kind, const char *can,
                                     struct buf *out) {
     return buf_printf(out,
-                      "OPEN: any machine that reaches port %d%s can %s all data: no "
-                      "requirepass is set and protected-mode is off. Set requirepass, or let bind "
-                      "name only addresses of this machine such as 127.0.0.1\n",
+                      "OPEN: any machine that reaches port %d%s can %s all data: the "
+                      "default user needs no password and protected-mode is off. Give it one "
+                      "(requirepass, or ACL SETUSER default), or let bind name only addresses of "
+                      "this machine such as 127.0.0.1\n",
                       (int)port, kind, can);
 }
 
-enum rd_err doors_describe(const struct config *config, struct buf *out) {
+enum rd_err doors_describe(const struct config *config, bool no_login, struct buf *out) {
     if (!setup_is_reachable(config)) {
         return RD_OK;
     }
-    bool strangers = !config->protected_mode && config->requirepass[0] == '\0';
+    bool strangers = !config->protected_mode && no_login;
     enum rd_err err = RD_OK;
     if (strangers && config->port != 0) {
         err = describe_clients(config->port, "", CHANGE, out);

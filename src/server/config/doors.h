@@ -8,7 +8,7 @@
 #include "server/config/config.h"
 
 /* Appends a line, ended by LF, for each open door: which one, what others can do, and how to
- * close it. Error: RD_ENOMEM. */
-enum rd_err doors_describe(const struct config *config, struct buf *out);
+ * close it. `no_login`: the default user is on and needs no password. Error: RD_ENOMEM. */
+enum rd_err doors_describe(const struct config *config, bool no_login, struct buf *out);
 
 #endif

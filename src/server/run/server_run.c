@@ -92,6 +92,12 @@ static void on_level(void *arg, enum level level) {
     store_set_level(clients->server->store, level);
 }
 
+static void on_users(void *arg, const struct users_view *users) {
+    const struct clients *clients = arg;
+    access_on_users(arg, users);
+    settings_tell_doors(clients->server);
+}
+
 static bool nothing_in_flight(struct server *server) {
     struct node_stats stats;
     node_stats(driver_node(server->driver), &stats);
@@ -295,7 +301,7 @@ static enum rd_err make_driver(struct server *server, const struct config *confi
             .on_message = delivery_on_message,
             .on_filled = blocking_on_filled,
             .on_notice = observers_on_notice,
-            .on_users = access_on_users,
+            .on_users = on_users,
             .before_sleep = before_sleep,
             .arg = server->clients,
         };

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "replication/node.h"
+#include "server/clients/client.h"
 #include "server/clients/observers.h"
 #include "server/config/doors.h"
 #include "server/config/peer_secrets.h"
@@ -167,14 +168,14 @@ static bool take_all(struct server *server, const char *const *names, size_t cou
 }
 
 /* Whoever opens a door hears of it; of those that stood open the log knows. */
-static void tell_doors(struct server *server, bool aloud) {
+void settings_tell_doors(struct server *server) {
     struct buf doors = {0};
-    if (doors_describe(server->config, &doors) != RD_OK) {
+    if (doors_describe(server->config, clients_need_no_login(server->clients), &doors) != RD_OK) {
         buf_free(&doors);
         return;
     }
     const char *text = (const char *)buf_data(&doors);
-    for (size_t at = 0, len; aloud && at < buf_len(&doors); at += len) {
+    for (size_t at = 0, len; at < buf_len(&doors); at += len) {
         const char *line = text + at;
         len = (size_t)((const char *)memchr(line, '\n', buf_len(&doors) - at) - line) + 1;
         if (buf_len(&server->doors) == 0 ||
@@ -195,7 +196,7 @@ static bool on_change(void *arg, const char *const *names, size_t count,
     if (is_named(names, count, "maxclients")) {
         server->config->maxclients_wanted = 0;
     }
-    tell_doors(server, true);
+    settings_tell_doors(server);
     return true;
 }
 
@@ -209,7 +210,7 @@ static void on_undo(void *arg, const char *const *names, size_t count) {
 }
 
 void settings_follow(struct server *server) {
-    tell_doors(server, false); /* the start has said them */
+    settings_tell_doors(server);
     give_event_classes(server, NOTICE_OWN_CLASSES);
     server->config->on_change = on_change;
     server->config->on_undo = on_undo;

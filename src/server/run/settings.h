@@ -11,4 +11,7 @@ struct server;
 /* Has `server`, which is complete, take every change of its configuration from now on. */
 void settings_follow(struct server *server);
 
+/* Logs the doors (config/doors.h) that have opened since the last call. */
+void settings_tell_doors(struct server *server);
+
 #endif

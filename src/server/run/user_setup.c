@@ -2,6 +2,7 @@
 #include "server/run/user_setup.h"
 
 #include <stdio.h>
+#include <sys/stat.h>
 
 #include "replication/node_users.h"
 #include "replication/values/roster.h"
@@ -13,10 +14,18 @@
 #include "server/log.h"
 #include "server/server.h"
 
-enum rd_err user_setup_check(const struct config *config, char reason[CONFIG_REASON_BYTES]) {
-    struct buf roster = {0};
-    enum rd_err err = user_sources_read(config, command_rows(), &roster, reason);
-    buf_free(&roster);
+enum rd_err user_setup_check(const struct config *config, bool *no_login,
+                             char reason[CONFIG_REASON_BYTES]) {
+    struct acl_accounts accounts;
+    snprintf(reason, CONFIG_REASON_BYTES, "%s", rd_err_text(RD_ENOMEM));
+    enum rd_err err = acl_accounts_init(&accounts, command_rows());
+    buf_truncate(&accounts.configured, 0);
+    if (err == RD_OK) {
+        err = user_sources_read(config, command_rows(), &accounts.configured, reason);
+    }
+    err = err != RD_OK ? err : acl_accounts_follow(&accounts, (struct resp_slice){0});
+    *no_login = err == RD_OK && acl_accounts_need_no_login(&accounts, config->requirepass);
+    acl_accounts_free(&accounts);
     return err;
 }
 
@@ -48,6 +57,11 @@ static void tell_outdone(const struct server *server) {
 
 enum rd_err user_setup_start(struct server *server, char reason[CONFIG_REASON_BYTES]) {
     struct access *access = server->clients->access;
+    struct stat file;
+    if (stat(server->config->aclfile, &file) == 0) {
+        access->accounts.file_us =
+            1 + (uint64_t)file.st_mtim.tv_sec * 1000000 + (uint64_t)file.st_mtim.tv_nsec / 1000;
+    }
     buf_truncate(&access->accounts.configured, 0);
     enum rd_err err = user_sources_read(server->config, server->clients->commands,
                                         &access->accounts.configured, reason);

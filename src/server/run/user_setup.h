@@ -6,9 +6,10 @@
 
 struct server;
 
-/* Looks whether the users that a configuration names can be read. Errors: RD_ECONF, RD_EIO,
- * RD_ENOMEM, each with `reason`. */
-enum rd_err user_setup_check(const struct config *config, char reason[CONFIG_REASON_BYTES]);
+/* Looks whether the users that a configuration names can be read; *no_login: by them a client
+ * needs no password. Errors: RD_ECONF, RD_EIO, RD_ENOMEM, each with `reason`. */
+enum rd_err user_setup_check(const struct config *config, bool *no_login,
+                             char reason[CONFIG_REASON_BYTES]);
 
 /* Puts them in force, once the server has its driver and before it listens. Errors as above. */
 enum rd_err user_setup_start(struct server *server, char reason[CONFIG_REASON_BYTES]);
