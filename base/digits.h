@@ -36,4 +36,12 @@ static inline uint8_t *digits_put(uint8_t *at, uint64_t value) {
     return at + (sizeof(digits) - first);
 }
 
+#define DIGITS_SIGNED_MAX (DIGITS_MAX + 1)
+
+/* The same with a sign, where there is room for DIGITS_SIGNED_MAX bytes. */
+static inline uint8_t *digits_put_signed(uint8_t *at, int64_t value) {
+    *at = '-';
+    return digits_put(at + (value < 0), value < 0 ? 0 - (uint64_t)value : (uint64_t)value);
+}
+
 #endif

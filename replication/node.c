@@ -12,6 +12,7 @@
 
 #include "base/text.h"
 #include "replication/node_private.h"
+#include "replication/requests/op_confirm.h"
 #include "replication/requests/requests.h"
 #include "replication/requests/together.h"
 #include "replication/requests/write_begin.h"
@@ -290,6 +291,8 @@ static void settle(struct node *node) {
         if (node->co.parked > 0 && node->birth.state == BIRTH_BORN &&
             placement_is_known(&node->placement))
             write_begin_parked(&node->co);
+        if (node->co.rmw.listed_count == RMW_LISTED)
+            op_confirm_run(&node->compares);
         while (next_answer(&node->replica, &answer) || next_answer(&node->hints.copies, &answer))
             node_on_replica_answer(node, &answer);
     } while ((op_rmw_is_over(&node->co.rmw) && op_rmw_settle(&node->co)) ||
@@ -618,6 +621,17 @@ static void on_link_up(struct node *node, const struct event *event) {
     peers_link_up(&node->peers, event->link_up.link, event->link_up.dial, event->link_up.host);
 }
 
+/* The turn ends: whatever has waited for others to share a frame with is asked. What time has
+ * brought about since the last step belongs to this batch, too. */
+static void ask_and_settle(struct node *node) {
+    do {
+        if (node->co.rmw.listed_count > 0)
+            op_confirm_run(&node->compares);
+        op_compare_ask(&node->compares);
+        settle(node);
+    } while (node->co.rmw.listed_count > 0 || node->compares.open > 0);
+}
+
 /* All events but those that may bring a write. The writes that wait come first. */
 static void on_other_event(struct node *node, const struct event *event) {
     write_queue_run(&node->writes);
@@ -630,8 +644,7 @@ static void on_other_event(struct node *node, const struct event *event) {
         on_timer(node);
         break;
     case EV_TURN_END:
-        op_compare_ask(&node->compares);
-        settle(node); /* what time has brought about since the last step belongs to this batch */
+        ask_and_settle(node);
         on_turn_end(node);
         break;
     case EV_LINK_UP:

@@ -31,7 +31,8 @@ static const char *closed_reason(const struct node *node) {
 /* Where two homes are to be heard, most reads only ask the other one whether it has the same. */
 static void start_read(struct node *node, const struct client_request *client) {
     struct client_request read = *client;
-    if (!op_compare_start(&node->compares, client, &read.thorough))
+    if (!node_read_at_once(node, &read) &&
+        !op_compare_start(&node->compares, &read, &read.thorough))
         requests_start(&node->co, &read);
 }
 

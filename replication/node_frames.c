@@ -403,6 +403,12 @@ static void answer_request(struct node *node, const struct replica_answer *answe
     }
 }
 
+static void answer_computed(struct node *node, const struct replica_answer *answer) {
+    uint64_t tag = op_alone_stored(&node->co, &node->writes.held, &answer->asker, answer->err);
+    if (answer->err != RD_OK)
+        write_queue_stored(&node->writes, tag, answer->err);
+}
+
 void node_on_replica_answer(struct node *node, const struct replica_answer *answer) {
     switch (answer->asker.kind) {
     case ASKER_REQUEST:
@@ -413,6 +419,9 @@ void node_on_replica_answer(struct node *node, const struct replica_answer *answ
         break;
     case ASKER_CLIENT:
         write_queue_stored(&node->writes, answer->asker.id, answer->err);
+        break;
+    case ASKER_COMPUTED:
+        answer_computed(node, answer);
         break;
     case ASKER_TOGETHER:
         node_together_gathered(node, answer);

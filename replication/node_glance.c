@@ -3,22 +3,23 @@
  * Such a read is one lookup. Making a request of it, and effects, and a reply, would cost ten times
  * as much, and find the same: what op_read would answer from the node's own copy. Whatever is not
  * plain goes there: a key in flight (its row is behind, or not durable), a node that stood still
- * (its copy may be of long ago), siblings (to be counted), rows on disk. */
+ * (its copy may be of long ago), rows on disk.
+ *
+ * Only a string without siblings is shown where it lies. Anything else is decoded for a reply. */
 #include <assert.h>
 
 #include "replication/node_private.h"
 #include "replication/values/slot.h"
 
-bool node_glance(struct node *node, struct instant now, struct client_request *request,
-                 struct client_glance *out) {
+/* Finds the row in memory, if it alone may answer the read. */
+__attribute__((always_inline)) static inline bool peek_alone(struct node *node, struct instant now,
+                                                             struct client_request *request,
+                                                             struct peeked_row *row) {
     struct core *core = &node->core;
     const struct resp_slice key = {request->key, request->key_len};
-    struct peeked_row row;
-    struct object_glance seen = {0};
-    assert(node->magic == NODE_MAGIC && !node->stepping && request->op == CLIENT_READ);
     uint32_t r = request->r != 0 ? request->r : core->conf.r;
     bool needs_others = r > 1 && core->conf.n > 1 && node->placement.present > 1;
-    if (needs_others || core->view.peek == NULL || request->monotonic ||
+    if (needs_others || core->view.peek == NULL || request->monotonic || request->thorough ||
         !peers_is_awake(&node->peers, now.mono_us) || node_was_away(node, now))
         return false;
     uint16_t slot = slot_of_key(core->conf.partitioner, key.data, key.len);
@@ -30,13 +31,32 @@ bool node_glance(struct node *node, struct instant now, struct client_request *r
         request->thorough = true;
         return false;
     }
-    if (!core->view.peek(core->view.arg, slot, key, &row) ||
+    return core->view.peek(core->view.arg, slot, key, row);
+}
+
+bool node_glance(struct node *node, struct instant now, struct client_request *request,
+                 struct client_glance *out) {
+    struct peeked_row row;
+    struct object_glance seen = {0};
+    assert(node->magic == NODE_MAGIC && !node->stepping && request->op == CLIENT_READ);
+    if (!peek_alone(node, now, request, &row) ||
         (row.bytes.data != NULL &&
          (object_glance(row.bytes.data, row.bytes.len, node_clock_ms(node, now), &seen) != RD_OK ||
           seen.count > 1)))
         return false;
-    hlc_seen(&core->hlc, seen.stamp);
+    hlc_seen(&node->core.hlc, seen.stamp);
     budget_note_client(&node->budget, now.mono_us);
     *out = (struct client_glance){.object = row.bytes, .found = seen.found, .value = seen.value};
+    return true;
+}
+
+bool node_read_at_once(struct node *node, struct client_request *request) {
+    struct peeked_row row;
+    struct object object = {0};
+    if (!peek_alone(node, node->clock, request, &row) ||
+        (row.bytes.data != NULL && recent_open(&node->replica.recent, &row, &object) != RD_OK))
+        return false;
+    op_compare_show(&node->co, request->tag, (struct resp_slice){request->key, request->key_len},
+                    &object);
     return true;
 }

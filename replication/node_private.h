@@ -153,6 +153,10 @@ bool node_admits(struct node *node, const struct client_request *client);
 /* A client's request that is no write (node_client.c). */
 void node_on_client(struct node *node, const struct client_request *client);
 
+/* Within a step: answers a read from memory if node_glance would, but whatever the key holds.
+ * False: it has to become a request, which may have been made `thorough`. */
+bool node_read_at_once(struct node *node, struct client_request *request);
+
 /* Peers' WRITE and TOGETHER (node_writes.c). Error: RD_EPROTO. */
 enum rd_err node_on_write(struct node *node, uint16_t member, const struct wire_msg *msg);
 enum rd_err node_on_together(struct node *node, struct link *link, const struct wire_msg *msg);

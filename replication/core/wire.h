@@ -245,6 +245,7 @@ struct wire_msg {
         struct {
             uint64_t id;
             struct resp_slice keys; /* packed, each with the digest of what the asker holds */
+            uint64_t turns;         /* from 14 on; 1: a key that has a turn here is not the same */
         } compare;
         struct {
             uint64_t id;

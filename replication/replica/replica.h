@@ -36,6 +36,7 @@ enum asker_kind {
     ASKER_HINTS,     /* a hint of this node, for itself: `id` names its delivery */
     ASKER_LEFTOVERS, /* the sweep over what is none of this node's: the same */
     ASKER_CLIENT,    /* a client that nobody else answers: `id` is its tag (write_queue.h) */
+    ASKER_COMPUTED,  /* the same, but `held` is the reply that waits for it (op_alone.h) */
     ASKER_TOGETHER,  /* writes of a peer that belong together (together.h): `id` names them */
     ASKER_GATHER     /* the replica's own: see replica_gather */
 };
@@ -43,10 +44,13 @@ enum asker_kind {
 struct asker {
     enum asker_kind kind;
     uint16_t member;
-    uint64_t id;
+    union {
+        uint64_t id;
+        struct held_reply *held; /* ASKER_COMPUTED */
+    };
     union {                 /* what else it knows the question by */
         uint64_t round;     /* a request's, and of what peers write */
-        uint64_t since_us;  /* ASKER_CLIENT: when it came */
+        uint64_t since_us;  /* ASKER_CLIENT, ASKER_COMPUTED: when it came */
         uint16_t partition; /* a peer's exchange that reads: of the key */
         uint32_t part;      /* ASKER_REAP: its place among those that are under way */
     };
@@ -120,6 +124,11 @@ void replica_free(struct replica *replica);
 /* True if somebody is busy with `key`: then its row is not all there is to know. */
 bool replica_in_flight(const struct replica *replica, struct resp_slice key);
 
+/* Looks at a row in memory, if that is all there is to know of its key, and so on disk. False: the
+ * key is in flight, or its row or that row's digest would have to be read. */
+bool replica_peek(const struct replica *replica, const struct row_name *name,
+                  struct peeked_row *out);
+
 /* Asks for the newest object of `key`, to be changed with replica_replace in the very step in
  * which the answer is taken. Errors: RD_ENOMEM: no answer will come. */
 enum rd_err replica_load(struct replica *replica, struct blob *key, const struct asker *asker);
@@ -162,6 +171,14 @@ struct replica_past {
  * or there is no memory. */
 bool replica_past(struct replica *replica, struct resp_slice key, uint16_t slot,
                   struct replica_past *out);
+
+/* The same for any write: past->object is all of the copy, which may be a tombstone. */
+bool replica_past_whole(struct replica *replica, struct resp_slice key, uint16_t slot,
+                        struct replica_past *out);
+
+/* As replica_put after replica_past_whole, whose object was `old`. The new one may be the same. */
+enum rd_err replica_put_whole(struct replica *replica, struct blob *key, struct replica_past *past,
+                              const struct object *old, const struct asker *asker);
 
 /* Makes `*out` (overwritten) the newest object of `key`, durable or not, if it is at hand. False: it
  * is not, or there is none. */
@@ -224,6 +241,9 @@ enum rd_err replica_make_husks(struct replica *replica, struct blob *key,
 /* The newest object of a loaded entry; the empty object if the key was never written. Borrowed
  * until the next change. */
 const struct object *replica_held(const struct replica_entry *entry);
+
+/* True if the object of a loaded entry is on disk, and was not damaged there. */
+bool replica_is_stored(const struct replica_entry *entry);
 
 /* Its digest. */
 uint64_t replica_digest(const struct replica_entry *entry);

@@ -65,8 +65,7 @@ struct replica_entry {
     uint32_t pins;       /* answers that name it */
     struct object held;
     struct blob *row; /* of a dirty one: the encoding of `held`; NULL: not at hand */
-    bool
-        packed; /* `held` is empty, and what it should be only in `row`: an object with one sibling */
+    bool packed; /* `held` is empty, and what it should be only in `row`: an object with a value */
     uint64_t packed_due_ms; /* shrink_due_ms of that */
     uint64_t digest;        /* of `held` */
     uint64_t stored_digest; /* of the row, as of the last flush */

@@ -7,8 +7,12 @@
 #include <assert.h>
 
 #include "replication/replica/replica_private.h"
+#include "replication/values/bundle.h"
 #include "replication/values/key_order.h"
 #include "replication/values/slot.h"
+
+/* A counter has no more siblings than this, unless it has seen many restarts and partitions. */
+#define FEW_SIBLINGS 8
 
 /* Reads the past of a key that is not in flight. */
 static bool past_of_row(const struct replica *replica, struct resp_slice key, uint16_t slot,
@@ -65,28 +69,48 @@ bool replica_past(struct replica *replica, struct resp_slice key, uint16_t slot,
     return known;
 }
 
+static bool copy_of_entry(struct replica_entry *entry, struct object *out) {
+    return entry->loaded && entry->load_err != RD_ECORRUPT && replica_unpack(entry) == RD_OK &&
+           object_copy(&entry->held, out) == RD_OK;
+}
+
+bool replica_past_whole(struct replica *replica, struct resp_slice key, uint16_t slot,
+                        struct replica_past *out) {
+    struct peeked_row row;
+    *out = (struct replica_past){.slot = slot};
+    out->entry = replica_find(replica, key, &out->hash);
+    if (out->entry != NULL)
+        return out->entry->loaded && !may_be_refused(replica, key, out) &&
+               copy_of_entry(out->entry, &out->object);
+    if (!replica_peek(replica, &(struct row_name){slot, key}, &row))
+        return false;
+    out->digest = row.digest;
+    return row.digest == 0 ? !may_be_refused(replica, key, out)
+                           : recent_open(&replica->recent, &row, &out->object) == RD_OK;
+}
+
 bool replica_at_hand(struct replica *replica, struct resp_slice key, struct object *out) {
     const struct store_view *view = &replica->core->view;
     struct peeked_row row;
     uint64_t hash;
     struct replica_entry *entry = replica_find(replica, key, &hash);
     if (entry != NULL)
-        return entry->loaded && entry->load_err != RD_ECORRUPT && replica_unpack(entry) == RD_OK &&
-               object_copy(&entry->held, out) == RD_OK;
+        return copy_of_entry(entry, out);
     uint16_t slot = slot_of_key(replica->core->conf.partitioner, key.data, key.len);
     return view->peek != NULL && view->peek(view->arg, slot, key, &row) && row.bytes.data != NULL &&
            recent_open(&replica->recent, &row, out) == RD_OK;
 }
 
-/* Stores `next`, an object with one sibling whose encoding is `row`, under a key that is not in flight: as a packed entry. The key's row, if it has
- * one (`old_digest`), is not read. Error: RD_ENOMEM, nothing changed. */
+/* Stores `next`, an object with a value whose encoding is `row`, under a key that is not in flight:
+ * as a packed entry. The key's row, if it has one (`old_digest`), has a value too, and is not read.
+ * Error: RD_ENOMEM, nothing changed. */
 static enum rd_err store_packed(struct replica *replica, struct blob *key, uint16_t slot,
                                 uint64_t hash, uint64_t old_digest, const struct object *next,
                                 struct blob *row, const struct asker *asker) {
     struct waiter *waiter = replica_waiter(replica, REPLICA_STORED, asker);
     struct replica_entry *entry =
         waiter == NULL ? NULL : replica_entry_new(replica, key, slot, hash);
-    assert(next->count == 1 && row != NULL);
+    assert(next->count > 0 && row != NULL);
     if (entry == NULL) {
         replica_waiter_free(replica, waiter);
         return RD_ENOMEM;
@@ -98,6 +122,8 @@ static enum rd_err store_packed(struct replica *replica, struct blob *key, uint1
     entry->packed = true;
     entry->row = blob_ref(row);
     entry->packed_due_ms = replica_due_ms(replica, next);
+    if (next->bundle != NULL)
+        recent_keep(&replica->recent, next);
     watched_touch(&replica->core->watched, key);
     replica_admit(replica, entry, waiter);
     return RD_OK;
@@ -119,30 +145,80 @@ enum rd_err replica_put(struct replica *replica, struct blob *key, struct replic
     return err;
 }
 
-/* True if `sent`, with its one sibling, is a new write that knows all that the row has, so that merging the two gives `sent`. */
-static bool follows(const struct core *core, const struct object *sent,
-                    const struct replica_past *past) {
-    const struct version *before = &past->object.version;
-    return sent->deleted_stamp >= past->object.deleted_stamp &&
-           version_compare(&sent->version, before) == VERSION_LEFT_AHEAD &&
-           !version_covers(before, &sent->siblings[0].dot) &&
-           !actors_forgot(&core->actors, before, &sent->version);
+enum rd_err replica_put_whole(struct replica *replica, struct blob *key, struct replica_past *past,
+                              const struct object *old, const struct asker *asker) {
+    bool packs = object_has_value(&past->object) && (past->digest == 0 || object_has_value(old));
+    if (past->entry != NULL || packs)
+        return replica_put(replica, key, past, NULL, asker);
+    /* A tombstone comes or goes, which only an entry that holds its object keeps count of. */
+    struct object held = {0};
+    if (object_copy(old, &held) == RD_OK)
+        past->entry = replica_entry_new(replica, key, past->slot, past->hash);
+    if (past->entry == NULL) {
+        object_free(&held);
+        object_free(&past->object);
+        return RD_ENOMEM;
+    }
+    past->entry->held = held;
+    replica_loaded(replica, past->entry, past->digest == 0 ? RD_ENOTFOUND : RD_OK, past->digest);
+    enum rd_err err = replica_put(replica, key, past, NULL, asker);
+    replica_free_if_idle(replica, past->entry);
+    return err;
+}
+
+/* True if `sent` is a new write that knows all that `old` has, and brings back nothing that is gone
+ * there, so that merging the two gives `sent`. */
+static bool follows(const struct core *core, const struct object *sent, const struct object *old) {
+    if (sent->deleted_stamp < old->deleted_stamp ||
+        version_compare(&sent->version, &old->version) != VERSION_LEFT_AHEAD ||
+        actors_forgot(&core->actors, &old->version, &sent->version))
+        return false;
+    for (uint32_t i = 0; i < sent->count; i++)
+        if (sent->siblings[i].value == NULL || /* a merge would keep the value of a husk */
+            (version_covers(&old->version, &sent->siblings[i].dot) &&
+             !object_has_dot(old, &sent->siblings[i].dot)))
+            return false;
+    return true;
+}
+
+/* The same of the key's row, which memory must have, and which holds a value or is not there.
+ * `*digest`: the row's. */
+static bool follows_row(struct replica *replica, struct resp_slice key, uint16_t slot,
+                        const struct object *sent, uint64_t *digest) {
+    const struct core *core = replica->core;
+    struct replica_past past = {0};
+    struct peeked_row row;
+    bool good;
+    if (sent->count == 1 && object_is_plain(sent)) {
+        good = past_of_row(replica, key, slot, &past) && follows(core, sent, &past.object);
+    } else if (!replica_peek(replica, &(struct row_name){slot, key}, &row) || row.digest == 0) {
+        return false;
+    } else if (sent->bundle != NULL) {
+        past.digest = row.digest;
+        good = bundle_follows(sent->bundle, row.bytes, &past.object.version) &&
+               !actors_forgot(&core->actors, &past.object.version, &sent->version);
+    } else {
+        past.digest = row.digest;
+        good = sent->count <= FEW_SIBLINGS && !object_is_plain(sent) &&
+               recent_open(&replica->recent, &row, &past.object) == RD_OK &&
+               past.object.count <= FEW_SIBLINGS && object_has_value(&past.object) &&
+               follows(core, sent, &past.object);
+    }
+    object_free(&past.object);
+    *digest = past.digest;
+    return good;
 }
 
 enum rd_err replica_take(struct replica *replica, struct blob *key, uint16_t slot,
                          struct object *sent, struct blob *row, const struct asker *asker) {
     struct core *core = replica->core;
     const struct resp_slice name = {key->bytes, key->len};
-    struct replica_past past = {0};
-    uint64_t hash;
-    if (asker->repair || sent->count != 1 || !object_is_plain(sent) || !object_has_value(sent) ||
+    uint64_t hash, digest;
+    if (asker->repair || !object_has_value(sent) ||
         core->conf.conflict_resolution != CONFLICT_SIBLINGS ||
-        replica_find(replica, name, &hash) != NULL || !past_of_row(replica, name, slot, &past))
-        return replica_merge(replica, key, sent, asker);
-    bool taken = follows(core, sent, &past) &&
-                 store_packed(replica, key, slot, hash, past.digest, sent, row, asker) == RD_OK;
-    object_free(&past.object);
-    if (!taken)
+        replica_find(replica, name, &hash) != NULL ||
+        !follows_row(replica, name, slot, sent, &digest) ||
+        store_packed(replica, key, slot, hash, digest, sent, row, asker) != RD_OK)
         return replica_merge(replica, key, sent, asker);
     hlc_seen(&core->hlc, object_newest_stamp(sent));
     object_free(sent);

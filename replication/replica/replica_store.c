@@ -101,6 +101,21 @@ void replica_got(struct replica *replica, uint64_t token, enum rd_err err, struc
     replica_free_if_idle(replica, entry);
 }
 
+bool replica_peek(const struct replica *replica, const struct row_name *name,
+                  struct peeked_row *out) {
+    const struct store_view *view = &replica->core->view;
+    if (view->peek == NULL || replica_in_flight(replica, name->key) ||
+        !view->peek(view->arg, name->slot, name->key, out))
+        return false;
+    if (out->bytes.data == NULL)
+        out->digest = 0;
+    return out->bytes.data == NULL || out->digest != 0;
+}
+
+bool replica_is_stored(const struct replica_entry *entry) {
+    return !entry->dirty && entry->last_batch == 0 && entry->load_err != RD_ECORRUPT;
+}
+
 bool replica_dirty(const struct replica *replica) {
     return replica->dirty != NULL;
 }
@@ -406,7 +421,8 @@ static void give_up_on(struct replica *replica, struct replica_entry *entry, uin
         struct waiter *next = waiter->next;
         uint64_t since_us = waiter->asker.since_us;
         uint64_t delay_us = cargo_delay_us(&replica->core->cargo, since_us);
-        if (waiter->asker.kind == ASKER_CLIENT && since_us + patience_us + delay_us <= now_us)
+        bool client = waiter->asker.kind == ASKER_CLIENT || waiter->asker.kind == ASKER_COMPUTED;
+        if (client && since_us + patience_us + delay_us <= now_us)
             replica_answer(replica, entry, waiter, RD_EUNKNOWN);
         else
             replica_append(entry, waiter);

@@ -64,7 +64,7 @@ void write_order_free(struct write_order *order) {
 static void request_free(struct coordinator *co, struct request *request) {
     if (co->rows[request->kind].release != NULL)
         co->rows[request->kind].release(request);
-    op_rmw_release(request);
+    op_rmw_release(co, request);
     write_order_free(&request->order);
     blob_unref(request->key);
     pool_give(&co->spare, request);

@@ -32,7 +32,8 @@ enum request_kind {
     REQUEST_READ,
     REQUEST_WRITE,
     REQUEST_RMW, /* waits for its turn or shares one; whose turn it is, is a READ and then a WRITE */
-    REQUEST_MULTI, /* a transaction: each of its keys has a REQUEST_RMW of its own */
+    REQUEST_CONFIRM, /* has a turn, and asks whether the other homes hold the same */
+    REQUEST_MULTI,   /* a transaction: each of its keys has a REQUEST_RMW of its own */
     REQUEST_FORWARD,
     REQUEST_REPORT,
     REQUEST_COUNT,
@@ -106,6 +107,7 @@ struct request_row {
     void (*gathered)(struct coordinator *, struct request *, enum rd_err, struct replica_entry **);
     void (*read_answer)(struct coordinator *, struct request *, const struct read_answer *);
     void (*write_answer)(struct coordinator *, struct request *, const struct write_answer *);
+    void (*compared)(struct coordinator *, struct request *, bool same); /* op_compare_turn */
     void (*lost)(struct coordinator *, struct request *, uint16_t member);
     void (*gone)(struct coordinator *, struct request *, uint16_t member);
     void (*moved)(struct coordinator *, struct request *);  /* not of answered requests, */

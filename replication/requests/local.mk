@@ -8,8 +8,12 @@ replication_requests_librequests_a_SOURCES = \
 	replication/requests/coordinator.h \
 	replication/requests/forwarded.c \
 	replication/requests/forwarded.h \
+	replication/requests/op_alone.c \
+	replication/requests/op_alone.h \
 	replication/requests/op_compare.c \
 	replication/requests/op_compare.h \
+	replication/requests/op_confirm.c \
+	replication/requests/op_confirm.h \
 	replication/requests/op_count.c \
 	replication/requests/op_count.h \
 	replication/requests/op_flush.c \
@@ -25,6 +29,7 @@ replication_requests_librequests_a_SOURCES = \
 	replication/requests/op_rmw.c \
 	replication/requests/op_rmw.h \
 	replication/requests/op_rmw_place.c \
+	replication/requests/op_rmw_rounds.c \
 	replication/requests/op_scan.c \
 	replication/requests/op_scan.h \
 	replication/requests/op_scan_wave.c \

@@ -16,6 +16,7 @@
 #define LONGEST_KEY 512 /* others are worth a request of their own */
 #define LONGEST_ROW (GLANCES_BYTES / 4)
 static_assert(GLANCES_MAX <= ROWS_PREFETCHED, "they are fetched at once");
+static_assert(GLANCES_MAX <= 64, "compare.decoded has a bit for each");
 #define PLACE_MASK (COMPARES_MAX - 1)
 #define SHORTEST_PATIENCE_US 2000
 
@@ -36,16 +37,21 @@ static void forget(struct compares *compares, struct compare *compare) {
 
 void op_compare_free(struct compares *compares) {
     for (uint16_t i = 0; i < compares->end; i++) {
-        if (compares->items[i] != NULL)
-            free(compares->items[i]->reads);
-        free(compares->items[i]);
+        struct compare *compare = compares->items[i];
+        if (compare == NULL)
+            continue;
+        for (uint32_t k = 0; k < GLANCES_MAX; k++)
+            if ((compare->decoded >> k & 1) != 0)
+                object_free(&compare->objects[k]);
+        free(compare->reads);
+        free(compare);
     }
     pool_free(&compares->spare);
     *compares = (struct compares){0};
 }
 
 /* A new one in the first place that is free; NULL: there is none, or no memory. */
-static struct compare *open_new(struct compares *compares, uint16_t member) {
+static struct compare *open_new(struct compares *compares, uint16_t member, bool turns) {
     uint16_t place = 0;
     while (place < compares->end && compares->items[place] != NULL)
         place++;
@@ -62,6 +68,8 @@ static struct compare *open_new(struct compares *compares, uint16_t member) {
     compare->id = ++compares->number * COMPARES_MAX + place;
     compare->member = member;
     compare->asked = false;
+    compare->turns = turns;
+    compare->decoded = 0;
     compare->patience_us = UINT64_MAX;
     compare->len = 0;
     compares->items[place] = compare;
@@ -147,17 +155,19 @@ static uint16_t choose(const struct compares *compares, uint16_t partition, uint
 }
 
 /* One that is open for `member` and has room for the read. */
-static struct compare *open_for(struct compares *compares, uint16_t member, size_t key_len) {
+static struct compare *open_for(struct compares *compares, uint16_t member, bool turns,
+                                size_t key_len) {
     for (uint16_t i = 0, seen = 0; i < compares->end && seen < compares->open; i++) {
         struct compare *compare = compares->items[i];
         if (compare == NULL || compare->asked)
             continue;
         seen++;
-        if (compare->member == member && compare->reads->count < GLANCES_MAX &&
+        if (compare->member == member && compare->turns == turns &&
+            compare->reads->count < GLANCES_MAX &&
             compare->len + COMPARE_HEAD_BYTES + key_len <= COMPARE_KEYS_BYTES)
             return compare;
     }
-    return open_new(compares, member);
+    return open_new(compares, member, turns);
 }
 
 /* Adds a read; `digest` means nothing until the row has been looked at. */
@@ -165,7 +175,7 @@ static void add(struct compares *compares, struct compare *compare, uint64_t tag
                 const struct row_name *row, uint64_t digest) {
     put_key(compare, digest, row);
     compare->reads->items[compare->reads->count++].tag = tag;
-    compares->reads++;
+    compares->reads += !compare->turns;
 }
 
 /* True if the client wants to hear two homes, of which this node is one. */
@@ -196,11 +206,22 @@ bool op_compare_start(struct compares *compares, const struct client_request *cl
     }
     uint16_t member = choose(compares, partition, &patience_us);
     struct compare *compare =
-        member == MEMBER_NONE ? NULL : open_for(compares, member, row.key.len);
+        member == MEMBER_NONE ? NULL : open_for(compares, member, false, row.key.len);
     if (compare == NULL)
         return false;
     add(compares, compare, client->tag, &row, 0);
     compare->patience_us = patience_us < compare->patience_us ? patience_us : compare->patience_us;
+    return true;
+}
+
+bool op_compare_turn(struct compares *compares, uint16_t member, uint64_t id,
+                     const struct row_name *name, uint64_t digest) {
+    struct compare *compare =
+        name->key.len > LONGEST_KEY ? NULL : open_for(compares, member, true, name->key.len);
+    if (compare == NULL)
+        return false;
+    add(compares, compare, id, name, digest);
+    compare->patience_us = (uint64_t)compares->co->core->conf.request_timeout_ms * 1000 / 4;
     return true;
 }
 
@@ -223,9 +244,36 @@ static void pass_on(struct coordinator *co, uint64_t tag, struct resp_slice key,
     op_read_start(co, request, 2, false);
 }
 
-/* Ends a compare: answers the reads whose bit is set in `same`, and passes the others on. */
-static void end(struct compares *compares, struct compare *compare, const uint8_t *same,
-                bool thorough) {
+void op_compare_show(struct coordinator *co, uint64_t tag, struct resp_slice key,
+                     struct object *object) {
+    struct client_reply *reply = NULL;
+    struct blob *name = NULL;
+    hlc_seen(&co->core->hlc, object_newest_stamp(object));
+    if (blob_new(key.data, key.len, &name) == RD_OK)
+        reply = op_read_show(co, name, object);
+    if (reply != NULL)
+        effects_reply(co->core->effects, tag, reply);
+    else
+        coordinator_turn_away(co, &(struct requester){.tag = tag}, RD_ENOMEM,
+                              rd_err_text(RD_ENOMEM));
+    object_free(object);
+    blob_unref(name);
+}
+
+/* Tells the turns whether their bit is set in `same`. */
+static void end_turns(struct coordinator *co, struct client_glances *turns, const uint8_t *same) {
+    for (uint32_t i = 0; i < turns->count; i++) {
+        struct request *request = coordinator_find(co, turns->items[i].tag);
+        if (request != NULL && co->rows[request->kind].compared != NULL)
+            co->rows[request->kind].compared(co, request, is_same(same, i));
+    }
+    turns->count = 0;
+}
+
+/* Answers the reads whose bit is set in `same`, and passes the others on. Those that are answered
+ * with a glance stay in compare->reads. */
+static void end_reads(struct compares *compares, struct compare *compare, const uint8_t *same,
+                      bool thorough) {
     struct coordinator *co = compares->co;
     struct client_glances *reads = compare->reads;
     struct resp_slice left = {compare->keys, compare->len};
@@ -238,12 +286,25 @@ static void end(struct compares *compares, struct compare *compare, const uint8_
         bool whole = take_key(&left, &digest, &row);
         assert(whole);
         (void)whole;
-        if (is_same(same, i))
-            reads->items[reads->count++] = reads->items[i];
-        else
+        bool decoded = (compare->decoded >> i & 1) != 0;
+        if (!is_same(same, i))
             pass_on(co, reads->items[i].tag, row.key, since_us, thorough);
+        else if (decoded)
+            op_compare_show(co, reads->items[i].tag, row.key, &compare->objects[i]);
+        else
+            reads->items[reads->count++] = reads->items[i];
+        if (decoded)
+            object_free(&compare->objects[i]);
     }
-    effects_glances(co->core->effects, reads);
+}
+
+static void end(struct compares *compares, struct compare *compare, const uint8_t *same,
+                bool thorough) {
+    if (compare->turns)
+        end_turns(compares->co, compare->reads, same);
+    else
+        end_reads(compares, compare, same, thorough);
+    effects_glances(compares->co->core->effects, compare->reads);
     forget(compares, compare);
 }
 
@@ -251,24 +312,27 @@ static const uint8_t nothing[GLANCES_MAX / 8];
 
 enum copied { COPIED, NO_ROOM, NOT_PLAIN };
 
-/* Copies the row as it lies in memory for the reader; `*digest`: 0 if there is none. */
+/* Keeps what memory has of a row for the compare's next read; `*digest`: 0 if there is none. */
 static enum copied copy_row(struct coordinator *co, const struct row_name *name,
-                            struct client_glances *reads, struct client_glance *out,
-                            uint64_t *digest) {
+                            struct compare *compare, uint64_t *digest) {
     const struct core *core = co->core;
+    struct client_glances *reads = compare->reads;
+    struct client_glance *out = &reads->items[reads->count].glance;
     struct object_glance seen = {0};
     struct peeked_row row;
-    if (replica_in_flight(co->replica, name->key) ||
-        !core->view.peek(core->view.arg, name->slot, name->key, &row) ||
-        row.bytes.len > LONGEST_ROW)
+    if (!replica_peek(co->replica, name, &row))
         return NOT_PLAIN;
     *out = (struct client_glance){0};
-    *digest = 0;
+    *digest = row.digest;
     if (row.bytes.data == NULL)
         return COPIED;
-    if (row.digest == 0 ||
-        object_glance(row.bytes.data, row.bytes.len, core->now.wall_us / 1000, &seen) != RD_OK ||
-        seen.count > 1)
+    if (object_glance(row.bytes.data, row.bytes.len, core->now.wall_us / 1000, &seen) != RD_OK) {
+        if (recent_open(&co->replica->recent, &row, &compare->objects[reads->count]) != RD_OK)
+            return NOT_PLAIN;
+        compare->decoded |= UINT64_C(1) << reads->count;
+        return COPIED;
+    }
+    if (seen.count > 1 || row.bytes.len > LONGEST_ROW)
         return NOT_PLAIN;
     if (row.bytes.len > GLANCES_BYTES - reads->used)
         return NO_ROOM;
@@ -278,7 +342,6 @@ static enum copied copy_row(struct coordinator *co, const struct row_name *name,
     out->found = seen.found;
     if (seen.found)
         out->value = (struct resp_slice){copy + (seen.value.data - row.bytes.data), seen.value.len};
-    *digest = row.digest;
     hlc_seen(&co->core->hlc, seen.stamp);
     return COPIED;
 }
@@ -298,13 +361,11 @@ static void look(struct compares *compares, struct compare *compare) {
     compare->len = 0;
     for (uint32_t i = 0; i < count; i++) {
         uint64_t tag = reads->items[i].tag;
-        enum copied copied = rest != NULL ? NO_ROOM
-                                          : copy_row(co, &rows[i], reads,
-                                                     &reads->items[reads->count].glance, &digest);
+        enum copied copied = rest != NULL ? NO_ROOM : copy_row(co, &rows[i], compare, &digest);
         if (copied == COPIED)
             add(compares, compare, tag, &rows[i], digest);
         else if (copied == NO_ROOM &&
-                 (rest != NULL || (rest = open_new(compares, compare->member)) != NULL))
+                 (rest != NULL || (rest = open_new(compares, compare->member, false)) != NULL))
             add(compares, rest, tag, &rows[i], 0);
         else
             pass_on(co, tag, rows[i].key, co->core->now.mono_us, false);
@@ -315,7 +376,8 @@ static void look(struct compares *compares, struct compare *compare) {
 
 static void ask(struct compares *compares, struct compare *compare) {
     struct coordinator *co = compares->co;
-    look(compares, compare);
+    if (!compare->turns)
+        look(compares, compare);
     if (compare->reads->count == 0) {
         end(compares, compare, nothing, false);
         return;
@@ -323,6 +385,7 @@ static void ask(struct compares *compares, struct compare *compare) {
     struct wire_msg msg = {.kind = WIRE_COMPARE};
     msg.compare.id = compare->id;
     msg.compare.keys = (struct resp_slice){compare->keys, compare->len};
+    msg.compare.turns = compare->turns;
     if (!peers_say(co->peers, compare->member, &msg)) {
         end(compares, compare, nothing, false);
         return;
@@ -394,14 +457,12 @@ static bool has_same(const struct coordinator *co, const struct row_name *name, 
     const struct core *core = co->core;
     struct peeked_row row;
     return placement_is_home(co->placement, slot_partition(name->slot, core->conf.partitions)) &&
-           !replica_in_flight(co->replica, name->key) &&
-           core->view.peek(core->view.arg, name->slot, name->key, &row) &&
-           (row.bytes.data == NULL ? digest == 0 : digest != 0 && row.digest == digest);
+           replica_peek(co->replica, name, &row) && row.digest == digest;
 }
 
 enum rd_err op_compare_asked(struct compares *compares, uint16_t member,
                              const struct wire_msg *msg) {
-    const struct coordinator *co = compares->co;
+    struct coordinator *co = compares->co;
     uint8_t same[GLANCES_MAX / 8] = {0};
     struct wire_msg answer = {.kind = WIRE_COMPARE_ANSWER};
     struct row_name rows[GLANCES_MAX];
@@ -409,9 +470,10 @@ enum rd_err op_compare_asked(struct compares *compares, uint16_t member,
     uint32_t count = take_keys(co->core, msg->compare.keys, digests, rows);
     if (count == 0)
         return RD_EPROTO;
-    bool can_tell = co->core->view.peek != NULL && placement_is_known(co->placement);
+    bool can_tell = placement_is_known(co->placement);
     for (uint32_t i = 0; can_tell && i < count; i++)
-        if (has_same(co, &rows[i], digests[i]))
+        if (has_same(co, &rows[i], digests[i]) &&
+            (msg->compare.turns == 0 || !op_rmw_has_turn(co, rows[i].key)))
             same[i / 8] |= (uint8_t)(1u << i % 8);
     answer.compare_answer.id = msg->compare.id;
     answer.compare_answer.same = (struct resp_slice){same, (count + 7) / 8};
@@ -429,7 +491,7 @@ void op_compare_check(const struct compares *compares) {
         assert((compare->id & PLACE_MASK) == i && compare->reads->count > 0);
         assert(!compare->asked || compare->due_us >= compares->due_us);
         open += !compare->asked;
-        reads += compare->reads->count;
+        reads += compare->turns ? 0 : compare->reads->count;
     }
     assert(open == compares->open && reads == compares->reads);
 }

@@ -253,7 +253,7 @@ static enum rd_err open_leg(struct coordinator *co, struct multi *multi, struct 
     leg->order.w = parent->order.w;
     leg->started_us = parent->started_us;
     coordinator_deadline_at(co, leg, parent->deadline_us);
-    err = op_rmw_make(leg);
+    err = op_rmw_make(co, leg);
     if (err != RD_OK) {
         coordinator_finish(co, leg, NULL);
         return err;

@@ -235,27 +235,31 @@ static uint32_t stand_ins(const struct op_read *op) {
     return counted < missing ? counted : missing;
 }
 
+struct client_reply *op_read_show(struct coordinator *co, struct blob *key, struct object *object) {
+    struct client_reply *out = NULL;
+    if (object_is_plain(object) ||
+        counter_fold_string(object, co->core->now.wall_us / 1000) == RD_OK)
+        out = coordinator_reply_new(co, RD_OK);
+    if (out == NULL) {
+        object_free(object);
+        return NULL;
+    }
+    co->core->stats.sibling_reads += object->count > 1;
+    out->object = *object;
+    out->key = blob_ref(key);
+    *object = (struct object){0};
+    return out;
+}
+
 /* `last`: nobody needs the merged object any more. */
 static void reply(struct coordinator *co, struct request *request, bool last) {
     struct op_read *op = &request->read;
-    struct client_reply *out = coordinator_reply_new(co, RD_OK);
-    if (out != NULL && last) {
-        out->object = op->merged;
-        op->merged = (struct object){0};
-    } else if (out != NULL && object_copy(&op->merged, &out->object) != RD_OK) {
-        client_reply_free(out);
-        out = NULL;
-    }
-    if (out != NULL && !object_is_plain(&out->object) &&
-        counter_fold_string(&out->object, co->core->now.wall_us / 1000) != RD_OK) {
-        client_reply_free(out);
-        out = NULL;
-    }
-    if (out != NULL) {
-        co->core->stats.sibling_reads += out->object.count > 1;
+    struct client_reply *out = NULL;
+    struct object copy;
+    if (last || object_copy(&op->merged, &copy) == RD_OK)
+        out = op_read_show(co, request->key, last ? &op->merged : &copy);
+    if (out != NULL)
         out->stand_ins = stand_ins(op);
-        out->key = blob_ref(request->key);
-    }
     coordinator_reply(co, request, out);
 }
 

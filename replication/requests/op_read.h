@@ -25,6 +25,7 @@
 #include "replication/values/preflist.h"
 #include "replication/values/quorum.h"
 
+struct client_reply;
 struct coordinator;
 struct request;
 
@@ -74,6 +75,9 @@ struct op_read {
 
 /* Starts the read for a request just opened; `request->read.ask_all` may be set. May end it at once. */
 void op_read_start(struct coordinator *co, struct request *request, uint32_t r, bool monotonic);
+
+/* The reply that shows `object` (taken over, zeroed) of `key` to a client; NULL without memory. */
+struct client_reply *op_read_show(struct coordinator *co, struct blob *key, struct object *object);
 
 /* A replica has answered. */
 void op_read_answer(struct coordinator *co, struct request *request,

@@ -1,7 +1,8 @@
 /* Read-modify-writes. See op_rmw.h for the states.
  *
- * Invariants: (1) a key is in the table while it has a head or is on the list of those that are over; (2) the head's kind is REQUEST_READ or
- * REQUEST_WRITE, that of all others REQUEST_RMW; (3) a batch is answered in op_rmw_settle only, so that whoever walks through the
+ * Invariants: (1) a key is in the table while it has a head or is on the list of those that are
+ * over; (2) the head's kind is REQUEST_CONFIRM, REQUEST_READ or REQUEST_WRITE, that of all others
+ * REQUEST_RMW; (3) a batch is answered in op_rmw_settle only, so that whoever walks through the
  * requests loses at most the one it looks at. */
 #include "replication/requests/op_rmw.h"
 
@@ -15,23 +16,22 @@
 #include "base/hash.h"
 #include "replication/requests/coordinator.h"
 #include "replication/values/adoption.h"
-#include "replication/values/counter.h"
 #include "replication/values/stream.h"
 
 bool op_rmw_takes_turns(const struct write_order *order) {
     return order->rmw != NULL || (order->value == NULL && !order->with_context);
 }
 
-enum rd_err op_rmw_make(struct request *request) {
+enum rd_err op_rmw_make(struct coordinator *co, struct request *request) {
     assert(request->rmw == NULL);
-    request->rmw = calloc(1, sizeof(*request->rmw));
-    return request->rmw == NULL ? RD_ENOMEM : RD_OK;
+    request->rmw = pool_take(&co->rmw.spare_rmws, sizeof(*request->rmw));
+    if (request->rmw == NULL)
+        return RD_ENOMEM;
+    *request->rmw = (struct rmw){0};
+    return RD_OK;
 }
 
-void op_rmw_release(struct request *request) {
-    struct rmw *rmw = request->rmw;
-    if (rmw == NULL)
-        return;
+void op_rmw_clear(struct rmw *rmw) {
     buf_free(&rmw->reply);
     object_free(&rmw->read);
     object_free(&rmw->basis);
@@ -39,34 +39,49 @@ void op_rmw_release(struct request *request) {
     elements_free(&rmw->elements);
     version_free(&rmw->met);
     blob_unref(rmw->shown);
-    free(rmw);
+}
+
+void op_rmw_release(struct coordinator *co, struct request *request) {
+    if (request->rmw == NULL)
+        return;
+    op_rmw_clear(request->rmw);
+    pool_give(&co->rmw.spare_rmws, request->rmw);
     request->rmw = NULL;
 }
 
 static void key_free(struct coordinator *co, struct rmw_key *key) {
-    HASH_DEL(co->rmw.keys, key);
+    LL_DELETE2(co->rmw.buckets[key->hash % RMW_BUCKETS], key, next_in_bucket);
+    DL_DELETE(co->rmw.keys, key);
+    free(key->deferred);
+    free(key->text);
     blob_unref(key->key);
-    free(key);
+    pool_give(&co->rmw.spare_keys, key);
 }
 
 void op_rmw_table_free(struct coordinator *co) {
-    struct rmw_key *key, *next;
-    HASH_ITER(hh, co->rmw.keys, key, next) {
-        key_free(co, key);
-    }
+    while (co->rmw.keys != NULL)
+        key_free(co, co->rmw.keys);
+    free(co->rmw.buckets);
+    pool_free(&co->rmw.spare_rmws);
+    pool_free(&co->rmw.spare_keys);
     co->rmw = (struct rmw_table){0};
 }
 
 /* ---- turns ----------------------------------------------------------------------------------------- */
 
-/* Not uthash's own: clients choose the keys. */
-static unsigned hash_of(const struct coordinator *co, const void *bytes, size_t len) {
-    return (unsigned)hash_xxh64(bytes, len, co->core->conf.hash_secret + 5);
+/* Clients choose the keys, so the hash has a secret. */
+static uint64_t hash_of(const struct coordinator *co, const void *bytes, size_t len) {
+    return hash_xxh64(bytes, len, co->core->conf.hash_secret + 5);
 }
 
 static struct rmw_key *find_key(struct coordinator *co, const void *bytes, size_t len) {
-    struct rmw_key *key;
-    HASH_FIND_BYHASHVALUE(hh, co->rmw.keys, bytes, len, hash_of(co, bytes, len), key);
+    if (co->rmw.keys == NULL)
+        return NULL;
+    uint64_t hash = hash_of(co, bytes, len);
+    struct rmw_key *key = co->rmw.buckets[hash % RMW_BUCKETS];
+    while (key != NULL && (key->hash != hash || key->key->len != len ||
+                           (len > 0 && memcmp(key->key->bytes, bytes, len) != 0)))
+        key = key->next_in_bucket;
     return key;
 }
 
@@ -78,14 +93,22 @@ bool op_rmw_is_out(const struct request *request) {
 /* Reads the homes: at the beginning of a turn, and after a round that met something unknown. */
 void op_rmw_read_homes(struct coordinator *co, struct request *head) {
     head->kind = REQUEST_READ;
+    head->rmw->confirmed = false;
     memset(&head->write, 0, sizeof(head->write));
     memset(&head->read, 0, sizeof(head->read));
     op_read_start(co, head, head->order.r != 0 ? head->order.r : co->core->conf.r, false);
 }
 
-static void begin_work(struct coordinator *co, struct request *head) {
+/* `fresh`: no turn of the key has just ended. After one, a replica is likely to be storing yet. */
+static void begin_work(struct coordinator *co, struct request *head, bool fresh) {
     if (head->rmw->multi != NULL) {
         op_multi_arrived(co, head);
+        return;
+    }
+    if (head->order.rmw != NULL && !head->order.adopts && fresh && head->rmw->key->at_home &&
+        co->core->view.peek != NULL && co->rmw.listed_count < RMW_LISTED) {
+        head->kind = REQUEST_CONFIRM;
+        co->rmw.listed[co->rmw.listed_count++] = request_id(head);
         return;
     }
     if (head->order.rmw != NULL) {
@@ -114,7 +137,7 @@ static bool is_home(const struct coordinator *co, const struct request *request)
 }
 
 /* Begins a turn with the first of those that wait, and with all behind it that can share it. */
-static void begin_turn(struct coordinator *co, struct rmw_key *key) {
+static void begin_turn(struct coordinator *co, struct rmw_key *key, bool fresh) {
     struct request *head = key->waiting, *at = head->rmw->next, **end = &key->batch;
     uint32_t count = 1;
     assert(key->head == NULL && key->batch == NULL);
@@ -131,16 +154,21 @@ static void begin_turn(struct coordinator *co, struct rmw_key *key) {
     head->rmw->next = NULL;
     key->head = head;
     key->at_home = is_home(co, head);
-    begin_work(co, head);
+    begin_work(co, head, fresh);
 }
 
 static struct rmw_key *new_key(struct coordinator *co, struct request *request) {
-    struct rmw_key *key = calloc(1, sizeof(*key));
+    struct rmw_table *table = &co->rmw;
+    if (table->buckets == NULL)
+        table->buckets = calloc(RMW_BUCKETS, sizeof(*table->buckets));
+    struct rmw_key *key =
+        table->buckets == NULL ? NULL : pool_take(&table->spare_keys, sizeof(*key));
     if (key == NULL)
         return NULL;
-    key->key = blob_ref(request->key);
-    unsigned hash = hash_of(co, key->key->bytes, key->key->len);
-    HASH_ADD_KEYPTR_BYHASHVALUE(hh, co->rmw.keys, key->key->bytes, key->key->len, hash, key);
+    *key = (struct rmw_key){.key = blob_ref(request->key),
+                            .hash = hash_of(co, request->key->bytes, request->key->len)};
+    LL_PREPEND2(table->buckets[key->hash % RMW_BUCKETS], key, next_in_bucket);
+    DL_APPEND(table->keys, key);
     return key;
 }
 
@@ -166,7 +194,7 @@ void op_rmw_start(struct coordinator *co, struct request *request) {
         key->last_waiting->rmw->next = request;
     key->last_waiting = request;
     if (fresh)
-        begin_turn(co, key);
+        begin_turn(co, key, true);
 }
 
 /* Takes a request out of a list it is in; says whether it was. */
@@ -179,8 +207,7 @@ static bool unlink_from(struct request **first, const struct request *request) {
     return false;
 }
 
-/* A turn ends: who waits for its key hears of elements that it has left. */
-static void wake(struct coordinator *co, const struct request *head) {
+void op_rmw_wake(struct coordinator *co, const struct request *head) {
     const struct elements *elements = &head->rmw->elements;
     const struct resp_slice key = {head->key->bytes, head->key->len};
     if (!awaited_any(&co->awaited) || !head->rmw->collects || elements_count(elements) == 0)
@@ -208,13 +235,13 @@ void op_rmw_ended(struct coordinator *co, struct request *request,
         }
         return;
     }
-    wake(co, request);
+    op_rmw_wake(co, request);
     key->head = NULL;
     key->err = request->rmw->well ? RD_OK : reply == NULL ? RD_EUNKNOWN : reply->err;
-    key->text[0] = 0;
     key->stand_ins = reply == NULL ? 0 : reply->stand_ins;
-    if (reply != NULL)
-        memcpy(key->text, reply->text, sizeof(key->text));
+    free(key->text);
+    key->text =
+        key->err != RD_OK && key->batch != NULL && reply != NULL ? strdup(reply->text) : NULL;
     key->next_over = co->rmw.over;
     co->rmw.over = key;
 }
@@ -242,13 +269,19 @@ static void reply(struct coordinator *co, struct request *request) {
     coordinator_finish(co, request, out);
 }
 
+static void fail_as_turn(struct coordinator *co, struct request *request,
+                         const struct rmw_key *key) {
+    coordinator_fail(co, request, key->err, "%s",
+                     key->text != NULL ? key->text : rd_err_text(key->err));
+}
+
 static void end_batch(struct coordinator *co, struct rmw_key *key) {
     while (key->batch != NULL) {
         struct request *request = key->batch;
         if (key->err == RD_OK)
             reply(co, request);
         else
-            coordinator_fail(co, request, key->err, "%s", key->text);
+            fail_as_turn(co, request, key);
     }
 }
 
@@ -324,7 +357,7 @@ static void end_turn(struct coordinator *co, struct rmw_key *key) {
     if (!key->at_home)
         hand_over_waiting(co, key);
     if (key->waiting != NULL)
-        begin_turn(co, key);
+        begin_turn(co, key, false);
     else
         key_free(co, key);
 }
@@ -345,7 +378,7 @@ bool op_rmw_settle(struct coordinator *co) {
 
 bool op_rmw_is_busy(const struct coordinator *co, uint16_t partition) {
     const struct node_conf *conf = &co->core->conf;
-    for (const struct rmw_key *key = co->rmw.keys; key != NULL; key = key->hh.next)
+    for (const struct rmw_key *key = co->rmw.keys; key != NULL; key = key->next)
         if (node_conf_partition(conf, (struct resp_slice){key->key->bytes, key->key->len}) ==
             partition)
             return true;
@@ -366,7 +399,7 @@ void op_rmw_expired(struct coordinator *co, struct request *request) {
         if (key->err == RD_OK)
             reply(co, request);
         else
-            coordinator_fail(co, request, key->err, "%s", key->text);
+            fail_as_turn(co, request, key);
         return;
     }
     bool out = shares && (op_rmw_is_out(head) ||
@@ -394,10 +427,18 @@ static bool stands_before(const struct coordinator *co, const struct request *re
     return false;
 }
 
+bool op_rmw_has_turn(struct coordinator *co, struct resp_slice key) {
+    return find_key(co, key.data, key.len) != NULL;
+}
+
 bool op_rmw_defers(struct coordinator *co, struct resp_slice bytes, const struct asker *asker) {
     struct rmw_key *key = find_key(co, bytes.data, bytes.len);
     if (key == NULL || key->head == NULL)
         return false;
+    if (key->head->kind == REQUEST_CONFIRM && stands_before(co, key->head, asker->member)) {
+        op_rmw_read_homes(co, key->head); /* that waits for the asker's turn */
+        return false;
+    }
     if (key->head->kind == REQUEST_READ && stands_before(co, key->head, asker->member)) {
         op_read_again(co, key->head, asker->member);
         return false;
@@ -405,7 +446,9 @@ bool op_rmw_defers(struct coordinator *co, struct resp_slice bytes, const struct
     if (key->head->rmw->multi != NULL && key->head->kind == REQUEST_RMW &&
         stands_before(co, key->head, asker->member) && op_multi_gives_way(co, key->head))
         return false;
-    if (key->deferred_count == RMW_DEFERRED)
+    if (key->deferred == NULL)
+        key->deferred = malloc(RMW_DEFERRED * sizeof(*key->deferred));
+    if (key->deferred == NULL || key->deferred_count == RMW_DEFERRED)
         return false;
     key->deferred[key->deferred_count++] = *asker;
     return true;
@@ -482,8 +525,7 @@ static enum rd_err judge_adoption(const struct coordinator *co, struct request *
     return buf_append(&rmw->reply, &answer, 1);
 }
 
-/* Computes the whole turn from `basis` into the head's order. `*writes`: whether anything is to be changed. Error: RD_ENOMEM. */
-static enum rd_err compute(struct coordinator *co, struct request *head, const struct object *view,
+enum rd_err op_rmw_compute(struct coordinator *co, struct request *head, const struct object *view,
                            bool *writes) {
     struct rmw_place place;
     if (head->order.adopts)
@@ -492,77 +534,11 @@ static enum rd_err compute(struct coordinator *co, struct request *head, const s
     if (err != RD_OK)
         return err;
     compute_one(co, head, &place);
-    for (struct request *at = head->rmw->key->batch; at != NULL; at = at->rmw->next)
+    const struct rmw_key *key = head->rmw->key;
+    for (struct request *at = key != NULL ? key->batch : NULL; at != NULL; at = at->rmw->next)
         compute_one(co, at, &place);
     err = op_rmw_take_place(co, head, &place);
     *writes = err == RD_OK && op_rmw_decide(co, head, view, place.changed);
-    return err;
-}
-
-static bool is_own(const struct rmw *rmw, const struct dot *dot) {
-    for (uint32_t i = 0; i < rmw->rounds; i++)
-        if (dot_compare(&rmw->own[i], dot) == 0)
-            return true;
-    return false;
-}
-
-/* True if what the last round wrote has been replaced by a writer who saw it: it has taken effect. */
-bool op_rmw_has_taken_effect(const struct coordinator *co, const struct rmw *rmw,
-                             const struct object *view) {
-    if (rmw->rounds > 0 && (rmw->collects || rmw->counter))
-        return true; /* it stays beside whatever there is, and is not computed again */
-    if (rmw->rounds > 0 && counter_is_string(view) && op_rmw_stands_alone(rmw, view))
-        return true;
-    if (rmw->rounds == 0 || co->core->conf.conflict_resolution != CONFLICT_SIBLINGS)
-        return false;
-    const struct dot *last = &rmw->own[rmw->rounds - 1];
-    return last->counter > 0 && version_covers(&view->version, last) && !object_has_dot(view, last);
-}
-
-/* Last-write-wins: what the last round wrote is not there. A newer value has beaten it, or somebody has read and replaced it, who is not to be
- * undone. It is the former if all that is there had been there, unaware of it, when it was written. */
-bool op_rmw_may_have_taken_effect(const struct coordinator *co, const struct rmw *rmw,
-                                  const struct object *view) {
-    if (rmw->rounds == 0 || co->core->conf.conflict_resolution != CONFLICT_LAST_WRITE_WINS ||
-        rmw->own[rmw->rounds - 1].counter == 0 || object_has_dot(view, &rmw->own[rmw->rounds - 1]))
-        return false;
-    struct sibling_walk walk = {0};
-    const struct sibling *at;
-    while ((at = object_next(view, &walk)) != NULL)
-        if (!version_covers(&rmw->met, &at->dot) && !version_covers(&rmw->basis.version, &at->dot))
-            return true;
-    return false;
-}
-
-bool op_rmw_stands_alone(const struct rmw *rmw, const struct object *view) {
-    assert(rmw->rounds > 0);
-    const struct dot *last = &rmw->own[rmw->rounds - 1];
-    uint32_t count = counter_is_string(view) ? object_count_values(view) : view->count;
-    return last->counter == 0 ? count == 0 : count == 1 && object_has_dot(view, last);
-}
-
-/* What there is to compute from: all that is there in the first round; then also what has come to light since, beside this turn's own
- * writes. */
-enum rd_err op_rmw_widen_basis(struct rmw *rmw, const struct object *view) {
-    struct object *basis = &rmw->basis;
-    if (rmw->rounds == 0) {
-        object_free(basis);
-        return object_copy(view, basis);
-    }
-    struct object spread;
-    enum rd_err err = object_copy_spread(view, &spread);
-    if (err != RD_OK)
-        return err;
-    const struct sibling **fresh = malloc((spread.count + 1) * sizeof(*fresh));
-    uint32_t count = 0;
-    for (uint32_t i = 0; fresh != NULL && i < spread.count; i++) {
-        const struct sibling *at = &spread.siblings[i];
-        if (!is_own(rmw, &at->dot) && !version_covers(&basis->version, &at->dot))
-            fresh[count++] = at;
-    }
-    err = fresh == NULL ? RD_ENOMEM : object_add(basis, fresh, count);
-    free(fresh);
-    object_free(&spread);
     return err;
 }
 
@@ -579,8 +555,7 @@ static void fail_memory(struct coordinator *co, struct request *head) {
 static void begin_write(struct request *head) {
     struct rmw *rmw = head->rmw;
     head->kind = REQUEST_WRITE;
-    memset(&head->read, 0, sizeof(head->read));
-    memset(&head->write, 0, sizeof(head->write));
+    memset(&head->write, 0, offsetof(struct op_write, to.all));
     head->write.round = rmw->round;
     head->write.sent = op_rmw_is_out(head);
     head->write.seen = rmw->read;
@@ -613,6 +588,12 @@ void op_rmw_read(struct coordinator *co, struct request *head, struct object *me
     }
     head->kind = REQUEST_RMW;
     op_multi_arrived(co, head);
+}
+
+void op_rmw_confirmed(struct coordinator *co, struct request *head) {
+    head->rmw->confirmed = head->rmw->heard_all = head->rmw->agreed = true;
+    begin_write(head);
+    op_write_start(co, head);
 }
 
 void op_rmw_open_write(struct coordinator *co, struct request *head) {
@@ -656,56 +637,56 @@ static bool may_collect(struct coordinator *co, struct request *head) {
     return false;
 }
 
-bool op_rmw_prepare(struct coordinator *co, struct request *head, const struct object *held) {
+/* The answer would rest on something that is not known to be on the replicas' disks. */
+static void read_again(struct coordinator *co, struct request *head) {
+    op_write_release(head);
+    op_rmw_read_homes(co, head);
+}
+
+/* As op_rmw_prepare; `view` is all that is known of the key. */
+static bool prepare_on(struct coordinator *co, struct request *head, const struct object *view) {
     struct rmw *rmw = head->rmw;
-    struct object view = {0};
     bool changes = false;
-    assert(rmw->key != NULL && rmw->key->head == head);
-    if (!rmw->key->at_home && rmw->rounds == 0 && op_rmw_home_is_back(co, head)) {
-        give_up_turn(co, head);
-        return false;
-    }
-    enum rd_err err = object_copy(held, &view);
-    if (err == RD_OK)
-        err = object_merge(&view, &head->write.seen, NULL);
-    if (err == RD_OK && op_rmw_has_taken_effect(co, rmw, &view)) {
-        object_free(&view);
+    if (op_rmw_has_taken_effect(co, rmw, view))
         reply(co, head);
-        return false;
-    }
-    if (err == RD_OK && op_rmw_may_have_taken_effect(co, rmw, &view)) {
-        object_free(&view);
+    else if (op_rmw_may_have_taken_effect(co, rmw, view))
         coordinator_fail(
             co, head, RD_EUNKNOWN,
             "another write came in between: later commands may or may not start from yours");
-        return false;
-    }
-    if (err == RD_OK && rmw->rounds == RMW_ROUNDS) {
-        object_free(&view);
+    else if (rmw->rounds == RMW_ROUNDS)
         look_again(co, head);
-        return false;
-    }
-    if (err == RD_OK)
-        err = op_rmw_widen_basis(rmw, &view);
-    if (err == RD_OK)
-        err = compute(co, head, &view, &changes);
-    if (err != RD_OK) {
-        object_free(&view);
+    else if (op_rmw_widen_basis(rmw, view) != RD_OK ||
+             op_rmw_compute(co, head, view, &changes) != RD_OK)
         fail_memory(co, head);
-        return false;
-    }
-    bool read = object_equal(&view, &head->write.seen); /* by the replicas, durably */
-    object_free(&view);
-    if (changes)
+    else if (changes)
         return may_collect(co, head);
-    if (read) {
+    else if (rmw->confirmed || object_equal(view, &head->write.seen))
         reply(co, head);
-        return false;
-    }
-    /* The answer would show a write that is not on disk yet. */
-    op_write_release(head);
-    op_rmw_read_homes(co, head);
+    else
+        read_again(co, head);
     return false;
+}
+
+bool op_rmw_prepare(struct coordinator *co, struct request *head,
+                    const struct replica_entry *entry) {
+    struct rmw *rmw = head->rmw;
+    struct object view = {0};
+    bool writes = false;
+    assert(rmw->key != NULL && rmw->key->head == head);
+    if (!rmw->key->at_home && rmw->rounds == 0 && op_rmw_home_is_back(co, head))
+        give_up_turn(co, head);
+    else if (rmw->confirmed && replica_is_stored(entry) &&
+             (head->write.to.home_count == 1 || replica_digest(entry) == rmw->digest))
+        writes = prepare_on(co, head, replica_held(entry));
+    else if (rmw->confirmed)
+        read_again(co, head);
+    else if (object_copy(replica_held(entry), &view) == RD_OK &&
+             object_merge(&view, &head->write.seen, NULL) == RD_OK)
+        writes = prepare_on(co, head, &view);
+    else
+        fail_memory(co, head);
+    object_free(&view);
+    return writes;
 }
 
 bool op_rmw_note_round(struct request *head) {
@@ -754,11 +735,12 @@ static const struct request *check_line(const struct rmw_key *key, const struct 
 
 void op_rmw_check(const struct coordinator *co) {
     assert(!op_rmw_is_over(&co->rmw)); /* a step settles what it has brought about */
-    for (const struct rmw_key *key = co->rmw.keys; key != NULL; key = key->hh.next) {
+    for (const struct rmw_key *key = co->rmw.keys; key != NULL; key = key->next) {
         const struct request *head = key->head;
         assert(head != NULL && head->rmw->key == key && head->rmw->next == NULL);
         assert(
             head->kind == REQUEST_READ || head->kind == REQUEST_WRITE ||
+            head->kind == REQUEST_CONFIRM ||
             (head->kind == REQUEST_RMW && head->rmw->multi != NULL)); /* a leg waits for others */
         assert(head->rmw->rounds <= RMW_ROUNDS && head->rmw->looks <= RMW_LOOKS);
         assert(head->rmw->multi == NULL || key->batch == NULL);

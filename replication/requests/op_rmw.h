@@ -8,6 +8,9 @@
  * READING is an op_read of all homes in reach, WRITING an op_write whose context is what was read. One turn at a time per key: requests that come
  * meanwhile wait, and the next turn takes all of them, reads once, computes one after the other, writes once. Such a batch shares its fate.
  *
+ * Where the key has had no turn just before, READING is mostly left out: the other homes only
+ * confirm the own copy (op_confirm.h).
+ *
  * A DEL takes a turn too, though it is a plain write with nothing to compute: beside an EXPIRE that has read the value and writes it anew it would be
  * acknowledged, and the key be there again. Those that wait together share a turn of their own.
  *
@@ -39,8 +42,7 @@
 #ifndef RD_REPLICATION_REQUESTS_OP_RMW_H
 #define RD_REPLICATION_REQUESTS_OP_RMW_H
 
-#include <uthash.h>
-
+#include "base/pool.h"
 #include "replication/core/client_op.h"
 #include "replication/replica/replica.h"
 #include "replication/values/collection.h"
@@ -53,10 +55,12 @@ struct request;
 struct rmw_place;
 struct write_order;
 
-#define RMW_ROUNDS 2    /* a turn writes so often at most */
-#define RMW_LOOKS 4     /* and then looks so often whether that has been replaced */
-#define RMW_BATCH 256   /* requests in one turn */
-#define RMW_DEFERRED 32 /* peers' reads that wait for the end of a turn */
+#define RMW_ROUNDS 2     /* a turn writes so often at most */
+#define RMW_LOOKS 4      /* and then looks so often whether that has been replaced */
+#define RMW_BATCH 256    /* requests in one turn */
+#define RMW_BUCKETS 4096 /* a power of two; max_requests bounds the keys in them */
+#define RMW_LISTED 16    /* turns that wait for each other's rows to come from memory */
+#define RMW_DEFERRED 32  /* peers' reads that wait for the end of a turn */
 
 /* One request of this kind. Owned by it. */
 struct rmw {
@@ -77,6 +81,9 @@ struct rmw {
     bool counter;               /* `basis` has the parts or floors of a string (counter.h) */
     bool heard_all;             /* every home has answered the last reading, */
     bool agreed;                /* and with the same */
+    bool confirmed;             /* they were not read: all have confirmed the own copy, */
+    uint64_t digest;            /* which had this digest */
+    uint32_t unconfirmed;       /* so many have yet to */
     struct version met;         /* what stood beside a round's write */
     struct dot own[RMW_ROUNDS]; /* dots written in this turn; zeroed: it was a deletion */
     uint32_t rounds;            /* writes so far */
@@ -96,26 +103,32 @@ struct rmw {
 
 /* A key that has a turn, or whose turn has just ended. */
 struct rmw_key {
-    UT_hash_handle hh;
+    struct rmw_key *next_in_bucket;
+    struct rmw_key *prev, *next; /* of all */
+    uint64_t hash;
     uint32_t stand_ins;    /* of the turn that has ended, as in struct client_reply */
     struct blob *key;      /* owned reference */
     struct request *head;  /* whose request the turn is; NULL: it has ended */
     struct request *batch; /* list: those that share it */
     struct request *waiting, *last_waiting;
     enum rd_err err; /* how it ended */
-    char text[sizeof(((struct client_reply *)0)->text)];
+    char *text;      /* owned: what the batch is told of an error; NULL: no more than `err` says */
     struct rmw_key *next_over;
     bool at_home; /* this node is a home of the key; else it stands in for one */
-    struct asker deferred[RMW_DEFERRED];
     uint32_t deferred_count;
+    struct asker *deferred; /* owned, room for RMW_DEFERRED; NULL until it is needed */
 };
 
 /* Part of the coordinator. Zeroed: no key has a turn. */
 struct rmw_table {
-    struct rmw_key *keys; /* hash, owned */
-    struct rmw_key *over; /* list: turns that have ended and not been cleared up */
-    struct multi *multis; /* list: transactions that can go on */
-    uint64_t computed;    /* so many places have been filled */
+    struct rmw_key *keys;        /* list, owned */
+    struct rmw_key **buckets;    /* owned: RMW_BUCKETS chains of them; NULL before the first */
+    struct rmw_key *over;        /* list: turns that have ended and not been cleared up */
+    struct multi *multis;        /* list: transactions that can go on */
+    uint64_t computed;           /* so many places have been filled */
+    uint64_t listed[RMW_LISTED]; /* ids of the heads that wait for op_confirm_run */
+    uint32_t listed_count;
+    struct pool spare_rmws, spare_keys;
 };
 
 /* True if there is something for op_rmw_settle to do. */
@@ -127,7 +140,7 @@ static inline bool op_rmw_is_over(const struct rmw_table *table) {
 bool op_rmw_takes_turns(const struct write_order *order);
 
 /* Makes `request`, whose order takes turns, one of this kind. Error: RD_ENOMEM. */
-enum rd_err op_rmw_make(struct request *request);
+enum rd_err op_rmw_make(struct coordinator *co, struct request *request);
 
 /* Starts it at this node, a home: in a turn of its own, or waiting for one. May end it at once. */
 void op_rmw_start(struct coordinator *co, struct request *request);
@@ -135,8 +148,12 @@ void op_rmw_start(struct coordinator *co, struct request *request);
 /* The homes have been read. */
 void op_rmw_read(struct coordinator *co, struct request *request, struct object *merged);
 
+/* All other homes have confirmed the own copy. */
+void op_rmw_confirmed(struct coordinator *co, struct request *head);
+
 /* The own copy is at hand: computes, and fills the order. Returns whether it is to be written; else the request has ended or reads again. */
-bool op_rmw_prepare(struct coordinator *co, struct request *request, const struct object *held);
+bool op_rmw_prepare(struct coordinator *co, struct request *request,
+                    const struct replica_entry *entry);
 
 /* A round has been acknowledged. Returns whether the request is to be answered now; else it reads again, or waits for other legs. */
 bool op_rmw_written(struct coordinator *co, struct request *request);
@@ -155,12 +172,15 @@ void op_rmw_ended(struct coordinator *co, struct request *request,
                   const struct client_reply *reply);
 
 /* For the coordinator: frees what the request owns; frees the table. */
-void op_rmw_release(struct request *request);
+void op_rmw_release(struct coordinator *co, struct request *request);
 void op_rmw_table_free(struct coordinator *co);
 
 /* A peer reads `key` for a turn of its own. Returns true if the answer has to wait; then it comes by the replica when this node's turn has
  * ended. */
 bool op_rmw_defers(struct coordinator *co, struct resp_slice key, const struct asker *asker);
+
+/* True if `key` has a turn here. */
+bool op_rmw_has_turn(struct coordinator *co, struct resp_slice key);
 
 /* True if a key of the partition has a turn here, or somebody waits for one. */
 bool op_rmw_is_busy(const struct coordinator *co, uint16_t partition);
@@ -190,6 +210,21 @@ void op_rmw_keep_seen(struct request *head);
  * RD_ENOMEM. */
 bool op_rmw_note_round(struct request *head);
 enum rd_err op_rmw_note_met(struct request *head);
+
+/* ---- for op_alone.c: a computation without a turn -------------------------------------------- */
+
+/* Computes `head`, and those that share its turn, from rmw->basis into the head's order. `view`:
+ * all that is known of the key. `*writes`: whether anything is to change. Error: RD_ENOMEM. */
+enum rd_err op_rmw_compute(struct coordinator *co, struct request *head, const struct object *view,
+                           bool *writes);
+
+/* Tells who waits for the key of elements that the computation has left there. */
+void op_rmw_wake(struct coordinator *co, const struct request *head);
+
+/* Frees what `rmw` owns. */
+void op_rmw_clear(struct rmw *rmw);
+
+/* ---- op_rmw_rounds.c: what has become of earlier rounds -------------------------------------- */
 
 /* `view`: all that is known of the key. Has what the last round wrote been replaced by a writer who saw it? Can one not tell? Is
  * nothing beside it? */

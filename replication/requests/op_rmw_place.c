@@ -52,7 +52,8 @@ enum rd_err op_rmw_fill_place(struct coordinator *co, struct request *head, stru
     rmw->elements.writer = rmw->writer;
     rmw->change = (struct collection_change){
         .elements = &rmw->elements,
-        .agreed = rmw->agreed && object_equal(&rmw->basis, &head->write.seen)};
+        .agreed = rmw->confirmed || (rmw->agreed && object_equal(&rmw->basis, &head->write.seen)),
+        .alone = co->members->count == 1};
     rmw->counter = counter_is_string(&rmw->basis);
     blob_unref(rmw->shown);
     rmw->shown = NULL;
@@ -68,8 +69,11 @@ enum rd_err op_rmw_fill_place(struct coordinator *co, struct request *head, stru
 
 /* True if an incremented string is to be written as a counter, which older releases cannot read.
  * While every home answers an ordinary string loses nothing. So only a cluster that never had an
- * older release raises its level for that, and only when a home is missing. */
+ * older release raises its level for that, and only when a home is missing. A cluster of one node
+ * has nobody whose increments could be lost. */
 static bool may_count(const struct coordinator *co, const struct rmw *rmw) {
+    if (rmw->change.alone && !rmw->counter)
+        return false;
     return birth_level(co->birth) >= LEVEL_ELEMENTS ||
            (!rmw->heard_all && birth_level_at_founding(co->birth) >= LEVEL_ELEMENTS &&
             birth_level_possible(co->birth) >= LEVEL_ELEMENTS);

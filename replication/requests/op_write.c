@@ -474,7 +474,7 @@ void op_write_loaded(struct coordinator *co, struct request *request, enum rd_er
     }
     if (computes(request)) {
         request->rmw->writer = new_object_writer(co->core, op->standing_in ? entry : NULL);
-        if (!op_rmw_prepare(co, request, replica_held(entry)))
+        if (!op_rmw_prepare(co, request, entry))
             return;
     }
     write_round(co, request, entry, NULL);

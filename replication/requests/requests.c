@@ -10,6 +10,7 @@
 #include <utlist.h>
 
 #include "replication/requests/coordinator.h"
+#include "replication/requests/op_confirm.h"
 
 #define REVIEW_SHARE 4 /* of request-timeout: who has waited so long is looked at again */
 
@@ -87,6 +88,11 @@ static const struct request_row rows[] = {
                        .sends = true},
     /* It waits for others, and has asked nobody itself. */
     [REQUEST_RMW] = {.expired = op_rmw_expired, .sends = true},
+    [REQUEST_CONFIRM] = {.compared = op_confirm_answer,
+                         .moved = op_rmw_read_homes,
+                         .review = op_rmw_read_homes,
+                         .expired = op_rmw_read_homes,
+                         .sends = true},
     [REQUEST_MULTI] = {.gathered = op_multi_gathered,
                        .expired = op_multi_expired,
                        .release = op_multi_release,

@@ -81,7 +81,7 @@ static struct request *open_request(struct coordinator *co, const struct request
     if (client->value != NULL)
         coordinator_carries(co, from->kind == FROM_PEER ? from->member : MEMBER_SELF,
                             client->value->len);
-    if (!op_rmw_takes_turns(&order) || op_rmw_make(request) == RD_OK)
+    if (!op_rmw_takes_turns(&order) || op_rmw_make(co, request) == RD_OK)
         return request;
     coordinator_fail(co, request, RD_ENOMEM, "out of memory; nothing was written");
     return NULL;

@@ -12,6 +12,7 @@
 
 void write_queue_init(struct write_queue *queue, struct coordinator *co) {
     queue->co = co;
+    queue->held = (struct held_replies){0};
     queue->waiting_count = queue->arrived_count = 0;
 }
 
@@ -25,6 +26,7 @@ void write_queue_free(struct write_queue *queue) {
         blob_unref(queue->arrived[i].row);
         object_free(&queue->arrived[i].sent);
     }
+    op_alone_free(&queue->held);
     queue->waiting_count = queue->arrived_count = 0;
 }
 
@@ -45,12 +47,14 @@ static bool is_alone(const struct coordinator *co, size_t homes) {
     return homes == 1 && (co->core->conf.n == 1 || co->members->count == 1);
 }
 
-/* Lets a plain SET wait, if this node is a home of its key. False: it is not to wait. */
+/* Lets a plain SET, or a request for op_alone_run, wait if this node is a home of its key. False:
+ * it is not to wait. */
 static bool let_wait(struct write_queue *queue, const struct client_request *client) {
     const struct coordinator *co = queue->co;
     const struct core *core = co->core;
-    if (client->op != CLIENT_WRITE || client->value == NULL || client->with_context ||
-        client->level != LEVEL_FIRST ||
+    bool plain = client->op == CLIENT_WRITE && client->value != NULL && !client->with_context &&
+                 client->level == LEVEL_FIRST;
+    if (!(plain || op_alone_takes(co, client)) ||
         level_of_key((struct resp_slice){client->key, client->key_len}) >
             co->birth->certificate.level)
         return false;
@@ -68,6 +72,9 @@ static bool let_wait(struct write_queue *queue, const struct client_request *cli
     write->value = blob_ref(client->value);
     write->tag = client->tag;
     write->expires_ms = client->expires_ms;
+    write->op = client->op;
+    write->level = client->level;
+    write->r = client->r;
     write->w = client->w;
     write->since_us = core->now.mono_us;
     queue->waiting_count++;
@@ -121,13 +128,17 @@ void write_queue_run_clients(struct write_queue *queue) {
     queue->waiting_count = 0;
     for (uint32_t i = 0; i < count; i++) {
         const struct waiting_write *write = &queue->waiting[i];
-        const struct client_request client = {.op = CLIENT_WRITE,
+        const struct client_request client = {.op = write->op,
+                                              .level = write->level,
+                                              .r = write->r,
                                               .tag = write->tag,
                                               .value = write->value,
                                               .expires_ms = write->expires_ms,
                                               .w = write->w};
         struct request *request = NULL;
-        if (!put_alone(queue->co, write))
+        if (write->op == CLIENT_WRITE ? !put_alone(queue->co, write)
+                                      : !op_alone_run(queue->co, &queue->held, &client, write->key,
+                                                      write->slot, write->since_us))
             request = write_begin(queue->co, &client, write->key, write->slot);
         if (request != NULL)
             op_write_start(queue->co, request);

@@ -17,23 +17,27 @@
  *
  * A write that has nobody to wait for but this node's disk makes no request. It is the same write
  * with those steps left out that are about others: the new object is made by new_object_make, as in
- * op_write.c, and takes the place of the old one.
+ * op_write.c, and takes the place of the old one. In a cluster of one node read-modify-writes wait
+ * here too, and go the same way (op_alone.h).
  */
 #ifndef RD_REPLICATION_REQUESTS_WRITE_QUEUE_H
 #define RD_REPLICATION_REQUESTS_WRITE_QUEUE_H
 
 #include "replication/replica/replica.h"
+#include "replication/requests/op_alone.h"
 
 struct client_request;
 struct coordinator;
 
 #define WRITE_QUEUE_MAX 16 /* of each kind */
 
-/* A client's plain SET. */
+/* A client's plain SET, or a read-modify-write, whose order is in `value`. */
 struct waiting_write {
     uint64_t tag, since_us, expires_ms;
     struct blob *key, *value; /* references */
-    uint32_t w;
+    enum client_op op;
+    enum level level;
+    uint32_t r, w;
     uint16_t slot;
     bool alone; /* there is no other home */
 };
@@ -51,6 +55,7 @@ struct write_queue {
     uint32_t waiting_count, arrived_count;
     struct waiting_write waiting[WRITE_QUEUE_MAX];
     struct arrived_write arrived[WRITE_QUEUE_MAX];
+    struct held_replies held;
 };
 
 /* Starts empty. */

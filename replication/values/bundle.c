@@ -122,6 +122,13 @@ uint64_t bundle_sum(const struct bundle *bundle) {
     return bytes_get_u64(bundle->row->bytes + bundle->row->len - CHECKSUM_BYTES);
 }
 
+bool bundle_follows(const struct bundle *bundle, struct resp_slice row, struct version *version) {
+    size_t taken;
+    return bundle->forerunner != 0 && row.len > CHECKSUM_BYTES && row.data[0] == BUNDLE_FORMAT &&
+           bytes_get_u64(row.data + row.len - CHECKSUM_BYTES) == bundle->forerunner &&
+           version_decode(row.data + 1, row.len - 1, version, &taken) == RD_OK;
+}
+
 uint64_t sibling_digest(const struct sibling *sibling) {
     const uint64_t words[] = {htole64(sibling->dot.actor.incarnation),
                               htole64(sibling->dot.actor.epoch), htole64(sibling->dot.counter),

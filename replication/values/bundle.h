@@ -86,6 +86,10 @@ enum rd_err bundle_read(const struct bundle *bundle, const struct version *versi
 /* The checksum at the end of its row: names it. */
 uint64_t bundle_sum(const struct bundle *bundle);
 
+/* True if `row`, the encoding of any object, is the one that the bundle was written on. Then
+ * `*version` (overwritten) is the vector of that row. */
+bool bundle_follows(const struct bundle *bundle, struct resp_slice row, struct version *version);
+
 /* What one sibling adds to the digest of a collection, and what all do. */
 uint64_t sibling_digest(const struct sibling *sibling);
 uint64_t siblings_digest(const struct object *object);

@@ -25,6 +25,7 @@ struct collection_change {
     uint64_t was_ms;     /* the key's expiry as it was read; 0: never, or there was no key */
     uint64_t expires_ms; /* the key's expiry from now on */
     bool agreed;         /* all homes are known to have just the object that is changed */
+    bool alone; /* there is no other node: an incremented element is written like any other */
 };
 
 /* Makes `*out` (overwritten) the elements that a reader sees at `wall_ms`; none, if the key holds a

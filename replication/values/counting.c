@@ -336,6 +336,11 @@ static void plan_others(struct planner *planner, const struct term *terms, uint3
             keep(planner->out, &term->sibling.dot);
 }
 
+/* True if a changed element is to get a part. */
+static bool is_counted(const struct collection_change *change, const struct element *element) {
+    return element->increment != NULL && (!change->alone || change->elements->kind == KIND_STRING);
+}
+
 /* Walks over the terms and the changes, which are both sorted by name. */
 static void plan_names(struct planner *planner) {
     const struct elements *elements = planner->change->elements;
@@ -352,7 +357,7 @@ static void plan_names(struct planner *planner) {
         uint32_t count = order > 0 ? 0 : terms_alike(terms, planner->term_count - at);
         if (order < 0)
             plan_others(planner, terms, count);
-        else if (change->increment != NULL)
+        else if (is_counted(planner->change, change))
             plan_increment(planner, index, terms, count);
         else
             for (uint32_t i = 0; i < count; i++)
@@ -442,7 +447,7 @@ static bool is_about_counters(const struct planner *planner) {
     for (uint32_t i = 0; !any && i < planner->term_count; i++)
         any = planner->terms[i].sibling.part;
     for (uint32_t i = 0; !any && i < elements_change_count(change->elements); i++)
-        any = elements_change_at(change->elements, i)->increment != NULL;
+        any = is_counted(change, elements_change_at(change->elements, i));
     return any;
 }
 

@@ -20,6 +20,7 @@
 #define BLOCK 512u
 #define SMALLEST 8u
 #define READ_AT_ONCE 64u
+#define FEW_NAMES 256u /* of so few, no more are read at once than the smallest block takes */
 
 struct element_block {
     struct element *items;
@@ -116,12 +117,7 @@ static struct element *items_of(struct elements *elements, const struct element_
 /* The name of a block's first element. */
 static struct resp_slice first_name(const struct elements *elements,
                                     const struct element_block *block) {
-    struct bundle_element element;
-    if (block->items != NULL) {
-        return block->items[0].name;
-    }
-    bundle_at(elements->bundle, block->from, &element);
-    return element.name;
+    return block->items != NULL ? block->items[0].name : bundle_name(elements->bundle, block->from);
 }
 
 /* The last block that begins with a name not above `name`, or the first one. */
@@ -431,20 +427,21 @@ enum rd_err elements_borrow(struct elements *elements, struct bundle *bundle, bo
     if (!all) {
         return RD_OK;
     }
-    uint32_t blocks = (bundle->names + READ_AT_ONCE - 1) / READ_AT_ONCE;
+    uint32_t each = bundle->names <= FEW_NAMES ? SMALLEST - 1 : READ_AT_ONCE;
+    uint32_t blocks = (bundle->names + each - 1) / each;
     living->blocks = calloc(blocks, sizeof *living->blocks);
     if (living->blocks == NULL) {
         return fail(elements, RD_ENOMEM);
     }
     for (uint32_t i = 0; i < blocks; i++) {
-        living->blocks[i].start = living->blocks[i].from = i * READ_AT_ONCE;
+        living->blocks[i].start = living->blocks[i].from = i * each;
     }
     for (uint32_t i = 0, at = 0; bundle->names < bundle->count && i < bundle->names; i++) {
         if (at == bundle->count) { /* a peer's change has told of more names than there are */
             return fail(elements, RD_EPROTO);
         }
-        if (i % READ_AT_ONCE == 0) {
-            living->blocks[i / READ_AT_ONCE].from = at;
+        if (i % each == 0) {
+            living->blocks[i / each].from = at;
         }
         at = behind_name(bundle, at);
     }

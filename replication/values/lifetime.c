@@ -5,7 +5,8 @@
 #include "replication/values/varint.h"
 
 struct lifetimes lifetimes_of(const struct object *object) {
-    struct lifetimes out = {.count = 0};
+    struct lifetimes out; /* not zeroed: it is large, and mostly stays empty */
+    out.count = 0;
     if (object->bundle != NULL) {
         for (; out.count < object->bundle->ttl_count; out.count++)
             out.ttls[out.count] = &object->bundle->ttls[out.count];

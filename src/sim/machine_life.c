@@ -94,6 +94,7 @@ enum rd_err machine_start(struct world *world, uint32_t i) {
     if (!world->conf.memory) {
         view.peek = NULL;
     }
+    store_mem_set_resident(machine->disk.store, world->conf.resident);
     node_set_store_view(machine->node, &view);
     node_set_rmw(machine->node, sums_compute, NULL);
     network_listen(world->network, i, machine->conf.cluster_port, machine->life);

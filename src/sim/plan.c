@@ -29,6 +29,7 @@ static void draw_cluster(struct plan *plan, struct prng *prng) {
     world->check_every = 64;
     world->turn_us = prng_below(prng, 300);
     world->memory = true;
+    world->resident = world->turn_us % 2 == 0;
     struct node_conf *node = &world->node;
     node->partitions = pick(prng, partitions, sizeof partitions / sizeof *partitions);
     node->partitioner = prng_chance(prng, 1, 4) ? PARTITIONER_MD5 : PARTITIONER_CRC16;

@@ -94,6 +94,16 @@ void scenario_rmw_home_lost_between_rounds(struct cluster *c);
 void scenario_rmw_nothing_to_do(struct cluster *c);
 void scenario_rmw_last_write_wins(struct cluster *c);
 void scenario_rmw_beside_many_writes(struct cluster *c);
+void scenario_turn_without_a_read(struct cluster *c);
+void scenario_removal_without_a_dot(struct cluster *c);
+void scenario_counts_its_own_attempt(struct cluster *c);
+void scenario_nothing_to_do_unasked(struct cluster *c);
+void scenario_knows_no_more_is_not_equal(struct cluster *c);
+void scenario_same_but_not_on_disk(struct cluster *c);
+void scenario_own_copy_left_open(struct cluster *c);
+void scenario_attempt_leaks_by_repair(struct cluster *c);
+void scenario_silence_taken_for_no(struct cluster *c);
+void scenario_older_nodes_confirm_nothing(struct cluster *c);
 
 /* scenario_multi.c: transactions over several keys. */
 void scenario_transaction_cut_off(struct cluster *c);

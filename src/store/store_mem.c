@@ -40,6 +40,7 @@ struct store_mem {
     struct store store; /* first */
     struct row_list rows;
     enum store_fsync fsync;
+    bool resident;      /* store_peek finds all rows */
     struct undo **undo; /* owned */
     size_t undo_count;
     size_t undo_cap;
@@ -119,15 +120,16 @@ static enum rd_err mem_get(struct store *store, const struct store_key *at, bool
 static bool mem_peek(struct store *store, const struct store_key *at, const struct blob **out,
                      uint64_t *digest) {
     struct store_mem *mem = mem_of(store);
-    if (((row_hash(at) ^ store->stats.commits) & 1) != 0 || mem->faults[STORE_MEM_GET].count > 0) {
+    bool on_disk = !mem->resident && ((row_hash(at) ^ store->stats.commits) & 1) != 0;
+    if (on_disk || mem->faults[STORE_MEM_GET].count > 0) {
         return false;
     }
     const struct row *row = row_list_find(&mem->rows, at);
-    if (row == NULL || row->damaged) {
+    if (row == NULL ? !mem->resident : row->damaged) {
         return false;
     }
-    *out = row->now.value;
-    *digest = row->now.digest;
+    *out = row != NULL ? row->now.value : NULL;
+    *digest = row != NULL ? row->now.digest : 0;
     return true;
 }
 
@@ -481,6 +483,10 @@ void store_mem_release_next(struct store *store, bool row) {
         store_advance(store, i, first);
         store_mem_release(store, 1);
     }
+}
+
+void store_mem_set_resident(struct store *store, bool all) {
+    mem_of(store)->resident = all;
 }
 
 void store_mem_hold(struct store *store, bool hold) {

@@ -26,6 +26,10 @@ enum rd_err store_mem_new(struct store **out);
 /* Sets when commits become durable; see above. Commits made before stay as they are. */
 void store_mem_set_fsync(struct store *store, enum store_fsync mode);
 
+/* Sets whether store_peek finds all rows, and knows which are not there. Else it finds half of
+ * them, others after each commit. */
+void store_mem_set_resident(struct store *store, bool all);
+
 /* Begins or ends holding. While it lasts, completions of new submissions wait, and store_poll does not deliver them;
  * ending it releases them all. */
 void store_mem_hold(struct store *store, bool hold);

@@ -15,7 +15,7 @@ enum { MOST_SEEDS = 100 };
 /* Where the first seeds do not find it: one that did when it was last looked for. If it does not any more, all are tried. */
 static const uint64_t tried_first[PLANTED_COUNT] = {
     [PLANTED_REUSED_DOT_AFTER_RESTART] = 4, [PLANTED_HINT_DROPPED_AT_CAP] = 7,
-    [PLANTED_DOTS_NOT_BURNT] = 35,          [PLANTED_EARLY_REAP] = 1,
+    [PLANTED_DOTS_NOT_BURNT] = 23,          [PLANTED_EARLY_REAP] = 1,
     [PLANTED_FLOORS_FORGOTTEN] = 29,
 };
 

@@ -112,6 +112,33 @@ START_TEST(who_has_something_else_is_read) {
 }
 END_TEST
 
+/* A set, between two strings in the same frame: confirmed, or read if it is not. */
+START_TEST(a_collection_is_compared_too) {
+    unsigned peer;
+    struct object set = object_of("A3 | A3@9=\1m"); /* a name of one byte, and no value */
+    set.siblings[0].kind = KIND_SET;
+    rig_set_object(&rig, keys[0], &set);
+    store(keys[1], "A3 | A3@9=hello");
+    const uint64_t tags[] = {rig_get(&rig, keys[1], 2), rig_get(&rig, keys[0], 2),
+                             rig_get(&rig, keys[1], 2)};
+    struct wire_msg msg = take_compare(&peer);
+    answer(peer, msg.compare.id, _i == 0 ? "\7" : "\5", 1);
+    expect(tags[0], "A3 | A3@9=hello");
+    expect(tags[2], "A3 | A3@9=hello");
+    rig_load_all(&rig);
+    ck_assert_uint_eq(waiting(WIRE_READ), _i);
+    if (_i == 1) {
+        peer = rig_waiting(&rig, 1, WIRE_READ) == 1 ? 1 : 2;
+        msg = rig_take(&rig, peer, WIRE_READ);
+        rig_answer_read(&rig, peer, &msg, NULL);
+    }
+    struct client_reply *reply = rig_reply(&rig, tags[1]);
+    ck_assert(reply->err == RD_OK && object_equal(&reply->object, &set));
+    client_reply_free(reply);
+    object_free(&set);
+}
+END_TEST
+
 START_TEST(a_late_answer_is_not_waited_for) {
     unsigned peer;
     store(keys[0], "A3 | A3@9=hello");
@@ -380,6 +407,7 @@ int main(void) {
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, the_reads_of_a_turn_ask_together);
     tcase_add_test(tcase, who_has_something_else_is_read);
+    tcase_add_loop_test(tcase, a_collection_is_compared_too, 0, 2);
     tcase_add_test(tcase, a_late_answer_is_not_waited_for);
     tcase_add_test(tcase, a_link_that_breaks_takes_no_read_with_it);
     tcase_add_test(tcase, only_what_is_in_memory_and_plain);

@@ -153,6 +153,93 @@ START_TEST(the_turn_of_another_home_waits) {
 }
 END_TEST
 
+/* ---- turns that are confirmed ---------------------------------------------------------------- */
+
+static void confirm(unsigned peer, const struct wire_msg *compare, const char *bits) {
+    struct wire_msg msg = {.kind = WIRE_COMPARE_ANSWER};
+    ck_assert_uint_eq(compare->compare.turns, 1);
+    msg.compare_answer.id = compare->compare.id;
+    msg.compare_answer.same = rig_slice(bits);
+    rig_say(&rig, peer, &msg);
+}
+
+/* Two turns share one frame for each peer. An answer that comes twice is not that of two homes. */
+START_TEST(all_homes_have_to_confirm) {
+    rig_show_rows(&rig);
+    uint64_t first = ask("?");
+    rig_key_here(&rig, "other", key);
+    uint64_t second = ask("a");
+    rig_turn_end(&rig);
+    const struct wire_msg one = rig_take(&rig, 1, WIRE_COMPARE),
+                          two = rig_take(&rig, 2, WIRE_COMPARE);
+    ck_assert_uint_eq(rig_waiting(&rig, 1, WIRE_KINDS) + rig_waiting(&rig, 2, WIRE_KINDS), 0);
+    confirm(1, &one, "\3");
+    confirm(1, &one, "\3");
+    ck_assert_uint_eq(computed, 0);
+    confirm(2, &two, "\1");
+    rig_expect(&rig, first, RD_OK);
+    ck_assert_uint_eq(computed, 1);
+    answer_reads("A1 | A1@9=x");
+    take_writes(NULL);
+    rig_expect(&rig, second, RD_OK);
+    rig_check_stored(&rig, key, "A1 Z.1:1 | Z.1:1=xa");
+}
+END_TEST
+
+/* The same question about the same key: a reader's is confirmed, that of another turn is not. */
+START_TEST(a_home_that_has_a_turn_confirms_none) {
+    rig_show_rows(&rig);
+    uint64_t tag = ask("?");
+    rig_turn_end(&rig);
+    struct wire_msg one = rig_take(&rig, 1, WIRE_COMPARE), two = rig_take(&rig, 2, WIRE_COMPARE);
+    struct wire_msg question = one;
+    question.compare.turns = (uint64_t)_i;
+    rig_say(&rig, 1, &question);
+    ck_assert_uint_eq(rig_take(&rig, 1, WIRE_COMPARE_ANSWER).compare_answer.same.data[0], 1 - _i);
+    confirm(1, &one, "\1");
+    confirm(2, &two, "\1");
+    rig_expect(&rig, tag, RD_OK);
+}
+END_TEST
+
+/* ---- a cluster of one node ------------------------------------------------------------------- */
+
+static void setup_alone(void) {
+    struct node_conf conf = rig_conf();
+    rig_reset(&rig);
+    rig_start_born(&rig, &conf, 0, true);
+    node_set_rmw(rig.node, append_order, NULL);
+    rig_show_rows(&rig);
+    strcpy(key, "k");
+    computed = 0;
+    refusal = RD_OK;
+}
+
+/* Three commands go on from each other before the first is on disk, and share the commit's fate. */
+START_TEST(commands_of_one_node_wait_only_for_the_commit) {
+    const enum rd_err outcome = _i == 0 ? RD_OK : RD_EIO;
+    rig_put_object(&rig, key, "A1 | A1@9=x");
+    const uint64_t tags[] = {ask("a"), ask("b"), ask("?")};
+    ck_assert_uint_eq(rig_turn_end(&rig), 1);
+    ck_assert_uint_eq(computed, 3);
+    ck_assert_uint_eq(rig.reply_count, 0);
+    rig_committed(&rig, outcome);
+    for (size_t i = 0; i < 3; i++)
+        rig_expect(&rig, tags[i], outcome);
+    rig_settle(&rig);
+    rig_check_stored(&rig, key, _i == 0 ? "A1 Z.1:2 | Z.1:2=xab" : "A1 | A1=x");
+}
+END_TEST
+
+START_TEST(one_node_gives_up_on_a_silent_disk) {
+    uint64_t tag = ask("a");
+    rig_turn_end(&rig);
+    rig_elapse(&rig, 2 * (uint64_t)rig.conf.request_timeout_ms);
+    rig_expect(&rig, tag, RD_EUNKNOWN);
+    rig_settle(&rig);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("op_rmw");
     TCase *tcase = tcase_create("op_rmw");
@@ -161,6 +248,13 @@ int main(void) {
     tcase_add_test(tcase, what_stood_beside_it_is_computed_in);
     tcase_add_loop_test(tcase, nothing_is_written_where_nothing_changes, 0, 2);
     tcase_add_test(tcase, the_turn_of_another_home_waits);
+    tcase_add_test(tcase, all_homes_have_to_confirm);
+    tcase_add_loop_test(tcase, a_home_that_has_a_turn_confirms_none, 0, 2);
+    suite_add_tcase(suite, tcase);
+    tcase = tcase_create("alone");
+    tcase_add_checked_fixture(tcase, setup_alone, teardown);
+    tcase_add_loop_test(tcase, commands_of_one_node_wait_only_for_the_commit, 0, 2);
+    tcase_add_test(tcase, one_node_gives_up_on_a_silent_disk);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }

@@ -42,7 +42,7 @@ static const struct {
     [WIRE_WRITE_ANSWER] = {"WRITE-ANSWER", "nnnnbb"},
     [WIRE_TOGETHER] = {"TOGETHER", "b"},
     [WIRE_STORED] = {"STORED", "b"},
-    [WIRE_COMPARE] = {"COMPARE", "nb"},
+    [WIRE_COMPARE] = {"COMPARE", "nbn"},
     [WIRE_COMPARE_ANSWER] = {"COMPARE-ANSWER", "nb"},
     [WIRE_FORWARD] = {"FORWARD", "nnnnnbbbbnn"},
     [WIRE_FORWARD_ANSWER] = {"FORWARD-ANSWER", "nnnnbbnb"},

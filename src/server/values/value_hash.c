@@ -1,8 +1,8 @@
 /* Hashes: fields with values. Not here: fields with an expiry of their own
  * (value_hash_expiry.c). */
 #include <math.h>
-#include <stdio.h>
 
+#include "base/digits.h"
 #include "base/text.h"
 #include "server/values/collection_values.h"
 #include "server/values/collections.h"
@@ -131,7 +131,7 @@ void value_hdel(struct value_op *op) {
 }
 
 /* Writes what an increment has made of a field, which keeps its expiry. `old` may be NULL. */
-static void replace(struct value_op *op, const struct element *old, const char *text, size_t len,
+static void replace(struct value_op *op, const struct element *old, const void *text, size_t len,
                     struct increment increment) {
     uint64_t expires_ms = old != NULL ? old->expires_ms : 0;
     elements_increment(op->elements, op->argv[2], elements_keep(op->elements, text, len),
@@ -152,9 +152,8 @@ void value_hincrby(struct value_op *op) {
         value_error(op, "ERR increment or decrement would overflow");
         return;
     }
-    char text[24];
-    int len = snprintf(text, sizeof text, "%lld", (long long)sum);
-    replace(op, old, text, (size_t)len, increment_whole(step));
+    uint8_t text[DIGITS_SIGNED_MAX];
+    replace(op, old, text, (size_t)(digits_put_signed(text, sum) - text), increment_whole(step));
     resp_write_int(&op->w, sum);
 }
 

@@ -1,7 +1,7 @@
 /* Numbers: INCR, DECR, INCRBY, DECRBY, INCRBYFLOAT. */
 #include <math.h>
-#include <stdio.h>
 
+#include "base/digits.h"
 #include "base/text.h"
 #include "server/values/values.h"
 
@@ -36,11 +36,10 @@ void value_incr(struct value_op *op) {
         value_error(op, "ERR increment or decrement would overflow");
         return;
     }
-    char text[24];
-    int len = snprintf(text, sizeof text, "%lld", (long long)sum);
+    uint8_t text[DIGITS_SIGNED_MAX];
     resp_write_int(&op->w, sum);
     op->increment = increment_whole(step);
-    value_set_bytes(op, text, (size_t)len);
+    value_set_bytes(op, text, (size_t)(digits_put_signed(text, sum) - text));
 }
 
 void value_incrbyfloat(struct value_op *op) {

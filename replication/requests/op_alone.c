@@ -1,0 +1,131 @@
+/* Read-modify-writes that need no turn. See op_alone.h. */
+#include "replication/requests/op_alone.h"
+
+#include <stddef.h>
+#include <string.h>
+
+#include <utlist.h>
+
+#include "replication/replica/new_object.h"
+#include "replication/requests/coordinator.h"
+
+struct held_reply {
+    struct held_reply *prev, *next;
+    uint64_t tag;
+    struct buf reply;
+};
+
+bool op_alone_takes(const struct coordinator *co, const struct client_request *client) {
+    return client->op == CLIENT_RMW && co->members->count == 1 && client->others.len == 0 &&
+           client->waits_us == 0 && client->behind_us == 0;
+}
+
+static void let_go(struct held_replies *held, struct held_reply *one) {
+    DL_DELETE(held->list, one);
+    buf_free(&one->reply);
+    pool_give(&held->spare, one);
+}
+
+void op_alone_free(struct held_replies *held) {
+    while (held->list != NULL)
+        let_go(held, held->list);
+    pool_free(&held->spare);
+}
+
+/* Answers the client with `reply`, which is taken over. */
+static void answer(struct coordinator *co, uint64_t tag, struct buf *reply) {
+    struct client_reply *out = coordinator_reply_new(co, RD_OK);
+    if (out == NULL) {
+        coordinator_turn_away(co, &(struct requester){.tag = tag}, RD_ENOMEM, "out of memory");
+        return;
+    }
+    out->reply = *reply;
+    *reply = (struct buf){0};
+    effects_reply(co->core->effects, tag, out);
+}
+
+uint64_t op_alone_stored(struct coordinator *co, struct held_replies *held,
+                         const struct asker *asker, enum rd_err err) {
+    struct held_reply *one = asker->held;
+    uint64_t tag = one->tag;
+    if (err == RD_OK)
+        answer(co, tag, &one->reply);
+    let_go(held, one);
+    return tag;
+}
+
+/* Makes past->object the key's copy, and keeps the reply until that is on disk. */
+static bool store(struct coordinator *co, struct held_replies *held, struct request *head,
+                  struct replica_past *past) {
+    struct held_reply *one = pool_take(&held->spare, sizeof(*one));
+    const struct asker asker = {
+        .kind = ASKER_COMPUTED, .member = MEMBER_SELF, .held = one, .since_us = head->started_us};
+    if (one == NULL ||
+        replica_put_whole(co->replica, head->key, past, &head->rmw->basis, &asker) != RD_OK) {
+        pool_give(&held->spare, one);
+        return false;
+    }
+    *one = (struct held_reply){.tag = head->from.tag, .reply = head->rmw->reply};
+    head->rmw->reply = (struct buf){0};
+    DL_APPEND(held->list, one);
+    op_rmw_wake(co, head);
+    return true;
+}
+
+/* Makes the new object in the place of past->object. False: a turn has to say what is wrong. */
+static bool make_next(struct coordinator *co, struct request *head, struct replica_past *past) {
+    const struct rmw *rmw = head->rmw;
+    const struct change change = {.value = head->order.value,
+                                  .elements = rmw->collects ? &rmw->change : NULL,
+                                  .expires_ms = head->order.expires_ms,
+                                  .computed = true};
+    char why[BIRTH_WHY_BYTES];
+    struct dot dot;
+    return birth_use_level(co->birth, op_rmw_level(head), why) &&
+           new_object_make(co->core, &change, &past->object, &dot) == RD_OK;
+}
+
+static bool run(struct coordinator *co, struct held_replies *held, struct request *head,
+                struct replica_past *past) {
+    struct rmw *rmw = head->rmw;
+    bool writes;
+    if (object_copy(&past->object, &rmw->basis) != RD_OK ||
+        op_rmw_compute(co, head, &rmw->basis, &writes) != RD_OK)
+        return false;
+    if (rmw->err != RD_OK) {
+        struct client_reply *failure = op_rmw_reply(co, head);
+        if (failure != NULL)
+            effects_reply(co->core->effects, head->from.tag, failure);
+        return failure != NULL;
+    }
+    if (writes || past->entry != NULL) /* else the reply rests on what is on disk */
+        return (!writes || make_next(co, head, past)) && store(co, held, head, past);
+    answer(co, head->from.tag, &rmw->reply);
+    return true;
+}
+
+bool op_alone_run(struct coordinator *co, struct held_replies *held,
+                  const struct client_request *client, struct blob *key, uint16_t slot,
+                  uint64_t since_us) {
+    const struct resp_slice name = {key->bytes, key->len};
+    char why[BIRTH_WHY_BYTES];
+    struct replica_past past;
+    if (!birth_can_use_level(co->birth, client->level, why) || op_rmw_has_turn(co, name) ||
+        !replica_past_whole(co->replica, name, slot, &past))
+        return false;
+    struct rmw rmw = {
+        .confirmed = true, .heard_all = true, .writer = new_object_writer(co->core, NULL)};
+    struct request head; /* in no table: it only carries what the computation looks at */
+    memset(&head, 0, offsetof(struct request, write));
+    head.from.tag = client->tag;
+    head.key = key;
+    head.hash_slot = slot;
+    head.started_us = since_us;
+    head.order.rmw = client->value;
+    head.rmw = &rmw;
+    bool done = run(co, held, &head, &past);
+    object_free(&past.object);
+    blob_unref(head.order.value);
+    op_rmw_clear(&rmw);
+    return done;
+}

@@ -1,0 +1,210 @@
+/* Scenarios: turns that have their copy confirmed instead of reading the other homes
+ * (replication/requests/op_confirm.h). Most are named after what goes wrong with a simpler rule.
+ * All rows are in memory, and the key's homes are n1, n2 and n3 of five nodes. */
+#include <stdio.h>
+#include <string.h>
+
+#include "sim/scenario.h"
+#include "sim/scenario_shown.h"
+
+/* A cluster in which the key is what the order `first` makes of it. `n3_speaks`: its protocol. */
+static struct cluster *begin_with(char key[32], const char *first, uint64_t n3_speaks) {
+    struct world_conf conf;
+    cluster_conf(&conf, 5);
+    conf.memory = conf.resident = true;
+    struct cluster *c = cluster_make(&conf);
+    world_node_conf(cluster_world(c), 2)->protocol = n3_speaks;
+    cluster_form(c);
+    shown_begin(c, key);
+    cluster_append(c, 1, key, first);
+    cluster_elapse_ms(c, 20);
+    return c;
+}
+
+static struct cluster *begin(char key[32], const char *first) {
+    return begin_with(key, first, NODE_PROTOCOL_NEWEST);
+}
+
+static bool replies(struct cluster *c, struct op *op, const char *text) {
+    const struct blob *result = cluster_await(c, op)->result;
+    return op->err == RD_OK && result != NULL && result->len == strlen(text) &&
+           memcmp(result->bytes, text, result->len) == 0;
+}
+
+/* Keeps the next frame of a kind from n1 to each of the other homes. */
+static void keep_from_n1(struct cluster *c, enum wire_kind kind) {
+    cluster_keep(c, 1, 2, kind, 1);
+    cluster_keep(c, 1, 3, kind, 1);
+}
+
+static void end(struct cluster *c, const char *key, const char *values) {
+    cluster_heal_all(c);
+    cluster_elapse_ms(c, 3000);
+    cluster_expect_everywhere(c, key, values);
+    cluster_stop(&c);
+}
+
+void scenario_turn_without_a_read(struct cluster *c) {
+    char key[32];
+    c = begin(key, "0");
+    keep_from_n1(c, WIRE_READ);
+    cluster_expect_true(c, replies(c, cluster_append_later(c, 4, key, "a"), "0a"), "it appends");
+    cluster_elapse_ms(c, 20);
+    cluster_expect_true(c, replies(c, cluster_append_later(c, 2, key, "?x"), "0"), "it is there");
+    cluster_expect_true(c, cluster_release(c) == 0, "nobody has been read");
+    cluster_stop(&c);
+}
+
+/* n4 has lost sight of n1, so its requests go to n2, and those of n5 to n1. Both homes begin a turn
+ * within a few ms, on equal copies. Neither waits for the other until its time is over. */
+static void race(struct cluster *c, const char *key, const char *order, unsigned offset_ms,
+                 struct op *ops[2]) {
+    uint64_t began_ms = shown_wall_ms(c);
+    ops[0] = cluster_append_later(c, 4 + offset_ms % 2, key, order);
+    cluster_elapse_ms(c, offset_ms / 2);
+    ops[1] = cluster_append_later(c, 5 - offset_ms % 2, key, order);
+    cluster_elapse_ms(c, 10);
+    cluster_release(c);
+    cluster_expect_outcome(c, ops[0], RD_OK);
+    cluster_expect_outcome(c, ops[1], RD_OK);
+    cluster_expect_true(c, shown_wall_ms(c) - began_ms < 100, "both are answered soon");
+    cluster_elapse_ms(c, 20);
+}
+
+void scenario_removal_without_a_dot(struct cluster *c) {
+    char key[32], got[32] = "";
+    c = begin(key, "*4>a >b >c >d >e >f >g >h >i >j >k >l >m >n >o >p");
+    cluster_cut(c, 4, 1);
+    cluster_elapse_ms(c, 10);
+    for (unsigned i = 0; i < 8; i++) {
+        struct op *ops[2];
+        race(c, key, "*4!", i, ops);
+        for (unsigned k = 0; k < 2; k++) {
+            char popped = (char)ops[k]->result->bytes[0];
+            cluster_expect_true(c, strchr(got, popped) == NULL, "each is popped once");
+            got[2 * i + k] = popped;
+        }
+    }
+    shown_expect_in_the_end(c, key, "");
+    cluster_stop(&c);
+}
+
+void scenario_counts_its_own_attempt(struct cluster *c) {
+    char key[32];
+    c = begin(key, "0");
+    cluster_cut(c, 4, 1);
+    cluster_elapse_ms(c, 10);
+    for (unsigned i = 0; i < 8; i++) {
+        struct op *ops[2];
+        cluster_keep(c, 1, 2, WIRE_COMPARE_ANSWER, i < 4); /* n1 reads while n2 waits for this */
+        race(c, key, "+", i % 4, ops);
+        cluster_expect_true(c, ops[0]->result->len + ops[1]->result->len == 4 * i + 5,
+                            "one goes on from the other");
+    }
+    struct node_stats stats;
+    world_stats(cluster_world(c), &stats);
+    cluster_expect_true(c, stats.second_rounds == 0, "nothing was computed twice");
+    end(c, key, "0++++++++++++++++");
+}
+
+/* n1 has missed a deletion. By its own copy a SETNX has nothing to do. */
+void scenario_nothing_to_do_unasked(struct cluster *c) {
+    char key[32];
+    c = begin(key, "0");
+    cluster_lose(c, 2, 1, WIRE_WRITE, 1);
+    cluster_dynset(c, 2, key, NULL, cluster_get(c, 2, key));
+    cluster_elapse_ms(c, 20);
+    cluster_expect_true(c, replies(c, cluster_append_later(c, 1, key, "?x"), "1"), "it is set");
+    end(c, key, "x");
+}
+
+/* A SET has reached only n3, whose answer comes behind that of n2. */
+void scenario_knows_no_more_is_not_equal(struct cluster *c) {
+    char key[32];
+    c = begin(key, "0");
+    cluster_lose(c, 3, 1, WIRE_WRITE, 1);
+    cluster_lose(c, 3, 2, WIRE_WRITE, 1);
+    struct op *set = cluster_set_later(c, 3, key, "x");
+    cluster_elapse_ms(c, 20);
+    cluster_keep(c, 3, 1, WIRE_COMPARE_ANSWER, 1);
+    struct op *append = cluster_append_later(c, 1, key, "a");
+    cluster_elapse_ms(c, 20);
+    cluster_expect_true(c, cluster_release(c) == 1, "n3 was asked to confirm");
+    cluster_expect_true(c, replies(c, append, "xa"), "it goes on from the SET");
+    cluster_await(c, set);
+    end(c, key, "xa");
+}
+
+/* A SET is in the memory of n1 alone when the last confirmation comes, and n1 loses power before it
+ * is on disk. A SETNX must not have said that the key is there. */
+void scenario_same_but_not_on_disk(struct cluster *c) {
+    char key[32];
+    c = begin(key, "-");
+    cluster_keep(c, 3, 1, WIRE_COMPARE_ANSWER, 1);
+    struct op *setnx = cluster_append_later(c, 1, key, "?y");
+    cluster_elapse_ms(c, 20);
+    world_disk_conf(cluster_world(c))->commit_min_us = 100000;
+    cluster_lose(c, 1, 2, WIRE_WRITE, 1);
+    cluster_lose(c, 1, 3, WIRE_WRITE, 1);
+    cluster_set_later(c, 1, key, "x");
+    cluster_expect_true(c, cluster_release(c) == 1, "n3 was asked to confirm");
+    cluster_elapse_ms(c, 20);
+    cluster_crash_losing_unsynced(c, 1);
+    cluster_expect_true(c, cluster_await(c, setnx)->err != RD_OK, "it has not been answered");
+    cluster_stop(&c);
+}
+
+/* A SET reaches n1 while a confirmation is on its way, and a second one only the other homes. */
+void scenario_own_copy_left_open(struct cluster *c) {
+    char key[32];
+    c = begin(key, "0");
+    cluster_keep(c, 3, 1, WIRE_COMPARE_ANSWER, 1);
+    struct op *setnx = cluster_append_later(c, 1, key, "?y");
+    cluster_elapse_ms(c, 20);
+    const struct op *written = cluster_dynset(c, 2, key, "x", cluster_get(c, 2, key));
+    cluster_lose(c, 2, 1, WIRE_WRITE, 1);
+    cluster_dynset(c, 2, key, NULL, written);
+    cluster_elapse_ms(c, 20);
+    cluster_expect_true(c, cluster_release(c) == 1, "n3 was asked to confirm");
+    cluster_expect_true(c, replies(c, setnx, "1"), "it finds the key deleted");
+    end(c, key, "y");
+}
+
+/* n1 hears nothing after it has asked. There is no attempt that a repair or a hint could spread. */
+void scenario_attempt_leaks_by_repair(struct cluster *c) {
+    char key[32];
+    c = begin(key, "0");
+    for (unsigned node = 2; node <= 5; node++) {
+        cluster_silence(c, node, 1);
+    }
+    cluster_expect_outcome(c, cluster_append_later(c, 1, key, "a"), RD_ENOQUORUM);
+    cluster_heal_all(c);
+    cluster_await_up(c, 1);
+    cluster_repair(c);
+    end(c, key, "0");
+}
+
+/* One confirmation is lost. Another comes when its turn has begun to read. */
+void scenario_silence_taken_for_no(struct cluster *c) {
+    char key[32];
+    c = begin(key, "0");
+    cluster_lose(c, 3, 1, WIRE_COMPARE_ANSWER, 1);
+    cluster_expect_true(c, replies(c, cluster_append_later(c, 1, key, "a"), "0a"), "once");
+    cluster_elapse_ms(c, 1000);
+    cluster_keep(c, 3, 1, WIRE_COMPARE_ANSWER, 1);
+    keep_from_n1(c, WIRE_READ);
+    struct op *append = cluster_append_later(c, 1, key, "b");
+    cluster_elapse_ms(c, world_node_conf(cluster_world(c), 0)->request_timeout_ms / 3);
+    cluster_expect_true(c, cluster_release(c) == 3, "it has asked, and then begun to read");
+    cluster_expect_true(c, replies(c, append, "0ab"), "once");
+    end(c, key, "0ab");
+}
+
+void scenario_older_nodes_confirm_nothing(struct cluster *c) {
+    char key[32];
+    c = begin_with(key, "0", NODE_PROTOCOL_OLDEST);
+    keep_from_n1(c, WIRE_COMPARE);
+    cluster_expect_true(c, replies(c, cluster_append_later(c, 1, key, "a"), "0a"), "it appends");
+    cluster_expect_true(c, cluster_release(c) == 0, "nobody was asked to confirm");
+    cluster_stop(&c);
+}
