@@ -541,7 +541,7 @@ static void change_free(struct change *change) {
     blob_unref(change->delta);
 }
 
-/* Patches `old` with the first `len` bytes of the delta. What comes of it must be the new object. */
+/* Patches `old` with the first `len` bytes of the delta. If that works it gives the new object. */
 static enum rd_err patch(const struct change *change, const struct object *old, size_t len) {
     struct object made;
     enum rd_err err = delta_patch(old, (struct resp_slice){change->delta->bytes, len}, &made);

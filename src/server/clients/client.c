@@ -1,6 +1,7 @@
 /* One connection. Not here: what commands mean (dispatch.c, cmd_*.c), and the order of replies (call.c).
  *
- * Invariants: `readable` is armed unless the peer has ended, the connection says its last words, or commands wait for room or in the line of large values;
+ * Invariants: `readable` is armed unless the peer has ended, the connection says its last words, or
+ * commands wait for room or in the line of large values;
  * `writable` only while the socket refused bytes. A connection is freed only from the loop's callbacks and clients_flush,
  * never while one of its calls is on the stack; until then `doomed` marks it.
  */
