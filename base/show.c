@@ -30,9 +30,20 @@ static size_t plain_bytes(const uint8_t *at, size_t len) {
     return is_good && !is_order(c) ? count : 0;
 }
 
+/* True if all eight bytes are from ' ' to '~': any other has its highest bit set in one of these. */
+static bool are_ascii(const uint8_t *at) {
+    const uint64_t ones = 0x0101010101010101u;
+    uint64_t word;
+    memcpy(&word, at, sizeof word);
+    return ((word | (word - ' ' * ones) | (word + ones)) & 0x80 * ones) == 0;
+}
+
 bool show_is_plain(const void *bytes, size_t len) {
     const uint8_t *from = bytes;
     size_t i = 0;
+    while (len - i >= 8 && are_ascii(from + i)) {
+        i += 8;
+    }
     while (i < len) {
         size_t count = from[i] >= 0x20 && from[i] < 0x7f ? 1 : plain_bytes(from + i, len - i);
         if (count == 0) {

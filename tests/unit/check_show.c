@@ -71,12 +71,25 @@ START_TEST(any_bytes) {
 }
 END_TEST
 
+START_TEST(one_byte_among_plain_ones) {
+    size_t wrong = 0;
+    for (unsigned i = 0; i < 17 * 256; i++) {
+        uint8_t bytes[] = "~ ~~  plain text~";
+        uint8_t byte = (uint8_t)i;
+        bytes[i / 256] = byte;
+        wrong += show_is_plain(bytes, 17) != (byte >= ' ' && byte <= '~');
+    }
+    ck_assert_uint_eq(wrong, 0);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("show");
     TCase *tcase = tcase_create("show");
     tcase_add_test(tcase, orders_become_text);
     tcase_add_test(tcase, what_finds_no_room_is_cut_between_characters);
     tcase_add_test(tcase, any_bytes);
+    tcase_add_test(tcase, one_byte_among_plain_ones);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }
