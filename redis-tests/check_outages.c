@@ -16,8 +16,8 @@
 
 /* request-timeout is longer than by default, for machines that are busy with other tests. */
 static struct cluster *start(struct shop *shop) {
-    struct cluster *c = cluster_start(
-        NODES, "request-timeout 2000\nfailure-timeout 3000\nanti-entropy-interval 2000\n");
+    struct cluster *c = cluster_start_mixed(
+        NODES, 1, "request-timeout 2000\nfailure-timeout 3000\nanti-entropy-interval 2000\n");
     struct shop_address nodes[NODES];
     for (size_t i = 0; i < NODES; i++) {
         snprintf(nodes[i].host, sizeof nodes[i].host, "127.0.0.1");
