@@ -3,7 +3,6 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "base/hash.h"
 #include "replication/values/database.h"
@@ -11,6 +10,7 @@
 #include "store/disk.h"
 #include "store/sqlite_schema.h"
 #include "store/sqlite_synced.h"
+#include "store/timing.h"
 
 static_assert(DATABASE_SCRIPTS == 16383 && KEY_PLACE_BITS == 49, "the views have these numbers");
 
@@ -130,12 +130,6 @@ void rows_close(struct sqlite_rows *rows) {
     buf_free(&rows->shown.id);
     buf_free(&rows->shown.fields);
     *rows = (struct sqlite_rows){0};
-}
-
-static uint64_t wall_ms(void) {
-    struct timespec now;
-    clock_gettime(CLOCK_REALTIME, &now);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 }
 
 /* SQLite has no checksums in its database file. This one covers all that the node reads back. */
@@ -318,7 +312,7 @@ static enum rd_err put_row(struct sqlite_rows *rows, const struct batch_row *row
 }
 
 enum rd_err rows_put(struct sqlite_rows *rows, const struct batch_row *batch, size_t count) {
-    uint64_t now_ms = wall_ms();
+    uint64_t now_ms = timing_wall_ms();
     enum rd_err err = RD_OK;
     for (size_t i = 0; i < count && err == RD_OK; i++) {
         if (i + 1 < count) {

@@ -15,6 +15,9 @@ struct timing {
 /* The monotonic clock in microseconds. */
 uint64_t timing_now_us(void);
 
+/* The wall clock in milliseconds since 1970. */
+uint64_t timing_wall_ms(void);
+
 /* Adds one time. Old ones fade: all counts are halved now and then. */
 void timing_add(struct timing *timing, uint64_t us);
 

@@ -83,7 +83,7 @@ static enum rd_err adopt(struct transfer *transfer, struct resp_slice key, struc
     err = err == RD_OK ? adoption_pack(from, true, false, row, &job->payload) : err;
     blob_unref(row);
     if (err == RD_OK) {
-        bool is_seen = object_winner(object, transfer_now_ms()) != NULL &&
+        bool is_seen = object_winner(object, timing_wall_ms()) != NULL &&
                        database_of(key) != DATABASE_SCRIPTS;
         const struct sender_command command = {.kind = is_seen ? COUNTED : UNCOUNTED,
                                                .count = 4,
@@ -132,7 +132,7 @@ static enum rd_err dump(const struct object *object, const struct sibling *winne
 static enum rd_err write_anew(struct transfer *transfer, struct resp_slice key,
                               struct object *object) {
     struct job *job = (struct job *)transfer;
-    uint64_t now_ms = transfer_now_ms();
+    uint64_t now_ms = timing_wall_ms();
     enum rd_err err = name_anew(job, key);
     err = err == RD_OK ? counter_fold_string(object, now_ms) : err;
     const struct sibling *winner = object_winner(object, now_ms);

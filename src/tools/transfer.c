@@ -3,7 +3,6 @@
 
 #include <inttypes.h>
 #include <stdarg.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "base/show.h"
@@ -36,12 +35,6 @@ size_t transfer_load_words(const struct transfer *transfer, struct resp_slice co
     words[2] = resp_slice_text("REPLACE");
     words[count - 1] = code;
     return count;
-}
-
-uint64_t transfer_now_ms(void) {
-    struct timespec now;
-    (void)timespec_get(&now, TIME_UTC);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 }
 
 void transfer_fail(struct transfer *transfer, const char *format, ...) {

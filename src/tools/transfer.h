@@ -70,9 +70,6 @@ void transfer_show(struct transfer *transfer, double share);
 /* Says how it has ended, with `verb` such as "Imported", and returns the exit status. */
 enum tool_status transfer_end(struct transfer *transfer, const char *verb);
 
-/* The wall clock in milliseconds since 1970. */
-uint64_t transfer_now_ms(void);
-
 /* The sources: they hand all that they have to the destination, until the transfer stops. */
 void transfer_from_file(struct transfer *transfer, const char *path);
 void transfer_from_server(struct transfer *transfer, const struct connection_options *options);

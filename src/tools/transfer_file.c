@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "store/timing.h"
 #include "tools/rdb_file.h"
 #include "tools/transfer.h"
 
@@ -13,7 +14,7 @@
 
 static enum rd_err hand_key(struct transfer *transfer, const struct rdb_file *file,
                             const struct rdb_entry *entry, struct resp_slice name) {
-    if (entry->expires_ms >= 0 && (uint64_t)entry->expires_ms <= transfer_now_ms()) {
+    if (entry->expires_ms >= 0 && (uint64_t)entry->expires_ms <= timing_wall_ms()) {
         transfer->expired++;
         return RD_OK;
     }

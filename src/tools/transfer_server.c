@@ -1,6 +1,7 @@
 /* A running server as the source of a transfer; see transfer.h. It is only read, with SCAN and
  * DUMP, so it may be Redis, Valkey or Redynamo, and needs no right to replicate. */
 #include "base/arena.h"
+#include "store/timing.h"
 #include "tools/transfer.h"
 
 #define SCAN_COUNT "200"
@@ -70,7 +71,7 @@ static void hand_key(struct source *source, struct resp_slice name) {
     const struct reply *reply = connection_receive(source->connection);
     bool is_wanted = reply != NULL && reply->type == REPLY_INTEGER && reply->integer != NO_KEY;
     if (is_wanted && reply->integer >= 0) {
-        key.expires_ms = (uint64_t)reply->integer + (source->has_times ? 0 : transfer_now_ms());
+        key.expires_ms = (uint64_t)reply->integer + (source->has_times ? 0 : timing_wall_ms());
     } else if (reply != NULL && reply->type == REPLY_ERROR) {
         transfer_leave_key(transfer, key.db, name, (const char *)reply->text.data);
     }

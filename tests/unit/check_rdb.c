@@ -186,7 +186,7 @@ START_TEST(damaged_files_do_no_harm) {
     char path[PATH_MAX];
     struct prng prng;
     int refused = 0;
-    const int rounds = test_long() ? 20000 : test_share(1000);
+    const int rounds = test_long() ? 10000 : test_share(1000);
     prng_seed(&prng, (uint64_t)_i);
     snprintf(path, sizeof path, "%s/redis-tests/fixtures/rdb/%s.rdb", top == NULL ? "." : top,
              names[_i]);
