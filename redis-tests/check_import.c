@@ -280,20 +280,22 @@ START_TEST(it_waits_for_a_quorum) {
     char tool[PROC_PATH];
     char address[32];
     char log[PROC_PATH + 16];
-    start(2, "");
+    start(2, "request-timeout 1000\ngossip-interval 100\nfailure-timeout 1000\n");
+    client_close(&client);
+    client_open(&client, port);
+    expect(&client, "+OK", "SET greeting before"); /* so both nodes count as replicas */
     node_kill(&cluster->nodes[1]);
-    cluster_wait(cluster);
+    WAIT_FOR(strstr(ask(&client, "GET greeting"), "NOQUORUM") != NULL);
+    expect(&client, "+OK", "CONFIG RESETSTAT");
     snprintf(tool, sizeof tool, "%s", proc_built("src/redynamo-tools"));
     snprintf(address, sizeof address, "127.0.0.1:%d", port);
     snprintf(log, sizeof log, "%s/import.log", dir);
     char *const argv[] = {tool,        "import", (char *)path_of(REDIS_6_2), "--to", address,
                           "--replace", NULL};
     pid_t pid = proc_start(argv, dir, log);
-    WAIT_FOR(node_info(&cluster->nodes[0], "total_error_replies") > 0);
+    WAIT_FOR(strstr(ask(&client, "INFO errorstats"), "NOQUORUM") != NULL);
     node_start(&cluster->nodes[1]);
     ck_assert_int_eq(proc_wait(pid), DONE);
-    client_close(&client);
-    client_open(&client, port);
     expect_data(&client, files[REDIS_6_2].has);
     finish();
 }

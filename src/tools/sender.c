@@ -58,6 +58,9 @@ void sender_flush(struct sender *sender) {
 }
 
 void sender_add(struct sender *sender, struct sender_command command) {
+    if (!transfer_goes_on(&sender->transfer)) {
+        return;
+    }
     for (size_t i = 0; i < command.count; i++) {
         struct resp_slice *word = &command.words[i];
         word->data = arena_copy(&sender->words, word->data, word->len);
