@@ -30,7 +30,7 @@ static size_t plain_bytes(const uint8_t *at, size_t len) {
     return is_good && !is_order(c) ? count : 0;
 }
 
-/* True if all eight bytes are from ' ' to '~': any other has its highest bit set in one of these. */
+/* True if all eight bytes are from ' ' to '~'. Any other sets a highest bit in one of the terms. */
 static bool are_ascii(const uint8_t *at) {
     const uint64_t ones = 0x0101010101010101u;
     uint64_t word;

@@ -83,8 +83,8 @@ static enum rd_err adopt(struct transfer *transfer, struct resp_slice key, struc
     err = err == RD_OK ? adoption_pack(from, true, false, row, &job->payload) : err;
     blob_unref(row);
     if (err == RD_OK) {
-        bool is_seen = object_winner(object, timing_wall_ms()) != NULL &&
-                       database_of(key) != DATABASE_SCRIPTS;
+        bool is_seen =
+            object_winner(object, timing_wall_ms()) != NULL && database_of(key) != DATABASE_SCRIPTS;
         const struct sender_command command = {.kind = is_seen ? COUNTED : UNCOUNTED,
                                                .count = 4,
                                                .words = {resp_slice_text("DYNCLUSTER"),

@@ -286,7 +286,7 @@ START_TEST(damage_before_a_synced_commit_is_noticed) {
 }
 END_TEST
 
-/* As a power failure leaves it. _i: the last commit is torn, or one of those that were not synced. */
+/* As a power failure leaves it. _i: the last commit is torn, or one that was not synced. */
 START_TEST(a_torn_log_is_no_damage) {
     unsigned torn = _i == 0 ? 19 : 10;
     overwrite(crash_with_log(_i == 0 ? STORE_FSYNC_ALWAYS : STORE_FSYNC_NO, torn), 0xa5, 4);

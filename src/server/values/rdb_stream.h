@@ -4,8 +4,8 @@
  *     the length and the last id; since Redis 7.0 the first id, the greatest deleted one, and how
  *         many entries were ever added
  *     groups: how many; for each its name, its last id, since 7.0 the entries read; its pending
- *         entries (id, time, deliveries); its consumers (name, seen, since 7.2 active, pending ids);
- *         since 8.8 the pending ids that were given back with XNACK and have no consumer
+ *         entries (id, time, deliveries); its consumers (name, seen, since 7.2 active, pending
+ *         ids); since 8.8 the pending ids that were given back with XNACK and have no consumer
  *     since 8.6 what XADD IDMP remembers: two settings; the producers (name; how many ids, each
  *         with the entry's id); two counters. It is not kept.
  *
