@@ -210,7 +210,7 @@ static void setup_alone(void) {
     rig_start_born(&rig, &conf, 0, true);
     node_set_rmw(rig.node, append_order, NULL);
     rig_show_rows(&rig);
-    strcpy(key, "k");
+    rig_key_here(&rig, "k", key);
     computed = 0;
     refusal = RD_OK;
 }
