@@ -95,6 +95,21 @@ def config_rewrite_works(m: Machine) -> None:
     assert m.cli("config get slowlog-max-len").split() == ["slowlog-max-len", "77"]
 
 
+def the_node_serves_metrics(m: Machine) -> None:
+    m.sh(f"echo 'metrics-port 9121' >>{CONF}; systemctl restart redynamo; sed -i /^metrics-port/d {CONF}")
+    get = "exec 3<>/dev/tcp/127.0.0.1/9121; printf 'GET /metrics HTTP/1.0\\r\\n\\r\\n' >&3; cat <&3"
+    assert "\nredynamo_members_up 1\n" in m.sh(f'bash -c "{get}"')
+    m.sh("test -s /usr/share/redynamo/prometheus/redynamo-alerts.yml")
+
+
+def the_node_starts_from_a_backup_that_root_restored(m: Machine) -> None:
+    m.sh("redynamo-tools backup /srv/backup --from 127.0.0.1:6379")
+    assert m.cli("set greeting later") == "OK"
+    m.sh("systemctl stop redynamo; redynamo-tools restore /srv/backup --dir /var/lib/redynamo --replace")
+    m.sh("rm -r /srv/backup; systemctl start redynamo")
+    wait_for("the restored value", lambda: m.cli("get greeting") == "hello")
+
+
 def a_killed_node_is_restarted(m: Machine) -> None:
     m.sh("systemctl kill --signal=KILL redynamo")
     wait_for("the restart", lambda: unit(m, "redynamo", "NRestarts") == "1" and m.cli("get greeting") == "hello")
@@ -173,6 +188,8 @@ STEPS = [
     the_node_is_confined,
     the_node_has_io_uring,
     config_rewrite_works,
+    the_node_serves_metrics,
+    the_node_starts_from_a_backup_that_root_restored,
     a_killed_node_is_restarted,
     an_upgrade_leaves_the_node_running,
     a_dir_elsewhere_needs_an_override,
