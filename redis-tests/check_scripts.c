@@ -503,6 +503,24 @@ START_TEST(an_endless_script_is_killed_while_others_are_served) {
 }
 END_TEST
 
+/* On one key and on several, at a home replica and in the background. */
+START_TEST(a_script_gives_a_key_another_type) {
+    struct cluster *cluster = cluster_start(1, "busy-reply-threshold 10\n");
+    struct client c;
+    client_open(&c, cluster->nodes[0].port);
+    for (int i = 0; i < 4; i++) {
+        expect(&c, ":2", "SADD {k}%d m z", i);
+        expect(&c, ":1",
+               "EVAL \"%s redis.call('srem', KEYS[1], 'm', 'z') "
+               "return redis.call('zadd', KEYS[1], 7, 'm')\" %d {k}%d {k}other",
+               i < 2 ? "" : SPIN("0.02"), 1 + i % 2, i);
+        expect(&c, "[\"m\", \"7\"]", "ZRANGE {k}%d 0 -1 WITHSCORES", i);
+    }
+    client_close(&c);
+    cluster_free(&cluster);
+}
+END_TEST
+
 START_TEST(a_long_script_ends_and_loses_no_write) {
     static const struct exchange table[] = {
         {"SELECT 1", "+OK"},
@@ -687,6 +705,7 @@ int main(void) {
     tcase_add_test(tcase, a_script_is_whole_while_nodes_die);
     tcase_add_test(tcase, an_endless_script_is_killed_while_others_are_served);
     tcase_add_test(tcase, a_long_script_ends_and_loses_no_write);
+    tcase_add_test(tcase, a_script_gives_a_key_another_type);
     tcase_add_test(tcase, random_scripts_beside_redis);
     suite_add_tcase(suite, tcase);
     return run_tests(suite);

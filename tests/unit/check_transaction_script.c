@@ -252,17 +252,14 @@ END_TEST
 
 /* Fills a table with a string, a hash and an absent key. */
 static void open_filled(struct table *table) {
-    static const char *const lines[] = {"set {k}a 5", "hset {k}b f 1 g 2"};
     open_table(table);
     add_place(table, "{k}a");
     add_place(table, "{k}b");
     add_place(table, "{k}c");
-    compute(table, lines, 2);
-    for (size_t i = 0; i < table->count; i++) {
-        elements_settle(&table->elements[i]);
-        table->places[i].increment = (struct increment){0};
-        table->places[i].changed = false;
-    }
+    ck_assert_int_eq(blob_new("5", 1, &table->places[0].value), RD_OK);
+    table->elements[1].kind = KIND_HASH;
+    elements_add(&table->elements[1], resp_slice_text("f"), resp_slice_text("1"), 0);
+    elements_add(&table->elements[1], resp_slice_text("g"), resp_slice_text("2"), 0);
 }
 
 /* Runs commands on a snapshot of the table. */

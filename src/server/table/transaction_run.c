@@ -315,9 +315,7 @@ static enum rd_err repeat_changes(const struct elements *from, struct elements *
             elements_remove(to, change->name);
             continue;
         }
-        if (elements_count(to) == 0) {
-            to->kind = from->kind;
-        }
+        to->kind = from->kind; /* another one, if all were removed before this was put */
         (void)elements_increment(
             to, elements_keep(to, change->name.data, change->name.len),
             elements_keep(to, change->value.data, change->value.len), change->expires_ms,
