@@ -191,7 +191,8 @@ async function refresh() {
     [sample] = await ask('status');
   } catch (error) {
     const last = state.samples.at(-1);
-    show('verdict', marked('bad', 'This node does not answer.', 'p'), element('p', error.message),
+    const what = error.name === 'Error' ? 'This node refuses to give its figures.' : 'This node does not answer.';
+    show('verdict', marked('bad', what, 'p'), element('p', error.message),
          Boolean(last) && element('p', `The figures below are from ${moment(last.at)}.`));
   }
   document.querySelector('main').classList.toggle('stale', !sample);
