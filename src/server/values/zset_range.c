@@ -201,8 +201,21 @@ static void select_first(struct zset_item *items, uint32_t count, uint32_t k) {
     }
 }
 
+/* For so few that a call for each comparison would cost more than moving them one by one. */
+static void sort_few(struct zset_item *items, uint32_t count) {
+    for (uint32_t i = 1; i < count; i++) {
+        for (uint32_t at = i; at > 0 && before(&items[at], &items[at - 1]); at--) {
+            swap(&items[at], &items[at - 1]);
+        }
+    }
+}
+
 /* Puts the members from `first` on, `count` of them, where they belong in the order of all. */
 static void order_part(struct zset_item *items, uint32_t total, uint32_t first, uint32_t count) {
+    if (total <= 32) {
+        sort_few(items, total);
+        return;
+    }
     select_first(items, total, first);
     select_first(items + first, total - first, count);
     qsort(items + first, count, sizeof *items, compare);
