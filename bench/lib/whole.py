@@ -21,11 +21,18 @@ def rate(group: Group, number: int, flags: str, command: str) -> float:
 
 def compare(bench: Bench, table: Table, group: Group, command: str, pipeline: int) -> None:
     flags = f"-c 50 -P {pipeline} -r 100000 -n {20000 if pipeline == 1 else 100000}"
-    whole, spread = alternate(bench.options.rounds, lambda: rate(group, 1, flags, command),
-                              lambda: rate(group, 0, flags, command))
+    spent = [0.0, 0.0]
+
+    def measure(number: int) -> float:
+        before = sum(group.processor_seconds())
+        result = rate(group, number, flags, command)
+        spent[number] += sum(group.processor_seconds()) - before
+        return result
+
+    whole, spread = alternate(bench.options.rounds, lambda: measure(1), lambda: measure(0))
     ratio = statistics.median(one / other for one, other in zip(whole, spread))
     table.tell(f"{command.split()[0]}, pipeline {pipeline}: database 1 / database 0", ratio,
-               f"target 0.8; {statistics.median(whole):.0f} requests/s")
+               f"target 0.8; by processor time {spent[0] / spent[1]:.2f}")
 
 
 def database(bench: Bench, table: Table) -> None:
