@@ -40,11 +40,11 @@ static bool listens(int port) {
     return yes;
 }
 
-static void begin(struct pair *pair) {
+static void begin_with(struct pair *pair, const char *directives) {
     char dir[PROC_PATH], number[16], log[PROC_PATH];
     const char *program = getenv("REDIS_SERVER");
     memset(pair, 0, sizeof *pair);
-    pair->cluster = cluster_start(3, "");
+    pair->cluster = cluster_start(3, directives);
     pair->port = proc_port();
     proc_temp_dir(dir);
     snprintf(number, sizeof number, "%d", pair->port);
@@ -68,6 +68,10 @@ static void begin(struct pair *pair) {
     ck_assert_ptr_nonnull(version);
     pair->old = strncmp(version, "redis_version:7.0", strlen("redis_version:7.0")) == 0;
     pair->redis_8 = version[strlen("redis_version:")] == '8';
+}
+
+static void begin(struct pair *pair) {
+    begin_with(pair, "");
 }
 
 static void end(struct pair *pair) {
@@ -454,12 +458,13 @@ static uint64_t setting(const char *name, uint64_t otherwise) {
     return text != NULL ? strtoull(text, NULL, 10) : otherwise;
 }
 
-static void compare(size_t (*window)(struct pair *, struct prng *), int commands) {
+static void compare(size_t (*window)(struct pair *, struct prng *), int commands,
+                    const char *directives) {
     struct pair pair;
     struct prng prng;
     uint64_t count = setting("REDYNAMO_COMMANDS", (uint64_t)test_share(commands));
     size_t wrong = 0;
-    begin(&pair);
+    begin_with(&pair, directives);
     prng_seed(&prng, setting("REDYNAMO_SEED", 1));
     for (uint64_t i = 0; i < count && wrong == 0; i += WINDOW) {
         if (i % TURN == 0) {
@@ -473,12 +478,124 @@ static void compare(size_t (*window)(struct pair *, struct prng *), int commands
 }
 
 START_TEST(same_replies_to_random_commands) {
-    compare(compare_window, COMMANDS);
+    compare(compare_window, COMMANDS, "");
+}
+END_TEST
+
+/* Sets and hashes with more than one element have pages. */
+START_TEST(same_replies_with_pages) {
+    compare(compare_window, COMMANDS / 2, "max-inline-elements 1\n");
+}
+END_TEST
+
+/* Sends a command with the arguments 0 to `count` - 1 behind it, each `times` times. */
+static size_t differs_with_many(struct pair *pair, const char *head, unsigned count,
+                                unsigned times) {
+    struct buf line = {0};
+    buf_printf(&line, "%s", head);
+    for (unsigned i = 0; i < count * times; i++) {
+        buf_printf(&line, " %u", i / times);
+    }
+    size_t wrong = differs(pair, show_text(&line));
+    buf_free(&line);
+    return wrong;
+}
+
+/* Counts the members that SSCAN shows from cursor 0 to its end, and returns the calls. */
+static unsigned scan_all(struct client *c, const char *key, unsigned *seen, size_t count) {
+    char cursor[24] = "0";
+    unsigned calls = 0;
+    do {
+        const char *argv[] = {"SSCAN", key, cursor, "COUNT", "50"};
+        redisReply *reply = client_call(c, 5, argv, NULL);
+        ck_assert_uint_eq(reply->elements, 2);
+        snprintf(cursor, sizeof cursor, "%s", reply->element[0]->str);
+        for (size_t i = 0; i < reply->element[1]->elements; i++) {
+            seen[strtoul(reply->element[1]->element[i]->str, NULL, 10) % count]++;
+        }
+        freeReplyObject(reply);
+        calls++;
+    } while (strcmp(cursor, "0") != 0);
+    return calls;
+}
+
+/* What the random commands leave out: scripts, other databases, the keyspace. */
+static const char *const paged_lines[] = {
+    "DBSIZE",
+    "KEYS *s",
+    "SCAN 0 COUNT 1000 TYPE hash",
+    "TYPE {s}s",
+    "HINCRBY {s}h 300 5",
+    "HGET {s}h 300",
+    "HLEN {s}h",
+    "GET {s}s",
+    "LPUSH {s}h x",
+    "EVAL \"for i = 1, 50 do redis.call('SREM', KEYS[1], i) end\" 1 {s}s",
+    "EVAL \"redis.call('SADD', KEYS[1], -1) return redis.call('HGET', '{s}h', 9)\" 1 {s}s",
+    "SCARD {s}s",
+    "MSET {s}w400 -5 {s}w401 -6",
+    "SORT {s}s BY {s}w* LIMIT 0 2",
+    "WATCH {s}s",
+    "SREM {s}s 499",
+    "MULTI",
+    "SCARD {s}s",
+    "EXEC",
+    "WATCH {s}s",
+    "SISMEMBER {s}s 498",
+    "MULTI",
+    "SMOVE {s}s {s}t 498",
+    "EXEC",
+    "EXPIRE {s}s 1000",
+    "SADD {s}s new",
+    "TTL {s}s",
+    "RENAME {s}s {s}t",
+    "TTL {s}t",
+    "SCARD {s}t",
+    "EXISTS {s}s",
+    "MOVE {s}h 1",
+    "EXISTS {s}h",
+    "SELECT 1",
+    "DBSIZE",
+    "HGETALL {s}h",
+    "FLUSHDB",
+    "HSET {s}h 300 1",
+    "HGETALL {s}h",
+    "SELECT 0",
+    "SET {s}t text",
+    "GET {s}t",
+    "DEL {s}t",
+    "SADD {s}t 1",
+    "SMEMBERS {s}t"};
+
+START_TEST(keys_with_pages_are_keys_like_others) {
+    struct pair pair;
+    struct client c;
+    unsigned seen[500] = {0};
+    begin_with(&pair, "max-inline-elements 32\n");
+    size_t wrong = differs_with_many(&pair, "SADD {s}s", COUNT(seen), 1);
+    wrong += differs_with_many(&pair, "HSET {s}h", COUNT(seen), 2);
+    client_open(&c, pair.cluster->nodes[1].port);
+    ck_assert_uint_gt(scan_all(&c, "{s}s", seen, COUNT(seen)), 5);
+    for (size_t i = 0; i < COUNT(seen); i++) {
+        ck_assert_uint_eq(seen[i], 1);
+    }
+    expect(&c, "*\"499\"*", "DYNGET {s}h ELEMENT 499");
+    expect(&c, "*\"499\"*", "DYNSIBLINGS {s}h 499");
+    expect(&c, "-TOOLARGE*", "DYNSIBLINGS {s}h");
+    raw_command(&pair.ours, "SADD x \"\\xff\\xff\\x00redynamo\\x00\\xfe\\x01\\xfd\\x02a\"");
+    raw_expect(&pair.ours, "-ERR a field or member begins with bytes that the server reserves*");
+    client_close(&c);
+    for (size_t i = 0; i < COUNT(paged_lines); i++) {
+        wrong += differs(&pair, paged_lines[i]);
+    }
+    end(&pair);
+    fflush(stdout);
+    ck_assert_uint_eq(wrong, 0);
 }
 END_TEST
 
 START_TEST(same_replies_of_consumer_groups) {
-    compare(compare_streams, COMMANDS / 5);
+    compare(compare_streams, COMMANDS / 5, "");
 }
 END_TEST
 
@@ -670,6 +787,8 @@ int main(void) {
     Suite *suite = suite_create("collections");
     TCase *tcase = run_group(suite, NULL, NULL);
     tcase_add_test(tcase, same_replies_to_random_commands);
+    tcase_add_test(tcase, same_replies_with_pages);
+    tcase_add_test(tcase, keys_with_pages_are_keys_like_others);
     tcase_add_test(tcase, same_replies_of_consumer_groups);
     tcase_add_test(tcase, large_streams_go_both_ways);
     tcase_add_test(tcase, same_hyperloglogs);

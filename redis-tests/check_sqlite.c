@@ -142,6 +142,20 @@ START_TEST(bytes_stay_as_they_are) {
 }
 END_TEST
 
+START_TEST(elements_in_pages_are_shown) {
+    start(ENGINE "max-inline-elements 2\n");
+    expect(&client, ":5", "HSET h a 1 b 2 c 3 d 4 e 5");
+    expect(&client, ":1", "HDEL h d");
+    expect(&client, ":3", "SADD s x y z");
+    expect_rows("SELECT key, element, value FROM elements ORDER BY 1, 2",
+                "h|a|1\nh|b|2\nh|c|3\nh|e|5\ns|x|\ns|y|\ns|z|\n");
+    expect(&client, ":2", "DEL h s");
+    expect(&client, ":1", "HSET h f 6");
+    expect_rows("SELECT key FROM keys; SELECT element FROM elements", "h\nf\n");
+    finish();
+}
+END_TEST
+
 START_TEST(changes_leave_nothing_behind) {
     start(ENGINE);
     expect(&client, ":3", "HSET h a 1 b 2 c 3");
@@ -289,6 +303,7 @@ int main(void) {
     TCase *own = run_group(suite, NULL, NULL);
     tcase_add_test(own, the_queries_of_the_manual);
     tcase_add_test(own, bytes_stay_as_they_are);
+    tcase_add_test(own, elements_in_pages_are_shown);
     tcase_add_test(own, changes_leave_nothing_behind);
     tcase_add_test(own, what_has_expired_is_not_shown);
     tcase_add_test(own, both_sides_of_a_partition_are_shown);

@@ -155,6 +155,7 @@ void node_free(struct node **node) {
     assert(at->magic == NODE_MAGIC && !at->stepping);
     reap_free(&at->reap);
     husks_free(&at->husks);
+    sweeps_free(&at->core.sweeps);
     expirations_free(&at->expirations);
     notices_free(&at->notices);
     leftovers_free(&at->leftovers);
@@ -349,6 +350,7 @@ static void tick_background(struct node *node) {
     exchange_tick(&node->exchange);
     scrub_tick(&node->scrub);
     husks_tick(&node->husks);
+    op_large_tick(&node->co);
     expirations_tick(&node->expirations);
     reap_tick(&node->reap);
 }

@@ -11,6 +11,7 @@
 #include "replication/core/node_stats.h"
 #include "replication/core/rmw_port.h"
 #include "replication/core/store_port.h"
+#include "replication/core/sweeps.h"
 #include "replication/core/watched.h"
 #include "replication/values/actors.h"
 #include "replication/values/cargo.h"
@@ -55,6 +56,7 @@ struct core {
     uint64_t users_hash; /* of the roster of users (users.h); 0: there are none */
     rmw_fn *rmw;         /* NULL: there is none */
     void *rmw_arg;
+    struct sweeps sweeps;
 };
 
 /* How long an answer to what was asked at `since_us` may take: request-timeout, and what large

@@ -13,8 +13,10 @@
 #include "base/hash.h"
 #include "replication/core/question.h"
 #include "replication/replica/replica_private.h"
+#include "replication/values/anchors.h"
 #include "replication/values/counter.h"
 #include "replication/values/key_order.h"
+#include "replication/values/page.h"
 
 void replica_init(struct replica *replica, struct core *core) {
     *replica = (struct replica){.core = core};
@@ -289,7 +291,8 @@ void replica_loaded(struct replica *replica, struct replica_entry *entry, enum r
     entry->load_err = err;
     hlc_seen(&replica->core->hlc, object_newest_stamp(&entry->held));
     entry->digest = entry->stored_digest = digest != 0 ? digest : object_digest(&entry->held);
-    entry->stored_live = object_has_value(&entry->held);
+    entry->stored_live = object_has_value(&entry->held) && !page_is_key(text_of(entry));
+    entry->oldest_anchor = anchors_oldest(&entry->held, 0, &entry->anchored);
     entry->stored_due_ms = replica_due_ms(replica, &entry->held);
 }
 

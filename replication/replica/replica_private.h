@@ -71,6 +71,8 @@ struct replica_entry {
     uint64_t stored_digest; /* of the row, as of the last flush */
     uint64_t stored_due_ms;
     bool stored_live;
+    enum kind anchored;     /* of the row: the kind of its pages, */
+    uint64_t oldest_anchor; /* and anchors_oldest; 0: it has none */
     struct waiter *first, **tail;
     struct replica_entry *next_dirty;
     struct entry_hint *hint;           /* owned; NULL among the node's own copies */

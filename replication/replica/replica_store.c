@@ -6,6 +6,8 @@
 #include <utlist.h>
 
 #include "replication/replica/replica_private.h"
+#include "replication/values/anchors.h"
+#include "replication/values/page.h"
 
 /* Takes all who wait off the entry; those that are to wait on are appended again. */
 static struct waiter *take_waiters(struct replica_entry *entry) {
@@ -140,13 +142,25 @@ static enum rd_err object_row(struct replica_entry *entry, struct blob **out) {
 /* Keeps the count of tombstones. While it is being made, what lies ahead will be met there. */
 static void count_tombstone(struct tombstones *tombstones, uint64_t digest, bool live,
                             uint64_t due_ms, int change) {
-    bool tombstone = digest != 0 && !live;
+    bool tombstone = digest != 0 && !live && due_ms != 0; /* a page is not live, and none */
     if (tombstone && (!tombstones->counting || due_ms <= tombstones->counted_ms))
         tombstones->count += change;
 }
 
 static uint64_t due_ms(const struct replica *replica, const struct replica_entry *entry) {
     return entry->packed ? entry->packed_due_ms : replica_due_ms(replica, &entry->held);
+}
+
+/* A page counts as no key. A collection that has lost its oldest anchor has dead elements. */
+static void describe_collection(struct replica *replica, struct replica_entry *entry,
+                                struct effect *effect) {
+    const struct resp_slice key = {entry->key->bytes, entry->key->len};
+    enum kind before = entry->anchored;
+    uint64_t oldest = anchors_oldest(&entry->held, 0, &entry->anchored);
+    effect->store_put.is_live &= !page_is_key(key);
+    if (entry->oldest_anchor != 0 && entry->oldest_anchor != oldest)
+        sweeps_add(&replica->core->sweeps, key, before);
+    entry->oldest_anchor = oldest;
 }
 
 /* What the store is to know of the row beside its bytes. */
@@ -159,6 +173,8 @@ static void describe_row(struct replica *replica, struct replica_entry *entry, u
     effect->store_put.due_ms = due;
     effect->store_put.was_live = entry->stored_live;
     effect->store_put.is_live = entry->packed || object_has_value(&entry->held);
+    if (!entry->packed || entry->oldest_anchor != 0)
+        describe_collection(replica, entry, effect);
     entry->stored_due_ms = effect->store_put.due_ms;
     count_tombstone(tombstones, effect->store_put.new_digest, effect->store_put.is_live,
                     entry->stored_due_ms, 1);

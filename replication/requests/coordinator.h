@@ -144,6 +144,7 @@ struct coordinator {
     struct awaited awaited;
     bool checking;     /* a forward may be waiting for a home that answers */
     bool handed_over;  /* one is, and a home is there: see op_rmw_hand_over */
+    bool sweeping;     /* a request of op_large_tick is under way */
     struct pool spare; /* requests that have ended */
 };
 

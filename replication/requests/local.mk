@@ -20,6 +20,8 @@ replication_requests_librequests_a_SOURCES = \
 	replication/requests/op_flush.h \
 	replication/requests/op_forward.c \
 	replication/requests/op_forward.h \
+	replication/requests/op_large.c \
+	replication/requests/op_large.h \
 	replication/requests/op_multi.c \
 	replication/requests/op_multi.h \
 	replication/requests/op_read.c \

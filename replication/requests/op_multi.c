@@ -13,6 +13,9 @@
 #include "replication/requests/coordinator.h"
 #include "replication/values/varint.h"
 
+/* Commands that share a turn read so many pages together at most. */
+#define MOST_SHARED_PAGES 1024
+
 enum multi_state { MULTI_TURNS, MULTI_READING, MULTI_GATHERING, MULTI_WRITING };
 
 struct multi {
@@ -28,8 +31,10 @@ struct multi {
     struct buf reply;
     enum rd_err err; /* of a leg that has ended */
     char text[sizeof(((struct client_reply *)0)->text)];
-    size_t count;
-    struct request *legs[]; /* in the order of the keys; NULL: it has ended */
+    bool single;           /* the order is about one key: see op_multi_take_over */
+    size_t named, count;   /* legs: of the keys of the order; and with pages (op_large.h) */
+    size_t read;           /* the first so many have read their homes, and need not again */
+    struct request **legs; /* owned array, in the order of the keys; NULL: it has ended */
 };
 
 bool op_multi_is_out(const struct multi *multi) {
@@ -42,6 +47,7 @@ uint64_t op_multi_stamp(const struct multi *multi) {
 
 static void multi_free(struct multi *multi) {
     buf_free(&multi->reply);
+    free(multi->legs);
     free(multi);
 }
 
@@ -90,8 +96,13 @@ static void fail(struct coordinator *co, struct multi *multi, enum rd_err err, c
 
 /* Nothing was written by this round. */
 static void fail_clean(struct coordinator *co, struct multi *multi, enum rd_err err) {
-    char text[128];
-    snprintf(text, sizeof(text), "%s; nothing was written", rd_err_text(err));
+    char text[sizeof(multi->text)];
+    bool paged = err == RD_ETOOLARGE && multi->count > multi->named;
+    snprintf(text, sizeof(text), "%s; nothing was written",
+             paged ? "that is too much of a large set or hash for one command: name fewer "
+                     "elements, or read it with SSCAN or HSCAN"
+             : err == RD_EEXIST ? "a field or member begins with bytes that the server reserves"
+                                : rd_err_text(err));
     fail(co, multi, err, text);
 }
 
@@ -117,7 +128,8 @@ static void fail_unsure(struct coordinator *co, struct multi *multi) {
 
 /* Answers, and lets the legs go. Those that were written in the last round wait for late answers. */
 static void succeed(struct coordinator *co, struct multi *multi) {
-    struct client_reply *reply = coordinator_reply_new(co, RD_OK);
+    struct client_reply *reply =
+        multi->single ? op_rmw_reply(co, multi->parent) : coordinator_reply_new(co, RD_OK);
     uint32_t stand_ins = 0;
     take_off(co, multi);
     for (size_t i = 0; i < multi->count; i++) {
@@ -130,11 +142,12 @@ static void succeed(struct coordinator *co, struct multi *multi) {
         else
             coordinator_finish(co, leg, coordinator_reply_new(co, RD_OK));
     }
-    if (reply != NULL) {
+    if (reply != NULL && !multi->single) {
         reply->reply = multi->reply;
         multi->reply = (struct buf){0};
-        reply->stand_ins = stand_ins;
     }
+    if (reply != NULL)
+        reply->stand_ins = stand_ins;
     coordinator_finish(co, multi->parent, reply);
 }
 
@@ -190,21 +203,21 @@ void op_multi_lost(struct coordinator *co, struct request *leg, const struct cli
 
 static void enter(struct multi *multi, enum multi_state state) {
     multi->state = state;
-    multi->here = 0;
+    multi->here = state <= MULTI_READING ? (uint32_t)multi->read : 0;
     for (size_t i = 0; i < multi->count; i++)
         if (multi->legs[i] != NULL)
-            multi->legs[i]->rmw->here = false;
+            multi->legs[i]->rmw->here = i < multi->here;
 }
 
 static void read_all(struct coordinator *co, struct multi *multi) {
     enter(multi, MULTI_READING);
-    for (size_t i = 0; i < multi->count && multi->err == RD_OK; i++)
+    for (size_t i = multi->read; i < multi->count && multi->err == RD_OK; i++)
         op_rmw_read_homes(co, multi->legs[i]);
 }
 
 bool op_multi_gives_way(struct coordinator *co, struct request *leg) {
     struct multi *multi = leg->rmw->multi;
-    if (multi->out || multi->state > MULTI_READING)
+    if (multi->out || multi->state > MULTI_READING || multi->read > 0)
         return false;
     if (multi->state == MULTI_READING && leg->rmw->here) {
         leg->rmw->here = false;
@@ -240,7 +253,7 @@ static enum rd_err open_leg(struct coordinator *co, struct multi *multi, struct 
     if (multi->count == RMW_MOST_KEYS ||
         slot_of_key(co->core->conf.partitioner, key.data, key.len) != parent->hash_slot)
         return RD_EREFUSED;
-    if (multi->count > 0) {
+    if (multi->count > 0 && multi->named == 0) {
         const struct blob *last = multi->legs[multi->count - 1]->key;
         if (resp_slice_compare((struct resp_slice){last->bytes, last->len}, key) >= 0)
             return RD_EREFUSED; /* none may be there twice */
@@ -252,6 +265,7 @@ static enum rd_err open_leg(struct coordinator *co, struct multi *multi, struct 
     leg->order.r = parent->order.r;
     leg->order.w = parent->order.w;
     leg->started_us = parent->started_us;
+    leg->silent = multi->count > 0 ? multi->legs[0]->silent : parent->silent;
     coordinator_deadline_at(co, leg, parent->deadline_us);
     err = op_rmw_make(co, leg);
     if (err != RD_OK) {
@@ -264,38 +278,84 @@ static enum rd_err open_leg(struct coordinator *co, struct multi *multi, struct 
     return RD_OK;
 }
 
-static enum rd_err open_legs(struct coordinator *co, struct multi *multi) {
-    const struct request *parent = multi->parent;
-    const struct buf *others = &parent->order.others;
-    struct resp_slice key = {parent->key->bytes, parent->key->len};
-    enum rd_err err = open_leg(co, multi, key);
+/* Opens the requests of `first`, unless that is NULL, and of a list of keys. */
+static enum rd_err open_legs(struct coordinator *co, struct multi *multi,
+                             const struct resp_slice *first, const struct buf *keys) {
+    size_t most = multi->count + buf_len(keys) + 1; /* each key takes a byte at least */
+    struct resp_slice key;
+    most = most < RMW_MOST_KEYS ? most : RMW_MOST_KEYS;
+    struct request **legs = realloc(multi->legs, most * sizeof(struct request *));
+    if (legs == NULL)
+        return RD_ENOMEM;
+    multi->legs = legs;
+    enum rd_err err = first != NULL ? open_leg(co, multi, *first) : RD_OK;
     for (size_t at = 0; err == RD_OK;) {
-        err = client_reply_take_key(others, &at, &key);
+        err = client_reply_take_key(keys, &at, &key);
         if (err == RD_OK)
             err = open_leg(co, multi, key);
     }
     return err == RD_ENOTFOUND ? RD_OK : err;
 }
 
-void op_multi_start(struct coordinator *co, struct request *parent) {
-    size_t most = buf_len(&parent->order.others) + 1; /* each key takes a byte at least */
+/* Makes the transaction of `parent`, with a leg for each key of its order. NULL: that has failed,
+ * and the request has ended. */
+static struct multi *open_multi(struct coordinator *co, struct request *parent) {
+    const struct resp_slice key = {parent->key->bytes, parent->key->len};
     assert(parent->rmw != NULL && parent->rmw->multi == NULL);
-    most = most < RMW_MOST_KEYS ? most : RMW_MOST_KEYS;
-    struct multi *multi = calloc(1, sizeof(*multi) + most * sizeof(multi->legs[0]));
+    struct multi *multi = calloc(1, sizeof(*multi));
     if (multi == NULL) {
         coordinator_fail(co, parent, RD_ENOMEM, "out of memory; nothing was written");
-        return;
+        return NULL;
     }
     parent->kind = REQUEST_MULTI;
     parent->rmw->multi = multi;
     multi->parent = parent;
-    enum rd_err err = open_legs(co, multi);
+    enum rd_err err = open_legs(co, multi, &key, &parent->order.others);
+    multi->named = multi->count;
+    if (err != RD_OK)
+        fail_clean(co, multi, err);
+    return err == RD_OK ? multi : NULL;
+}
+
+void op_multi_start(struct coordinator *co, struct request *parent) {
+    struct multi *multi = open_multi(co, parent);
+    for (size_t i = 0; multi != NULL && i < multi->count; i++)
+        op_rmw_start(co, multi->legs[i]);
+}
+
+/* Adds a leg for each of these pages, and lines them up. */
+static void add_pages(struct coordinator *co, struct multi *multi, const struct buf *keys) {
+    size_t first = multi->count;
+    enum rd_err err = open_legs(co, multi, NULL, keys);
     if (err != RD_OK) {
         fail_clean(co, multi, err);
         return;
     }
-    for (size_t i = 0; i < multi->count; i++)
+    for (size_t i = first; i < multi->count; i++)
         op_rmw_start(co, multi->legs[i]);
+}
+
+void op_multi_take_over(struct coordinator *co, struct request *head) {
+    struct rmw_key *key = head->rmw->key;
+    struct buf root = {0};
+    op_write_release(head);
+    head->kind = REQUEST_RMW;
+    if (!key->at_home)
+        (void)op_rmw_unshare(key); /* it may yet be handed over, and goes alone then */
+    struct multi *multi = open_multi(co, head);
+    if (multi == NULL)
+        return;
+    multi->single = true;
+    head->rmw->key = NULL;
+    key->head = multi->legs[0];
+    key->head->rmw->key = key;
+    op_multi_arrived(co, key->head);
+    op_large_root(co, head, &root);
+    if (buf_len(&root) > 0) {
+        take_off(co, multi);
+        add_pages(co, multi, &root);
+    }
+    buf_free(&root);
 }
 
 /* ---- computing ----------------------------------------------------------------------------------- */
@@ -306,6 +366,7 @@ struct work {
     struct object *next;  /* what is written */
     struct rmw_place *places;
     size_t count;
+    struct large_attempt large;
 };
 
 static struct work *work_new(size_t count) {
@@ -326,6 +387,8 @@ static void work_free(struct work *work) {
         object_free(&work->next[i]);
         blob_unref(work->places[i].value);
     }
+    if (work != NULL)
+        op_large_free(&work->large);
     free(work);
 }
 
@@ -368,27 +431,77 @@ static enum standing look(const struct coordinator *co, const struct multi *mult
     return alone ? STANDS_ALONE : effect ? STANDS_SETTLED : STANDS_BESIDE;
 }
 
-/* Computes the transaction from what the keys held without it. Returns whether anything is to be written; *err: why not. */
-static bool compute(struct coordinator *co, struct multi *multi, struct work *work,
-                    enum rd_err *err) {
+/* Runs the order on the places of its keys. */
+static enum rd_err run_order(struct coordinator *co, struct multi *multi, struct work *work) {
     struct core *core = co->core;
     struct rmw_output out = {0};
     const struct rmw_input in = {.order = multi->parent->order.rmw,
                                  .now_ms = core->now.wall_us / 1000,
                                  .places = work->places,
-                                 .place_count = multi->count};
-    char why[BIRTH_WHY_BYTES];
-    bool writes = false;
+                                 .place_count = multi->named};
+    if (multi->parent->rmw->sweeps != 0)
+        return RD_OK;
+    if (multi->single) {
+        const struct elements_source *source =
+            work->places->elements->source; /* a command may clear it */
+        op_rmw_compute_all(co, multi->parent, multi->legs[0]->rmw->key, work->places);
+        if (source != NULL && source->spoiled)
+            work->large.again = op_rmw_unshare(multi->legs[0]->rmw->key);
+        return RD_OK;
+    }
+    enum rd_err err = core->rmw(core->rmw_arg, &in, &out);
+    buf_free(&multi->reply);
+    multi->reply = out.reply;
+    return err;
+}
+
+/* One attempt to compute the transaction from what the keys held without it. */
+static enum rd_err attempt(struct coordinator *co, struct multi *multi, struct work *work) {
+    struct large_attempt *large = &work->large;
     for (size_t i = 0; i < multi->count; i++) {
-        *err = op_rmw_fill_place(co, multi->legs[i], &work->places[i]);
-        if (*err != RD_OK)
-            return false;
+        blob_unref(work->places[i].value);
+        enum rd_err err = op_rmw_fill_place(co, multi->legs[i], &work->places[i]);
+        if (err != RD_OK)
+            return err;
         uint64_t newest = object_newest_stamp(&work->views[i]);
         multi->stamp = newest > multi->stamp ? newest : multi->stamp;
     }
-    *err = core->rmw(core->rmw_arg, &in, &out);
-    buf_free(&multi->reply);
-    multi->reply = out.reply;
+    op_large_free(large);
+    *large = (struct large_attempt){.legs = multi->legs,
+                                    .places = work->places,
+                                    .named = multi->named,
+                                    .count = multi->count,
+                                    .stamp = multi->stamp,
+                                    .sweeps = multi->parent->rmw->sweeps};
+    enum rd_err err = op_large_open(co, large);
+    if (err == RD_OK && !large->again)
+        err = op_large_close(co, large, run_order(co, multi, work));
+    size_t most = multi->legs[0]->rmw->key->batch != NULL ? MOST_SHARED_PAGES : RMW_MOST_KEYS;
+    return err == RD_OK && multi->count + large->key_count > most ? RD_ETOOLARGE : err;
+}
+
+/* Attempts until there is a result, or pages have to be read. Where one of those who share the turn
+ * is too much, the first goes on alone. */
+static enum rd_err attempt_all(struct coordinator *co, struct multi *multi, struct work *work) {
+    struct rmw *first = multi->legs[0]->rmw;
+    for (;;) {
+        enum rd_err err = attempt(co, multi, work);
+        if (err != RD_OK && op_rmw_unshare(first->key))
+            first->large.all = false;
+        else if (err != RD_OK || !work->large.again || work->large.key_count > 0)
+            return err;
+    }
+}
+
+/* Computes the transaction. Returns whether anything is to be written; *err: why not. */
+static bool compute(struct coordinator *co, struct multi *multi, struct work *work,
+                    enum rd_err *err) {
+    struct core *core = co->core;
+    char why[BIRTH_WHY_BYTES];
+    bool writes = false;
+    *err = attempt_all(co, multi, work);
+    if (work->large.again)
+        return false;
     for (size_t i = 0; i < multi->count && *err == RD_OK; i++) {
         struct rmw_place *place = &work->places[i];
         struct request *leg = multi->legs[i];
@@ -444,7 +557,13 @@ static enum rd_err store(struct coordinator *co, struct multi *multi,
 
 static void write_all(struct coordinator *co, struct multi *multi, struct replica_entry **entries,
                       struct work *work) {
+    uint64_t writer = co->core->actors.incarnation;
     enum rd_err err = plan(co, multi, entries, work);
+    if (err == RD_OK && multi->count > multi->named && writer != co->core->actors.incarnation) {
+        fail(co, multi, RD_ENOQUORUM, /* the elements would not be those of their anchor */
+             "this replica has found that its disk lacks writes; nothing was written, try again");
+        return;
+    }
     if (err == RD_OK)
         err = store(co, multi, entries, work);
     if (err != RD_OK) {
@@ -473,7 +592,19 @@ static bool is_durable(const struct multi *multi, const struct work *work) {
 static void read_again(struct coordinator *co, struct multi *multi) {
     for (size_t i = 0; i < multi->count; i++)
         op_rmw_keep_seen(multi->legs[i]);
+    multi->read = 0;
     read_all(co, multi);
+}
+
+/* Keeps what is known, and reads these pages besides. */
+static void read_pages(struct coordinator *co, struct multi *multi, const struct buf *keys) {
+    for (size_t i = 0; i < multi->count; i++) {
+        op_rmw_keep_seen(multi->legs[i]);
+        multi->legs[i]->kind = REQUEST_RMW;
+    }
+    multi->read = multi->count;
+    enter(multi, MULTI_TURNS);
+    add_pages(co, multi, keys);
 }
 
 static void go_on(struct coordinator *co, struct multi *multi, struct replica_entry **entries,
@@ -501,6 +632,8 @@ static void go_on(struct coordinator *co, struct multi *multi, struct replica_en
     bool writes = compute(co, multi, work, &err);
     if (err != RD_OK) {
         fail_clean(co, multi, err);
+    } else if (work->large.again) {
+        read_pages(co, multi, &work->large.keys);
     } else if (writes) {
         write_all(co, multi, entries, work);
     } else if (is_durable(multi, work)) {
@@ -516,6 +649,10 @@ void op_multi_gathered(struct coordinator *co, struct request *parent, enum rd_e
     if (multi->err != RD_OK)
         return; /* op_multi_settle ends it */
     assert(multi->state == MULTI_GATHERING);
+    if (parent->rmw->sweeps != 0 && multi->legs[0]->write.standing_in) {
+        fail_clean(co, multi, RD_EREFUSED); /* the key has moved, and its new home sweeps it */
+        return;
+    }
     if (!multi->out && multi->legs[0]->write.standing_in && op_rmw_home_is_back(co, parent)) {
         hand_over(co, multi);
         return;

@@ -33,6 +33,10 @@ struct request;
 /* Starts it at this node, a home or one that stands in: `parent` is the request with all keys in its order. May end it at once. */
 void op_multi_start(struct coordinator *co, struct request *parent);
 
+/* Makes a transaction of a turn that has written nothing, since its key is a large collection
+ * (op_large.h). `head` becomes the parent; a leg takes over its turn, and all who share that. */
+void op_multi_take_over(struct coordinator *co, struct request *head);
+
 /* A leg has come to the end of the state: it has its turn, has read its homes, or W have acknowledged its write. */
 void op_multi_arrived(struct coordinator *co, struct request *leg);
 

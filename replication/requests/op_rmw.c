@@ -223,6 +223,8 @@ void op_rmw_ended(struct coordinator *co, struct request *request,
     struct rmw_key *key = request->rmw->key;
     if (request->rmw->multi != NULL && request->kind != REQUEST_MULTI)
         op_multi_lost(co, request, reply);
+    else if (request->rmw->sweeps != 0)
+        op_large_swept(co, request, reply != NULL && reply->err == RD_OK);
     request->rmw->key = NULL;
     if (key == NULL)
         return;
@@ -311,20 +313,29 @@ void op_rmw_hand_over(struct coordinator *co, struct request *request) {
     co->checking = co->handed_over = true;
 }
 
-/* Ends a turn in which nothing has been written: whose it was, and who shared it, are the first of those that wait. */
-static void give_up_turn(struct coordinator *co, struct request *head) {
-    struct rmw_key *key = head->rmw->key;
-    struct request *last = head;
-    op_write_release(head);
-    head->kind = REQUEST_RMW;
-    head->rmw->next = key->batch;
+bool op_rmw_unshare(struct rmw_key *key) {
+    struct request *last = key->batch;
+    if (last == NULL)
+        return false;
     while (last->rmw->next != NULL)
         last = last->rmw->next;
     last->rmw->next = key->waiting;
     if (key->waiting == NULL)
         key->last_waiting = last;
-    key->waiting = head;
-    key->head = key->batch = NULL;
+    key->waiting = key->batch;
+    key->batch = NULL;
+    return true;
+}
+
+/* Ends a turn in which nothing has been written: whose it was, and who shared it, are the first of those that wait. */
+static void give_up_turn(struct coordinator *co, struct request *head) {
+    struct rmw_key *key = head->rmw->key;
+    op_write_release(head);
+    head->kind = REQUEST_RMW;
+    head->rmw->next = key->batch;
+    key->batch = head;
+    key->head = NULL;
+    (void)op_rmw_unshare(key);
     key->next_over = co->rmw.over;
     co->rmw.over = key;
 }
@@ -491,6 +502,13 @@ static void compute_one(struct coordinator *co, struct request *request, struct 
     rmw_place_change(place, &out, in.now_ms);
 }
 
+void op_rmw_compute_all(struct coordinator *co, struct request *first, const struct rmw_key *key,
+                        struct rmw_place *place) {
+    compute_one(co, first, place);
+    for (struct request *at = key != NULL ? key->batch : NULL; at != NULL; at = at->rmw->next)
+        compute_one(co, at, place);
+}
+
 bool op_rmw_decide(const struct coordinator *co, struct request *head, const struct object *view,
                    bool changed) {
     struct rmw *rmw = head->rmw;
@@ -508,7 +526,7 @@ bool op_rmw_decide(const struct coordinator *co, struct request *head, const str
 
 /* Decides what becomes of an old disk's object, where the replicas have `view`. `*writes`: it is to
  * be merged. Error: RD_ENOMEM. */
-static enum rd_err judge_adoption(const struct coordinator *co, struct request *head,
+static enum rd_err judge_adoption(struct coordinator *co, struct request *head,
                                   const struct object *view, bool *writes) {
     struct rmw *rmw = head->rmw;
     const struct blob *packed = head->order.rmw;
@@ -520,6 +538,7 @@ static enum rd_err judge_adoption(const struct coordinator *co, struct request *
     uint8_t answer = (uint8_t)adoption_judge(view, &order, remembers);
     object_free(&rmw->adopted);
     rmw->adopted = order.object;
+    op_large_adopts(co, head);
     *writes = rmw->adopts = rmw->collects = answer == ADOPTION_TAKEN;
     buf_reset(&rmw->reply, 0);
     return buf_append(&rmw->reply, &answer, 1);
@@ -530,13 +549,15 @@ enum rd_err op_rmw_compute(struct coordinator *co, struct request *head, const s
     struct rmw_place place;
     if (head->order.adopts)
         return judge_adoption(co, head, view, writes);
+    bool first = head->rmw->rounds == 0;
+    if (first && op_large_is_there(co, head))
+        return RD_EAGAIN;
     enum rd_err err = op_rmw_fill_place(co, head, &place);
     if (err != RD_OK)
         return err;
-    compute_one(co, head, &place);
-    const struct rmw_key *key = head->rmw->key;
-    for (struct request *at = key != NULL ? key->batch : NULL; at != NULL; at = at->rmw->next)
-        compute_one(co, at, &place);
+    op_rmw_compute_all(co, head, head->rmw->key, &place);
+    if (first && place.value == NULL && op_large_is_needed(co, head))
+        return RD_EAGAIN;
     err = op_rmw_take_place(co, head, &place);
     *writes = err == RD_OK && op_rmw_decide(co, head, view, place.changed);
     return err;
@@ -562,11 +583,17 @@ static void begin_write(struct request *head) {
     rmw->read = (struct object){0};
 }
 
-static void note_homes(struct rmw *rmw, const struct op_read *read) {
+static void note_homes(struct request *head) {
+    struct rmw *rmw = head->rmw;
+    const struct op_read *read = &head->read;
     rmw->heard_all = rmw->agreed = true;
+    rmw->missing = 0;
     for (uint8_t i = 0; i < read->home_count; i++) {
         const struct read_home *home = &read->homes[i];
-        rmw->heard_all &= home->answered && home->good && !home->filling;
+        if (!home->answered || !home->good || home->filling) {
+            rmw->heard_all = false;
+            rmw->missing |= UINT32_C(1) << home->member % 32;
+        }
         rmw->agreed &= rmw->heard_all && home->digest == read->homes[0].digest;
     }
 }
@@ -574,7 +601,7 @@ static void note_homes(struct rmw *rmw, const struct op_read *read) {
 void op_rmw_read(struct coordinator *co, struct request *head, struct object *merged) {
     struct rmw *rmw = head->rmw;
     assert(rmw != NULL && head->kind == REQUEST_READ);
-    note_homes(rmw, &head->read);
+    note_homes(head);
     enum rd_err err = object_merge(&rmw->read, merged, NULL);
     object_free(merged);
     if (err != RD_OK) {
@@ -647,6 +674,7 @@ static void read_again(struct coordinator *co, struct request *head) {
 static bool prepare_on(struct coordinator *co, struct request *head, const struct object *view) {
     struct rmw *rmw = head->rmw;
     bool changes = false;
+    enum rd_err err;
     if (op_rmw_has_taken_effect(co, rmw, view))
         reply(co, head);
     else if (op_rmw_may_have_taken_effect(co, rmw, view))
@@ -655,9 +683,9 @@ static bool prepare_on(struct coordinator *co, struct request *head, const struc
             "another write came in between: later commands may or may not start from yours");
     else if (rmw->rounds == RMW_ROUNDS)
         look_again(co, head);
-    else if (op_rmw_widen_basis(rmw, view) != RD_OK ||
-             op_rmw_compute(co, head, view, &changes) != RD_OK)
-        fail_memory(co, head);
+    else if ((err = op_rmw_widen_basis(rmw, view)) != RD_OK ||
+             (err = op_rmw_compute(co, head, view, &changes)) != RD_OK)
+        (err == RD_EAGAIN ? op_multi_take_over : fail_memory)(co, head);
     else if (changes)
         return may_collect(co, head);
     else if (rmw->confirmed || object_equal(view, &head->write.seen))
@@ -743,7 +771,6 @@ void op_rmw_check(const struct coordinator *co) {
             head->kind == REQUEST_CONFIRM ||
             (head->kind == REQUEST_RMW && head->rmw->multi != NULL)); /* a leg waits for others */
         assert(head->rmw->rounds <= RMW_ROUNDS && head->rmw->looks <= RMW_LOOKS);
-        assert(head->rmw->multi == NULL || key->batch == NULL);
         check_line(key, key->batch);
         const struct request *last = check_line(key, key->waiting);
         assert(last == NULL || last == key->last_waiting);

@@ -45,6 +45,7 @@
 #include "base/pool.h"
 #include "replication/core/client_op.h"
 #include "replication/replica/replica.h"
+#include "replication/requests/op_large.h"
 #include "replication/values/collection.h"
 #include "replication/values/object.h"
 #include "replication/values/preflist.h"
@@ -99,6 +100,9 @@ struct rmw {
     uint64_t together; /* of a leg: names the transaction, also when that has ended */
     bool here;         /* of a leg: it has come to the end of the transaction's state */
     bool writes;       /* of a leg: it is written in this round */
+    uint8_t sweeps;    /* of a parent: it sweeps the pages of this kind (op_large.h); or 0 */
+    uint32_t missing;  /* a bit for each home that has not answered the last reading */
+    struct large_turn large;
 };
 
 /* A key that has a turn, or whose turn has just ended. */
@@ -203,6 +207,13 @@ void op_rmw_read_homes(struct coordinator *co, struct request *head);
 /* Makes a request that has read its homes a write that has not loaded anything. May end it. */
 void op_rmw_open_write(struct coordinator *co, struct request *head);
 
+/* Runs the order of `first`, then those of all who share the turn of `key` (may be NULL), on one place. */
+void op_rmw_compute_all(struct coordinator *co, struct request *first, const struct rmw_key *key,
+                        struct rmw_place *place);
+
+/* Those who share the turn of `key` wait for one of their own. Returns whether there were any. */
+bool op_rmw_unshare(struct rmw_key *key);
+
 /* Ends the write, and keeps what it has met for the next reading. */
 void op_rmw_keep_seen(struct request *head);
 
@@ -214,7 +225,8 @@ enum rd_err op_rmw_note_met(struct request *head);
 /* ---- for op_alone.c: a computation without a turn -------------------------------------------- */
 
 /* Computes `head`, and those that share its turn, from rmw->basis into the head's order. `view`:
- * all that is known of the key. `*writes`: whether anything is to change. Error: RD_ENOMEM. */
+ * all that is known of the key. `*writes`: whether anything is to change. Errors: RD_ENOMEM;
+ * RD_EAGAIN: the key is a large collection, or becomes one, and that takes a transaction. */
 enum rd_err op_rmw_compute(struct coordinator *co, struct request *head, const struct object *view,
                            bool *writes);
 

@@ -10,8 +10,8 @@
 
 #include "replication/requests/coordinator.h"
 #include "replication/requests/op_scan_wave.h"
-#include "replication/values/database.h"
 #include "replication/values/key_order.h"
+#include "replication/values/page.h"
 
 #define REPLY_BYTES (1u << 20) /* of keys */
 #define COUNT_MOST SCAN_ANSWER_ROWS
@@ -279,6 +279,8 @@ static enum rd_err merge_copies(struct op_scan *op, uint16_t slot, struct resp_s
 
 static bool is_wanted(const struct op_scan *op, struct resp_slice key) {
     uint32_t database = database_of(key);
+    if (page_is_key(key))
+        return false;
     return op->all_databases ? database != DATABASE_SCRIPTS : database == op->database;
 }
 

@@ -304,15 +304,56 @@ static struct elements *reading(const struct elements *elements) {
 }
 
 uint32_t elements_count(const struct elements *elements) {
-    return elements->living.count;
+    return elements->living.count + (elements->source != NULL ? elements->source->count : 0);
+}
+
+/* What stands for an element that is not at hand. */
+static const struct element unknown = {.name = {(const uint8_t *)"", 0},
+                                       .value = {(const uint8_t *)"", 0}};
+
+bool elements_have_all(const struct elements *elements) {
+    if (elements->source == NULL) {
+        return true;
+    }
+    elements->source->wants_all = true;
+    elements->source->count = 0; /* loops over them end */
+    fail(reading(elements), RD_EAGAIN);
+    return false;
 }
 
 const struct element *elements_at(const struct elements *elements, uint32_t index) {
+    if (!elements_have_all(elements) && index >= elements->living.count) {
+        return &unknown;
+    }
     return item_at(reading(elements), &elements->living, index);
 }
 
+const struct element *elements_any(const struct elements *elements, uint32_t index) {
+    if (elements->source == NULL || index < elements->living.count) {
+        return item_at(reading(elements), &elements->living, index);
+    }
+    const struct element *picked =
+        elements->source->pick(elements->source, index - elements->living.count);
+    if (picked == NULL) {
+        fail(reading(elements), RD_EAGAIN);
+    }
+    return picked != NULL ? picked : &unknown;
+}
+
+/* The place of a name among the living. If the source has such an element, it is there now. */
+static struct place locate_living(struct elements *elements, struct resp_slice name) {
+    struct place place = locate(elements, &elements->living, name);
+    struct element taken;
+    if (elements->source == NULL || place.found ||
+        !elements->source->take(elements->source, name, &taken)) {
+        return place;
+    }
+    (void)elements_add(elements, taken.name, taken.value, taken.expires_ms);
+    return locate(elements, &elements->living, name);
+}
+
 const struct element *elements_find(const struct elements *elements, struct resp_slice name) {
-    struct place place = locate(reading(elements), &elements->living, name);
+    struct place place = locate_living(reading(elements), name);
     return place.found ? &elements->living.blocks[place.block].items[place.at] : NULL;
 }
 
@@ -336,7 +377,7 @@ static enum rd_err store(struct element_index *index, struct place place,
 enum rd_err elements_put(struct elements *elements, struct resp_slice name, struct resp_slice value,
                          uint64_t expires_ms) {
     struct element element = {.name = name, .value = value, .expires_ms = expires_ms};
-    struct place living = locate(elements, &elements->living, name),
+    struct place living = locate_living(elements, name),
                  change = locate(elements, &elements->changes, name);
     enum rd_err err = elements->err; /* where a block could not be read nothing can be put */
     if (err == RD_OK) {
@@ -376,7 +417,7 @@ enum rd_err elements_increment(struct elements *elements, struct resp_slice name
 }
 
 bool elements_remove(struct elements *elements, struct resp_slice name) {
-    struct place living = locate(elements, &elements->living, name),
+    struct place living = locate_living(elements, name),
                  change = locate(elements, &elements->changes, name);
     if (!living.found || elements->err != RD_OK) {
         return false;
@@ -399,6 +440,7 @@ void elements_clear(struct elements *elements) {
     free_index(&elements->living);
     free_index(&elements->changes);
     elements->replaced = true;
+    elements->source = NULL;
 }
 
 struct resp_slice elements_keep(struct elements *elements, const void *bytes, size_t len) {

@@ -46,11 +46,35 @@ struct element {
     uint64_t expires_ms;               /* absolute wall time in ms; 0: never, or with the key */
     const struct increment *increment; /* elements_change_at: how the value came about; or NULL */
     bool removed;                      /* elements_change_at: it was, and only `name` counts */
-    bool fresh; /* private: of a change, there was none of that name before */
+    bool fresh;                        /* elements_change_at: there was none of that name before */
 };
 
 struct bundle;
 struct floors;
+
+struct elements;
+
+/* Where the elements of a large collection come from (large.h). They are taken from there when they
+ * are asked for by name. What is not at hand counts as absent: whoever gave the source notices that,
+ * throws the command's result away and computes it again. */
+struct elements_source {
+    uint32_t count;    /* those that have not been taken */
+    uint64_t first_ms; /* none of them expires by itself before this; 0: none does */
+    bool wants_all;    /* somebody has asked for them in the order of their names */
+    bool spoiled;      /* a computation has given up, and left changes that must not be written */
+
+    /* Takes the element of that name. False: there is none, or it has been taken. */
+    bool (*take)(struct elements_source *source, struct resp_slice name, struct element *out);
+
+    /* One of those that have not been taken, another for each number below `count`. Borrowed until
+     * the next call. NULL: it is not at hand. */
+    const struct element *(*pick)(struct elements_source *source, uint32_t number);
+
+    /* Adds to `into` those of them whose page_hash is from `cursor` to `*last`, which it chooses so
+     * that they are about `count`. False: they are not at hand. */
+    bool (*scan)(struct elements_source *source, uint64_t cursor, uint64_t count,
+                 struct elements *into, uint64_t *last);
+};
 
 /* Elements by name, in blocks, so that one more costs little among millions. Private to
  * elements.c. */
@@ -64,6 +88,7 @@ struct elements {
     uint64_t unique; /* given from outside: no other write has it. For positions of lists */
     uint64_t writer; /* likewise: this write has seen all earlier ones with that number; 0: none */
     bool replaced;   /* elements_clear was called: the changes begin after it */
+    struct elements_source *source; /* borrowed: it has more of them; or NULL */
     /* The rest is private to elements.c. */
     struct element_index living, changes;
     struct bundle *bundle; /* a reference: what has not been looked at yet is in there; or NULL */
@@ -87,7 +112,15 @@ uint32_t elements_count(const struct elements *elements);
  * change; what its slices point to stays until elements_free. */
 const struct element *elements_at(const struct elements *elements, uint32_t index);
 
-/* The element of that name, borrowed likewise, or NULL. */
+/* The same in an order of its own, which holds until the next change or elements_find: for those
+ * who draw by chance. Of a large collection it reads far less. Borrowed until the next call. */
+const struct element *elements_any(const struct elements *elements, uint32_t index);
+
+/* Before a loop over all elements: false if it is pointless, since the collection is large and they
+ * have to be read first. Then elements_error is set, and the command will be computed again. */
+bool elements_have_all(const struct elements *elements);
+
+/* The element of that name, or NULL. Borrowed likewise, and only until the next call. */
 const struct element *elements_find(const struct elements *elements, struct resp_slice name);
 
 /* The index of the first element whose name is not below `name`; elements_count if there is

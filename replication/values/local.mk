@@ -38,6 +38,17 @@ replication_values_libvalues_a_SOURCES = \
 	replication/values/hlc.c \
 	replication/values/hlc.h \
 	replication/values/instant.h \
+	replication/values/anchors.c \
+	replication/values/anchors.h \
+	replication/values/large.c \
+	replication/values/large.h \
+	replication/values/large_tree.c \
+	replication/values/large_tree.h \
+	replication/values/large_write.c \
+	replication/values/page.c \
+	replication/values/page.h \
+	replication/values/summary.c \
+	replication/values/summary.h \
 	replication/values/key_order.c \
 	replication/values/key_order.h \
 	replication/values/lifetime.c \

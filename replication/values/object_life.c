@@ -5,6 +5,7 @@
 #include "replication/values/bundle.h"
 #include "replication/values/lifetime.h"
 #include "replication/values/packed.h"
+#include "replication/values/page.h"
 
 /* ---- last-write-wins ------------------------------------------------------------------------- */
 
@@ -47,6 +48,8 @@ static uint32_t keep_newest_named(struct object *object) {
             continue; /* a husk has no name, and is in nobody's way */
         if (sibling->kind != KIND_STRING)
             (void)packed_read(sibling->value, &element);
+        if (reserved_is(element.name))
+            continue; /* concurrent summaries tell that pages have to be counted again */
         all[count++] = (struct named){sibling->kind, element.name, i};
     }
     if (all != NULL && gone != NULL) {

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "base/hash.h"
-#include "replication/values/database.h"
+#include "replication/values/page.h"
 
 #define SLOT_BITS 14
 
@@ -28,11 +28,20 @@ static void find_tag(const char **key, size_t *len) {
     *len = (size_t)(close - tag);
 }
 
+/* The slot of a key that begins with the head of a database. A page lies with its collection. */
+static uint16_t slot_of_named(enum partitioner partitioner, struct resp_slice key,
+                              uint32_t database) {
+    struct resp_slice owner;
+    struct page_id id;
+    return page_parse(key, &owner, &id) ? slot_of_key(partitioner, owner.data, owner.len)
+                                        : database_slot(database);
+}
+
 uint16_t slot_of_key(enum partitioner partitioner, const void *key, size_t len) {
     const char *text = key;
     uint32_t database = database_of((struct resp_slice){key, len});
     if (database != 0) {
-        return database_slot(database);
+        return slot_of_named(partitioner, (struct resp_slice){key, len}, database);
     }
     if (partitioner == PARTITIONER_DATABASE) {
         return 0; /* where no other database lies */

@@ -6,7 +6,7 @@
 
 #include "base/text.h"
 #include "replication/values/adoption.h"
-#include "replication/values/database.h"
+#include "replication/values/page.h"
 #include "replication/values/slot.h"
 #include "resp/writer.h"
 #include "store/open.h"
@@ -32,7 +32,10 @@ struct old_disk {
 };
 
 static bool is_wanted(const struct old_disk *disk, const struct store_row *row) {
-    struct resp_slice name = database_shown((struct resp_slice){row->key, row->key_len});
+    struct resp_slice key = {row->key, row->key_len};
+    struct page_id id;
+    (void)page_parse(key, &key, &id); /* a page goes with its collection */
+    struct resp_slice name = database_shown(key);
     for (int i = 0; i < disk->key_count; i++) {
         if (strlen(disk->keys[i]) == name.len && memcmp(disk->keys[i], name.data, name.len) == 0) {
             return true;

@@ -36,8 +36,8 @@ static void put(struct elements *elements, struct resp_slice edit, struct rmw_ou
     size_t name = sign == NULL ? edit.len : (size_t)(sign - edit.data);
     size_t value = sign == NULL ? edit.len : name + 1;
     say(out, elements_find(elements, (struct resp_slice){edit.data, name}));
-    mem_must(elements_put(elements, (struct resp_slice){edit.data, name},
-                          (struct resp_slice){edit.data + value, edit.len - value}, 0));
+    (void)elements_put(elements, (struct resp_slice){edit.data, name},
+                       (struct resp_slice){edit.data + value, edit.len - value}, 0);
 }
 
 static void push(struct elements *elements, struct resp_slice edit) {
@@ -53,8 +53,8 @@ static void push(struct elements *elements, struct resp_slice edit) {
         mem_must(RD_ETOOBIG);
     }
     size_t len = position_between(after, before, elements->unique, name);
-    mem_must(elements_put(elements, elements_keep(elements, name, len),
-                          (struct resp_slice){edit.data + 1, edit.len - 1}, 0));
+    (void)elements_put(elements, elements_keep(elements, name, len),
+                       (struct resp_slice){edit.data + 1, edit.len - 1}, 0);
 }
 
 static void drop(struct elements *elements, struct resp_slice name, struct rmw_output *out) {
@@ -62,10 +62,32 @@ static void drop(struct elements *elements, struct resp_slice name, struct rmw_o
     (void)elements_remove(elements, name);
 }
 
+static void increment(struct elements *elements, struct resp_slice name) {
+    const struct element *old = elements_find(elements, name);
+    const struct increment one = increment_whole(1);
+    const uint8_t digit = (uint8_t)((old != NULL ? old->value.data[0] : '0') + 1);
+    (void)elements_increment(elements, name, elements_keep(elements, &digit, 1), 0, &one);
+}
+
 static void edit_one(const struct rmw_input *in, struct resp_slice edit, struct rmw_output *out) {
     switch (edit.data[0]) {
     case '-':
         drop(in->elements, (struct resp_slice){edit.data + 1, edit.len - 1}, out);
+        return;
+    case '+':
+        increment(in->elements, (struct resp_slice){edit.data + 1, edit.len - 1});
+        return;
+    case '#':
+        mem_printf(&out->reply, "%u", elements_count(in->elements));
+        return;
+    case '?':
+    case '~':
+        for (uint32_t i = 0; i < elements_count(in->elements); i++) {
+            say(out, elements_at(in->elements, i));
+        }
+        if (edit.data[0] == '~') {
+            elements_clear(in->elements);
+        }
         return;
     case '!':
         if (elements_count(in->elements) > 0) {
@@ -104,7 +126,8 @@ enum rd_err bags_compute(const struct rmw_input *in, struct rmw_output *out) {
         edit_one(in, (struct resp_slice){edit, len}, out);
         at += len + 1;
     }
-    bool changed = elements_change_count(elements) > 0 || out->expires_ms != in->expires_ms;
+    bool changed = elements_change_count(elements) > 0 || elements->replaced ||
+                   out->expires_ms != in->expires_ms;
     out->change = changed && (was_there || elements_count(elements) > 0) ? RMW_ELEMENTS : RMW_KEEP;
     return elements_error(elements);
 }

@@ -6,6 +6,9 @@
  *     -x      it goes
  *     >12     12 is pushed to the right end of a list, <12 to the left
  *     !       the left end of a list is popped
+ *     +x      x, a digit or nothing, is incremented
+ *     ~       all elements go, as by DEL
+ *     ?       all values are replied; with # only their number
  *     @5000   the key expires at that wall time in ms; @0: never
  *
  * The reply is a list of the values that have been replaced or removed, each with a comma behind

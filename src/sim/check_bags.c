@@ -16,6 +16,7 @@ struct bag {
     const struct blob *key;
     size_t ops;
     enum kind kind;
+    uint32_t w;        /* the write quorum */
     uint32_t *removed; /* by tag: so many acknowledged requests have seen it and removed it */
     uint32_t *there;   /* by tag: so often its value is there, if only beside a newer one */
 };
@@ -29,7 +30,7 @@ static bool is_about(const struct bag *bag, const struct op *op) {
  * the value that it writes, 0: it removes. */
 static bool names(const struct bag *bag, const struct op *op, struct resp_slice *name,
                   uint64_t *value) {
-    if (!is_about(bag, op) || op->value->bytes[2] == '@' || op->value->bytes[2] == '!') {
+    if (!is_about(bag, op) || strchr("@!~", op->value->bytes[2]) != NULL) {
         return false;
     }
     const uint8_t *edit = op->value->bytes + 2;
@@ -58,7 +59,11 @@ static void count(const uint8_t *text, size_t len, uint32_t *counts, size_t ops)
 }
 
 /* Counts what the key holds, and what acknowledged requests have removed from it. */
-static void count_all(const struct bag *bag, const struct object *object) {
+static void count_all(const struct bag *bag, const struct op *last) {
+    const struct object *object = &last->object;
+    if (last->result != NULL) {
+        count(last->result->bytes, last->result->len, bag->there, bag->ops);
+    }
     for (uint32_t i = 0; i < object->count; i++) {
         const struct sibling *sibling = &object->siblings[i];
         struct packed element;
@@ -75,6 +80,14 @@ static void count_all(const struct bag *bag, const struct object *object) {
     }
 }
 
+/* True if `op` may have removed all, an addition too that it has not replied: it may have seen its
+ * anchor and not its page. One that was acknowledged `before` the addition was asked for takes
+ * nothing of it, unless no home knew of it. */
+static bool may_clear(const struct bag *bag, const struct op *op, bool before) {
+    return is_about(bag, op) && op->value->bytes[2] == '~' && judge_maybe_happened(op) &&
+           (!before || op->stand_ins >= bag->w);
+}
+
 /* True if somebody else may have changed the name after `op` was asked. */
 static bool may_be_gone(const struct bag *bag, const struct op *op, struct resp_slice name) {
     for (size_t i = 0; i < bag->ops && bag->kind != KIND_LIST; i++) {
@@ -82,6 +95,9 @@ static bool may_be_gone(const struct bag *bag, const struct op *op, struct resp_
         struct resp_slice same;
         uint64_t value;
         bool before = other->answered && other->err == RD_OK && other->answered_us < op->asked_us;
+        if (may_clear(bag, other, before)) {
+            return true;
+        }
         if (other != op && !before && names(bag, other, &same, &value) &&
             judge_maybe_happened(other) && resp_slice_compare(same, name) == 0) {
             return true;
@@ -168,9 +184,10 @@ bool check_bags(struct world *world, const struct plan *plan, size_t ops, uint32
                       .key = key,
                       .ops = ops,
                       .kind = bags_kind(i),
+                      .w = plan->world.node.w,
                       .removed = mem_zero((ops + 1) * sizeof *bag.removed),
                       .there = mem_zero((ops + 1) * sizeof *bag.there)};
-    count_all(&bag, &last->object);
+    count_all(&bag, last);
     bool good =
         (judge_destroys(plan) || check_requests(&bag, text)) && check_copies(world, key, text);
     free(bag.removed);

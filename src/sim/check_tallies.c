@@ -28,7 +28,7 @@ static struct digits digits_of(const struct history *history, const struct blob 
         }
         const struct tally_order order = tally_order_read(op->value);
         bool acknowledged = op->answered && op->err == RD_OK;
-        if (order.sign == '@' || resp_slice_compare(order.field, field) != 0) {
+        if (order.sign == '@' || order.sign == '?' || resp_slice_compare(order.field, field) != 0) {
             continue;
         }
         if (order.sign == '+') {
@@ -44,7 +44,11 @@ static struct digits digits_of(const struct history *history, const struct blob 
     return digits;
 }
 
-static uint64_t value_shown(const struct object *object, struct resp_slice field) {
+static uint64_t value_shown(const struct op *last, struct resp_slice field) {
+    const struct object *object = &last->object;
+    if (last->result != NULL) {
+        return (uint64_t)tally_number((struct resp_slice){last->result->bytes, last->result->len});
+    }
     const struct sibling *winner = object_winner(object, 0);
     struct elements elements;
     mem_must(collection_read(object, winner, 0, 0, &elements));
@@ -62,8 +66,7 @@ bool check_tally(const struct tallies *tallies, const struct history *history, u
     struct blob *key = tallies_key(lane, number, name);
     const struct resp_slice field = {(const uint8_t *)name, strlen(name)};
     const struct digits digits = digits_of(history, key, field);
-    uint64_t value = value_shown(&last->object, field),
-             wrong = (value | digits.removed) & ~digits.possible;
+    uint64_t value = value_shown(last, field), wrong = (value | digits.removed) & ~digits.possible;
     const char *what = "added twice: an increment counts more than once, or was never made";
     /* A removal that no home knew of may be undone by gathering, or take more than it has seen. */
     bool exact = (lane & TALLIES_HAS_REMOVALS) == 0 || !tallies->gathered[lane][number];

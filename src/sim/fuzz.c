@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "replication/values/anchors.h"
 #include "sim/bags.h"
 #include "sim/check_adopted.h"
 #include "sim/check_dots.h"
@@ -372,6 +373,44 @@ static void check_key(struct run *run, struct judge *judge, const struct judged_
     }
 }
 
+/* Sends an order that only reads to a key with pages. NULL: it has failed again and again. */
+static const struct op *ask_large(struct run *run, const struct blob *key, const char *order) {
+    for (unsigned tries = 0; tries < 20; tries++) {
+        struct op request = {.kind = CLIENT_RMW,
+                             .node = tries % world_nodes(run->world),
+                             .key = (struct blob *)key,
+                             .value = mem_blob(order, strlen(order))};
+        const struct op *op = ask(run, &request);
+        blob_unref(request.value);
+        if (op->answered && op->err == RD_OK) {
+            return op;
+        }
+        world_elapse(run->world, SECOND_US / 2);
+    }
+    violated(run, "not alive: after everything has healed a large collection cannot be read");
+    return NULL;
+}
+
+/* Lists a bag that has pages. Its count, which is not made from its elements, has to be the same. */
+static const struct op *list_bag(struct run *run, const struct blob *key, uint32_t i) {
+    bool is_set = bags_kind(i) == KIND_SET;
+    const struct op *list = ask_large(run, key, is_set ? "*2?" : "*1?");
+    const struct op *count = list == NULL ? NULL : ask_large(run, key, is_set ? "*2#" : "*1#");
+    unsigned listed = 0;
+    char text[16];
+    if (count == NULL) {
+        return NULL;
+    }
+    for (size_t k = 0; list->result != NULL && k < list->result->len; k++) {
+        listed += list->result->bytes[k] == ',';
+    }
+    size_t len = (size_t)snprintf(text, sizeof text, "%u", listed);
+    if (count->result->len != len || memcmp(count->result->bytes, text, len) != 0) {
+        violated(run, "miscounted: a large collection has not as many elements as it says");
+    }
+    return list;
+}
+
 static void judge_bags(struct run *run) {
     size_t ops = world_history(run->world)->count;
     for (uint32_t i = 0; i < BAGS_KEYS && fine(run) && !run->plan.beyond; i++) {
@@ -380,6 +419,9 @@ static void judge_bags(struct run *run) {
         struct left left = left_look(run->world, key, false);
         const struct op *last =
             left_is_unreadable(&left) ? NULL : read_all(run, key, i % world_nodes(run->world));
+        if (last != NULL && anchors_are_shown(&last->object, 0)) {
+            last = judge_destroys(&run->plan) ? NULL : list_bag(run, key, i);
+        }
         world_elapse(run->world, last == NULL ? 0 : SECOND_US); /* it has repaired who was behind */
         if (last != NULL && !check_bags(run->world, &run->plan, ops, i, last, text)) {
             violated(run, text);
@@ -410,6 +452,10 @@ static void judge_tally(struct run *run, uint32_t lane, uint32_t number) {
     struct blob *key = tallies_key(lane, number, field);
     struct left left = left_look(run->world, key, false);
     const struct op *last = left_is_unreadable(&left) ? NULL : read_all(run, key, number);
+    if (last != NULL && !judge_destroys(&run->plan) && anchors_are_shown(&last->object, 0)) {
+        snprintf(text, sizeof text, "#%s?", field);
+        last = ask_large(run, key, text);
+    }
     world_elapse(run->world, last == NULL ? 0 : SECOND_US); /* it has repaired who was behind */
     if (last != NULL && !judge_destroys(&run->plan) &&
         !(check_tally(workload_tallies(run->workload), world_history(run->world), lane, number,

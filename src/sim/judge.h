@@ -139,7 +139,7 @@ bool check_sums(const struct plan *plan, const struct history *history, size_t o
 
 /* check_bags.c: the same for the collection `i` (sim/bags.h): each acknowledged addition that nobody
  * can have removed or replaced is there, nothing that an acknowledged request says it has removed,
- * no push twice; and the copies at all homes are equal. */
+ * no push twice; and the copies at all homes are equal. `last`: a read, or the order "?". */
 bool check_bags(struct world *world, const struct plan *plan, size_t ops, uint32_t i,
                 const struct op *last, char text[160]);
 

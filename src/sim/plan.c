@@ -291,6 +291,9 @@ static void draw_edits(struct plan *plan, uint64_t seed) {
     if (prng_chance(&prng, 1, 2) && !plan->world.mixed) { /* few: a counter lasts for many faults */
         plan->request_weights[REQUEST_TALLY] = 2u << prng_below(&prng, 6);
     }
+    if (prng_chance(&prng, 1, 2) && plan->request_weights[REQUEST_EDIT] > 0) {
+        plan->world.node.inline_elements = 1u << prng_below(&prng, 6);
+    }
 }
 
 /* Mostly counters, on all sides of partitions, and nothing that excuses a wrong sum. */
@@ -356,11 +359,12 @@ void plan_text(const struct plan *plan, struct buf *out) {
     const struct world_conf *world = &plan->world;
     const struct node_conf *node = &world->node;
     mem_printf(out,
-               "  %u nodes in %u zones, N=%u R=%u W=%u, %u partitions, %s, %s, max-siblings %u\n",
+               "  %u nodes in %u zones, N=%u R=%u W=%u, %u partitions, %s, %s, max-siblings %u, "
+               "max-inline-elements %u\n",
                world->nodes, world->zones, node->n, node->r, node->w, node->partitions,
                node->partitioner == PARTITIONER_MD5 ? "md5" : "crc16",
                node->conflict_resolution == CONFLICT_SIBLINGS ? "siblings" : "last-write-wins",
-               node->max_siblings);
+               node->max_siblings, node->inline_elements);
     if (world->mixed) {
         mem_printf(out, "  nodes of two releases, which change when they start again\n");
         if (plan->level_from > 0) {

@@ -54,6 +54,17 @@ void scenario_next_expire_revives(struct cluster *c);
 void scenario_expired_returns_by_the_register(struct cluster *c);
 void scenario_addition_without_inheritance(struct cluster *c);
 
+/* scenario_large.c: sets and hashes with pages, and a queue. */
+void scenario_split_meets_late_parent(struct cluster *c);
+void scenario_child_forgets_removals(struct cluster *c);
+void scenario_same_dot_in_two_rows(struct cluster *c);
+void scenario_forgets_that_it_was_split(struct cluster *c);
+void scenario_row_alone(struct cluster *c);
+void scenario_del_takes_the_pages_it_saw(struct cluster *c);
+void scenario_pages_expire_with_their_key(struct cluster *c);
+void scenario_deleted_pages_leave_nothing(struct cluster *c);
+void scenario_queue_leaves_nothing(struct cluster *c);
+
 /* scenario_counters.c: increments that add up. */
 void scenario_both_sides_count(struct cluster *c);
 void scenario_del_forgets_what_it_saw(struct cluster *c);

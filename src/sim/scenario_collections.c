@@ -12,23 +12,13 @@ static void expect_shown(struct cluster *c, unsigned node, const char *key, cons
     shown_expect_by(c, node, key, 3, text);
 }
 
-static void expect_reply(struct cluster *c, struct op *op, const char *text) {
-    char what[200];
-    const struct blob *result = cluster_await(c, op)->result;
-    size_t len = result == NULL ? 0 : result->len;
-    snprintf(what, sizeof what, "the reply is \"%s\", and not \"%.*s\"", text, (int)len,
-             result == NULL ? "" : (const char *)result->bytes);
-    cluster_expect_true(
-        c, op->err == RD_OK && len == strlen(text) && memcmp(result->bytes, text, len) == 0, what);
-}
-
 /* Both sides of a partition add, change and remove: all additions are there, and of one element
  * written twice the newer one. */
 void scenario_both_sides_add(struct cluster *c) {
     char key[32];
     shown_begin(c, key);
     cluster_append(c, 1, key, "*1a=1 b=1 c=1");
-    expect_reply(c, cluster_append_later(c, 2, key, "*1a=2"), "1,");
+    shown_expect_reply(c, cluster_append_later(c, 2, key, "*1a=2"), "1,");
     shown_part(c);
     cluster_append(c, 1, key, "*1x=left b=left -c");
     cluster_elapse_ms(c, 100);
@@ -79,11 +69,11 @@ void scenario_set_replaces_a_collection(struct cluster *c) {
     cluster_skew_ms(c, 1, 2000);
     cluster_append(c, 1, key, "*1a=1");
     cluster_set(c, 3, key, "v");
-    expect_reply(c, cluster_append_later(c, 2, key, "*1c=1"), "WRONGTYPE");
+    shown_expect_reply(c, cluster_append_later(c, 2, key, "*1c=1"), "WRONGTYPE");
     shown_expect_in_the_end(c, key, "v");
     cluster_del(c, 2, key);
     cluster_append(c, 3, key, "*2m");
-    expect_reply(c, cluster_append_later(c, 2, key, "*1c=1"), "WRONGTYPE");
+    shown_expect_reply(c, cluster_append_later(c, 2, key, "*1c=1"), "WRONGTYPE");
     shown_expect_in_the_end(c, key, "m");
 }
 
@@ -97,15 +87,8 @@ void scenario_string_behind_the_hash(struct cluster *c) {
     cluster_elapse_ms(c, 9000);
     cluster_append(c, 2, key, "*1x=1");
     shown_expect_in_the_end(c, key, "x=1");
-    expect_reply(c, cluster_append_later(c, 1, key, "*1-x"), "1,");
+    shown_expect_reply(c, cluster_append_later(c, 1, key, "*1-x"), "1,");
     shown_expect_in_the_end(c, key, "");
-}
-
-static void expire_in(struct cluster *c, unsigned node, const char *key, uint64_t ms) {
-    char order[40];
-    snprintf(order, sizeof order, "*1@%llu",
-             (unsigned long long)(ms == 0 ? 0 : shown_wall_ms(c) + ms));
-    cluster_append(c, node, key, order);
 }
 
 /* EXPIRE, then PERSIST. n3 has missed that, thinks that all has expired, and is the next to write.
@@ -114,10 +97,10 @@ void scenario_stale_copy_thinks_expired(struct cluster *c) {
     char key[32];
     shown_begin(c, key);
     cluster_append(c, 1, key, "*1x=1 y=1");
-    expire_in(c, 1, key, 2000);
+    shown_expire_in(c, 1, key, KIND_HASH, 2000);
     cluster_elapse_ms(c, 20);
     cluster_crash(c, 3);
-    expire_in(c, 2, key, 0);
+    shown_expire_in(c, 2, key, KIND_HASH, 0);
     cluster_elapse_ms(c, 3000);
     cluster_restart(c, 3);
     cluster_await_up(c, 3);
@@ -133,7 +116,7 @@ void scenario_late_expire_kills_the_new_life(struct cluster *c) {
     cluster_append(c, 1, key, "*1x=1");
     cluster_elapse_ms(c, 20);
     shown_part(c);
-    expire_in(c, 1, key, 2000);
+    shown_expire_in(c, 1, key, KIND_HASH, 2000);
     cluster_append(c, 4, key, "*1y=1");
     cluster_append(c, 2, key, "*1z=1"); /* has not heard of it */
     shown_expect_by(c, 1, key, 2, "x=1 y=1");
@@ -212,10 +195,10 @@ void scenario_next_expire_revives(struct cluster *c) {
     cluster_append(c, 1, key, "*1x=1");
     cluster_elapse_ms(c, 20);
     shown_part(c);
-    expire_in(c, 1, key, 2000);
+    shown_expire_in(c, 1, key, KIND_HASH, 2000);
     cluster_append(c, 2, key, "*1y=1");
     shown_expect_in_the_end(c, key, "y=1");
-    expire_in(c, 1, key, 3600000);
+    shown_expire_in(c, 1, key, KIND_HASH, 3600000);
     shown_expect_in_the_end(c, key, "y=1");
 }
 
@@ -225,7 +208,7 @@ void scenario_expired_returns_by_the_register(struct cluster *c) {
     char key[32];
     shown_begin(c, key);
     cluster_append(c, 1, key, "*1x=1");
-    expire_in(c, 1, key, 3000);
+    shown_expire_in(c, 1, key, KIND_HASH, 3000);
     cluster_elapse_ms(c, 20);
     shown_part(c);
     cluster_append(c, 2, key, "*1old=1");
@@ -241,7 +224,7 @@ void scenario_addition_without_inheritance(struct cluster *c) {
     cluster_append(c, 1, key, "*1x=1");
     cluster_elapse_ms(c, 20);
     cluster_isolate(c, 3);
-    expire_in(c, 1, key, 20000);
+    shown_expire_in(c, 1, key, KIND_HASH, 20000);
     cluster_crash(c, 1);
     cluster_crash(c, 4); /* with its hint */
     cluster_heal_all(c);

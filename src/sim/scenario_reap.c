@@ -1,6 +1,7 @@
 /* Scenarios: what was deleted or has expired is forgotten, and does not return. The homes of the story's key are n1 n2 n3; n4 and n5 are
  * fallbacks. Deletions need not be remembered for any time: what holds them is the proof alone. */
 #include "sim/scenario.h"
+#include "sim/scenario_shown.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -48,35 +49,13 @@ static void expect_homes(struct cluster *c, const char *key, const char *text) {
     }
 }
 
-static void count_row(void *arg, enum store_space space, const struct store_row *row) {
-    (void)row;
-    *(uint64_t *)arg += space == STORE_OBJECTS || space == STORE_HINTS;
-}
-
-/* Rows of objects and hints, and leaves that are not empty, on all disks. */
-static uint64_t traces_left(struct cluster *c) {
-    uint64_t left = 0;
-    size_t leaves = (size_t)SLOT_COUNT * STORE_LEAVES_PER_SLOT;
-    uint64_t *leaf = mem_zero(leaves * sizeof *leaf);
-    for (uint32_t i = 0; i < world_nodes(cluster_world(c)); i++) {
-        struct store *store = world_disk(cluster_world(c), i)->store;
-        store_mem_each(store, count_row, &left);
-        store_leaves(store, 0, SLOT_COUNT - 1, leaf);
-        for (size_t k = 0; k < leaves; k++) {
-            left += leaf[k] != 0;
-        }
-    }
-    free(leaf);
-    return left;
-}
-
 /* Deletes what the story began with, and expects that nothing is left of anything. */
 static void expect_forgotten(struct cluster *c) {
     cluster_del(c, 1, "first");
-    for (unsigned i = 0; i < 60 && traces_left(c) > 0; i++) {
+    for (unsigned i = 0; i < 60 && shown_traces_left(c) > 0; i++) {
         cluster_elapse_ms(c, 1000);
     }
-    cluster_expect_true(c, traces_left(c) == 0, "no row, no hint, no leaf is left anywhere");
+    cluster_expect_true(c, shown_traces_left(c) == 0, "no row, no hint, no leaf is left anywhere");
     for (unsigned node = 1; node <= world_nodes(cluster_world(c)); node++) {
         struct node_stats stats;
         node_stats(world_node(cluster_world(c), node - 1), &stats);

@@ -2,6 +2,7 @@
 #include "sim/scenario_shown.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "sim/bags.h"
@@ -57,4 +58,43 @@ void shown_part(struct cluster *c) {
         }
     }
     cluster_elapse_ms(c, 100);
+}
+
+void shown_expect_reply(struct cluster *c, struct op *op, const char *text) {
+    char what[200];
+    const struct blob *result = cluster_await(c, op)->result;
+    size_t len = result == NULL ? 0 : result->len;
+    snprintf(what, sizeof what, "the reply is \"%s\", and not \"%.*s\"", text, (int)len,
+             result == NULL ? "" : (const char *)result->bytes);
+    cluster_expect_true(
+        c, op->err == RD_OK && len == strlen(text) && memcmp(result->bytes, text, len) == 0, what);
+}
+
+void shown_expire_in(struct cluster *c, unsigned node, const char *key, enum kind kind,
+                     uint64_t ms) {
+    char order[40];
+    snprintf(order, sizeof order, "*%d@%llu", (int)kind,
+             (unsigned long long)(ms == 0 ? 0 : shown_wall_ms(c) + ms));
+    cluster_append(c, node, key, order);
+}
+
+static void count_row(void *arg, enum store_space space, const struct store_row *row) {
+    (void)row;
+    *(uint64_t *)arg += space == STORE_OBJECTS || space == STORE_HINTS;
+}
+
+uint64_t shown_traces_left(struct cluster *c) {
+    uint64_t left = 0;
+    size_t leaves = (size_t)SLOT_COUNT * STORE_LEAVES_PER_SLOT;
+    uint64_t *leaf = mem_zero(leaves * sizeof *leaf);
+    for (uint32_t i = 0; i < world_nodes(cluster_world(c)); i++) {
+        struct store *store = world_disk(cluster_world(c), i)->store;
+        store_mem_each(store, count_row, &left);
+        store_leaves(store, 0, SLOT_COUNT - 1, leaf);
+        for (size_t k = 0; k < leaves; k++) {
+            left += leaf[k] != 0;
+        }
+    }
+    free(leaf);
+    return left;
 }

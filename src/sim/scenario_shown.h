@@ -22,4 +22,14 @@ void shown_expect_by(struct cluster *c, unsigned node, const char *key, uint32_t
 /* All is well again: the replicas agree, and show this. */
 void shown_expect_in_the_end(struct cluster *c, const char *key, const char *text);
 
+/* Waits for a read-modify-write, which replies `text`. */
+void shown_expect_reply(struct cluster *c, struct op *op, const char *text);
+
+/* Has a collection of that kind expire in `ms`; 0: never. */
+void shown_expire_in(struct cluster *c, unsigned node, const char *key, enum kind kind,
+                     uint64_t ms);
+
+/* Counts the rows of objects and hints, and the leaves that are not empty, on all disks. */
+uint64_t shown_traces_left(struct cluster *c);
+
 #endif

@@ -36,7 +36,8 @@ void tallies_see(struct tallies *tallies, const struct effect *put);
 /* The key of counter `number` in `lane`, a new blob; `field`: its name there, "" of a string. */
 struct blob *tallies_key(uint32_t lane, uint32_t number, char field[16]);
 
-/* Judges that counter by the history; `last` is a read of all its replicas after all has healed.
+/* Judges that counter by the history; `last` is a read of all its replicas, or the order "?",
+ * after all has healed.
  * No increment counts twice; each that was acknowledged counts, unless a removal has seen it; none
  * counts that an acknowledged removal has seen. Returns false and fills `text` if not. */
 bool check_tally(const struct tallies *tallies, const struct history *history, uint32_t lane,

@@ -20,7 +20,7 @@ int64_t tally_number(struct resp_slice text) {
 
 struct tally_order tally_order_read(const struct blob *order) {
     size_t at = 1;
-    while (at + 1 < order->len && strchr("+=!@", order->bytes[at]) == NULL) {
+    while (at + 1 < order->len && strchr("+=!@?", order->bytes[at]) == NULL) {
         at++;
     }
     return (struct tally_order){
@@ -51,7 +51,8 @@ enum rd_err tallies_compute(const struct rmw_input *in, struct rmw_output *out) 
                                   order.number + (increment.adds ? tally_number(before) : 0));
     if (before.len > 0) {
         mem_append(&out->reply, before.data, before.len);
-    } else if (order.sign == '!' || order.sign == '@') {
+    }
+    if (order.sign == '?' || (before.len == 0 && (order.sign == '!' || order.sign == '@'))) {
         return RD_OK;
     }
     out->expires_ms = order.sign == '@' ? (uint64_t)order.number : in->expires_ms;
@@ -68,8 +69,8 @@ enum rd_err tallies_compute(const struct rmw_input *in, struct rmw_output *out) 
     if (order.sign == '!') {
         (void)elements_remove(in->elements, order.field);
     } else if (order.sign != '@') {
-        mem_must(elements_increment(in->elements, order.field,
-                                    elements_keep(in->elements, text, len), 0, &increment));
+        (void)elements_increment(in->elements, order.field, elements_keep(in->elements, text, len),
+                                 0, &increment);
     }
     return elements_error(in->elements);
 }

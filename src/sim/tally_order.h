@@ -5,6 +5,7 @@
  *     +12     adds 12, as INCRBY does
  *     =12     puts 12 in its place, as GETSET does
  *     !       removes it, as GETDEL does
+ *     ?       only reads it
  *     @5000   the key expires at that wall time in ms; @0: never
  *
  * The reply is the value that was there before; nothing if there was none. */

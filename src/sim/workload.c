@@ -331,6 +331,9 @@ static void edit(struct workload *workload, uint32_t i) {
     char text[80], one[64];
     if (prng_chance(prng, 1, 20)) { /* an expiry so late that no clock of a run gets there */
         snprintf(one, sizeof one, "@%llu", 9000000000000000 + (unsigned long long)number);
+    } else if (kind <= KIND_SET && workload->plan->world.node.inline_elements > 0 &&
+               prng_chance(prng, 1, 40)) {
+        snprintf(one, sizeof one, "~");
     } else if (kind == KIND_LIST) {
         draw_push(prng, number, one);
     } else if (kind == KIND_SET) {

@@ -19,6 +19,12 @@
 #define SCHEMA_TIME(ms) "strftime('%Y-%m-%d %H:%M:%f', " ms " / 1000.0, 'unixepoch')"
 #define SCHEMA_ALIVE(ms) "(" ms " IS NULL OR " ms " >= (julianday('now') - 2440587.5) * 86400000)"
 
+/* The stored key that a page belongs to (replication/values/page.h), and whether an element is one
+ * that the server keeps for itself. */
+#define SCHEMA_OWNER(name) "substr(" #name ", 28)"
+#define SCHEMA_RESERVED(sort) \
+    #sort " BETWEEN x'ffff00726564796e616d6f00fe01fd02' AND x'ffff00726564796e616d6f00fe01fd02ff'"
+
 #define SCHEMA_TABLES                                                                              \
     SCHEMA_SPACE("objects",                                                                        \
         "  db INTEGER, shown_key, -- NULL: the key is name, as text\n"                             \
@@ -26,6 +32,7 @@
         "  expires_ms INTEGER, siblings INTEGER,\n")                                               \
     SCHEMA_SPACE("hints", "") SCHEMA_SPACE("meta", "") SCHEMA_SPACE("leaves", "")                  \
     "CREATE INDEX objects_due ON objects (due_ms, place, name, sub) WHERE due_ms IS NOT NULL;\n"   \
+    "CREATE INDEX objects_pages ON objects (" SCHEMA_OWNER(name) ") WHERE db = 16383;\n"          \
     "CREATE TABLE element_rows (\n"                                                                \
     "  object INTEGER, sort BLOB, checksum INTEGER, expires_ms INTEGER, element, value,\n"         \
     "  PRIMARY KEY (object, sort)) WITHOUT ROWID;\n"                                               \
@@ -46,7 +53,13 @@
     "    row_number() OVER (PARTITION BY db, key, type ORDER BY sort) - 1, element) AS element,\n" \
     "  e.value AS value, " SCHEMA_TIME("expires_ms") " AS expires\n"                               \
     "  FROM keys CROSS JOIN element_rows e ON object = id\n"                                       \
-    "  WHERE " SCHEMA_ALIVE("expires_ms") ";\n"                                                    \
+    "  WHERE " SCHEMA_ALIVE("expires_ms") " AND NOT " SCHEMA_RESERVED(sort) "\n"                   \
+    "  UNION ALL SELECT k.db, key, k.type, element, e.value, NULL\n"                               \
+    "  FROM keys k CROSS JOIN objects o ON o.id = k.id\n"                                          \
+    "  CROSS JOIN objects p ON p.db = 16383 AND " SCHEMA_OWNER(p.name) " = +o.name\n"              \
+    "  CROSS JOIN element_rows e ON e.object = p.id\n"                                             \
+    "  WHERE p.type = k.type AND NOT " SCHEMA_RESERVED(e.sort) " AND EXISTS (\n"                   \
+    "    SELECT 1 FROM element_rows a WHERE a.object = k.id AND " SCHEMA_RESERVED(a.sort) ");\n"   \
     "CREATE VIEW conflicts AS SELECT\n"                                                            \
     "  db, key, s.element AS element, coalesce(k.value, e.value) AS value,\n"                      \
     "  s.type AS sibling_type, s.value AS sibling,\n"                                              \

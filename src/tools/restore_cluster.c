@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "replication/values/adoption.h"
+#include "replication/values/anchors.h"
 #include "replication/values/collection.h"
 #include "replication/values/counter.h"
 #include "replication/values/database.h"
@@ -139,6 +140,11 @@ static enum rd_err write_anew(struct transfer *transfer, struct resp_slice key,
     if (err != RD_OK || winner == NULL) {
         transfer->expired += err == RD_OK && object_has_value(object);
         return err;
+    }
+    if (anchors_are_shown(object, now_ms)) {
+        leave_out(job, resp_slice_of(&job->name),
+                  "it is a large set or hash; restore the whole backup into a new cluster");
+        return RD_OK;
     }
     buf_reset(&job->payload, KEPT_BYTES);
     err = dump(object, winner, now_ms, &job->payload);

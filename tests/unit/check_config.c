@@ -143,6 +143,7 @@ static const struct {
     {"partitioner md5", "partitioner", "md5"},
     {"partitioner database", "partitioner", "database"},
     {"conflict-resolution last-write-wins", "conflict-resolution", "last-write-wins"},
+    {"max-inline-elements 7", "max-inline-elements", "7"},
     {"max-siblings 7", "max-siblings", "7"},
     {"maxmemory-clients 30%", "maxmemory-clients", "30%"},
     {"maxmemory-clients 5mb", "maxmemory-clients", "5242880"},

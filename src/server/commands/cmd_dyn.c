@@ -11,6 +11,7 @@
 #include "server/clients/call.h"
 #include "server/clients/client.h"
 #include "server/commands/commands.h"
+#include "server/commands/large_read.h"
 #include "server/commands/options.h"
 #include "server/commands/reading.h"
 #include "server/commands/sibling_view.h"
@@ -87,9 +88,12 @@ static enum call_progress dynget_reply(struct call *call, uint32_t part,
     if (reply->err != RD_OK) {
         return call_fail(call, reply->err, reply->text);
     }
+    size_t named = find_element(call);
+    if (named != 0 && large_read_is_needed(call, reply)) {
+        return large_read_element(call, reply, named);
+    }
     const struct sibling *winner = reading_winner(call, reply);
     const struct resp_slice none = {0};
-    size_t named = find_element(call);
     if (named == 0 && winner != NULL && winner->kind != KIND_STRING) {
         return call_error(call, "WRONGTYPE this key holds a collection; DYNGET key ELEMENT element "
                                 "shows the values of one element, DYNSIBLINGS key all");

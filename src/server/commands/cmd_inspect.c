@@ -11,6 +11,7 @@
 #include "server/clients/call.h"
 #include "server/clock.h"
 #include "server/commands/commands.h"
+#include "server/commands/large_read.h"
 #include "server/commands/options.h"
 #include "server/commands/sibling_view.h"
 #include "server/describe.h"
@@ -71,6 +72,12 @@ static enum call_progress siblings_reply(struct call *call, uint32_t part,
     (void)part;
     if (reply->err != RD_OK) {
         return call_fail(call, reply->err, reply->text);
+    }
+    if (large_read_is_needed(call, reply)) {
+        return call->argc > 2
+                   ? large_read_element(call, reply, 2)
+                   : call_error(call, "TOOLARGE this set or hash is too large to show all "
+                                      "its siblings; ask for one element");
     }
     const struct object *object = &reply->object;
     struct buf clock = {0};

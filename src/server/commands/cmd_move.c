@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "replication/node.h"
+#include "replication/values/anchors.h"
 #include "replication/values/collection.h"
 #include "replication/values/lifetime.h"
 #include "server/clients/call.h"
@@ -17,6 +18,7 @@
 #include "server/clients/keyspace.h"
 #include "server/commands/cmd_multi.h"
 #include "server/commands/commands.h"
+#include "server/commands/large_read.h"
 #include "server/commands/master_view.h"
 #include "server/commands/options.h"
 #include "server/commands/reading.h"
@@ -61,18 +63,21 @@ enum call_progress cmd_swapdb(struct call *call) {
 
 /* ---- MOVE, COPY ------------------------------------------------------------------------------ */
 
-enum move_step { STEP_READ, STEP_WRITE, STEP_REMOVE };
+enum move_step { STEP_READ, STEP_DUMP, STEP_WRITE, STEP_REMOVE };
 
 struct move {
     bool removes, only_new;
-    struct buf to;      /* the destination's stored name */
-    struct buf context; /* of what was read */
+    struct buf to;            /* the destination's stored name */
+    struct buf context;       /* of what was read */
+    struct object object;     /* that was read */
+    struct resp_slice dumped; /* all of it, if it is a large collection; borrowed from that reply */
 };
 
 static void free_move(void *arg) {
     struct move *move = arg;
     buf_free(&move->to);
     buf_free(&move->context);
+    object_free(&move->object);
     free(move);
 }
 
@@ -106,9 +111,10 @@ static enum rd_err add_restore(struct call *call, const struct move *move,
     char time[24];
     struct buf payload = {0};
     snprintf(time, sizeof time, "%llu", (unsigned long long)expires_ms);
-    enum rd_err err = winner->kind == KIND_STRING
-                          ? rdb_dump(winner->value->bytes, winner->value->len, &payload)
-                          : rdb_dump_elements(elements, &payload);
+    enum rd_err err =
+        move->dumped.len > 0          ? buf_append(&payload, move->dumped.data, move->dumped.len)
+        : winner->kind == KIND_STRING ? rdb_dump(winner->value->bytes, winner->value->len, &payload)
+                                      : rdb_dump_elements(elements, &payload);
     if (err == RD_OK) {
         const struct resp_slice argv[] = {resp_slice_text("restore"), resp_slice_of(&move->to),
                                           resp_slice_text(time),      resp_slice_of(&payload),
@@ -120,17 +126,16 @@ static enum rd_err add_restore(struct call *call, const struct move *move,
 }
 
 /* Makes the transaction that writes the destination. */
-static enum rd_err compose(struct call *call, const struct move *move,
-                           const struct client_reply *reply, const struct sibling *winner,
+static enum rd_err compose(struct call *call, const struct move *move, const struct sibling *winner,
                            struct transaction *out) {
     uint64_t now_ms = call_time_ms(call);
     struct elements elements;
-    enum rd_err err = collection_read(&reply->object, winner, now_ms, 0, &elements);
+    enum rd_err err = collection_read(&move->object, winner, now_ms, 0, &elements);
     if (err != RD_OK) {
         return err;
     }
     uint64_t expires_ms =
-        winner->kind == KIND_STRING ? winner->expires_ms : lifetime_of_key(&reply->object, now_ms);
+        winner->kind == KIND_STRING ? winner->expires_ms : lifetime_of_key(&move->object, now_ms);
     if (move->only_new) { /* as if it had been watched while it was absent */
         err = transaction_watch(out, resp_slice_of(&move->to), 0, UINT64_MAX);
     }
@@ -141,23 +146,38 @@ static enum rd_err compose(struct call *call, const struct move *move,
     return err;
 }
 
-static enum call_progress after_read(struct call *call, struct client_reply *reply) {
+static enum call_progress write_copy(struct call *call) {
     struct move *move = call->state;
-    const struct sibling *winner = reading_winner(call, reply);
+    const struct sibling *winner = object_winner(&move->object, call_time_ms(call));
     if (winner == NULL) {
         return reply_number(call, 0);
     }
     const struct resp_slice from = call->argv[1];
     struct transaction transaction = {0};
     enum rd_err err = node_seal(driver_node(call_server(call)->driver), from.data, from.len,
-                                &reply->object, &move->context);
+                                &move->object, &move->context);
     if (err == RD_OK) {
-        err = compose(call, move, reply, winner, &transaction);
+        err = compose(call, move, winner, &transaction);
     }
     enum call_progress progress = err != RD_OK ? call_fail(call, err, "nothing was written")
                                                : multi_submit(call, STEP_WRITE, &transaction);
     transaction_free(&transaction);
     return progress;
+}
+
+static enum call_progress after_read(struct call *call, struct client_reply *reply) {
+    struct move *move = call->state;
+    (void)reading_winner(call, reply);
+    move->object = reply->object;
+    reply->object = (struct object){0};
+    return anchors_are_shown(&move->object, call_time_ms(call)) ? large_read_dump(call, STEP_DUMP)
+                                                                : write_copy(call);
+}
+
+static enum call_progress after_dump(struct call *call, const struct client_reply *reply) {
+    struct move *move = call->state;
+    move->dumped = large_read_payload(reply);
+    return move->dumped.len > 0 ? write_copy(call) : reply_number(call, 0);
 }
 
 /* EXEC's reply: nil if the destination was there already, else an array that begins with what
@@ -197,6 +217,7 @@ static enum call_progress on_step(struct call *call, uint32_t part, struct clien
         return call_fail(call, reply->err, reply->text);
     }
     return part == STEP_READ    ? after_read(call, reply)
+           : part == STEP_DUMP  ? after_dump(call, reply)
            : part == STEP_WRITE ? after_write(call, reply)
                                 : succeed(call, call->state);
 }

@@ -8,18 +8,22 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "replication/values/anchors.h"
 #include "replication/values/collection.h"
 #include "server/clients/call.h"
 #include "server/commands/cmd_multi.h"
 #include "server/commands/cmd_value.h"
 #include "server/commands/commands.h"
 #include "server/commands/gather.h"
+#include "server/commands/large_read.h"
 #include "server/commands/options.h"
 #include "server/commands/order.h"
 #include "server/server.h"
 #include "server/table/command_table.h"
 #include "server/table/transaction.h"
+#include "server/values/rdb_collection.h"
 #include "server/values/sort.h"
+#include "server/values/value_kind.h"
 
 #define MOST_LOOKUPS (UINT64_C(1) << 21)
 #define PUSHED_AT_ONCE 1024
@@ -147,6 +151,9 @@ static enum rd_err take_value(struct call *call, struct wanted *wanted,
     struct sorting *sorting = call->state;
     const struct sibling *winner = object_winner(object, call_time_ms(call));
     struct elements fields = {0};
+    if (wanted->lookup.field.len > 0 && anchors_are_shown(object, call_time_ms(call))) {
+        return RD_ETOOLARGE; /* the field may be in a page */
+    }
     enum rd_err err = collection_read(object, winner, call_time_ms(call), 0, &fields);
     if (err == RD_OK && winner != NULL) {
         const struct resp_slice value = sort_value_of(
@@ -232,6 +239,21 @@ static enum call_progress sort_here(struct call *call) {
 
 /* ---- the beginning --------------------------------------------------------------------------- */
 
+/* The key is a large collection, and this is all of it. */
+static enum call_progress on_dump(struct call *call, uint32_t part, struct client_reply *reply) {
+    struct sorting *sorting = call->state;
+    const struct resp_slice payload = large_read_payload(reply);
+    (void)part;
+    if (reply->err != RD_OK) {
+        return call_fail(call, reply->err, reply->text);
+    }
+    struct elements all = {0};
+    enum rd_err err = payload.len > 0 ? rdb_restore_elements(payload, UINT32_MAX, &all) : RD_OK;
+    err = err != RD_OK ? err : value_copy_elements(&all, &sorting->elements);
+    elements_free(&all);
+    return err != RD_OK ? fail(call, err) : sort_here(call);
+}
+
 static enum call_progress on_elements(struct call *call, uint32_t part,
                                       struct client_reply *reply) {
     struct sorting *sorting = call->state;
@@ -239,6 +261,10 @@ static enum call_progress on_elements(struct call *call, uint32_t part,
     (void)part;
     if (reply->err != RD_OK) {
         return call_fail(call, reply->err, reply->text);
+    }
+    if (anchors_are_shown(&reply->object, now_ms)) {
+        call->on_reply = on_dump;
+        return large_read_dump(call, 0);
     }
     enum rd_err err = object_copy(&reply->object, &sorting->object);
     const struct sibling *winner = object_winner(&sorting->object, now_ms);

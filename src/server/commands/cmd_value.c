@@ -1,6 +1,7 @@
 /* Commands whose row names a function on one value (value.h): those that read run it here, those that change send it to a home
  * of the key. */
 #include "server/commands/cmd_value.h"
+#include "replication/values/anchors.h"
 #include "replication/values/collection.h"
 #include "replication/values/hlc.h"
 #include "replication/values/lifetime.h"
@@ -57,6 +58,41 @@ bool cmd_value_check(struct call *call) {
     return fine;
 }
 
+static enum call_progress change_reply(struct call *call, uint32_t part,
+                                       struct client_reply *reply) {
+    (void)part;
+    if (reply->err == RD_EUNKNOWN && !command_writes(call->row)) {
+        return call_fail(call, RD_ENOQUORUM, "the replicas did not answer in time");
+    }
+    if (reply->err != RD_OK) {
+        return call_fail(call, reply->err, reply->text);
+    }
+    resp_write_raw(call_reply(call), buf_data(&reply->reply), buf_len(&reply->reply));
+    return CALL_DONE;
+}
+
+static enum call_progress submit(struct call *call, struct client_request *request) {
+    const struct resp_slice *key = &call->argv[call->row->first_key];
+    request->key = key->data;
+    request->key_len = key->len;
+    enum rd_err err = (request->op == CLIENT_RMW ? keyspace_submit : call_submit)(call, 0, request);
+    return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
+}
+
+/* Has a home replica compute the command. `w`: the write quorum; 0: the connection's. */
+static enum call_progress compute_at_home(struct call *call, uint32_t w) {
+    struct client_request request = {
+        .op = CLIENT_RMW, .w = w, .level = command_level(call->row, call->argv, call->argc)};
+    enum rd_err err = value_pack(call->argv, call->argc, call->proto, &request.value);
+    if (err != RD_OK) {
+        return call_fail(call, err, NULL);
+    }
+    call->on_reply = change_reply;
+    enum call_progress progress = submit(call, &request);
+    blob_unref(request.value);
+    return progress;
+}
+
 static enum call_progress read_reply(struct call *call, uint32_t part, struct client_reply *reply) {
     (void)part;
     reading_join(call, reply);
@@ -66,6 +102,9 @@ static enum call_progress read_reply(struct call *call, uint32_t part, struct cl
     const struct sibling *winner = reading_winner(call, reply);
     struct value_op op = make_op(call);
     struct elements elements;
+    if (anchors_are_shown(&reply->object, op.now_ms)) {
+        return compute_at_home(call, 1); /* its pages are read there */
+    }
     op.seed = driver_now(call_server(call)->driver).mono_us ^
               call_server(call)->counters.commands_processed << 40;
     if (collection_read(&reply->object, winner, op.now_ms, op.seed, &elements) != RD_OK) {
@@ -88,24 +127,6 @@ static enum call_progress read_reply(struct call *call, uint32_t part, struct cl
     return progress;
 }
 
-static enum call_progress change_reply(struct call *call, uint32_t part,
-                                       struct client_reply *reply) {
-    (void)part;
-    if (reply->err != RD_OK) {
-        return call_fail(call, reply->err, reply->text);
-    }
-    resp_write_raw(call_reply(call), buf_data(&reply->reply), buf_len(&reply->reply));
-    return CALL_DONE;
-}
-
-static enum call_progress submit(struct call *call, struct client_request *request) {
-    const struct resp_slice *key = &call->argv[call->row->first_key];
-    request->key = key->data;
-    request->key_len = key->len;
-    enum rd_err err = (request->op == CLIENT_RMW ? keyspace_submit : call_submit)(call, 0, request);
-    return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
-}
-
 enum call_progress cmd_value_read(struct call *call) {
     if (!cmd_value_check(call)) {
         return CALL_DONE;
@@ -119,17 +140,5 @@ enum call_progress cmd_value_read(struct call *call) {
 }
 
 enum call_progress cmd_value_change(struct call *call) {
-    if (!cmd_value_check(call)) {
-        return CALL_DONE;
-    }
-    struct client_request request = {.op = CLIENT_RMW,
-                                     .level = command_level(call->row, call->argv, call->argc)};
-    enum rd_err err = value_pack(call->argv, call->argc, call->proto, &request.value);
-    if (err != RD_OK) {
-        return call_fail(call, err, NULL);
-    }
-    call->on_reply = change_reply;
-    enum call_progress progress = submit(call, &request);
-    blob_unref(request.value);
-    return progress;
+    return cmd_value_check(call) ? compute_at_home(call, 0) : CALL_DONE;
 }

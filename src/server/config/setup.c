@@ -97,6 +97,7 @@ void setup_node_conf(const struct config *config, struct node_conf *out) {
     out->request_timeout_ms = (uint32_t)config->request_timeout_ms;
     out->gossip_interval_ms = (uint32_t)config->gossip_interval_ms;
     out->failure_timeout_ms = (uint32_t)config->failure_timeout_ms;
+    out->inline_elements = (uint32_t)config->max_inline_elements;
     out->max_siblings = (uint32_t)config->max_siblings;
     out->max_object_bytes = config->max_object_bytes;
     out->max_requests = MAX_REQUESTS;

@@ -338,6 +338,9 @@ uint64_t key_events_field_expiry(const struct command *row, const struct resp_sl
         return 0;
     }
     bool names_fields = argc > 2 && (row->flags & COMMAND_FAST) != 0; /* HGET, but not HSCAN */
+    if (!names_fields && elements->source != NULL) {
+        return elements->source->first_ms;
+    }
     size_t count = names_fields ? argc - 2 : elements_count(elements);
     uint64_t first_ms = 0;
     for (size_t i = 0; i < count; i++) {

@@ -329,14 +329,15 @@ static enum rd_err run_task(struct run *run) {
 }
 
 /* The key may have a turn together with others, whose changes stay when this order gives up: so it
- * works on a copy. */
+ * works on a copy. A large collection is not copied: its source is told instead. */
 static enum rd_err run_scripts_on_one(struct run *run, const struct rmw_input *in,
                                       struct resp_slice key, struct rmw_output *out) {
     struct rmw_place place = place_of(in);
     struct elements copy = {0};
     enum rd_err err = RD_OK;
     place.key = key;
-    if (in->elements != NULL) {
+    struct elements_source *source = in->elements != NULL ? in->elements->source : NULL;
+    if (in->elements != NULL && source == NULL) {
         err = copy_elements(in->elements, &copy);
         place.elements = &copy;
     }
@@ -346,7 +347,9 @@ static enum rd_err run_scripts_on_one(struct run *run, const struct rmw_input *i
         err = run_task(run);
     }
     place.changed = place.changed && !scripted_is_void(run->scripted);
-    if (err == RD_OK && place.changed && in->elements != NULL) {
+    if (source != NULL) {
+        source->spoiled |= err != RD_OK || scripted_is_void(run->scripted);
+    } else if (err == RD_OK && place.changed && in->elements != NULL) {
         err = repeat_changes(&copy, in->elements);
     }
     place.elements = in->elements;

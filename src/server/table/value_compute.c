@@ -42,7 +42,8 @@ enum rd_err value_compute(const struct command_table *commands, uint64_t max_byt
                           .value = in->value,
                           .elements = in->elements,
                           .seed = in->elements != NULL ? in->elements->unique : 0,
-                          .expires_ms = in->expires_ms};
+                          .expires_ms = in->expires_ms,
+                          .written_ms = in->written_ms};
     err = value_run(command_value(row, in->elements), &op, proto, &out->reply);
     value_note_elements(&op);
     free(argv);

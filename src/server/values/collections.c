@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/hash.h"
 #include "base/text.h"
+#include "replication/values/page.h"
 
 #define LONGEST_DOUBLE 5120 /* digits of a double, and more than enough */
 
@@ -170,7 +170,7 @@ bool collection_repeats_fit(struct value_op *op, uint64_t bytes) {
 static bool draw_fits(struct value_op *op, const uint32_t *drawn, uint32_t count) {
     uint64_t bytes = 0;
     for (uint32_t i = 0; i < count; i++) {
-        const struct element *element = elements_at(op->elements, drawn[i]);
+        const struct element *element = elements_any(op->elements, drawn[i]);
         bytes += element->name.len + element->value.len;
     }
     return collection_repeats_fit(op, bytes);
@@ -187,7 +187,7 @@ void collection_reply_draw(struct value_op *op, const struct collection_draw *dr
             resp_write_null(&op->w);
         } else {
             struct resp_slice name =
-                elements_at(op->elements, (uint32_t)prng_below(&prng, total))->name;
+                elements_any(op->elements, (uint32_t)prng_below(&prng, total))->name;
             resp_write_bulk(&op->w, name.data, name.len);
         }
         return;
@@ -206,7 +206,7 @@ void collection_reply_draw(struct value_op *op, const struct collection_draw *dr
     bool nested = draw->values && op->w.proto == 3;
     resp_write_array(&op->w, draw->values && !nested ? 2 * (size_t)count : count);
     for (uint32_t i = 0; i < count; i++) {
-        const struct element *element = elements_at(op->elements, drawn[i]);
+        const struct element *element = elements_any(op->elements, drawn[i]);
         if (nested) {
             resp_write_array(&op->w, 2);
         }
@@ -221,9 +221,7 @@ void collection_reply_draw(struct value_op *op, const struct collection_draw *dr
 /* ---- HSCAN, SSCAN, ZSCAN --------------------------------------------------------------------- */
 
 /* A cursor is the hash from which on the walk goes on: so whatever comes and goes meanwhile,
- * what is there all the time is met. It has few enough bits for clients that take it for a
- * floating-point number. */
-#define CURSOR_BITS 48
+ * what is there all the time is met. */
 #define AT_ONCE 128 /* elements, as in Redis */
 
 /* How long matching may hold up everybody else, as of SCAN. */
@@ -234,13 +232,10 @@ struct scan {
     uint64_t cursor;
     int64_t count;
     struct resp_slice pattern;
-    bool match; /* only names that fit the pattern */
-    bool names; /* NOVALUES */
+    bool match;      /* only names that fit the pattern */
+    bool names;      /* NOVALUES */
+    uint64_t beyond; /* the cursor behind the elements that are looked at; 0: there are no others */
 };
-
-static uint64_t place_of(struct resp_slice name) {
-    return hash_xxh64(name.data, name.len, 0) >> (64 - CURSOR_BITS);
-}
 
 /* As Redis does, with strtoul. */
 static bool parse_cursor(struct value_op *op, uint64_t *out) {
@@ -337,7 +332,7 @@ static uint64_t *find_page(const struct elements *elements, const struct scan *s
         return NULL;
     }
     for (uint32_t i = 0; i < total; i++) {
-        places[i] = place_of(elements_at(elements, i)->name);
+        places[i] = page_hash(elements_at(elements, i)->name);
     }
     *end = total <= AT_ONCE ? UINT64_MAX
                             : page_end(places, total, scan->cursor, places + total, count);
@@ -357,7 +352,7 @@ static void write_page(struct value_op *op, const struct scan *scan, const uint6
                        uint64_t end,
                        void (*write_value)(struct value_op *, const struct element *)) {
     struct resp_deferred found;
-    uint64_t next = 0;
+    uint64_t next = scan->beyond;
     size_t steps = MATCH_STEPS;
     uint32_t total = elements_count(op->elements);
     for (uint32_t i = 0; i < total; i++) {
@@ -387,9 +382,27 @@ static void write_page(struct value_op *op, const struct scan *scan, const uint6
     resp_write_close_array(&op->w, &found);
 }
 
+/* Makes `*out` the elements of a large collection that come next. */
+static void take_stretch(struct elements *elements, struct scan *scan, struct elements *out) {
+    struct elements_source *source = elements->source;
+    uint64_t last = 0;
+    if (!source->scan(source, scan->cursor, (uint64_t)scan->count, out, &last)) {
+        return;
+    }
+    for (uint32_t i = 0; i < elements_count(elements) - source->count; i++) { /* the taken ones */
+        const struct element *at = elements_any(elements, i);
+        if (page_hash(at->name) >= scan->cursor && page_hash(at->name) <= last) {
+            (void)elements_add(out, at->name, at->value, at->expires_ms);
+        }
+    }
+    scan->beyond = (last + 1) % page_width(0);
+    scan->count = INT64_MAX; /* they have been read, so all are replied */
+}
+
 void collection_scan(struct value_op *op, enum kind kind,
                      void (*write_value)(struct value_op *, const struct element *)) {
     struct scan scan = {0};
+    struct elements *all = op->elements, stretch = {0};
     uint64_t end = 0;
     if (!parse_cursor(op, &scan.cursor) || value_checked(op) || !collection_is(op, kind)) {
         return;
@@ -403,11 +416,17 @@ void collection_scan(struct value_op *op, enum kind kind,
     if (!parse_scan(op, &scan)) {
         return;
     }
-    uint64_t *places = find_page(op->elements, &scan, &end);
-    if (places == NULL) {
-        op->err = RD_ENOMEM;
-        return;
+    if (all->source != NULL) {
+        take_stretch(all, &scan, &stretch);
+        op->elements = &stretch;
     }
-    write_page(op, &scan, places, end, write_value);
+    uint64_t *places = find_page(op->elements, &scan, &end);
+    if (places == NULL || elements_error(&stretch) != RD_OK) {
+        op->err = RD_ENOMEM;
+    } else {
+        write_page(op, &scan, places, end, write_value);
+    }
+    op->elements = all;
+    elements_free(&stretch);
     free(places);
 }

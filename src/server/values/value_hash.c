@@ -35,7 +35,7 @@ void value_hmget(struct value_op *op) {
 
 /* HGETALL, HKEYS and HVALS. */
 void value_hgetall(struct value_op *op) {
-    if (value_checked(op) || !collection_is(op, KIND_HASH)) {
+    if (value_checked(op) || !collection_is(op, KIND_HASH) || !elements_have_all(op->elements)) {
         return;
     }
     bool names = op->name[1] != 'v', values = op->name[1] != 'k';

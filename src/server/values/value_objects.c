@@ -7,7 +7,8 @@
 #include "server/values/value_kind.h"
 #include "server/values/values.h"
 
-#define KEY_OVERHEAD_BYTES 72     /* of one key in the memtable and its index, about */
+#define KEY_OVERHEAD_BYTES 72 /* of one key in the memtable and its index, about */
+#define SAMPLED_ELEMENTS 16
 #define ELEMENT_OVERHEAD_BYTES 16 /* of one element on disk, about */
 #define SHARED_INTEGERS 10000 /* Redis holds the numbers below it once for all keys, and says so */
 
@@ -47,10 +48,12 @@ void value_object(struct value_op *op) {
 
 /* Of all names and values, and what is kept beside each. */
 static size_t bytes_of(const struct elements *elements) {
-    size_t bytes = 0;
-    for (uint32_t i = 0; i < elements_count(elements); i++) {
-        const struct element *at = elements_at(elements, i);
-        bytes += at->name.len + at->value.len + ELEMENT_OVERHEAD_BYTES;
+    size_t bytes = 0, count = elements_count(elements);
+    size_t step = elements->source != NULL ? count / SAMPLED_ELEMENTS + 1 : 1; /* it is large */
+    for (size_t i = 0; i < count; i += step) {
+        const struct element *at = elements_any(elements, (uint32_t)i);
+        size_t alike = count - i < step ? count - i : step;
+        bytes += alike * (at->name.len + at->value.len + ELEMENT_OVERHEAD_BYTES);
     }
     return bytes;
 }

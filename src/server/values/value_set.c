@@ -32,7 +32,7 @@ void value_sismember(struct value_op *op) {
 }
 
 void value_smembers(struct value_op *op) {
-    if (value_checked(op) || !collection_is(op, KIND_SET)) {
+    if (value_checked(op) || !collection_is(op, KIND_SET) || !elements_have_all(op->elements)) {
         return;
     }
     uint32_t count = elements_count(op->elements);
@@ -89,7 +89,7 @@ static void pop(struct value_op *op, struct prng *prng, uint32_t count) {
         return;
     }
     for (uint32_t i = 0; i < count; i++) { /* each removal moves the others */
-        members[i] = elements_at(op->elements, drawn[i])->name;
+        members[i] = elements_any(op->elements, drawn[i])->name;
     }
     resp_write_set(&op->w, count);
     for (uint32_t i = 0; i < count; i++) {
@@ -124,7 +124,7 @@ void value_spop(struct value_op *op) {
         resp_write_null(&op->w);
     } else {
         struct resp_slice member =
-            elements_at(op->elements, (uint32_t)prng_below(&prng, total))->name;
+            elements_any(op->elements, (uint32_t)prng_below(&prng, total))->name;
         write_member(op, member);
         elements_remove(op->elements, member);
     }

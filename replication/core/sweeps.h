@@ -1,0 +1,32 @@
+/* The keys whose pages have to be swept (values/large.h): they may hold dead elements, or summaries
+ * that are in doubt. Kept in memory only, and bounded. The scrub finds those that are forgotten. */
+#ifndef RD_REPLICATION_CORE_SWEEPS_H
+#define RD_REPLICATION_CORE_SWEEPS_H
+
+#include "base/blob.h"
+#include "replication/values/elements.h"
+
+#define SWEEPS_MOST 256
+
+struct sweep {
+    struct blob *key; /* a reference */
+    uint8_t kind;     /* of the pages */
+};
+
+/* Zeroed: there is none. */
+struct sweeps {
+    struct sweep items[SWEEPS_MOST]; /* a ring */
+    uint32_t first, count;
+    uint64_t not_before_us; /* monotonic: until then pages may still arrive from a backup */
+};
+
+/* Adds a key (copied) at the end, unless it is there already or there is no room. */
+void sweeps_add(struct sweeps *sweeps, struct resp_slice key, enum kind kind);
+
+/* Takes the first one out; its key is the caller's. False: there is none. */
+bool sweeps_take(struct sweeps *sweeps, struct sweep *out);
+
+/* Forgets all. */
+void sweeps_free(struct sweeps *sweeps);
+
+#endif

@@ -1,0 +1,227 @@
+/* Transactions on large collections. See op_large.h. */
+#include "replication/requests/op_large.h"
+
+#include <stdlib.h>
+
+#include "replication/requests/coordinator.h"
+#include "replication/values/anchors.h"
+#include "replication/values/large.h"
+
+#define ADOPTION_US (UINT64_C(600) * 1000 * 1000)
+
+static struct resp_slice key_of(const struct request *request) {
+    return (struct resp_slice){request->key->bytes, request->key->len};
+}
+
+/* A fallback replica puts nothing into pages. Its hints are delivered one by one, and an element
+ * that arrived before its anchor could be swept away. */
+static uint32_t room_of(const struct coordinator *co, const struct request *head) {
+    bool internal = database_of(key_of(head)) == DATABASE_SCRIPTS; /* they are read as a whole */
+    bool stands_in = head->kind == REQUEST_WRITE && head->write.standing_in;
+    return stands_in || internal ? 0 : co->core->conf.inline_elements;
+}
+
+void op_large_adopts(struct coordinator *co, const struct request *head) {
+    enum kind kind;
+    if (page_is_key(key_of(head)) || anchors_oldest(&head->rmw->adopted, 0, &kind) != 0)
+        co->core->sweeps.not_before_us = co->core->now.mono_us + ADOPTION_US;
+}
+
+static bool awaits_parts(const struct core *core) {
+    return core->now.mono_us < core->sweeps.not_before_us;
+}
+
+bool op_large_is_there(const struct coordinator *co, const struct request *head) {
+    return anchors_are_shown(&head->rmw->basis, co->core->now.wall_us / 1000);
+}
+
+bool op_large_is_needed(const struct coordinator *co, const struct request *head) {
+    return large_is_needed(&head->rmw->elements, room_of(co, head));
+}
+
+void op_large_root(const struct coordinator *co, const struct request *head, struct buf *keys) {
+    const struct sibling *winner = object_winner(&head->rmw->basis, co->core->now.wall_us / 1000);
+    struct buf key = {0};
+    if (op_large_is_there(co, head) &&
+        page_key(key_of(head), (struct page_id){.kind = winner->kind}, &key) == RD_OK)
+        (void)client_reply_add_key(keys, resp_slice_of(&key));
+    buf_free(&key);
+}
+
+/* ---- before the computation ------------------------------------------------------------------ */
+
+/* Makes the large collection of named key `i`, with all its pages that have been read. */
+static enum rd_err open_one(struct coordinator *co, struct large_attempt *attempt, size_t i) {
+    const struct core *core = co->core;
+    struct request *leg = attempt->legs[i];
+    struct rmw *rmw = leg->rmw;
+    struct large_setup setup = {.key = key_of(leg),
+                                .head = &rmw->basis,
+                                .elements = &rmw->elements,
+                                .kind = rmw->elements.kind,
+                                .wall_ms = core->now.wall_us / 1000,
+                                .room = room_of(co, leg),
+                                .writer = core->actors.incarnation,
+                                .since = attempt->stamp + 1,
+                                .missing = awaits_parts(core) ? UINT32_MAX : rmw->missing,
+                                .agreed = rmw->change.agreed};
+    if (attempt->sweeps != 0) { /* no single clock decides that something goes for good */
+        setup.kind = (enum kind)attempt->sweeps;
+        setup.wall_ms = core->husks_ms;
+    }
+    for (size_t k = attempt->named; k < attempt->count; k++)
+        setup.missing |= attempt->legs[k]->rmw->missing;
+    enum rd_err err = large_new(&setup, &attempt->larges[i]);
+    for (size_t k = attempt->named; k < attempt->count && err == RD_OK; k++) {
+        struct rmw *page = attempt->legs[k]->rmw;
+        struct resp_slice owner;
+        struct page_id id;
+        page->change.agreed =
+            false; /* counters keep their parts: each has the stamp of its anchor */
+        if (page_parse(key_of(attempt->legs[k]), &owner, &id) &&
+            resp_slice_compare(owner, setup.key) == 0)
+            large_add_page(attempt->larges[i], id, &page->basis, &page->elements);
+    }
+    if (rmw->large.unique == 0)
+        rmw->large.unique = rmw->elements.unique;
+    return err != RD_OK ? err : large_open(attempt->larges[i], rmw->large.all, rmw->large.unique);
+}
+
+/* Notes the pages that are wanted. */
+static enum rd_err note_wanted(struct large_attempt *attempt) {
+    enum rd_err err = RD_OK;
+    for (size_t i = 0; attempt->larges != NULL && i < attempt->named; i++) {
+        size_t count = 0;
+        const struct resp_slice *keys =
+            attempt->larges[i] != NULL ? large_wanted(attempt->larges[i], &count) : NULL;
+        for (size_t k = 0; k < count && err == RD_OK; k++)
+            err = client_reply_add_key(&attempt->keys, keys[k]);
+        attempt->key_count += count;
+    }
+    attempt->again |= attempt->key_count > 0;
+    return err;
+}
+
+enum rd_err op_large_open(struct coordinator *co, struct large_attempt *attempt) {
+    enum rd_err err = RD_OK;
+    for (size_t i = 0; i < attempt->named && err == RD_OK; i++) {
+        struct request *leg = attempt->legs[i];
+        if (attempt->sweeps == 0 && !leg->rmw->large.overflows && !op_large_is_there(co, leg))
+            continue;
+        if (attempt->larges == NULL)
+            attempt->larges = calloc(attempt->named, sizeof(struct large *));
+        err = attempt->larges == NULL ? RD_ENOMEM : open_one(co, attempt, i);
+        if (err == RD_OK)
+            attempt->places[i].elements = large_view(attempt->larges[i]);
+        if (err == RD_OK && attempt->sweeps != 0)
+            large_sweep(attempt->larges[i]);
+    }
+    return err != RD_OK ? err : note_wanted(attempt);
+}
+
+/* ---- after it -------------------------------------------------------------------------------- */
+
+static struct large *large_at(const struct large_attempt *attempt, size_t i) {
+    return attempt->larges != NULL ? attempt->larges[i] : NULL;
+}
+
+/* Looks whether the next attempt is to treat a key in another way. */
+static void learn(const struct coordinator *co, struct large_attempt *attempt, size_t i) {
+    struct request *leg = attempt->legs[i];
+    struct large *large = large_at(attempt, i);
+    if (large == NULL && attempt->places[i].changed && op_large_is_needed(co, leg))
+        attempt->again = leg->rmw->large.overflows = true;
+    if (large != NULL && large_wants_all(large))
+        attempt->again = leg->rmw->large.all = true;
+}
+
+static enum rd_err apply(struct coordinator *co, struct large_attempt *attempt, size_t i) {
+    struct rmw_place *place = &attempt->places[i];
+    struct rmw *rmw = attempt->legs[i]->rmw;
+    enum kind kind = attempt->sweeps != 0 ? (enum kind)attempt->sweeps : rmw->elements.kind;
+    enum rd_err err = large_apply(attempt->larges[i], place->changed);
+    place->elements = &rmw->elements;
+    if (!place->changed && elements_change_count(&rmw->elements) > 0) { /* it was only tidied */
+        blob_unref(place->value);
+        *place = (struct rmw_place){
+            .elements = &rmw->elements, .expires_ms = rmw->change.was_ms, .changed = true};
+    }
+    if (large_is_untidy(attempt->larges[i]) && (kind == KIND_SET || kind == KIND_HASH))
+        sweeps_add(&co->core->sweeps, key_of(attempt->legs[i]), kind);
+    return err;
+}
+
+enum rd_err op_large_close(struct coordinator *co, struct large_attempt *attempt, enum rd_err err) {
+    for (size_t i = 0; i < attempt->named; i++)
+        learn(co, attempt, i);
+    enum rd_err noted = note_wanted(attempt);
+    if (attempt->again)
+        return noted;
+    for (size_t i = 0; i < attempt->named && err == RD_OK; i++)
+        err = large_at(attempt, i) != NULL ? apply(co, attempt, i) : RD_OK;
+    for (size_t i = attempt->named; i < attempt->count; i++)
+        attempt->places[i].changed = elements_change_count(attempt->places[i].elements) > 0;
+    return err != RD_OK ? err : note_wanted(attempt);
+}
+
+void op_large_free(struct large_attempt *attempt) {
+    for (size_t i = 0; attempt->larges != NULL && i < attempt->named; i++)
+        large_free(attempt->larges[i]);
+    free(attempt->larges);
+    buf_free(&attempt->keys);
+    *attempt = (struct large_attempt){0};
+}
+
+/* ---- sweeping -------------------------------------------------------------------------------- */
+
+enum duty { DUTY_NONE, DUTY_LATER, DUTY_NOW };
+
+/* The first home of a key sweeps it, when all homes can be asked. */
+static enum duty duty_for(const struct coordinator *co, struct resp_slice key) {
+    uint16_t homes[PREFLIST_MAX_N], partition = node_conf_partition(&co->core->conf, key);
+    size_t count = placement_homes(co->placement, partition, homes);
+    if (count == 0 || homes[0] != MEMBER_SELF)
+        return DUTY_NONE;
+    for (size_t i = 0; i < count; i++)
+        if (!coordinator_healthy(co, homes[i]) || member_is_filling(&co->members->items[homes[i]]))
+            return DUTY_LATER;
+    bool can = coordinator_is_home(co, partition) && co->core->store_err == RD_OK &&
+               !mirror_is_closing(co->mirror, partition);
+    return can ? DUTY_NOW : DUTY_LATER;
+}
+
+static void begin_sweep(struct coordinator *co, const struct sweep *sweep) {
+    const struct requester from = {.kind = FROM_REQUEST};
+    struct request *request;
+    if (coordinator_open(co, REQUEST_RMW, &from, sweep->key->bytes, sweep->key->len, &request) !=
+        RD_OK)
+        return;
+    request->order.rmw = blob_ref(sweep->key); /* nobody computes it */
+    request->order.w = co->core->conf.w;
+    if (op_rmw_make(co, request) != RD_OK) {
+        coordinator_finish(co, request, NULL);
+        return;
+    }
+    request->rmw->sweeps = sweep->kind;
+    co->sweeping = true;
+    op_multi_start(co, request);
+}
+
+void op_large_tick(struct coordinator *co) {
+    struct sweep sweep;
+    if (co->sweeping || awaits_parts(co->core) || !sweeps_take(&co->core->sweeps, &sweep))
+        return;
+    const struct resp_slice key = {sweep.key->bytes, sweep.key->len};
+    enum duty duty = duty_for(co, key);
+    if (duty == DUTY_NOW)
+        begin_sweep(co, &sweep);
+    else if (duty == DUTY_LATER)
+        sweeps_add(&co->core->sweeps, key, (enum kind)sweep.kind);
+    blob_unref(sweep.key);
+}
+
+void op_large_swept(struct coordinator *co, const struct request *request, bool well) {
+    co->sweeping = false;
+    if (!well)
+        sweeps_add(&co->core->sweeps, key_of(request), (enum kind)request->rmw->sweeps);
+}

@@ -1,0 +1,69 @@
+/* A transaction (op_multi.h) on keys of which some are large collections (values/large.h).
+ *
+ * Each page that is needed becomes one more leg of the transaction. Pages are only ever taken by
+ * somebody who has the turn of their collection's key, so nobody waits for them. A command on one
+ * key that turns out to be large becomes such a transaction, together with all that share its
+ * turn.
+ *
+ * This is one attempt to compute it. Nothing of it outlives the step. */
+#ifndef RD_REPLICATION_REQUESTS_OP_LARGE_H
+#define RD_REPLICATION_REQUESTS_OP_LARGE_H
+
+#include "base/buf.h"
+#include "replication/core/rmw_port.h"
+
+struct coordinator;
+struct large;
+struct request;
+
+/* What one attempt has learnt about a key for the next. Part of its leg; begins zeroed. */
+struct large_turn {
+    bool overflows;  /* it has no pages yet, and needs some */
+    bool all;        /* a command looks at all its elements */
+    uint64_t unique; /* so that each attempt draws the same by chance; 0: there was none */
+};
+
+struct large_attempt {
+    struct request *const *legs; /* borrowed: the keys that were named, then pages */
+    struct rmw_place *places;    /* borrowed: one for each, from op_rmw_fill_place */
+    size_t named, count;
+    uint64_t stamp;  /* the newest of all that was read */
+    uint8_t sweeps;  /* the kind whose dead elements are removed in the place of a command; or 0 */
+    bool again;      /* it has to be computed again: at once, or when these have been read: */
+    struct buf keys; /* of pages, as client_reply_add_key packs them */
+    size_t key_count;
+    struct large **larges; /* private: for each named key, or NULL; NULL: none is large */
+};
+
+/* True if the turn of one key has to become a transaction: because of what it has read, and
+ * because of what it has computed. */
+bool op_large_is_there(const struct coordinator *co, const struct request *head);
+bool op_large_is_needed(const struct coordinator *co, const struct request *head);
+
+/* If that turn has read a large collection: adds the key of its root page to a list of keys, since
+ * every command needs that. Without memory it does not. */
+void op_large_root(const struct coordinator *co, const struct request *head, struct buf *keys);
+
+/* Before the order is computed: the places of large keys get the elements that commands see. If
+ * `again` is set afterwards, it is not to be computed yet. Errors: RD_ENOMEM, RD_ETOOLARGE. */
+enum rd_err op_large_open(struct coordinator *co, struct large_attempt *attempt);
+
+/* After it, with its error: gives the places their own elements back, with the changes in them.
+ * Returns the error that counts; with `again` that is none. */
+enum rd_err op_large_close(struct coordinator *co, struct large_attempt *attempt, enum rd_err err);
+
+/* Frees what it owns, when the objects have been made. */
+void op_large_free(struct large_attempt *attempt);
+
+/* An object of an old disk or a backup is merged here. If it is a part of a large collection, the
+ * other parts may come later: for some minutes nothing is concluded from their absence. */
+void op_large_adopts(struct coordinator *co, const struct request *head);
+
+/* Begins to sweep the next key that wants it (sweeps.h), unless one is under way. To be called
+ * about each PEERS_TICK_US. */
+void op_large_tick(struct coordinator *co);
+
+/* Such a request ends. Unless it went `well` the key is swept again. */
+void op_large_swept(struct coordinator *co, const struct request *request, bool well);
+
+#endif

@@ -1,0 +1,253 @@
+/* What commands see of a large collection: the source of its elements. See large.h. */
+#include <stdlib.h>
+
+#include "replication/values/bundle.h"
+#include "replication/values/large_tree.h"
+
+static struct large *large_of(struct elements_source *source) {
+    return (struct large *)source;
+}
+
+/* ---- by name --------------------------------------------------------------------------------- */
+
+/* Looks a name up, and notes it if several objects have it. False: it is not there, or unknown. */
+static bool look_up(struct large *large, struct resp_slice name, struct path *path,
+                    struct element *out) {
+    if (!large_path(large, name, path))
+        return false;
+    struct holding holding = large_find(large, path, name);
+    *out = holding.element;
+    if (holding.holders > 1 && elements_find(&large->doubles, name) == NULL)
+        large_note(large, elements_add(&large->doubles, out->name, out->value, out->expires_ms));
+    return holding.newest != NULL;
+}
+
+static bool take(struct elements_source *source, struct resp_slice name, struct element *out) {
+    struct large *large = large_of(source);
+    struct path path;
+    if (elements_find(&large->taken, name) != NULL || !look_up(large, name, &path, out))
+        return false;
+    large_note(large, elements_add(&large->taken, out->name, (struct resp_slice){0}, 0));
+    source->count -= source->count > 0;
+    for (size_t i = 0; i < path.count; i++) {
+        struct twig *twig = path.twigs[i];
+        if (large_find(large, &(struct path){{twig}, 1}, name).newest == NULL)
+            continue;
+        free(twig->names);
+        twig->names = NULL;
+        for (; twig != NULL; twig = twig->parent)
+            twig->left -= twig->left > 0;
+    }
+    return true;
+}
+
+/* ---- by number ------------------------------------------------------------------------------- */
+
+/* The object that has the element with that number among those of the pages. NULL: it is wanted. */
+static struct twig *descend(struct large *large, struct twig *twig, uint64_t *index) {
+    for (unsigned i = 0; twig->object != NULL && i < PAGE_FAN; i++) {
+        struct twig *child = twig->children[i];
+        if (child != NULL && *index < child->left)
+            return descend(large, child, index);
+        *index -= child != NULL ? child->left : 0;
+    }
+    return twig_need(large, twig) ? twig : NULL;
+}
+
+static const struct element *pick(struct elements_source *source, uint32_t number) {
+    struct large *large = large_of(source);
+    struct twig *root = twig_root(large), *twig = &large->head;
+    struct path path;
+    uint64_t all = root == NULL ? 0 : twig->left + root->left;
+    uint64_t index = all == 0 ? 0 : number % all; /* with doubles the view counts more */
+    if (all > 0 && index >= twig->left) {
+        index -= twig->left;
+        twig = descend(large, root, &index);
+    }
+    if (twig == NULL || !twig_list(large, twig))
+        return NULL;
+    source->wants_all |= index >= twig->name_count;
+    return !source->wants_all && look_up(large, twig->names[index], &path, &large->picked)
+               ? &large->picked
+               : NULL;
+}
+
+/* ---- by hash --------------------------------------------------------------------------------- */
+
+/* The elements whose hashes are first..last. */
+struct stretch {
+    uint64_t first, last;
+    uint64_t enough;  /* it may end after so many more */
+    struct buf found; /* of struct element; those that need a closer look are marked as removed */
+};
+
+/* Finds where the stretch ends, and wants the pages that it reaches into. */
+static void reach(struct large *large, struct twig *twig, struct stretch *stretch) {
+    uint64_t last = twig->id.first + page_width(twig->id.depth) - 1;
+    if (last < stretch->first || twig->id.first > stretch->last)
+        return;
+    bool read = twig_need(large, twig);
+    for (unsigned i = 0; read && i < PAGE_FAN; i++)
+        if (twig_may_hold(large, twig->children[i]))
+            reach(large, twig->children[i], stretch);
+    uint64_t count = read ? twig->own : twig->found.count;
+    stretch->enough -= count < stretch->enough ? count : stretch->enough;
+    if (stretch->enough == 0 && last < stretch->last)
+        stretch->last = last;
+}
+
+static void gather(struct large *large, const struct twig *twig, struct stretch *stretch) {
+    struct term term;
+    for (uint32_t i = 0; i < twig->object->count; i++) {
+        if (!twig_term(large, twig, i, &term) || !term.alive)
+            continue;
+        const struct element element = {.name = term.name,
+                                        .value = term.value,
+                                        .expires_ms = term.sibling.expires_ms,
+                                        .removed = term.sibling.part};
+        uint64_t hash = page_hash(term.name);
+        if (hash >= stretch->first && hash <= stretch->last)
+            large_note(large, buf_append(&stretch->found, &element, sizeof element));
+    }
+}
+
+static int by_name(const void *a, const void *b) {
+    return resp_slice_compare(((const struct element *)a)->name, ((const struct element *)b)->name);
+}
+
+/* Adds what has been gathered, and the view has not taken, to `into`. */
+static void deliver(struct large *large, struct buf *found, struct elements *into) {
+    struct element *all = (struct element *)(void *)buf_data(found);
+    size_t count = buf_len(found) / sizeof *all;
+    struct path path;
+    if (count > 0)
+        qsort(all, count, sizeof *all, by_name);
+    for (size_t i = 0, end; i < count; i = end) {
+        struct element element = all[i];
+        for (end = i + 1; end < count && by_name(&all[i], &all[end]) == 0;)
+            end++;
+        bool plain = end == i + 1 && !element.removed;
+        if (elements_find(&large->taken, element.name) == NULL &&
+            (plain || look_up(large, element.name, &path, &element)))
+            large_note(large, elements_add(into, element.name, element.value, element.expires_ms));
+    }
+}
+
+static bool scan(struct elements_source *source, uint64_t cursor, uint64_t count,
+                 struct elements *into, uint64_t *last) {
+    struct large *large = large_of(source);
+    struct stretch stretch = {.first = cursor, .last = page_width(0) - 1, .enough = count};
+    struct twig *root = twig_root(large);
+    if (twig_may_hold(large, root))
+        reach(large, root, &stretch);
+    if (large_lacks_pages(large))
+        return false;
+    gather(large, &large->head, &stretch);
+    for (const struct twig *at = large->twigs; at != NULL; at = at->next)
+        if (at->object != NULL)
+            gather(large, at, &stretch);
+    deliver(large, &stretch.found, into);
+    buf_free(&stretch.found);
+    *last = stretch.last;
+    return true;
+}
+
+/* ---- the attempt ----------------------------------------------------------------------------- */
+
+enum rd_err large_new(const struct large_setup *setup, struct large **out) {
+    struct large *large = calloc(1, sizeof *large);
+    if (large == NULL)
+        return RD_ENOMEM;
+    large->source = (struct elements_source){.take = take, .pick = pick, .scan = scan};
+    large->setup = *setup;
+    large->head.object = setup->head;
+    large->head.elements = setup->elements;
+    large->head.lifetimes = lifetimes_of(setup->head);
+    large_note(large, anchors_read(setup->head, setup->kind, setup->wall_ms, &large->anchors));
+    *out = large;
+    return RD_OK;
+}
+
+void large_free(struct large *large) {
+    if (large == NULL)
+        return;
+    for (struct twig *at = large->twigs; at != NULL; at = at->next) {
+        summary_free(&at->stored);
+        summary_free(&at->found);
+        free(at->names);
+    }
+    free(large->head.names);
+    anchors_free(&large->anchors);
+    elements_free(&large->view);
+    elements_free(&large->taken);
+    elements_free(&large->doubles);
+    buf_free(&large->wanted);
+    arena_free(&large->bytes);
+    free(large);
+}
+
+/* The elements of the head that are not the server's. */
+static uint32_t count_head(const struct elements *elements) {
+    uint8_t name[RESERVED_BYTES + 1];
+    reserved_begin(RESERVED_NOTHING, name);
+    return elements_count(elements) -
+           (elements_index(elements, (struct resp_slice){name, sizeof name}) -
+            elements_index(elements, (struct resp_slice){name, RESERVED_BYTES}));
+}
+
+/* Gives the view all elements. */
+static enum rd_err fill_view(struct large *large) {
+    uint64_t last;
+    if (large->source.count > LARGE_MOST_AT_ONCE)
+        return RD_ETOOLARGE;
+    large->view.source = NULL;
+    (void)scan(&large->source, 0, UINT64_MAX, &large->view, &last);
+    return large->err;
+}
+
+enum rd_err large_open(struct large *large, bool all, uint64_t unique) {
+    const struct elements *elements = large->setup.elements;
+    const struct bundle *bundle = large->setup.head->bundle;
+    struct twig *root = twig_root(large);
+    if (root == NULL)
+        return large->err;
+    if (large->anchors.count > 0)
+        (void)twig_need(large, root);
+    large_survey(large);
+    elements_init(&large->view, elements->kind, unique);
+    large->view.writer = elements->writer;
+    large->view.source = &large->source;
+    large->head.own = count_head(elements);
+    large->head.left = large->head.own;
+    uint64_t count = large->head.left + root->left;
+    large->source.count = count < INT32_MAX ? (uint32_t)count : INT32_MAX;
+    large->source.first_ms = bundle != NULL && bundle->own > 0 ? bundle->first_ms : 0;
+    return all ? fill_view(large) : large->err;
+}
+
+struct elements *large_view(struct large *large) {
+    return &large->view;
+}
+
+bool large_wants_all(const struct large *large) {
+    return large->source.wants_all;
+}
+
+const struct resp_slice *large_wanted(const struct large *large, size_t *count) {
+    *count = buf_len(&large->wanted) / sizeof(struct resp_slice);
+    return (const struct resp_slice *)(const void *)buf_data(&large->wanted);
+}
+
+bool large_is_needed(const struct elements *elements, uint32_t room) {
+    if (elements->kind != KIND_SET && elements->kind != KIND_HASH)
+        return false;
+    bool full = room > 0 && elements_count(elements) > room;
+    for (uint32_t i = elements_change_count(elements); i > 0; i--) {
+        const struct element *change = elements_change_at(elements, i - 1);
+        if (reserved_is(change->name) || (full && change->fresh && change->expires_ms == 0))
+            return true;
+        if (!full && (change->name.len == 0 || change->name.data[0] != RESERVED_FIRST_BYTE))
+            break; /* reserved names come last */
+    }
+    return false;
+}

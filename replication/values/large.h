@@ -1,0 +1,89 @@
+/* Large sets and hashes: more elements than one object should hold.
+ *
+ * The object of the key, the *head*, keeps the first elements, and all that have an expiry of their
+ * own. The others are in a tree of *pages* (page.h). Each page is an ordinary object with the
+ * ordinary merge, so hints, read repair, anti-entropy, handoff and reaping need not know of it.
+ *
+ * 1. An element never moves. A new one goes to the first page on its path that has room. So a
+ *    removal and a concurrent write meet in the same object, whatever has grown meanwhile.
+ * 2. Two sides of a partition may put one name into two objects of its path. Readers take these for
+ *    siblings, and the next write of the name leaves one. Until then it is counted twice.
+ * 3. Pages never expire and are not deleted with the key: their elements live by the anchors in the
+ *    head (anchors.h). Dead ones are removed later (large_sweep).
+ * 4. A page has a summary of each child (summary.h).
+ *
+ * This is one attempt to compute on such a key, with the pages that have been read so far. A
+ * command that needs others goes on as if they were empty; its result is thrown away, and it is
+ * computed again with them:
+ *
+ *     large_new; large_add_page for each; large_open
+ *     ...the command, on large_view...
+ *     large_apply, which changes the elements of head and pages
+ *     if large_wanted has keys, or large_view's source wants all: once more; else write them */
+#ifndef RD_REPLICATION_VALUES_LARGE_H
+#define RD_REPLICATION_VALUES_LARGE_H
+
+#include "base/buf.h"
+#include "replication/values/object.h"
+#include "replication/values/page.h"
+
+/* A command that looks at all elements takes a collection of so many at most. */
+#define LARGE_MOST_AT_ONCE 500000
+
+/* A page has room for this share of what the head has room for. */
+#define LARGE_PAGE_SHARE 16
+
+struct large;
+
+/* All borrowed until large_free. */
+struct large_setup {
+    struct resp_slice key;
+    const struct object *head;
+    struct elements *elements; /* of the head, from collection_read */
+    enum kind kind;            /* whose pages are looked at */
+    uint64_t wall_ms;
+    uint32_t room;    /* how many elements the head takes; 0: all that are written */
+    uint64_t writer;  /* the incarnation in the dots that will be given out */
+    uint64_t since;   /* above all stamps that were read, and not above those that will be given */
+    uint32_t missing; /* a bit for each home replica that has not answered for some object */
+    bool agreed;      /* all of them have just this head */
+};
+
+/* Error: RD_ENOMEM. */
+enum rd_err large_new(const struct large_setup *setup, struct large **out);
+
+/* Frees it, and the view. What was put into the elements of pages is gone then. NULL is ignored. */
+void large_free(struct large *large);
+
+/* Gives it a page that has been read, with its elements from collection_read. Borrows both. */
+void large_add_page(struct large *large, struct page_id id, const struct object *object,
+                    struct elements *elements);
+
+/* Counts, and makes the view. `all`: it is to have all elements at once. `unique`: as in
+ * elements_init. Errors: RD_ENOMEM; RD_ETOOLARGE: there are too many for that. */
+enum rd_err large_open(struct large *large, bool all, uint64_t unique);
+
+/* The elements that commands see and change. */
+struct elements *large_view(struct large *large);
+
+/* True if a command has asked the view for all elements, which it was not opened with. */
+bool large_wants_all(const struct large *large);
+
+/* The keys of the pages that are needed and have not been added, as `count` slices. Borrowed. */
+const struct resp_slice *large_wanted(const struct large *large, size_t *count);
+
+/* Makes the changes of the view in head and pages, if `changed`, and corrects summaries. Errors:
+ * RD_ENOMEM; RD_EEXIST: an element has a reserved name. */
+enum rd_err large_apply(struct large *large, bool changed);
+
+/* In the place of a command: removes the dead elements of some pages. large_apply follows. */
+void large_sweep(struct large *large);
+
+/* After large_apply: true if there are dead elements, or summaries that are unsure. */
+bool large_is_untidy(const struct large *large);
+
+/* True if what a command has changed in the elements of a key without pages does not fit into a
+ * head with that room, and is to be computed again with pages. */
+bool large_is_needed(const struct elements *elements, uint32_t room);
+
+#endif

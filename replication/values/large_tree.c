@@ -1,0 +1,406 @@
+/* The tree of a large collection in memory: which pages there are, what they hold, and where a name
+ * is. See large.h. */
+#include "replication/values/large_tree.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "replication/values/bundle.h"
+
+/* One command reads so many pages at most only because their summaries are in doubt. */
+#define MOST_RECOUNTED 256
+
+void large_note(struct large *large, enum rd_err err) {
+    if (large->err == RD_OK)
+        large->err = err;
+}
+
+void *large_alloc(struct large *large, size_t count, size_t size) {
+    void *memory = arena_calloc(&large->bytes, count > 0 ? count : 1, size);
+    large_note(large, memory == NULL ? RD_ENOMEM : RD_OK);
+    return memory;
+}
+
+/* ---- twigs ----------------------------------------------------------------------------------- */
+
+static struct twig *new_twig(struct large *large, struct twig *parent, struct page_id id) {
+    struct twig *twig = large_alloc(large, 1, sizeof *twig);
+    if (twig == NULL)
+        return NULL;
+    twig->parent = parent;
+    twig->id = id;
+    twig->next = large->twigs;
+    large->twigs = twig;
+    return twig;
+}
+
+static struct twig *root_of(struct large *large, uint8_t kind) {
+    struct twig **root = &large->roots[kind == KIND_SET];
+    if (*root == NULL)
+        *root = new_twig(large, NULL,
+                         (struct page_id){.kind = kind == KIND_SET ? KIND_SET : KIND_HASH});
+    return *root;
+}
+
+struct twig *twig_root(struct large *large) {
+    return root_of(large, (uint8_t)large->setup.kind);
+}
+
+struct twig *twig_child(struct large *large, struct twig *twig, unsigned branch) {
+    struct page_id id = twig->id;
+    id.first += branch * page_width(++id.depth);
+    if (twig->children[branch] == NULL)
+        twig->children[branch] = new_twig(large, twig, id);
+    return twig->children[branch];
+}
+
+void large_add_page(struct large *large, struct page_id id, const struct object *object,
+                    struct elements *elements) {
+    struct twig *twig = root_of(large, id.kind);
+    while (twig != NULL && twig->id.depth < id.depth)
+        twig = twig_child(large, twig, page_branch(id.first, twig->id.depth));
+    if (twig == NULL)
+        return;
+    twig->object = object;
+    twig->elements = elements;
+    twig->lifetimes = lifetimes_of(object);
+    elements->kind = (enum kind)id.kind;
+}
+
+bool twig_need(struct large *large, struct twig *twig) {
+    struct buf key = {0};
+    if (twig->object != NULL || twig->wanted)
+        return twig->object != NULL;
+    twig->wanted = true;
+    large_note(large, page_key(large->setup.key, twig->id, &key));
+    uint8_t *kept = large_alloc(large, buf_len(&key), 1);
+    if (large->err == RD_OK) {
+        const struct resp_slice slice = {memcpy(kept, buf_data(&key), buf_len(&key)),
+                                         buf_len(&key)};
+        large_note(large, buf_append(&large->wanted, &slice, sizeof slice));
+    }
+    buf_free(&key);
+    return false;
+}
+
+bool twig_may_hold(const struct large *large, const struct twig *twig) {
+    if (twig == NULL || large->anchors.count == 0)
+        return false;
+    return twig->object != NULL || twig->parent == NULL || twig->stored.unsure ||
+           summary_state(&twig->stored, &large->anchors) != SUMMARY_DEAD;
+}
+
+struct resp_slice twig_summary_name(unsigned branch, uint8_t room[RESERVED_BYTES + 2]) {
+    reserved_begin(RESERVED_SUMMARY, room);
+    room[RESERVED_BYTES + 1] = (uint8_t)branch;
+    return (struct resp_slice){room, RESERVED_BYTES + 2};
+}
+
+/* ---- siblings -------------------------------------------------------------------------------- */
+
+static bool any_term(const struct large *large, const struct twig *twig, uint32_t index,
+                     struct term *out) {
+    return term_at(twig->object, &twig->lifetimes, index, large->setup.wall_ms, out) &&
+           out->sibling.kind == (uint8_t)large->setup.kind;
+}
+
+bool twig_term(const struct large *large, const struct twig *twig, uint32_t index,
+               struct term *out) {
+    if (!any_term(large, twig, index, out) || reserved_is(out->name))
+        return false;
+    if (twig != &large->head)
+        out->alive = anchors_since(&large->anchors, out->sibling.dot.actor.incarnation) <=
+                     out->sibling.stamp;
+    return true;
+}
+
+/* The siblings of an object among which those with that name are: `*first` and up to the result. */
+static uint32_t range_of(const struct object *object, struct resp_slice name, uint32_t *first) {
+    const struct bundle *bundle = object->bundle;
+    bool found = false;
+    *first = bundle == NULL ? 0 : bundle_index(bundle, name, &found);
+    if (bundle == NULL)
+        return object->count;
+    uint32_t end = *first + found;
+    while (found && end < bundle->count && resp_slice_compare(bundle_name(bundle, end), name) == 0)
+        end++;
+    return end;
+}
+
+static int by_name(const void *a, const void *b) {
+    return resp_slice_compare(*(const struct resp_slice *)a, *(const struct resp_slice *)b);
+}
+
+bool twig_list(struct large *large, struct twig *twig) {
+    struct term term;
+    uint32_t count = 0;
+    if (twig->names != NULL)
+        return true;
+    twig->names = malloc((twig->object->count + 1) * sizeof *twig->names);
+    if (twig->names == NULL) {
+        large_note(large, RD_ENOMEM);
+        return false;
+    }
+    for (uint32_t i = 0; i < twig->object->count; i++)
+        if (twig_term(large, twig, i, &term) && term.alive &&
+            elements_find(&large->taken, term.name) == NULL)
+            twig->names[count++] = term.name;
+    if (twig->object->bundle == NULL)
+        qsort(twig->names, count, sizeof *twig->names, by_name);
+    twig->name_count = 0;
+    for (uint32_t i = 0; i < count; i++)
+        if (i == 0 || resp_slice_compare(twig->names[i - 1], twig->names[i]) != 0)
+            twig->names[twig->name_count++] = twig->names[i];
+    return true;
+}
+
+/* ---- counting -------------------------------------------------------------------------------- */
+
+/* Counts the `count` siblings of one name. Dead ones are noted only if none is alive, since only
+ * then can they be swept away. */
+static void count_name(struct large *large, struct twig *twig, const struct term *terms,
+                       uint32_t count) {
+    bool alive = false;
+    for (uint32_t i = 0; i < count; i++)
+        alive |= terms[i].alive;
+    for (uint32_t i = 0; i < count; i++) {
+        const struct sibling *at = &terms[i].sibling;
+        const struct span span = {at->dot.actor.incarnation, at->stamp, at->stamp, alive};
+        if (terms[i].alive == alive)
+            large_note(large, summary_cover(&twig->found, &span));
+    }
+    twig->own += alive;
+    twig->found.digest += alive ? page_hash(terms->name) : 0;
+}
+
+/* Counts the elements of the page itself. */
+static void count_own(struct large *large, struct twig *twig) {
+    const struct elements *elements = twig->elements;
+    uint32_t count = 0, change = 0, changes = elements_change_count(elements);
+    struct term *terms = NULL;
+    large_note(large, terms_of(twig->object, large->setup.wall_ms, &terms, &count));
+    for (uint32_t i = 0; i < count; i++)
+        terms[i].alive = anchors_since(&large->anchors, terms[i].sibling.dot.actor.incarnation) <=
+                         terms[i].sibling.stamp;
+    for (uint32_t i = 0, alike; i < count; i += alike) {
+        const struct element *met = NULL;
+        int order = 1;
+        alike = terms_alike(terms + i, count - i);
+        for (; change < changes; change++) {
+            met = elements_change_at(elements, change);
+            if ((order = resp_slice_compare(met->name, terms[i].name)) >= 0)
+                break;
+        }
+        if (order != 0 && !reserved_is(terms[i].name))
+            count_name(large, twig, terms + i, alike);
+        for (uint32_t k = i; order == 0 && met->increment != NULL && k < i + alike; k++) {
+            const struct sibling *at = &terms[k].sibling; /* an increment may leave it */
+            const struct span span = {at->dot.actor.incarnation, at->stamp, at->stamp, true};
+            large_note(large, terms[k].alive ? summary_cover(&twig->found, &span) : RD_OK);
+        }
+    }
+    free(terms);
+    for (uint32_t i = 0; i < changes; i++) {
+        const struct element *put = elements_change_at(elements, i);
+        struct term term = {.name = put->name, .alive = true};
+        term.sibling.dot.actor.incarnation = large->setup.writer;
+        term.sibling.stamp = large->setup.since;
+        if (!put->removed && !reserved_is(put->name))
+            count_name(large, twig, &term, 1);
+    }
+}
+
+/* Adds the summary of a child to that of its parent. `dead`: nothing of it is alive any more. */
+static void add_child(struct large *large, struct summary *to, const struct summary *child,
+                      bool dead) {
+    to->count += dead ? 0 : child->count;
+    to->digest += dead ? 0 : child->digest;
+    to->unsure |= child->unsure;
+    if (!summary_is_empty(child) && child->height >= to->height)
+        to->height = (uint8_t)(child->height + 1);
+    for (size_t i = 0; i < child->span_count; i++) {
+        struct span span = child->spans[i];
+        span.alive &= !dead;
+        large_note(large, summary_cover(to, &span));
+    }
+}
+
+/* Makes `found` of a page that has been read from its own elements and `found` of its children. */
+static void sum_up(struct large *large, struct twig *twig) {
+    summary_free(&twig->found);
+    twig->found.height = 1;
+    twig->own = 0;
+    count_own(large, twig);
+    twig->found.count = twig->own;
+    for (unsigned i = 0; i < PAGE_FAN; i++)
+        if (twig->children[i] != NULL)
+            add_child(large, &twig->found, &twig->children[i]->found, false);
+    if (large->setup.missing != 0)
+        twig->found.unsure |= twig->stored.unsure;
+    /* Removing the summary would not conflict with one that another side writes, whose count would
+     * then be believed. So it says for a while that there is something dead. */
+    bool early = large->setup.missing != 0 ? !summary_is_empty(&twig->stored)
+                                           : twig->edited && !large->sweeps;
+    if (early && twig->parent != NULL && summary_is_empty(&twig->found))
+        large_note(large, summary_cover(&twig->found, &(struct span){.alive = false}));
+}
+
+void twig_count(struct large *large, struct twig *twig) {
+    if (twig == NULL || twig->object == NULL || !twig->edited)
+        return;
+    for (unsigned i = 0; i < PAGE_FAN; i++)
+        twig_count(large, twig->children[i]);
+    bool unsure = twig->found.unsure;
+    sum_up(large, twig);
+    twig->found.unsure |= unsure;
+}
+
+static void read_summaries(struct large *large, struct twig *twig) {
+    for (unsigned i = 0; i < PAGE_FAN && twig->id.depth < PAGE_MOST_DEPTH; i++) {
+        uint8_t room[RESERVED_BYTES + 2];
+        struct resp_slice name = twig_summary_name(i, room);
+        struct term term;
+        uint32_t at, end = range_of(twig->object, name, &at);
+        for (; at < end; at++) {
+            bool is_one =
+                any_term(large, twig, at, &term) && resp_slice_compare(term.name, name) == 0;
+            struct twig *child = is_one ? twig_child(large, twig, i) : NULL;
+            if (child == NULL)
+                continue;
+            large_note(large, summary_decode(term.value, &child->stored));
+            child->stored.unsure |= ++child->versions > 1;
+        }
+    }
+}
+
+/* A page that has not been read is taken to be as its summary says. Where that is in doubt, and
+ * reading the page can tell more, it is wanted. */
+static void believe(struct large *large, struct twig *twig, uint32_t *budget) {
+    enum summary_state state = summary_state(&twig->stored, &large->anchors);
+    add_child(large, &twig->found, &twig->stored, state == SUMMARY_DEAD);
+    twig->found.height = twig->stored.height;
+    twig->found.unsure |= state == SUMMARY_STALE;
+    bool tells = large->setup.missing == 0 || twig->versions > 1 || state == SUMMARY_STALE;
+    if (twig->found.unsure && tells && *budget > 0) {
+        (*budget)--;
+        (void)twig_need(large, twig);
+    }
+}
+
+/* If a page is not as its summary says, either may be behind at the replicas that have answered. */
+static void compare(struct large *large, struct twig *twig) {
+    bool dead = summary_state(&twig->stored, &large->anchors) == SUMMARY_DEAD;
+    bool same = twig->found.count == (dead ? 0 : twig->stored.count) &&
+                twig->found.digest == (dead ? 0 : twig->stored.digest);
+    if (twig->parent != NULL && large->setup.missing != 0 && !same)
+        twig->found.unsure = true;
+}
+
+static void survey(struct large *large, struct twig *twig, uint32_t *budget) {
+    if (twig->object == NULL) {
+        believe(large, twig, budget);
+    } else {
+        read_summaries(large, twig);
+        for (unsigned i = 0; i < PAGE_FAN; i++)
+            if (twig->children[i] != NULL)
+                survey(large, twig->children[i], budget);
+        sum_up(large, twig);
+        compare(large, twig);
+    }
+    twig->left = twig->found.count;
+}
+
+void large_survey(struct large *large) {
+    struct twig *root = twig_root(large);
+    uint32_t budget = MOST_RECOUNTED;
+    for (struct twig *at = large->twigs; at != NULL; at = at->next) {
+        summary_free(&at->stored);
+        summary_free(&at->found);
+        at->versions = 0;
+        budget -= budget > 0 && at->object != NULL;
+    }
+    if (root != NULL && root->object != NULL)
+        survey(large, root, &budget);
+}
+
+/* ---- names ----------------------------------------------------------------------------------- */
+
+bool large_path(struct large *large, struct resp_slice name, struct path *out) {
+    uint64_t hash = page_hash(name);
+    struct twig *twig = large->anchors.count > 0 ? twig_root(large) : NULL;
+    out->twigs[0] = &large->head;
+    out->count = 1;
+    while (twig_may_hold(large, twig) && twig_need(large, twig)) {
+        out->twigs[out->count++] = twig;
+        unsigned depth = twig->id.depth;
+        twig = depth < PAGE_MOST_DEPTH ? twig->children[page_branch(hash, depth)] : NULL;
+    }
+    if (!twig_may_hold(large, twig))
+        return true;
+    /* All levels below are asked for at once: that saves a round trip for each. */
+    for (unsigned levels = twig->stored.height; levels > 1; levels--) {
+        if (twig->id.depth == PAGE_MOST_DEPTH ||
+            (twig = twig_child(large, twig, page_branch(hash, twig->id.depth))) == NULL)
+            break;
+        (void)twig_need(large, twig);
+    }
+    return false;
+}
+
+/* A living sibling, and the object that has it. */
+struct held {
+    struct term term;
+    struct twig *twig;
+};
+
+static int newest_first(const void *a, const void *b) {
+    return sibling_compare(&((const struct held *)a)->term.sibling,
+                           &((const struct held *)b)->term.sibling);
+}
+
+/* The value that several siblings show together, or the part of a counter does. */
+static struct resp_slice add_up(struct large *large, const struct held *all, size_t count) {
+    struct counter counter = {0};
+    uint8_t room[AMOUNT_TEXT_BYTES];
+    for (size_t i = 0; i < count; i++) {
+        struct floors floors = {0};
+        large_note(large, floors_of(all[i].twig->object, large->setup.wall_ms, &floors));
+        counter.floors = &floors;
+        (void)counter_take(&counter, all[i].term.value, all[i].term.sibling.part);
+        floors_free(&floors);
+    }
+    struct resp_slice value = counter_value(&counter, room);
+    return value.data == room ? elements_keep(&large->view, room, value.len) : value;
+}
+
+struct holding large_find(struct large *large, const struct path *path, struct resp_slice name) {
+    struct holding out = {0};
+    struct buf living = {0};
+    for (size_t i = 0; i < path->count; i++) {
+        struct held held = {.twig = path->twigs[i]};
+        size_t before = buf_len(&living);
+        bool dead = false;
+        uint32_t at, end = range_of(held.twig->object, name, &at);
+        for (; at < end; at++) {
+            if (!twig_term(large, held.twig, at, &held.term) ||
+                resp_slice_compare(held.term.name, name) != 0)
+                continue;
+            dead |= !held.term.alive && i > 0;
+            large_note(large, held.term.alive ? buf_append(&living, &held, sizeof held) : RD_OK);
+        }
+        out.holders += buf_len(&living) > before;
+        out.mixed |= dead && buf_len(&living) > before;
+    }
+    size_t count = buf_len(&living) / sizeof(struct held);
+    if (count > 0) {
+        struct held *all = (struct held *)(void *)buf_data(&living);
+        qsort(all, count, sizeof *all, newest_first);
+        bool plain = count == 1 && !all->term.sibling.part;
+        out.newest = all->twig;
+        out.element = (struct element){.name = all->term.name,
+                                       .value = plain ? all->term.value : add_up(large, all, count),
+                                       .expires_ms = all->term.sibling.expires_ms};
+    }
+    buf_free(&living);
+    return out;
+}

@@ -1,0 +1,104 @@
+/* What the files large*.c share: the head and the pages of one attempt, as a tree in memory. */
+#ifndef RD_REPLICATION_VALUES_LARGE_TREE_H
+#define RD_REPLICATION_VALUES_LARGE_TREE_H
+
+#include "replication/values/counter.h"
+#include "replication/values/large.h"
+#include "replication/values/summary.h"
+
+/* The head, or a page: one that has been read, or is only known from its parent. */
+struct twig {
+    struct twig *next; /* in the list of all */
+    struct twig *parent, *children[PAGE_FAN];
+    struct page_id id;
+    const struct object *object; /* NULL: it has not been read */
+    struct elements *elements;
+    struct lifetimes lifetimes;
+    bool wanted; /* its key is among the wanted ones */
+
+    struct summary stored; /* as its parent has it */
+    uint32_t versions;     /* so many concurrent ones there are */
+    struct summary found;  /* of itself and all below, as far as they have been read */
+    uint32_t own;          /* living elements in this object */
+    bool edited;           /* its elements have been changed */
+
+    uint64_t left;            /* of found.count, those that the view has not taken */
+    struct resp_slice *names; /* its own ones of those, or NULL: see twig_list */
+    uint32_t name_count;
+};
+
+/* The objects that may have a name: the head, then the pages from the root on. */
+struct path {
+    struct twig *twigs[PAGE_MOST_DEPTH + 2];
+    size_t count;
+};
+
+/* What the objects of a path have of one name. */
+struct holding {
+    struct twig *newest; /* has the newest living sibling; NULL: none is alive */
+    uint32_t holders;    /* so many have a living one */
+    bool mixed;          /* `newest` also has a dead one */
+    struct element element;
+};
+
+struct large {
+    struct elements_source source; /* first: the view's */
+    struct large_setup setup;
+    struct anchors anchors;
+    struct twig head, *roots[2], *twigs; /* roots: of a hash, of a set */
+    struct elements view;
+    struct elements taken;   /* the names that the view has */
+    struct elements doubles; /* elements that are in several objects */
+    struct element picked;
+    struct buf wanted; /* of struct resp_slice */
+    struct arena bytes;
+    bool sweeps, untidy;
+    enum rd_err err; /* the first */
+};
+
+/* Keeps the first error; RD_OK is none. */
+void large_note(struct large *large, enum rd_err err);
+
+/* Zeroed memory that lives as long as `large`. NULL: there is none, which has been noted. */
+void *large_alloc(struct large *large, size_t count, size_t size);
+
+/* True if pages are needed that have not been read. */
+static inline bool large_lacks_pages(const struct large *large) {
+    return buf_len(&large->wanted) > 0;
+}
+
+/* The root for the kind that is looked at, and a child, which is made if need be. NULL: no
+ * memory. */
+struct twig *twig_root(struct large *large);
+struct twig *twig_child(struct large *large, struct twig *twig, unsigned branch);
+
+/* True if it has been read. Else it is wanted. */
+bool twig_need(struct large *large, struct twig *twig);
+
+/* True if there may be living elements in it or below. */
+bool twig_may_hold(const struct large *large, const struct twig *twig);
+
+/* Reads sibling `index` of its object. False: it is no element of the collection. `out->alive` goes
+ * by the anchors. */
+bool twig_term(const struct large *large, const struct twig *twig, uint32_t index,
+               struct term *out);
+
+/* Makes `found` of the twig and of all below it what they hold now, changes included. */
+void twig_count(struct large *large, struct twig *twig);
+
+/* Reads the summaries of the tree, counts, and notes where the two differ. */
+void large_survey(struct large *large);
+
+/* Fills twig->names. False: no memory. */
+bool twig_list(struct large *large, struct twig *twig);
+
+/* Finds the path of a name. False: some of its pages are wanted. */
+bool large_path(struct large *large, struct resp_slice name, struct path *out);
+
+/* Looks the name up in all objects of its path. */
+struct holding large_find(struct large *large, const struct path *path, struct resp_slice name);
+
+/* The name of the summary of a child. */
+struct resp_slice twig_summary_name(unsigned branch, uint8_t room[RESERVED_BYTES + 2]);
+
+#endif

@@ -1,0 +1,129 @@
+/* Reading the pages of a large collection. See large_read.h. */
+#include "server/commands/large_read.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "replication/values/anchors.h"
+#include "replication/values/counter.h"
+#include "replication/values/packed.h"
+#include "replication/values/page.h"
+#include "server/commands/cmd_value.h"
+#include "server/commands/options.h"
+
+struct large_read {
+    enum call_progress (*on_reply)(struct call *call, uint32_t part, struct client_reply *reply);
+    struct object object; /* of the key, spread; only for showing, so its vector stays as it is */
+    struct anchors anchors;
+    struct resp_slice name;
+    struct page_id page; /* that is being read */
+};
+
+static void free_read(void *state) {
+    struct large_read *read = state;
+    object_free(&read->object);
+    anchors_free(&read->anchors);
+    free(read);
+}
+
+bool large_read_is_needed(const struct call *call, const struct client_reply *reply) {
+    return call->state == NULL && anchors_are_shown(&reply->object, call_time_ms(call));
+}
+
+/* Puts a sibling in its place among those of the object. */
+static enum rd_err insert(struct object *object, const struct sibling *sibling) {
+    struct sibling *all = realloc(object->siblings, (object->count + 1) * sizeof *all);
+    uint32_t at = object->count;
+    if (all == NULL)
+        return RD_ENOMEM;
+    for (; at > 0 && sibling_compare(sibling, &all[at - 1]) < 0; at--)
+        all[at] = all[at - 1];
+    all[at] = *sibling;
+    blob_ref(sibling->value);
+    object->siblings = all;
+    object->cap = ++object->count;
+    return RD_OK;
+}
+
+/* Takes the living siblings of the element. `*more`: there are pages below this one. */
+static enum rd_err take_page(struct large_read *read, struct object *page, uint64_t now_ms,
+                             bool *more) {
+    enum rd_err err = counter_fold_elements(page, now_ms);
+    for (uint32_t i = 0; err == RD_OK && i < page->count; i++) {
+        const struct sibling *at = &page->siblings[i];
+        struct packed element;
+        if (at->kind != read->page.kind || packed_read(at->value, &element) != RD_OK)
+            continue;
+        *more |= reserved_is(element.name);
+        if (resp_slice_compare(element.name, read->name) == 0 &&
+            anchors_since(&read->anchors, at->dot.actor.incarnation) <= at->stamp)
+            err = insert(&read->object, at);
+    }
+    return err;
+}
+
+static enum call_progress ask(struct call *call) {
+    const struct large_read *read = call->state;
+    struct buf key = {0};
+    enum rd_err err = page_key(call->argv[1], read->page, &key);
+    struct client_request request = {
+        .op = CLIENT_READ, .key = buf_data(&key), .key_len = buf_len(&key)};
+    err = err != RD_OK ? err : call_submit(call, 0, &request);
+    buf_free(&key);
+    return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
+}
+
+static enum call_progress on_page(struct call *call, uint32_t part, struct client_reply *reply) {
+    struct large_read *read = call->state;
+    bool more = false;
+    if (reply->err != RD_OK)
+        return call_fail(call, reply->err, reply->text);
+    enum rd_err err = take_page(read, &reply->object, call_time_ms(call), &more);
+    if (err != RD_OK)
+        return call_fail(call, err, NULL);
+    if (more && read->page.depth < PAGE_MOST_DEPTH) {
+        uint64_t hash = page_hash(read->name);
+        read->page.first = hash - hash % page_width(++read->page.depth);
+        return ask(call);
+    }
+    object_free(&reply->object);
+    reply->object = read->object;
+    read->object = (struct object){0};
+    return read->on_reply(call, part, reply);
+}
+
+enum call_progress large_read_element(struct call *call, struct client_reply *reply,
+                                      size_t element) {
+    uint64_t now_ms = call_time_ms(call);
+    struct large_read *read = malloc(sizeof *read);
+    if (read == NULL)
+        return call_fail(call, RD_ENOMEM, NULL);
+    *read = (struct large_read){.on_reply = call->on_reply,
+                                .object = reply->object,
+                                .name = call->argv[element],
+                                .page.kind = object_winner(&reply->object, now_ms)->kind};
+    reply->object = (struct object){0};
+    call->state = read;
+    call->free_state = free_read;
+    call->on_reply = on_page;
+    enum rd_err err =
+        anchors_read(&read->object, (enum kind)read->page.kind, now_ms, &read->anchors);
+    err = err != RD_OK ? err : counter_fold_elements(&read->object, now_ms);
+    return err != RD_OK ? call_fail(call, err, NULL) : ask(call);
+}
+
+enum call_progress large_read_dump(struct call *call, uint32_t part) {
+    const struct resp_slice argv[] = {resp_slice_text("dump"), call->argv[1]};
+    struct client_request request = {0};
+    enum rd_err err = cmd_value_send(call, part, argv, 2, &request);
+    return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
+}
+
+struct resp_slice large_read_payload(const struct client_reply *reply) {
+    const struct resp_slice bulk = cmd_value_reply(reply);
+    const uint8_t *end =
+        bulk.len > 0 && bulk.data[0] == '$' ? memchr(bulk.data, '\n', bulk.len) : NULL;
+    size_t head = end == NULL ? bulk.len : (size_t)(end + 1 - bulk.data);
+    return bulk.len - head < 2 ? (struct resp_slice){0}
+                               : (struct resp_slice){end + 1, bulk.len - head - 2};
+}

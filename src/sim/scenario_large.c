@@ -1,0 +1,276 @@
+/* Scenarios: sets and hashes with pages (replication/values/large.h), and a queue. The key's own
+ * object takes two elements here, and a page one. sim/bags.h has the orders. */
+#include <stdio.h>
+#include <string.h>
+
+#include "replication/values/page.h"
+#include "sim/mem.h"
+#include "sim/scenario.h"
+#include "sim/scenario_shown.h"
+
+static struct cluster *begin(unsigned nodes, char key[32]) {
+    struct world_conf conf;
+    cluster_conf(&conf, nodes);
+    conf.node.inline_elements = 2;
+    conf.node.tombstone_grace_ms = 0;
+    conf.node.trace = false;
+    conf.check_every = 16;
+    struct cluster *c = cluster_make(&conf);
+    cluster_form(c);
+    shown_begin(c, key);
+    return c;
+}
+
+/* One write that adds, or with `sign` "-" removes, the members `letter`10 and so on. */
+static void edit_many(struct cluster *c, unsigned node, const char *key, const char *sign,
+                      char letter, unsigned count) {
+    struct buf order = {0};
+    for (unsigned i = 0; i < count; i++) {
+        mem_printf(&order, "%s%s%c%u", i == 0 ? "*2" : " ", sign, letter, 10 + i);
+    }
+    mem_append(&order, "", 1);
+    cluster_append(c, node, key, (const char *)buf_data(&order));
+    buf_free(&order);
+}
+
+static void ask(struct cluster *c, unsigned node, const char *key, const char *order,
+                const char *reply) {
+    shown_expect_reply(c, cluster_append_later(c, node, key, order), reply);
+}
+
+static void heal(struct cluster *c) {
+    cluster_heal_all(c);
+    for (unsigned node = 1; node <= 3; node++) {
+        cluster_await_up(c, node);
+    }
+    cluster_elapse_ms(c, 3000);
+    cluster_repair(c);
+}
+
+/* The members of the set, each with a comma behind it; and the count, before they are looked at. */
+static void expect_members(struct cluster *c, const char *key, const char *members) {
+    char count[16];
+    unsigned commas = 0;
+    for (const char *at = members; *at != '\0'; at++) {
+        commas += *at == ',';
+    }
+    snprintf(count, sizeof count, "%u", commas);
+    ask(c, 1, key, "*2#", count);
+    ask(c, 2, key, "*2?", members);
+}
+
+static void expect_nothing_left(struct cluster *c, uint64_t within_ms) {
+    cluster_del(c, 1, "other");
+    for (uint64_t ms = 0; ms < within_ms && shown_traces_left(c) > 0; ms += 5000) {
+        cluster_elapse_ms(c, 5000);
+    }
+    cluster_expect_true(c, shown_traces_left(c) == 0, "no row and no hint is left on any disk");
+}
+
+/* One side gives the set pages. The other, which has never seen one, adds and removes. */
+void scenario_split_meets_late_parent(struct cluster *c) {
+    char key[32];
+    c = begin(5, key);
+    cluster_append(c, 1, key, "*2a");
+    cluster_elapse_ms(c, 20);
+    shown_part(c);
+    edit_many(c, 1, key, "", 'b', 4);
+    cluster_append(c, 2, key, "*2e -a");
+    heal(c);
+    expect_members(c, key, "b10,b11,b12,b13,e,");
+    cluster_stop(&c);
+}
+
+/* One side removes members, while the other adds pages below those that have them. */
+void scenario_child_forgets_removals(struct cluster *c) {
+    char key[32];
+    c = begin(5, key);
+    edit_many(c, 1, key, "", 'a', 30);
+    cluster_elapse_ms(c, 20);
+    shown_part(c);
+    edit_many(c, 2, key, "-", 'a', 28);
+    edit_many(c, 1, key, "", 'b', 60);
+    edit_many(c, 1, key, "-", 'b', 59);
+    heal(c);
+    expect_members(c, key, "a38,a39,b69,");
+    cluster_stop(&c);
+}
+
+/* Both sides add the same members, and put them into different objects. Each is there once, and one
+ * removal takes it away. Increments of such a field add up. */
+void scenario_same_dot_in_two_rows(struct cluster *c) {
+    char key[32];
+    c = begin(5, key);
+    shown_part(c);
+    cluster_append(c, 1, key, "*1a=1 b=1");
+    cluster_append(c, 1, key, "*1+n +n x=left y=left");
+    cluster_elapse_ms(c, 100);
+    cluster_append(c, 2, key, "*1+n x=right");
+    cluster_append(c, 2, key, "*1y=right");
+    heal(c);
+    ask(c, 3, key, "*1-x", "right,");
+    ask(c, 3, key, "*1?", "1,1,3,right,");
+    ask(c, 3, key, "*1#", "4");
+    cluster_append(c, 3, key, "*1+n -y");
+    ask(c, 3, key, "*1?", "1,1,4,");
+    cluster_stop(&c);
+}
+
+static void count_page(void *arg, enum store_space space, const struct store_row *row) {
+    *(unsigned *)arg +=
+        space == STORE_OBJECTS && page_is_key((struct resp_slice){row->key, row->key_len});
+}
+
+static unsigned pages_at(struct cluster *c, unsigned node) {
+    unsigned count = 0;
+    store_mem_each(world_disk(cluster_world(c), node - 1)->store, count_page, &count);
+    return count;
+}
+
+/* The key's own object has no member left, and is not the whole set. */
+void scenario_forgets_that_it_was_split(struct cluster *c) {
+    char key[32];
+    c = begin(5, key);
+    cluster_append(c, 1, key, "*2a b");
+    cluster_append(c, 1, key, "*2c d");
+    cluster_expect_true(c, pages_at(c, 1) > 1, "the set has pages");
+    ask(c, 2, key, "*2-a -b", "a,b,");
+    ask(c, 2, key, "*1x=1", "WRONGTYPE");
+    expect_members(c, key, "c,d,");
+    ask(c, 2, key, "*2-c -d", "c,d,");
+    shown_expect_by(c, 3, key, 3, "");
+    expect_nothing_left(c, 60000);
+    cluster_stop(&c);
+}
+
+/* n2 and n3 have missed a write, and get the key's object by read repair, but not the pages. They
+ * remove all that they know of, and must not take the set for empty. */
+void scenario_row_alone(struct cluster *c) {
+    char key[32];
+    c = begin(5, key);
+    cluster_append(c, 1, key, "*2a b c");
+    cluster_elapse_ms(c, 20);
+    shown_part(c);
+    cluster_append(c, 1, key, "*2d e");
+    cluster_crash(c, 4); /* with its hints */
+    cluster_hold(c, 1, 3);
+    cluster_heal(c, 1, 2);
+    cluster_lose(c, 1, 2, WIRE_WRITE, 1000);
+    cluster_elapse_ms(c, 8000);
+    cluster_get(c, 2, key);
+    cluster_elapse_ms(c, 1000);
+    cluster_isolate(c, 1);
+    cluster_elapse_ms(c, 8000);
+    ask(c, 2, key, "*2-a -b -c", "a,b,c,");
+    ask(c, 2, key, "*2#", "0");
+    cluster_lose(c, 1, 2, WIRE_WRITE, 0);
+    cluster_restart(c, 4);
+    heal(c);
+    expect_members(c, key, "d,e,");
+    cluster_stop(&c);
+}
+
+/* DEL on one side, additions on both: what it has seen stays gone, and the rest stays. */
+void scenario_del_takes_the_pages_it_saw(struct cluster *c) {
+    char key[32];
+    c = begin(5, key);
+    edit_many(c, 1, key, "", 'a', 40);
+    cluster_elapse_ms(c, 20);
+    shown_part(c);
+    cluster_append(c, 1, key, "*2b");
+    edit_many(c, 2, key, "", 'c', 5);
+    for (unsigned i = 0; i < 100; i++) { /* more than there are anchors */
+        cluster_append(c, 1, key, i % 2 == 0 ? "*2a11" : "*2d");
+    }
+    cluster_del(c, 2, key);
+    cluster_append(c, 2, key, "*2e f g");
+    heal(c);
+    expect_members(c, key, "a11,b,d,e,f,g,");
+    cluster_stop(&c);
+}
+
+/* An EXPIRE takes the members in pages that it has seen; a PERSIST saves them. */
+void scenario_pages_expire_with_their_key(struct cluster *c) {
+    char key[32];
+    c = begin(5, key);
+    edit_many(c, 1, key, "", 'a', 4);
+    shown_expire_in(c, 1, key, KIND_SET, 20000);
+    cluster_elapse_ms(c, 20);
+    shown_part(c);
+    shown_expire_in(c, 2, key, KIND_SET, 0);
+    cluster_append(c, 1, key, "*2b");
+    cluster_append(c, 1, key, "*2-b");
+    cluster_elapse_ms(c, 25000);
+    heal(c);
+    expect_members(c, key, "a10,a11,a12,a13,");
+    shown_part(c);
+    shown_expire_in(c, 2, key, KIND_SET, 2000);
+    cluster_append(c, 1, key, "*2c");
+    cluster_elapse_ms(c, 5000);
+    heal(c);
+    expect_members(c, key, "c,");
+    shown_expire_in(c, 2, key, KIND_SET, 1000);
+    expect_nothing_left(c, 200000);
+    cluster_stop(&c);
+}
+
+/* The pages of a deleted set go, and a new set under its key shows none of them meanwhile. Then all
+ * nodes restart before they have swept: the scrub finds what is left. */
+void scenario_deleted_pages_leave_nothing(struct cluster *c) {
+    char key[32];
+    c = begin(3, key);
+    edit_many(c, 1, key, "", 'a', 300);
+    cluster_set(c, 2, key, "v");
+    cluster_del(c, 2, key);
+    edit_many(c, 1, key, "", 'b', 4);
+    expect_members(c, key, "b10,b11,b12,b13,");
+    cluster_elapse_ms(c, 30000);
+    cluster_expect_true(c, pages_at(c, 2) < 8, "only the pages of the new set are left");
+    expect_members(c, key, "b10,b11,b12,b13,");
+    cluster_crash(c, 3);
+    cluster_del(c, 2, key);
+    cluster_elapse_ms(c, 20);
+    for (unsigned node = 1; node <= 3; node++) {
+        if (node < 3) {
+            cluster_crash(c, node);
+        }
+        world_node_conf(cluster_world(c), node - 1)->anti_entropy = true;
+        cluster_restart(c, node);
+    }
+    heal(c);
+    expect_nothing_left(c, 200000);
+    cluster_stop(&c);
+}
+
+/* ---- a queue --------------------------------------------------------------------------------- */
+
+/* Pushes and pops `count` times ten elements, and returns the bytes of the list at n2. */
+static uint64_t pass_through(struct cluster *c, const char *key, unsigned count) {
+    for (unsigned i = 0; i < count; i++) {
+        cluster_append(c, 2, key, "*4>j >j >j >j >j >j >j >j >j >j");
+        cluster_append(c, 2, key, "*4! ! ! ! ! ! ! ! ! !");
+    }
+    return object_bytes(&cluster_get(c, 2, key)->object);
+}
+
+/* Elements pass through a list that is never empty, with a restart and a node away. It stays as
+ * small as it was, and when it is empty nothing is left. */
+void scenario_queue_leaves_nothing(struct cluster *c) {
+    char key[32];
+    c = begin(3, key);
+    cluster_append(c, 1, key, "*4>j");
+    uint64_t first = pass_through(c, key, 20);
+    cluster_crash(c, 1);
+    cluster_restart(c, 1);
+    cluster_await_up(c, 1);
+    (void)pass_through(c, key, 100);
+    cluster_crash(c, 1);
+    cluster_elapse_ms(c, 8000);
+    (void)pass_through(c, key, 200);
+    cluster_restart(c, 1);
+    heal(c);
+    cluster_expect_true(c, pass_through(c, key, 100) < first + 100, "the list has not grown");
+    ask(c, 3, key, "*4! !", "j,");
+    expect_nothing_left(c, 60000);
+    cluster_stop(&c);
+}
