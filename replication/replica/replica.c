@@ -292,7 +292,8 @@ void replica_loaded(struct replica *replica, struct replica_entry *entry, enum r
     hlc_seen(&replica->core->hlc, object_newest_stamp(&entry->held));
     entry->digest = entry->stored_digest = digest != 0 ? digest : object_digest(&entry->held);
     entry->stored_live = object_has_value(&entry->held) && !page_is_key(text_of(entry));
-    entry->oldest_anchor = anchors_oldest(&entry->held, 0, &entry->anchored);
+    entry->oldest_anchor =
+        object_is_plain(&entry->held) ? 0 : anchors_oldest(&entry->held, 0, &entry->anchored);
     entry->stored_due_ms = replica_due_ms(replica, &entry->held);
 }
 

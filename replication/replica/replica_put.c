@@ -7,6 +7,7 @@
 #include <assert.h>
 
 #include "replication/replica/replica_private.h"
+#include "replication/values/anchors.h"
 #include "replication/values/bundle.h"
 #include "replication/values/key_order.h"
 #include "replication/values/slot.h"
@@ -191,7 +192,8 @@ static bool follows_row(struct replica *replica, struct resp_slice key, uint16_t
     bool good;
     if (sent->count == 1 && object_is_plain(sent)) {
         good = past_of_row(replica, key, slot, &past) && follows(core, sent, &past.object);
-    } else if (!replica_peek(replica, &(struct row_name){slot, key}, &row) || row.digest == 0) {
+    } else if (anchors_are_involved(key, sent) || /* see describe_collection */
+               !replica_peek(replica, &(struct row_name){slot, key}, &row) || row.digest == 0) {
         return false;
     } else if (sent->bundle != NULL) {
         past.digest = row.digest;

@@ -22,8 +22,7 @@ static uint32_t room_of(const struct coordinator *co, const struct request *head
 }
 
 void op_large_adopts(struct coordinator *co, const struct request *head) {
-    enum kind kind;
-    if (page_is_key(key_of(head)) || anchors_oldest(&head->rmw->adopted, 0, &kind) != 0)
+    if (anchors_are_involved(key_of(head), &head->rmw->adopted))
         co->core->sweeps.not_before_us = co->core->now.mono_us + ADOPTION_US;
 }
 

@@ -550,7 +550,7 @@ enum rd_err op_rmw_compute(struct coordinator *co, struct request *head, const s
     if (head->order.adopts)
         return judge_adoption(co, head, view, writes);
     bool first = head->rmw->rounds == 0;
-    if (first && op_large_is_there(co, head))
+    if (first && !object_is_plain(&head->rmw->basis) && op_large_is_there(co, head))
         return RD_EAGAIN;
     enum rd_err err = op_rmw_fill_place(co, head, &place);
     if (err != RD_OK)

@@ -45,6 +45,12 @@ uint64_t anchors_since(const struct anchors *anchors, uint64_t writer);
 /* The `since` of the oldest anchor that is alive at `wall_ms`, and its kind; 0: there is none. */
 uint64_t anchors_oldest(const struct object *object, uint64_t wall_ms, enum kind *kind);
 
+/* True if the object of `key` is a page, or has anchors. */
+static inline bool anchors_are_involved(struct resp_slice key, const struct object *object) {
+    enum kind kind;
+    return page_is_key(key) || anchors_oldest(object, 0, &kind) != 0;
+}
+
 /* True if what a reader sees at `wall_ms` is a collection with pages. Then the elements of `object`
  * are only a part of it. */
 bool anchors_are_shown(const struct object *object, uint64_t wall_ms);
