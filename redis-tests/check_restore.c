@@ -156,11 +156,11 @@ static void restore_dirs(struct cluster *c, const char *options) {
     }
 }
 
-static void restore_keys(size_t nodes, const struct load *load) {
+static void restore_keys(const char *backups, size_t nodes, const struct load *load) {
     struct cluster *c = cluster_start(nodes, "partitions 64\n");
-    tool(0, "Restored ", "restore 0 1 2 --to 127.0.0.1:%d", c->nodes[0].port);
+    tool(0, "Restored ", "restore %s --to 127.0.0.1:%d", backups, c->nodes[0].port);
     tool(1, "not empty", "restore 0 1 2 --to 127.0.0.1:%d", c->nodes[0].port);
-    tool(0, "Restored 0 keys", "restore 2 1 0 --to 127.0.0.1:%d --merge", c->nodes[0].port);
+    tool(0, "Restored 0 keys", "restore %s --to 127.0.0.1:%d --merge", backups, c->nodes[0].port);
     expect_all(c, load);
     cluster_free(&c);
 }
@@ -192,8 +192,8 @@ START_TEST(a_cluster_is_restored_in_each_way) {
     restore_dirs(elsewhere, "--storage-engine sqlite");
     expect_all(elsewhere, loads);
     cluster_free(&elsewhere);
-    restore_keys(1, loads);
-    restore_keys(4, loads);
+    restore_keys("1 2 0/000001.full", 1, loads); /* the last has what was deleted later */
+    restore_keys("0 1 2", 4, loads);
     cluster_free(&c);
     load_free(&loads[0]);
     load_free(&loads[1]);
@@ -239,7 +239,7 @@ START_TEST(a_forgotten_deletion_stays) {
 }
 END_TEST
 
-/* The older backup has a value, the newer one its deletion; and only a hint has the other key. */
+/* Each key has one replica, and some are only in hints for the node that is offline. */
 START_TEST(backups_of_several_nodes_are_merged) {
     struct cluster *c = begin(2, 2, FEW "replication-factor 1\nread-quorum 1\nwrite-quorum 1\n");
     struct cluster *other = cluster_start(1, "");
@@ -293,6 +293,52 @@ START_TEST(keys_are_restored_beside_the_living_data) {
     tool(3, "proto-max-bulk-len is 1048576", "restore 0 %s --pass secret --only huge --as huge2",
          to);
     tool(2, "--as and --db go with", "restore 0 %s --as x", to);
+    cluster_free(&c);
+}
+END_TEST
+
+static void add_elements(struct client *client, int from, int to) {
+    for (int i = from; i < to; i++) {
+        expect(client, ":1", "SADD l:set m%d", i);
+        expect(client, ":1", "HSET l:hash f%d %d", i, i);
+    }
+}
+
+static const struct exchange large_keys[] = {
+    {"SCARD l:set", ":80"},
+    {"SMISMEMBER l:set m0 m100 m119 m120 m199", "[:0, :0, :0, :1, :1]"},
+    {"HLEN l:hash", ":100"},
+    {"HMGET l:hash f0 f100 f150 f199", "[nil, \"100\", \"157\", \"199\"]"},
+    {"PEXPIRETIME l:hash", ":4102444800000"},
+};
+
+/* Their pages have dead elements, too, and the head of the set has none of its own left. */
+START_TEST(large_sets_and_hashes_are_restored) {
+    struct cluster *c = begin(1, 1, "max-inline-elements 16\n");
+    struct cluster *other = cluster_start(1, "");
+    struct client client;
+    int port = c->nodes[0].port;
+    client_open(&client, port);
+    add_elements(&client, 0, 100);
+    expect(&client, ":2", "DEL l:set l:hash");
+    add_elements(&client, 100, 200);
+    for (int i = 100; i < 120; i++) {
+        expect(&client, ":1", "SREM l:set m%d", i);
+    }
+    expect(&client, ":157", "HINCRBY l:hash f150 7");
+    expect(&client, ":1", "PEXPIREAT l:hash 4102444800000");
+    back_up(c, "keys: 2,");
+    tool(0, "Restored 2 keys", "restore 0 --to 127.0.0.1:%d", other->nodes[0].port);
+    play(other->nodes, large_keys, COUNT(large_keys));
+
+    expect(&client, ":2", "DEL l:set l:hash");
+    expect(&client, ":1", "SADD l:set living");
+    tool(0, "Restored 1 key.", "restore 0 --to 127.0.0.1:%d --prefix l:", port);
+    expect(&client, ":1", "SCARD l:set");
+    tool(0, "Restored 1 key.", "restore 0 --to 127.0.0.1:%d --only l:set --replace", port);
+    PLAY(&client, large_keys);
+    client_close(&client);
+    cluster_free(&other);
     cluster_free(&c);
 }
 END_TEST
@@ -426,6 +472,7 @@ int main(void) {
     tcase_add_test(own, a_forgotten_deletion_stays);
     tcase_add_test(own, backups_of_several_nodes_are_merged);
     tcase_add_test(own, keys_are_restored_beside_the_living_data);
+    tcase_add_test(own, large_sets_and_hashes_are_restored);
     tcase_add_loop_test(own, a_backup_under_load_shows_one_moment, 0, 2);
     tcase_add_test(own, an_interrupted_backup_spoils_nothing);
     tcase_add_test(own, a_bad_backup_changes_nothing);

@@ -12,22 +12,22 @@
 #include "replication/values/counter.h"
 #include "replication/values/database.h"
 #include "replication/values/lifetime.h"
+#include "replication/values/page.h"
 #include "server/values/rdb_collection.h"
 #include "server/values/rdb_string.h"
 #include "store/disk.h"
 #include "store/timing.h"
 #include "tools/restore_checks.h"
+#include "tools/restore_large.h"
 #include "tools/restore_walk.h"
-#include "tools/sender.h"
 
 #define KEPT_BYTES ((size_t)1 << 20)
-
-/* Kinds of commands: whether it makes a key that clients see. */
-enum { COUNTED, UNCOUNTED };
 
 struct job {
     struct sender sender; /* first */
     const struct restore *restore;
+    bool has_pages; /* the first walk over all keys has passed some */
+    struct large_keys large;
     struct buf name;    /* of the key at hand, as it is to be */
     struct buf payload; /* of it */
     uint64_t kept;      /* keys that the cluster has already */
@@ -50,10 +50,14 @@ static void note_reply(struct sender *sender, const struct sender_command *comma
     struct job *job = (struct job *)sender;
     if (reply->type == REPLY_ERROR && !resp_slice_begins(reply->text, "BUSYKEY ")) {
         leave_out(job, key_of(job, command), (const char *)reply->text.data);
+        if (command->kind == RESTORES_ELEMENT) { /* the rest of the key would fail alike */
+            transfer_fail(&sender->transfer, "large sets or hashes are incomplete; remove the "
+                                             "cause, and restore them again with --replace");
+        }
     } else if (reply->type == REPLY_STATUS || reply->integer == 1) {
-        sender->transfer.keys += command->kind == COUNTED;
+        sender->transfer.keys += command->kind == RESTORES_KEY;
     } else {
-        job->kept += command->kind == COUNTED;
+        job->kept += command->kind == RESTORES_KEY;
     }
 }
 
@@ -70,9 +74,16 @@ static void send_command(struct job *job, const struct sender_command *command) 
 
 /* ---- all keys -------------------------------------------------------------------------------- */
 
-static bool is_any(const struct transfer *transfer, struct resp_slice key) {
-    (void)transfer, (void)key;
-    return true;
+/* Pages follow in a second walk: without their head a cluster takes them for dead. */
+static bool is_no_page(struct transfer *transfer, struct resp_slice key) {
+    struct job *job = (struct job *)transfer;
+    job->has_pages = job->has_pages || page_is_key(key);
+    return !page_is_key(key);
+}
+
+static bool is_page(struct transfer *transfer, struct resp_slice key) {
+    (void)transfer;
+    return page_is_key(key);
 }
 
 static enum rd_err adopt(struct transfer *transfer, struct resp_slice key, struct object *object) {
@@ -86,7 +97,7 @@ static enum rd_err adopt(struct transfer *transfer, struct resp_slice key, struc
     if (err == RD_OK) {
         bool is_seen =
             object_winner(object, timing_wall_ms()) != NULL && database_of(key) != DATABASE_SCRIPTS;
-        const struct sender_command command = {.kind = is_seen ? COUNTED : UNCOUNTED,
+        const struct sender_command command = {.kind = is_seen ? RESTORES_KEY : RESTORES_OTHER,
                                                .count = 4,
                                                .words = {resp_slice_text("DYNCLUSTER"),
                                                          resp_slice_text("ADOPT"), key,
@@ -98,7 +109,7 @@ static enum rd_err adopt(struct transfer *transfer, struct resp_slice key, struc
 
 /* ---- keys that were named -------------------------------------------------------------------- */
 
-static bool is_named(const struct transfer *transfer, struct resp_slice key) {
+static bool is_named(struct transfer *transfer, struct resp_slice key) {
     const struct restore *restore = ((const struct job *)transfer)->restore;
     struct resp_slice name = database_shown(key);
     return database_of(key) == restore->database && resp_slice_begins(name, restore->name) &&
@@ -142,9 +153,7 @@ static enum rd_err write_anew(struct transfer *transfer, struct resp_slice key,
         return err;
     }
     if (anchors_are_shown(object, now_ms)) {
-        leave_out(job, resp_slice_of(&job->name),
-                  "it is a large set or hash; restore the whole backup into a new cluster");
-        return RD_OK;
+        return large_keys_take_head(&job->large, key, resp_slice_of(&job->name), object, now_ms);
     }
     buf_reset(&job->payload, KEPT_BYTES);
     err = dump(object, winner, now_ms, &job->payload);
@@ -155,11 +164,20 @@ static enum rd_err write_anew(struct transfer *transfer, struct resp_slice key,
                                                               : lifetime_of_key(object, now_ms),
                                             .payload = resp_slice_of(&job->payload)};
         char time[TRANSFER_NUMBER_BYTES];
-        struct sender_command command = {.kind = COUNTED};
+        struct sender_command command = {.kind = RESTORES_KEY};
         command.count = transfer_restore_words(transfer, &dumped, time, command.words);
         send_command(job, &command);
     }
     return err;
+}
+
+static bool is_page_of_named(struct transfer *transfer, struct resp_slice key) {
+    return large_keys_want(&((struct job *)transfer)->large, key);
+}
+
+static enum rd_err write_page(struct transfer *transfer, struct resp_slice key,
+                              struct object *page) {
+    return large_keys_take_page(&((struct job *)transfer)->large, key, page);
 }
 
 /* ---- the whole ------------------------------------------------------------------------------- */
@@ -180,6 +198,18 @@ static enum rd_err prepare(struct job *job, char *reason) {
                         (const char *)reply->text.data);
     }
     return RD_OK;
+}
+
+static void send_keys(struct job *job) {
+    static const struct key_taker all[] = {{is_no_page, adopt}, {is_page, adopt}};
+    static const struct key_taker named[] = {{is_named, write_anew},
+                                             {is_page_of_named, write_page}};
+    const struct key_taker *walks = job->restore->name == NULL ? all : named;
+    restore_walk(job->restore, &job->sender.transfer, &walks[0]);
+    sender_flush(&job->sender);
+    if (job->has_pages || job->large.table != NULL) {
+        restore_walk(job->restore, &job->sender.transfer, &walks[1]);
+    }
 }
 
 static enum tool_status conclude(struct job *job) {
@@ -204,23 +234,23 @@ static enum tool_status conclude(struct job *job) {
 
 enum rd_err restore_cluster(const struct restore *restore, enum tool_status *status,
                             char reason[STORE_REASON_BYTES]) {
-    static const struct key_taker all = {is_any, adopt};
-    static const struct key_taker named = {is_named, write_anew};
     struct job job = {.sender = {.transfer = {.list = stdout, .replace = restore->replace},
                                  .note_reply = note_reply},
-                      .restore = restore};
+                      .restore = restore,
+                      .large.sender = &job.sender};
     enum rd_err err = restore_check_backups(restore, reason);
     if (err != RD_OK) {
         return err;
     }
     err = prepare(&job, reason);
     if (err == RD_OK) {
-        restore_walk(restore, &job.sender.transfer, restore->name == NULL ? &all : &named);
+        send_keys(&job);
     }
     sender_close(&job.sender);
     if (err == RD_OK) {
         *status = conclude(&job);
     }
+    large_keys_free(&job.large);
     buf_free(&job.name);
     buf_free(&job.payload);
     return err;

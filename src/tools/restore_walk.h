@@ -9,7 +9,7 @@
 
 /* Keys have the names under which they are stored (replication/values/database.h). */
 struct key_taker {
-    bool (*wants)(const struct transfer *transfer, struct resp_slice key);
+    bool (*wants)(struct transfer *transfer, struct resp_slice key);
     /* Borrows the object, and may change it. After an error the key is listed as left out. */
     enum rd_err (*take)(struct transfer *transfer, struct resp_slice key, struct object *object);
 };
