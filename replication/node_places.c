@@ -273,8 +273,8 @@ static void on_gone(struct node *node, struct link *link) {
     peers_refuse(&node->peers, link, reason, REFUSED);
 }
 
-/* Right after its start a node has not met the members that could rebuild a restored one. That dials
- * again. */
+/* Right after its start a node may not have met the members that could rebuild a restored one. The
+ * restored node is kept waiting meanwhile: it dials again. */
 static bool is_too_soon_for(const struct node *node, uint16_t member, const struct link *link) {
     uint64_t until_us =
         node->peers.started_us + (uint64_t)node->core.conf.failure_timeout_ms * 1000;
@@ -282,7 +282,8 @@ static bool is_too_soon_for(const struct node *node, uint16_t member, const stru
            identity_was_restored(link->theirs.generation, &node->members, member);
 }
 
-/* A member comes with a disk that is older than tombstone-grace, or was restored. It is to begin with an empty one; but not if what it has may be needed. */
+/* A member comes with a disk that is older than tombstone-grace, or was restored. It is to begin
+ * with an empty one; but not if what it has may be needed. */
 static void on_outdated(struct node *node, uint16_t member, struct link *link) {
     char why[REPLACE_REASON_BYTES], hex[NODE_ID_HEX + 1];
     if (replace_may(&node->replace, member, REPLACE_BY_ITSELF, why)) {

@@ -113,7 +113,7 @@ bool identity_is_outdated(uint64_t generation, uint64_t known) {
     return (without_restores(generation) >> AGE_SHIFT) + 1 < without_restores(known) >> AGE_SHIFT;
 }
 
-/* ---- restored disks -------------------------------------------------------------------------------- */
+/* ---- restored disks -------------------------------------------------------------------------- */
 
 static uint64_t most_restores(const struct members *members) {
     uint64_t highest = 0;

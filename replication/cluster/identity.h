@@ -5,10 +5,10 @@
  * may be forgotten by now. (By one it may be: a power failure can take back the last commits. That is never two, since
  * the disk does not age again before the last time is long on it, nor while it takes no writes.) No clocks of different machines are compared.
  *
- * A disk that redynamo-tools has restored from a backup is recognized at any age. The highest byte of a
- * generation counts restores, and the tool sets it above that of all members that the backup knew. Who
- * has a higher count than all that a member knows was restored while that member was not. Where all were
- * restored their counts are equal, and ages decide.
+ * A disk that redynamo-tools has restored from a backup is recognized at any age. The highest byte
+ * of a generation counts restores, and the tool sets it above that of all members that the backup
+ * knew. A node whose count is higher than any that a member knows of was restored while that member
+ * was not. Where all were restored their counts are equal, and ages decide.
  */
 #ifndef RD_REPLICATION_CLUSTER_IDENTITY_H
 #define RD_REPLICATION_CLUSTER_IDENTITY_H
@@ -42,7 +42,7 @@ bool identity_is_outdated(uint64_t generation, uint64_t known);
  * `members` was not. */
 bool identity_was_restored(uint64_t generation, const struct members *members, uint16_t member);
 
-/* Returns in `*out` the identity row of a disk that is restored with `row`, and that knew `members`.
+/* Makes `*out` the identity row of a restored disk, whose backup had `row` and knew `members`.
  * Errors: RD_ECORRUPT, RD_ENOMEM. */
 enum rd_err identity_restored(struct resp_slice row, const struct members *members,
                               struct blob **out);

@@ -327,7 +327,7 @@ void scenario_backups_of_different_ages(struct cluster *c) {
     }
 }
 
-/* ---- restored_by_the_tool ------------------------------------------------------------------------ */
+/* ---- restored_by_the_tool -------------------------------------------------------------------- */
 
 static void on_marked(void *arg, uint64_t token, enum rd_err err) {
     (void)arg, (void)token;

@@ -8,7 +8,6 @@
 #include <errno.h>
 #include <limits.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "store/aside.h"
@@ -18,6 +17,7 @@
 #include "store/sqlite_file.h"
 #include "store/store_blocks.h"
 #include "store/store_engine.h"
+#include "store/timing.h"
 
 #define BUILD_FOLDER "restoring"
 #define COMMIT_BYTES ((uint64_t)1 << 20)
@@ -144,9 +144,7 @@ static bool has_data(const char *dir) {
 
 static enum rd_err set_aside(const char *dir, FILE *report, char *reason) {
     char name[ASIDE_NAME_BYTES];
-    struct timespec now;
-    clock_gettime(CLOCK_REALTIME, &now);
-    enum rd_err err = store_set_aside(dir, (uint64_t)now.tv_sec, name, reason);
+    enum rd_err err = store_set_aside(dir, timing_wall_ms() / 1000, name, reason);
     if (err == RD_OK) {
         fprintf(report, "The data that was there has been moved to %s/%s.\n", dir, name);
     }
