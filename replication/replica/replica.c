@@ -16,7 +16,6 @@
 #include "replication/values/anchors.h"
 #include "replication/values/counter.h"
 #include "replication/values/key_order.h"
-#include "replication/values/page.h"
 
 void replica_init(struct replica *replica, struct core *core) {
     *replica = (struct replica){.core = core};

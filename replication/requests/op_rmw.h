@@ -207,7 +207,7 @@ void op_rmw_read_homes(struct coordinator *co, struct request *head);
 /* Makes a request that has read its homes a write that has not loaded anything. May end it. */
 void op_rmw_open_write(struct coordinator *co, struct request *head);
 
-/* Runs the order of `first`, then those of all who share the turn of `key` (may be NULL), on one place. */
+/* Runs the order of `first` on a place, then those that share the turn of `key` (may be NULL). */
 void op_rmw_compute_all(struct coordinator *co, struct request *first, const struct rmw_key *key,
                         struct rmw_place *place);
 
