@@ -16,10 +16,12 @@ void rmw_place_change(struct rmw_place *place, const struct rmw_output *out, uin
     if (place->elements != NULL && (expired || out->change != RMW_ELEMENTS))
         elements_clear(place->elements);
     /* What is written of it gets its name later: to those that come behind it is another one than
-     * any they know. */
+     * any they know. A long script's snapshot takes this version to a later turn, so it must differ
+     * from those of other turns, too. */
+    uint64_t step = place->elements != NULL ? place->elements->unique * 2 + 1 : 1;
     bool there =
         place->value != NULL || (place->elements != NULL && elements_count(place->elements) > 0);
     place->expires_ms = there ? out->expires_ms : 0;
-    place->version = there ? place->version + 1 : 0;
+    place->version = there ? place->version + step : 0;
     place->written_ms = 0;
 }

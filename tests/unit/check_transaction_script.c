@@ -302,6 +302,28 @@ START_TEST(changes_of_a_copy_apply_to_unchanged_keys) {
 }
 END_TEST
 
+/* Two turns each begin with a write of the key that was absent. The snapshot is taken in the first,
+ * and its changes come in the second. */
+START_TEST(changes_do_not_apply_to_a_write_of_another_turn) {
+    static const char *const writes[] = {"rpush {k}c first", "rpush {k}c second"};
+    struct table turns[2];
+    struct buf snapshot = {0}, changes = {0};
+    bool applied;
+    for (size_t i = 0; i < 2; i++) {
+        open_filled(&turns[i]);
+        turns[i].elements[2].unique = 100 + i;
+        compute(&turns[i], &writes[i], 1);
+    }
+    change_copy(&turns[0], &snapshot, &changes);
+    ck_assert_int_eq(snapshot_apply(resp_slice_of(&changes), turns[1].places, 3, &applied), RD_OK);
+    ck_assert(!applied);
+    close_table(&turns[0]);
+    close_table(&turns[1]);
+    buf_free(&snapshot);
+    buf_free(&changes);
+}
+END_TEST
+
 START_TEST(snapshots_that_lie) {
     struct prng prng;
     int refused = 0;
@@ -339,6 +361,7 @@ int main(void) {
     tcase_add_test(tcase, messages_come_with_the_answer);
     tcase_add_test(tcase, orders_that_lie);
     tcase_add_loop_test(tcase, changes_of_a_copy_apply_to_unchanged_keys, 0, 4);
+    tcase_add_test(tcase, changes_do_not_apply_to_a_write_of_another_turn);
     tcase_add_test(tcase, snapshots_that_lie);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
