@@ -224,6 +224,25 @@ START_TEST(a_transaction_outlives_its_connection) {
 }
 END_TEST
 
+/* EXEC waits behind a paused write, and begins when the connection's input has been freed. */
+START_TEST(a_transaction_begins_after_its_connection) {
+    static const char sent[] = "PING\r\nSET a 1\r\nMULTI\r\nINCR late\r\nCLIENT ID\r\nEXEC\r\n";
+    struct client c;
+    struct raw raw;
+    client_open(&c, cluster->nodes[0].port);
+    expect(&c, "+OK", "CLIENT PAUSE 600000 WRITE");
+    raw_open(&raw, cluster->nodes[0].port);
+    ck_assert(raw_send(&raw, sent, strlen(sent)));
+    raw_expect(&raw, "+PONG");
+    ck_assert_str_ne(ask(&c, "CLIENT KILL TYPE normal"), ":0");
+    WAIT_FOR(client_info(&c, "connected_clients") == 1);
+    expect(&c, "+OK", "CLIENT UNPAUSE");
+    WAIT_FOR(strcmp(ask(&c, "GET late"), "\"1\"") == 0);
+    raw_close(&raw);
+    client_close(&c);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("pubsub");
     TCase *tcase = tcase_create("pubsub");
@@ -236,6 +255,7 @@ int main(void) {
     tcase_add_test(tcase, one_connection_has_100000_channels);
     tcase_add_test(tcase, a_transaction_subscribes);
     tcase_add_test(tcase, a_transaction_outlives_its_connection);
+    tcase_add_test(tcase, a_transaction_begins_after_its_connection);
     suite_add_tcase(suite, tcase);
     return run_tests(suite);
 }

@@ -515,7 +515,7 @@ static void start(struct call *call) {
         return;
     }
     assert(!call->writing && call->on_reply != NULL);
-    if (call->kept != NULL) {
+    if (call->kept != NULL || call->steps != NULL) { /* steps have their own arguments */
         return;
     }
     call->args_gone = true;
