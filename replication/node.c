@@ -310,7 +310,6 @@ static bool has_background(const struct node *node) {
     return node->birth.state == BIRTH_BORN && !node->birth.gone;
 }
 
-/* What nobody waits for: a bit at a time. */
 /* Says in the log how long it will take, once there is a pace to tell that from. */
 static void tell_transfers(struct node *node) {
     const struct mirror *mirror = &node->transfer.mirror;
@@ -332,6 +331,7 @@ static void tell_transfers(struct node *node) {
                     (long long)pace.eta_s);
 }
 
+/* What nobody waits for: a bit at a time. */
 static void tick_background(struct node *node) {
     for (size_t i = 0; i < node->hints.ledger.target_count; i++) {
         struct hint_target *target = &node->hints.ledger.targets[i];
