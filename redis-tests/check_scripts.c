@@ -577,7 +577,7 @@ static void add(struct buf *out, const char *text) {
     ck_assert_int_eq(buf_append(out, text, strlen(text)), RD_OK);
 }
 
-/* Appends one of the forms, with a random expression in place of each '@' and a key for each '?'. */
+/* Appends one of the forms, with a random expression for each '@' and a key for each '?'. */
 static void add_random(struct prng *prng, const char *const *forms, size_t count, unsigned depth,
                        struct buf *out) {
     static const char *const keys[] = {"KEYS[1]", "KEYS[2]", "'{r}c'", "'{r}d'"};

@@ -55,8 +55,8 @@ struct floors;
 struct elements;
 
 /* Where the elements of a large collection come from (large.h). They are taken from there when they
- * are asked for by name. What is not at hand counts as absent: whoever gave the source notices that,
- * throws the command's result away and computes it again. */
+ * are asked for by name. What is not at hand counts as absent: whoever gave the source notices
+ * that, throws the command's result away and computes it again. */
 struct elements_source {
     uint32_t count;    /* those that have not been taken */
     uint64_t first_ms; /* none of them expires by itself before this; 0: none does */

@@ -30,8 +30,9 @@
 /* A command that looks at all elements takes a collection of so many at most. */
 #define LARGE_MOST_AT_ONCE 500000
 
-/* A page has room for this share of what the head has room for. */
+/* A page has room for this share of what the head has room for, and for so many at most. */
 #define LARGE_PAGE_SHARE 16
+#define LARGE_PAGE_MOST 512
 
 struct large;
 

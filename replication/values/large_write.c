@@ -21,6 +21,7 @@ static void mark_edited(struct twig *twig) {
  * empty, so that one attempt finds all that a large write needs. NULL: no memory. */
 static struct twig *find_room(struct large *large, struct resp_slice name) {
     uint32_t room = large->setup.room, page_room = (room + LARGE_PAGE_SHARE - 1) / LARGE_PAGE_SHARE;
+    page_room = page_room < LARGE_PAGE_MOST ? page_room : LARGE_PAGE_MOST;
     if (!has_pages(large->setup.kind) || (large->anchors.count == 0 && large->head.own < room))
         return &large->head;
     uint64_t hash = page_hash(name);

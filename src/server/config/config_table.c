@@ -220,10 +220,11 @@ static const struct config_directive directives[] = {
      "founded."},
     {"max-siblings", CONFIG_INT, CONFIG_AT_START, AT(max_siblings), "100", 1, 65536, NULL, NULL,
      "Past it a write is refused with TOOMANYSIBLINGS."},
-    {"max-inline-elements", CONFIG_INT, CONFIG_AT_START, AT(max_inline_elements), "8192", 1, 100000,
-     NULL, NULL,
+    {"max-inline-elements", CONFIG_INT, CONFIG_AT_START, AT(max_inline_elements), "100000", 1,
+     100000, NULL, NULL,
      "A set or hash keeps so many elements in the object of its key, and further ones in\n"
-     "pages. Each write stores that object again, and reading pages takes longer."},
+     "pages. A lower number makes writes to large keys faster, but a key with pages has\n"
+     "weaker promises during a partition: see doc/types.md."},
     {"max-object-size", CONFIG_BYTES, CONFIG_AT_START, AT(max_object_bytes), "64mb", 1 * KB,
      512 * MB, NULL, NULL, "All siblings of a key together; past it a client's write is refused."},
     {"request-timeout", CONFIG_INT, CONFIG_AT_START, AT(request_timeout_ms), "500", 1, DAY_MS, NULL,
