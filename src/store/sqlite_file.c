@@ -171,7 +171,8 @@ enum rd_err sqlite_dir_lock(const char *dir, int *out, char reason[STORE_REASON_
     if (path == NULL) {
         return disk_say(RD_ENOMEM, reason, "out of memory");
     }
-    int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    /* The file is overwritten below, by root if a tool runs: a link could lead anywhere. */
+    int fd = open(path, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
     sqlite3_free(path);
     if (fd < 0) {
         return disk_say(disk_errno(errno), reason, "cannot open %s/" LOCK_NAME ": %s", dir,

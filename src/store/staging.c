@@ -6,6 +6,7 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <string.h>
 #include <unistd.h>
@@ -19,7 +20,7 @@
 #include "store/store_engine.h"
 #include "store/timing.h"
 
-#define BUILD_FOLDER "restoring"
+#define BUILD_FOLDER "restoring.tmp" /* is emptied, so no operator may think of this name */
 #define COMMIT_BYTES ((uint64_t)1 << 20)
 #define MERGE_BYTES ((uint64_t)64 << 20)
 #define ROW_OVERHEAD_BYTES 64 /* in a memtable, about */
@@ -51,15 +52,26 @@ enum rd_err staging_check(const char *folder, FILE *report, char reason[STORE_RE
     return RD_OK;
 }
 
+/* Follows no link: root may be at work, and the node's user can put one in the folder's place. */
+static void empty_and_remove(const char *folder) {
+    int fd = open(folder, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (fd < 0) {
+        return;
+    }
+    DIR *list = fdopendir(fd);
+    if (list == NULL) {
+        close(fd);
+        return;
+    }
+    for (const struct dirent *entry; (entry = readdir(list)) != NULL;) {
+        (void)unlinkat(fd, entry->d_name, 0);
+    }
+    closedir(list);
+    (void)rmdir(folder);
+}
+
 void staging_clean_up(const char *dir, const char *folder) {
-    DIR *list = opendir(folder);
-    for (const struct dirent *entry; list != NULL && (entry = readdir(list)) != NULL;) {
-        disk_remove(folder, entry->d_name);
-    }
-    if (list != NULL) {
-        closedir(list);
-        (void)rmdir(folder);
-    }
+    empty_and_remove(folder);
     if (store_engine_in(dir, STORE_ENGINE_BLOCKS) == STORE_ENGINE_SQLITE &&
         disk_sync_dir(dir) == RD_OK) {
         for (size_t i = 0; files_of_blocks[i] != NULL; i++) {
