@@ -288,7 +288,7 @@ START_TEST(keys_are_restored_beside_the_living_data) {
 
     say(node, "SETRANGE huge 2000000 x", ":2000001");
     say(node, "CONFIG SET proto-max-bulk-len 1mb requirepass secret", "+OK");
-    tool(1, "No backup was made", "backup 0 --from 127.0.0.1:%d", node->port);
+    tool(1, "required. No backup was made", "backup 0 --from 127.0.0.1:%d", node->port);
     tool(0, "000003.incr", "backup 0 --from 127.0.0.1:%d --pass secret", node->port);
     tool(3, "proto-max-bulk-len is 1048576", "restore 0 %s --pass secret --only huge --as huge2",
          to);
@@ -465,6 +465,21 @@ START_TEST(a_bad_backup_changes_nothing) {
 }
 END_TEST
 
+/* Root restores into a folder in which the node's user, or the operator, may have put anything. */
+START_TEST(a_restore_touches_only_its_own_files) {
+    struct cluster *c = begin(1, 1, "");
+    back_up(c, "000001.full");
+    shell("mkdir a b c other && echo kept >other/file && cp -r 0 c/restoring");
+    shell("ln -s ../other a/restoring.tmp && ln -s ../other/file b/redynamo.lock");
+    tool(1, "cannot make a/restoring.tmp", "restore 0 --dir a");
+    tool(1, "cannot open b/redynamo.lock", "restore 0 --dir b");
+    shell("grep -q kept other/file");
+    tool(0, "has been restored", "restore c/restoring --dir c");
+    tool(0, "checked", "verify c/restoring");
+    cluster_free(&c);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("restore");
     TCase *own = run_group(suite, NULL, NULL);
@@ -476,5 +491,6 @@ int main(void) {
     tcase_add_loop_test(own, a_backup_under_load_shows_one_moment, 0, 2);
     tcase_add_test(own, an_interrupted_backup_spoils_nothing);
     tcase_add_test(own, a_bad_backup_changes_nothing);
+    tcase_add_test(own, a_restore_touches_only_its_own_files);
     return run_tests(suite);
 }

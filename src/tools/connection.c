@@ -67,7 +67,9 @@ bool connection_take_option(struct connection_options *options, const char *pref
 /* Remembers the first failure, and returns false. */
 static bool fail(struct connection *connection, const char *what, const char *why) {
     char shown[256];
-    show_plainly(shown, sizeof shown, why, strlen(why));
+    size_t len = strlen(why);
+    len -= len > 0 && why[len - 1] == '.'; /* whoever prints the error ends the sentence */
+    show_plainly(shown, sizeof shown, why, len);
     if (connection->error[0] == 0) {
         snprintf(connection->error, sizeof connection->error, "%s %s: %s", what,
                  connection->address, shown);
