@@ -20,7 +20,7 @@
 #include "store/store_engine.h"
 #include "store/timing.h"
 
-#define BUILD_FOLDER "restoring.tmp" /* is emptied, so no operator may think of this name */
+#define BUILD_FOLDER "restoring.tmp" /* it is emptied: not a name that an operator would use */
 #define COMMIT_BYTES ((uint64_t)1 << 20)
 #define MERGE_BYTES ((uint64_t)64 << 20)
 #define ROW_OVERHEAD_BYTES 64 /* in a memtable, about */
