@@ -1,8 +1,11 @@
 /* redynamo-tools import and export, with RDB files that real servers have written
  * (fixtures/rdb/make), and with a running Redis. */
+#include <arpa/inet.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 #include "redis-tests/lib/client.h"
 #include "redis-tests/lib/cluster.h"
@@ -301,6 +304,33 @@ START_TEST(it_waits_for_a_quorum) {
 }
 END_TEST
 
+/* The test plays the cluster: it answers PING, CONFIG GET, and two tries of one RESTORE. */
+START_TEST(a_key_of_an_unanswered_try_is_not_called_an_old_one) {
+    static const char replies[] = "+PONG\r\n*0\r\n-UNKNOWN timeout\r\n-BUSYKEY exists\r\n";
+    struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    socklen_t len = sizeof at;
+    char from[32], to[32], log[PROC_PATH + 16];
+    start(1, "");
+    expect(&client, "+OK", "SET k v");
+    int listener = socket(AF_INET, SOCK_STREAM, 0);
+    ck_assert(bind(listener, (struct sockaddr *)&at, len) == 0 && listen(listener, 1) == 0 &&
+              getsockname(listener, (struct sockaddr *)&at, &len) == 0);
+    snprintf(from, sizeof from, "127.0.0.1:%d", port);
+    snprintf(to, sizeof to, "127.0.0.1:%d", ntohs(at.sin_port));
+    snprintf(log, sizeof log, "%s/import.log", dir);
+    char *const argv[] = {
+        (char *)proc_built("src/redynamo-tools"), "import", "--from", from, "--to", to, NULL};
+    pid_t pid = proc_start(argv, dir, log);
+    int fd = accept(listener, NULL, NULL);
+    ck_assert_int_eq(write(fd, replies, sizeof replies - 1), sizeof replies - 1);
+    ck_assert_int_eq(proc_wait(pid), PARTLY);
+    ck_assert_int_eq(proc_run(NULL, "grep -q 'it has probably arrived' %s", log), 0);
+    close(fd);
+    close(listener);
+    finish();
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("import");
     TCase *own = run_group(suite, NULL, NULL);
@@ -312,5 +342,6 @@ int main(void) {
     tcase_add_test(own, an_export_has_the_expiries_of_fields);
     tcase_add_test(own, with_tls_and_a_password);
     tcase_add_test(own, it_waits_for_a_quorum);
+    tcase_add_test(own, a_key_of_an_unanswered_try_is_not_called_an_old_one);
     return run_tests(suite);
 }

@@ -11,7 +11,8 @@
 #define SENDER_REASON_BYTES 256
 
 struct sender_command {
-    int kind; /* for the caller, who sees it again with the reply */
+    int kind;         /* for the caller, who sees it again with the reply */
+    bool may_be_done; /* set by the sender: an earlier try got -UNKNOWN */
     size_t count;
     struct resp_slice words[TRANSFER_MOST_WORDS];
 };

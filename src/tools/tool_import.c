@@ -25,11 +25,14 @@ static void note_reply(struct sender *sender, const struct sender_command *comma
         transfer->keys += command->kind == KEY;
     } else if (command->kind == LIBRARY) {
         transfer_leave_library(transfer, command->words[command->count - 1], error);
+    } else if (!resp_slice_begins(reply->text, "BUSYKEY ")) {
+        transfer_leave_key(transfer, import->db, command->words[1], error);
     } else {
         transfer_leave_key(transfer, import->db, command->words[1],
-                           resp_slice_begins(reply->text, "BUSYKEY ")
-                               ? "the key exists already; --replace overwrites it"
-                               : error);
+                           command->may_be_done
+                               ? "it has probably arrived: the first try timed out, and now the "
+                                 "key exists"
+                               : "the key exists already; --replace overwrites it");
     }
 }
 
