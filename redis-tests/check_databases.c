@@ -356,6 +356,52 @@ START_TEST(many_keys) {
 }
 END_TEST
 
+/* Which of two nodes comes first in the preference list of the key "s`number`". */
+static size_t first_home(struct client *c, unsigned number) {
+    const char *list = ask(c, "DYNPREFLIST s%u", number), *found[2];
+    for (size_t i = 0; i < 2; i++) {
+        char port[16];
+        snprintf(port, sizeof port, ":%d", cluster->nodes[i].port);
+        ck_assert_msg((found[i] = strstr(list, port)) != NULL, "%s", list);
+    }
+    return found[1] < found[0];
+}
+
+/* The node of the other database is paused, so members are added in the middle of MOVE. */
+START_TEST(moving_a_large_set_loses_no_addition) {
+    cluster = cluster_start(2, "max-inline-elements 8\nreplication-factor 1\nread-quorum 1\n"
+                               "write-quorum 1\nrequest-timeout 30000\nfailure-timeout 60000\n");
+    struct client here, there;
+    struct raw mover;
+    char line[32];
+    unsigned key = 0;
+    client_open(&there, cluster->nodes[0].port);
+    expect(&there, "+OK", "SET founded 1");
+    expect(&there, "+OK", "SELECT 1");
+    size_t to = first_home(&there, 0), from = 1 - to;
+    client_open(&here, cluster->nodes[from].port);
+    while (first_home(&here, key) != from) {
+        key++;
+    }
+    expect(&here, ":12", "SADD s%u a b c d e f g h i j k l", key);
+    raw_open(&mover, cluster->nodes[from].port);
+    node_pause(&cluster->nodes[to]);
+    snprintf(line, sizeof line, "MOVE s%u 1", key);
+    raw_command(&mover, line);
+    for (unsigned i = 0; i < 20; i++) {
+        expect(&here, ":1", "SADD s%u %u", key, i);
+    }
+    node_resume(&cluster->nodes[to]);
+    raw_expect(&mover, "-UNKNOWN *it was written meanwhile*");
+    expect(&here, ":32", "SCARD s%u", key);
+    expect(&there, ":1", "SISMEMBER s%u l", key);
+    raw_close(&mover);
+    client_close(&here);
+    client_close(&there);
+    stop();
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("databases");
     TCase *shared = run_group(suite, start, stop);
@@ -372,6 +418,7 @@ int main(void) {
     tcase_set_timeout(own, 120);
     tcase_add_test(own, many_keys);
     tcase_add_test(own, database_0_may_be_whole);
+    tcase_add_test(own, moving_a_large_set_loses_no_addition);
     suite_add_tcase(suite, own);
     return run_tests(suite);
 }
