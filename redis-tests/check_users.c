@@ -353,6 +353,43 @@ START_TEST(users_and_functions_in_a_transaction) {
 }
 END_TEST
 
+#define RULES_CHANGED "-NOPERM ACLs rules changed between *"
+
+START_TEST(rights_that_change_during_a_transaction) {
+    static const struct exchange queued[] = {
+        {"MULTI", "+OK"},
+        {"SET k 1", "+QUEUED"},
+        {"CONFIG GET port", "+QUEUED"},
+    };
+    static const struct exchange table[] = {
+        {"EXEC", "[" RULES_CHANGED "touch the specified keys, [\"port\", *]]"},
+        {"ACL LOG 1", "[[\"count\", :1, \"reason\", \"key\", \"context\", \"multi\"*"},
+        {"MULTI", "+OK"},
+        {"ACL SETUSER ann -config", "+QUEUED"},
+        {"CONFIG GET port", "+QUEUED"},
+        {"ACL WHOAMI", "+QUEUED"},
+        {"EXEC", "[+OK, " RULES_CHANGED "execute the command or subcommand, \"ann\"]"},
+        {"MULTI", "+OK"}, /* as in Redis, a user who deletes itself finishes the transaction */
+        {"ACL DELUSER ann", "+QUEUED"},
+        {"SET own 1", "+QUEUED"},
+        {"ACL USERS", "+QUEUED"},
+        {"EXEC", "[:1, +OK, [\"default\"]]"},
+        {"PING", "closed"},
+    };
+    struct cluster *c = cluster_start(1, "");
+    struct client admin, ann;
+    client_open(&admin, c->nodes[0].port);
+    expect(&admin, "+OK", "ACL SETUSER ann on >a ~* +@all -@scripting");
+    log_in(&ann, &c->nodes[0], "ann a");
+    PLAY(&ann, queued);
+    expect(&admin, "+OK", "ACL SETUSER ann resetkeys ~own");
+    PLAY(&ann, table);
+    client_close(&ann);
+    client_close(&admin);
+    cluster_free(&c);
+}
+END_TEST
+
 START_TEST(a_load_replaces_the_files_of_others) {
     struct cluster *c = cluster_make(2, "aclfile ../users.acl\n");
     struct client clients[2];
@@ -412,6 +449,7 @@ int main(void) {
     tcase_add_test(own, requirepass_is_the_default_users);
     tcase_add_test(own, users_in_files);
     tcase_add_test(own, users_and_functions_in_a_transaction);
+    tcase_add_test(own, rights_that_change_during_a_transaction);
     tcase_add_test(own, a_load_replaces_the_files_of_others);
     tcase_add_test(own, a_node_alone_serves_until_it_learns_better);
     return run_tests(suite);

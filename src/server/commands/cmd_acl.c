@@ -2,6 +2,7 @@
 #include "server/commands/cmd_acl.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/text.h"
 #include "server/acl/describe.h"
@@ -283,20 +284,53 @@ enum call_progress cmd_acl_getuser(struct call *call) {
 
 /* ---- EXEC ------------------------------------------------------------------------------------ */
 
+#define RULES_CHANGED                                                                              \
+    "NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC "   \
+    "call. This command is no longer allowed for the following reason: no permission to "
+#define DENIAL_SCRIPT "return {err = ARGV[1] .. ARGV[2]}"
+#define DENIAL_ARGS 5
+
+static const char *denied_deed(enum acl_reason reason) {
+    return reason == ACL_DENIED_COMMAND ? "execute the command or subcommand"
+           : reason == ACL_DENIED_KEY   ? "touch the specified keys"
+                                        : "access one of the channels used as arguments";
+}
+
 /* The other commands are carried out, at whichever node, and the error must stand among their
  * replies. A script that only returns it gets there by the way that all commands take. */
 static enum rd_err add_denial(struct transaction *to, enum acl_reason reason) {
-    const char *why = reason == ACL_DENIED_COMMAND ? "execute the command or subcommand"
-                      : reason == ACL_DENIED_KEY   ? "touch the specified keys"
-                                                   : "access one of the channels used as arguments";
-    const struct resp_slice argv[] = {
-        resp_slice_text("eval_ro"), resp_slice_text("return {err = ARGV[1] .. ARGV[2]}"),
-        resp_slice_text("0"),
-        resp_slice_text("NOPERM ACLs rules changed between the moment the transaction was "
-                        "accumulated and the EXEC call. This command is no longer allowed for the "
-                        "following reason: no permission to "),
-        resp_slice_text(why)};
-    return transaction_add(to, argv, sizeof argv / sizeof argv[0], UINT64_MAX);
+    const struct resp_slice argv[DENIAL_ARGS] = {
+        resp_slice_text("eval_ro"), resp_slice_text(DENIAL_SCRIPT), resp_slice_text("0"),
+        resp_slice_text(RULES_CHANGED), resp_slice_text(denied_deed(reason))};
+    return transaction_add(to, argv, DENIAL_ARGS, UINT64_MAX);
+}
+
+/* That script needs no rights: it does nothing but fail, whoever has queued it. */
+static bool is_denial(const struct acl_call *asked) {
+    return asked->argc == DENIAL_ARGS && strcmp(asked->row->name, "eval_ro") == 0 &&
+           resp_slice_compare(asked->argv[1], resp_slice_text(DENIAL_SCRIPT)) == 0;
+}
+
+/* Checks a queued command, and notes a denial in ACL LOG. As in Redis, a transaction runs to its
+ * end if its user is deleted on the way. */
+static enum acl_reason check_again(const struct call *call, const struct acl_call *asked) {
+    if (call->account == NULL || !acl_account_exists(call->account) || is_denial(asked)) {
+        return ACL_ALLOWED;
+    }
+    const struct acl_verdict verdict = acl_check(&call->account->user, asked);
+    if (verdict.reason != ACL_ALLOWED) {
+        access_note(call, &verdict, "multi");
+    }
+    return verdict.reason;
+}
+
+bool cmd_acl_refuses_step(struct call *call) {
+    const struct acl_call asked = {call->row, call->argv, call->argc, .stored_names = true};
+    enum acl_reason reason = check_again(call, &asked);
+    if (reason != ACL_ALLOWED) {
+        call_errorf(call, RULES_CHANGED "%s", denied_deed(reason));
+    }
+    return reason != ACL_ALLOWED;
 }
 
 enum rd_err cmd_acl_check_queued(struct call *call, struct transaction *transaction) {
@@ -314,11 +348,10 @@ enum rd_err cmd_acl_check_queued(struct call *call, struct transaction *transact
         const struct acl_call asked = {
             command_resolve(call->clients->commands, argv, argc, &parent), argv, argc,
             .stored_names = true};
-        const struct acl_verdict verdict = acl_check(&call->account->user, &asked);
-        if (verdict.reason != ACL_ALLOWED) {
-            access_note(call, &verdict, "multi");
+        enum acl_reason reason = check_again(call, &asked);
+        if (reason != ACL_ALLOWED) {
             err = buf_append(&checked.commands, queued.data + copied, from - copied);
-            err = err != RD_OK ? err : add_denial(&checked, verdict.reason);
+            err = err != RD_OK ? err : add_denial(&checked, reason);
             copied = at;
         }
         free(argv);

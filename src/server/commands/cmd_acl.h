@@ -27,4 +27,8 @@ bool cmd_acl_has_file(struct call *call);
  * each that is no longer allowed by one that replies Redis's error. Error: RD_ENOMEM. */
 enum rd_err cmd_acl_check_queued(struct call *call, struct transaction *transaction);
 
+/* For a call that has become a local command of its transaction (exec_steps.h): an earlier step may
+ * have changed the rights. True: it may not run, and the error is written. */
+bool cmd_acl_refuses_step(struct call *call);
+
 #endif

@@ -9,6 +9,7 @@
 #include "server/clients/client_list.h"
 #include "server/clients/invalidation.h"
 #include "server/clients/tracking.h"
+#include "server/commands/cmd_acl.h"
 #include "server/commands/exec_reply.h"
 #include "server/server.h"
 #include "server/table/command_table.h"
@@ -117,7 +118,7 @@ static enum call_progress run_local(struct call *call, struct exec_steps *exec,
     if (call->client == NULL && (local->row->flags & COMMAND_AT_ONCE) != 0) {
         return call_error(call, "ERR the connection has gone");
     }
-    return local->row->run(call);
+    return cmd_acl_refuses_step(call) ? CALL_DONE : local->row->run(call);
 }
 
 static enum call_progress run_on_keys(struct call *call, struct exec_steps *exec) {
