@@ -45,6 +45,19 @@ START_TEST(choosing_one) {
 }
 END_TEST
 
+START_TEST(no_expiry_no_average) {
+    struct client client;
+    open_empty(&client, 0);
+    expect(&client, "+OK", "MSET {k}1 v {k}2 v");
+    expect(&client, "+OK", "SET {k}3 v EX 1000");
+    expect(&client, "+OK", "SELECT 1");
+    expect(&client, "+OK", "SET k v");
+    WAIT_FOR(strstr(ask(&client, "INFO keyspace"), "db0:keys=3,expires=1,") != NULL &&
+             strstr(ask(&client, "INFO keyspace"), "db1:keys=1,expires=0,avg_ttl=0\\r") != NULL);
+    client_close(&client);
+}
+END_TEST
+
 START_TEST(each_has_its_own_keys) {
     static const struct exchange table[] = {
         {"SET k zero", "+OK"},
@@ -406,6 +419,7 @@ int main(void) {
     Suite *suite = suite_create("databases");
     TCase *shared = run_group(suite, start, stop);
     tcase_add_test(shared, choosing_one);
+    tcase_add_test(shared, no_expiry_no_average);
     tcase_add_test(shared, each_has_its_own_keys);
     tcase_add_test(shared, commands_take_any_keys);
     tcase_add_test(shared, transactions_choose_too);
