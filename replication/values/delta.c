@@ -12,6 +12,7 @@
 
 #include <string.h>
 
+#include "base/bounds.h"
 #include "base/hash.h"
 #include "replication/values/bundle.h"
 #include "replication/values/bytes.h"
@@ -25,10 +26,6 @@
 
 bool delta_is(struct resp_slice bytes) {
     return bundle_is_delta(bytes) || (bytes.len > 0 && bytes.data[0] == STRING_FORMAT);
-}
-
-static size_t least(size_t a, size_t b) {
-    return a < b ? a : b;
 }
 
 /* The value of an object that is one string and nothing else; else NULL. */

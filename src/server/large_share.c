@@ -6,13 +6,7 @@
 
 #include <assert.h>
 
-static uint64_t least(uint64_t a, uint64_t b) {
-    return a < b ? a : b;
-}
-
-static uint64_t most(uint64_t a, uint64_t b) {
-    return a > b ? a : b;
-}
+#include "base/bounds.h"
 
 void large_share_begin(struct large_share *share, uint64_t now_us) {
     share->begun_us = share->large_bytes > 0 ? now_us : 0;

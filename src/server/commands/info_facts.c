@@ -9,6 +9,7 @@
 
 #include "config.h"
 
+#include "base/bounds.h"
 #include "base/text.h"
 #include "net/tls.h"
 #include "net/volley.h"
@@ -28,10 +29,6 @@
 
 static double ratio(uint64_t a, uint64_t b) {
     return b == 0 ? 0 : (double)a / (double)b;
-}
-
-static uint64_t least(uint64_t a, uint64_t b) {
-    return a < b ? a : b;
 }
 
 static void gather_system(const struct server *server, struct info_facts *facts) {
