@@ -169,7 +169,7 @@ check_PROGRAMS += tests/unit/check_store_convert
 tests_unit_check_store_convert_SOURCES = tests/unit/check_store_convert.c \
 	tests/lib/store_rig.c tests/lib/store_rig.h
 tests_unit_check_store_convert_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
-tests_unit_check_store_convert_LDFLAGS = -Wl,--wrap=rename,--wrap=unlink
+tests_unit_check_store_convert_LDFLAGS = -Wl,--wrap=rename,--wrap=unlink,--wrap=unlinkat
 
 check_PROGRAMS += tests/unit/check_store_room
 tests_unit_check_store_room_SOURCES = tests/unit/check_store_room.c \

@@ -29,6 +29,8 @@ int __real_rename(const char *from, const char *to);
 int __wrap_rename(const char *from, const char *to);
 int __real_unlink(const char *name);
 int __wrap_unlink(const char *name);
+int __real_unlinkat(int folder, const char *name, int flags);
+int __wrap_unlinkat(int folder, const char *name, int flags);
 /* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
 
 static void step(void) {
@@ -45,6 +47,11 @@ int __wrap_rename(const char *from, const char *to) {
 int __wrap_unlink(const char *name) {
     step();
     return __real_unlink(name);
+}
+
+int __wrap_unlinkat(int folder, const char *name, int flags) {
+    step();
+    return __real_unlinkat(folder, name, flags);
 }
 
 static bool on_work(void *arg, const char *what, double share) {
