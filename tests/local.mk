@@ -43,6 +43,7 @@ AM_TESTS_ENVIRONMENT = \
 	TOP_SRCDIR='$(abs_top_srcdir)'; export TOP_SRCDIR; \
 	TOP_BUILDDIR='$(abs_top_builddir)'; export TOP_BUILDDIR; \
 	CC='$(CC)'; export CC; \
+	CK_DEFAULT_TIMEOUT=60; export CK_DEFAULT_TIMEOUT; \
 	TIDY_CPPFLAGS='$(AM_CPPFLAGS) $(LUA_CFLAGS)'; export TIDY_CPPFLAGS; \
 	TIDY_BUILD='$(abs_top_builddir)'; export TIDY_BUILD;
 
