@@ -163,6 +163,7 @@ END_TEST
 /* Replaces what is in `out` by files of the source tree, and ends it with a zero. */
 static const char *read_both(const char *first, const char *second, struct buf *out) {
     ck_assert_int_eq(proc_run(out, "cd '%s' && cat %s %s", proc_source(""), first, second), 0);
+    ck_assert_ptr_nonnull(buf_data(out));
     return (const char *)buf_data(out);
 }
 
