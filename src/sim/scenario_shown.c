@@ -64,10 +64,10 @@ void shown_expect_reply(struct cluster *c, struct op *op, const char *text) {
     char what[200];
     const struct blob *result = cluster_await(c, op)->result;
     size_t len = result == NULL ? 0 : result->len;
-    snprintf(what, sizeof what, "the reply is \"%s\", and not \"%.*s\"", text, (int)len,
-             result == NULL ? "" : (const char *)result->bytes);
-    cluster_expect_true(
-        c, op->err == RD_OK && len == strlen(text) && memcmp(result->bytes, text, len) == 0, what);
+    const char *got = result == NULL ? "" : (const char *)result->bytes;
+    snprintf(what, sizeof what, "the reply is \"%s\", and not \"%.*s\"", text, (int)len, got);
+    cluster_expect_true(c, op->err == RD_OK && len == strlen(text) && memcmp(got, text, len) == 0,
+                        what);
 }
 
 void shown_expire_in(struct cluster *c, unsigned node, const char *key, enum kind kind,
