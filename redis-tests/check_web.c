@@ -160,6 +160,28 @@ START_TEST(an_offline_member_lags_until_it_is_back) {
 }
 END_TEST
 
+/* The stopped node finds two scrapes, and behind them a command. That is served before the first
+ * scrape has come to the commands' counters. The second visitor leaves without its answer. */
+START_TEST(clients_are_served_during_a_scrape) {
+    struct raw other;
+    start(1, "");
+    raw_open(&other, cluster->nodes[0].port);
+    int fd = dial(LOOPBACK), leaving = dial(LOOPBACK);
+    ck_assert_int_eq(get("/metrics", ""), 200); /* so all three have been accepted */
+    node_pause(&cluster->nodes[0]);
+    ck_assert(say(fd, "GET /metrics HTTP/1.1\r\n\r\n"));
+    ck_assert(say(leaving, "GET /metrics HTTP/1.1\r\n\r\n"));
+    close(leaving);
+    raw_command(&other, "ECHO meanwhile");
+    node_resume(&cluster->nodes[0]);
+    ck_assert_int_eq(hear(fd), 200);
+    ck_assert(find("\nredynamo_commands_total{cmd=\"echo\"} 1\n"));
+    ck_assert_double_eq(scrape("commands_total{cmd=\"echo\"}"), 1);
+    raw_close(&other);
+    stop();
+}
+END_TEST
+
 /* Replaces what is in `out` by files of the source tree, and ends it with a zero. */
 static const char *read_both(const char *first, const char *second, struct buf *out) {
     ck_assert_int_eq(proc_run(out, "cd '%s' && cat %s %s", proc_source(""), first, second), 0);
@@ -414,6 +436,7 @@ int main(void) {
     TCase *own = run_group(suite, NULL, NULL);
     tcase_add_test(own, metrics_say_what_info_says);
     tcase_add_test(own, an_offline_member_lags_until_it_is_back);
+    tcase_add_test(own, clients_are_served_during_a_scrape);
     tcase_add_test(own, manual_alerts_and_dashboard_name_real_metrics);
     tcase_add_test(own, passwords_and_rights_count);
     tcase_add_test(own, the_page_shows_only_what_a_user_may_read);

@@ -397,6 +397,11 @@ uint64_t store_above_count(struct store *store, uint16_t first_slot, uint16_t la
     return count;
 }
 
+uint64_t store_above_in_slot(const struct store *store, uint16_t slot) {
+    assert(slot < SLOT_COUNT);
+    return store->above[slot];
+}
+
 /* ---- submissions ----------------------------------------------------------------------------------- */
 
 static void key_check(const struct store_key *at) {

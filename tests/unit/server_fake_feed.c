@@ -1,5 +1,10 @@
-/* The store of the fake server (server_fake.h) has no rows to back up. */
+/* The store of the fake server (server_fake.h) has no rows to back up, and only database 0. */
 #include "store/feed.h"
+
+uint64_t store_above_in_slot(const struct store *store, uint16_t slot) {
+    (void)store, (void)slot;
+    return 0;
+}
 
 enum rd_err store_feed_open(struct store *store, struct store_feed **out,
                             struct resp_slice *leaves) {

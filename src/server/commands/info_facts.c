@@ -226,8 +226,7 @@ bool info_next_database(struct server *server, const struct info_facts *facts, u
     struct store *store = driver_store(server->driver);
     uint32_t end = facts->store.above_keys > 0 ? DATABASE_SCRIPTS : 1;
     for (uint32_t i = from; i < end; i++) {
-        uint64_t keys =
-            i == 0 ? first_keys : store_above_count(store, database_slot(i), database_slot(i));
+        uint64_t keys = i == 0 ? first_keys : store_above_in_slot(store, database_slot(i));
         if (keys > 0) {
             double share = keys >= facts->store.live_keys ? 1 : ratio(keys, facts->store.live_keys);
             uint64_t expiring = (uint64_t)((double)facts->node.expiring * share + 0.5);

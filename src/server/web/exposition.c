@@ -1,16 +1,26 @@
 /* Writes metrics as text. See exposition.h. */
 #include "server/web/exposition.h"
 
-#include <inttypes.h>
 #include <string.h>
 
+#include "base/digits.h"
 #include "base/show.h"
 #include "resp/double_text.h"
 
 #define LABEL_BYTES 1200 /* of a value as it is shown: a host name fits, whatever its bytes */
 
-#define PUT(text, buffer, ...)                                                                     \
-    ((text)->err = (text)->err != RD_OK ? (text)->err : buf_printf(buffer, __VA_ARGS__))
+/* Appends texts. printf would take most of the time of a scrape. */
+#define PUT(text, buffer, ...) put(text, buffer, (const char *const[]){__VA_ARGS__, NULL})
+
+static void put_bytes(struct exposition *text, struct buf *to, const void *bytes, size_t len) {
+    text->err = text->err != RD_OK ? text->err : buf_append(to, bytes, len);
+}
+
+static void put(struct exposition *text, struct buf *to, const char *const *parts) {
+    for (; *parts != NULL; parts++) {
+        put_bytes(text, to, *parts, strlen(*parts));
+    }
+}
 
 static const struct {
     const char *suffix, *open_metrics, *prometheus;
@@ -27,11 +37,11 @@ void exposition_family(struct exposition *text, const char *name, enum metric_ty
     const char *last_word = strrchr(name, '_') + 1;
     text->name = name;
     text->type = type;
-    PUT(text, text->out, "# HELP %s%s %s\n# TYPE %s%s %s\n", name, suffix, help, name, suffix,
-        text->open_metrics ? types[type].open_metrics : types[type].prometheus);
+    PUT(text, text->out, "# HELP ", name, suffix, " ", help, "\n# TYPE ", name, suffix, " ",
+        text->open_metrics ? types[type].open_metrics : types[type].prometheus, "\n");
     if (text->open_metrics &&
         (strcmp(last_word, "seconds") == 0 || strcmp(last_word, "bytes") == 0)) {
-        PUT(text, text->out, "# UNIT %s %s\n", name, last_word);
+        PUT(text, text->out, "# UNIT ", name, " ", last_word, "\n");
     }
 }
 
@@ -45,21 +55,24 @@ void exposition_label(struct exposition *text, const char *name, const char *val
         }
         escaped[used++] = shown[i];
     }
-    PUT(text, &text->labels, "%s%s=\"%s\"", buf_len(&text->labels) > 0 ? "," : "", name, escaped);
+    PUT(text, &text->labels, buf_len(&text->labels) > 0 ? "," : "", name, "=\"", escaped, "\"");
 }
 
-static const char *labels_of(const struct exposition *text, int *len) {
-    *len = (int)buf_len(&text->labels);
-    return *len > 0 ? (const char *)buf_data(&text->labels) : "";
+/* Writes a line up to its last label. True if it has one. */
+static bool begin_line(struct exposition *text, const char *suffix) {
+    size_t len = buf_len(&text->labels);
+    PUT(text, text->out, text->name, suffix, len > 0 ? "{" : "");
+    if (len > 0) {
+        put_bytes(text, text->out, buf_data(&text->labels), len);
+    }
+    return len > 0;
 }
 
 static void put_line(struct exposition *text, const char *suffix, double value) {
     char number[DOUBLE_TEXT_BYTES];
-    int len;
-    const char *labels = labels_of(text, &len);
+    bool has_labels = begin_line(text, suffix);
     (void)double_text(value, number);
-    PUT(text, text->out, "%s%s%s%.*s%s %s\n", text->name, suffix, len > 0 ? "{" : "", len, labels,
-        len > 0 ? "}" : "", number);
+    PUT(text, text->out, has_labels ? "} " : " ", number, "\n");
 }
 
 void exposition_sample(struct exposition *text, double value) {
@@ -76,12 +89,13 @@ void exposition_histogram(struct exposition *text, const struct latency_counts *
     static_assert(sizeof bounds / sizeof bounds[0] == LATENCY_BUCKETS && LATENCY_FIRST_OCTAVE == 4,
                   "a bound for each bucket");
     uint64_t count = 0;
-    int len;
-    const char *labels = labels_of(text, &len);
+    uint8_t number[DIGITS_MAX + 1];
     for (size_t i = 0; i < LATENCY_BUCKETS; i++) {
         count += times->buckets[i];
-        PUT(text, text->out, "%s_bucket{%.*s%sle=\"%s\"} %" PRIu64 "\n", text->name, len, labels,
-            len > 0 ? "," : "", bounds[i], count);
+        *digits_put(number, count) = 0;
+        bool has_labels = begin_line(text, "_bucket");
+        PUT(text, text->out, has_labels ? ",le=\"" : "{le=\"", bounds[i], "\"} ",
+            (const char *)number, "\n");
     }
     put_line(text, "_count", (double)count);
     put_line(text, "_sum", (double)times->sum_us / 1e6);

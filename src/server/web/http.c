@@ -281,10 +281,14 @@ static void send_answer(struct evhttp_request *request, int status, const char *
     evhttp_send_reply(request, status, NULL, NULL);
 }
 
+enum rd_err http_add_body(struct evhttp_request *request, struct resp_slice part) {
+    struct evbuffer *output = evhttp_request_get_output_buffer(request);
+    return part.len == 0 || evbuffer_add(output, part.data, part.len) == 0 ? RD_OK : RD_ENOMEM;
+}
+
 void http_answer(struct evhttp_request *request, enum rd_err err, const char *type,
                  struct resp_slice body) {
-    struct evbuffer *output = evhttp_request_get_output_buffer(request);
-    if (err != RD_OK || (body.len > 0 && evbuffer_add(output, body.data, body.len) != 0)) {
+    if (err != RD_OK || http_add_body(request, body) != RD_OK) {
         http_refuse(request, HTTP_SERVUNAVAIL, "The node is out of memory. Try again.");
     } else {
         send_answer(request, HTTP_OK, type);
@@ -292,6 +296,8 @@ void http_answer(struct evhttp_request *request, enum rd_err err, const char *ty
 }
 
 void http_refuse(struct evhttp_request *request, int status, const char *sentence) {
-    (void)evbuffer_add_printf(evhttp_request_get_output_buffer(request), "%s\n", sentence);
+    struct evbuffer *output = evhttp_request_get_output_buffer(request);
+    (void)evbuffer_drain(output, evbuffer_get_length(output)); /* of http_add_body */
+    (void)evbuffer_add_printf(output, "%s\n", sentence);
     send_answer(request, status, "text/plain; charset=utf-8");
 }

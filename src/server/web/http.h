@@ -55,6 +55,9 @@ enum rd_err http_parameter(const char *query, const char *name, struct buf *out)
 /* Adds a header to the answer; both texts are copied. */
 void http_add_header(struct evhttp_request *request, const char *name, const char *value);
 
+/* Adds a copy of `part` to the body of the answer that is to come. Error: RD_ENOMEM. */
+enum rd_err http_add_body(struct evhttp_request *request, struct resp_slice part);
+
 /* Answers with a copy of `body`, or with an error if `err`, the result of making it, is one. */
 void http_answer(struct evhttp_request *request, enum rd_err err, const char *type,
                  struct resp_slice body);

@@ -2,7 +2,9 @@
  * that list to this file. */
 #include "server/web/metrics.h"
 
+#include <event2/event.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "server/clients/client_list.h"
 #include "server/commands/info_facts.h"
@@ -16,7 +18,35 @@
 
 #define OPEN_METRICS "application/openmetrics-text"
 #define SHORT_ID_HEX 12
+#define SLICE_BYTES ((size_t)32 << 10) /* no further histogram is begun */
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
+
+struct scrapes {
+    struct server *server; /* borrowed */
+    struct event *turn;    /* owned: writes the next slice */
+    struct waiting {
+        struct evhttp_request *request;
+        bool open_metrics;
+    } queue[HTTP_CONNECTIONS];
+    size_t count;
+
+    /* Of the first in the queue. */
+    size_t step; /* in `steps` */
+    size_t item; /* where that step goes on in the next slice; 0: it does not */
+    struct buf slice;
+    struct exposition text;
+    struct info_facts facts; /* only its numbers last beyond the first step */
+    struct survey survey;
+};
+
+/* Writes the histograms of `count` things, from `item` on, as far as they fit into the slice. */
+static void put_histograms(struct scrapes *scrapes, size_t count,
+                           void (*put_one)(struct scrapes *scrapes, size_t index)) {
+    while (scrapes->item < count && buf_len(&scrapes->slice) < SLICE_BYTES) {
+        put_one(scrapes, scrapes->item++);
+    }
+    scrapes->item = scrapes->item < count ? scrapes->item : 0;
+}
 
 /* ---- the fields of INFO ---------------------------------------------------------------------- */
 
@@ -29,7 +59,10 @@ static void put_field(struct exposition *text, const struct info_field *field,
     exposition_sample(text, info_base_value(field, facts));
 }
 
-static void put_fields(struct exposition *text, const struct info_facts *facts) {
+static void put_fields(struct scrapes *scrapes) {
+    struct exposition *text = &scrapes->text;
+    const struct info_facts *facts = &scrapes->facts;
+    info_gather(scrapes->server, INFO_NEEDS_ALL, &scrapes->facts);
     size_t count;
     const struct info_section *sections = info_sections(&count);
     const struct info_section *end = sections + count;
@@ -56,15 +89,15 @@ static void put_fields(struct exposition *text, const struct info_facts *facts) 
 
 /* ---- the lists of INFO ----------------------------------------------------------------------- */
 
-static void put_commands(struct exposition *text, const struct server *server) {
+static void put_commands(struct scrapes *scrapes) {
     static const char *const families[][2] = {
         {"redynamo_commands", "Calls of a command."},
         {"redynamo_commands_rejected", "Calls that were refused before they ran."},
         {"redynamo_commands_failed", "Calls that ran and ended with an error."},
     };
-    const struct clients *clients = server->clients;
+    struct exposition *text = &scrapes->text;
+    const struct clients *clients = scrapes->server->clients;
     size_t total = command_total(clients->commands);
-    struct latency_counts times;
     for (size_t f = 0; f < COUNT(families); f++) {
         exposition_family(text, families[f][0], METRIC_COUNTER, families[f][1]);
         for (size_t i = 0; i < total; i++) {
@@ -78,15 +111,24 @@ static void put_commands(struct exposition *text, const struct server *server) {
     }
     exposition_family(text, "redynamo_command_duration_seconds", METRIC_HISTOGRAM,
                       "How long a command took, with the wait for other replicas.");
-    for (size_t i = 0; i < total; i++) {
-        if (survey_command(server, i, &times)) {
-            exposition_label(text, "cmd", command_by_ordinal(clients->commands, i)->name);
-            exposition_histogram(text, &times);
-        }
+}
+
+static void put_command_time(struct scrapes *scrapes, size_t ordinal) {
+    const struct command_table *table = scrapes->server->clients->commands;
+    struct latency_counts times;
+    if (survey_command(scrapes->server, ordinal, &times)) {
+        exposition_label(&scrapes->text, "cmd", command_by_ordinal(table, ordinal)->name);
+        exposition_histogram(&scrapes->text, &times);
     }
 }
 
-static void put_errors(struct exposition *text, const struct clients *clients) {
+static void put_command_times(struct scrapes *scrapes) {
+    put_histograms(scrapes, command_total(scrapes->server->clients->commands), put_command_time);
+}
+
+static void put_errors(struct scrapes *scrapes) {
+    struct exposition *text = &scrapes->text;
+    const struct clients *clients = scrapes->server->clients;
     exposition_family(text, "redynamo_errors", METRIC_COUNTER, "Errors sent to clients, by code.");
     for (size_t i = 0; i < clients->error_count; i++) {
         exposition_label(text, "err", clients->errors[i].code);
@@ -94,18 +136,19 @@ static void put_errors(struct exposition *text, const struct clients *clients) {
     }
 }
 
-static void put_databases(struct exposition *text, struct server *server,
-                          const struct info_facts *facts) {
+static void put_databases(struct scrapes *scrapes) {
     static const char *const families[][2] = {
         {"redynamo_db_keys", "Keys of a database that this node has a replica of."},
         {"redynamo_db_keys_expiring", "An estimate of how many of them have a TTL."},
     };
+    struct exposition *text = &scrapes->text;
+    const struct info_facts *facts = &scrapes->facts;
     uint64_t first_keys = facts->store.live_keys - facts->store.above_keys;
     struct info_database db;
     char name[16];
     for (size_t f = 0; f < COUNT(families); f++) {
         exposition_family(text, families[f][0], METRIC_GAUGE, families[f][1]);
-        for (uint32_t i = 0; info_next_database(server, facts, first_keys, i, &db);
+        for (uint32_t i = 0; info_next_database(scrapes->server, facts, first_keys, i, &db);
              i = db.number + 1) {
             snprintf(name, sizeof name, "db%u", db.number);
             exposition_label(text, "db", name);
@@ -121,17 +164,23 @@ static void put_databases(struct exposition *text, struct server *server,
 
 /* Sets the labels that name a member. False, and nothing is set: it has no metrics. */
 static bool label_peer(struct exposition *text, const struct survey_member *member) {
-    char id[SHORT_ID_HEX + 1];
+    char id[SHORT_ID_HEX + 1] = "";
     if (!member->shown || member->view.self) {
         return false;
     }
-    snprintf(id, sizeof id, "%.*s", SHORT_ID_HEX, member->id);
+    memcpy(id, member->id, SHORT_ID_HEX);
     exposition_label(text, "peer", member->address);
     exposition_label(text, "peer_id", id);
     return true;
 }
 
-static void put_peer_gauges(struct exposition *text, const struct survey *survey) {
+static void take_survey(struct scrapes *scrapes) {
+    scrapes->text.err = survey_take(scrapes->server, &scrapes->survey);
+}
+
+static void put_peer_gauges(struct scrapes *scrapes) {
+    struct exposition *text = &scrapes->text;
+    const struct survey *survey = &scrapes->survey;
     static const char *const families[][2] = {
         {"redynamo_peer_up", "1 if the member is up, 0 if it is suspect or down."},
         {"redynamo_peer_last_heard_seconds", "Time since this node last heard from the member."},
@@ -156,7 +205,9 @@ static void put_peer_gauges(struct exposition *text, const struct survey *survey
     }
 }
 
-static void put_peers(struct exposition *text, const struct survey *survey) {
+static void put_peers(struct scrapes *scrapes) {
+    struct exposition *text = &scrapes->text;
+    const struct survey *survey = &scrapes->survey;
     const struct survey_member *end = survey->members + survey->count, *member;
     exposition_family(text, "redynamo_peer", METRIC_INFO, "Another member, as this node sees it.");
     for (member = survey->members; member < end; member++) {
@@ -167,7 +218,6 @@ static void put_peers(struct exposition *text, const struct survey *survey) {
             exposition_sample(text, 1);
         }
     }
-    put_peer_gauges(text, survey);
     exposition_family(text, "redynamo_peer_clock_ahead_seconds", METRIC_GAUGE,
                       "How far the member's clock is ahead of the others; negative if behind.");
     for (member = survey->members; member < end; member++) {
@@ -177,14 +227,22 @@ static void put_peers(struct exposition *text, const struct survey *survey) {
     }
     exposition_family(text, "redynamo_peer_response_duration_seconds", METRIC_HISTOGRAM,
                       "How long the member took to answer reads and writes of this node.");
-    for (member = survey->members; member < end; member++) {
-        if (label_peer(text, member)) {
-            exposition_histogram(text, &member->times);
-        }
+}
+
+static void put_peer_time(struct scrapes *scrapes, size_t index) {
+    const struct survey_member *member = &scrapes->survey.members[index];
+    if (label_peer(&scrapes->text, member)) {
+        exposition_histogram(&scrapes->text, &member->times);
     }
 }
 
-static void put_transfers(struct exposition *text, const struct survey *survey) {
+static void put_peer_times(struct scrapes *scrapes) {
+    put_histograms(scrapes, scrapes->survey.count, put_peer_time);
+}
+
+static void put_transfers(struct scrapes *scrapes) {
+    struct exposition *text = &scrapes->text;
+    const struct survey *survey = &scrapes->survey;
     static const char *const families[][2] = {
         {"redynamo_transfer_partitions",
          "Partitions still to move between this node and a member."},
@@ -216,36 +274,97 @@ static void put_transfers(struct exposition *text, const struct survey *survey) 
     }
 }
 
-static enum rd_err write_metrics(struct server *server, bool open_metrics, struct buf *out) {
-    struct exposition text = {.out = out, .open_metrics = open_metrics};
-    struct info_facts facts;
-    struct survey survey;
-    if (survey_take(server, &survey) != RD_OK) {
-        return RD_ENOMEM;
-    }
-    info_gather(server, INFO_NEEDS_ALL, &facts);
-    put_fields(&text, &facts);
-    put_commands(&text, server);
-    put_errors(&text, server->clients);
-    put_databases(&text, server, &facts);
-    put_peers(&text, &survey);
-    put_transfers(&text, &survey);
-    survey_free(&survey);
-    return exposition_end(&text);
+/* ---- slices ---------------------------------------------------------------------------------- */
+
+/* A family of histograms is declared at the end of the step before them. */
+static void (*const steps[])(struct scrapes *scrapes) = {
+    put_fields,  put_commands,    put_command_times, put_errors,     put_databases,
+    take_survey, put_peer_gauges, put_peers,         put_peer_times, put_transfers};
+
+/* Answers the first in the queue. */
+static void finish(struct scrapes *scrapes) {
+    const struct waiting *first = scrapes->queue;
+    enum rd_err err = exposition_end(&scrapes->text);
+    http_answer(first->request, err,
+                first->open_metrics ? OPEN_METRICS "; version=1.0.0; charset=utf-8"
+                                    : "text/plain; version=0.0.4; charset=utf-8",
+                resp_slice_of(&scrapes->slice));
+    buf_free(&scrapes->slice);
+    survey_free(&scrapes->survey);
+    scrapes->step = scrapes->item = 0;
+    memmove(scrapes->queue, first + 1, --scrapes->count * sizeof *first);
 }
 
-void metrics_answer(const struct visitor *visitor) {
+/* A timer fires only after the loop has looked at its sockets; an active event would run before. */
+static void await_turn(struct scrapes *scrapes) {
+    static const struct timeval at_once = {0, 0};
+    if (evtimer_add(scrapes->turn, &at_once) != 0) {
+        event_active(scrapes->turn, EV_TIMEOUT, 0);
+    }
+}
+
+static void on_turn(evutil_socket_t fd, short what, void *arg) {
+    struct scrapes *scrapes = arg;
+    const struct waiting *first = scrapes->queue;
+    struct exposition *text = &scrapes->text;
+    (void)fd;
+    (void)what;
+    if (scrapes->step == 0) {
+        *text = (struct exposition){.out = &scrapes->slice, .open_metrics = first->open_metrics};
+    }
+    steps[scrapes->step](scrapes);
+    scrapes->step += scrapes->item == 0;
+    if (text->err == RD_OK) {
+        text->err = http_add_body(first->request, resp_slice_of(&scrapes->slice));
+    }
+    buf_truncate(&scrapes->slice, 0);
+    if (text->err != RD_OK || scrapes->step == COUNT(steps)) {
+        finish(scrapes);
+    }
+    if (scrapes->count > 0) {
+        await_turn(scrapes);
+    }
+}
+
+void scrapes_answer(struct scrapes *scrapes, const struct visitor *visitor) {
     char why[ACL_REASON_BYTES];
-    struct buf body = {0};
+    struct evhttp_request *request = visitor->request;
     if (!visitor_may(visitor, "info", why)) {
-        http_refuse(visitor->request, HTTP_STATUS_FORBIDDEN, why);
+        http_refuse(request, HTTP_STATUS_FORBIDDEN, why);
+    } else if (scrapes->count == COUNT(scrapes->queue)) {
+        http_refuse(request, HTTP_SERVUNAVAIL, "Too many scrapes are under way. Try again.");
+    } else {
+        bool open_metrics = strstr(http_header(request, "Accept"), OPEN_METRICS) != NULL;
+        scrapes->queue[scrapes->count++] = (struct waiting){request, open_metrics};
+        await_turn(scrapes);
+    }
+}
+
+enum rd_err scrapes_new(struct server *server, struct scrapes **out) {
+    struct scrapes *scrapes = calloc(1, sizeof *scrapes);
+    struct event *turn = scrapes == NULL ? NULL : evtimer_new(server->base, on_turn, scrapes);
+    if (turn == NULL) {
+        free(scrapes);
+        return RD_ENOMEM;
+    }
+    scrapes->server = server;
+    scrapes->turn = turn;
+    *out = scrapes;
+    return RD_OK;
+}
+
+void scrapes_free(struct scrapes **scrapes) {
+    struct scrapes *gone = *scrapes;
+    if (gone == NULL) {
         return;
     }
-    bool open_metrics = strstr(http_header(visitor->request, "Accept"), OPEN_METRICS) != NULL;
-    enum rd_err err = write_metrics(visitor->server, open_metrics, &body);
-    http_answer(visitor->request, err,
-                open_metrics ? OPEN_METRICS "; version=1.0.0; charset=utf-8"
-                             : "text/plain; version=0.0.4; charset=utf-8",
-                resp_slice_of(&body));
-    buf_free(&body);
+    for (size_t i = 0; i < gone->count; i++) {
+        http_refuse(gone->queue[i].request, HTTP_SERVUNAVAIL, "The node is stopping.");
+    }
+    (void)exposition_end(&gone->text);
+    buf_free(&gone->slice);
+    survey_free(&gone->survey);
+    event_free(gone->turn);
+    free(gone);
+    *scrapes = NULL;
 }

@@ -91,7 +91,7 @@ static enum rd_err write_node(struct server *server, struct resp_writer *w) {
     write_number(w, "keys", facts.store.live_keys);
     resp_write_text(w, "commands");
     resp_write_open(w, &commands);
-    for (size_t i = 0; i < command_total(table); i++) {
+    for (size_t i = 0, total = command_total(table); i < total; i++) {
         if (survey_command(server, i, &times)) {
             write_times(w, command_by_ordinal(table, i)->name, &times);
         }

@@ -12,8 +12,9 @@
 #include "server/web/visitor.h"
 
 struct web {
-    struct server *server; /* borrowed */
-    struct http *http;     /* owned */
+    struct server *server;   /* borrowed */
+    struct http *http;       /* owned */
+    struct scrapes *scrapes; /* owned */
     struct lookups lookups;
 };
 
@@ -26,7 +27,7 @@ static void on_request(struct evhttp_request *request, void *arg) {
     }
     path = path != NULL ? path : "";
     if (strcmp(path, "/metrics") == 0) {
-        metrics_answer(&visitor);
+        scrapes_answer(web->scrapes, &visitor);
     } else if (strcmp(path, "/") == 0) {
         status_answer_page(&visitor);
     } else if (strcmp(path, "/status") == 0) {
@@ -41,7 +42,8 @@ static void on_request(struct evhttp_request *request, void *arg) {
 enum rd_err web_new(struct server *server, struct web **out, char reason[256]) {
     const struct config *config = server->config;
     struct web *web = calloc(1, sizeof *web);
-    if (web == NULL) {
+    if (web == NULL || scrapes_new(server, &web->scrapes) != RD_OK) {
+        free(web);
         snprintf(reason, 256, "%s", rd_err_text(RD_ENOMEM));
         return RD_ENOMEM;
     }
@@ -63,6 +65,7 @@ enum rd_err web_new(struct server *server, struct web **out, char reason[256]) {
 void web_free(struct web **web) {
     if (*web != NULL) {
         lookups_end(&(*web)->lookups);
+        scrapes_free(&(*web)->scrapes);
         http_free(&(*web)->http);
         free(*web);
         *web = NULL;
