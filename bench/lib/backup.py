@@ -12,7 +12,7 @@ from speed import CLIENTS, VALUE_BYTES, fill
 KEYS = {"blocks": 1000000, "sqlite": 200000}
 WINDOW_S = 0.5  # of one measurement
 CALM_WINDOWS = 3  # before the backup, and as many after it
-MOST_WINDOWS = 20  # while it runs
+MOST_WINDOWS = 120  # while it runs: enough to see its end, when most writes are sent again
 TARGET = 0.75  # of the requests per second without a backup
 
 

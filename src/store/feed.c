@@ -15,9 +15,10 @@
 
 #define PAGE_ROWS 256
 #define PAGE_BYTES ((size_t)256 << 10)
-#define SCAN_US 1000 /* no further page is begun: clients wait meanwhile */
-#define REST_FACTOR 9
-#define LONGEST_WAIT_US 10000           /* changes are to be fetched also while the scan rests */
+#define SCAN_US 1000          /* no further page is begun: clients wait meanwhile */
+#define REST_PER_REQUEST 4    /* in lengths of the slice before the rest */
+#define BUSY_REQUESTS 8       /* more do not lengthen it, so the scan ends under any load */
+#define LONGEST_WAIT_US 10000 /* changes are to be fetched also while the scan rests */
 #define CHANGES_BYTES ((size_t)4 << 20) /* in a portion */
 #define ROW_OVERHEAD_BYTES 160          /* of a row in a batch, about */
 
@@ -33,6 +34,8 @@ struct store_feed {
     unsigned slot;
     struct page page; /* it goes on behind the last of these rows, if there is one */
     uint64_t rests_until_us;
+    uint64_t requests; /* as of the last call */
+    uint64_t others;   /* requests but these calls since the last slice; at most BUSY_REQUESTS */
 
     struct batch collected;
     size_t collected_bytes; /* at most: a row that changed twice may count twice */
@@ -223,7 +226,8 @@ static enum rd_err scan_a_while(struct store_feed *feed) {
             feed->slot++;
         }
     }
-    feed->rests_until_us = now_us + REST_FACTOR * (now_us - began_us);
+    feed->rests_until_us = now_us + REST_PER_REQUEST * feed->others * (now_us - began_us);
+    feed->others = 0;
     return err;
 }
 
@@ -275,8 +279,15 @@ static uint64_t wait_us(const struct store_feed *feed) {
     return rest_us < LONGEST_WAIT_US ? rest_us : LONGEST_WAIT_US;
 }
 
-enum rd_err store_feed_next(struct store_feed *feed, const uint8_t *leaf_set,
+static void count_requests(struct store_feed *feed, uint64_t requests) {
+    feed->others += requests > feed->requests ? requests - feed->requests - 1 : 0;
+    feed->others = feed->others < BUSY_REQUESTS ? feed->others : BUSY_REQUESTS;
+    feed->requests = requests;
+}
+
+enum rd_err store_feed_next(struct store_feed *feed, const uint8_t *leaf_set, uint64_t requests,
                             struct feed_portion *out) {
+    count_requests(feed, requests);
     if (!feed->begun) {
         begin(feed, leaf_set);
     }

@@ -8,7 +8,9 @@
  * For an incremental backup the scan is limited to a set of leaves: those that differed from the
  * last backup when the feed was opened. Changes in all other leaves are collected.
  *
- * The scan takes a tenth of the loop's time at most, however often portions are asked for. */
+ * The scan goes in slices of a millisecond, and rests after each for a time that grows with the
+ * requests that the node has served since the slice before. So it runs at full speed on an idle
+ * node, and takes 3 % of the loop's time on a busy one, however often portions are asked for. */
 #ifndef RD_STORE_FEED_H
 #define RD_STORE_FEED_H
 
@@ -41,9 +43,10 @@ enum rd_err store_feed_open(struct store *store, struct store_feed **out,
                             struct resp_slice *leaves);
 
 /* Gives the next portion. `leaf_set`: what is to be scanned, BACKUP_LEAF_SET_BYTES, or NULL for
- * everything; only that of the first call counts. Errors, after which the feed is of no more use:
+ * everything; only that of the first call counts. `requests`: how many the node has served so far,
+ * with one for each of these calls. Errors, after which the feed is of no more use:
  * RD_ETOOBIG (FEED_BACKLOG_BYTES), RD_ECLOSED (FEED_SILENCE_S), RD_ENOMEM, those of a scan. */
-enum rd_err store_feed_next(struct store_feed *feed, const uint8_t *leaf_set,
+enum rd_err store_feed_next(struct store_feed *feed, const uint8_t *leaf_set, uint64_t requests,
                             struct feed_portion *out);
 
 /* Closes and frees. NULL is fine. */

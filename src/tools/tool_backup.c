@@ -26,7 +26,9 @@
 #include "tools/tool.h"
 
 #define UNFINISHED "unfinished"
-#define RUN_BYTES ((size_t)64 << 20)
+#define FIRST_RUN_BYTES ((size_t)2 << 20)
+#define RUN_GROWTH_BYTES ((size_t)128 << 10)
+#define MOST_RUN_BYTES ((size_t)64 << 20)
 #define TELL_US 5000000
 #define MOST_WAIT_US 999999
 
@@ -117,6 +119,13 @@ static void pause_us(int64_t us) {
     (void)nanosleep(&pause, NULL);
 }
 
+/* Short runs are sorted within the processor's cache, which costs far less. But each run takes
+ * memory when they are merged, so they get longer as they become many. */
+static size_t next_run_bytes(const struct row_sorter *sorter) {
+    size_t bytes = FIRST_RUN_BYTES + sorter->run_count * RUN_GROWTH_BYTES;
+    return bytes < MOST_RUN_BYTES ? bytes : MOST_RUN_BYTES;
+}
+
 static enum rd_err fetch_rows(struct job *job, struct connection *node) {
     const struct resp_slice next[] = {resp_slice_text("DYNCLUSTER"),
                                       resp_slice_text("BACKUP"),
@@ -132,6 +141,7 @@ static enum rd_err fetch_rows(struct job *job, struct connection *node) {
             return refused(job, node, reply);
         }
         job->fetched_bytes += reply->items[ROWS].text.len;
+        job->sorter.run_bytes = next_run_bytes(&job->sorter);
         enum rd_err err = row_sorter_add(&job->sorter, reply->items[ROWS].text);
         if (err == RD_OK && last) {
             note_facts(job, reply->items);
@@ -328,8 +338,7 @@ static bool parse(struct job *job, int count, char **args) {
 }
 
 enum tool_status tool_backup(int count, char **args) {
-    struct job job = {.from.password = getenv("REDISCLI_AUTH"),
-                      .sorter = {.fd = -1, .run_bytes = RUN_BYTES}};
+    struct job job = {.from.password = getenv("REDISCLI_AUTH"), .sorter.fd = -1};
     if (!parse(&job, count, args)) {
         return TOOL_USAGE;
     }

@@ -91,7 +91,7 @@ static unsigned feed_into(struct model *copy, struct rig *rig, struct model *mod
             *moment = *model;
             commits++;
         }
-        MUST(store_feed_next(feed, leaf_set, &portion) == RD_OK);
+        MUST(store_feed_next(feed, leaf_set, 2 * commits, &portion) == RD_OK);
         MUST(row_sorter_add(&sorter, portion.rows) == RD_OK);
         put(rig, model, EARLY_ROW, 0);
         usleep((useconds_t)portion.wait_us / 2);
@@ -138,6 +138,32 @@ START_TEST(a_feed_shows_one_moment) {
 }
 END_TEST
 
+/* _i 0: the feed's own calls are all that the node serves; 1: it serves many others. */
+START_TEST(the_scan_rests_only_on_a_busy_node) {
+    struct model *model = calloc(1, sizeof *model);
+    struct rig rig;
+    struct store_feed *feed = NULL;
+    struct feed_portion portion = {0};
+    struct resp_slice leaves;
+    unsigned rests = 0;
+    rig_open(&rig, RIG_SQLITE);
+    for (size_t i = 0; i < ROWS; i++) {
+        put(&rig, model, i, 1);
+    }
+    MUST(rig_commit(&rig) == RD_OK);
+    ck_assert_int_eq(store_feed_open(rig.store, &feed, &leaves), RD_OK);
+    for (uint64_t calls = 1; !portion.last; calls++) {
+        MUST(store_feed_next(feed, NULL, _i == 0 ? calls : calls * 1000000, &portion) == RD_OK);
+        rests += portion.wait_us > 0;
+        usleep((useconds_t)portion.wait_us);
+    }
+    ck_assert_int_eq(rests > 0, _i);
+    store_feed_close(feed);
+    rig_close(&rig);
+    free(model);
+}
+END_TEST
+
 /* _i 0: one large row is written again and again, which takes no room; 1: many are written. */
 START_TEST(changes_that_nobody_fetches_take_bounded_memory) {
     struct rig rig;
@@ -159,7 +185,7 @@ START_TEST(changes_that_nobody_fetches_take_bounded_memory) {
     if (_i == 1) { /* it has let go of the store and of the rows */
         ck_assert_int_eq(store_feed_open(rig.store, &second, &leaves), RD_OK);
     }
-    ck_assert_int_eq(store_feed_next(feed, NULL, &portion), _i == 0 ? RD_OK : RD_ETOOBIG);
+    ck_assert_int_eq(store_feed_next(feed, NULL, 0, &portion), _i == 0 ? RD_OK : RD_ETOOBIG);
     store_feed_close(feed);
     store_feed_close(second);
     blob_unref(row.value);
@@ -241,6 +267,7 @@ int main(void) {
     TCase *cases = tcase_create("backup_rows");
     tcase_set_timeout(cases, 120);
     tcase_add_loop_test(cases, a_feed_shows_one_moment, 0, 3);
+    tcase_add_loop_test(cases, the_scan_rests_only_on_a_busy_node, 0, 2);
     tcase_add_loop_test(cases, changes_that_nobody_fetches_take_bounded_memory, 0, 2);
     tcase_add_test(cases, each_damaged_byte_of_a_run_is_noticed);
     tcase_add_test(cases, random_bytes_are_rows_or_are_refused);

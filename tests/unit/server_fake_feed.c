@@ -12,9 +12,9 @@ enum rd_err store_feed_open(struct store *store, struct store_feed **out,
     return RD_ENOMEM;
 }
 
-enum rd_err store_feed_next(struct store_feed *feed, const uint8_t *leaf_set,
+enum rd_err store_feed_next(struct store_feed *feed, const uint8_t *leaf_set, uint64_t requests,
                             struct feed_portion *out) {
-    (void)feed, (void)leaf_set, (void)out;
+    (void)feed, (void)leaf_set, (void)requests, (void)out;
     return RD_ENOMEM;
 }
 

@@ -20,11 +20,25 @@ static void end_backup(struct client *client) {
     client->backup = NULL;
 }
 
+/* A new cluster takes writes a little before it is founded. */
+static bool has_its_keys(const struct server *server) {
+    const struct node *node = driver_node(server->driver);
+    struct node_stats stats;
+    struct member_view self;
+    node_stats(node, &stats);
+    node_member(node, 0, driver_now(server->driver), &self);
+    return (stats.born || stats.open) && self.status != MEMBER_JOINING;
+}
+
 static enum call_progress start(struct call *call) {
     struct server *server = call_server(call);
     struct client *client = call->client;
     struct resp_slice leaves;
     end_backup(client);
+    if (!has_its_keys(server)) {
+        return call_error(call, "ERR this node is still joining or being rebuilt, so it does not "
+                                "have all its keys yet; try again when it is a full member");
+    }
     enum rd_err err = store_feed_open(server->store, &client->backup, &leaves);
     if (err == RD_EEXIST) {
         return call_error(call, "ERR another backup of this node is running");
@@ -63,7 +77,10 @@ static enum call_progress next(struct call *call, const uint8_t *leaf_set) {
     if (call->client->backup == NULL) {
         return call_error(call, "ERR no backup was started on this connection");
     }
-    enum rd_err err = store_feed_next(call->client->backup, leaf_set, &portion);
+    struct driver_stats peers;
+    driver_stats(server->driver, &peers);
+    uint64_t requests = server->counters.commands_processed + peers.frames_in;
+    enum rd_err err = store_feed_next(call->client->backup, leaf_set, requests, &portion);
     if (err != RD_OK) {
         return give_up(call, err);
     }
