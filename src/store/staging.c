@@ -80,10 +80,22 @@ void staging_clean_up(const char *dir, const char *folder) {
     }
 }
 
-/* Root may work on the folder of a node that runs as another user. */
-static bool take_rights(const char *path, const struct stat *like) {
-    return (geteuid() != 0 || chown(path, like->st_uid, like->st_gid) == 0) &&
-           chmod(path, like->st_mode & 0777) == 0;
+/* Root may work on the folder of a node that runs as another user, so no link is followed. */
+static bool take_rights(const char *folder, const char *name, const struct stat *like) {
+    const int flags = O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC;
+    int at = open(folder, flags | O_DIRECTORY);
+    if (at < 0) {
+        return false;
+    }
+    int fd = openat(at, name, flags);
+    close(at);
+    if (fd < 0) {
+        return false;
+    }
+    bool is_done = (geteuid() != 0 || fchown(fd, like->st_uid, like->st_gid) == 0) &&
+                   fchmod(fd, like->st_mode & 0777) == 0;
+    close(fd);
+    return is_done;
 }
 
 enum rd_err staging_move_in(const struct store_conf *conf, const char *folder,
@@ -91,12 +103,14 @@ enum rd_err staging_move_in(const struct store_conf *conf, const char *folder,
     char from[PATH_MAX];
     char to[PATH_MAX];
     for (size_t i = 0; conf->engine == STORE_ENGINE_BLOCKS && files_of_blocks[i] != NULL; i++) {
-        if (!take_rights(disk_path(from, folder, files_of_blocks[i]), like) ||
+        disk_path(from, folder, files_of_blocks[i]);
+        if (!take_rights(folder, files_of_blocks[i], like) ||
             rename(from, disk_path(to, conf->dir, files_of_blocks[i])) != 0) {
             return disk_say(disk_errno(errno), reason, "cannot move %s: %s", from, strerror(errno));
         }
     }
-    if (!take_rights(disk_path(from, folder, SQLITE_FILE_NAME), like)) {
+    disk_path(from, folder, SQLITE_FILE_NAME);
+    if (!take_rights(folder, SQLITE_FILE_NAME, like)) {
         return disk_say(RD_EIO, reason, "cannot set the owner of %s: %s", from, strerror(errno));
     }
     return sqlite_file_replace(conf->dir, from, reason);
