@@ -243,12 +243,88 @@ END_TEST
 START_TEST(an_export_has_the_expiries_of_fields) {
     start(1, "");
     import_file(REDIS_7_4, "", DONE);
-    run_tool(FAILED, "export --from 127.0.0.1:%d >/dev/full", port);
+    run_tool(FAILED, "export --from 127.0.0.1:%d 2>%s/err >/dev/full", port, dir);
+    ck_assert_int_eq(proc_run(NULL, "grep -q 'Exported no keys' %s/err", dir), 0);
     run_tool(DONE, "export --from 127.0.0.1:%d >%s/out", port, dir);
     expect(&client, "+OK", "FLUSHALL");
     ck_assert_int_eq(proc_run(&said, "redis-cli -p %d --pipe <%s/out", port, dir), 0);
     expect_data(&client, files[REDIS_7_4].has);
     finish();
+}
+END_TEST
+
+#define LARGE_COUNT 9000
+
+static void expect_large(struct client *c) {
+    static const struct exchange large[] = {
+        {"SCARD set", ":9000"},
+        {"HLEN hash", ":9000"},
+        {"PEXPIRETIME set", ":4102444800000"},
+        {"PEXPIRETIME hash", ":-1"},
+        {"HMGET hash f1 f999", "[\"*01\", \"*0999\"]"},
+        {"HPEXPIRETIME hash FIELDS 2 f998 f999", "[:-1, :4102444800123]"}};
+    PLAY(c, large);
+}
+
+static void make_large(struct client *c) {
+    for (int from = 0; from < LARGE_COUNT; from += 1000) {
+        expect(
+            c, "nil",
+            "EVAL \"local s, h = {}, {} for i = %d, %d do s[#s + 1] = string.format('%%040d', i) "
+            "h[#h + 1] = 'f' .. i h[#h + 1] = s[#s] end redis.call('SADD', KEYS[1], unpack(s)) "
+            "redis.call('HSET', KEYS[2], unpack(h))\" 2 set hash",
+            from, from + 999);
+    }
+    expect(c, ":1", "PEXPIREAT set 4102444800000");
+    expect(c, "[:1]", "HPEXPIREAT hash 4102444800123 FIELDS 1 f999");
+}
+
+/* A user without DUMP stands in for keys that are too large for it. */
+START_TEST(large_sets_and_hashes_go_in_pieces) {
+    struct cluster *source = cluster_start(1, "request-timeout 20000\n");
+    struct client from;
+    int from_port = source->nodes[0].port;
+    start(1, "max-inline-elements 3000\nrequest-timeout 20000\n");
+    client_open(&from, from_port);
+    expect(&from, "+OK", "SELECT 1");
+    expect(&client, "+OK", "SELECT 1");
+    make_large(&from);
+    expect(&client, ":1", "SADD set mine");
+    run_tool(PARTLY, "import --from 127.0.0.1:%d --to 127.0.0.1:%d", from_port, port);
+    expect(&client, ":1", "SCARD set");
+    run_tool(DONE, "import --from 127.0.0.1:%d --to 127.0.0.1:%d --replace", from_port, port);
+    expect_said("Imported 2 keys");
+    expect_large(&client);
+    expect(&client, "*cmdstat_sadd:calls=5,*", "INFO commandstats");
+
+    expect(&client, "+OK", "ACL SETUSER ann on >pw ~* +@all -dump -hset");
+    run_tool(DONE, "export --from 127.0.0.1:%d --user ann --pass pw >%s/out", port, dir);
+    expect(&from, ":2", "DEL set hash");
+    ck_assert_int_eq(proc_run(&said, "redis-cli -p %d --pipe <%s/out", from_port, dir), 0);
+    expect_large(&from);
+
+    run_tool(PARTLY, "import --from 127.0.0.1:%d --to 127.0.0.1:%d --replace --user ann --pass pw",
+             from_port, port);
+    expect_said("db 1 key \"hash\": NOPERM");
+    expect_said("Imported 1 key and");
+    expect(&client, ":0", "EXISTS hash");
+    client_close(&from);
+    cluster_free(&source);
+    finish();
+}
+END_TEST
+
+START_TEST(errors_repeat_no_password) {
+    static const char *const calls[] = {"--pass=SECRET export",
+                                        "restore b --to 127.0.0.1:1 --pass=SECRET",
+                                        "export --from redis://ann:SECRET@127.0.0.1:1",
+                                        "import redis://ann:SECRET@127.0.0.1:1 --to 127.0.0.1:1"};
+    for (size_t i = 0; i < sizeof calls / sizeof calls[0]; i++) {
+        ck_assert_int_ne(proc_run(&said, "%s %s", proc_built("src/redynamo-tools"), calls[i]), 0);
+        expect_said("redynamo-tools");
+        ck_assert_ptr_null(strstr(show_text(&said), "SECRET"));
+    }
+    buf_free(&said);
 }
 END_TEST
 
@@ -340,6 +416,8 @@ int main(void) {
     tcase_add_test(own, a_bad_file_imports_nothing);
     tcase_add_test(own, there_and_back_again);
     tcase_add_test(own, an_export_has_the_expiries_of_fields);
+    tcase_add_test(own, large_sets_and_hashes_go_in_pieces);
+    tcase_add_test(own, errors_repeat_no_password);
     tcase_add_test(own, with_tls_and_a_password);
     tcase_add_test(own, it_waits_for_a_quorum);
     tcase_add_test(own, a_key_of_an_unanswered_try_is_not_called_an_old_one);

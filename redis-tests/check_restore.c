@@ -423,6 +423,27 @@ START_TEST(an_interrupted_backup_spoils_nothing) {
 }
 END_TEST
 
+/* The second node has lost its disk. First it is alone; then it is rebuilt, very slowly. */
+START_TEST(a_node_that_lacks_its_keys_is_not_backed_up) {
+    struct cluster *c = begin(3, 3, FEW "handoff-rate 64kb\n");
+    struct node *wiped = &c->nodes[1];
+    fill(c->nodes, 5000);
+    node_kill(wiped);
+    ck_assert_int_eq(proc_run(NULL, "rm -rf %s/data/*", wiped->dir), 0);
+    node_pause(&c->nodes[0]);
+    node_pause(&c->nodes[2]);
+    node_start(wiped);
+    tool(1, "still joining or being rebuilt", "backup 1 --from 127.0.0.1:%d", wiped->port);
+    node_resume(&c->nodes[0]);
+    node_resume(&c->nodes[2]);
+    WAIT_FOR(node_info(wiped, "members_joining") == 1);
+    tool(1, "still joining or being rebuilt", "backup 1 --from 127.0.0.1:%d", wiped->port);
+    tool(1, "there is no backup in", "verify 1");
+    tool(0, "usage: redynamo-tools verify", "verify --help");
+    cluster_free(&c);
+}
+END_TEST
+
 #define OVERWRITE(at) "printf 'XXXX' | dd bs=1 conv=notrunc seek=" #at " of="
 
 static const struct {
@@ -490,6 +511,7 @@ int main(void) {
     tcase_add_test(own, large_sets_and_hashes_are_restored);
     tcase_add_loop_test(own, a_backup_under_load_shows_one_moment, 0, 2);
     tcase_add_test(own, an_interrupted_backup_spoils_nothing);
+    tcase_add_test(own, a_node_that_lacks_its_keys_is_not_backed_up);
     tcase_add_test(own, a_bad_backup_changes_nothing);
     tcase_add_test(own, a_restore_touches_only_its_own_files);
     return run_tests(suite);

@@ -3,6 +3,7 @@
 
 #include <limits.h>
 #include <signal.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -43,8 +44,16 @@ static void show_help(FILE *to) {
     fprintf(to, "\nredynamo-tools(1) says more.\n");
 }
 
+static bool asks_for_help(const char *arg) {
+    return strcmp(arg, "--help") == 0 || strcmp(arg, "-h") == 0;
+}
+
 static enum tool_status run(const struct tool *tool, int count, char **args) {
     enum tool_status status = TOOL_USAGE;
+    if (count > 0 && asks_for_help(args[0])) {
+        printf("usage: redynamo-tools %s %s\n    %s\n", tool->name, tool->args, tool->summary);
+        return TOOL_DONE;
+    }
     if (count >= tool->least_args && count <= tool->most_args) {
         status = tool->run(count, args);
     }
@@ -63,7 +72,7 @@ int main(int argc, char **argv) {
         printf("redynamo-tools %s\n", PACKAGE_VERSION);
         return TOOL_DONE;
     }
-    if (strcmp(name, "--help") == 0 || strcmp(name, "-h") == 0) {
+    if (asks_for_help(name)) {
         show_help(stdout);
         return TOOL_DONE;
     }
@@ -73,7 +82,7 @@ int main(int argc, char **argv) {
         }
     }
     if (argc > 1) {
-        fprintf(stderr, "redynamo-tools: there is no command '%s'\n", name);
+        fprintf(stderr, "redynamo-tools: there is no command '%.*s'\n", tool_shown_len(name), name);
     }
     show_help(stderr);
     return TOOL_USAGE;

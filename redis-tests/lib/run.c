@@ -52,6 +52,8 @@ static void shell(const char *line) {
 int run_tests(Suite *suite) {
     char dir[] = "/tmp/redynamo-test-XXXXXX";
     main_process = getpid();
+    (void)unsetenv("REDISCLI_AUTH"); /* redis-cli and redynamo-tools would log in with these */
+    (void)unsetenv("REDYNAMO_FROM_AUTH");
     if (mkdtemp(dir) == NULL || setenv(PROC_TEMP_VARIABLE, dir, 1) != 0) {
         perror("a temporary folder");
         return EXIT_FAILURE;

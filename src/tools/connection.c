@@ -95,6 +95,12 @@ static const char *last_failure(void) {
 static bool dial(struct connection *connection) {
     const struct timeval silence = {.tv_sec = SILENCE_S};
     const int yes = 1;
+    const char *login_end = strrchr(connection->address, '@');
+    if (login_end != NULL) {
+        connection->address = login_end + 1; /* the error must not repeat a password */
+        return fail(connection, "cannot connect to",
+                    "the address must be HOST:PORT, and the user and password separate options");
+    }
     if (strchr(connection->address, ':') == NULL) {
         return fail(connection, "cannot connect to", "the address must be HOST:PORT");
     }

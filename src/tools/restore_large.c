@@ -14,7 +14,6 @@
 #include "replication/values/lifetime.h"
 #include "replication/values/packed.h"
 #include "replication/values/page.h"
-#include "server/values/rdb_collection.h"
 
 struct large_key {
     UT_hash_handle hh;
@@ -22,69 +21,17 @@ struct large_key {
     enum kind kind;
     uint64_t wall_ms, expires_ms;
     struct anchors anchors;
-    enum { UNSENT, WRITTEN, REFUSED } state;
+    enum pieces_state state;
 };
 
-static struct resp_slice name_of(const struct large_key *key) {
-    return (struct resp_slice){key->name->bytes, key->name->len};
-}
-
-/* A RESTORE that was repeated may find its own key in the way. That must not pass for a key that
- * was there before, since it has only the first elements. */
-static enum rd_err make_key(struct sender *sender, struct large_key *key,
-                            const struct sender_command *restore) {
-    const struct resp_slice exists[] = {resp_slice_text("EXISTS"), name_of(key)};
-    const struct transfer *transfer = &sender->transfer;
-    sender_flush(sender);
-    connection_send(sender->connection, 2, exists);
-    const struct reply *reply = connection_receive(sender->connection);
-    bool existed = reply != NULL && reply->integer == 1;
-    uint64_t written = transfer->keys;
-    uint64_t left_out = transfer->left_out;
-    sender_add(sender, *restore);
-    sender_flush(sender);
-    if (transfer->keys > written) {
-        key->state = WRITTEN;
-    }
-    return existed || key->state == WRITTEN || transfer->left_out > left_out ? RD_OK : RD_EUNKNOWN;
-}
-
-static enum rd_err send_first(struct sender *sender, struct large_key *key,
-                              struct elements *elements) {
-    char time[TRANSFER_NUMBER_BYTES];
-    struct buf payload = {0};
-    struct sender_command command = {.kind = RESTORES_KEY};
-    enum rd_err err = rdb_dump_elements(elements, &payload);
-    key->state = REFUSED;
-    if (err == RD_OK && buf_len(&payload) > sender->bulk_bytes) {
-        err = RD_ETOOLARGE;
-    }
-    if (err == RD_OK) {
-        const struct transfer_key dumped = {.name = name_of(key),
-                                            .expires_ms = key->expires_ms,
-                                            .payload = resp_slice_of(&payload)};
-        command.count = transfer_restore_words(&sender->transfer, &dumped, time, command.words);
-        err = make_key(sender, key, &command);
-    }
-    buf_free(&payload);
-    return err;
-}
-
 static enum rd_err send_elements(struct sender *sender, struct large_key *key,
-                                 struct elements *elements) {
-    bool is_hash = key->kind == KIND_HASH;
-    if (key->state == UNSENT && elements_count(elements) > 0) {
-        return send_first(sender, key, elements);
-    }
-    for (uint32_t i = 0; i < elements_count(elements); i++) {
-        const struct element *element = elements_at(elements, i);
-        sender_add(sender,
-                   (struct sender_command){.kind = RESTORES_ELEMENT,
-                                           .count = is_hash ? 4 : 3,
-                                           .words = {resp_slice_text(is_hash ? "HSET" : "SADD"),
-                                                     name_of(key), element->name, element->value}});
-    }
-    return elements_error(elements);
+                                 const struct elements *elements) {
+    struct pieces pieces = {.name = {key->name->bytes, key->name->len},
+                            .expires_ms = key->expires_ms,
+                            .elements = elements};
+    enum rd_err err = sender_add_pieces(sender, &pieces, &key->state);
+    pieces_free(&pieces);
+    return err == RD_OK ? elements_error(elements) : err;
 }
 
 /* ---- heads ----------------------------------------------------------------------------------- */
@@ -160,7 +107,7 @@ static struct large_key *owner_of(const struct large_keys *keys, struct resp_sli
         return NULL;
     }
     HASH_FIND(hh, keys->table, owner.data, (unsigned)owner.len, key);
-    return key != NULL && key->kind == id.kind && key->state != REFUSED ? key : NULL;
+    return key != NULL && key->kind == id.kind && key->state != PIECES_REFUSED ? key : NULL;
 }
 
 bool large_keys_want(const struct large_keys *keys, struct resp_slice key) {

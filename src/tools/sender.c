@@ -27,7 +27,9 @@ static bool is_passing(struct resp_slice error) {
 static void try_batch(struct sender *sender, char error[SENDER_REASON_BYTES]) {
     size_t kept = 0;
     for (size_t i = 0; i < sender->count; i++) {
-        connection_send(sender->connection, sender->batch[i].count, sender->batch[i].words);
+        const struct sender_command *command = &sender->batch[i];
+        connection_send(sender->connection, command->count,
+                        command->many != NULL ? command->many : command->words);
     }
     for (size_t i = 0; i < sender->count; i++) {
         const struct reply *reply = connection_receive(sender->connection);
@@ -73,6 +75,16 @@ void sender_add(struct sender *sender, struct sender_command command) {
     }
     sender->batch[sender->count++] = command;
     if (sender->count == SENDER_BATCH_COMMANDS || sender->bytes >= BATCH_BYTES) {
+        sender_flush(sender);
+    }
+}
+
+void sender_call(struct sender *sender, struct sender_command noted, size_t count,
+                 const struct resp_slice *words) {
+    if (transfer_goes_on(&sender->transfer)) {
+        noted.count = count;
+        noted.many = words;
+        sender->batch[sender->count++] = noted;
         sender_flush(sender);
     }
 }

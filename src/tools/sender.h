@@ -15,6 +15,7 @@ struct sender_command {
     bool may_be_done; /* set by the sender: an earlier try got -UNKNOWN */
     size_t count;
     struct resp_slice words[TRANSFER_MOST_WORDS];
+    const struct resp_slice *many; /* set by sender_call: sent in place of `words` */
 };
 
 /* The first member of its user's own struct. Begins zeroed, but for the first two fields. */
@@ -39,6 +40,10 @@ bool sender_fits(const struct sender *sender, uint64_t bytes, char reason[SENDER
 
 /* Copies a command, and sends it now or with later ones. */
 void sender_add(struct sender *sender, struct sender_command command);
+
+/* Sends a command of any number of words, and flushes. `noted` is what note_reply is given. */
+void sender_call(struct sender *sender, struct sender_command noted, size_t count,
+                 const struct resp_slice *words);
 
 /* Returns when all commands have been answered, or the transfer has stopped. */
 void sender_flush(struct sender *sender);

@@ -3,6 +3,8 @@
 #ifndef RD_TOOLS_TOOL_H
 #define RD_TOOLS_TOOL_H
 
+#include <string.h>
+
 /* Exit statuses. */
 enum tool_status {
     TOOL_DONE = 0,
@@ -14,6 +16,11 @@ enum tool_status {
 /* Runs a subcommand with the `count` arguments that follow its name, as many as its row allows.
  * Says on stderr what went wrong. */
 typedef enum tool_status tool_fn(int count, char **args);
+
+/* How much of a wrong argument an error may repeat: --pass=SECRET and URLs carry passwords. */
+static inline int tool_shown_len(const char *arg) {
+    return (int)strcspn(arg, "=:");
+}
 
 /* backup FOLDER --from HOST:PORT [OPTION]... */
 tool_fn tool_backup;

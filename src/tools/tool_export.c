@@ -9,15 +9,15 @@
 
 #include "server/values/rdb_collection.h"
 #include "server/values/rdb_types.h"
-#include "tools/transfer.h"
+#include "tools/pieces.h"
 
-#define PIECE_BYTES 65536
-#define MOST_STRING_BYTES ((uint64_t)512 << 20)
+#define WRITE_BYTES 65536
 
 struct export {
     struct transfer transfer; /* first */
     uint64_t db;              /* that the commands so far have selected */
     struct buf out;
+    uint64_t keys, libraries; /* that are counted when `out` has been written */
 };
 
 static void flush(struct export *export) {
@@ -29,13 +29,18 @@ static void flush(struct export *export) {
             buf_consume(&export->out, (size_t)written);
         }
     }
+    if (transfer_goes_on(&export->transfer)) {
+        export->transfer.keys += export->keys;
+        export->transfer.libraries += export->libraries;
+    }
+    export->keys = export->libraries = 0;
 }
 
 static void put_command(struct export *export, size_t count, const struct resp_slice *words) {
     if (connection_encode(&export->out, count, words) != RD_OK) {
         transfer_fail(&export->transfer, "%s", rd_err_text(RD_ENOMEM));
     }
-    if (buf_len(&export->out) >= PIECE_BYTES) {
+    if (buf_len(&export->out) >= WRITE_BYTES) {
         flush(export);
     }
 }
@@ -49,7 +54,6 @@ static void put_restore(struct export *export, const struct transfer_key *key) {
         put_command(export, 2, words);
     }
     put_command(export, transfer_restore_words(&export->transfer, key, number, words), words);
-    export->transfer.keys++;
 }
 
 static void put_field_time(struct export *export, struct resp_slice key,
@@ -70,7 +74,7 @@ static enum rd_err put_timed_hash(struct export *export, struct transfer_key key
     struct buf payload = {0};
     elements_init(&timed, KIND_STRING, 0);
     elements_init(&plain, KIND_HASH, 0);
-    enum rd_err err = rdb_restore_elements(key.payload, MOST_STRING_BYTES, &timed);
+    enum rd_err err = rdb_restore_elements(key.payload, TRANSFER_MOST_STRING_BYTES, &timed);
     for (uint32_t i = 0; err == RD_OK && i < elements_count(&timed); i++) {
         const struct element *field = elements_at(&timed, i);
         err = elements_add(&plain, field->name, field->value, 0);
@@ -91,22 +95,48 @@ static enum rd_err put_timed_hash(struct export *export, struct transfer_key key
     return err;
 }
 
-static void take_key(struct transfer *transfer, const struct transfer_key *key) {
-    enum rd_err err = RD_OK;
+static enum rd_err put_whole(struct export *export, const struct transfer_key *key) {
     if (key->payload.data[0] == RDB_HASH_TIMED) {
-        err = put_timed_hash((struct export *)transfer, *key);
-    } else {
-        put_restore((struct export *)transfer, key);
+        return put_timed_hash(export, *key);
     }
-    if (err != RD_OK) {
+    put_restore(export, key);
+    return RD_OK;
+}
+
+static enum rd_err put_pieces(struct export *export, struct transfer_key key) {
+    struct elements elements;
+    struct pieces pieces = {.name = key.name, .expires_ms = key.expires_ms, .elements = &elements};
+    struct buf first = {0};
+    elements_init(&elements, KIND_STRING, 0);
+    enum rd_err err = rdb_restore_elements(key.payload, TRANSFER_MOST_STRING_BYTES, &elements);
+    err = err == RD_OK ? pieces_first(&pieces, &first) : err;
+    key.payload = resp_slice_of(&first);
+    err = err == RD_OK ? put_whole(export, &key) : err;
+    for (size_t count; err == RD_OK && (count = pieces_next(&pieces)) > 0;) {
+        put_command(export, count, pieces.words);
+    }
+    buf_free(&first);
+    pieces_free(&pieces);
+    elements_free(&elements);
+    return err;
+}
+
+static void take_key(struct transfer *transfer, const struct transfer_key *key) {
+    struct export *export = (struct export *)transfer;
+    enum rd_err err =
+        pieces_are_due(key->payload) ? put_pieces(export, *key) : put_whole(export, key);
+    if (err == RD_OK) {
+        export->keys++;
+    } else {
         transfer_leave_key(transfer, key->db, key->name, rd_err_text(err));
     }
 }
 
 static void take_library(struct transfer *transfer, struct resp_slice code) {
     struct resp_slice words[TRANSFER_MOST_WORDS];
-    put_command((struct export *)transfer, transfer_load_words(transfer, code, words), words);
-    transfer->libraries++;
+    struct export *export = (struct export *)transfer;
+    put_command(export, transfer_load_words(transfer, code, words), words);
+    export->libraries++;
 }
 
 enum tool_status tool_export(int count, char **args) {

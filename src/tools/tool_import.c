@@ -1,18 +1,19 @@
 /* redynamo-tools import: the keys and functions of an RDB file or a running server go to a cluster.
  *
- * Keys are sent as RESTORE. Those that the cluster will never take are listed. */
+ * Keys are sent as RESTORE, large sets and hashes in pieces. Those that the cluster will never
+ * take are listed. */
 #include <stdlib.h>
 
+#include "server/values/rdb_collection.h"
 #include "server/values/rdb_string.h"
 #include "server/values/rdb_types.h"
-#include "tools/sender.h"
-
-enum { KEY, LIBRARY }; /* kinds of commands */
+#include "tools/sender_pieces.h"
 
 struct import {
     struct sender sender;            /* first */
     uint64_t db;                     /* that was selected last */
     char no_db[SENDER_REASON_BYTES]; /* why that has failed, or empty */
+    bool in_pieces;                  /* such a key is being sent */
 };
 
 static void note_reply(struct sender *sender, const struct sender_command *command,
@@ -21,12 +22,16 @@ static void note_reply(struct sender *sender, const struct sender_command *comma
     struct transfer *transfer = &sender->transfer;
     const char *error = (const char *)reply->text.data;
     if (reply->type != REPLY_ERROR) {
-        transfer->libraries += command->kind == LIBRARY;
-        transfer->keys += command->kind == KEY;
-    } else if (command->kind == LIBRARY) {
+        transfer->libraries += command->kind == RESTORES_OTHER;
+        transfer->keys += command->kind == RESTORES_KEY;
+    } else if (command->kind == RESTORES_OTHER) {
         transfer_leave_library(transfer, command->words[command->count - 1], error);
     } else if (!resp_slice_begins(reply->text, "BUSYKEY ")) {
         transfer_leave_key(transfer, import->db, command->words[1], error);
+    } else if (command->may_be_done && import->in_pieces) {
+        transfer_leave_key(transfer, import->db, command->words[1],
+                           "it has probably arrived only in part: the first try timed out; import "
+                           "it again with --replace");
     } else {
         transfer_leave_key(transfer, import->db, command->words[1],
                            command->may_be_done
@@ -65,6 +70,27 @@ static void explain_module(struct resp_slice payload, char reason[SENDER_REASON_
              name);
 }
 
+static void take_pieces(struct import *import, const struct transfer_key *key) {
+    struct elements elements;
+    struct pieces pieces = {
+        .name = key->name, .expires_ms = key->expires_ms, .elements = &elements};
+    enum pieces_state state = PIECES_UNSENT;
+    elements_init(&elements, KIND_STRING, 0);
+    enum rd_err err = rdb_restore_elements(key->payload, TRANSFER_MOST_STRING_BYTES, &elements);
+    sender_flush(&import->sender);
+    import->in_pieces = true;
+    err = err == RD_OK ? sender_add_pieces(&import->sender, &pieces, &state) : err;
+    import->in_pieces = false;
+    if (err != RD_OK) {
+        transfer_leave_key(&import->sender.transfer, key->db, key->name,
+                           err == RD_ETOOLARGE
+                               ? "a part of it is larger than the server's proto-max-bulk-len"
+                               : rd_err_text(err));
+    }
+    pieces_free(&pieces);
+    elements_free(&elements);
+}
+
 static void take_key(struct transfer *transfer, const struct transfer_key *key) {
     struct import *import = (struct import *)transfer;
     char reason[SENDER_REASON_BYTES] = "";
@@ -77,11 +103,15 @@ static void take_key(struct transfer *transfer, const struct transfer_key *key) 
         explain_module(key->payload, reason);
     } else if (key->payload.data[0] == RDB_ARRAY) {
         snprintf(reason, sizeof reason, "it is an array, a type that Redynamo does not have");
+    } else if (pieces_are_due(key->payload) &&
+               sender_fits(&import->sender, key->name.len, reason)) {
+        take_pieces(import, key);
+        return;
     } else if (sender_fits(&import->sender, key->name.len, reason) &&
                sender_fits(&import->sender, key->longest_bytes, reason) &&
                sender_fits(&import->sender, key->payload.len, reason)) {
         char time[TRANSFER_NUMBER_BYTES];
-        struct sender_command command = {.kind = KEY};
+        struct sender_command command = {.kind = RESTORES_KEY};
         command.count = transfer_restore_words(transfer, key, time, command.words);
         sender_add(&import->sender, command);
         return;
@@ -91,7 +121,7 @@ static void take_key(struct transfer *transfer, const struct transfer_key *key) 
 
 static void take_library(struct transfer *transfer, struct resp_slice code) {
     struct import *import = (struct import *)transfer;
-    struct sender_command command = {.kind = LIBRARY};
+    struct sender_command command = {.kind = RESTORES_OTHER};
     char reason[SENDER_REASON_BYTES];
     if (sender_fits(&import->sender, code.len, reason)) {
         command.count = transfer_load_words(transfer, code, command.words);
@@ -123,7 +153,7 @@ enum tool_status tool_import(int count, char **args) {
             to.address = args[at++];
         } else if (strcmp(arg, "--from") == 0 && at < count) {
             from.address = args[at++];
-        } else if (arg[0] != '-' && path == NULL) {
+        } else if (arg[0] != '-' && strstr(arg, "://") == NULL && path == NULL) {
             path = arg;
         } else {
             return TOOL_USAGE;

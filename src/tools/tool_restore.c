@@ -78,7 +78,10 @@ static bool parse(struct restore *restore, struct arguments *given, int count, c
             given->paths[restore->count++] = args[at++];
         } else if (!connection_take_option(&restore->to, "--", count, args, &at) &&
                    !take_option(restore, given, count, args, &at)) {
-            fprintf(stderr, "redynamo-tools: %s is unknown, repeated, or lacks its value\n", arg);
+            fprintf(stderr,
+                    "redynamo-tools: %.*s is unknown, repeated, or lacks its value as the next "
+                    "argument\n",
+                    tool_shown_len(arg), arg);
             return false;
         }
     }

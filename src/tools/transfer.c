@@ -119,12 +119,10 @@ static const char *plural(uint64_t count, const char *one, const char *many) {
     return count == 1 ? one : many;
 }
 
-enum tool_status transfer_end(struct transfer *transfer, const char *verb) {
-    char shown[sizeof transfer->error];
-    remove_bar(transfer);
-    if (!transfer_goes_on(transfer)) {
-        size_t len = show_plainly(shown, sizeof shown, transfer->error, strlen(transfer->error));
-        fprintf(stderr, "redynamo-tools: %s%s\n", shown, shown[len - 1] == '.' ? "" : ".");
+static void say_counts(const struct transfer *transfer, const char *verb) {
+    if (!transfer_goes_on(transfer) && transfer->keys + transfer->libraries == 0) {
+        fprintf(stderr, "%s no keys.", verb);
+        return;
     }
     fprintf(stderr, "%s %" PRIu64 " %s", verb, transfer->keys,
             plural(transfer->keys, "key", "keys"));
@@ -133,6 +131,16 @@ enum tool_status transfer_end(struct transfer *transfer, const char *verb) {
                 plural(transfer->libraries, "library", "libraries"));
     }
     fputs(transfer_goes_on(transfer) ? "." : " before that.", stderr);
+}
+
+enum tool_status transfer_end(struct transfer *transfer, const char *verb) {
+    char shown[sizeof transfer->error];
+    remove_bar(transfer);
+    if (!transfer_goes_on(transfer)) {
+        size_t len = show_plainly(shown, sizeof shown, transfer->error, strlen(transfer->error));
+        fprintf(stderr, "redynamo-tools: %s%s\n", shown, shown[len - 1] == '.' ? "" : ".");
+    }
+    say_counts(transfer, verb);
     if (transfer->expired > 0) {
         fprintf(stderr, " Already expired: %" PRIu64 ".", transfer->expired);
     }

@@ -31,6 +31,7 @@ struct transfer {
     bool has_bar; /* on the screen */
 };
 
+#define TRANSFER_MOST_STRING_BYTES ((uint64_t)512 << 20) /* as in Redis */
 #define TRANSFER_MOST_WORDS 6
 #define TRANSFER_NUMBER_BYTES 24
 

@@ -10,8 +10,6 @@
 #include "tools/rdb_file.h"
 #include "tools/transfer.h"
 
-#define MOST_NAME_BYTES ((uint64_t)512 << 20) /* as in Redis */
-
 static enum rd_err hand_key(struct transfer *transfer, const struct rdb_file *file,
                             const struct rdb_entry *entry, struct resp_slice name) {
     if (entry->expires_ms >= 0 && (uint64_t)entry->expires_ms <= timing_wall_ms()) {
@@ -38,7 +36,7 @@ static enum rd_err hand_key(struct transfer *transfer, const struct rdb_file *fi
 static enum rd_err hand_entry(struct transfer *transfer, const struct rdb_file *file,
                               struct rdb_entry *entry) {
     struct blob *name = NULL;
-    enum rd_err err = rdb_read_string(&entry->name, MOST_NAME_BYTES, &name);
+    enum rd_err err = rdb_read_string(&entry->name, TRANSFER_MOST_STRING_BYTES, &name);
     if (err == RD_OK && entry->is_library) {
         transfer->take_library(transfer, (struct resp_slice){name->bytes, name->len});
     } else if (err == RD_OK) {

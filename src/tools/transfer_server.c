@@ -2,6 +2,7 @@
  * DUMP, so it may be Redis, Valkey or Redynamo, and needs no right to replicate. */
 #include "base/arena.h"
 #include "store/timing.h"
+#include "tools/scan_key.h"
 #include "tools/transfer.h"
 
 #define SCAN_COUNT "200"
@@ -63,35 +64,58 @@ static void hand_libraries(struct source *source) {
 
 /* ---- keys ------------------------------------------------------------------------------------ */
 
+/* A key that SCAN has found. */
+struct found_key {
+    struct transfer_key key;
+    const char *dump_error; /* in the arena of its batch; NULL: DUMP has not failed */
+};
+
 /* Receives the two replies about a key. One that has gone meanwhile is passed over. */
-static void hand_key(struct source *source, struct resp_slice name) {
+static void hand_key(struct source *source, struct found_key *found, struct arena *arena) {
     enum { NO_KEY = -2 };
     struct transfer *transfer = source->transfer;
-    struct transfer_key key = {.db = source->db, .name = name};
+    struct transfer_key key = found->key;
     const struct reply *reply = connection_receive(source->connection);
     bool is_wanted = reply != NULL && reply->type == REPLY_INTEGER && reply->integer != NO_KEY;
     if (is_wanted && reply->integer >= 0) {
         key.expires_ms = (uint64_t)reply->integer + (source->has_times ? 0 : timing_wall_ms());
     } else if (reply != NULL && reply->type == REPLY_ERROR) {
-        transfer_leave_key(transfer, key.db, name, (const char *)reply->text.data);
+        transfer_leave_key(transfer, key.db, key.name, (const char *)reply->text.data);
     }
     reply = connection_receive(source->connection);
     if (!transfer_is_connected(transfer, source->connection) || !is_wanted) {
         return;
     }
     if (reply->type == REPLY_ERROR) {
-        transfer_leave_key(transfer, key.db, name, (const char *)reply->text.data);
+        *found = (struct found_key){key, arena_copy(arena, reply->text.data, reply->text.len + 1)};
+        if (found->dump_error == NULL) {
+            transfer_fail(transfer, "%s", rd_err_text(RD_ENOMEM));
+        }
     } else if (reply->text.len > 0) {
         key.payload = reply->text;
         transfer->take_key(transfer, &key);
     }
 }
 
+/* Redynamo refuses to DUMP a very large set or hash, or takes too long for it. */
+static void hand_undumped(struct source *source, struct found_key found) {
+    char reason[SCAN_KEY_REASON_BYTES];
+    struct buf payload = {0};
+    snprintf(reason, sizeof reason, "%s", found.dump_error);
+    if (!scan_key(source->connection, found.key.name, &payload, reason)) {
+        transfer_leave_key(source->transfer, found.key.db, found.key.name, reason);
+    } else if (buf_len(&payload) > 0) {
+        found.key.payload = resp_slice_of(&payload);
+        source->transfer->take_key(source->transfer, &found.key);
+    }
+    buf_free(&payload);
+}
+
 static void hand_keys(struct source *source, const struct reply *found) {
     struct arena arena = {0}; /* `found` lasts only until the next reply */
     size_t count = found->count;
-    struct resp_slice *names = arena_calloc(&arena, count, sizeof *names);
-    bool is_copied = names != NULL;
+    struct found_key *keys = arena_calloc(&arena, count, sizeof *keys);
+    bool is_copied = keys != NULL;
     for (size_t i = 0; i < count && is_copied; i++) {
         const struct resp_slice name = found->items[i].text;
         const struct resp_slice time[] = {
@@ -99,16 +123,22 @@ static void hand_keys(struct source *source, const struct reply *found) {
         const struct resp_slice dump[] = {resp_slice_text("DUMP"), name};
         connection_send(source->connection, 2, time);
         connection_send(source->connection, 2, dump);
-        names[i] = (struct resp_slice){arena_copy(&arena, name.data, name.len), name.len};
-        is_copied = names[i].data != NULL;
+        keys[i].key = (struct transfer_key){
+            .db = source->db, .name = {arena_copy(&arena, name.data, name.len), name.len}};
+        is_copied = keys[i].key.name.data != NULL;
     }
     if (!is_copied) {
         transfer_fail(source->transfer, "%s", rd_err_text(RD_ENOMEM));
     }
     for (size_t i = 0; is_copied && i < count && transfer_goes_on(source->transfer); i++) {
-        hand_key(source, names[i]);
+        hand_key(source, &keys[i], &arena);
         source->seen++;
         transfer_show(source->transfer, (double)source->seen / (double)(source->expected + 1));
+    }
+    for (size_t i = 0; is_copied && i < count && transfer_goes_on(source->transfer); i++) {
+        if (keys[i].dump_error != NULL) {
+            hand_undumped(source, keys[i]);
+        }
     }
     arena_free(&arena);
 }

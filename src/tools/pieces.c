@@ -1,0 +1,106 @@
+/* A large set or hash in pieces; see pieces.h. */
+#include "tools/pieces.h"
+
+#include <stdlib.h>
+
+#include "replication/values/page.h"
+#include "server/values/rdb_collection.h"
+#include "server/values/rdb_types.h"
+
+#define PIECE_BYTES ((size_t)256 << 10) /* a piece ends with the element that exceeds this */
+
+bool pieces_are_due(struct resp_slice payload) {
+    static const uint8_t types[] = {RDB_SET,        RDB_SET_INTSET,          RDB_SET_LISTPACK,
+                                    RDB_HASH,       RDB_HASH_ZIPLIST,        RDB_HASH_LISTPACK,
+                                    RDB_HASH_TIMED, RDB_HASH_TIMED_LISTPACK, RDB_HASH_TIMED_VALKEY};
+    return payload.len > PIECE_BYTES && memchr(types, payload.data[0], sizeof types) != NULL;
+}
+
+/* A piece should write few pages, so elements with similar hashes go together. The ranges of hashes
+ * come in a scattered order, so that the first elements, which get no page, are spread evenly. */
+static uint64_t rank_of(struct resp_slice name) {
+    enum { RANGE_BITS = 12, STRIDE = 1597 };
+    uint32_t hash = (uint32_t)(page_hash(name) >> (PAGE_HASH_BITS - 32));
+    uint32_t range = hash >> (32 - RANGE_BITS);
+    return (range * STRIDE) << (32 - RANGE_BITS) | (hash & UINT32_MAX >> RANGE_BITS);
+}
+
+static int compare_ranks(const void *left, const void *right) {
+    const uint64_t *a = left;
+    const uint64_t *b = right;
+    return (*a > *b) - (*a < *b);
+}
+
+static enum rd_err sort(struct pieces *pieces) {
+    uint32_t count = elements_count(pieces->elements);
+    pieces->order = calloc(count, sizeof *pieces->order);
+    if (pieces->order == NULL) {
+        return RD_ENOMEM;
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        pieces->order[i] = rank_of(elements_at(pieces->elements, i)->name) << 32 | i;
+    }
+    qsort(pieces->order, count, sizeof *pieces->order, compare_ranks);
+    return RD_OK;
+}
+
+static const struct element *element_at(const struct pieces *pieces, uint32_t at) {
+    return elements_at(pieces->elements, pieces->order == NULL ? at : (uint32_t)pieces->order[at]);
+}
+
+/* The index behind the last element of the next piece. */
+static uint32_t piece_end(const struct pieces *pieces) {
+    uint32_t count = elements_count(pieces->elements);
+    uint32_t end = pieces->next;
+    for (size_t bytes = 0;
+         end < count && end - pieces->next < PIECE_ELEMENTS && bytes < PIECE_BYTES;) {
+        const struct element *element = element_at(pieces, end++);
+        bytes += element->name.len + element->value.len;
+    }
+    return end;
+}
+
+enum rd_err pieces_first(struct pieces *pieces, struct buf *payload) {
+    struct elements first;
+    enum rd_err err = sort(pieces);
+    elements_init(&first, pieces->elements->kind, 0);
+    pieces->next = piece_end(pieces);
+    for (uint32_t i = 0; err == RD_OK && i < elements_count(pieces->elements); i++) {
+        const struct element *element = element_at(pieces, i);
+        if (i < pieces->next || element->expires_ms != 0) {
+            err = elements_add(&first, element->name, element->value, element->expires_ms);
+        }
+    }
+    err = err == RD_OK ? rdb_dump_elements(&first, payload) : err;
+    elements_free(&first);
+    return err;
+}
+
+size_t pieces_next(struct pieces *pieces) {
+    bool is_hash = pieces->elements->kind == KIND_HASH;
+    struct resp_slice *words = pieces->words;
+    size_t count = 2;
+    words[0] = resp_slice_text(is_hash ? "HSET" : "SADD");
+    words[1] = pieces->name;
+    while (count == 2 && pieces->next < elements_count(pieces->elements)) {
+        for (uint32_t end = piece_end(pieces); pieces->next < end; pieces->next++) {
+            const struct element *element = element_at(pieces, pieces->next);
+            if (element->expires_ms == 0) {
+                words[count] = element->name;
+                words[count + 1] = element->value;
+                count += is_hash ? 2 : 1;
+            }
+        }
+    }
+    if (count == 2 && pieces->expires_ms != 0 && !pieces->has_ended) {
+        pieces->has_ended = true;
+        words[0] = resp_slice_text("PEXPIREAT");
+        words[count++] = transfer_number(pieces->time, pieces->expires_ms);
+    }
+    return count > 2 ? count : 0;
+}
+
+void pieces_free(struct pieces *pieces) {
+    free(pieces->order);
+    pieces->order = NULL;
+}

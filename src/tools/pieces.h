@@ -1,0 +1,40 @@
+/* A large set or hash in pieces, since one command with all of it would hold up a node for longer
+ * than its request-timeout.
+ *
+ * The first piece is a payload for RESTORE, which leaves an existing key alone unless told not to.
+ * It also has all fields that expire. The others are SADD or HSET. PEXPIREAT comes last, because
+ * these would make the key anew, without its expiry, if that has passed meanwhile. */
+#ifndef RD_TOOLS_PIECES_H
+#define RD_TOOLS_PIECES_H
+
+#include "replication/values/elements.h"
+#include "tools/transfer.h"
+
+#define PIECE_ELEMENTS 2000
+
+/* Begins zeroed, but for the first three fields. */
+struct pieces {
+    struct resp_slice name;          /* of the key; borrowed */
+    uint64_t expires_ms;             /* since 1970; 0: never */
+    const struct elements *elements; /* borrowed */
+    uint32_t next;                   /* the first element that is in no piece yet */
+    uint64_t *order; /* owned: indices of the elements in the low halves; NULL: by name */
+    bool has_ended;
+    char time[TRANSFER_NUMBER_BYTES];
+    struct resp_slice words[2 + 2 * PIECE_ELEMENTS]; /* of the last command */
+};
+
+/* True if the payload is that of a set or hash that is to go in pieces. */
+bool pieces_are_due(struct resp_slice payload);
+
+/* Appends the first piece to `payload`; there must be an element. It is not needed for a key that
+ * is there already. Error: RD_ENOMEM. */
+enum rd_err pieces_first(struct pieces *pieces, struct buf *payload);
+
+/* Puts the next command into `words`, and returns how many they are; 0: there is no more. */
+size_t pieces_next(struct pieces *pieces);
+
+/* Frees what it owns. */
+void pieces_free(struct pieces *pieces);
+
+#endif

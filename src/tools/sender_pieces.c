@@ -1,0 +1,80 @@
+/* A set or hash on its way to a cluster; see sender_pieces.h. */
+#include "tools/sender_pieces.h"
+
+/* A RESTORE that was repeated may find its own key in the way. That must not pass for a key that
+ * was there before, since it has only the first elements. */
+static enum rd_err make_key(struct sender *sender, const struct sender_command *restore,
+                            enum pieces_state *state) {
+    const struct resp_slice exists[] = {resp_slice_text("EXISTS"), restore->words[1]};
+    const struct transfer *transfer = &sender->transfer;
+    connection_send(sender->connection, 2, exists);
+    const struct reply *reply = connection_receive(sender->connection);
+    bool existed = reply != NULL && reply->integer == 1;
+    uint64_t written = transfer->keys;
+    uint64_t left_out = transfer->left_out;
+    sender_add(sender, *restore);
+    sender_flush(sender);
+    if (transfer->keys > written) {
+        *state = PIECES_WRITTEN;
+    }
+    return existed || *state == PIECES_WRITTEN || transfer->left_out > left_out ? RD_OK
+                                                                                : RD_EUNKNOWN;
+}
+
+static enum rd_err send_first(struct sender *sender, struct pieces *pieces,
+                              enum pieces_state *state) {
+    char time[TRANSFER_NUMBER_BYTES];
+    struct buf payload = {0};
+    struct sender_command command = {.kind = RESTORES_KEY};
+    enum rd_err err = pieces_first(pieces, &payload);
+    *state = PIECES_REFUSED;
+    if (err == RD_OK && buf_len(&payload) > sender->bulk_bytes) {
+        err = RD_ETOOLARGE;
+    }
+    if (err == RD_OK) {
+        const struct transfer_key dumped = {.name = pieces->name,
+                                            .expires_ms = pieces->expires_ms,
+                                            .payload = resp_slice_of(&payload)};
+        command.count = transfer_restore_words(&sender->transfer, &dumped, time, command.words);
+        err = make_key(sender, &command, state);
+    }
+    buf_free(&payload);
+    return err;
+}
+
+/* False: the key stays incomplete. */
+static bool send_rest(struct sender *sender, struct pieces *pieces) {
+    const struct transfer *transfer = &sender->transfer;
+    struct sender_command command = {.kind = RESTORES_ELEMENT, .words[1] = pieces->name};
+    uint64_t left_out = transfer->left_out;
+    bool is_fine = true;
+    for (size_t count; is_fine && (count = pieces_next(pieces)) > 0;) {
+        sender_call(sender, command, count, pieces->words);
+        is_fine = transfer_goes_on(transfer) && transfer->left_out == left_out;
+    }
+    return is_fine;
+}
+
+enum rd_err sender_add_pieces(struct sender *sender, struct pieces *pieces,
+                              enum pieces_state *state) {
+    enum rd_err err = RD_OK;
+    for (uint32_t i = 0; i < elements_count(pieces->elements); i++) {
+        const struct element *element = elements_at(pieces->elements, i);
+        if (element->name.len > sender->bulk_bytes || element->value.len > sender->bulk_bytes) {
+            return RD_ETOOLARGE;
+        }
+    }
+    sender_flush(sender); /* what is counted from here on is of this key */
+    if (*state == PIECES_UNSENT && elements_count(pieces->elements) > 0) {
+        err = send_first(sender, pieces, state);
+    }
+    if (*state == PIECES_WRITTEN && !send_rest(sender, pieces)) {
+        *state = PIECES_REFUSED;
+        sender->transfer.keys--;
+        sender_add(sender,
+                   (struct sender_command){.kind = RESTORES_ELEMENT,
+                                           .count = 2,
+                                           .words = {resp_slice_text("DEL"), pieces->name}});
+    }
+    return err;
+}
