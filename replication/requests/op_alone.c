@@ -1,6 +1,7 @@
 /* Read-modify-writes that need no turn. See op_alone.h. */
 #include "replication/requests/op_alone.h"
 
+#include <assert.h>
 #include <stddef.h>
 #include <string.h>
 
@@ -21,6 +22,7 @@ bool op_alone_takes(const struct coordinator *co, const struct client_request *c
 }
 
 static void let_go(struct held_replies *held, struct held_reply *one) {
+    assert(held->list != NULL);
     DL_DELETE(held->list, one);
     buf_free(&one->reply);
     pool_give(&held->spare, one);
@@ -47,6 +49,7 @@ static void answer(struct coordinator *co, uint64_t tag, struct buf *reply) {
 uint64_t op_alone_stored(struct coordinator *co, struct held_replies *held,
                          const struct asker *asker, enum rd_err err) {
     struct held_reply *one = asker->held;
+    assert(asker->kind == ASKER_COMPUTED && one != NULL);
     uint64_t tag = one->tag;
     if (err == RD_OK)
         answer(co, tag, &one->reply);
@@ -110,6 +113,7 @@ bool op_alone_run(struct coordinator *co, struct held_replies *held,
     const struct resp_slice name = {key->bytes, key->len};
     char why[BIRTH_WHY_BYTES];
     struct replica_past past;
+    assert(client->op == CLIENT_RMW && client->value != NULL);
     if (!birth_can_use_level(co->birth, client->level, why) || op_rmw_has_turn(co, name) ||
         !replica_past_whole(co->replica, name, slot, &past))
         return false;

@@ -49,6 +49,7 @@ void op_confirm_run(struct compares *compares) {
     struct request *heads[RMW_LISTED];
     struct row_name rows[RMW_LISTED];
     uint32_t count = 0;
+    assert(co->rmw.listed_count <= RMW_LISTED);
     for (uint32_t i = 0; i < co->rmw.listed_count; i++) {
         struct request *head = coordinator_find(co, co->rmw.listed[i]);
         if (head == NULL || head->kind != REQUEST_CONFIRM)

@@ -1,6 +1,7 @@
 /* Transactions on large collections. See op_large.h. */
 #include "replication/requests/op_large.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "replication/requests/coordinator.h"
@@ -70,6 +71,7 @@ static enum rd_err open_one(struct coordinator *co, struct large_attempt *attemp
     }
     for (size_t k = attempt->named; k < attempt->count; k++)
         setup.missing |= attempt->legs[k]->rmw->missing;
+    assert(i < attempt->named && attempt->named <= attempt->count);
     enum rd_err err = large_new(&setup, &attempt->larges[i]);
     for (size_t k = attempt->named; k < attempt->count && err == RD_OK; k++) {
         struct rmw *page = attempt->legs[k]->rmw;
@@ -121,6 +123,7 @@ enum rd_err op_large_open(struct coordinator *co, struct large_attempt *attempt)
 /* ---- after it -------------------------------------------------------------------------------- */
 
 static struct large *large_at(const struct large_attempt *attempt, size_t i) {
+    assert(i < attempt->named);
     return attempt->larges != NULL ? attempt->larges[i] : NULL;
 }
 
@@ -138,6 +141,7 @@ static enum rd_err apply(struct coordinator *co, struct large_attempt *attempt, 
     struct rmw_place *place = &attempt->places[i];
     struct rmw *rmw = attempt->legs[i]->rmw;
     enum kind kind = attempt->sweeps != 0 ? (enum kind)attempt->sweeps : rmw->elements.kind;
+    assert(!attempt->again && attempt->larges[i] != NULL);
     enum rd_err err = large_apply(attempt->larges[i], place->changed);
     place->elements = &rmw->elements;
     if (!place->changed && elements_change_count(&rmw->elements) > 0) { /* it was only tidied */
@@ -201,6 +205,7 @@ static void begin_sweep(struct coordinator *co, const struct sweep *sweep) {
         coordinator_finish(co, request, NULL);
         return;
     }
+    assert(!co->sweeping);
     request->rmw->sweeps = sweep->kind;
     co->sweeping = true;
     op_multi_start(co, request);

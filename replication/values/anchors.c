@@ -4,6 +4,7 @@
  * 8 bytes big-endian each. Its value is empty. */
 #include "replication/values/anchors.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "replication/values/bundle.h"
@@ -139,6 +140,7 @@ static void remove_one(const struct anchor *anchor, struct elements *elements) {
 
 /* Of `count` > 1 anchors of one writer, the one that is missed least. */
 static const struct anchor *least_needed(const struct anchor *own, size_t count) {
+    assert(count > 1 && own[0].writer == own[count - 1].writer);
     for (size_t i = 1; i < count / 2; i++)
         if (own[i].missing == own[i - 1].missing)
             return &own[i];

@@ -10,6 +10,7 @@
  * Bytes keep their places. Behind its end the old value counts as zeros, as it does for SETBIT. */
 #include "replication/values/delta.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "base/bounds.h"
@@ -38,6 +39,7 @@ static const struct blob *only_string(const struct object *object) {
 /* True if up to `len` bytes of `now`, from `at` on, are as before; `len` is at most STRIDE. */
 static bool stays(const struct blob *old, const struct blob *now, size_t at, size_t len) {
     static const uint8_t zeros[STRIDE];
+    assert(len <= STRIDE && at < now->len);
     len = least(len, now->len - at);
     size_t shared = at < old->len ? least(len, old->len - at) : 0;
     return (shared == 0 || memcmp(old->bytes + at, now->bytes + at, shared) == 0) &&
@@ -74,6 +76,7 @@ static enum rd_err put_runs(const struct blob *old, const struct blob *now, stru
 
 /* The encoding of `object`, which is one string, with an empty value in the place of its own. */
 static enum rd_err encode_emptied(const struct object *object, struct blob **out) {
+    assert(only_string(object) != NULL);
     struct object emptied = *object;
     struct sibling sibling = object->siblings[0];
     enum rd_err err = blob_new(NULL, 0, &sibling.value);
@@ -107,6 +110,7 @@ static enum rd_err finish(const struct dot *old, const struct object *to, const 
         at += CHECKSUM_BYTES;
         if (buf_len(runs) > 0)
             memcpy(at, buf_data(runs), buf_len(runs));
+        assert((size_t)(at - delta->bytes) <= room + emptied->len);
         blob_shorten(delta, (size_t)(at - delta->bytes) + buf_len(runs));
         *out = delta;
     }
@@ -172,6 +176,7 @@ static const struct blob *find_string(const struct object *object, const struct 
 static enum rd_err fill(struct blob *value, const struct blob *old,
                         const struct string_delta *delta) {
     size_t kept = least(old->len, value->len), place = 0, at = 0;
+    assert(value->len == delta->len);
     memcpy(value->bytes, old->bytes, kept);
     memset(value->bytes + kept, 0, value->len - kept);
     while (at < delta->runs.len) {

@@ -1,4 +1,5 @@
 /* What commands see of a large collection: the source of its elements. See large.h. */
+#include <assert.h>
 #include <stdlib.h>
 
 #include "replication/values/bundle.h"
@@ -45,6 +46,7 @@ static bool take(struct elements_source *source, struct resp_slice name, struct 
 
 /* The object that has the element with that number among those of the pages. NULL: it is wanted. */
 static struct twig *descend(struct large *large, struct twig *twig, uint64_t *index) {
+    assert(twig != &large->head);
     for (unsigned i = 0; twig->object != NULL && i < PAGE_FAN; i++) {
         struct twig *child = twig->children[i];
         if (child != NULL && *index < child->left)
@@ -98,6 +100,7 @@ static void reach(struct large *large, struct twig *twig, struct stretch *stretc
 
 static void gather(struct large *large, const struct twig *twig, struct stretch *stretch) {
     struct term term;
+    assert(twig->object != NULL);
     for (uint32_t i = 0; i < twig->object->count; i++) {
         if (!twig_term(large, twig, i, &term) || !term.alive)
             continue;
@@ -155,6 +158,7 @@ static bool scan(struct elements_source *source, uint64_t cursor, uint64_t count
 /* ---- the attempt ----------------------------------------------------------------------------- */
 
 enum rd_err large_new(const struct large_setup *setup, struct large **out) {
+    assert(setup->head != NULL && setup->elements != NULL);
     struct large *large = calloc(1, sizeof *large);
     if (large == NULL)
         return RD_ENOMEM;
@@ -234,6 +238,7 @@ bool large_wants_all(const struct large *large) {
 }
 
 const struct resp_slice *large_wanted(const struct large *large, size_t *count) {
+    assert(buf_len(&large->wanted) % sizeof(struct resp_slice) == 0);
     *count = buf_len(&large->wanted) / sizeof(struct resp_slice);
     return (const struct resp_slice *)(const void *)buf_data(&large->wanted);
 }

@@ -2,6 +2,7 @@
  * is. See large.h. */
 #include "replication/values/large_tree.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -47,6 +48,7 @@ struct twig *twig_root(struct large *large) {
 }
 
 struct twig *twig_child(struct large *large, struct twig *twig, unsigned branch) {
+    assert(branch < PAGE_FAN && twig->id.depth < PAGE_MOST_DEPTH);
     struct page_id id = twig->id;
     id.first += branch * page_width(++id.depth);
     if (twig->children[branch] == NULL)
@@ -56,11 +58,13 @@ struct twig *twig_child(struct large *large, struct twig *twig, unsigned branch)
 
 void large_add_page(struct large *large, struct page_id id, const struct object *object,
                     struct elements *elements) {
+    assert(id.depth <= PAGE_MOST_DEPTH && object != NULL);
     struct twig *twig = root_of(large, id.kind);
     while (twig != NULL && twig->id.depth < id.depth)
         twig = twig_child(large, twig, page_branch(id.first, twig->id.depth));
     if (twig == NULL)
         return;
+    assert(twig->id.depth == id.depth && twig->id.first == id.first);
     twig->object = object;
     twig->elements = elements;
     twig->lifetimes = lifetimes_of(object);
@@ -71,6 +75,7 @@ bool twig_need(struct large *large, struct twig *twig) {
     struct buf key = {0};
     if (twig->object != NULL || twig->wanted)
         return twig->object != NULL;
+    assert(twig != &large->head);
     twig->wanted = true;
     large_note(large, page_key(large->setup.key, twig->id, &key));
     uint8_t *kept = large_alloc(large, buf_len(&key), 1);
@@ -91,6 +96,7 @@ bool twig_may_hold(const struct large *large, const struct twig *twig) {
 }
 
 struct resp_slice twig_summary_name(unsigned branch, uint8_t room[RESERVED_BYTES + 2]) {
+    assert(branch < PAGE_FAN);
     reserved_begin(RESERVED_SUMMARY, room);
     room[RESERVED_BYTES + 1] = (uint8_t)branch;
     return (struct resp_slice){room, RESERVED_BYTES + 2};
@@ -100,6 +106,7 @@ struct resp_slice twig_summary_name(unsigned branch, uint8_t room[RESERVED_BYTES
 
 static bool any_term(const struct large *large, const struct twig *twig, uint32_t index,
                      struct term *out) {
+    assert(index < twig->object->count);
     return term_at(twig->object, &twig->lifetimes, index, large->setup.wall_ms, out) &&
            out->sibling.kind == (uint8_t)large->setup.kind;
 }
@@ -136,6 +143,7 @@ bool twig_list(struct large *large, struct twig *twig) {
     uint32_t count = 0;
     if (twig->names != NULL)
         return true;
+    assert(twig->object != NULL);
     twig->names = malloc((twig->object->count + 1) * sizeof *twig->names);
     if (twig->names == NULL) {
         large_note(large, RD_ENOMEM);
@@ -160,6 +168,7 @@ bool twig_list(struct large *large, struct twig *twig) {
  * then can they be swept away. */
 static void count_name(struct large *large, struct twig *twig, const struct term *terms,
                        uint32_t count) {
+    assert(count > 0);
     bool alive = false;
     for (uint32_t i = 0; i < count; i++)
         alive |= terms[i].alive;
@@ -213,6 +222,7 @@ static void count_own(struct large *large, struct twig *twig) {
 /* Adds the summary of a child to that of its parent. `dead`: nothing of it is alive any more. */
 static void add_child(struct large *large, struct summary *to, const struct summary *child,
                       bool dead) {
+    assert(to != child);
     to->count += dead ? 0 : child->count;
     to->digest += dead ? 0 : child->digest;
     to->unsure |= child->unsure;
@@ -228,6 +238,7 @@ static void add_child(struct large *large, struct summary *to, const struct summ
 /* Makes `found` of a page that has been read from its own elements and `found` of its children. */
 static void sum_up(struct large *large, struct twig *twig) {
     summary_free(&twig->found);
+    assert(twig->object != NULL && twig->elements != NULL);
     twig->found.height = 1;
     twig->own = 0;
     count_own(large, twig);
@@ -277,6 +288,7 @@ static void read_summaries(struct large *large, struct twig *twig) {
  * reading the page can tell more, it is wanted. */
 static void believe(struct large *large, struct twig *twig, uint32_t *budget) {
     enum summary_state state = summary_state(&twig->stored, &large->anchors);
+    assert(twig->object == NULL);
     add_child(large, &twig->found, &twig->stored, state == SUMMARY_DEAD);
     twig->found.height = twig->stored.height;
     twig->found.unsure |= state == SUMMARY_STALE;
@@ -360,6 +372,7 @@ static int newest_first(const void *a, const void *b) {
 
 /* The value that several siblings show together, or the part of a counter does. */
 static struct resp_slice add_up(struct large *large, const struct held *all, size_t count) {
+    assert(count > 0);
     struct counter counter = {0};
     uint8_t room[AMOUNT_TEXT_BYTES];
     for (size_t i = 0; i < count; i++) {

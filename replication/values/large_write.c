@@ -1,12 +1,15 @@
 /* From what a command has changed in a large collection to changes of its head and pages. See
  * large.h. */
+#include <assert.h>
+
 #include "replication/values/bundle.h"
 #include "replication/values/large_tree.h"
 
 /* One sweep reads about so many pages. */
 #define SWEPT_PAGES 16
 
-static bool has_pages(enum kind kind) {
+    static bool
+    has_pages(enum kind kind) {
     return kind == KIND_SET || kind == KIND_HASH;
 }
 
@@ -24,6 +27,7 @@ static struct twig *find_room(struct large *large, struct resp_slice name) {
     page_room = page_room < LARGE_PAGE_MOST ? page_room : LARGE_PAGE_MOST;
     if (!has_pages(large->setup.kind) || (large->anchors.count == 0 && large->head.own < room))
         return &large->head;
+    assert(room > 0);
     uint64_t hash = page_hash(name);
     struct twig *twig = twig_root(large);
     while (twig != NULL) {
@@ -38,6 +42,7 @@ static struct twig *find_room(struct large *large, struct resp_slice name) {
 
 static void put(struct twig *twig, const struct element *change, bool increments) {
     struct elements *elements = twig->elements;
+    assert(elements != NULL && !change->removed);
     struct resp_slice name = elements_keep(elements, change->name.data, change->name.len);
     struct resp_slice value = elements_keep(elements, change->value.data, change->value.len);
     if (increments)
@@ -127,6 +132,7 @@ static bool is_outdated(const struct large *large, const struct twig *twig) {
 }
 
 static void write_summary(struct large *large, struct twig *twig, unsigned branch) {
+    assert(twig->parent->children[branch] == twig);
     struct elements *elements = twig->parent->elements;
     uint8_t room[RESERVED_BYTES + 2];
     struct element summary = {.name = twig_summary_name(branch, room)};
@@ -172,6 +178,7 @@ static void write_anchors(struct large *large, const struct twig *root, bool add
     const struct large_setup *setup = &large->setup;
     const struct bundle *bundle = setup->head->bundle;
     struct elements *elements = large->head.elements;
+    assert(root->parent == NULL && root->object != NULL);
     bool empty = root->found.count == 0 && !root->found.unsure;
     if (adds) {
         const struct anchor anchor = {setup->writer, setup->since, setup->missing};
@@ -207,6 +214,7 @@ bool large_is_untidy(const struct large *large) {
 
 static void sweep_page(struct large *large, struct twig *twig) {
     struct term term;
+    assert(large->sweeps && large->setup.missing == 0);
     for (uint32_t i = 0; i < twig->object->count; i++)
         if (twig_term(large, twig, i, &term) && !term.alive &&
             large_find(large, &(struct path){{twig}, 1}, term.name).newest == NULL &&

@@ -4,6 +4,7 @@
  * the depth, the lowest hash in 8 bytes big-endian, the stored key of the collection. */
 #include "replication/values/page.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "base/hash.h"
@@ -19,6 +20,7 @@ uint64_t page_hash(struct resp_slice name) {
 
 enum rd_err page_key(struct resp_slice owner, struct page_id id, struct buf *out) {
     uint8_t prefix[PREFIX_BYTES] = {0};
+    assert(id.depth <= PAGE_MOST_DEPTH && id.first % page_width(id.depth) == 0);
     database_head(DATABASE_SCRIPTS, prefix);
     prefix[DATABASE_HEAD_BYTES + 1] = id.kind;
     prefix[DATABASE_HEAD_BYTES + 2] = id.depth;
