@@ -391,7 +391,7 @@ static const struct op *ask_large(struct run *run, const struct blob *key, const
     return NULL;
 }
 
-/* Lists a bag that has pages. Its count, which is not made from its elements, has to be the same. */
+/* Lists a bag that has pages. Its count is kept apart from its elements, and has to match. */
 static const struct op *list_bag(struct run *run, const struct blob *key, uint32_t i) {
     bool is_set = bags_kind(i) == KIND_SET;
     const struct op *list = ask_large(run, key, is_set ? "*2?" : "*1?");

@@ -1,5 +1,6 @@
-/* What doc/commands.md says beyond the command table: where a command differs from Redis 7.2 and why, and which of Redis's commands are not
- * here, and why not. At run time the reasons go into errors, and users' rules may name what is not here.
+/* What doc/commands.md says beyond the command table: where a command differs from Redis 7.2 and
+ * why, and which of Redis's commands are not here, and why not. At run time the reasons go into
+ * errors, and users' rules may name what is not here.
  */
 #ifndef RD_SERVER_COMMANDS_COMMAND_NOTES_H
 #define RD_SERVER_COMMANDS_COMMAND_NOTES_H

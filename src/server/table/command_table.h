@@ -12,7 +12,7 @@ struct command_table {
         *rows; /* without subcommands, which their parents hold; sorted by name, as those are */
     size_t count;
     const struct command_table *next; /* more rows, of other commands; NULL: these are all */
-    /* Of the first table, or NULL: says why a command of Redis is not here; NULL for other names. */
+    /* Of the first table, or NULL. Says why a command of Redis is missing; else returns NULL. */
     const char *(*why_absent)(struct resp_slice name);
 };
 
