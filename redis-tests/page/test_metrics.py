@@ -23,6 +23,10 @@ def fetch(url: str, accept: str = "*/*") -> str:
         return answer.read().decode()
 
 
+def is_between(value: float, one: float, other: float) -> bool:
+    return min(one, other) - 1e-6 <= value <= max(one, other) + 1e-6
+
+
 class Metrics(ClusterTest):
     def promtool(self, *arguments: str, given: str = "") -> None:
         run = subprocess.run([PROGRAMS / "promtool", *arguments], input=given, text=True,
@@ -45,14 +49,16 @@ class Metrics(ClusterTest):
 
     def test_each_metric_has_the_value_of_its_field(self) -> None:
         self.start_cluster()
-        before, samples, after = self.client.info(), self.samples(), self.client.info()
         rows = re.findall(r"^\| `(\w+)` \| (\S*) \|.*\| (redynamo_\w+) \|$",
                           (ROOT / "doc/info.md").read_text(), re.MULTILINE)
         self.assertGreater(len(rows), 100)
-        for field, unit, metric in rows:
-            if field in before and (metric.endswith("_total") or not re.search("mem|alloc|client|flight", field)):
-                low, high = sorted(info[field] * UNITS[unit] for info in (before, after))
-                self.assertTrue(low - 1e-6 <= samples[metric] <= high + 1e-6, (field, low, samples[metric]))
+        unequal = [(field, unit, metric) for field, unit, metric in rows
+                   if metric.endswith("_total") or not re.search("mem|alloc|client|flight", field)]
+        for _ in range(5):  # a gauge may go up and down again between the two looks at INFO
+            before, samples, after = self.client.info(), self.samples(), self.client.info()
+            unequal = [(field, unit, metric) for field, unit, metric in unequal if field in before
+                       and not is_between(samples[metric], before[field] * UNITS[unit], after[field] * UNITS[unit])]
+        self.assertEqual(unequal, [])
 
     def test_rules_are_valid_and_name_pages_of_the_manual(self) -> None:
         self.promtool("check", "config", str(RULES.with_name("prometheus.yml")))
