@@ -263,14 +263,13 @@ START_TEST(waitaof_says_what_is_synced) {
         {"WAITAOF 2 0 0", "-ERR value is out of range, value must between 0 and 1"},
         {"WAITAOF 0 -1 0", "-ERR value is out of range, must be positive"},
         {"WAITAOF 0 0 -1", "-ERR timeout is negative"},
-        {"CONFIG SET appendfsync everysec", "+OK"},
-        {"WAITAOF 1 0 0", "-ERR WAITAOF cannot be used when numlocal is set but *"},
-        {"WAITAOF 0 1 0", "[:0, :0]"},
     };
+    static const char *const modes[] = {"everysec", "no", "always"};
     struct client client;
-    for (size_t i = 0; i < 3; i++) {
+    for (size_t i = 0; i < NODES; i++) {
         client_open(&client, cluster->nodes[i].port);
-        expect(&client, "+OK", "CONFIG SET appendfsync always");
+        expect(&client, "+OK", "CONFIG SET appendfsync %s", modes[i]);
+        expect(&client, "[:1, :2]", "WAITAOF 1 2 0"); /* it has written nothing */
         client_close(&client);
     }
     struct raw raw; /* it waits for a replica that is suspended, and does not count it before */
@@ -287,6 +286,28 @@ START_TEST(waitaof_says_what_is_synced) {
     raw_close(&raw);
     client_open(&client, cluster->nodes[0].port);
     PLAY(&client, table);
+    node_kill(&cluster->nodes[2]);
+    expect(&client, "+OK", "SET k third");
+    expect(&client, "[:1, :1]", "WAITAOF 1 1 0");
+    expect(&client, "[:1, :1]", "WAITAOF 1 2 20");
+    node_kill(&cluster->nodes[1]);
+    expect(&client, "[:0, :0]", "WAITAOF 1 0 20");
+    client_close(&client);
+}
+END_TEST
+
+/* With `appendfsync no` nothing else syncs, so the time of a sync shows that there was one. */
+START_TEST(waitaof_syncs_each_engine) {
+    static const char *const directives[] = {"appendfsync no\nstorage-engine blocks",
+                                             "appendfsync no\nstorage-engine sqlite"};
+    struct client client;
+    cluster_free(&cluster);
+    cluster = cluster_start(2, directives[_i]);
+    client_open(&client, cluster->nodes[0].port);
+    expect(&client, "+OK", "SET k v");
+    ck_assert_int_eq(node_info(&cluster->nodes[1], "store_fsync_p99_us"), 0);
+    expect(&client, "[:1, :1]", "WAITAOF 1 1 0");
+    ck_assert_int_gt(node_info(&cluster->nodes[1], "store_fsync_p99_us"), 0);
     client_close(&client);
 }
 END_TEST
@@ -304,6 +325,7 @@ int main(void) {
     tcase_add_test(tcase, a_node_that_stops_lets_its_clients_go);
     tcase_add_test(tcase, no_job_is_lost_when_workers_go);
     tcase_add_test(tcase, waitaof_says_what_is_synced);
+    tcase_add_loop_test(tcase, waitaof_syncs_each_engine, 0, 2);
     suite_add_tcase(suite, tcase);
     return run_tests(suite);
 }

@@ -548,12 +548,18 @@ static void on_turn_end(struct node *node) {
     batch.identity = identity && identity_flush(&node->identity, core);
     node_flush_time(node, identity);
     batch.leaves = scrub_flush(&node->scrub) > 0;
-    if (rows == 0 && !batch.identity && !batch.birth && !batch.users && !batch.leaves && !probe)
+    batch.sync = syncs_wanted(&node->co.syncs);
+    if (batch.sync)
+        syncs_flush(&node->co.syncs);
+    else if (rows == 0 && !batch.identity && !batch.birth && !batch.users && !batch.leaves &&
+             !probe)
         return;
     node->next_batch = core->flushed = batch.token;
     node->batch = batch;
     node->budget.commit_us = core->now.mono_us;
-    effects_push(node->core.effects, EFF_STORE_COMMIT)->store_commit.token = batch.token;
+    struct effect *commit = effects_push(node->core.effects, EFF_STORE_COMMIT);
+    commit->store_commit.token = batch.token;
+    commit->store_commit.sync = batch.sync;
 }
 
 /* Notes whether the store takes writes. While it does not, the node coordinates none: each would
@@ -574,7 +580,7 @@ static void note_store(struct node *node, enum rd_err err) {
     core->store_err = err;
 }
 
-static void on_stored(struct node *node, uint64_t token, enum rd_err err) {
+static void on_stored(struct node *node, uint64_t token, enum rd_err err, bool synced) {
     struct open_batch batch = node->batch;
     assert(batch.token == token);
     node->batch = (struct open_batch){0};
@@ -594,6 +600,8 @@ static void on_stored(struct node *node, uint64_t token, enum rd_err err) {
         users_stored(&node->users, err == RD_OK);
     replica_stored(&node->replica, token, err);
     replica_stored(&node->hints.copies, token, err);
+    if (batch.sync)
+        syncs_stored(&node->co, synced, op_sync_answer);
 }
 
 static void on_frame(struct node *node, const struct event *event) {
@@ -668,7 +676,7 @@ static void on_other_event(struct node *node, const struct event *event) {
                     event->store_got.token, event->store_got.err, event->store_got.value);
         break;
     case EV_STORE_DONE:
-        on_stored(node, event->store_done.token, event->store_done.err);
+        on_stored(node, event->store_done.token, event->store_done.err, event->store_done.synced);
         break;
     case EV_STORE_SCANNED:
         on_scanned(node, event);
@@ -740,5 +748,6 @@ bool node_has_dirty_rows(const struct node *node) {
     return node->batch.token == 0 &&
            (!write_queue_is_empty(&node->writes) || must_store_identity(node) ||
             must_store_birth(node) || must_store_users(node) || replica_dirty(&node->replica) ||
-            replica_dirty(&node->hints.copies) || scrub_dirty(&node->scrub));
+            replica_dirty(&node->hints.copies) || scrub_dirty(&node->scrub) ||
+            syncs_wanted(&node->co.syncs));
 }

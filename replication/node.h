@@ -95,6 +95,7 @@ struct event {
         struct {
             uint64_t token;
             enum rd_err err;
+            bool synced; /* the commit asked for a sync, and that has succeeded */
         } store_done;
         struct {
             uint64_t token;

@@ -240,6 +240,12 @@ static enum rd_err dispatch_to_clients(struct node *node, const struct link *lin
     case WIRE_USERS:
     case WIRE_USERS_STORED:
         return users_take(&node->users, link->member, msg);
+    case WIRE_SYNC:
+        (void)syncs_take(&node->co.syncs, link->member, msg->sync.id);
+        return RD_OK;
+    case WIRE_SYNC_ANSWER:
+        op_sync_answer(&node->co, msg->sync.id, link->member, msg->sync.synced == 1);
+        return RD_OK;
     case WIRE_FILLED:
         awaited_heard(&node->co.awaited, link->member, msg->awaited.key);
         return RD_OK;

@@ -39,6 +39,7 @@ struct open_batch {
     bool birth;
     uint64_t birth_row;
     bool users;
+    bool sync;   /* syncs.h */
     bool leaves; /* corrections of leaves */
 };
 

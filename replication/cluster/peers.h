@@ -80,6 +80,8 @@ struct peer {                         /* by member index */
     struct watch watch;
     enum watch_state said; /* the state that the log has heard of */
     uint64_t checked_us;   /* when peers_check_on probed it last */
+    uint64_t process;      /* that had the last ready link, */
+    uint64_t met_us;       /* and when it had its first one */
 
     struct latency_counts times; /* of its answers to reads and writes */
 };

@@ -260,6 +260,9 @@ static void make_ready(struct peers *peers, struct link *link, struct peers_news
     }
     if (older != NULL)
         peers_close(peers, older);
+    if (peer->process != link->theirs.process)
+        peer->met_us = now_us(peers);
+    peer->process = link->theirs.process;
     peer->vacant = false;
     peers->copied = false;
     /* There is a cluster. Until its certificate arrives this node must not act as if there were

@@ -26,8 +26,10 @@ enum client_op {
     CLIENT_LEAVE, /* of a member: it gives away all it has, and leaves (node_leave); answered when its disk has that */
     CLIENT_USERS, /* changes users (users.h): `value` is a roster of them, `cursor` the version that
                    * it was made from. RD_EAGAIN: there is a newer one, make it again */
-    CLIENT_JOIN   /* of a fresh node that was told whom to join (node_join): answered when it is a
+    CLIENT_JOIN,  /* of a fresh node that was told whom to join (node_join): answered when it is a
                  * member, and its disk has that */
+    CLIENT_SYNC   /* WAITAOF (op_sync.h): the `number` of home replicas that have synced the write
+                   * of `key` which began `waits_us` ago */
 };
 
 /* True if a request of this kind writes its key. */

@@ -87,6 +87,7 @@ struct effect {
         } store_put;
         struct {
             uint64_t token;
+            bool sync; /* afterwards all commits so far are to be synced, whatever the mode */
         } store_commit;
         struct store_scan_order store_scan;
         struct {

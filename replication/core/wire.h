@@ -90,6 +90,9 @@ enum wire_kind {
     /* users (users.h), from 14 on */
     WIRE_USERS,
     WIRE_USERS_STORED,
+    /* WAITAOF (syncs.h), from 14 on */
+    WIRE_SYNC,
+    WIRE_SYNC_ANSWER,
     WIRE_KINDS
 };
 
@@ -372,6 +375,10 @@ struct wire_msg {
             struct resp_slice entries; /* a roster */
             uint64_t wanted;           /* 1: no entries come; the receiver is to send all it has */
         } users;                       /* USERS, USERS-STORED */
+        struct {
+            uint64_t id;
+            uint64_t synced; /* 1: all that was stored when SYNC came is on disk */
+        } sync;              /* SYNC, SYNC-ANSWER */
     };
 };
 

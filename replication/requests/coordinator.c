@@ -71,6 +71,8 @@ static void request_free(struct coordinator *co, struct request *request) {
 }
 
 void coordinator_free(struct coordinator *co) {
+    buf_free(&co->syncs.waiting);
+    buf_free(&co->syncs.in_batch);
     for (uint32_t i = 0; co->slots != NULL && i < co->slot_count; i++)
         if (co->slots[i] != NULL)
             request_free(co, co->slots[i]);

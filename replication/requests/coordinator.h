@@ -25,7 +25,9 @@
 #include "replication/requests/op_report.h"
 #include "replication/requests/op_rmw.h"
 #include "replication/requests/op_scan.h"
+#include "replication/requests/op_sync.h"
 #include "replication/requests/op_write.h"
+#include "replication/requests/syncs.h"
 
 enum request_kind {
     REQUEST_PARKED, /* a write that waits for the cluster's birth */
@@ -37,7 +39,8 @@ enum request_kind {
     REQUEST_FORWARD,
     REQUEST_REPORT,
     REQUEST_COUNT,
-    REQUEST_SCAN
+    REQUEST_SCAN,
+    REQUEST_SYNC
 };
 
 /* Who is answered in the end. */
@@ -95,6 +98,7 @@ struct request {
         struct op_report report;
         struct op_count count;
         struct op_scan scan;
+        struct op_sync *sync;
     };
 };
 
@@ -146,6 +150,7 @@ struct coordinator {
     bool handed_over;  /* one is, and a home is there: see op_rmw_hand_over */
     bool sweeping;     /* a request of op_large_tick is under way */
     struct pool spare; /* requests that have ended */
+    struct syncs syncs;
 };
 
 /* Reserves the table of core->conf.max_requests. `rows`: requests_rows(). Error: RD_ENOMEM. */

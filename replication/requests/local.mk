@@ -36,12 +36,16 @@ replication_requests_librequests_a_SOURCES = \
 	replication/requests/op_scan.h \
 	replication/requests/op_scan_wave.c \
 	replication/requests/op_scan_wave.h \
+	replication/requests/op_sync.c \
+	replication/requests/op_sync.h \
 	replication/requests/op_write.c \
 	replication/requests/op_write.h \
 	replication/requests/op_write_targets.c \
 	replication/requests/op_write_targets.h \
 	replication/requests/requests.c \
 	replication/requests/requests.h \
+	replication/requests/syncs.c \
+	replication/requests/syncs.h \
 	replication/requests/together.c \
 	replication/requests/together.h \
 	replication/requests/write_begin.c \

@@ -30,15 +30,15 @@ static void finish(struct coordinator *co, struct request *request) {
     coordinator_finish(co, request, reply);
 }
 
-/* Asks one of them; says whether an answer may come. */
-static bool ask(struct coordinator *co, struct request *request, uint16_t member, bool home) {
+bool op_report_ask(struct coordinator *co, struct request *request, uint16_t member, bool home,
+                   uint64_t digest) {
     if (member == MEMBER_SELF) {
         struct asker asker = request_asker(request, 0);
         return replica_read(home ? co->replica : co->hints, request->key, &asker) == RD_OK;
     }
     struct wire_msg msg = {.kind = WIRE_READ};
     msg.read.id = request_id(request);
-    msg.read.digest = request->report.own == NULL ? 0 : request->report.own->digest;
+    msg.read.digest = digest;
     msg.read.key = (struct resp_slice){request->key->bytes, request->key->len};
     msg.read.fallback = !home;
     return peers_say(co->peers, member, &msg);
@@ -46,10 +46,11 @@ static bool ask(struct coordinator *co, struct request *request, uint16_t member
 
 static void ask_others(struct coordinator *co, struct request *request) {
     struct op_report *op = &request->report;
+    uint64_t own = op->own == NULL ? 0 : op->own->digest;
     op->all_asked = true;
     for (uint8_t i = 0; i < op->count; i++)
         if (op->members[i] != MEMBER_SELF || i >= op->home_count)
-            op->awaited += ask(co, request, op->members[i], i < op->home_count);
+            op->awaited += op_report_ask(co, request, op->members[i], i < op->home_count, own);
 }
 
 /* One of those that were waited for is not any more. */
@@ -95,7 +96,7 @@ void op_report_start(struct coordinator *co, struct request *request) {
         report->state = REPLICA_NO_ANSWER;
     }
     bool home = coordinator_is_home(co, request->partition);
-    if (!home || !ask(co, request, MEMBER_SELF, true))
+    if (!home || !op_report_ask(co, request, MEMBER_SELF, true, 0))
         done_one(co, request);
 }
 

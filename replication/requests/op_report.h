@@ -21,6 +21,11 @@ struct op_report {
 /* Starts. May end the request at once. */
 void op_report_start(struct coordinator *co, struct request *request);
 
+/* Asks `member` what it holds of the key of any request: as a home, or else as a hint. It need not
+ * send an object that has `digest` (0: none is known). True if an answer may come. */
+bool op_report_ask(struct coordinator *co, struct request *request, uint16_t member, bool home,
+                   uint64_t digest);
+
 /* A replica has answered. */
 void op_report_answer(struct coordinator *co, struct request *request,
                       const struct read_answer *answer);

@@ -120,6 +120,12 @@ static const struct request_row rows[] = {
                       .expired = op_scan_expired,
                       .release = op_scan_release,
                       .check = op_scan_check},
+    [REQUEST_SYNC] = {.start = op_sync_start,
+                      .read_answer = op_sync_read,
+                      .lost = op_sync_lost,
+                      .review = op_sync_review,
+                      .expired = op_sync_finish,
+                      .release = op_sync_release},
 };
 
 const struct request_row *requests_rows(void) {
@@ -148,6 +154,7 @@ static enum request_kind kind_of(enum client_op op) {
     return op == CLIENT_READ       ? REQUEST_READ
            : op == CLIENT_REPLICAS ? REQUEST_REPORT
            : op == CLIENT_COUNT    ? REQUEST_COUNT
+           : op == CLIENT_SYNC     ? REQUEST_SYNC
                                    : REQUEST_SCAN;
 }
 

@@ -24,7 +24,7 @@ struct request_row;
 struct write_answer;
 
 /* Starts what a client wants that is no write: CLIENT_READ, CLIENT_REPLICAS, CLIENT_COUNT,
- * CLIENT_SCAN or CLIENT_FLUSH. May answer it at once, with an error too. */
+ * CLIENT_SYNC, CLIENT_SCAN or CLIENT_FLUSH. May answer it at once, with an error too. */
 void requests_start(struct coordinator *co, const struct client_request *client);
 
 /* This node's own copy of the key of the request `id` is at hand, or those of all its keys, for as

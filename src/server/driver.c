@@ -70,6 +70,7 @@ struct driver {
     struct effects carrying; /* being carried out */
     bool stepped;            /* something was stepped since the last EV_TURN_END */
     bool committing;         /* EFF_STORE_COMMIT came; `commit_token` is its name */
+    bool commit_syncs;       /* the store is to be synced when that commit has ended */
     uint64_t commit_token;
     uint64_t commit_begun_us;
     uint64_t rows_in_commit; /* of stats.unsaved_rows */
@@ -178,8 +179,12 @@ static void on_store_got(void *arg, uint64_t token, enum rd_err err, struct blob
 }
 
 static void on_store_done(void *arg, uint64_t token, enum rd_err err) {
-    const struct event event = {.kind = EV_STORE_DONE, .store_done = {.token = token, .err = err}};
+    struct event event = {.kind = EV_STORE_DONE, .store_done = {.token = token, .err = err}};
     struct driver *driver = arg;
+    if (driver->commit_syncs) {
+        event.store_done.synced = err == RD_OK && store_sync(driver->store) == RD_OK;
+        driver_read_clock(driver);
+    }
     if (err == RD_OK) {
         driver->stats.saved_wall_us = driver->now.wall_us;
         driver->stats.unsaved_rows -= driver->rows_in_commit;
@@ -311,6 +316,7 @@ static void carry_out(struct driver *driver, const struct effect *effect) {
         assert(!driver->committing);
         driver->committing = true;
         driver->commit_token = effect->store_commit.token;
+        driver->commit_syncs = effect->store_commit.sync;
         break;
     case EFF_REPLY:
         driver->on_reply(driver->arg, effect->reply.tag, effect->reply.reply);

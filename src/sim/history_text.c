@@ -33,7 +33,8 @@ void history_text_request(const struct op *op, struct buf *out) {
         blob_text(out, op->value);
         break;
     case CLIENT_REPLICAS:
-        mem_printf(out, "REPLICAS ");
+    case CLIENT_SYNC:
+        mem_printf(out, "%s ", op->kind == CLIENT_SYNC ? "SYNC" : "REPLICAS");
         blob_text(out, op->key);
         break;
     case CLIENT_COUNT:
@@ -84,7 +85,7 @@ void history_text_answer(const struct op *op, struct buf *out) {
         trace_text_object(out, &op->object);
     } else if (op->kind == CLIENT_RMW) {
         blob_text(out, op->result);
-    } else if (op->kind == CLIENT_COUNT) {
+    } else if (op->kind == CLIENT_COUNT || op->kind == CLIENT_SYNC) {
         mem_printf(out, "%llu", (unsigned long long)op->number);
     } else if (op->kind == CLIENT_WRITE && op->value == NULL) {
         mem_printf(out, op->existed ? "ok, existed" : "ok");

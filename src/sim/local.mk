@@ -48,6 +48,7 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/scenario_large.c \
 	src/sim/scenario_adopting.c src/sim/scenario_collections.c src/sim/scenario_siblings.c src/sim/scenario_time.c \
 	src/sim/scenario_notices.c \
+	src/sim/scenario_synced.c \
 	src/sim/scenario_users.c \
 	src/sim/stored.c src/sim/stored.h \
 	src/sim/scenario_counters.c src/sim/scenario_shown.c src/sim/scenario_shown.h \

@@ -208,6 +208,7 @@ static void carry_out(struct world *world, uint32_t i, struct effect *effect) {
         assert(!machine->commit_asked); /* one per turn */
         machine->commit_asked = true;
         machine->commit_token = effect->store_commit.token;
+        machine->commit_syncs = effect->store_commit.sync;
         break;
     case EFF_REPLY:
         give_reply(world, i, effect->reply.tag, effect->reply.reply);
@@ -389,6 +390,8 @@ void machine_completion(struct world *world, uint32_t i, enum disk_lane lane) {
         event.kind = EV_STORE_DONE;
         event.store_done.token = completion.token;
         event.store_done.err = completion.err;
+        event.store_done.synced = world->machines[i].commit_syncs && completion.err == RD_OK &&
+                                  store_sync(world->machines[i].disk.store) == RD_OK;
         break;
     case DISK_SCAN:
         event.kind = EV_STORE_SCANNED;

@@ -26,6 +26,7 @@ struct machine {
     size_t out_count, out_cap;
     bool turn_open; /* a WORLD_TURN is under way */
     bool commit_asked;
+    bool commit_syncs;
     uint64_t commit_token;
     uint64_t timer_us;   /* true time of the WORLD_TIMER that counts; UINT64_MAX: none */
     uint64_t resumed_us; /* when it was started, or went on after a pause */

@@ -116,6 +116,8 @@ static const struct scenario scenarios[] = {
      scenario_words_of_elements_get_lost},
     {"who_knew_the_waiting_dies", "the next home learns who waits", 5,
      scenario_who_knew_the_waiting_dies},
+    {"power_fails_after_waitaof", "each copy that WAITAOF counts survives a power failure", 0,
+     scenario_power_fails_after_waitaof},
     {"users_are_stored_when_answered", "a change of users is on every disk in reach", 5,
      scenario_users_are_stored_when_answered},
     {"users_reach_who_was_away", "no node serves before it has the users that it missed", 3,

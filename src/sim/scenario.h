@@ -305,6 +305,9 @@ void scenario_users_need_all_nodes(struct cluster *c);
 void scenario_users_at_random(struct cluster *c);
 void scenario_users_lost_while_fetched(struct cluster *c);
 
+/* scenario_synced.c: WAITAOF. */
+void scenario_power_fails_after_waitaof(struct cluster *c);
+
 /* scenario_notices.c */
 void scenario_caches_hear_of_repair(struct cluster *c);
 void scenario_no_cache_stays_stale(struct cluster *c);

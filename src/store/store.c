@@ -644,6 +644,11 @@ enum rd_err store_set_fsync(struct store *store, enum store_fsync mode) {
     return store->ops->set_fsync(store, mode);
 }
 
+enum rd_err store_sync(struct store *store) {
+    store_await_commit(checked(store));
+    return store->ops->sync(store);
+}
+
 void store_set_level(struct store *store, unsigned level) {
     store->level = level > store->level ? level : store->level;
 }

@@ -142,6 +142,10 @@ uint16_t store_next_leafy(const struct store *store, uint16_t first_slot, uint16
  * before a change to ALWAYS is on disk. Errors: RD_EIO, RD_ENOMEM; the mode is then as before. */
 enum rd_err store_set_fsync(struct store *store, enum store_fsync mode);
 
+/* Brings all that was committed to disk, whatever the mode, and waits for that. May be called from
+ * a handler of store_poll. Error: RD_EIO. */
+enum rd_err store_sync(struct store *store);
+
 /* What is committed from now on may need this level of the cluster (replication/core/level.h): no
  * commit succeeds before the folder has a format that releases refuse which do not understand it. */
 void store_set_level(struct store *store, unsigned level);

@@ -419,12 +419,14 @@ static enum rd_err sync_journals(struct store_blocks *engine) {
     return err == RD_OK ? wal_sync_now(engine->sides[1].journal.sync) : err;
 }
 
+static enum rd_err blocks_sync(struct store *store) {
+    struct store_blocks *engine = engine_of(store);
+    return engine->fsync == STORE_FSYNC_ALWAYS ? RD_OK : sync_journals(engine);
+}
+
 static enum rd_err blocks_set_fsync(struct store *store, enum store_fsync mode) {
     struct store_blocks *engine = engine_of(store);
-    enum rd_err err = RD_OK;
-    if (mode == STORE_FSYNC_ALWAYS && engine->fsync != STORE_FSYNC_ALWAYS) {
-        err = sync_journals(engine);
-    }
+    enum rd_err err = mode == STORE_FSYNC_ALWAYS ? blocks_sync(store) : RD_OK;
     if (err != RD_OK) {
         return err;
     }
@@ -786,6 +788,7 @@ static const struct store_ops blocks_ops = {
     .scan_due = engine_scan_due,
     .look = engine_look,
     .set_fsync = blocks_set_fsync,
+    .sync = blocks_sync,
     .stats = engine_stats,
     .close = blocks_close,
 };

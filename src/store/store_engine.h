@@ -58,6 +58,8 @@ struct store_ops {
                  bool *live);
     /* As store_set_fsync, with no commit under way. NULL for an engine that is not on disk. */
     enum rd_err (*set_fsync)(struct store *store, enum store_fsync mode);
+    /* As store_sync, with no commit under way. */
+    enum rd_err (*sync)(struct store *store);
     /* Fills in what the engine alone knows. */
     void (*stats)(const struct store *store, struct store_stats *out);
     void (*close)(struct store *store); /* frees the engine's struct */

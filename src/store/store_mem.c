@@ -678,6 +678,11 @@ static void mem_close(struct store *store) {
     free(mem);
 }
 
+static enum rd_err mem_sync(struct store *store) {
+    store_mem_sync(store, SIZE_MAX);
+    return RD_OK;
+}
+
 static const struct store_ops mem_ops = {
     .get = mem_get,
     .peek = mem_peek,
@@ -685,6 +690,7 @@ static const struct store_ops mem_ops = {
     .scan = mem_scan,
     .scan_due = mem_scan_due,
     .look = mem_look,
+    .sync = mem_sync,
     .stats = mem_stats,
     .close = mem_close,
 };

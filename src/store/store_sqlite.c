@@ -346,10 +346,14 @@ static bool sqlite_waits(const struct store *store, const struct batch *batch) {
     return ((const struct store_sqlite *)store)->fsync == STORE_FSYNC_ALWAYS;
 }
 
+static enum rd_err sqlite_sync(struct store *store) {
+    struct store_sqlite *engine = (struct store_sqlite *)store;
+    return engine->fsync == STORE_FSYNC_ALWAYS ? RD_OK : wal_sync_now(engine->sync);
+}
+
 static enum rd_err sqlite_set_fsync(struct store *store, enum store_fsync mode) {
     struct store_sqlite *engine = (struct store_sqlite *)store;
-    bool stricter = mode == STORE_FSYNC_ALWAYS && engine->fsync != STORE_FSYNC_ALWAYS;
-    enum rd_err err = stricter ? wal_sync_now(engine->sync) : RD_OK;
+    enum rd_err err = mode == STORE_FSYNC_ALWAYS ? sqlite_sync(store) : RD_OK;
     if (err == RD_OK) {
         engine->fsync = mode;
         wal_sync_enable(engine->sync, mode == STORE_FSYNC_EVERYSEC);
@@ -409,6 +413,7 @@ static const struct store_ops sqlite_ops = {
     .scan_due = sqlite_scan_due,
     .look = sqlite_look,
     .set_fsync = sqlite_set_fsync,
+    .sync = sqlite_sync,
     .stats = sqlite_stats,
     .close = sqlite_close,
 };

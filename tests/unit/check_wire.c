@@ -70,6 +70,8 @@ static const struct {
     [WIRE_CLASSES] = {"CLASSES", "nn"},
     [WIRE_USERS] = {"USERS", "nbn"},
     [WIRE_USERS_STORED] = {"USERS-STORED", "n"},
+    [WIRE_SYNC] = {"SYNC", "n"},
+    [WIRE_SYNC_ANSWER] = {"SYNC-ANSWER", "nn"},
 };
 
 static const char *const numbers[] = {"0", "1", "10", "4294967296", "18446744073709551615"};

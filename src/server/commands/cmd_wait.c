@@ -1,4 +1,5 @@
-/* WAIT: how many replicas hold this connection's last write, beside one. And WAITAOF.
+/* WAIT: how many replicas hold this connection's last write, beside one. WAITAOF: how many
+ * have synced it to disk (replication/requests/op_sync.h).
  *
  * A write is acknowledged by W replicas; which others have it by now is asked of them, again and again until they are enough or the time is
  * over. A replica counts if it knows of all that any of them knows of the key. */
@@ -27,7 +28,9 @@ struct wait {
     uint64_t until_us; /* UINT64_MAX: no end */
     uint64_t pause_ms;
     int64_t have;
-    bool on_disk; /* it is a WAITAOF */
+    bool on_disk;                /* it is a WAITAOF; the rest is for that */
+    uint64_t wrote_us;           /* when the last write began */
+    bool wants_local, has_local; /* the first copy, whichever node has it */
 };
 
 static void free_wait(void *arg) {
@@ -43,17 +46,20 @@ static enum call_progress ask(struct call *call) {
     struct wait *wait = call->state;
     struct client_request request = {
         .op = CLIENT_REPLICAS, .key = buf_data(&wait->key), .key_len = buf_len(&wait->key)};
+    if (wait->on_disk) {
+        request.op = CLIENT_SYNC;
+        request.waits_us = driver_now(call_server(call)->driver).mono_us - wait->wrote_us;
+    }
     enum rd_err err = call_submit(call, 0, &request);
     return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
 }
 
-/* The first copy counts as the local one of WAITAOF, whichever node has it. */
-static enum call_progress reply_count(struct call *call, bool on_disk, int64_t replicas) {
-    if (on_disk) {
+static enum call_progress reply_count(struct call *call, const struct wait *wait) {
+    if (wait->on_disk) {
         resp_write_array(call_reply(call), 2);
-        resp_write_int(call_reply(call), 1);
+        resp_write_int(call_reply(call), wait->has_local);
     }
-    resp_write_int(call_reply(call), replicas);
+    resp_write_int(call_reply(call), wait->have);
     return CALL_DONE;
 }
 
@@ -69,17 +75,19 @@ static void on_timer(evutil_socket_t fd, short what, void *arg) {
 static enum call_progress on_reply(struct call *call, uint32_t part, struct client_reply *reply) {
     struct wait *wait = call->state;
     (void)part;
-    int64_t have = 0;
+    int64_t have = wait->on_disk && reply->err == RD_OK ? (int64_t)reply->number : 0;
     for (size_t i = 0; reply->err == RD_OK && i < reply->report_count; i++) {
         have += reply->reports[i].home && reply->reports[i].current;
     }
     if (have > 0) {
         wait->have = have - 1;
+        wait->has_local = true;
     }
     uint64_t now_us = clock_now().mono_us;
-    if (wait->have >= wait->wanted || now_us >= wait->until_us || call->client == NULL ||
+    bool enough = wait->have >= wait->wanted && (wait->has_local || !wait->wants_local);
+    if (enough || now_us >= wait->until_us || call->client == NULL ||
         call->client->ended) { /* nobody may be there to end it */
-        return reply_count(call, wait->on_disk, wait->have);
+        return reply_count(call, wait);
     }
     uint64_t pause_us = wait->pause_ms * 1000, left_us = wait->until_us - now_us;
     pause_us = pause_us < left_us ? pause_us : left_us;
@@ -90,43 +98,47 @@ static enum call_progress on_reply(struct call *call, uint32_t part, struct clie
 }
 
 /* Replicas that a write of this connection would have, beside one: nothing was written yet. */
-static enum call_progress reply_all(struct call *call, bool on_disk) {
+static enum call_progress reply_all(struct call *call) {
     struct node_stats stats;
     uint32_t n, r, w;
     const struct node *node = driver_node(call_server(call)->driver);
     node_stats(node, &stats);
     node_quorum(node, &n, &r, &w);
     uint64_t up = stats.members_up < n ? stats.members_up : n;
-    return reply_count(call, on_disk, up > 0 ? (int64_t)up - 1 : 0);
+    resp_write_int(call_reply(call), up > 0 ? (int64_t)up - 1 : 0);
+    return CALL_DONE;
 }
 
-static enum call_progress begin(struct call *call, bool on_disk, int64_t wanted,
-                                int64_t timeout_ms) {
-    if (call->client == NULL || buf_len(&call->client->wrote) == 0) {
-        return reply_all(call, on_disk);
-    }
+static bool has_written(const struct call *call) {
+    return call->client != NULL && buf_len(&call->client->wrote) > 0;
+}
+
+/* `goal` says what is wanted. If no key was written the empty one is asked about: all members sync
+ * in any case, which covers writes without a key, such as FLUSHALL. */
+static enum call_progress begin(struct call *call, const struct wait *goal, int64_t timeout_ms) {
     struct wait *wait = calloc(1, sizeof *wait);
     if (wait == NULL) {
         return call_fail(call, RD_ENOMEM, NULL);
     }
+    *wait = *goal;
     call->state = wait;
     call->free_state = free_wait;
     call->on_reply = on_reply;
-    const struct buf *wrote = &call->client->wrote; /* with a byte before it: a key may be empty */
     wait->call = call;
-    wait->wanted = wanted;
-    wait->on_disk = on_disk;
+    wait->wrote_us = driver_now(call_server(call)->driver).mono_us;
     wait->pause_ms = FIRST_PAUSE_MS;
     wait->until_us = UINT64_MAX;
     if (timeout_ms > 0 && timeout_ms < INT64_MAX / 2000) {
         wait->until_us = clock_now().mono_us + (uint64_t)timeout_ms * 1000;
     }
     wait->timer = evtimer_new(call_server(call)->base, on_timer, wait);
-    if (wait->timer == NULL ||
-        buf_append(&wait->key, buf_data(wrote) + 1, buf_len(wrote) - 1) != RD_OK) {
-        return call_fail(call, RD_ENOMEM, NULL);
+    enum rd_err err = wait->timer == NULL ? RD_ENOMEM : RD_OK;
+    if (err == RD_OK && has_written(call)) {
+        const struct buf *wrote = &call->client->wrote; /* a byte comes first: a key may be empty */
+        wait->wrote_us = call->client->wrote_us;
+        err = buf_append(&wait->key, buf_data(wrote) + 1, buf_len(wrote) - 1);
     }
-    return ask(call);
+    return err == RD_OK ? ask(call) : call_fail(call, err, NULL);
 }
 
 enum call_progress cmd_wait(struct call *call) {
@@ -134,7 +146,8 @@ enum call_progress cmd_wait(struct call *call) {
     if (!call_arg_i64(call, 1, &wanted) || !timeout_parse(call, 2, &timeout_ms)) {
         return CALL_DONE;
     }
-    return begin(call, false, wanted, timeout_ms);
+    const struct wait goal = {.wanted = wanted};
+    return has_written(call) ? begin(call, &goal, timeout_ms) : reply_all(call);
 }
 
 /* ---- WAITAOF --------------------------------------------------------------------------------- */
@@ -150,11 +163,7 @@ static bool parse_count(struct call *call, size_t index, int64_t most, const cha
     return true;
 }
 
-/* With appendfsync always a replica shows only what it has synced, so this waits as WAIT does. In
- * the other modes no node learns when another one syncs. */
 enum call_progress cmd_waitaof(struct call *call) {
-    const struct server *server = call_server(call);
-    const bool synced = server->config->appendfsync == APPENDFSYNC_ALWAYS;
     int64_t local, replicas, timeout_ms;
     if (!call_arg_i64(call, 1, &local) ||
         !parse_count(call, 1, 1, "ERR value is out of range, value must between 0 and 1", &local) ||
@@ -163,16 +172,6 @@ enum call_progress cmd_waitaof(struct call *call) {
         !timeout_parse(call, 3, &timeout_ms)) {
         return CALL_DONE;
     }
-    if (local > 0 && !synced) {
-        return call_error(call,
-                          "ERR WAITAOF cannot be used when numlocal is set but appendfsync is "
-                          "not always: set that on all nodes");
-    }
-    if (synced) {
-        return begin(call, true, replicas, timeout_ms);
-    }
-    resp_write_array(call_reply(call), 2);
-    resp_write_int(call_reply(call), 0);
-    resp_write_int(call_reply(call), 0);
-    return CALL_DONE;
+    const struct wait goal = {.wanted = replicas, .on_disk = true, .wants_local = local > 0};
+    return begin(call, &goal, timeout_ms);
 }

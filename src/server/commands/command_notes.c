@@ -226,10 +226,14 @@ static const struct command_note notes[] = {
              "several keys the "
              "last one counts."},
     {"waitaof",
-     "With `appendfsync always`, which all nodes are taken to have if this one has, it waits as "
-     "`WAIT` does, and the first synced copy counts as the local one. In "
-     "the other modes a node does not learn when others sync: the reply is 0 and 0, or an error if "
-     "`numlocal` is not 0."},
+     "Works with any `appendfsync`: it makes every reachable node sync all that it has stored, and "
+     "a node serves nobody during that sync. The count is of the home replicas that have the last "
+     "write, as with `WAIT`; the first one counts as local. Earlier writes are synced on the "
+     "reachable nodes that have them, but their copies are not counted. A node of release 0.1.0 "
+     "never counts, and a restarted one only if it still has the write. The reply is 0 and 0 "
+     "while W or more nodes of the cluster are offline, run release 0.1.0, or have started since "
+     "the write: they may be the only ones that acknowledged it. So give a timeout, and write "
+     "again if it passes."},
     {"watch",
      "The keys must be of the transaction's slot. During a partition both sides accept what "
      "they watch: it is no lock. A context (`DYNGET`, `DYNSET`) also tells of values that "

@@ -729,8 +729,8 @@ static const struct command rows[] = {
      .syntax = "numreplicas timeout", .tips = "request_policy:all_shards response_policy:agg_min"},
     {"waitaof", cmd_waitaof, 4, .flags = COMMAND_NOSCRIPT, .acl = CONNECTION, .group = "generic",
      .since = "7.2.0", .complexity = "O(1)",
-     .summary = "Replies on how many disks the acknowledged writes of this connection are known to "
-                "be synced: one counts as local, the others as replicas.",
+     .summary = "Waits until the writes of this connection are synced to disk; replies how many "
+                "copies of the last one are: one counts as local, the others as replicas.",
      .syntax = "numlocal numreplicas timeout",
      .tips = "request_policy:all_shards response_policy:agg_min"},
     {"watch", cmd_watch, -2, KEYS(1, -1, 1, "RO"),
