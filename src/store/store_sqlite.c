@@ -491,8 +491,8 @@ enum rd_err store_sqlite_open(const struct store_conf *conf, struct store **out,
     }
     sqlite_close(&engine->store);
     return reason[0] != 0 ? err
-                          : disk_say(err, reason, "cannot read the store in %s: %s", conf->dir,
-                                     rd_err_text(err));
+                          : disk_say(err, reason, "cannot read %s/" SQLITE_FILE_NAME ": %s",
+                                     conf->dir, rd_err_text(err));
 }
 
 enum rd_err store_sqlite_peek(const char *dir, bool running, const struct store_key *at,

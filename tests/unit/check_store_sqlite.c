@@ -243,7 +243,7 @@ START_TEST(random_damage_is_never_served) {
     if (rig_start(&rig, reason) == RD_OK) {
         ck_assert_uint_ge(readable(), KEYS / 2);
     } else {
-        ck_assert_ptr_nonnull(strstr(reason, "data.db"));
+        ck_assert_msg(strstr(reason, "data.db") != NULL, "%s", reason);
     }
 }
 END_TEST
