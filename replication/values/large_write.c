@@ -8,8 +8,7 @@
 /* One sweep reads about so many pages. */
 #define SWEPT_PAGES 16
 
-    static bool
-    has_pages(enum kind kind) {
+static bool has_pages(enum kind kind) {
     return kind == KIND_SET || kind == KIND_HASH;
 }
 
