@@ -24,7 +24,8 @@ struct table {
     struct rmw_place places[MOST_PLACES];
     struct elements elements[MOST_PLACES];
     size_t count;
-    struct buf reply; /* of the last order */
+    struct blob *order; /* the last one: elements borrow from it, as they do during a turn */
+    struct buf reply;   /* to that */
     struct transaction_answer answer;
 };
 
@@ -45,6 +46,7 @@ static void close_table(struct table *table) {
         blob_unref(table->places[i].value);
         elements_free(&table->elements[i]);
     }
+    blob_unref(table->order);
     buf_free(&table->reply);
     script_engine_free(table->engine);
 }
@@ -85,7 +87,8 @@ static void compute(struct table *table, const char *const *lines, size_t count)
     buf_free(&table->reply);
     table->reply = out.reply;
     ck_assert_int_eq(transaction_read_answer(resp_slice_of(&table->reply), &table->answer), RD_OK);
-    blob_unref(order);
+    blob_unref(table->order);
+    table->order = order;
 }
 
 static bool reply_is(const struct table *table, const char *wanted) {
