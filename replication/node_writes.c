@@ -123,8 +123,11 @@ static enum rd_err read_write(struct node *node, uint16_t member, const struct w
     for (uint8_t i = 0; i < owed->count && keeps_hint(node, msg); i++)
         if (members_find(&node->members, &owed->targets[i]) == MEMBER_NONE)
             return RD_EREFUSED;
-    coordinator_carries(&node->co, member, msg->write.object.len);
-    return read_object(node, msg, sent);
+    enum rd_err err = read_object(node, msg, sent);
+    /* the sender of a delta has all of the object to deal with, and is as slow for it */
+    bool patched = err == RD_OK && delta_is(msg->write.object);
+    coordinator_carries(&node->co, member, patched ? object_bytes(sent) : msg->write.object.len);
+    return err;
 }
 
 enum rd_err node_on_write(struct node *node, uint16_t member, const struct wire_msg *msg) {
