@@ -172,6 +172,7 @@ EXTRA_DIST += \
 	tests/fuzz/corpus/fuzz_node/nobody_has_a_place \
 	tests/fuzz/corpus/fuzz_node/places_taken \
 	tests/fuzz/corpus/fuzz_node/reaping \
+	tests/fuzz/corpus/fuzz_node/sync_without_rows \
 	tests/fuzz/corpus/fuzz_wire/born \
 	tests/fuzz/corpus/fuzz_wire/reap_answer \
 	tests/fuzz/corpus/fuzz_wire/reap_check \

@@ -298,14 +298,15 @@ static void on_glances(struct rig *rig, const struct client_glances *glances) {
     }
 }
 
-static void on_commit(struct rig *rig, uint64_t token) {
+static void on_commit(struct rig *rig, uint64_t token, bool sync_asked) {
     size_t rows = 0;
     for (size_t i = 0; i < rig->put_count; i++) {
         rows += rig->puts[i].batch == 0;
         if (rig->puts[i].batch == 0)
             rig->puts[i].batch = token;
     }
-    assert(rows > 0 || rig->node->core.store_err != RD_OK); /* else a sync for nothing */
+    /* else a sync for nothing */
+    assert(rows > 0 || sync_asked || rig->node->core.store_err != RD_OK);
     *(uint64_t *)append(&rig->commits, &rig->commit_count, sizeof(token)) = token;
 }
 
@@ -348,7 +349,7 @@ static void on_effect(struct rig *rig, struct effect *effect) {
         break;
     }
     case EFF_STORE_COMMIT:
-        on_commit(rig, effect->store_commit.token);
+        on_commit(rig, effect->store_commit.token, effect->store_commit.sync);
         break;
     case EFF_REPLY:
         on_reply(rig, effect->reply.tag, effect->reply.reply);
