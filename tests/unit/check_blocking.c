@@ -243,6 +243,23 @@ START_TEST(waiting_ends) {
 }
 END_TEST
 
+/* The first key's answer comes after the timeout. */
+START_TEST(a_short_timeout_skips_no_key) {
+    static const char *const replies[] = {"*-1\r\n", "*2\r\n$1\r\nb\r\n$1\r\n1\r\n"};
+    push(_i == 0 ? "RPUSH c 1" : "RPUSH b 1");
+    fake->hold = true;
+    int fd = begin("BLPOP a b 0.001");
+    for (int i = 0; i < 20; i++) {
+        usleep(1000);
+        fake_settle(fake);
+    }
+    fake->hold = false;
+    expect(fd, replies[_i]);
+    ck_assert_uint_eq(fake->server.clients->blocked, 0);
+    gone(fd);
+}
+END_TEST
+
 /* It has to be said: the element may be gone. What will pass has not: it looks again. */
 START_TEST(only_unknown_outcomes_are_told) {
     int fd = begin("BLPOP a 0");
@@ -443,6 +460,7 @@ int main(void) {
     tcase_add_loop_test(tcase, nothing_is_lost_when_the_client_has_gone, 0, 12);
     tcase_add_test(tcase, who_goes_is_not_waited_for);
     tcase_add_test(tcase, waiting_ends);
+    tcase_add_loop_test(tcase, a_short_timeout_skips_no_key, 0, 2);
     tcase_add_test(tcase, only_unknown_outcomes_are_told);
     tcase_add_test(tcase, types_matter_when_it_begins);
     tcase_add_test(tcase, nobody_waits_in_a_transaction);

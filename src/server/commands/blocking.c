@@ -38,6 +38,7 @@ struct blocking {
     enum wait_end end;        /* why it is to end when the request under way has been answered */
     size_t asked;             /* so many of its keys were asked for */
     bool waits;               /* all were: errors that will pass are not the client's business */
+    bool overdue;             /* its time was up before that: it ends instead of waiting */
     bool is_move;             /* BLMOVE, BRPOPLPUSH */
     bool wrong_type;          /* the last answer said so; of a move that may be about either key */
     bool others;              /* stood behind it in the line when it asked */
@@ -104,7 +105,10 @@ static void on_timer(evutil_socket_t fd, short what, void *arg) {
     struct blocking *blocking = arg;
     (void)fd;
     (void)what;
-    if (blocking->waiter != NULL) {
+    /* The timeout is for waiting: elements that were there all along are found, however short it
+     * is. */
+    blocking->overdue = true;
+    if (blocking->waiter != NULL && blocking->waits) {
         end_wait(blocking->call, WAIT_ENDS_TIMEOUT);
     }
 }
@@ -244,6 +248,10 @@ static enum call_progress go_on(struct blocking *blocking) {
     }
     clients->blocked += !blocking->waits;
     blocking->waits = true;
+    if (blocking->overdue) {
+        blocking->end = WAIT_ENDS_TIMEOUT;
+        return end(blocking);
+    }
     if (client == NULL || client->ended) { /* nobody may be there to end it */
         return end(blocking);
     }
