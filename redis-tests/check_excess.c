@@ -96,6 +96,24 @@ START_TEST(scripts_without_measure) {
 }
 END_TEST
 
+START_TEST(one_field_is_read_600_times) {
+    struct client c;
+    struct buf fields = {0};
+    for (int i = 0; i < 600; i++) {
+        ck_assert_int_eq(buf_printf(&fields, " f"), RD_OK);
+    }
+    client_open(&c, cluster->nodes[0].port);
+    expect(&c, ":1", "EVAL \"return redis.call('hset', 'h', 'f', ('v'):rep(500000))\" 1 h");
+    expect(&c, "-TOOLARGE *may repeat*", "HMGET h%.*s", (int)buf_len(&fields),
+           (const char *)buf_data(&fields));
+    expect(&c, "-TOOLARGE *may repeat*", "HGETEX h EX 100 FIELDS 600%.*s", (int)buf_len(&fields),
+           (const char *)buf_data(&fields));
+    expect(&c, "[:-1]", "HTTL h FIELDS 1 f");
+    buf_free(&fields);
+    client_close(&c);
+}
+END_TEST
+
 START_TEST(one_entry_is_claimed_600_times) {
     struct client c;
     struct buf ids = {0};
@@ -191,6 +209,7 @@ int main(void) {
     TCase *shared = run_group(suite, start, stop);
     tcase_add_test(shared, scripts_without_measure);
     tcase_add_test(shared, sorts_without_measure);
+    tcase_add_test(shared, one_field_is_read_600_times);
     tcase_add_test(shared, one_entry_is_claimed_600_times);
     tcase_add_test(shared, a_hundred_thousand_channels);
     tcase_add_loop_test(shared, ten_thousand_lists, 0, 2);

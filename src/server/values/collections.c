@@ -10,6 +10,8 @@
 #include "base/text.h"
 #include "replication/values/page.h"
 
+#define FEW_NAMES 8 /* so few cannot multiply a value much: they are not looked up twice */
+
 #define LONGEST_DOUBLE 5120 /* digits of a double, and more than enough */
 
 static bool is_of_kind(const struct blob *string, struct elements *elements, enum kind kind) {
@@ -164,6 +166,18 @@ bool collection_repeats_fit(struct value_op *op, uint64_t bytes) {
                      COLLECTION_MOST_REPEATED_BYTES);
     }
     return bytes <= COLLECTION_MOST_REPEATED_BYTES;
+}
+
+bool collection_values_fit(struct value_op *op, size_t first, size_t count) {
+    uint64_t bytes = 0;
+    if (count <= FEW_NAMES) {
+        return true;
+    }
+    for (size_t i = first; i < first + count; i++) {
+        const struct element *element = elements_find(op->elements, op->argv[i]);
+        bytes += element != NULL ? element->value.len : 0;
+    }
+    return collection_repeats_fit(op, bytes);
 }
 
 /* True if a reply of what was drawn is not larger than all of `op` may hold. */

@@ -20,6 +20,9 @@
 /* True if a reply may have so many bytes of elements that may repeat; else writes the error. */
 bool collection_repeats_fit(struct value_op *op, uint64_t bytes);
 
+/* The same for the values of the elements that `count` arguments name, from `first` on. */
+bool collection_values_fit(struct value_op *op, size_t first, size_t count);
+
 /* True if the key holds a collection of that kind, or nothing, which becomes one then. Else the
  * error is written. */
 bool collection_is(struct value_op *op, enum kind kind);

@@ -24,7 +24,8 @@ void value_hget(struct value_op *op) {
 }
 
 void value_hmget(struct value_op *op) {
-    if (value_checked(op) || !collection_is(op, KIND_HASH)) {
+    if (value_checked(op) || !collection_is(op, KIND_HASH) ||
+        !collection_values_fit(op, 2, op->argc - 2)) {
         return;
     }
     resp_write_array(&op->w, op->argc - 2);

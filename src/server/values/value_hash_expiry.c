@@ -249,7 +249,8 @@ void value_hgetdel(struct value_op *op) {
 
 void value_hgetex(struct value_op *op) {
     struct fields fields;
-    if (!parse_fields(op, 2, 1, &fields) || value_checked(op) || !collection_is(op, KIND_HASH)) {
+    if (!parse_fields(op, 2, 1, &fields) || value_checked(op) || !collection_is(op, KIND_HASH) ||
+        !collection_values_fit(op, fields.first, fields.count)) {
         return;
     }
     resp_write_array(&op->w, fields.count);
