@@ -41,7 +41,8 @@ static enum call_progress start(struct call *call) {
     }
     enum rd_err err = store_feed_open(server->store, &client->backup, &leaves);
     if (err == RD_EEXIST) {
-        return call_error(call, "ERR another backup of this node is running");
+        return call_error(call, "ERR another backup of this node is running; try again when it has "
+                                "ended");
     }
     if (err != RD_OK) {
         return call_fail(call, err, NULL);
@@ -65,10 +66,15 @@ static enum call_progress give_up(struct call *call, enum rd_err err) {
                            FEED_BACKLOG_BYTES >> 20);
     }
     if (err == RD_ECLOSED) {
-        return call_errorf(call, "ERR this backup stood still for %d seconds, and another began",
+        return call_errorf(call,
+                           "ERR this backup stood still for %d seconds, and another began; start "
+                           "it again when that one has ended",
                            FEED_SILENCE_S);
     }
-    return call_errorf(call, "ERR the node cannot read its data: %s", rd_err_text(err));
+    return call_errorf(call,
+                       "ERR the node cannot read its data: %s; check its log and its disk, then "
+                       "start the backup again",
+                       rd_err_text(err));
 }
 
 static enum call_progress next(struct call *call, const uint8_t *leaf_set) {
