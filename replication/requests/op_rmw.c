@@ -127,15 +127,6 @@ static bool may_share(const struct request *one, const struct request *other) {
            !b->adopts && one->rmw->multi == NULL && other->rmw->multi == NULL;
 }
 
-static bool is_home(const struct coordinator *co, const struct request *request) {
-    uint16_t homes[PREFLIST_MAX_N];
-    size_t count = coordinator_homes(co, request, homes);
-    for (size_t i = 0; i < count; i++)
-        if (homes[i] == MEMBER_SELF)
-            return true;
-    return false;
-}
-
 /* Begins a turn with the first of those that wait, and with all behind it that can share it. */
 static void begin_turn(struct coordinator *co, struct rmw_key *key, bool fresh) {
     struct request *head = key->waiting, *at = head->rmw->next, **end = &key->batch;
@@ -153,7 +144,7 @@ static void begin_turn(struct coordinator *co, struct rmw_key *key, bool fresh) 
         key->last_waiting = NULL;
     head->rmw->next = NULL;
     key->head = head;
-    key->at_home = is_home(co, head);
+    key->at_home = placement_is_home(co->placement, head->partition);
     begin_work(co, head, fresh);
 }
 

@@ -119,6 +119,15 @@ static bool put_alone(struct coordinator *co, const struct waiting_write *write)
     return false;
 }
 
+/* The road with its middle left out, for a node that is the key's only home. False: the write needs
+ * a request, and nothing was done. */
+static bool run_alone(struct write_queue *queue, const struct waiting_write *write,
+                      const struct client_request *client) {
+    if (write->op == CLIENT_WRITE)
+        return put_alone(queue->co, write);
+    return op_alone_run(queue->co, &queue->held, client, write->key, write->slot, write->since_us);
+}
+
 void write_queue_run_clients(struct write_queue *queue) {
     struct row_name rows[WRITE_QUEUE_MAX];
     uint32_t count = queue->waiting_count;
@@ -136,9 +145,7 @@ void write_queue_run_clients(struct write_queue *queue) {
                                               .expires_ms = write->expires_ms,
                                               .w = write->w};
         struct request *request = NULL;
-        if (write->op == CLIENT_WRITE ? !put_alone(queue->co, write)
-                                      : !op_alone_run(queue->co, &queue->held, &client, write->key,
-                                                      write->slot, write->since_us))
+        if (!run_alone(queue, write, &client))
             request = write_begin(queue->co, &client, write->key, write->slot);
         if (request != NULL)
             op_write_start(queue->co, request);
