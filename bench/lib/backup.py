@@ -11,7 +11,7 @@ from speed import CLIENTS, VALUE_BYTES, fill
 
 KEYS = {"blocks": 1000000, "sqlite": 200000}
 WINDOW_S = 0.5  # of one measurement
-CALM_WINDOWS = 3  # before the backup, and as many after it
+CALM_WINDOWS = 16  # before the backup, and as many after it: enough to meet merges, as the backup does
 MOST_WINDOWS = 120  # while it runs: enough to see its end, when most writes are sent again
 TARGET = 0.75  # of the requests per second without a backup
 
@@ -34,7 +34,7 @@ def measure(bench: Bench, group: Group, folder: str, **options: Any) -> tuple[fl
             during.append(rate())
     note = f"backup in {time.monotonic() - began:.1f} s" if tool.returncode == 0 else "THE BACKUP FAILED"
     calm += [rate() for _ in range(windows)]
-    return statistics.mean(calm), during, note
+    return statistics.median(calm), during, note
 
 
 def backup(bench: Bench, table: Table) -> None:
