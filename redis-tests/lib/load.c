@@ -10,6 +10,8 @@
 
 #define VERIFY_BATCH 500
 #define THINK_MS (test_is_slow() ? 3 : 1) /* of a writer after each write, but in the long tests */
+#define EAGER_WRITES 200 /* at that pace after the start, and after each load_wait */
+#define IDLE_MS 10       /* from then on: tests that wait for a timer would burn the processor */
 
 /* ---- writing -------------------------------------------------------------------------------------- */
 
@@ -61,7 +63,7 @@ static void *run_writer(void *arg) {
             redis = NULL;
         }
         if (outcome == OUTCOME_REFUSED || !test_long()) {
-            proc_sleep_ms(THINK_MS);
+            proc_sleep_ms(writer->acknowledged < writer->eager_until ? THINK_MS : IDLE_MS);
         }
         writer->acknowledged += outcome == OUTCOME_ACKNOWLEDGED;
         if (!is_register) {
@@ -86,6 +88,7 @@ void load_start(struct load *load, const struct cluster *cluster, int first_numb
         struct writer *writer = &load->writers[i];
         writer->number = first_number + (int)i;
         writer->port = cluster->nodes[i].port;
+        writer->eager_until = EAGER_WRITES;
         ck_assert_int_eq(pthread_create(&writer->thread, NULL, run_writer, writer), 0);
     }
 }
@@ -94,6 +97,7 @@ void load_wait(const struct load *load, const struct cluster *cluster, int more)
     int began[CLUSTER_MAX_NODES];
     for (size_t i = 0; i < load->count; i++) {
         began[i] = load->writers[i].acknowledged;
+        load->writers[i].eager_until = began[i] + more + EAGER_WRITES;
     }
     for (size_t i = 0; i < load->count; i++) {
         if (cluster->nodes[i].pid != 0 && !cluster->nodes[i].paused) {

@@ -25,6 +25,7 @@ struct writer {
     pthread_t thread;
     atomic_bool stop;
     atomic_int acknowledged; /* writes */
+    atomic_int eager_until;  /* so many of them; then it slows down, but in the long tests */
     atomic_int errors;       /* error replies, but for those that say that nothing was written */
     char last_error[256];    /* read it after load_stop */
     int written;             /* keys tried */
