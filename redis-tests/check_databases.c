@@ -58,6 +58,21 @@ START_TEST(no_expiry_no_average) {
 }
 END_TEST
 
+/* A node stores them as keys that expire in 30 days. */
+START_TEST(scripts_are_not_counted_as_keys_that_expire) {
+    struct client client;
+    open_empty(&client, 0);
+    for (int i = 0; i < 5; i++) {
+        expect(&client, "\"*\"", "SCRIPT LOAD return(%d)", i);
+    }
+    expect(&client, "+OK", "SELECT 1");
+    expect(&client, "+OK", "SET stays v");
+    expect(&client, "+OK", "SET expires v EX 5999");
+    WAIT_FOR(strstr(ask(&client, "INFO keyspace"), "db1:keys=2,expires=1,avg_ttl=5") != NULL);
+    client_close(&client);
+}
+END_TEST
+
 START_TEST(each_has_its_own_keys) {
     static const struct exchange table[] = {
         {"SET k zero", "+OK"},
@@ -420,6 +435,7 @@ int main(void) {
     TCase *shared = run_group(suite, start, stop);
     tcase_add_test(shared, choosing_one);
     tcase_add_test(shared, no_expiry_no_average);
+    tcase_add_test(shared, scripts_are_not_counted_as_keys_that_expire);
     tcase_add_test(shared, each_has_its_own_keys);
     tcase_add_test(shared, commands_take_any_keys);
     tcase_add_test(shared, transactions_choose_too);

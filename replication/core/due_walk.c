@@ -3,6 +3,7 @@
 
 #include <assert.h>
 
+#include "replication/values/database.h"
 #include "replication/values/slot.h"
 
 #define COUNT_ROWS SCAN_MAX_ROWS
@@ -88,7 +89,8 @@ bool due_count_scanned(struct due_count *count, struct core *core, uint64_t toke
     if (!due_walk_is_answered(&count->walk, token))
         return false;
     for (size_t i = 0; i < row_count; i++)
-        if (rows[i].err == RD_OK && rows[i].is_live && rows[i].due_ms > wall_ms) {
+        if (rows[i].err == RD_OK && rows[i].is_live && rows[i].due_ms > wall_ms &&
+            database_of(rows[i].key) != DATABASE_SCRIPTS) {
             count->keys++;
             count->ttl_ms += rows[i].due_ms - wall_ms;
         }

@@ -225,10 +225,12 @@ bool info_next_database(struct server *server, const struct info_facts *facts, u
                         uint32_t from, struct info_database *out) {
     struct store *store = driver_store(server->driver);
     uint32_t end = facts->store.above_keys > 0 ? DATABASE_SCRIPTS : 1;
+    uint64_t of_clients =
+        facts->store.live_keys - store_above_in_slot(store, database_slot(DATABASE_SCRIPTS));
     for (uint32_t i = from; i < end; i++) {
         uint64_t keys = i == 0 ? first_keys : store_above_in_slot(store, database_slot(i));
         if (keys > 0) {
-            double share = keys >= facts->store.live_keys ? 1 : ratio(keys, facts->store.live_keys);
+            double share = keys >= of_clients ? 1 : ratio(keys, of_clients);
             uint64_t expiring = (uint64_t)((double)facts->node.expiring * share + 0.5);
             *out = (struct info_database){i, keys, least(expiring, keys)};
             return true;
