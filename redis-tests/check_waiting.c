@@ -312,6 +312,55 @@ START_TEST(waitaof_syncs_each_engine) {
 }
 END_TEST
 
+/* Four other replicas are asked for, and no timeout is given: only a transaction has them reply. */
+START_TEST(a_transaction_does_not_wait_for_replicas) {
+    static const struct exchange table[] = {
+        {"SET k 1", "+OK"},
+        {"WAITAOF 1 2 0", "[:1, :2]"},
+        {"MULTI", "+OK"},
+        {"WAIT 4 0", "+QUEUED"},
+        {"WAITAOF 1 4 0", "+QUEUED"},
+        {"INCR k", "+QUEUED"},
+        {"WAITAOF 2 0 0", "+QUEUED"},
+        {"WAITAOF 1 4 0", "+QUEUED"},
+        {"EXEC", "[:*, [:*, :*], :2, -ERR value is out of range*, [:*, :*]]"},
+    };
+    struct client client;
+    client_open(&client, cluster->nodes[0].port);
+    PLAY(&client, table);
+    client_close(&client);
+}
+END_TEST
+
+START_TEST(waiting_for_replicas_can_be_unblocked) {
+    static const struct {
+        const char *wait, *how, *reply;
+    } rows[] = {
+        {"WAIT 4 0", "TIMEOUT", ":*"},
+        {"WAITAOF 1 4 0", "TIMEOUT", "[:*, :*]"},
+        {"WAITAOF 1 4 0", "ERROR", "-UNBLOCKED client unblocked via CLIENT UNBLOCK"},
+    };
+    struct raw waiter;
+    struct client other;
+    raw_open(&waiter, cluster->nodes[0].port);
+    client_open(&other, cluster->nodes[0].port);
+    raw_command(&waiter, "CLIENT ID");
+    long long id = strtoll(raw_reply(&waiter) + 1, NULL, 10);
+    raw_command(&waiter, "SET k v");
+    raw_expect(&waiter, "+OK");
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        raw_command(&waiter, rows[i].wait);
+        WAIT_FOR(client_info(&other, "blocked_clients") == 1);
+        expect(&other, ":1", "CLIENT UNBLOCK %lld %s", id, rows[i].how);
+        raw_expect(&waiter, rows[i].reply);
+        expect(&other, ":0", "CLIENT UNBLOCK %lld", id);
+        ck_assert_int_eq(client_info(&other, "blocked_clients"), 0);
+    }
+    client_close(&other);
+    raw_close(&waiter);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("waiting");
     TCase *tcase = tcase_create("waiting");
@@ -326,6 +375,8 @@ int main(void) {
     tcase_add_test(tcase, no_job_is_lost_when_workers_go);
     tcase_add_test(tcase, waitaof_says_what_is_synced);
     tcase_add_loop_test(tcase, waitaof_syncs_each_engine, 0, 2);
+    tcase_add_test(tcase, a_transaction_does_not_wait_for_replicas);
+    tcase_add_test(tcase, waiting_for_replicas_can_be_unblocked);
     suite_add_tcase(suite, tcase);
     return run_tests(suite);
 }

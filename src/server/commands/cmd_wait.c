@@ -11,6 +11,7 @@
 #include "replication/node.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
+#include "server/clients/client_list.h"
 #include "server/clock.h"
 #include "server/commands/commands.h"
 #include "server/commands/options.h"
@@ -28,6 +29,8 @@ struct wait {
     uint64_t until_us; /* UINT64_MAX: no end */
     uint64_t pause_ms;
     int64_t have;
+    enum wait_end end;           /* why it is to end with the next answer */
+    bool blocked;                /* it counts in `blocked_clients` */
     bool on_disk;                /* it is a WAITAOF; the rest is for that */
     uint64_t wrote_us;           /* when the last write began */
     bool wants_local, has_local; /* the first copy, whichever node has it */
@@ -35,6 +38,7 @@ struct wait {
 
 static void free_wait(void *arg) {
     struct wait *wait = arg;
+    wait->call->clients->blocked -= wait->blocked;
     if (wait->timer != NULL) {
         event_free(wait->timer);
     }
@@ -72,6 +76,14 @@ static void on_timer(evutil_socket_t fd, short what, void *arg) {
     }
 }
 
+static void end_wait(struct call *call, enum wait_end why) {
+    struct wait *wait = call->state;
+    wait->end = why;
+    if (evtimer_pending(wait->timer, NULL)) {
+        event_active(wait->timer, EV_TIMEOUT, 0);
+    }
+}
+
 static enum call_progress on_reply(struct call *call, uint32_t part, struct client_reply *reply) {
     struct wait *wait = call->state;
     (void)part;
@@ -83,12 +95,18 @@ static enum call_progress on_reply(struct call *call, uint32_t part, struct clie
         wait->have = have - 1;
         wait->has_local = true;
     }
+    if (wait->end == WAIT_ENDS_ERROR) {
+        return call_wait_ended(call, wait->end);
+    }
     uint64_t now_us = clock_now().mono_us;
     bool enough = wait->have >= wait->wanted && (wait->has_local || !wait->wants_local);
-    if (enough || now_us >= wait->until_us || call->client == NULL ||
+    if (enough || now_us >= wait->until_us || wait->end != WAIT_GOES_ON || call->client == NULL ||
         call->client->ended) { /* nobody may be there to end it */
         return reply_count(call, wait);
     }
+    call->clients->blocked += !wait->blocked;
+    wait->blocked = true;
+    call->end_wait = end_wait;
     uint64_t pause_us = wait->pause_ms * 1000, left_us = wait->until_us - now_us;
     pause_us = pause_us < left_us ? pause_us : left_us;
     wait->pause_ms = 2 * wait->pause_ms < LONGEST_PAUSE_MS ? 2 * wait->pause_ms : LONGEST_PAUSE_MS;
@@ -128,7 +146,9 @@ static enum call_progress begin(struct call *call, const struct wait *goal, int6
     wait->wrote_us = driver_now(call_server(call)->driver).mono_us;
     wait->pause_ms = FIRST_PAUSE_MS;
     wait->until_us = UINT64_MAX;
-    if (timeout_ms > 0 && timeout_ms < INT64_MAX / 2000) {
+    if (call->steps != NULL) { /* in a transaction it asks once */
+        wait->until_us = 0;
+    } else if (timeout_ms > 0 && timeout_ms < INT64_MAX / 2000) {
         wait->until_us = clock_now().mono_us + (uint64_t)timeout_ms * 1000;
     }
     wait->timer = evtimer_new(call_server(call)->base, on_timer, wait);

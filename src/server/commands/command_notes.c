@@ -146,11 +146,12 @@ static const struct command_note notes[] = {
      "`ECHO` and `TIME`; in it commands on several keys are one step, too. `SUBSCRIBE` and its "
      "kin, "
      "`PUBSUB`, `ACL`, `CLIENT` (but for `REPLY`), `COMMAND`, `CONFIG`, `FUNCTION`, `INFO`, "
-     "`SCRIPT` and `SLOWLOG` are no part of that step: they run just before it, or just after it "
-     "if "
-     "they stand behind all other commands or keys are watched. If the step fails after some of "
-     "them have run, its error is the reply of each remaining command. Refused are the other "
-     "commands about the server, the connection or all keys, `DYN...`, `COPY`, `BITOP` and `LCS`."},
+     "`SCRIPT`, `SLOWLOG`, `WAIT` and `WAITAOF` are no part of that step: they run just before it, "
+     "or just after it if they stand behind all other commands or keys are watched. `WAIT` and "
+     "`WAITAOF` ask the replicas once, whatever their timeout is. If the step fails after some of "
+     "these commands have run, its error is the reply of each remaining command. Refused are the "
+     "other commands about the server, the connection or all keys, `DYN...`, `MOVE`, `BITOP` "
+     "and `LCS`. `COPY ... DB` is queued, but replies an error."},
     {"object|encoding", "Follows from the bytes alone. Redis also remembers that a value was "
                         "changed in place, and then says `raw`."},
     {"object|freq", "There is no LFU policy. [Hot keys](monitoring.md#hot-keys) says how to find "

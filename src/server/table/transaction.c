@@ -18,8 +18,8 @@
 /* ---- the queue ------------------------------------------------------------------------------------- */
 
 bool transaction_is_local(const struct command *row) {
-    static const char *const beginnings[] = {"acl|",    "client|", "config|",  "function|",
-                                             "script|", "info",    "slowlog|", "command"};
+    static const char *const beginnings[] = {"acl|", "client|",  "config|", "function|", "script|",
+                                             "info", "slowlog|", "command", "wait"};
     bool local = (row->flags & COMMAND_PUBSUB) != 0;
     for (size_t i = 0; i < sizeof beginnings / sizeof *beginnings; i++) {
         local = local || strncmp(row->name, beginnings[i], strlen(beginnings[i])) == 0;
