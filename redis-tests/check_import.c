@@ -206,18 +206,31 @@ END_TEST
 
 /* ---- servers --------------------------------------------------------------------------------- */
 
+/* Starts a Redis that lacks the command `without`, and connects `redis` to it. */
+static pid_t start_redis(int redis_port, const char *without, struct client *redis) {
+    char number[16];
+    char log[PROC_PATH + 16];
+    snprintf(number, sizeof number, "%d", redis_port);
+    snprintf(log, sizeof log, "%s/redis.log", dir);
+    char *const argv[] = {"redis-server",     "--port",        number, "--bind", "127.0.0.1",
+                          "--rename-command", (char *)without, "",     NULL};
+    pid_t pid = proc_start(argv, dir, log);
+    WAIT_FOR(client_try_open(redis, redis_port));
+    return pid;
+}
+
+static void stop_redis(pid_t pid, struct client *redis) {
+    client_close(redis);
+    kill(pid, SIGKILL);
+    proc_wait(pid);
+}
+
 /* To Redis, and from there into the emptied cluster again; more keys than one SCAN brings. */
 START_TEST(there_and_back_again) {
     struct client redis;
-    char number[16];
-    char log[PROC_PATH + 16];
     int redis_port = proc_port();
     start(3, "");
-    snprintf(number, sizeof number, "%d", redis_port);
-    snprintf(log, sizeof log, "%s/redis.log", dir);
-    char *const argv[] = {"redis-server", "--port", number, "--bind", "127.0.0.1", NULL};
-    pid_t pid = proc_start(argv, dir, log);
-    WAIT_FOR(client_try_open(&redis, redis_port));
+    pid_t pid = start_redis(redis_port, "SYNC", &redis);
     import_file(REDIS_7_0, "", DONE);
     ck_assert_int_eq(
         proc_run(NULL, "seq 700 | sed 's/.*/SET k& v/' | redis-cli -p %d --pipe", port), 0);
@@ -233,9 +246,34 @@ START_TEST(there_and_back_again) {
              redis_port, port);
     expect_said("Imported 723 keys and 1 library");
     expect_data(&client, files[REDIS_7_0].has);
-    client_close(&redis);
-    kill(pid, SIGKILL);
-    proc_wait(pid);
+    stop_redis(pid, &redis);
+    finish();
+}
+END_TEST
+
+/* Redis 5 and 6 tell only how long a key has left. The time that the import waits for the cluster
+ * must not be added to that, and the latest expiry that there is must not overflow. */
+START_TEST(a_source_without_pexpiretime_prolongs_no_key) {
+    struct client redis;
+    int redis_port = proc_port();
+    start(1, "");
+    pid_t pid = start_redis(redis_port, "PEXPIRETIME", &redis);
+    ck_assert_int_eq(proc_run(NULL,
+                              "seq 300 | sed 's/.*/SET k& v PXAT 4102444800000\\n"
+                              "SET far& v PXAT 9223372036854775807/' | redis-cli -p %d --pipe",
+                              redis_port),
+                     0);
+    expect(&client, "+OK", "CLIENT PAUSE 200 WRITE");
+    run_tool(DONE, "import --from 127.0.0.1:%d --to 127.0.0.1:%d", redis_port, port);
+    expect_said("Imported 600 keys");
+    ck_assert_int_eq(proc_run(&said,
+                              "seq 300 | sed 's/.*/PEXPIRETIME k&/' | redis-cli -p %d | awk "
+                              "'$1 > 4102444700000 && $1 <= 4102444800000 { n++ } "
+                              "END { print n, \"in time\" }'",
+                              port),
+                     0);
+    expect_said("300 in time");
+    stop_redis(pid, &redis);
     finish();
 }
 END_TEST
@@ -415,6 +453,7 @@ int main(void) {
     tcase_add_test(own, what_does_not_fit_is_listed);
     tcase_add_test(own, a_bad_file_imports_nothing);
     tcase_add_test(own, there_and_back_again);
+    tcase_add_test(own, a_source_without_pexpiretime_prolongs_no_key);
     tcase_add_test(own, an_export_has_the_expiries_of_fields);
     tcase_add_test(own, large_sets_and_hashes_go_in_pieces);
     tcase_add_test(own, errors_repeat_no_password);

@@ -12,7 +12,8 @@ struct source {
     struct transfer *transfer;
     struct connection *connection;
     const char *address;
-    bool has_times; /* it knows PEXPIRETIME, as Redis does from 7.0 on; else PTTL is asked */
+    bool has_times;    /* it knows PEXPIRETIME, as Redis does from 7.0 on; else PTTL is asked */
+    uint64_t asked_ms; /* the wall-clock time at which the keys at hand were asked for */
     uint64_t db;
     uint64_t seen, expected; /* keys */
 };
@@ -70,6 +71,13 @@ struct found_key {
     const char *dump_error; /* in the arena of its batch; NULL: DUMP has not failed */
 };
 
+/* The expiry that a reply to PEXPIRETIME or PTTL means. PTTL counts from when it was asked: its
+ * reply may be read much later, if the cluster has kept us waiting for the keys before it. */
+static uint64_t expiry_of(const struct source *source, uint64_t reply_ms) {
+    uint64_t ms = reply_ms + (source->has_times ? 0 : source->asked_ms);
+    return ms < INT64_MAX ? ms : INT64_MAX;
+}
+
 /* Receives the two replies about a key. One that has gone meanwhile is passed over. */
 static void hand_key(struct source *source, struct found_key *found, struct arena *arena) {
     enum { NO_KEY = -2 };
@@ -78,7 +86,7 @@ static void hand_key(struct source *source, struct found_key *found, struct aren
     const struct reply *reply = connection_receive(source->connection);
     bool is_wanted = reply != NULL && reply->type == REPLY_INTEGER && reply->integer != NO_KEY;
     if (is_wanted && reply->integer >= 0) {
-        key.expires_ms = (uint64_t)reply->integer + (source->has_times ? 0 : timing_wall_ms());
+        key.expires_ms = expiry_of(source, (uint64_t)reply->integer);
     } else if (reply != NULL && reply->type == REPLY_ERROR) {
         transfer_leave_key(transfer, key.db, key.name, (const char *)reply->text.data);
     }
@@ -116,6 +124,7 @@ static void hand_keys(struct source *source, const struct reply *found) {
     size_t count = found->count;
     struct found_key *keys = arena_calloc(&arena, count, sizeof *keys);
     bool is_copied = keys != NULL;
+    source->asked_ms = timing_wall_ms();
     for (size_t i = 0; i < count && is_copied; i++) {
         const struct resp_slice name = found->items[i].text;
         const struct resp_slice time[] = {
