@@ -210,9 +210,10 @@ enum call_progress cmd_latency_doctor(struct call *call) {
         }
         if (count > 0) {
             err = buf_printf(&text,
-                             "%s: %zu seconds had a spike, %llu ms on average, %llu ms at worst. "
+                             "%s: %zu second%s had a spike, %llu ms on average, %llu ms at worst. "
                              "What to do: %s.\n",
-                             spikes_name(kind), count, (unsigned long long)(sum / count),
+                             spikes_name(kind), count, count == 1 ? "" : "s",
+                             (unsigned long long)(sum / count),
                              (unsigned long long)spikes->kinds[kind].longest_ms, advice[kind]);
         }
     }
