@@ -227,7 +227,7 @@ START_TEST(a_forgotten_deletion_stays) {
     tool(1, "the backups were made of", "restore 1 --to 127.0.0.1:%d --merge", node->port);
 
     node_kill(node);
-    tool(0, "has been restored", "restore 2 --dir %s/data --replace", node->dir);
+    tool(0, "could bring deleted keys back", "restore 2 --dir %s/data --replace", node->dir);
     node_launch(node);
     WAIT_FOR(node_log_lines(node, "This node has been rebuilt") > 0);
     client_open(&client, node->port);

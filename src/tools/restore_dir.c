@@ -48,8 +48,9 @@ enum rd_err restore_dir(const struct restore *restore, char reason[STORE_REASON_
                store_engine_name(conf.engine));
     }
     if (err == RD_OK && buf_len(&backup->holders) > NODE_ID_BYTES) {
-        printf("Restore all other nodes before you start any. If they still have their newer "
-               "data, this node is rebuilt from them instead.\n");
+        printf("Restore all other nodes before you start any. If other nodes still have their "
+               "newer data, do not start this one: it could bring deleted keys back. Replace or "
+               "remove the lost nodes instead (doc/backup.md).\n");
     }
     return err;
 }
