@@ -178,6 +178,9 @@ START_TEST(usage_reads_well) {
     check_usage("key...", "key [key ...]");
     check_usage("[section...]", "[section [section ...]]");
     check_usage("<data: key value>...", "key value [key value ...]");
+    check_usage("[WEIGHTS weight...]", "[WEIGHTS weight [weight ...]]");
+    check_usage("[PREFIX prefix]...", "[PREFIX prefix [PREFIX prefix ...]]");
+    check_usage("[filters: [IDLE time] start end]", "[[IDLE time] start end]");
     check_usage("key [CONTEXT context] [W w]", "key [CONTEXT context] [W w]");
     check_usage("[expiration: EX seconds|PX milliseconds]", "[EX seconds | PX milliseconds]");
     check_usage("[auth: AUTH username password]", "[AUTH username password]");

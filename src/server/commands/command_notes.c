@@ -19,6 +19,7 @@
 #define ONE_SLOT                                                                                   \
     "In database 0 all keys must be in one slot, as those with one hash tag `{...}` are; else "    \
     "the answer is `-CROSSSLOT`."
+#define NO_COUNT "Redis 8.8's `AGGREGATE COUNT` is not built yet."
 #define BOTH_SIDES "During a partition both sides may hand out the same element."
 #define ANY_SLOT                                                                                   \
     "The keys may be in different slots, except in a transaction: they are looked at one after "   \
@@ -48,7 +49,8 @@ static const struct command_note notes[] = {
     {"bitfield", ONE_HOME},
     {"bitop",
      "The sources are read one after the other, and the result is written as by `SET`: not "
-     "one atomic step. The keys may be in different slots."},
+     "one atomic step. The keys may be in different slots. Redis 8's operations `DIFF`, `DIFF1`, "
+     "`ANDOR` and `ONE` are not built yet."},
     {"blmove", ONE_SLOT " " WAITING " " BOTH_SIDES},
     {"blmpop", ANY_SLOT " " WAITING " " BOTH_SIDES},
     {"blpop", ANY_SLOT " " WAITING " " BOTH_SIDES},
@@ -57,6 +59,8 @@ static const struct command_note notes[] = {
     {"bzmpop", ANY_SLOT " " WAITING " " BOTH_SIDES},
     {"bzpopmax", ANY_SLOT " " WAITING " " BOTH_SIDES},
     {"bzpopmin", ANY_SLOT " " WAITING " " BOTH_SIDES},
+    {"client|kill", "Closes connections of the node that is asked. Redis 7.4's filter `MAXAGE` is "
+                    "not built yet: `CLIENT LIST` shows each connection's `age`."},
     {"client|list", "Shows the connections of the node that is asked, and no fields about "
                     "subscriptions or memory that have no meaning here."},
     {"client|pause", "The clients of other nodes go on, and so do commands that have begun. "
@@ -154,8 +158,10 @@ static const struct command_note notes[] = {
      "and `LCS`. `COPY ... DB` is queued, but replies an error."},
     {"object|encoding", "Follows from the bytes alone. Redis also remembers that a value was "
                         "changed in place, and then says `raw`."},
-    {"object|freq", "There is no LFU policy. [Hot keys](monitoring.md#hot-keys) says how to find "
-                    "the keys that are used most."},
+    {"object|freq",
+     "Always the error that Redis gives without an LFU policy: nothing is evicted here, so reads "
+     "are not counted. [Hot keys](monitoring.md#hot-keys) says how to find "
+     "the keys that are used most."},
     {"object|idletime", "Reads are not noted: the seconds since the value was written."},
     {"pfcount", ONE_SLOT " It never writes, so it does not cache the count in the value."},
     {"pfmerge", ONE_SLOT},
@@ -194,7 +200,8 @@ static const struct command_note notes[] = {
                "`cluster-client-port`."},
     {"set", "Replaces everything that was acknowledged before, whichever node took it; two that "
             "overlap in "
-            "time both survive as siblings until the next write."},
+            "time both survive as siblings until the next write. Redis 8.4's options `IFEQ`, "
+            "`IFNE`, `IFDEQ` and `IFDNE` are not built yet: use `WATCH` or a script."},
     {"setbit", ONE_HOME},
     {"setnx", ONE_HOME},
     {"setrange", ONE_HOME},
@@ -241,7 +248,8 @@ static const struct command_note notes[] = {
      "stand beside each other. A key that is not there, neither then nor at `EXEC`, counts as "
      "unchanged, whatever it held in between. If `WATCH` itself fails, the next `EXEC` refuses."},
     {"xadd", "The second part of an id that `*` makes begins anywhere, not at 0: so two sides of a "
-             "partition do not make the same id. `~` trims exactly, too."},
+             "partition do not make the same id. `~` trims exactly, too. Redis 8's options `IDMP` "
+             "and `IDMPAUTO` are not built yet."},
     {"xread", ONE_SLOT
      " Whoever waits for several streams has a new entry a fifth of a second later at most. What "
      "repair brings from the other side of a partition may have a lower id than "
@@ -250,19 +258,20 @@ static const struct command_note notes[] = {
      ONE_SLOT " During a partition both sides may deliver the same entry; afterwards the group "
               "delivers what it has missed, also with lower ids: see [Consumer "
               "groups](types.md#consumer-groups). With the option `PEEK`, which Redis does not "
-              "have, it only names the streams that have entries to deliver."},
+              "have, it only names the streams that have entries to deliver. Redis 8's option "
+              "`CLAIM` is not built yet: use `XAUTOCLAIM`."},
     {"xtrim", "`~` trims exactly, too."},
     {"zdiff", ONE_SLOT},
     {"zdiffstore", ONE_SLOT},
-    {"zinter", ONE_SLOT},
+    {"zinter", ONE_SLOT " " NO_COUNT},
     {"zintercard", ONE_SLOT},
-    {"zinterstore", ONE_SLOT},
+    {"zinterstore", ONE_SLOT " " NO_COUNT},
     {"zmpop", ONE_SLOT " " BOTH_SIDES},
     {"zpopmax", BOTH_SIDES},
     {"zpopmin", BOTH_SIDES},
     {"zrangestore", ONE_SLOT},
-    {"zunion", ONE_SLOT},
-    {"zunionstore", ONE_SLOT},
+    {"zunion", ONE_SLOT " " NO_COUNT},
+    {"zunionstore", ONE_SLOT " " NO_COUNT},
 };
 
 static const struct command_absence absences[] = {
@@ -292,8 +301,7 @@ static const struct command_absence absences[] = {
      "There are no modules, and `DEBUG` is about how Redis works inside. `DYNSIBLINGS` and "
      "`DYNREPLICAS` show how a key is stored here."},
     {"Strings, new in Redis 8.4 to 8.8", "delex digest increx msetex",
-     "Not built yet. A transaction with `WATCH`, or a script, does the same. The options `IFEQ`, "
-     "`IFNE`, `IFDEQ` and `IFDNE` of `SET` are missing too."},
+     "Not built yet. A transaction with `WATCH`, or a script, does the same."},
     {"Streams, new in Redis 8.6 and 8.8", "xcfgset xidmprecord xnack",
      "Not built yet. `XADD` does not recognise an entry that is sent twice, and a pending entry "
      "goes to another consumer by `XCLAIM`."},

@@ -285,12 +285,12 @@ static const struct command rows[] = {
      .summary = "Reads and writes integers of any width at any bit.",
      .syntax = "key [operation: <get-block: GET encoding offset>|<write: [OVERFLOW "
                "<overflow-block: WRAP|SAT|FAIL>] <write-operation: <set-block: SET encoding offset "
-               "value>|<incrby-block: INCRBY encoding offset increment>>>]",
+               "value>|<incrby-block: INCRBY encoding offset increment>>>]...",
      .value = value_bitfield},
     {"bitfield_ro", cmd_value_read, -2, KEYS(1, 1, 1, "RO access"), .flags = READS | FAST,
      .acl = COMMAND_ACL_BITMAP, .group = "bitmap", .since = "6.0.0",
      .complexity = "O(1) for each subcommand", .summary = "Reads integers of any width at any bit.",
-     .syntax = "key [get-block: GET encoding offset]", .value = value_bitfield},
+     .syntax = "key [get-block: GET encoding offset]...", .value = value_bitfield},
     {
         "bitop",
         cmd_bitop,

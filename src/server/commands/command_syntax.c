@@ -44,10 +44,12 @@ static bool is_token(const char *at) {
     return isupper((unsigned char)*at) || is_sign(*at);
 }
 
+/* Dots repeat the node as it is now: a token that it gets later is not repeated. */
 static void read_dots(struct parser *p, int node) {
     if (strncmp(p->at, "...", 3) == 0) {
         p->at += 3;
         p->out->nodes[node].multiple = true;
+        p->out->nodes[node].multiple_token = p->out->nodes[node].token.len > 0;
     }
 }
 
@@ -62,7 +64,7 @@ static int wrap_list(struct parser *p, int first, int count) {
     struct syntax_node *node = &p->out->nodes[block];
     struct syntax_node *head = &p->out->nodes[first];
     node->first_child = first;
-    if (head->kind == SYNTAX_ARG && head->token.len > 0) {
+    if (head->kind == SYNTAX_ARG && head->token.len > 0 && !head->optional) {
         node->token = head->token;
         head->token = (struct syntax_slice){0};
     }
@@ -235,12 +237,15 @@ static void write_children(const struct syntax *syntax, int node, struct resp_wr
 
 static void write_flags(const struct syntax_node *node, struct resp_writer *w) {
     resp_write_text(w, "flags");
-    resp_write_set(w, (size_t)node->optional + node->multiple);
+    resp_write_set(w, (size_t)node->optional + node->multiple + node->multiple_token);
     if (node->optional) {
         resp_write_simple(w, "optional");
     }
     if (node->multiple) {
         resp_write_simple(w, "multiple");
+    }
+    if (node->multiple_token) {
+        resp_write_simple(w, "multiple_token");
     }
 }
 
@@ -304,12 +309,13 @@ void syntax_write(const struct syntax *syntax, struct resp_writer *w) {
 static enum rd_err show_children(const struct syntax *syntax, int node, const char *between,
                                  struct buf *out);
 
-static enum rd_err show_bare(const struct syntax *syntax, int index, struct buf *out) {
+static enum rd_err show_bare(const struct syntax *syntax, int index, bool with_token,
+                             struct buf *out) {
     const struct syntax_node *node = &syntax->nodes[index];
     bool has_children = node->kind == SYNTAX_BLOCK || node->kind == SYNTAX_ONEOF;
     bool angle = node->kind == SYNTAX_ONEOF && !(node->optional && node->token.len == 0);
     enum rd_err err = RD_OK;
-    if (node->token.len > 0) {
+    if (with_token && node->token.len > 0) {
         err = buf_printf(out, "%.*s%s", (int)node->token.len, node->token.text,
                          node->kind == SYNTAX_TOKEN ? "" : " ");
     }
@@ -329,10 +335,10 @@ static enum rd_err show_bare(const struct syntax *syntax, int index, struct buf 
 static enum rd_err show_node(const struct syntax *syntax, int index, struct buf *out) {
     const struct syntax_node *node = &syntax->nodes[index];
     enum rd_err err = node->optional ? buf_printf(out, "[") : RD_OK;
-    err = err != RD_OK ? err : show_bare(syntax, index, out);
+    err = err != RD_OK ? err : show_bare(syntax, index, true, out);
     if (err == RD_OK && node->multiple) {
         err = buf_printf(out, " [");
-        err = err != RD_OK ? err : show_bare(syntax, index, out);
+        err = err != RD_OK ? err : show_bare(syntax, index, node->multiple_token, out);
         err = err != RD_OK ? err : buf_printf(out, " ...]");
     }
     return err != RD_OK || !node->optional ? err : buf_printf(out, "]");

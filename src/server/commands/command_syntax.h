@@ -6,6 +6,7 @@
  *     [x]  <x>       optional; required. x may be several items (a block, with the TOKEN it begins with) or alternatives, x|y
  *     [name: x]      the same with a name, which only COMMAND DOCS shows
  *     ...            behind a word or a bracket: may be repeated
+ *                    ([TOKEN word...] repeats the word only, [TOKEN word]... the token too)
  *
  * From such a line come COMMAND DOCS's `arguments` and the usage text that people read.
  */
@@ -33,6 +34,7 @@ struct syntax_node {
     enum syntax_kind kind;
     struct syntax_slice name, type, token;
     bool optional, multiple;
+    bool multiple_token; /* the token is repeated with each value */
     int first_child, next;
 };
 

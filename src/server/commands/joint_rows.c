@@ -127,7 +127,7 @@ static const struct command rows[] = {
      .complexity = "O(N*log(N)) where N is the number of elements",
      .summary =
          "Replies the elements of a list, set or sorted set in order, or stores them as a list.",
-     .syntax = "key [BY pattern] [LIMIT offset count] [GET pattern] [order: ASC|DESC] [ALPHA] "
+     .syntax = "key [BY pattern] [LIMIT offset count] [GET pattern]... [order: ASC|DESC] [ALPHA] "
                "[STORE destination]",
      .value = value_sort, .joint = VALUE_PLACES},
     {"sort_ro", cmd_sort, -2, KEYS(1, 1, 1, "RO access"), .flags = READS | COMMAND_WHOLE,
@@ -135,7 +135,7 @@ static const struct command rows[] = {
      .group = "generic", .since = "7.0.0",
      .complexity = "O(N*log(N)) where N is the number of elements",
      .summary = "Replies the elements of a list, set or sorted set in order.",
-     .syntax = "key [BY pattern] [LIMIT offset count] [GET pattern] [order: ASC|DESC] [ALPHA]",
+     .syntax = "key [BY pattern] [LIMIT offset count] [GET pattern]... [order: ASC|DESC] [ALPHA]",
      .value = value_sort, .joint = VALUE_PLACES},
     {"sunion", cmd_value_places, -2, KEYS(1, -1, 1, "RO access"), .flags = READS,
      .acl = COMMAND_ACL_SET, .group = "set", .since = "1.0.0",
