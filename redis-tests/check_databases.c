@@ -45,15 +45,19 @@ START_TEST(choosing_one) {
 }
 END_TEST
 
-START_TEST(no_expiry_no_average) {
+START_TEST(each_counts_its_own_keys_that_expire) {
+    static const struct exchange table[] = {
+        {"MSET {k}1 v {k}2 v", "+OK"}, {"SET {k}3 v EX 1000", "+OK"}, {"SELECT 1", "+OK"},
+        {"MSET a v b v c v", "+OK"},   {"SELECT 2", "+OK"},           {"SET a v EX 5000", "+OK"},
+        {"SET b v EX 5000", "+OK"},
+    };
     struct client client;
     open_empty(&client, 0);
-    expect(&client, "+OK", "MSET {k}1 v {k}2 v");
-    expect(&client, "+OK", "SET {k}3 v EX 1000");
-    expect(&client, "+OK", "SELECT 1");
-    expect(&client, "+OK", "SET k v");
-    WAIT_FOR(strstr(ask(&client, "INFO keyspace"), "db0:keys=3,expires=1,") != NULL &&
-             strstr(ask(&client, "INFO keyspace"), "db1:keys=1,expires=0,avg_ttl=0\\r") != NULL);
+    PLAY(&client, table);
+    WAIT_FOR(strstr(ask(&client, "INFO keyspace"), "db2:keys=2,expires=2,avg_ttl=4") != NULL);
+    expect(&client,
+           "*db0:keys=3,expires=1,avg_ttl=9*db1:keys=3,expires=0,avg_ttl=0\\r*db2:keys=2,*",
+           "INFO keyspace");
     client_close(&client);
 }
 END_TEST
@@ -434,7 +438,7 @@ int main(void) {
     Suite *suite = suite_create("databases");
     TCase *shared = run_group(suite, start, stop);
     tcase_add_test(shared, choosing_one);
-    tcase_add_test(shared, no_expiry_no_average);
+    tcase_add_test(shared, each_counts_its_own_keys_that_expire);
     tcase_add_test(shared, scripts_are_not_counted_as_keys_that_expire);
     tcase_add_test(shared, each_has_its_own_keys);
     tcase_add_test(shared, commands_take_any_keys);

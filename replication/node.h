@@ -229,6 +229,9 @@ void node_expect(const struct node *node, const struct resp_slice *keys, size_t 
  * long as somebody may want to know. */
 void node_count_expiring(struct node *node);
 
+/* Returns how many keys of a database had a TTL at the last count, and gives their average TTL. */
+uint64_t node_expiring(const struct node *node, uint32_t database, uint64_t *mean_ttl_ms);
+
 /* Counters and states for INFO. */
 void node_stats(const struct node *node, struct node_stats *out);
 

@@ -2,6 +2,7 @@
 #include "replication/core/due_walk.h"
 
 #include <assert.h>
+#include <stdlib.h>
 
 #include "replication/values/database.h"
 #include "replication/values/slot.h"
@@ -57,6 +58,35 @@ bool due_walk_pass(struct due_walk *walk, const struct scanned_row *row) {
 
 /* ---- counting --------------------------------------------------------------------------------------- */
 
+static void clear_sums(struct due_sums *sums) {
+    free(sums->items);
+    *sums = (struct due_sums){0};
+}
+
+/* Counts one key, unless it is one that clients cannot see. Error: RD_ENOMEM. */
+static enum rd_err add_key(struct due_sums *sums, struct resp_slice key, uint64_t ttl_ms) {
+    uint32_t database = database_of(key);
+    if (database == DATABASE_SCRIPTS)
+        return RD_OK;
+    if (database >= sums->count) {
+        struct due_sum *grown = realloc(sums->items, (database + 1) * sizeof(*grown));
+        if (grown == NULL)
+            return RD_ENOMEM;
+        sums->items = grown;
+        while (sums->count <= database)
+            grown[sums->count++] = (struct due_sum){0};
+    }
+    sums->items[database].keys++;
+    sums->items[database].ttl_ms += ttl_ms;
+    return RD_OK;
+}
+
+void due_count_free(struct due_count *count) {
+    due_walk_rewind(&count->walk, 0);
+    clear_sums(&count->so_far);
+    clear_sums(&count->last);
+}
+
 void due_count_tick(struct due_count *count, struct core *core) {
     uint64_t now_us = core->now.mono_us;
     if (count->walk.scanning && now_us - count->asked_us >= COUNT_PATIENCE_US)
@@ -68,7 +98,7 @@ void due_count_tick(struct due_count *count, struct core *core) {
     if (!count->walk.walking) {
         count->walk.walking = true;
         count->began_us = now_us;
-        count->keys = count->ttl_ms = 0;
+        clear_sums(&count->so_far);
         due_walk_rewind(&count->walk, core->now.wall_us / 1000);
     }
     count->asked_us = now_us;
@@ -76,8 +106,15 @@ void due_count_tick(struct due_count *count, struct core *core) {
 }
 
 static void end_count(struct due_count *count, uint64_t now_us) {
-    count->last_keys = count->keys;
-    count->mean_ms = count->keys == 0 ? 0 : count->ttl_ms / count->keys;
+    struct due_sum all = {0};
+    clear_sums(&count->last);
+    count->last = count->so_far;
+    count->so_far = (struct due_sums){0};
+    for (uint32_t i = 0; i < count->last.count; i++) {
+        all.keys += count->last.items[i].keys;
+        all.ttl_ms += count->last.items[i].ttl_ms;
+    }
+    count->mean_ms = all.keys == 0 ? 0 : all.ttl_ms / all.keys;
     count->walk.walking = false;
     count->next_us = now_us + COUNT_PAUSE_US + COUNT_REST * (now_us - count->began_us);
     due_walk_rewind(&count->walk, 0);
@@ -88,12 +125,9 @@ bool due_count_scanned(struct due_count *count, struct core *core, uint64_t toke
     uint64_t wall_ms = core->now.wall_us / 1000;
     if (!due_walk_is_answered(&count->walk, token))
         return false;
-    for (size_t i = 0; i < row_count; i++)
-        if (rows[i].err == RD_OK && rows[i].is_live && rows[i].due_ms > wall_ms &&
-            database_of(rows[i].key) != DATABASE_SCRIPTS) {
-            count->keys++;
-            count->ttl_ms += rows[i].due_ms - wall_ms;
-        }
+    for (size_t i = 0; i < row_count && err == RD_OK; i++)
+        if (rows[i].err == RD_OK && rows[i].is_live && rows[i].due_ms > wall_ms)
+            err = add_key(&count->so_far, rows[i].key, rows[i].due_ms - wall_ms);
     if (err != RD_OK || (row_count > 0 && !due_walk_pass(&count->walk, &rows[row_count - 1])))
         count->walk.walking = false; /* it begins anew */
     else if (end || row_count == 0)

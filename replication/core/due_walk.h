@@ -27,15 +27,29 @@ bool due_walk_is_answered(struct due_walk *walk, uint64_t token);
 /* The walk is to go on behind `row`. False: there is no memory for it. */
 bool due_walk_pass(struct due_walk *walk, const struct scanned_row *row);
 
+/* The keys of one database that expire: how many, and their TTLs added up. */
+struct due_sum {
+    uint64_t keys, ttl_ms;
+};
+
+/* These sums by database number, up to the highest database that has such a key. */
+struct due_sums {
+    struct due_sum *items; /* owned */
+    uint32_t count;
+};
+
 /* How many keys of this node expire, counted by one walk after the other: the figure is that of the last whole one, some seconds old, or
  * minutes with millions of such keys. */
 struct due_count {
     struct due_walk walk;
     bool wanted; /* somebody wants to know (node_count_expiring) */
     uint64_t began_us, asked_us, next_us;
-    uint64_t keys, ttl_ms;       /* so far: how many, and how long they live together */
-    uint64_t last_keys, mean_ms; /* of the last whole walk: how many, and for how long on average */
+    struct due_sums so_far, last; /* of the walk under way, and of the last whole one */
+    uint64_t mean_ms;             /* the average TTL in `last`, over all databases */
 };
+
+/* Frees what the count owns. */
+void due_count_free(struct due_count *count);
 
 /* To be called about each PEERS_TICK_US: asks for the next page, if it is time. */
 void due_count_tick(struct due_count *count, struct core *core);

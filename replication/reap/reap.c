@@ -48,7 +48,7 @@ void reap_free(struct reap *reap) {
     reap_round_free(&reap->filling);
     reap_part_free_all(reap);
     due_walk_rewind(&reap->walk, 0);
-    due_walk_rewind(&reap->expiring.walk, 0);
+    due_count_free(&reap->expiring);
 }
 
 static uint64_t now_us(const struct reap *reap) {

@@ -774,10 +774,6 @@ void node_transfer_pace(const struct node *node, struct instant now, struct tran
     *out = fake_of(node)->pace;
 }
 
-void node_count_expiring(struct node *node) {
-    (void)node;
-}
-
 void node_stats(const struct node *node, struct node_stats *out) {
     *out = (struct node_stats){.members = (uint32_t)fake_of(node)->member_count, .open = true};
 }

@@ -1,8 +1,20 @@
-/* The store of the fake server (server_fake.h) has no rows to back up, and only database 0. */
+/* The store of the fake server (server_fake.h) has no rows to back up or to count as expiring, and
+ * only database 0. */
+#include "replication/node.h"
 #include "store/feed.h"
 
 uint64_t store_above_in_slot(const struct store *store, uint16_t slot) {
     (void)store, (void)slot;
+    return 0;
+}
+
+void node_count_expiring(struct node *node) {
+    (void)node;
+}
+
+uint64_t node_expiring(const struct node *node, uint32_t database, uint64_t *mean_ttl_ms) {
+    (void)node, (void)database;
+    *mean_ttl_ms = 0;
     return 0;
 }
 

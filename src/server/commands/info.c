@@ -59,9 +59,8 @@ static enum rd_err info_databases(struct server *server, const struct info_facts
     enum rd_err err = RD_OK;
     for (uint32_t i = 0; err == RD_OK && info_next_database(server, facts, keys, i, &db);
          i = db.number + 1) {
-        uint64_t ttl_ms = db.expiring > 0 ? facts->node.expiring_ms : 0;
         err = buf_printf(out, "db%u:keys=%llu,expires=%llu,avg_ttl=%llu\r\n", db.number,
-                         ULL(db.keys), ULL(db.expiring), ULL(ttl_ms));
+                         ULL(db.keys), ULL(db.expiring), ULL(db.ttl_ms));
     }
     return err;
 }

@@ -219,20 +219,22 @@ void info_gather(struct server *server, unsigned needs, struct info_facts *out) 
     }
 }
 
-/* Only the number of all keys that expire on this node is known, so each database gets its share
- * of them. */
+/* Where database 0 shows only a part of the keys that the node holds (cluster-client-port), it
+ * shows the same part of those that expire. */
 bool info_next_database(struct server *server, const struct info_facts *facts, uint64_t first_keys,
                         uint32_t from, struct info_database *out) {
     struct store *store = driver_store(server->driver);
     uint32_t end = facts->store.above_keys > 0 ? DATABASE_SCRIPTS : 1;
-    uint64_t of_clients =
-        facts->store.live_keys - store_above_in_slot(store, database_slot(DATABASE_SCRIPTS));
     for (uint32_t i = from; i < end; i++) {
         uint64_t keys = i == 0 ? first_keys : store_above_in_slot(store, database_slot(i));
         if (keys > 0) {
-            double share = keys >= of_clients ? 1 : ratio(keys, of_clients);
-            uint64_t expiring = (uint64_t)((double)facts->node.expiring * share + 0.5);
-            *out = (struct info_database){i, keys, least(expiring, keys)};
+            uint64_t held = i == 0 ? facts->store.live_keys - facts->store.above_keys : keys;
+            uint64_t ttl_ms, expiring = node_expiring(driver_node(server->driver), i, &ttl_ms);
+            if (keys < held) {
+                expiring = (uint64_t)((double)expiring * ratio(keys, held) + 0.5);
+            }
+            *out =
+                (struct info_database){i, keys, least(expiring, keys), expiring > 0 ? ttl_ms : 0};
             return true;
         }
     }

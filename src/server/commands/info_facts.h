@@ -75,6 +75,7 @@ void info_gather(struct server *server, unsigned needs, struct info_facts *out);
 struct info_database {
     uint32_t number;
     uint64_t keys, expiring;
+    uint64_t ttl_ms; /* the average of those that expire; 0 if none does */
 };
 
 /* Finds the first such database from `from` on; false: there is none. `first_keys`: how many keys

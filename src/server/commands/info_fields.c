@@ -351,8 +351,8 @@ static const struct info_field keyspace_fields[] = {
          "For each database: the `keys` that this node has a replica of, so the sum over all "
          "nodes is N times the cluster's. On `cluster-client-port`, `db0` has only the keys of"
          " which the node is master, and the sum is the cluster's. `expires` and `avg_ttl` are"
-         " as of the last count: a second old, or minutes with millions of such keys. There is"
-         " one count for all databases, and `expires` is shared out by `keys`."),
+         " as of the last count: a second old, or minutes with millions of such keys. On"
+         " `cluster-client-port`, `expires` of `db0` is an estimate."),
 };
 
 static const struct info_field dynamo_fields[] = {
