@@ -422,8 +422,9 @@ START_TEST(transfers_tell_how_far_they_are) {
     ck_assert(bytes > 4000 * keys && bytes < 8000 * keys);
     ck_assert_ptr_nonnull(strstr(plan, "\"new-1\""));
     client_close(&client);
+    /* Rows are read a megabyte at a time, and on a busy machine at an eighth of this rate. */
     for (size_t i = 0; i < 3; i++) {
-        ask_node(&c->nodes[i], "CONFIG SET handoff-rate 200kb", "+OK");
+        ask_node(&c->nodes[i], "CONFIG SET handoff-rate 800kb", "+OK");
     }
     node_start(late);
     for (size_t i = 0; i < 4; i++) {
