@@ -96,7 +96,7 @@ static enum rd_err put_timed_hash(struct export *export, struct transfer_key key
 }
 
 static enum rd_err put_whole(struct export *export, const struct transfer_key *key) {
-    if (key->payload.data[0] == RDB_HASH_TIMED) {
+    if (key->payload.len > 0 && key->payload.data[0] == RDB_HASH_TIMED) {
         return put_timed_hash(export, *key);
     }
     put_restore(export, key);
