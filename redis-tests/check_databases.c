@@ -45,6 +45,38 @@ START_TEST(choosing_one) {
 }
 END_TEST
 
+START_TEST(bits_are_combined_in_one_step) {
+    static const struct exchange table[] = {
+        {"SELECT 1", "+OK"},
+        {"MSET mon abcd tue ac", "+OK"},
+        {"HSET week f v", ":1"},
+        {"BITOP AND both mon week", "-WRONGTYPE *"},
+        {"MULTI", "+OK"},
+        {"LCS mon week", "+QUEUED"},
+        {"BITOP OR week mon tue", "+QUEUED"},
+        {"GET week", "+QUEUED"},
+        {"BITOP NOT week mon tue", "+QUEUED"},
+        {"BITOP XOR week none", "+QUEUED"},
+        {"EXISTS week", "+QUEUED"},
+        {"LCS mon tue", "+QUEUED"},
+        {"EXEC", "[-ERR The specified keys *, :4, \"accd\", -ERR BITOP NOT *, :0, :0, \"ac\"]"},
+        {"EVAL \"return redis.call('bitop', 'or', 'mon', 'mon', 'tue')\" 0", ":4"},
+        {"EVAL \"return redis.call('lcs', 'mon', 'tue', 'len')\" 0", ":2"},
+        {"GET mon", "\"accd\""},
+        /* A source that is named again and again is work each time. */
+        {"SETRANGE wide 999999 x", ":1000000"},
+        {"EVAL \"local k = {} for i = 1, 600 do k[i] = 'wide' end "
+         "return redis.call('bitop', 'or', 'mon', unpack(k))\" 0",
+         "-TOOLARGE *"},
+        {"GET mon", "\"accd\""},
+    };
+    struct client client;
+    open_empty(&client, 0);
+    PLAY(&client, table);
+    client_close(&client);
+}
+END_TEST
+
 START_TEST(each_counts_its_own_keys_that_expire) {
     static const struct exchange table[] = {
         {"MSET {k}1 v {k}2 v", "+OK"}, {"SET {k}3 v EX 1000", "+OK"}, {"SELECT 1", "+OK"},
@@ -438,6 +470,7 @@ int main(void) {
     Suite *suite = suite_create("databases");
     TCase *shared = run_group(suite, start, stop);
     tcase_add_test(shared, choosing_one);
+    tcase_add_test(shared, bits_are_combined_in_one_step);
     tcase_add_test(shared, each_counts_its_own_keys_that_expire);
     tcase_add_test(shared, scripts_are_not_counted_as_keys_that_expire);
     tcase_add_test(shared, each_has_its_own_keys);

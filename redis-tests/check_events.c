@@ -113,7 +113,8 @@ static const char *const commands[] = {
     "PERSIST a", "RENAME a b", "RENAME a b", "RENAME b b", "COPY b a", "COPY b a",
     "COPY b a REPLACE", "RENAMENX a b", "RENAME a b", "RENAMENX b a", "COPY a b DB 2", "MOVE a 2",
     "MOVE a 2", "SET a 1", "EXPIRE a -1", "SELECT 2|DEL a b|SELECT 1|MSET a 1 b 2 a 3",
-    "MSETNX b 1 c 1", "MSETNX c 1 d 1", "DEL a b c d e a",
+    "MSETNX b 1 c 1", "MSETNX c 1 d 1", "BITOP OR d a b", "SET f ''", "BITOP OR d f",
+    "BITOP OR d f", "DEL f", "DEL a b c d e a",
     /* hashes */
     "HGET h f", "HSET h f 1 g 2", "HSET h f 1", "HMSET h f 2", "HSETNX h f 1", "HSETNX h i 1",
     "HINCRBY h f 1", "HINCRBYFLOAT h f 1", "HDEL h x", "HDEL h f", "EXPIRE h 100", "PERSIST h",

@@ -210,8 +210,8 @@ START_TEST(commands_say_the_same_in_scripts) {
             continue;
         }
         const char *called = ask(&script, "EVAL 'return redis.pcall(unpack(ARGV))' 0 %s", command);
-        if (strstr(called, "non local key") != NULL || strstr(called, "not allowed") != NULL) {
-            continue; /* of several slots, or BITOP */
+        if (strstr(called, "non local key") != NULL) {
+            continue; /* of several slots */
         }
         const char *plain = ask(&client, "%s", command);
         ck_assert_msg(is_same_reply(plain, called), "%s\nclient: %s\nscript: %s", command, plain,

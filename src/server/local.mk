@@ -245,9 +245,11 @@ src_server_values_libservervalues_a_SOURCES = \
 	src/server/values/stream_read.h \
 	src/server/values/value.c src/server/values/value.h \
 	src/server/values/value_bitfield.c \
+	src/server/values/value_bitop.c \
 	src/server/values/value_bits.c \
 	src/server/values/value_expiry.c \
 	src/server/values/value_geo.c \
+	src/server/values/value_lcs.c \
 	src/server/values/value_geo_search.c \
 	src/server/values/value_hash.c \
 	src/server/values/value_hash_expiry.c \

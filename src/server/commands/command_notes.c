@@ -48,9 +48,9 @@ static const struct command_note notes[] = {
     {"bitcount", "The whole value is read, whatever the range."},
     {"bitfield", ONE_HOME},
     {"bitop",
-     "The sources are read one after the other, and the result is written as by `SET`: not "
-     "one atomic step. The keys may be in different slots. Redis 8's operations `DIFF`, `DIFF1`, "
-     "`ANDOR` and `ONE` are not built yet."},
+     "In database 0 the keys may be in different slots: the sources are read one after the other, "
+     "and the result is written as by `SET`. In other databases it is one step, with up to 256 "
+     "keys. Redis 8's operations `DIFF`, `DIFF1`, `ANDOR` and `ONE` are not built yet."},
     {"blmove", ONE_SLOT " " WAITING " " BOTH_SIDES},
     {"blmpop", ANY_SLOT " " WAITING " " BOTH_SIDES},
     {"blpop", ANY_SLOT " " WAITING " " BOTH_SIDES},
@@ -154,8 +154,8 @@ static const struct command_note notes[] = {
      "or just after it if they stand behind all other commands or keys are watched. `WAIT` and "
      "`WAITAOF` ask the replicas once, whatever their timeout is. If the step fails after some of "
      "these commands have run, its error is the reply of each remaining command. Refused are the "
-     "other commands about the server, the connection or all keys, `DYN...`, `MOVE`, `BITOP` "
-     "and `LCS`. `COPY ... DB` is queued, but replies an error."},
+     "other commands about the server, the connection or all keys, `DYN...` and `MOVE`. "
+     "`COPY ... DB` is queued, but replies an error."},
     {"object|encoding", "Follows from the bytes alone. Redis also remembers that a value was "
                         "changed in place, and then says `raw`."},
     {"object|freq",

@@ -179,7 +179,9 @@ enum level command_level(const struct command *row, const struct resp_slice *arg
                                  COMMAND_ACL_LIST | COMMAND_ACL_GEO | COMMAND_ACL_STREAM |
                                  COMMAND_ACL_HYPERLOGLOG;
     bool restores = row->value == value_restore && argc > 3 && rdb_collects(argv[3]);
-    bool special = row->joint == VALUE_SCRIPT || (row->flags & COMMAND_SELECTS) != 0;
+    /* Nodes of 0.1.0 cannot compute these in a transaction. */
+    bool special = row->joint == VALUE_SCRIPT || (row->flags & COMMAND_SELECTS) != 0 ||
+                   row->value == value_bitop || row->value == value_lcs;
     return restores || special || (row->acl & collections) != 0 ? LEVEL_ELEMENTS : LEVEL_FIRST;
 }
 

@@ -110,6 +110,9 @@ static enum rd_err apply_to_all(struct run *run, const struct command *row,
                                 const struct resp_slice *argv, size_t argc) {
     struct command_keys keys = command_keys(row, argv, argc);
     struct rmw_place **places = calloc(keys.count + 1, sizeof *places);
+    const uint64_t allowed =
+        run->work < TRANSACTION_MOST_WORK ? TRANSACTION_MOST_WORK - run->work : 0;
+    uint64_t work_left = allowed;
     struct value_op op = {.argv = argv,
                           .argc = argc,
                           .name = row->name,
@@ -117,6 +120,7 @@ static enum rd_err apply_to_all(struct run *run, const struct command *row,
                           .max_bytes = run->tools->max_bytes,
                           .places = places,
                           .place_count = keys.count,
+                          .work_left = &work_left,
                           .seed = next_seed(run, NULL)};
     enum rd_err err = places == NULL ? RD_ENOMEM : RD_OK;
     for (size_t i = 0; i < keys.count && err == RD_OK; i++) {
@@ -129,6 +133,7 @@ static enum rd_err apply_to_all(struct run *run, const struct command *row,
                   ? scripted_sort(run, &op)
                   : value_run(row->value, &op, run->proto, &run->one);
     }
+    run->work += allowed - work_left;
     free(places);
     return err != RD_OK ? err : buf_append(run->reply, buf_data(&run->one), buf_len(&run->one));
 }

@@ -96,6 +96,17 @@ void value_put(struct rmw_place *place, struct blob *blob, uint64_t expires_ms) 
     place->changed = true;
 }
 
+bool value_may_work(struct value_op *op, uint64_t bytes) {
+    if (op->work_left != NULL && bytes > *op->work_left) {
+        op->err = RD_ETOOLARGE;
+        return false;
+    }
+    if (op->work_left != NULL) {
+        *op->work_left -= bytes;
+    }
+    return true;
+}
+
 void value_delete(struct value_op *op) {
     op->change = op->value != NULL ? RMW_DELETE : RMW_KEEP;
 }

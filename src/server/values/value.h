@@ -31,6 +31,7 @@ struct value_op {
     struct rmw_place **
         places; /* VALUE_PLACES: of its keys, in their order; changed with value_put. Nothing of what follows is set then */
     size_t place_count;
+    uint64_t *work_left; /* VALUE_PLACES: bytes, see value_may_work; NULL: there is no limit */
 
     struct blob *value;  /* what the key holds, borrowed; NULL: there is no such key */
     uint64_t expires_ms; /* 0: never */
@@ -45,7 +46,7 @@ struct value_op {
     struct blob *next; /* VALUE_SET: one reference */
     uint64_t next_expires_ms;
     struct increment increment; /* VALUE_SET: how `next` came about, if by an increment */
-    enum rd_err err;            /* RD_ENOMEM */
+    enum rd_err err;            /* RD_ENOMEM, RD_ETOOLARGE */
     bool replied;               /* an error was written */
 };
 
@@ -83,6 +84,10 @@ struct blob *value_grown(struct value_op *op, size_t len);
 
 /* VALUE_PLACES: makes a key hold `blob` (a reference is taken over; NULL: nothing) until `expires_ms`. */
 void value_put(struct rmw_place *place, struct blob *blob, uint64_t expires_ms);
+
+/* Before a function goes over many more bytes than its command and its reply have: takes them from
+ * *op->work_left. False, and op->err is RD_ETOOLARGE, if so many are not left. */
+bool value_may_work(struct value_op *op, uint64_t bytes);
 
 /* Removes the key. */
 void value_delete(struct value_op *op);

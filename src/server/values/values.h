@@ -8,6 +8,7 @@
 value_fn value_append;
 value_fn value_bitcount;
 value_fn value_bitfield;
+value_fn value_bitop;
 value_fn value_bitpos;
 value_fn value_clock; /* TIME */
 value_fn value_dump;
@@ -24,6 +25,7 @@ value_fn value_getex;
 value_fn value_getset;
 value_fn value_incr;
 value_fn value_incrbyfloat;
+value_fn value_lcs;
 value_fn value_memory_usage;
 value_fn value_object;
 value_fn value_msetnx;
@@ -41,6 +43,9 @@ value_fn value_setrange;
 value_fn value_strlen;
 value_fn value_type;
 value_fn value_unwatch;
+
+/* What LCS says of a key that holds no string. */
+#define VALUE_LCS_WRONG_TYPE "ERR The specified keys must contain string values"
 
 /* True if the arguments of a SET ask for more than a plain write: NX, XX, GET or KEEPTTL. */
 bool value_set_reads(const struct resp_slice *argv, size_t argc);
