@@ -282,6 +282,14 @@ static bool is_too_soon_for(const struct node *node, uint16_t member, const stru
            identity_was_restored(link->theirs.generation, &node->members, member);
 }
 
+/* True if the cluster lives on without a restored member: this node reaches most members, so it is
+ * not one that a restore of all has missed. With one replica nobody knows better than a backup. */
+static bool can_do_without(const struct node *node, uint16_t member, const struct link *link) {
+    return identity_was_restored(link->theirs.generation, &node->members, member) &&
+           node->core.conf.n > 1 &&
+           2 * peers_reachable_count(&node->peers) >= peers_holder_count(&node->peers);
+}
+
 /* A member comes with a disk that is older than tombstone-grace, or was restored. It is to begin
  * with an empty one; but not if what it has may be needed. */
 static void on_outdated(struct node *node, uint16_t member, struct link *link) {
@@ -295,6 +303,13 @@ static void on_outdated(struct node *node, uint16_t member, struct link *link) {
     }
     if (is_too_soon_for(node, member, link)) {
         peers_close(&node->peers, link);
+        return;
+    }
+    if (can_do_without(node, member, link)) {
+        char reason[HANDSHAKE_REASON_BYTES];
+        snprintf(reason, sizeof(reason),
+                 "your data is from a backup, and you cannot be rebuilt now: %.170s", why);
+        peers_refuse(&node->peers, link, reason, REFUSED_RESTORED);
         return;
     }
     text_hex(node->members.items[member].id.bytes, NODE_ID_BYTES, hex);

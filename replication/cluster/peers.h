@@ -138,6 +138,7 @@ struct peers {
     uint64_t aside_us, aside_until_us; /* for how long it stands aside, and until when */
     bool
         outdated; /* the disk must not be used: it is an old copy (REFUSED_OUTDATED), or of places that were lost to another claim */
+    bool kept_out;  /* nor may it be used now, but it is to stay as it is (REFUSED_RESTORED) */
     bool contested; /* there may be links in LINK_CONTESTED */
     bool retiring;  /* there may be links that are retired */
     bool retired;   /* another has this node's places: nobody is dialled, nobody let in */
@@ -372,7 +373,8 @@ static inline bool peers_stand_aside(const struct peers *peers) {
 
 /* True if this node is to serve nothing: its disk is an old copy, or all that it meets have another process of its id. */
 static inline bool peers_disowned(const struct peers *peers) {
-    return peers->outdated || (peers->copied && peers_reachable_count(peers) == 0);
+    return peers->outdated || peers->kept_out ||
+           (peers->copied && peers_reachable_count(peers) == 0);
 }
 
 /* Who holds the place of node `id` now, `id` itself or who came for it: a member's index; MEMBER_NONE: it is not known. */

@@ -412,6 +412,14 @@ static void stand_aside(struct peers *peers) {
     HASH_ITER(hh, peers->links, link, next) peers_close(peers, link);
 }
 
+static void keep_out(struct peers *peers) {
+    peers->kept_out = peers->retired = true;
+    effects_log(peers->core->effects, LOG_WARNING,
+                "This node was restored from a backup, but most members have newer data and "
+                "cannot rebuild it now. It serves nothing, since deleted keys would come back. "
+                "Restart it when all other members are online, or remove it: see doc/backup.md");
+}
+
 static void on_refuse(struct peers *peers, struct link *link, struct resp_slice text,
                       uint64_t why) {
     char reason[HANDSHAKE_REASON_BYTES];
@@ -429,6 +437,8 @@ static void on_refuse(struct peers *peers, struct link *link, struct resp_slice 
     bool copied = why == REFUSED_COPY && is_believed(link);
     if (why == REFUSED_OUTDATED && is_believed(link))
         peers->outdated = peers->retired = true;
+    if (why == REFUSED_RESTORED && is_believed(link))
+        keep_out(peers);
     if (why == REFUSED_CLAIM && peers->claim.open && link->id == peers->claim.link && len > 0)
         memcpy(peers->claim.refused, reason, sizeof(reason));
     if (why == REFUSED_OUTCAST && link->outgoing && peers->birth == NULL)
@@ -439,7 +449,7 @@ static void on_refuse(struct peers *peers, struct link *link, struct resp_slice 
         peers->copied = true;
         stand_aside(peers);
     }
-    for (uint16_t i = 1; peers->outdated && i < peers->peer_count; i++)
+    for (uint16_t i = 1; (peers->outdated || peers->kept_out) && i < peers->peer_count; i++)
         peers_end(peers, i); /* nobody is to take anything from that disk */
 }
 

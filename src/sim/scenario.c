@@ -286,6 +286,8 @@ static const struct scenario scenarios[] = {
      0, scenario_backups_of_different_ages},
     {"restored_by_the_tool", "a node that is restored alone is rebuilt; all together are not", 0,
      scenario_restored_by_the_tool},
+    {"two_restored_into_a_living_cluster", "they cannot be rebuilt, and are kept out", 0,
+     scenario_two_restored_into_a_living_cluster},
     {"copied_disk_in_use_twice", "of two processes with one disk's data the first one is the node",
      0, scenario_copied_disk_in_use_twice},
     {"clocks_set_back",

@@ -409,3 +409,32 @@ void scenario_restored_by_the_tool(struct cluster *c) {
         restore_all_then_one(seed);
     }
 }
+
+/* ---- two_restored_into_a_living_cluster ------------------------------------------------------ */
+
+/* Neither can be rebuilt while the other is missing, and both have a key whose deletion is
+ * forgotten. */
+void scenario_two_restored_into_a_living_cluster(struct cluster *c) {
+    struct store_mem_image *images[2] = {NULL};
+    char key[32];
+    assert(c == NULL);
+    c = begin(5, key);
+    for (unsigned i = 0; i < 2; i++) {
+        mem_must(store_mem_snapshot(disk_of(c, i + 2), &images[i]));
+    }
+    delete_and_forget(c, key);
+    restore(c, 2, &images[0]);
+    restore(c, 3, &images[1]);
+    cluster_restart(c, 2);
+    cluster_restart(c, 3);
+    cluster_elapse_ms(c, 60000);
+    for (unsigned node = 2; node <= 3; node++) {
+        struct op *read = cluster_await(c, cluster_get_r_later(c, node, key, 1));
+        cluster_expect_true(c, read->err == RD_ECLUSTERDOWN, "a restored node serves nothing");
+        cluster_expect_true(c, !is_outdated(c, node), "its files stay where they are");
+    }
+    struct op *read = cluster_await(c, cluster_get_r_later(c, 1, key, 1));
+    cluster_expect_true(c, read->err == RD_OK && read->object.count == 0, "the key stays deleted");
+    cluster_set(c, 4, "other", "w");
+    cluster_stop(&c);
+}

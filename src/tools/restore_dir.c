@@ -49,8 +49,8 @@ enum rd_err restore_dir(const struct restore *restore, char reason[STORE_REASON_
     }
     if (err == RD_OK && buf_len(&backup->holders) > NODE_ID_BYTES) {
         printf("Restore all other nodes before you start any. If other nodes still have their "
-               "newer data, do not start this one: it could bring deleted keys back. Replace or "
-               "remove the lost nodes instead (doc/backup.md).\n");
+               "newer data, this one is of no use to them, and could bring deleted keys back. "
+               "Replace or remove the lost nodes instead (doc/backup.md).\n");
     }
     return err;
 }
