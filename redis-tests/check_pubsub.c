@@ -205,6 +205,37 @@ START_TEST(a_transaction_subscribes) {
 }
 END_TEST
 
+/* Of three nodes two at least are not the one that runs the script. */
+START_TEST(a_script_asks_who_listens) {
+    struct raw raw;
+    struct client c;
+    raw_open(&raw, cluster->nodes[1].port);
+    say(&raw, "SUBSCRIBE news", "[\"subscribe\", *");
+    say(&raw, "PSUBSCRIBE n*", "[\"psubscribe\", *");
+    for (int i = 0; i < 3; i++) {
+        client_open(&c, cluster->nodes[i].port);
+        expect(&c,
+               i == 1 ? "[:1, [\"news\", :1, \"none\", :0], [\"news\"], :1, []]"
+                      : "[:1, [\"news\", :0, \"none\", :0], [], :0, []]",
+               "EVAL \"local function ask(...) return redis.call('pubsub', ...) end "
+               "return {redis.call('incr', '{k}' .. ARGV[1]), ask('numsub', 'news', 'none'), "
+               "ask('channels', 'n*'), ask('numpat'), ask('shardchannels')}\" 1 {k} %d",
+               i);
+        client_close(&c);
+    }
+    client_open(&c, cluster->nodes[1].port);
+    expect(&c, "+OK", "CONFIG SET busy-reply-threshold 1");
+    expect(&c, "[\"news\", :1]",
+           "EVAL \"for i = 1, 3e6 do end return redis.call('pubsub', 'numsub', 'news')\" 0");
+    expect(&c, "-TOOLARGE *",
+           "EVAL \"redis.call('del', KEYS[1]) "
+           "return redis.call('pubsub', 'numsub', ('x'):rep(70000))\" 1 {k}1");
+    expect(&c, "\"1\"", "GET {k}1");
+    client_close(&c);
+    raw_close(&raw);
+}
+END_TEST
+
 /* It is carried out to its end, whichever step the connection's end meets. */
 START_TEST(a_transaction_outlives_its_connection) {
     static const char sent[] = "MULTI\r\nSUBSCRIBE c\r\nSCRIPT FLUSH\r\nCLIENT SETNAME x\r\n"
@@ -254,6 +285,7 @@ int main(void) {
     tcase_add_test(tcase, slow_readers_are_cut_off);
     tcase_add_test(tcase, one_connection_has_100000_channels);
     tcase_add_test(tcase, a_transaction_subscribes);
+    tcase_add_test(tcase, a_script_asks_who_listens);
     tcase_add_test(tcase, a_transaction_outlives_its_connection);
     tcase_add_test(tcase, a_transaction_begins_after_its_connection);
     suite_add_tcase(suite, tcase);

@@ -1,5 +1,6 @@
 /* server/transaction_script: scripts in an order: keys that were not named, limits, and orders that
  * lie. What clients see of it: redis-tests/check_scripts.c. */
+#include "server/table/pubsub_facts.h"
 #include "server/table/transaction_script.h"
 
 #include <stdio.h>
@@ -219,6 +220,34 @@ START_TEST(messages_come_with_the_answer) {
 END_TEST
 
 /* Orders and answers with wrong bytes, as a faulty peer may send: refused or taken, never more. */
+START_TEST(facts_that_lie) {
+    const struct resp_slice argv[] = {resp_slice_text("pubsub"),
+                                      resp_slice_text(_i == 0 ? "channels" : "numsub"),
+                                      resp_slice_text("news")};
+    const struct command *parent, *row = command_resolve(command_rows(), argv, 3, &parent);
+    struct buf questions = {0}, told = {0}, reply = {0};
+    struct prng prng;
+    prng_seed(&prng, 10);
+    ck_assert_int_eq(pubsub_facts_ask(&told, &questions, row, argv, 3, &reply), RD_OK);
+    const size_t asked = buf_len(&questions);
+    for (int round = 0; round < 2000; round++) {
+        buf_truncate(&told, 0);
+        buf_truncate(&reply, 0);
+        ck_assert_int_eq(buf_append(&told, buf_data(&questions), asked), RD_OK);
+        for (uint64_t left = prng_below(&prng, 40); left > 0; left--) {
+            uint8_t byte = prng_below(&prng, 4) > 0 ? 0 : (uint8_t)prng_below(&prng, 24);
+            ck_assert_int_eq(buf_append(&told, &byte, 1), RD_OK);
+        }
+        ck_assert_int_eq(pubsub_facts_ask(&told, &questions, row, argv, 3, &reply), RD_OK);
+        ck_assert_uint_eq(buf_data(&reply)[0], '*');
+        ck_assert_uint_eq(buf_len(&questions), asked);
+    }
+    buf_free(&questions);
+    buf_free(&told);
+    buf_free(&reply);
+}
+END_TEST
+
 START_TEST(orders_that_lie) {
     static const char *const lines[] = {"set {k}a 1",
                                         "eval 'return redis.call(\"incr\", \"{k}b\")' 1 {k}a x y"};
@@ -362,6 +391,7 @@ int main(void) {
     tcase_add_test(tcase, a_wrong_script_keeps_what_it_wrote);
     tcase_add_test(tcase, one_key_is_left_as_it_was);
     tcase_add_test(tcase, messages_come_with_the_answer);
+    tcase_add_loop_test(tcase, facts_that_lie, 0, 2);
     tcase_add_test(tcase, orders_that_lie);
     tcase_add_loop_test(tcase, changes_of_a_copy_apply_to_unchanged_keys, 0, 4);
     tcase_add_test(tcase, changes_do_not_apply_to_a_write_of_another_turn);

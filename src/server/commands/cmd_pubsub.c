@@ -1,7 +1,11 @@
 /* SUBSCRIBE, PUBLISH and their kin, and PUBSUB. Who is subscribed to what: channels.h; how messages
  * reach connections: delivery.h. */
+#include "server/commands/cmd_pubsub.h"
+
+#include <stdlib.h>
 #include <string.h>
 
+#include "replication/values/bytes.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
@@ -10,6 +14,9 @@
 #include "server/commands/commands.h"
 #include "server/driver.h"
 #include "server/server.h"
+#include "server/table/command_table.h"
+#include "server/table/pubsub_facts.h"
+#include "server/values/value.h"
 
 /* ---- subscriptions ------------------------------ */
 
@@ -136,62 +143,87 @@ enum call_progress cmd_spublish(struct call *call) {
 /* ---- PUBSUB ------------------------------ */
 
 struct names {
-    struct resp_writer *w;
+    struct buf *facts;
     const struct resp_slice *pattern; /* NULL: all */
+    enum rd_err err;
 };
 
-static void write_name(void *arg, struct resp_slice name) {
-    const struct names *names = arg;
-    if (names->pattern == NULL || channels_match(*names->pattern, name)) {
-        resp_write_bulk(names->w, name.data, name.len);
+static void add_name(void *arg, struct resp_slice name) {
+    struct names *names = arg;
+    if (names->err == RD_OK && (names->pattern == NULL || channels_match(*names->pattern, name))) {
+        names->err = client_reply_add_key(names->facts, name);
     }
 }
 
-static enum call_progress list_names(struct call *call, enum channel_kind kind) {
-    struct names names = {.pattern = call->argc == 3 ? &call->argv[2] : NULL};
-    struct resp_deferred array;
-    if (call->argc > 3) {
-        return call_errorf(call,
-                           "ERR unknown subcommand or wrong number of arguments for '%.*s'. Try "
-                           "PUBSUB HELP.",
-                           (int)(call->argv[1].len), (const char *)call->argv[1].data);
+static enum rd_err add_count(struct buf *facts, uint64_t count) {
+    uint8_t bytes[8];
+    bytes_put_u64(bytes, count);
+    return buf_append(facts, bytes, sizeof bytes);
+}
+
+/* Appends the facts of a command that has some. Error: RD_ENOMEM. */
+static enum rd_err find_facts(const struct clients *clients, const struct command *row,
+                              const struct resp_slice *argv, size_t argc, struct buf *facts) {
+    const struct channels *channels = &clients->listening.channels;
+    enum channel_kind kind = strstr(row->name, "shard") != NULL ? CHANNEL_SHARD : CHANNEL_PLAIN;
+    enum rd_err err = RD_OK;
+    if (pubsub_shape(row) == PUBSUB_COUNT) {
+        return add_count(facts, channels_count(channels, CHANNEL_PATTERN));
     }
-    names.w = call_reply(call);
-    resp_write_open(names.w, &array);
-    channels_each(&call->clients->listening.channels, kind, write_name, &names);
-    resp_write_close_array(names.w, &array);
-    return CALL_DONE;
-}
-
-static enum call_progress count_listeners(struct call *call, enum channel_kind kind) {
-    struct resp_writer *w = call_reply(call);
-    resp_write_array(w, (call->argc - 2) * 2);
-    for (size_t i = 2; i < call->argc; i++) {
-        resp_write_bulk(w, call->argv[i].data, call->argv[i].len);
-        resp_write_int(w, (int64_t)channels_listeners(&call->clients->listening.channels, kind,
-                                                      call->argv[i]));
+    if (pubsub_shape(row) == PUBSUB_NAMES) {
+        struct names names = {.facts = facts, .pattern = argc > 2 ? &argv[2] : NULL};
+        channels_each(channels, kind, add_name, &names);
+        return names.err;
     }
-    return CALL_DONE;
+    for (size_t i = 2; i < argc && err == RD_OK; i++) {
+        err = add_count(facts, channels_listeners(channels, kind, argv[i]));
+    }
+    return err;
 }
 
-enum call_progress cmd_pubsub_channels(struct call *call) {
-    return list_names(call, CHANNEL_PLAIN);
+enum call_progress cmd_pubsub_facts(struct call *call) {
+    struct buf facts = {0};
+    enum rd_err err = find_facts(call->clients, call->row, call->argv, call->argc, &facts);
+    if (err == RD_OK) {
+        pubsub_facts_write(call->row, call->argv, call->argc, &facts, call_reply(call));
+    }
+    buf_free(&facts);
+    return err != RD_OK ? call_fail(call, err, NULL) : CALL_DONE;
 }
 
-enum call_progress cmd_pubsub_shardchannels(struct call *call) {
-    return list_names(call, CHANNEL_SHARD);
+static enum rd_err tell_one(const struct clients *clients, struct resp_slice question,
+                            struct buf *told) {
+    const struct command *parent, *row;
+    struct resp_slice *argv;
+    struct buf facts = {0};
+    size_t argc, at = 0;
+    enum rd_err err = value_take_args(question, &at, &argv, &argc);
+    if (err != RD_OK) {
+        return err;
+    }
+    row = command_resolve(clients->commands, argv, argc, &parent);
+    err = row == NULL || pubsub_shape(row) == PUBSUB_NO_FACTS
+              ? RD_EREFUSED
+              : find_facts(clients, row, argv, argc, &facts);
+    err = err != RD_OK ? err : client_reply_add_key(told, question);
+    err = err != RD_OK ? err : client_reply_add_key(told, resp_slice_of(&facts));
+    buf_free(&facts);
+    free(argv);
+    return err;
 }
 
-enum call_progress cmd_pubsub_numsub(struct call *call) {
-    return count_listeners(call, CHANNEL_PLAIN);
-}
-
-enum call_progress cmd_pubsub_shardnumsub(struct call *call) {
-    return count_listeners(call, CHANNEL_SHARD);
-}
-
-enum call_progress cmd_pubsub_numpat(struct call *call) {
-    resp_write_int(call_reply(call),
-                   (int64_t)channels_count(&call->clients->listening.channels, CHANNEL_PATTERN));
-    return CALL_DONE;
+enum rd_err cmd_pubsub_tell(const struct clients *clients, struct resp_slice questions,
+                            struct buf *told) {
+    struct buf list = {0};
+    struct resp_slice question;
+    size_t at = 0;
+    enum rd_err err = buf_append(&list, questions.data, questions.len);
+    while (err == RD_OK && client_reply_take_key(&list, &at, &question) == RD_OK) {
+        err = tell_one(clients, question, told);
+        if (err == RD_OK && buf_len(told) > transaction_max_bytes(clients->server->config)) {
+            err = RD_ETOOLARGE;
+        }
+    }
+    buf_free(&list);
+    return err;
 }

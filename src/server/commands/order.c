@@ -27,6 +27,7 @@
 #include "server/clients/channels.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
+#include "server/commands/cmd_pubsub.h"
 #include "server/commands/exec_reply.h"
 #include "server/commands/options.h"
 #include "server/commands/slot_submit.h"
@@ -273,14 +274,21 @@ static void note_denials(const struct call *call, struct resp_slice messages) {
     "-ERR the script was given up: each time it ran it was about keys that it had not named "      \
     "before. Nothing was written\r\n"
 
-/* The scripts need more keys: the order is sent again, with them. */
+/* The scripts need more keys, or facts of this node: the order is sent again, with them. */
 static enum call_progress send_again(struct call *call, const struct transaction_answer *answer) {
     struct order *order = call->state;
     if (++order->tries == MOST_TRIES) {
         return order->crew != NULL ? part(call) : give_up(call, NEVER_ENDS);
     }
     order->now_ms = answer->now_ms;
-    enum rd_err err = buf_append(&order->transaction.asked, answer->keys.data, answer->keys.len);
+    struct transaction *transaction = &order->transaction;
+    enum rd_err err = answer->outcome == TRANSACTION_ASKS
+                          ? buf_append(&transaction->asked, answer->keys.data, answer->keys.len)
+                          : cmd_pubsub_tell(call->clients, answer->keys, &transaction->told);
+    if (err == RD_ETOOLARGE && order->crew != NULL) {
+        buf_free(&transaction->told);
+        return part(call);
+    }
     return err != RD_OK ? fail(call, err, NULL) : send(call);
 }
 
@@ -337,7 +345,7 @@ static enum call_progress take_answer(struct call *call, struct resp_slice bytes
     if (order->stage != STAGE_AT_HOME) {
         order->stage = STAGE_SNAPSHOT; /* if it is sent again */
     }
-    if (answer.outcome == TRANSACTION_ASKS) {
+    if (answer.outcome == TRANSACTION_ASKS || answer.outcome == TRANSACTION_ASKS_NODE) {
         return send_again(call, &answer);
     }
     if (answer.outcome == TRANSACTION_OVERTAKEN) {
@@ -374,8 +382,9 @@ static enum call_progress on_reply(struct call *call, uint32_t part_number,
 
 /* Makes one transaction of all that go together; free it with transaction_free. */
 static enum rd_err combine(const struct order *lead, struct transaction *out) {
-    enum rd_err err = RD_OK;
+    const struct buf *told = &lead->transaction.told; /* the lead asks for all */
     *out = (struct transaction){0};
+    enum rd_err err = buf_append(&out->told, buf_data(told), buf_len(told));
     for (const struct order *order = lead; order != NULL && err == RD_OK;
          order = order == lead ? lead->crew : order->next) {
         const struct transaction *one = &order->transaction;

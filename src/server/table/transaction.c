@@ -37,6 +37,7 @@ void transaction_free(struct transaction *transaction) {
     buf_free(&transaction->commands);
     buf_free(&transaction->watches);
     buf_free(&transaction->asked);
+    buf_free(&transaction->told);
     *transaction = (struct transaction){0};
 }
 
@@ -132,7 +133,8 @@ enum rd_err transaction_pack_scripted(const struct transaction *transaction,
                                       const struct transaction_head *head, int proto,
                                       struct blob **out) {
     uint8_t now[8], seed[8], database[8];
-    struct resp_slice parts[4] = {{now, 8}, {seed, 8}};
+    struct resp_slice parts[4] = {{now, 8}};
+    struct buf chance = {0};               /* the seed, and behind it what its scripts were told */
     struct buf packed = {0}, client = {0}; /* its database, and its rights behind that */
     bytes_put_u64(now, head->now_ms);
     bytes_put_u64(seed, head->seed);
@@ -144,7 +146,12 @@ enum rd_err transaction_pack_scripted(const struct transaction *transaction,
     if (err == RD_OK) {
         err = buf_append(&client, head->rights.data, head->rights.len);
     }
+    err = err != RD_OK ? err : buf_append(&chance, seed, sizeof seed);
     if (err == RD_OK) {
+        err = buf_append(&chance, buf_data(&transaction->told), buf_len(&transaction->told));
+    }
+    if (err == RD_OK) {
+        parts[1] = resp_slice_of(&chance);
         parts[2] = resp_slice_of(&client);
         err = value_add_args(&packed, parts, head->key != NULL ? 4 : 3);
     }
@@ -152,6 +159,7 @@ enum rd_err transaction_pack_scripted(const struct transaction *transaction,
         err = pack(transaction, (uint8_t)(proto + TRANSACTION_SCRIPTED_MARK + head->task),
                    resp_slice_of(&packed), out);
     }
+    buf_free(&chance);
     buf_free(&client);
     buf_free(&packed);
     return err;

@@ -59,6 +59,7 @@ struct transaction {
     struct buf commands; /* packed, one behind the other */
     struct buf watches;  /* packed: key, version */
     struct buf asked;    /* packed: keys that only its scripts know of (TRANSACTION_ASKS) */
+    struct buf told;     /* what its scripts have asked of this node (pubsub_facts.h) */
 };
 
 /* True of a command without a function on values that may be queued all the same: it is about the
@@ -132,11 +133,12 @@ void value_script(struct value_op *op);
 
 /* What the computation of such an order replies. */
 enum transaction_outcome {
-    TRANSACTION_DONE,     /* `reply` is that of EXEC */
-    TRANSACTION_STOPPED,  /* nothing was written: `reply` is an error that says why */
-    TRANSACTION_ASKS,     /* nothing was written: it needs other keys, too */
-    TRANSACTION_LATE,     /* as STOPPED, because the time of its scripts was over */
-    TRANSACTION_OVERTAKEN /* TRANSACTION_APPLY: nothing was written, since a key has changed */
+    TRANSACTION_DONE,      /* `reply` is that of EXEC */
+    TRANSACTION_STOPPED,   /* nothing was written: `reply` is an error that says why */
+    TRANSACTION_ASKS,      /* nothing was written: it needs other keys, too */
+    TRANSACTION_LATE,      /* as STOPPED, because the time of its scripts was over */
+    TRANSACTION_OVERTAKEN, /* TRANSACTION_APPLY: nothing was written, since a key has changed */
+    TRANSACTION_ASKS_NODE  /* as ASKS, but `keys` are questions to the client's node */
 };
 
 struct transaction_answer {

@@ -367,8 +367,8 @@ static enum rd_err run_scripts_on_one(struct run *run, const struct rmw_input *i
     return err;
 }
 
-/* Reads what stands in front of such an order: time, chance, database, rights, and its first key
- * if it has one. */
+/* Reads what stands in front of such an order: time, chance, facts, database, rights, and its
+ * first key if it has one. */
 static enum rd_err read_head(struct run *run, const struct rmw_input *in, bool *has_key,
                              struct resp_slice *key) {
     struct resp_slice *parts;
@@ -378,7 +378,7 @@ static enum rd_err read_head(struct run *run, const struct rmw_input *in, bool *
         return err;
     }
     bool right =
-        (count == 3 || count == 4) && parts[0].len == 8 && parts[1].len == 8 && parts[2].len >= 8;
+        (count == 3 || count == 4) && parts[0].len == 8 && parts[1].len >= 8 && parts[2].len >= 8;
     if (right) {
         uint64_t now_ms = bytes_get_u64(parts[0].data);
         run->now_ms = now_ms != 0 ? now_ms : in->now_ms;
@@ -389,9 +389,10 @@ static enum rd_err read_head(struct run *run, const struct rmw_input *in, bool *
                 (parts[2].len == 8 || run->tools->permits != NULL);
         *has_key = count == 4;
         *key = count == 4 ? parts[3] : (struct resp_slice){0};
+        err = buf_append(&run->scripted->told, parts[1].data + 8, parts[1].len - 8);
     }
     free(parts);
-    return right ? RD_OK : RD_EREFUSED;
+    return right ? err : RD_EREFUSED;
 }
 
 static enum rd_err run_scripts(struct run *run, enum transaction_task task,

@@ -32,7 +32,8 @@ struct scripted {
     uint64_t cpu_us;          /* what its scripts have taken */
     struct guess **guesses;   /* owned: places that the scripts have asked for and are not there */
     size_t guess_count;
-    struct buf messages; /* packed: the calls of PUBLISH and SPUBLISH */
+    struct buf messages;        /* packed: the calls of PUBLISH and SPUBLISH */
+    struct buf told, questions; /* the calls of PUBSUB with facts, and without (pubsub_facts.h) */
     enum scripted_stop stop;
     size_t stopped_at; /* LARGE, LATE: where in the reply the error begins */
     bool no_writes;    /* the script under way must not write */

@@ -1,7 +1,8 @@
 /* Scripts as commands of a transaction; see transaction_script.h.
  *
  * An answer ends with its outcome, a byte. Before that stands, of TRANSACTION_DONE, the reply, the
- * messages and, in 8 bytes, how long these are; of TRANSACTION_ASKS the keys, and the time. */
+ * messages and, in 8 bytes, how long these are; of TRANSACTION_ASKS the keys, and the time; of
+ * TRANSACTION_ASKS_NODE the questions, and the time. */
 #include "server/table/transaction_script.h"
 
 #include <assert.h>
@@ -17,6 +18,7 @@
 #include "server/script/script.h"
 #include "server/table/command_table.h"
 #include "server/table/key_names.h"
+#include "server/table/pubsub_facts.h"
 #include "server/table/snapshot.h"
 #include "server/table/value_compute.h"
 #include "server/values/sort.h"
@@ -177,7 +179,8 @@ static const char *refusal(const struct run *run, const struct command *row, siz
     if (!command_arity_ok(row, argc) || row->run == NULL) {
         return "-ERR Wrong number of args calling Redis command from script\r\n";
     }
-    if ((row->flags & COMMAND_NOSCRIPT) != 0 || (row->value == NULL && !is_publish(row))) {
+    bool computed = row->value != NULL || is_publish(row) || pubsub_shape(row) != PUBSUB_NO_FACTS;
+    if ((row->flags & COMMAND_NOSCRIPT) != 0 || !computed) {
         return "-ERR This Redis command is not allowed from script\r\n";
     }
     if (run->scripted->no_writes && ((row->flags & COMMAND_WRITE) != 0 || is_publish(row))) {
@@ -271,6 +274,10 @@ static enum rd_err call(void *arg, const struct resp_slice *argv, size_t argc, i
     }
     if (is_publish(row)) {
         return note_message(run, argv, argc, reply);
+    }
+    if (row->value == NULL) {
+        struct scripted *scripted = run->scripted;
+        return pubsub_facts_ask(&scripted->told, &scripted->questions, row, argv, argc, reply);
     }
     struct key_names names = {0};
     struct resp_slice *kept = NULL;
@@ -469,7 +476,8 @@ enum rd_err scripted_exchange(struct run *run) {
 /* ---- the answer ------------------------------------------------------------------------------ */
 
 bool scripted_is_void(const struct scripted *scripted) {
-    return scripted->guess_count > 0 || scripted->stop != SCRIPTED_GOES_ON;
+    return scripted->guess_count > 0 || buf_len(&scripted->questions) > 0 ||
+           scripted->stop != SCRIPTED_GOES_ON;
 }
 
 static enum rd_err put_end(struct buf *reply, uint64_t number, enum transaction_outcome outcome) {
@@ -489,6 +497,13 @@ static enum rd_err ask_for_keys(struct run *run, struct buf *reply) {
     return err != RD_OK ? err : put_end(reply, run->now_ms, TRANSACTION_ASKS);
 }
 
+static enum rd_err ask_node(struct run *run, struct buf *reply) {
+    const struct buf *questions = &run->scripted->questions;
+    buf_truncate(reply, 0);
+    enum rd_err err = buf_append(reply, buf_data(questions), buf_len(questions));
+    return err != RD_OK ? err : put_end(reply, run->now_ms, TRANSACTION_ASKS_NODE);
+}
+
 enum rd_err scripted_answer(struct run *run, struct buf *reply) {
     const struct scripted *scripted = run->scripted;
     const struct buf *messages = &scripted->messages;
@@ -502,6 +517,9 @@ enum rd_err scripted_answer(struct run *run, struct buf *reply) {
     }
     if (scripted->guess_count > 0) {
         return ask_for_keys(run, reply);
+    }
+    if (buf_len(&scripted->questions) > 0) {
+        return ask_node(run, reply);
     }
     if (scripted->stop == SCRIPTED_OVERTAKEN) {
         return put_end(reply, 0, TRANSACTION_OVERTAKEN);
@@ -530,6 +548,7 @@ enum rd_err transaction_read_answer(struct resp_slice bytes, struct transaction_
     case TRANSACTION_OVERTAKEN:
         return len > 0 ? RD_OK : RD_EREFUSED;
     case TRANSACTION_ASKS:
+    case TRANSACTION_ASKS_NODE:
         out->keys = out->reply;
         out->now_ms = number;
         return len > 0 ? RD_OK : RD_EREFUSED;
@@ -590,5 +609,7 @@ void scripted_free(struct scripted *scripted) {
     }
     free(scripted->guesses);
     buf_free(&scripted->messages);
+    buf_free(&scripted->told);
+    buf_free(&scripted->questions);
     *scripted = (struct scripted){0};
 }
