@@ -201,10 +201,11 @@ static enum rd_err add_keys(const struct command *row, const struct resp_slice *
 static enum rd_err add_asked(const struct transaction *transaction, struct buf *items) {
     struct resp_slice key;
     enum rd_err err = RD_OK;
-    for (size_t at = 0; err == RD_OK && client_reply_next_key(&transaction->asked, &at, &key);) {
-        err = buf_append(items, &key, sizeof key);
+    for (size_t at = 0; err == RD_OK;) {
+        err = client_reply_take_key(&transaction->asked, &at, &key); /* a peer has sent them */
+        err = err != RD_OK ? err : buf_append(items, &key, sizeof key);
     }
-    return err;
+    return err == RD_ENOTFOUND ? RD_OK : err;
 }
 
 static enum rd_err collect(const struct transaction *transaction,
