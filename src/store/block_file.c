@@ -15,6 +15,7 @@
 #include "store/disk.h"
 
 #define OUT_BYTES ((size_t)1 << 20)
+#define PART_BYTES ((size_t)256 << 10) /* of a long block, written at a stretch */
 #define BEGIN_BYTES ((size_t)1 << 20)
 #define PAGE_UNITS (4096 / BLOCK_BYTES) /* what a disk writes at once */
 #define WORD_UNITS 64
@@ -373,6 +374,21 @@ static enum rd_err flush(struct block_writer *writer) {
     return err == RD_OK && writer->written_bytes >= BEGIN_BYTES ? begin_sync(writer) : err;
 }
 
+/* The system has to provide a page for each 4 KB, which for megabytes takes a processor from
+ * clients for longer than they should wait. */
+static enum rd_err write_long(const struct block_writer *writer, const uint8_t *bytes, size_t len,
+                              off_t at) {
+    enum rd_err err = RD_OK;
+    for (size_t done = 0; done < len && err == RD_OK; done += PART_BYTES) {
+        size_t part = len - done < PART_BYTES ? len - done : PART_BYTES;
+        err = disk_write(writer->fd, bytes + done, part, at + (off_t)done);
+        if (writer->rest != NULL) {
+            writer->rest(writer->rest_arg);
+        }
+    }
+    return err;
+}
+
 enum rd_err block_write(struct block_writer *writer, uint64_t first, const uint8_t *bytes,
                         size_t len, struct block_ref *out) {
     assert(len > 0);
@@ -390,8 +406,7 @@ enum rd_err block_write(struct block_writer *writer, uint64_t first, const uint8
         writer->out_unit = out->unit;
     }
     if (err != RD_OK || room > OUT_BYTES) {
-        return err != RD_OK ? err
-                            : disk_write(writer->fd, bytes, len, (off_t)out->unit * BLOCK_BYTES);
+        return err != RD_OK ? err : write_long(writer, bytes, len, (off_t)out->unit * BLOCK_BYTES);
     }
     memcpy(writer->out + writer->out_len, bytes, len);
     memset(writer->out + writer->out_len + len, 0, room - len);

@@ -81,9 +81,11 @@ struct block_writer {
     struct block_stretch under_way; /* what the system brings to disk */
     struct block_stretch written;   /* since it was told to; in it are: */
     size_t written_bytes;
-    uint64_t wrote;  /* bytes, since the last reset */
-    size_t given;    /* the unit from which block_writer_give_back is to go on */
-    bool whole_only; /* the system does not take calls for a part of the file, it seems */
+    uint64_t wrote;          /* bytes, since the last reset */
+    size_t given;            /* the unit from which block_writer_give_back is to go on */
+    bool whole_only;         /* the system does not take calls for a part of the file, it seems */
+    void (*rest)(void *arg); /* is called between the parts of a long block; may be NULL */
+    void *rest_arg;
 };
 
 /* Prepares to write into the file `fd`, all of which is free. To be ended with block_writer_free. Error: RD_ENOMEM. */

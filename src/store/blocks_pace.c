@@ -94,7 +94,7 @@ void engine_let_go(struct store_blocks *engine) {
 /* Large values are not copied into a memtable. If they are most of what it holds, memory that is
  * brought for the next one would not be used. */
 static bool needs_chunks(const struct memtable *mem) {
-    return mem->chunk_bytes >= mem->used_bytes / 2;
+    return mem->large_bytes <= mem->used_bytes / 2;
 }
 
 void engine_settle(struct store_blocks *engine) {

@@ -185,7 +185,7 @@ void memtable_clear(struct memtable *mem) {
     mem->chunks = NULL;
     mem->due = NULL;
     mem->count = 0;
-    mem->used_bytes = 0;
+    mem->used_bytes = mem->large_bytes = 0;
 }
 
 /* ---- room ------------------------------------------------------------------------------------------ */
@@ -353,6 +353,7 @@ static void refer_to(struct memtable *mem, struct mem_row *row, const struct mem
     struct mem_large *large = take(mem, rounded(sizeof(struct blob) + put->value_len));
     *large = (struct mem_large){.next = mem->large, .value = blob_ref(put->whole)};
     mem->large = large;
+    mem->large_bytes += put->value_len;
     row->value = put->whole;
     row->value_room = 0;
 }

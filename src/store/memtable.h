@@ -63,6 +63,7 @@ struct memtable {
     uint64_t
         spare_limit; /* for whoever owns the memtable to set: so many bytes of them are kept when it is cleared */
     uint64_t used_bytes;  /* of the arena, by rows */
+    uint64_t large_bytes; /* of these, for large values: no memory is behind them */
     uint64_t chunk_bytes; /* of all chunks */
     struct prng prng;     /* for priorities */
 };

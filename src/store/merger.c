@@ -233,6 +233,8 @@ enum rd_err merger_new(struct table_writer *table, struct merger **out) {
     merger->table = table;
     merger->progress.rest = rest;
     merger->progress.arg = merger;
+    table->blocks.rest = rest;
+    table->blocks.rest_arg = merger;
     pthread_condattr_t attr;
     pthread_condattr_init(&attr);
     pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
@@ -261,6 +263,7 @@ void merger_free(struct merger **merger) {
     pthread_cond_signal(&old->wake);
     pthread_mutex_unlock(&old->mutex);
     pthread_join(old->thread, NULL);
+    old->table->blocks.rest = NULL;
     pthread_cond_destroy(&old->wake);
     pthread_cond_destroy(&old->changed);
     pthread_mutex_destroy(&old->mutex);
