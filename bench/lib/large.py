@@ -50,6 +50,15 @@ def one_round(bench: Any, group: Any, wait: int | None = None) -> Round:
             "errors": errors + quiet["errors"] + busy["errors"]}
 
 
+def last_round(bench: Any, group: Any, wait: int | None = None) -> Round:
+    """One round, after which the servers are gone."""
+    result = one_round(bench, group, wait)
+    for server in group.servers:
+        server.kill()  # nobody needs what a clean stop would write
+    bench.drop(group)
+    return result
+
+
 def ratios(rounds: list[Round], name: str, base: str) -> list[float]:
     """Leaves out rounds without an answer: Redis gives none to WAIT while its replicas catch up."""
     return [one[name] / one[base] for one in rounds if one[base] > 0]
@@ -66,16 +75,14 @@ def report(table: Any, what: str, rounds: list[Round], target: float | None = No
 
 
 def large(bench: Any, table: Any) -> None:
-    """Servers of one side rest while the other is asked."""
+    """Each round has fresh servers: what an earlier one left to do would spoil its quiet figure."""
     for fsync in bench.options.modes:
         table.heading("large", f"p99 in us of one client's small SETs; ours: beside four that SET 10 MB each, theirs: alone; appendfsync {fsync}")
-        nodes, redis = bench.nodes(3, fsync), bench.redis(fsync, replicas=2)
         sides: tuple[list[Round], list[Round], list[Round]] = ([], [], [])
         for _ in range(bench.options.rounds):
-            sides[0].append(one_round(bench, nodes))
-            sides[1].append(one_round(bench, redis))
-            sides[2].append(one_round(bench, redis, wait=1))
+            sides[0].append(last_round(bench, bench.nodes(3, fsync)))
+            sides[1].append(last_round(bench, bench.redis(fsync, replicas=2)))
+            sides[2].append(last_round(bench, bench.redis(fsync, replicas=2), wait=1))
         report(table, f"three nodes, W=2, {fsync}", sides[0], TARGET)
         report(table, f"Redis with two replicas, {fsync}", sides[1])
         report(table, f"Redis, each SET with WAIT 1, {fsync}", sides[2])
-        bench.drop(nodes, redis)
