@@ -55,14 +55,22 @@ static bool has_run(const struct faults *faults, uint32_t node) {
            (faults->joined >> node & 1) != 0;
 }
 
-/* The last but one member has left, and its copies with it. A key whose row was destroyed on the
- * one that stays has lost both replicas. */
-static void note_last_copies(struct faults *faults, uint32_t leaver) {
+/* Counts the members but `leaver`. A fresh machine that waits to be let in is none. */
+static uint32_t count_staying(struct faults *faults, uint32_t leaver) {
     uint32_t staying = 0;
     for (uint32_t i = 0; i < world_nodes(faults->world); i++) {
-        staying += i != leaver && has_run(faults, i);
+        staying += i != leaver && has_run(faults, i) && !is_unborn(faults, i);
     }
-    for (size_t i = 0, count = faults->losses.count; staying == 1 && i < count; i++) {
+    return staying;
+}
+
+/* The last but one member has left, and its copies with it. A key whose row was destroyed on the
+ * one that stays has lost both replicas. It is no different if another has joined meanwhile: that
+ * one has its copies from the one that stays. */
+static void note_last_copies(struct faults *faults, uint32_t leaver) {
+    bool last_but_one = faults->left_one || count_staying(faults, leaver) == 1;
+    faults->left_one = false;
+    for (size_t i = 0, count = faults->losses.count; last_but_one && i < count; i++) {
         const struct loss loss = faults->losses.items[i];
         losses_add(&faults->losses, loss.key, leaver, loss.at_us);
     }
@@ -123,6 +131,7 @@ void faults_change_members(struct faults *faults) {
     } else if (world_state(faults->world, node) == NODE_RUNNING && faults->leaving == 0 &&
                node_leave(world_node(faults->world, node)) == RD_OK) {
         faults->leaving |= UINT32_C(1) << node;
+        faults->left_one = count_staying(faults, node) == 1;
         faults->leaves++;
     }
     world_at(faults->world,
