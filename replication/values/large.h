@@ -7,7 +7,8 @@
  * 1. An element never moves. A new one goes to the first page on its path that has room. So a
  *    removal and a concurrent write meet in the same object, whatever has grown meanwhile.
  * 2. Two sides of a partition may put one name into two objects of its path. Readers take these for
- *    siblings, and the next write of the name leaves one. Until then it is counted twice.
+ *    siblings, and the next write of the name leaves one; an increment only if all homes have
+ *    answered. Until then it is counted twice.
  * 3. Pages never expire and are not deleted with the key: their elements live by the anchors in the
  *    head (anchors.h). Dead ones are removed later (large_sweep).
  * 4. A page has a summary of each child (summary.h).

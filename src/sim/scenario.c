@@ -48,6 +48,8 @@ static const struct scenario scenarios[] = {
      scenario_child_forgets_removals},
     {"same_dot_in_two_rows", "an element that both sides put into different pages is there once", 0,
      scenario_same_dot_in_two_rows},
+    {"counter_in_two_rows", "increments of a field that two pages have add up in a partition", 0,
+     scenario_counter_in_two_rows},
     {"forgets_that_it_was_split", "a key whose members are all in pages is not empty", 0,
      scenario_forgets_that_it_was_split},
     {"row_alone", "replicas that lack some pages do not take the set for empty", 0,

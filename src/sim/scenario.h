@@ -58,6 +58,7 @@ void scenario_addition_without_inheritance(struct cluster *c);
 void scenario_split_meets_late_parent(struct cluster *c);
 void scenario_child_forgets_removals(struct cluster *c);
 void scenario_same_dot_in_two_rows(struct cluster *c);
+void scenario_counter_in_two_rows(struct cluster *c);
 void scenario_forgets_that_it_was_split(struct cluster *c);
 void scenario_row_alone(struct cluster *c);
 void scenario_del_takes_the_pages_it_saw(struct cluster *c);

@@ -116,6 +116,29 @@ void scenario_same_dot_in_two_rows(struct cluster *c) {
     cluster_stop(&c);
 }
 
+/* A counter is in two objects after one partition, and both sides of the next one increment it.
+ * If each made one number of the two, only the newer number would count. */
+void scenario_counter_in_two_rows(struct cluster *c) {
+    char key[32];
+    c = begin(5, key);
+    shown_part(c);
+    cluster_append(c, 1, key, "*1a=1 b=1");
+    cluster_append(c, 1, key, "*1+n +n");
+    cluster_append(c, 2, key, "*1+n");
+    heal(c);
+    shown_part(c);
+    for (unsigned i = 0; i < 4; i++) {
+        cluster_append(c, 1 + i % 2, key, "*1+n");
+    }
+    ask(c, 1, key, "*1?", "1,1,5,");
+    heal(c);
+    ask(c, 3, key, "*1?", "1,1,7,");
+    cluster_append(c, 3, key, "*1+n");
+    ask(c, 2, key, "*1?", "1,1,8,");
+    ask(c, 2, key, "*1#", "3");
+    cluster_stop(&c);
+}
+
 static void count_page(void *arg, enum store_space space, const struct store_row *row) {
     *(unsigned *)arg +=
         space == STORE_OBJECTS && page_is_key((struct resp_slice){row->key, row->key_len});
