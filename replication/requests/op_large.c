@@ -64,7 +64,8 @@ static enum rd_err open_one(struct coordinator *co, struct large_attempt *attemp
                                 .writer = core->actors.incarnation,
                                 .since = attempt->stamp + 1,
                                 .missing = awaits_parts(core) ? UINT32_MAX : rmw->missing,
-                                .agreed = rmw->change.agreed};
+                                .agreed = rmw->change.agreed,
+                                .alone = rmw->change.alone};
     if (attempt->sweeps != 0) { /* no single clock decides that something goes for good */
         setup.kind = (enum kind)attempt->sweeps;
         setup.wall_ms = core->husks_ms;

@@ -49,6 +49,7 @@ struct large_setup {
     uint64_t since;   /* above all stamps that were read, and not above those that will be given */
     uint32_t missing; /* a bit for each home replica that has not answered for some object */
     bool agreed;      /* all of them have just this head */
+    bool alone;       /* the cluster has one node: increments are stored as numbers, not parts */
 };
 
 /* Error: RD_ENOMEM. */

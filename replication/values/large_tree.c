@@ -386,6 +386,14 @@ static struct resp_slice add_up(struct large *large, const struct held *all, siz
     return value.data == room ? elements_keep(&large->view, room, value.len) : value;
 }
 
+static bool head_knows(const struct large *large, const struct actor *writer) {
+    const struct version *version = &large->setup.head->version;
+    for (uint32_t i = 0; i < version->count; i++)
+        if (version->entries[i].actor.incarnation == writer->incarnation)
+            return true;
+    return false;
+}
+
 struct holding large_find(struct large *large, const struct path *path, struct resp_slice name) {
     struct holding out = {0};
     struct buf living = {0};
@@ -399,6 +407,8 @@ struct holding large_find(struct large *large, const struct path *path, struct r
                 resp_slice_compare(held.term.name, name) != 0)
                 continue;
             dead |= !held.term.alive && i > 0;
+            out.strange |=
+                !held.term.alive && i > 0 && !head_knows(large, &held.term.sibling.dot.actor);
             large_note(large, held.term.alive ? buf_append(&living, &held, sizeof held) : RD_OK);
         }
         out.holders += buf_len(&living) > before;

@@ -38,6 +38,7 @@ struct holding {
     struct twig *newest; /* has the newest living sibling; NULL: none is alive */
     uint32_t holders;    /* so many have a living one */
     bool mixed;          /* `newest` also has a dead one */
+    bool strange;        /* a dead one is by a writer of whom the head knows nothing */
     struct element element;
 };
 

@@ -51,23 +51,41 @@ static void put(struct twig *twig, const struct element *change, bool increments
     mark_edited(twig);
 }
 
-/* Adds an increment to what `twig` has of a name that other objects have too, and leaves those as
- * they are. While a home is missing, one number must not be made of them: the other side may do the
- * same, and only the newer number would count. False: it is no such increment. */
+/* Adds an increment to what `twig` has of the name, and leaves all other objects as they are.
+ * False: it is no increment of what was read, or that is no number. */
 static bool add_in_place(struct large *large, struct twig *twig, const struct element *change) {
     const struct increment *increment = change->increment;
     uint8_t text[AMOUNT_TEXT_BYTES];
     struct amount own = {0};
-    if (large->setup.missing == 0 || increment == NULL || increment->from != INCREMENT_FROM_READ)
+    if (increment == NULL || increment->from != INCREMENT_FROM_READ)
         return false;
     const struct holding here = large_find(large, &(struct path){{twig}, 1}, change->name);
-    if (here.newest == NULL || !amount_parse(here.element.value, false, &own))
+    if (here.newest != NULL && !amount_parse(here.element.value, false, &own))
         return false;
     amount_add(&own, &increment->step);
     struct element sum = *change;
     sum.value = (struct resp_slice){text, amount_print(&own, false, text)};
+    twig->own += here.newest == NULL;
     put(twig, &sum, true);
     return true;
+}
+
+/* Where an increment must go that is to replace nothing; NULL: it may go to `to` as any write.
+ * - What looks dead may only be newer than the head that was read.
+ * - Only a home that has heard all others makes one number of several objects' parts: if two nodes
+ *   did so at once, only the newer number would count. */
+static struct twig *place_apart(struct large *large, const struct holding *holding,
+                                struct twig *to) {
+    const struct large_setup *setup = &large->setup;
+    if (setup->alone)
+        return NULL;
+    if (holding->strange)
+        return &large->head;
+    if ((setup->missing == 0 && setup->room > 0) || holding->newest == NULL)
+        return NULL;
+    if (holding->mixed)
+        return &large->head;
+    return holding->holders > 1 || to != holding->newest ? to : NULL;
 }
 
 /* Makes one change. Returns whether it has put an element into a page. */
@@ -81,9 +99,9 @@ static bool write_one(struct large *large, const struct element *change, bool re
                       : to_head                ? &large->head
                       : holding.newest != NULL ? holding.newest
                                                : find_room(large, change->name);
-    if (holding.holders > 1 && to == holding.newest && !holding.mixed &&
-        add_in_place(large, to, change))
-        return to != &large->head;
+    struct twig *apart = place_apart(large, &holding, to);
+    if (apart != NULL && add_in_place(large, apart, change))
+        return apart != &large->head;
     for (size_t i = 0; i < path.count; i++) {
         struct twig *twig = path.twigs[i];
         if (twig != to && elements_remove(twig->elements, change->name))
