@@ -427,6 +427,8 @@ START_TEST(transfers_tell_how_far_they_are) {
         ask_node(&c->nodes[i], "CONFIG SET handoff-rate 800kb", "+OK");
     }
     node_start(late);
+    /* Else the keys that a member has listed all move within milliseconds. */
+    ask_node(late, "CONFIG SET handoff-rate 800kb", "+OK");
     for (size_t i = 0; i < 4; i++) {
         client_open(&clients[i], c->nodes[i].port);
     }

@@ -29,11 +29,6 @@ uint64_t proc_now_ms(void) {
     return clock_ms(CLOCK_MONOTONIC);
 }
 
-void proc_pause_since(uint64_t began_ms) {
-    uint64_t pause_ms = 5 + (proc_now_ms() - began_ms) / 100;
-    proc_sleep_ms(pause_ms < 40 ? (unsigned)pause_ms : 40);
-}
-
 uint64_t proc_wall_ms(void) {
     return clock_ms(CLOCK_REALTIME);
 }

@@ -26,12 +26,9 @@
         while (!(condition)) {                                                                     \
             ck_assert_msg(proc_now_ms() - wait_began_ms < WAIT_SECONDS * 1000,                     \
                           "waited in vain for: %s", #condition);                                   \
-            proc_pause_since(wait_began_ms);                                                       \
+            proc_sleep_ms(5);                                                                      \
         }                                                                                          \
     } while (0)
-
-/* The pause of WAIT_FOR. It grows with the wait, since each look costs the servers time too. */
-void proc_pause_since(uint64_t began_ms);
 
 /* Monotonic milliseconds, for bounds only. */
 uint64_t proc_now_ms(void);
