@@ -81,13 +81,7 @@ static void ask_page(struct scrub *scrub) {
 }
 
 static bool is_own(const struct scrub *scrub, uint16_t slot) {
-    uint16_t homes[PREFLIST_MAX_N];
-    uint16_t partition = slot_partition(slot, scrub->core->conf.partitions);
-    size_t count = placement_homes(scrub->placement, partition, homes);
-    for (size_t i = 0; i < count; i++)
-        if (homes[i] == MEMBER_SELF)
-            return true;
-    return false;
+    return placement_is_home(scrub->placement, slot_partition(slot, scrub->core->conf.partitions));
 }
 
 /* Chooses the slot to be read next: one that is in doubt, else the next of the walk that is this node's. */

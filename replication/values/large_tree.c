@@ -387,11 +387,7 @@ static struct resp_slice add_up(struct large *large, const struct held *all, siz
 }
 
 static bool head_knows(const struct large *large, const struct actor *writer) {
-    const struct version *version = &large->setup.head->version;
-    for (uint32_t i = 0; i < version->count; i++)
-        if (version->entries[i].actor.incarnation == writer->incarnation)
-            return true;
-    return false;
+    return version_newest_epoch(&large->setup.head->version, writer->incarnation) != NULL;
 }
 
 struct holding large_find(struct large *large, const struct path *path, struct resp_slice name) {

@@ -88,7 +88,7 @@ static enum call_progress write_result(struct call *call, int64_t found, struct 
                                        size_t count) {
     struct client_request request = {
         .op = CLIENT_WRITE, .key = call->argv[2].data, .key_len = call->argv[2].len};
-    struct buf reply = {0}; /* is sent when the write has been answered */
+    struct buf reply = {0}; /* not sent: bitop_reply answers when the write has ended */
     if (found < 0) {
         return call_error(call, VALUE_WRONG_TYPE);
     }
