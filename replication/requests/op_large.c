@@ -55,6 +55,7 @@ static enum rd_err open_one(struct coordinator *co, struct large_attempt *attemp
     const struct core *core = co->core;
     struct request *leg = attempt->legs[i];
     struct rmw *rmw = leg->rmw;
+    bool unsure = attempt->torn || awaits_parts(core);
     struct large_setup setup = {.key = key_of(leg),
                                 .head = &rmw->basis,
                                 .elements = &rmw->elements,
@@ -63,7 +64,7 @@ static enum rd_err open_one(struct coordinator *co, struct large_attempt *attemp
                                 .room = room_of(co, leg),
                                 .writer = core->actors.incarnation,
                                 .since = attempt->stamp + 1,
-                                .missing = awaits_parts(core) ? UINT32_MAX : rmw->missing,
+                                .missing = unsure ? UINT32_MAX : rmw->missing,
                                 .agreed = rmw->change.agreed,
                                 .alone = rmw->change.alone};
     if (attempt->sweeps != 0) { /* no single clock decides that something goes for good */

@@ -5,6 +5,11 @@
  * key that turns out to be large becomes such a transaction, together with all that share its
  * turn.
  *
+ * Head and pages must be of one moment, but each is read on its own. So all of them are read again
+ * whenever pages have been added. If that brings nothing that was not known before, they are what
+ * the homes together had when that reading began. Mostly the own copies are current, and then one
+ * reading is enough: which pages are needed is first guessed from the own head and root.
+ *
  * This is one attempt to compute it. Nothing of it outlives the step. */
 #ifndef RD_REPLICATION_REQUESTS_OP_LARGE_H
 #define RD_REPLICATION_REQUESTS_OP_LARGE_H
@@ -29,6 +34,7 @@ struct large_attempt {
     size_t named, count;
     uint64_t stamp;  /* the newest of all that was read */
     uint8_t sweeps;  /* the kind whose dead elements are removed in the place of a command; or 0 */
+    bool torn;       /* the objects kept changing while they were read */
     bool again;      /* it has to be computed again: at once, or when these have been read: */
     struct buf keys; /* of pages, as client_reply_add_key packs them */
     size_t key_count;

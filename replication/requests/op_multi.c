@@ -16,6 +16,9 @@
 /* Commands that share a turn read so many pages together at most. */
 #define MOST_SHARED_PAGES 1024
 
+/* Head and pages are read so often at most in order to have them as of one moment. */
+#define MOST_READINGS 3
+
 enum multi_state { MULTI_TURNS, MULTI_READING, MULTI_GATHERING, MULTI_WRITING };
 
 struct multi {
@@ -33,7 +36,9 @@ struct multi {
     char text[sizeof(((struct client_reply *)0)->text)];
     bool single;           /* the order is about one key: see op_multi_take_over */
     size_t named, count;   /* legs: of the keys of the order; and with pages (op_large.h) */
-    size_t read;           /* the first so many have read their homes, and need not again */
+    bool guesses;          /* nothing has been read yet: the own copies tell the pages */
+    uint32_t readings;     /* since pages were last added */
+    uint64_t digest;       /* of all that was known before the last one */
     struct request **legs; /* owned array, in the order of the keys; NULL: it has ended */
 };
 
@@ -43,6 +48,10 @@ bool op_multi_is_out(const struct multi *multi) {
 
 uint64_t op_multi_stamp(const struct multi *multi) {
     return multi->stamp;
+}
+
+static bool has_pages(const struct multi *multi) {
+    return multi->count > multi->named;
 }
 
 static void multi_free(struct multi *multi) {
@@ -97,7 +106,7 @@ static void fail(struct coordinator *co, struct multi *multi, enum rd_err err, c
 /* Nothing was written by this round. */
 static void fail_clean(struct coordinator *co, struct multi *multi, enum rd_err err) {
     char text[sizeof(multi->text)];
-    bool paged = err == RD_ETOOLARGE && multi->count > multi->named;
+    bool paged = err == RD_ETOOLARGE && has_pages(multi);
     snprintf(text, sizeof(text), "%s; nothing was written",
              paged ? "that is too much of a large set or hash for one command: name fewer "
                      "elements, or read it with SSCAN or HSCAN"
@@ -203,7 +212,7 @@ void op_multi_lost(struct coordinator *co, struct request *leg, const struct cli
 
 static void enter(struct multi *multi, enum multi_state state) {
     multi->state = state;
-    multi->here = state <= MULTI_READING ? (uint32_t)multi->read : 0;
+    multi->here = state == MULTI_TURNS ? (uint32_t)multi->count : 0; /* pages are to come */
     for (size_t i = 0; i < multi->count; i++)
         if (multi->legs[i] != NULL)
             multi->legs[i]->rmw->here = i < multi->here;
@@ -211,13 +220,15 @@ static void enter(struct multi *multi, enum multi_state state) {
 
 static void read_all(struct coordinator *co, struct multi *multi) {
     enter(multi, MULTI_READING);
-    for (size_t i = multi->read; i < multi->count && multi->err == RD_OK; i++)
+    for (size_t i = 0; i < multi->count && multi->err == RD_OK; i++) {
+        multi->legs[i]->rmw->rereads = has_pages(multi);
         op_rmw_read_homes(co, multi->legs[i]);
+    }
 }
 
 bool op_multi_gives_way(struct coordinator *co, struct request *leg) {
     struct multi *multi = leg->rmw->multi;
-    if (multi->out || multi->state > MULTI_READING || multi->read > 0)
+    if (multi->out || multi->state > MULTI_READING || has_pages(multi))
         return false;
     if (multi->state == MULTI_READING && leg->rmw->here) {
         leg->rmw->here = false;
@@ -353,6 +364,7 @@ void op_multi_take_over(struct coordinator *co, struct request *head) {
     op_large_root(co, head, &root);
     if (buf_len(&root) > 0) {
         take_off(co, multi);
+        multi->guesses = true;
         add_pages(co, multi, &root);
     }
     buf_free(&root);
@@ -366,6 +378,7 @@ struct work {
     struct object *next;  /* what is written */
     struct rmw_place *places;
     size_t count;
+    bool torn; /* see large_attempt */
     struct large_attempt large;
 };
 
@@ -472,7 +485,8 @@ static enum rd_err attempt(struct coordinator *co, struct multi *multi, struct w
                                     .named = multi->named,
                                     .count = multi->count,
                                     .stamp = multi->stamp,
-                                    .sweeps = multi->parent->rmw->sweeps};
+                                    .sweeps = multi->parent->rmw->sweeps,
+                                    .torn = work->torn};
     enum rd_err err = op_large_open(co, large);
     if (err == RD_OK && !large->again)
         err = op_large_close(co, large, run_order(co, multi, work));
@@ -559,7 +573,7 @@ static void write_all(struct coordinator *co, struct multi *multi, struct replic
                       struct work *work) {
     uint64_t writer = co->core->actors.incarnation;
     enum rd_err err = plan(co, multi, entries, work);
-    if (err == RD_OK && multi->count > multi->named && writer != co->core->actors.incarnation) {
+    if (err == RD_OK && has_pages(multi) && writer != co->core->actors.incarnation) {
         fail(co, multi, RD_ENOQUORUM, /* the elements would not be those of their anchor */
              "this replica has found that its disk lacks writes; nothing was written, try again");
         return;
@@ -592,7 +606,6 @@ static bool is_durable(const struct multi *multi, const struct work *work) {
 static void read_again(struct coordinator *co, struct multi *multi) {
     for (size_t i = 0; i < multi->count; i++)
         op_rmw_keep_seen(multi->legs[i]);
-    multi->read = 0;
     read_all(co, multi);
 }
 
@@ -602,9 +615,45 @@ static void read_pages(struct coordinator *co, struct multi *multi, const struct
         op_rmw_keep_seen(multi->legs[i]);
         multi->legs[i]->kind = REQUEST_RMW;
     }
-    multi->read = multi->count;
+    multi->readings = 0;
     enter(multi, MULTI_TURNS);
     add_pages(co, multi, keys);
+}
+
+/* Notes what is known now. Returns whether that is more than at the last call. */
+static bool note_known(struct multi *multi, const struct work *work) {
+    uint64_t before = multi->digest;
+    multi->digest = 0;
+    for (size_t i = 0; i < multi->count; i++)
+        multi->digest = multi->digest * 31 + object_digest(&work->views[i]) + 1;
+    return multi->digest != before;
+}
+
+/* Computes from the own copies, only to see which pages that takes, and reads them all. */
+static void guess_pages(struct coordinator *co, struct multi *multi, struct work *work) {
+    multi->guesses = false;
+    if (attempt_all(co, multi, work) == RD_OK && work->large.again)
+        read_pages(co, multi, &work->large.keys);
+    else
+        read_again(co, multi);
+}
+
+/* Computes, and writes or answers, unless more has to be read. */
+static void conclude(struct coordinator *co, struct multi *multi, struct replica_entry **entries,
+                     struct work *work) {
+    enum rd_err err;
+    bool writes = compute(co, multi, work, &err);
+    if (err != RD_OK) {
+        fail_clean(co, multi, err);
+    } else if (work->large.again) {
+        read_pages(co, multi, &work->large.keys);
+    } else if (writes) {
+        write_all(co, multi, entries, work);
+    } else if (is_durable(multi, work)) {
+        succeed(co, multi);
+    } else {
+        read_again(co, multi);
+    }
 }
 
 static void go_on(struct coordinator *co, struct multi *multi, struct replica_entry **entries,
@@ -619,28 +668,19 @@ static void go_on(struct coordinator *co, struct multi *multi, struct replica_en
         fail_unsure(co, multi);
         return;
     }
-    if (standing == STANDS_SETTLED) {
+    work->torn = has_pages(multi) && note_known(multi, work) && !multi->guesses;
+    if (standing == STANDS_SETTLED || (work->torn && multi->readings++ < MOST_READINGS)) {
         read_again(co, multi);
         return;
     }
     for (size_t i = 0; i < multi->count && err == RD_OK; i++)
         err = op_rmw_widen_basis(multi->legs[i]->rmw, &work->views[i]);
-    if (err != RD_OK) {
+    if (err != RD_OK)
         fail_clean(co, multi, RD_ENOMEM);
-        return;
-    }
-    bool writes = compute(co, multi, work, &err);
-    if (err != RD_OK) {
-        fail_clean(co, multi, err);
-    } else if (work->large.again) {
-        read_pages(co, multi, &work->large.keys);
-    } else if (writes) {
-        write_all(co, multi, entries, work);
-    } else if (is_durable(multi, work)) {
-        succeed(co, multi);
-    } else {
-        read_again(co, multi);
-    }
+    else if (multi->guesses)
+        guess_pages(co, multi, work);
+    else
+        conclude(co, multi, entries, work);
 }
 
 void op_multi_gathered(struct coordinator *co, struct request *parent, enum rd_err err,
@@ -695,9 +735,9 @@ bool op_multi_settle(struct coordinator *co) {
         take_off(co, multi);
         if (multi->err != RD_OK)
             fail(co, multi, multi->err, multi->text);
-        else if (multi->state == MULTI_TURNS)
+        else if (multi->state == MULTI_TURNS && !has_pages(multi))
             read_all(co, multi);
-        else if (multi->state == MULTI_READING)
+        else if (multi->state <= MULTI_READING)
             gather(co, multi);
         else
             judge(co, multi);

@@ -69,7 +69,7 @@ static bool ask(struct coordinator *co, struct request *request, struct read_hom
         struct wire_msg msg = {.kind = WIRE_READ};
         msg.read.id = request_id(request);
         msg.read.digest = request->read.own_digest;
-        msg.read.turn = request->rmw != NULL;
+        msg.read.turn = request->rmw != NULL && !request->rmw->rereads;
         msg.read.fallback = home->fallback;
         msg.read.key = (struct resp_slice){request->key->bytes, request->key->len};
         if (!peers_say(co->peers, home->member, &msg))

@@ -441,7 +441,8 @@ bool op_rmw_defers(struct coordinator *co, struct resp_slice bytes, const struct
         op_rmw_read_homes(co, key->head); /* that waits for the asker's turn */
         return false;
     }
-    if (key->head->kind == REQUEST_READ && stands_before(co, key->head, asker->member)) {
+    if (key->head->kind == REQUEST_READ && !key->head->rmw->rereads &&
+        stands_before(co, key->head, asker->member)) {
         op_read_again(co, key->head, asker->member);
         return false;
     }

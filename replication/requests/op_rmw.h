@@ -99,6 +99,7 @@ struct rmw {
         multi; /* of a leg, and of its parent: the transaction (op_multi.h); NULL: none, or it has ended */
     uint64_t together; /* of a leg: names the transaction, also when that has ended */
     bool here;         /* of a leg: it has come to the end of the transaction's state */
+    bool rereads;      /* of a leg: the other homes have let it go first, so it waits for none */
     bool writes;       /* of a leg: it is written in this round */
     uint8_t sweeps;    /* of a parent: it sweeps the pages of this kind (op_large.h); or 0 */
     uint32_t missing;  /* a bit for each home that has not answered the last reading */

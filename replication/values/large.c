@@ -32,7 +32,7 @@ static bool take(struct elements_source *source, struct resp_slice name, struct 
     source->count -= source->count > 0;
     for (size_t i = 0; i < path.count; i++) {
         struct twig *twig = path.twigs[i];
-        if (large_find(large, &(struct path){{twig}, 1}, name).newest == NULL)
+        if (twig_find(large, twig, name).newest == NULL)
             continue;
         free(twig->names);
         twig->names = NULL;

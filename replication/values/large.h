@@ -12,6 +12,10 @@
  * 3. Pages never expire and are not deleted with the key: their elements live by the anchors in the
  *    head (anchors.h). Dead ones are removed later (large_sweep).
  * 4. A page has a summary of each child (summary.h).
+ * 5. A page can be newer than the head, and then a new element looks dead. That is ruled out only
+ *    if head and pages are what all homes together had at one moment (`missing` is 0). Otherwise
+ *    nothing is swept, and an increment replaces nothing: neither dead siblings, nor the parts in
+ *    other objects, of which another node might make one number at the same time.
  *
  * This is one attempt to compute on such a key, with the pages that have been read so far. A
  * command that needs others goes on as if they were empty; its result is thrown away, and it is

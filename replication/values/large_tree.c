@@ -386,29 +386,21 @@ static struct resp_slice add_up(struct large *large, const struct held *all, siz
     return value.data == room ? elements_keep(&large->view, room, value.len) : value;
 }
 
-static bool head_knows(const struct large *large, const struct actor *writer) {
-    return version_newest_epoch(&large->setup.head->version, writer->incarnation) != NULL;
-}
-
 struct holding large_find(struct large *large, const struct path *path, struct resp_slice name) {
     struct holding out = {0};
     struct buf living = {0};
     for (size_t i = 0; i < path->count; i++) {
         struct held held = {.twig = path->twigs[i]};
         size_t before = buf_len(&living);
-        bool dead = false;
         uint32_t at, end = range_of(held.twig->object, name, &at);
         for (; at < end; at++) {
             if (!twig_term(large, held.twig, at, &held.term) ||
                 resp_slice_compare(held.term.name, name) != 0)
                 continue;
-            dead |= !held.term.alive && i > 0;
-            out.strange |=
-                !held.term.alive && i > 0 && !head_knows(large, &held.term.sibling.dot.actor);
+            out.dead |= !held.term.alive && held.twig != &large->head;
             large_note(large, held.term.alive ? buf_append(&living, &held, sizeof held) : RD_OK);
         }
         out.holders += buf_len(&living) > before;
-        out.mixed |= dead && buf_len(&living) > before;
     }
     size_t count = buf_len(&living) / sizeof(struct held);
     if (count > 0) {

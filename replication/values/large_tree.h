@@ -37,8 +37,7 @@ struct path {
 struct holding {
     struct twig *newest; /* has the newest living sibling; NULL: none is alive */
     uint32_t holders;    /* so many have a living one */
-    bool mixed;          /* `newest` also has a dead one */
-    bool strange;        /* a dead one is by a writer of whom the head knows nothing */
+    bool dead;           /* a page has a dead one */
     struct element element;
 };
 
@@ -98,6 +97,12 @@ bool large_path(struct large *large, struct resp_slice name, struct path *out);
 
 /* Looks the name up in all objects of its path. */
 struct holding large_find(struct large *large, const struct path *path, struct resp_slice name);
+
+/* The same in one object, which has been read. */
+static inline struct holding twig_find(struct large *large, struct twig *twig,
+                                       struct resp_slice name) {
+    return large_find(large, &(struct path){{twig}, 1}, name);
+}
 
 /* The name of the summary of a child. */
 struct resp_slice twig_summary_name(unsigned branch, uint8_t room[RESERVED_BYTES + 2]);

@@ -19,20 +19,35 @@ static void mark_edited(struct twig *twig) {
 
 /* ---- elements -------------------------------------------------------------------------------- */
 
-/* The object that a name goes to which none has. A page that has not been read is taken to be
- * empty, so that one attempt finds all that a large write needs. NULL: no memory. */
-static struct twig *find_room(struct large *large, struct resp_slice name) {
+/* True of an increment that must replace nothing (rule 5 in large.h). */
+static bool adds_beside(const struct large *large, const struct element *change) {
+    const struct large_setup *setup = &large->setup;
+    return change->increment != NULL && change->increment->from == INCREMENT_FROM_READ &&
+           !setup->alone && (setup->missing != 0 || setup->room == 0);
+}
+
+/* False if the change would replace dead siblings in that object, and must not. */
+static bool suits(struct large *large, struct twig *twig, const struct element *change) {
+    return twig->object == NULL || !adds_beside(large, change) ||
+           !twig_find(large, twig, change->name).dead;
+}
+
+/* The first object on the path that can take one more name. A page that has not been read is taken
+ * to be empty, so that one attempt finds all that a large write needs. NULL: no memory. */
+static struct twig *find_room(struct large *large, const struct element *change) {
     uint32_t room = large->setup.room, page_room = (room + LARGE_PAGE_SHARE - 1) / LARGE_PAGE_SHARE;
     page_room = page_room < LARGE_PAGE_MOST ? page_room : LARGE_PAGE_MOST;
     if (!has_pages(large->setup.kind) || (large->anchors.count == 0 && large->head.own < room))
         return &large->head;
     assert(room > 0);
-    uint64_t hash = page_hash(name);
+    uint64_t hash = page_hash(change->name);
     struct twig *twig = twig_root(large);
     while (twig != NULL) {
         unsigned depth = twig->id.depth; /* the root has only summaries: each write changes it */
         (void)twig_need(large, twig);
-        if (depth == PAGE_MOST_DEPTH || (depth > 0 && twig->own < page_room))
+        if (depth == PAGE_MOST_DEPTH)
+            return suits(large, twig, change) ? twig : &large->head;
+        if (depth > 0 && twig->own < page_room && suits(large, twig, change))
             break;
         twig = twig_child(large, twig, page_branch(hash, depth));
     }
@@ -51,41 +66,33 @@ static void put(struct twig *twig, const struct element *change, bool increments
     mark_edited(twig);
 }
 
-/* Adds an increment to what `twig` has of the name, and leaves all other objects as they are.
- * False: it is no increment of what was read, or that is no number. */
-static bool add_in_place(struct large *large, struct twig *twig, const struct element *change) {
-    const struct increment *increment = change->increment;
-    uint8_t text[AMOUNT_TEXT_BYTES];
+/* The object that an element is put into. NULL: no memory. */
+static struct twig *find_place(struct large *large, const struct element *change,
+                               const struct holding *holding) {
+    if (change->expires_ms != 0 || large->setup.room == 0)
+        return &large->head;
+    bool stays = holding->newest != NULL && suits(large, holding->newest, change);
+    return stays ? holding->newest : find_room(large, change);
+}
+
+/* Makes `*sum` the increment as one of what `twig` alone has of the name, with its value in `text`.
+ * False: that is no number. */
+static bool count_in(struct large *large, struct twig *twig, struct element *sum,
+                     uint8_t text[AMOUNT_TEXT_BYTES]) {
+    const struct holding here = twig_find(large, twig, sum->name);
     struct amount own = {0};
-    if (increment == NULL || increment->from != INCREMENT_FROM_READ)
-        return false;
-    const struct holding here = large_find(large, &(struct path){{twig}, 1}, change->name);
     if (here.newest != NULL && !amount_parse(here.element.value, false, &own))
         return false;
-    amount_add(&own, &increment->step);
-    struct element sum = *change;
-    sum.value = (struct resp_slice){text, amount_print(&own, false, text)};
-    twig->own += here.newest == NULL;
-    put(twig, &sum, true);
+    amount_add(&own, &sum->increment->step);
+    sum->value = (struct resp_slice){text, amount_print(&own, false, text)};
     return true;
 }
 
-/* Where an increment must go that is to replace nothing; NULL: it may go to `to` as any write.
- * - What looks dead may only be newer than the head that was read.
- * - Only a home that has heard all others makes one number of several objects' parts: if two nodes
- *   did so at once, only the newer number would count. */
-static struct twig *place_apart(struct large *large, const struct holding *holding,
-                                struct twig *to) {
-    const struct large_setup *setup = &large->setup;
-    if (setup->alone)
-        return NULL;
-    if (holding->strange)
-        return &large->head;
-    if ((setup->missing == 0 && setup->room > 0) || holding->newest == NULL)
-        return NULL;
-    if (holding->mixed)
-        return &large->head;
-    return holding->holders > 1 || to != holding->newest ? to : NULL;
+/* Removes a name from the objects of its path, except from `kept`. */
+static void remove_from(const struct path *path, struct resp_slice name, const struct twig *kept) {
+    for (size_t i = 0; i < path->count; i++)
+        if (path->twigs[i] != kept && elements_remove(path->twigs[i]->elements, name))
+            mark_edited(path->twigs[i]);
 }
 
 /* Makes one change. Returns whether it has put an element into a page. */
@@ -93,29 +100,29 @@ static bool write_one(struct large *large, const struct element *change, bool re
     struct path path = {.count = 0};
     if (!replaced && !large_path(large, change->name, &path))
         return false;
-    struct holding holding = large_find(large, &path, change->name);
-    bool to_head = change->expires_ms != 0 || large->setup.room == 0;
-    struct twig *to = change->removed          ? NULL
-                      : to_head                ? &large->head
-                      : holding.newest != NULL ? holding.newest
-                                               : find_room(large, change->name);
-    struct twig *apart = place_apart(large, &holding, to);
-    if (apart != NULL && add_in_place(large, apart, change))
-        return apart != &large->head;
-    for (size_t i = 0; i < path.count; i++) {
-        struct twig *twig = path.twigs[i];
-        if (twig != to && elements_remove(twig->elements, change->name))
-            mark_edited(twig);
+    if (change->removed) {
+        remove_from(&path, change->name, NULL);
+        return false;
     }
+    const struct holding holding = large_find(large, &path, change->name);
+    struct twig *to = find_place(large, change, &holding);
     if (to == NULL)
         return false;
     to->own += holding.newest == NULL;
     if (to->object == NULL)
         return false;
+    bool only_there = holding.newest == NULL || (holding.newest == to && holding.holders == 1);
+    struct element sum = *change;
+    uint8_t text[AMOUNT_TEXT_BYTES];
+    if (adds_beside(large, change) && (only_there || count_in(large, to, &sum, text))) {
+        put(to, &sum, true);
+        return to != &large->head;
+    }
+    remove_from(&path, change->name, to);
     if (holding.newest == NULL)
         (void)elements_remove(to->elements, change->name); /* a dead one: nothing is added to it */
-    bool alone = holding.newest == NULL || (holding.newest == to && holding.holders == 1);
-    put(to, change, change->increment != NULL && alone && !holding.mixed);
+    bool mixed = holding.newest == to && holding.dead && twig_find(large, to, change->name).dead;
+    put(to, change, change->increment != NULL && only_there && !mixed);
     return to != &large->head;
 }
 
@@ -256,7 +263,7 @@ static void sweep_page(struct large *large, struct twig *twig) {
     assert(large->sweeps && large->setup.missing == 0);
     for (uint32_t i = 0; i < twig->object->count; i++)
         if (twig_term(large, twig, i, &term) && !term.alive &&
-            large_find(large, &(struct path){{twig}, 1}, term.name).newest == NULL &&
+            twig_find(large, twig, term.name).newest == NULL &&
             elements_remove(twig->elements, term.name))
             mark_edited(twig);
 }

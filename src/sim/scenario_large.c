@@ -8,17 +8,26 @@
 #include "sim/scenario.h"
 #include "sim/scenario_shown.h"
 
-static struct cluster *begin(unsigned nodes, char key[32]) {
+static struct world_conf conf_for(unsigned nodes) {
     struct world_conf conf;
     cluster_conf(&conf, nodes);
     conf.node.inline_elements = 2;
     conf.node.tombstone_grace_ms = 0;
     conf.node.trace = false;
     conf.check_every = 16;
-    struct cluster *c = cluster_make(&conf);
+    return conf;
+}
+
+static struct cluster *begin_with(const struct world_conf *conf, char key[32]) {
+    struct cluster *c = cluster_make(conf);
     cluster_form(c);
     shown_begin(c, key);
     return c;
+}
+
+static struct cluster *begin(unsigned nodes, char key[32]) {
+    const struct world_conf conf = conf_for(nodes);
+    return begin_with(&conf, key);
 }
 
 /* One write that adds, or with `sign` "-" removes, the members `letter`10 and so on. */
@@ -136,6 +145,114 @@ void scenario_counter_in_two_rows(struct cluster *c) {
     cluster_append(c, 3, key, "*1+n");
     ask(c, 2, key, "*1?", "1,1,8,");
     ask(c, 2, key, "*1#", "3");
+    cluster_stop(&c);
+}
+
+/* Two fallback replicas have a counter in a page, and each increments it while it is cut off. They
+ * write only to the key's object. If each moved the number there, only the newer would count. */
+void scenario_fallbacks_move_a_counter(struct cluster *c) {
+    char key[32];
+    struct world_conf conf = conf_for(5);
+    conf.node.r = conf.node.w = 1;
+    c = begin_with(&conf, key);
+    cluster_isolate(c, 2);
+    cluster_isolate(c, 3);
+    cluster_elapse_ms(c, 8000);
+    cluster_append(c, 1, key, "*1a=1 b=1");
+    cluster_append(c, 1, key, "*1+n +n");
+    cluster_elapse_ms(c, 100);
+    cluster_isolate(c, 4);
+    cluster_isolate(c, 5);
+    cluster_elapse_ms(c, 8000);
+    for (unsigned node = 4; node <= 5; node++) {
+        cluster_append(c, node, key, "*1+n");
+        ask(c, node, key, "*1?", "1,1,3,");
+    }
+    heal(c);
+    ask(c, 3, key, "*1?", "1,1,4,");
+    cluster_stop(&c);
+}
+
+/* Three nodes whose requests wait long enough for a link to break and come back. The key has been
+ * written by n2 and by n1, with `order`. */
+static struct cluster *begin_patient(char key[32], const char *order) {
+    struct world_conf conf = conf_for(3);
+    conf.node.request_timeout_ms = 20000;
+    struct cluster *c = begin_with(&conf, key);
+    cluster_cut(c, 1, 2);
+    cluster_elapse_ms(c, 100);
+    cluster_append(c, 2, key, order);
+    heal(c);
+    cluster_append(c, 1, key, order);
+    cluster_elapse_ms(c, 100);
+    return c;
+}
+
+/* While a turn at n1 waits for n3's answers, n2 runs `order` without n1. Then all is well again,
+ * but the write does not reach n1, whose turn goes on with the key's object from before. */
+static void write_behind_the_turn(struct cluster *c, const char *key, const char *order) {
+    cluster_elapse_ms(c, 200);
+    cluster_cut(c, 1, 2);
+    cluster_elapse_ms(c, 100);
+    cluster_append(c, 2, key, order);
+    cluster_lose(c, 2, 1, WIRE_WRITE, 1000);
+    cluster_heal(c, 1, 2);
+    cluster_await_up(c, 1);
+    cluster_expect_true(c, cluster_release(c) > 0, "the turn at n1 was waiting");
+}
+
+/* n1 reads the key's object, then n2 increments a field in a page, then n1 reads that page. The
+ * increment has no anchor in what n1 has read, but it is not dead. */
+void scenario_page_newer_than_its_key(struct cluster *c) {
+    char key[32];
+    c = begin_patient(key, "*1a=1 b=1");
+    cluster_append(c, 1, key, "*1c=1");
+    cluster_elapse_ms(c, 100);
+    struct op *slow = cluster_append_later(c, 1, key, "*1+n");
+    cluster_elapse_ms(c, 2); /* it has found out that the key has pages */
+    cluster_keep(c, 3, 1, WIRE_READ_ANSWER, 1000);
+    write_behind_the_turn(c, key, "*1+n");
+    cluster_expect_outcome(c, slow, RD_OK);
+    heal(c);
+    ask(c, 3, key, "*1?", "1,1,1,2,");
+    cluster_stop(&c);
+}
+
+/* The same where reading again cannot help: n3 has the page but not the key's object, as when
+ * repair has brought only one of them so far, and n2 is cut off. */
+void scenario_page_without_its_key(struct cluster *c) {
+    char key[32];
+    c = begin_patient(key, "*1a=1 b=1");
+    cluster_append(c, 1, key, "*1c=1");
+    cluster_elapse_ms(c, 100);
+    cluster_isolate(c, 1);
+    cluster_elapse_ms(c, 100);
+    cluster_append(c, 2, key, "*1+n");
+    cluster_isolate(c, 2);
+    cluster_elapse_ms(c, 100);
+    cluster_erase(c, 3, key);
+    cluster_heal(c, 1, 3);
+    cluster_elapse_ms(c, 3000);
+    cluster_append(c, 1, key, "*1+n +n");
+    cluster_append(c, 1, key, "*1+n");
+    ask(c, 1, key, "*1?", "1,1,1,3,");
+    heal(c);
+    ask(c, 3, key, "*1?", "1,1,1,4,");
+    cluster_stop(&c);
+}
+
+/* The sweep after a DEL reads the key's object, then n2 adds members, then the sweep reads their
+ * pages. It must not take them for dead ones. */
+void scenario_sweep_meets_a_new_member(struct cluster *c) {
+    char key[32];
+    c = begin_patient(key, "*2a b");
+    edit_many(c, 1, key, "", 'c', 3);
+    cluster_elapse_ms(c, 100);
+    cluster_keep(c, 3, 1, WIRE_READ_ANSWER, 1000);
+    cluster_del(c, 1, key);
+    write_behind_the_turn(c, key, "*2d e f g");
+    heal(c);
+    expect_members(c, key, "d,e,f,g,");
     cluster_stop(&c);
 }
 
