@@ -245,7 +245,7 @@ static bool may_send_delta(const struct coordinator *co, const struct request *r
         if (protocol != 0 && protocol < DELTA_PROTOCOL)
             return false;
     }
-    return request->rmw->together == 0;
+    return true;
 }
 
 void write_targets_send(struct coordinator *co, struct request *request) {
@@ -279,17 +279,38 @@ void write_targets_send(struct coordinator *co, struct request *request) {
     make_room(co, request);
 }
 
-bool write_targets_send_whole(struct coordinator *co, struct request *request,
-                              struct write_target *target) {
+static bool send_whole(struct coordinator *co, struct request *request,
+                       struct write_target *target) {
     static const struct hint_owed nothing;
     struct blob *frame;
-    if (request->write.delta == NULL || target->whole ||
-        make_frame(request, &nothing, false, &frame) != RD_OK)
+    if (target->whole || make_frame(request, &nothing, false, &frame) != RD_OK)
         return false;
     target->whole = send(co, request, target->member, frame);
     blob_unref(frame);
     if (target->whole)
         target->asked_us = co->core->now.mono_us;
+    return target->whole;
+}
+
+/* A home that refuses one write of a transaction refuses all, each in an answer of its own. At the
+ * first answer all are sent again, so that they leave as one frame. */
+static void send_all_whole(struct coordinator *co, uint64_t together, uint16_t member) {
+    for (struct request *leg = co->deadlines; leg != NULL; leg = leg->next) {
+        if (leg->kind != REQUEST_WRITE || leg->rmw == NULL || leg->rmw->together != together ||
+            leg->write.state != WRITE_WRITING)
+            continue;
+        struct write_target *target = write_targets_find(leg, member, leg->write.round);
+        if (target != NULL)
+            (void)send_whole(co, leg, target);
+    }
+}
+
+bool write_targets_send_whole(struct coordinator *co, struct request *request,
+                              struct write_target *target) {
+    if (request->rmw == NULL || request->rmw->together == 0)
+        return request->write.delta != NULL && send_whole(co, request, target);
+    if (!target->whole && target < request->write.to.all + request->write.to.home_count)
+        send_all_whole(co, request->rmw->together, target->member);
     return target->whole;
 }
 

@@ -67,8 +67,8 @@ uint32_t write_targets_good_homes(const struct request *request);
  * on this node. */
 void write_targets_send(struct coordinator *co, struct request *request);
 
-/* A home does not have the object before: sends it all of the new one. False: that was no delta, or it
- * cannot be sent. */
+/* A home does not have the object before: sends it all of the new one, and in a transaction all of
+ * the other new ones. False: that was no delta, or it cannot be sent. */
 bool write_targets_send_whole(struct coordinator *co, struct request *request,
                               struct write_target *target);
 

@@ -382,6 +382,41 @@ void scenario_deleted_pages_leave_nothing(struct cluster *c) {
     cluster_stop(&c);
 }
 
+/* Adds the members `letter`0 and `letter`1. Returns the bytes that the cheaper write has sent. */
+static uint64_t bytes_for_one(struct cluster *c, const char *key, char letter) {
+    uint64_t least = UINT64_MAX;
+    for (char digit = '0'; digit <= '1'; digit++) { /* see scenario_deltas.c for why two */
+        struct network_stats before, after;
+        network_stats(world_network(cluster_world(c)), &before);
+        cluster_append(c, 1, key, (const char[]){'*', '2', letter, digit, '\0'});
+        cluster_elapse_ms(c, 20);
+        network_stats(world_network(cluster_world(c)), &after);
+        least = after.bytes - before.bytes < least ? after.bytes - before.bytes : least;
+    }
+    return least;
+}
+
+/* The key's object has 40 KB, of which a write sends only what changes. n3 misses one write. It
+ * refuses the next, and takes it whole, though only frames with all objects of a write arrive. */
+void scenario_paged_write_sends_little(struct cluster *c) {
+    char key[32];
+    struct world_conf conf = conf_for(3);
+    conf.node.inline_elements = 2000;
+    conf.node.anti_entropy = conf.node.read_repair = conf.node.hinted_handoff = false;
+    conf.memory = true;
+    c = begin_with(&conf, key);
+    edit_many(c, 1, key, "", 'a', 2500);
+    cluster_elapse_ms(c, 20);
+    cluster_expect_true(c, bytes_for_one(c, key, 'b') < 10000, "a write sends less than 10 KB");
+    cluster_lose(c, 1, 3, WIRE_TOGETHER, 1);
+    cluster_append(c, 1, key, "*2c");
+    cluster_lose(c, 1, 3, WIRE_WRITE, 1000);
+    cluster_lose(c, 1, 2, WIRE_TOGETHER, 1000);
+    cluster_append(c, 1, key, "*2d");
+    ask(c, 1, key, "*2#", "2504");
+    cluster_stop(&c);
+}
+
 /* ---- a queue --------------------------------------------------------------------------------- */
 
 /* Pushes and pops `count` times ten elements, and returns the bytes of the list at n2. */
