@@ -17,7 +17,8 @@ static struct blob *make_frame(struct resp_slice changes, uint64_t hash, enum la
 /* Says some of the places, and all members, over every link: whatever comes over it afterwards comes from a node that knows this. */
 static void tell_all(struct birth *birth, const uint32_t *places, size_t count) {
     struct buf packed = {0};
-    if (layout_pack_some(&birth->certificate.layout, places, count, &packed) == RD_OK) {
+    if (layout_pack_some(&birth->certificate.layout, places, count, birth->core->conf.n, &packed) ==
+        RD_OK) {
         struct blob *frame = make_frame(resp_slice_of(&packed), 0, LAYOUT_NEWS);
         if (frame != NULL)
             peers_send_everywhere(birth->peers, frame);

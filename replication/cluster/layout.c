@@ -215,11 +215,12 @@ enum rd_err layout_pack_range(const struct layout *layout, uint32_t first, uint3
 }
 
 enum rd_err layout_pack_some(const struct layout *layout, const uint32_t *places, size_t count,
-                             struct buf *out) {
+                             uint32_t n, struct buf *out) {
     uint32_t last = UINT32_MAX;
     enum rd_err err = pack_names(layout, out);
-    for (size_t i = 0; err == RD_OK && i < count; i++)
-        err = pack_place(layout, places[i], false, &last, out);
+    for (size_t i = 0; i < count; i++)
+        for (uint32_t k = 0; err == RD_OK && k < n; k++)
+            err = pack_place(layout, places[i] / n * n + k, false, &last, out);
     return err;
 }
 

@@ -79,11 +79,13 @@ void layout_give(struct layout *layout, uint32_t place);
 /* Appends all of it, packed. `for_disk`: with what was promised. Error: RD_ENOMEM. */
 enum rd_err layout_pack(const struct layout *layout, bool for_disk, struct buf *out);
 
-/* Appends the members and some of the places that have changed, in ascending order. Error: RD_ENOMEM. */
+/* Appends the members, and `places`, which are of different partitions and in ascending order, each
+ * with the others of the `n` places of its partition: who has missed that a member gave one away
+ * must not hear that it got another. Error: RD_ENOMEM. */
 enum rd_err layout_pack_some(const struct layout *layout, const uint32_t *places, size_t count,
-                             struct buf *out);
+                             uint32_t n, struct buf *out);
 
-/* The same of the places `first` .. `first` + `count` - 1. */
+/* Appends the members and the places `first` .. `first` + `count` - 1. */
 enum rd_err layout_pack_range(const struct layout *layout, uint32_t first, uint32_t count,
                               struct buf *out);
 

@@ -190,6 +190,7 @@ enum rd_err placement_move(struct placement *placement, const struct successors 
     enum rd_err err = RD_OK;
     memset(placement->homes_of, 0, placement->known * sizeof(*placement->homes_of));
     placement->owned = 0;
+    placement->doubled = false;
     for (uint32_t p = 0; p < placement->partitions; p++)
         for (uint32_t i = 0; i < placement->n; i++) {
             uint16_t *holder = &placement->places[p * placement->n + i];
@@ -198,9 +199,12 @@ enum rd_err placement_move(struct placement *placement, const struct successors 
                 err = RD_ENOTFOUND;
             if (err != RD_OK)
                 return err;
-            if (*holder != MEMBER_NONE)
-                placement->homes_of[*holder]++;
-            placement->owned += *holder == MEMBER_SELF;
+            if (*holder == MEMBER_NONE)
+                continue;
+            bool again = preflist_contains(holder - i, i, *holder);
+            placement->doubled |= again;
+            placement->homes_of[*holder] += !again;
+            placement->owned += !again && *holder == MEMBER_SELF;
         }
     placement->estates = false;
     for (size_t i = placement->present; i < placement->count; i++)
@@ -236,7 +240,7 @@ enum rd_err placement_compute(struct placement *placement, const struct node_con
 
 /* ---- what is asked of it --------------------------------------------------------------------------- */
 
-size_t placement_homes(const struct placement *placement, uint16_t partition, uint16_t *out) {
+size_t placement_holders(const struct placement *placement, uint16_t partition, uint16_t *out) {
     size_t count = 0;
     if (placement->places == NULL)
         return 0;
@@ -245,6 +249,16 @@ size_t placement_homes(const struct placement *placement, uint16_t partition, ui
         out[count] = places[i];
         count += places[i] != MEMBER_NONE;
     }
+    return count;
+}
+
+size_t placement_homes(const struct placement *placement, uint16_t partition, uint16_t *out) {
+    size_t holders = placement_holders(placement, partition, out), count = 0;
+    if (!placement->doubled)
+        return holders;
+    for (size_t i = 0; i < holders; i++)
+        if (!preflist_contains(out, count, out[i]))
+            out[count++] = out[i];
     return count;
 }
 

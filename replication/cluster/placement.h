@@ -27,6 +27,7 @@ struct placement {
     uint64_t version;    /* birth_version of what it was computed from: noted by node */
     bool leaving;        /* some of them are to have no places, */
     bool estates;        /* and estates have some still */
+    bool doubled;        /* somewhere a member holds more than one place of a partition */
     bool complete;       /* enough is known of all members to say what is wanted */
 };
 
@@ -51,8 +52,12 @@ enum rd_err placement_move(struct placement *placement, const struct successors 
 const struct seating *placement_seating(const struct placement *placement);
 
 /* Writes the member indexes of the homes of `partition` to `out` (room for PREFLIST_MAX_N) and
- * returns how many. */
+ * returns how many. Each is listed once. */
 size_t placement_homes(const struct placement *placement, uint16_t partition, uint16_t *out);
+
+/* The same, but a member is listed once for each place that it holds. It can have several if it was
+ * given one that it did not hear of before it asked for another (transfer.h). */
+size_t placement_holders(const struct placement *placement, uint16_t partition, uint16_t *out);
 
 /* The same of those who are to be its homes. */
 size_t placement_wanted(const struct placement *placement, uint16_t partition, uint16_t *out);

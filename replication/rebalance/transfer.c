@@ -150,6 +150,11 @@ static struct differences compare(const struct transfer *transfer, uint16_t part
     now.extra_count = without(now.homes, now.home_count, now.wanted, now.wanted_count, now.extra);
     now.missing_count =
         without(now.wanted, now.wanted_count, now.homes, now.home_count, now.missing);
+    uint16_t holders[PREFLIST_MAX_N];
+    size_t held = placement_holders(transfer->placement, partition, holders);
+    for (size_t i = 1; i < held && now.extra_count < now.missing_count; i++)
+        if (preflist_contains(holders, i, holders[i]))
+            now.extra[now.extra_count++] = holders[i]; /* it has a place to spare */
     now.heir = estate_heir(transfer->members, now.homes, now.home_count);
     return now;
 }
@@ -269,6 +274,7 @@ static void promise(struct transfer *transfer, uint16_t partition) {
     if (layout_status(layout, &transfer->members->items[member].id) == LAYOUT_JOINING ||
         !may_give(transfer, partition, member) ||
         !find_passage(transfer, partition, member, &passage) ||
+        passing->place != place_of(transfer->placement, partition, passage.holder) ||
         layout_promise(&transfer->birth->certificate.layout, passing->place,
                        conf->partitions * conf->n,
                        passage.ends ? NULL : &transfer->members->items[member].id) != RD_OK) {

@@ -14,6 +14,10 @@
  * Any node may fail at any time: until the place has changed hands the giver simply goes on, and the taker asks again.
  *
  * Where a cluster has fewer members than N a place may be made, by the first home, or end, at another home: it is given in the same way.
+ *
+ * A member can come to hold two places of a partition: a giver goes offline before it has told
+ * anybody, and the taker, started again, asks another. It is one home then, and gives one of the
+ * two away as soon as somebody else needs a place.
  */
 #ifndef RD_REPLICATION_REBALANCE_TRANSFER_H
 #define RD_REPLICATION_REBALANCE_TRANSFER_H

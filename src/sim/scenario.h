@@ -284,6 +284,10 @@ void scenario_leaver_dies_with_nothing(struct cluster *c);
 void scenario_leave_is_stored_when_answered(struct cluster *c);
 void scenario_join_is_stored_when_answered(struct cluster *c);
 
+/* scenario_two_places.c: a member that holds two places of one partition, or seems to. */
+void scenario_two_places_for_one_member(struct cluster *c);
+void scenario_news_of_one_place_missed(struct cluster *c);
+
 /* scenario_moving.c: requests that are under way while the places of their keys change hands. */
 void scenario_former_home_says_nothing(struct cluster *none);
 void scenario_former_home_is_asked(struct cluster *c);

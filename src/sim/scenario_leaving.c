@@ -8,11 +8,6 @@
 #include "sim/scenario.h"
 #include "sim/scenario_places.h"
 
-static void leave(struct cluster *c, unsigned node) {
-    cluster_expect_true(c, node_leave(world_node(cluster_world(c), node - 1)) == RD_OK,
-                        "a node may leave");
-}
-
 /* Runs until the key has so many homes. */
 static void await_homes(struct cluster *c, const char *key, size_t count) {
     unsigned homes[16];
@@ -28,7 +23,7 @@ static void await_homes(struct cluster *c, const char *key, size_t count) {
  * damaged: the one that leaves still has what it gave away. */
 void scenario_damaged_beside_a_leaver(struct cluster *c) {
     cluster_set(c, 1, "k", "v");
-    leave(c, 2);
+    places_leave(c, 2);
     await_homes(c, "k", 1);
     cluster_expect_stored(c, 2, "k", "{v}");
     cluster_damage(c, 1, "k");
@@ -48,7 +43,7 @@ void scenario_alone_between_leaver_and_newcomer(struct cluster *c) {
     assert(c == NULL);
     c = places_begin(3, 2);
     cluster_set(c, 1, "other", "v"); /* founds the cluster */
-    leave(c, 2);
+    places_leave(c, 2);
     await_homes(c, "k", 1);
     cluster_restart(c, 3);
     struct op *op = cluster_set_later(c, 3, "k", "v");
@@ -80,7 +75,7 @@ void scenario_left_when_others_know(struct cluster *c) {
     assert(c == NULL);
     c = places_begin(5, 4);
     cluster_set(c, 1, "k", "v");
-    leave(c, 4);
+    places_leave(c, 4);
     struct op *op = cluster_get_later(c, 4, "k");
     for (unsigned tick = 0; cluster_await(c, op)->err != RD_EREMOVED; tick++) {
         cluster_expect_true(c, tick < 600, "it has given away all within a minute");
@@ -138,7 +133,7 @@ void scenario_leaver_dies_with_nothing(struct cluster *c) {
     assert(c == NULL);
     c = places_begin(5, 4);
     cluster_set(c, 1, "k", "v");
-    leave(c, 4);
+    places_leave(c, 4);
     struct node_id self = node_self(world_node(cluster_world(c), 3));
     for (unsigned tick = 0; places_of(c, 1, &self) > 0; tick++) {
         cluster_expect_true(c, tick < 6000, "it has given away all within a minute");

@@ -9,12 +9,6 @@
 
 #define READS 1000
 
-/* How many partitions node `other` is a home of, as `node` sees it. */
-static uint32_t places_held(struct cluster *c, unsigned node, unsigned other) {
-    struct member_view view;
-    return places_view(c, node, other, &view) ? view.partitions : 0;
-}
-
 /* ---- former_home_says_nothing ---------------------------------------------------------------- */
 
 /* Node 5 leaves. What it says to node 4 is held up, and what `away` says; the reads that `late`

@@ -31,6 +31,11 @@ void places_write(struct cluster *c, unsigned node, const char *value) {
     cluster_elapse_ms(c, 200);
 }
 
+void places_leave(struct cluster *c, unsigned node) {
+    cluster_expect_true(c, node_leave(world_node(cluster_world(c), node - 1)) == RD_OK,
+                        "a node may leave");
+}
+
 bool places_view(struct cluster *c, unsigned node, unsigned other, struct member_view *out) {
     struct world *world = cluster_world(c);
     const struct node *at = world_node(world, node - 1);
@@ -44,6 +49,11 @@ bool places_view(struct cluster *c, unsigned node, unsigned other, struct member
         }
     }
     return false;
+}
+
+uint32_t places_held(struct cluster *c, unsigned node, unsigned other) {
+    struct member_view view;
+    return places_view(c, node, other, &view) ? view.partitions : 0;
 }
 
 enum member_status places_status(struct cluster *c, unsigned node, unsigned other) {

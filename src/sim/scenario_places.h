@@ -16,11 +16,17 @@ void places_key(unsigned i, char key[16]);
 /* Sets all keys to `value` through `node`. */
 void places_write(struct cluster *c, unsigned node, const char *value);
 
+/* Tells `node` to leave. Expects that it may. */
+void places_leave(struct cluster *c, unsigned node);
+
 /* True if the process of `node` runs. */
 bool places_runs(struct cluster *c, unsigned node);
 
 /* What `node` knows of node `other`; false: nothing, and *out is unchanged. */
 bool places_view(struct cluster *c, unsigned node, unsigned other, struct member_view *out);
+
+/* How many partitions node `other` is a home of, as `node` sees it. */
+uint32_t places_held(struct cluster *c, unsigned node, unsigned other);
 
 /* How `node` describes node `other`; MEMBER_REMOVED also if it does not know it. */
 enum member_status places_status(struct cluster *c, unsigned node, unsigned other);
