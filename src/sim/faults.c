@@ -354,6 +354,7 @@ void faults_heal(struct faults *faults) {
             faults_heal_path(faults, a, b);
         }
     }
+    faults_update_seeds(faults);
 }
 
 void faults_night(struct faults *faults) {

@@ -75,6 +75,10 @@ void faults_start_if_off(struct faults *faults, uint32_t node);
 /* Somebody is to join or to leave. */
 void faults_change_members(struct faults *faults);
 
+/* Corrects the seeds where machines have moved to other addresses. A fresh machine that knows the
+ * address of no other would wait for ever: it is started again. */
+void faults_update_seeds(struct faults *faults);
+
 /* ---- faults_disk.c --------------------------------------------------------------------------- */
 
 /* Begins a fault of a disk or a clock: kinds from FAULT_DISK_FULL on. */

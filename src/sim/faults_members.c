@@ -49,6 +49,17 @@ static void correct_seeds(struct faults *faults) {
     }
 }
 
+void faults_update_seeds(struct faults *faults) {
+    uint32_t moved = world_update_seeds(faults->world);
+    for (uint32_t i = 0; moved != 0 && i < world_nodes(faults->world); i++) {
+        uint32_t seeds = (UINT32_C(1) << world_node_conf(faults->world, i)->seed_count) - 1;
+        if ((seeds & ~moved & ~(UINT32_C(1) << i)) == 0 && is_unborn(faults, i)) {
+            world_crash(faults->world, i, CRASH_PROCESS);
+            faults_start_if_off(faults, i);
+        }
+    }
+}
+
 static bool has_run(const struct faults *faults, uint32_t node) {
     return world_node(faults->world, node) != NULL ||
            node < world_nodes(faults->world) - faults->plan->late ||

@@ -107,19 +107,20 @@ static uint32_t expected(const struct run *run) {
     return world_nodes(run->world) - (run->grown ? 0 : run->plan.late);
 }
 
-static bool is_up(const struct run *run, uint32_t i, const struct node_stats *stats) {
+/* `idle`: and it has no request open. */
+static bool is_up(const struct run *run, uint32_t i, const struct node_stats *stats, bool idle) {
     bool filled =
         !stats->born || faults_is_filled(world_node(run->world, i), world_instant(run->world, i));
     return filled && stats->open && stats->members_up >= expected(run) &&
            stats->transfers_pending == 0 && stats->hints_counted && stats->hints_pending == 0 &&
-           stats->requests_in_flight == 0;
+           (!idle || stats->requests_in_flight == 0);
 }
 
-static bool all_up(const struct run *run) {
+static bool all_up(const struct run *run, bool idle) {
     for (uint32_t i = 0; i < expected(run); i++) {
         struct node_stats stats;
         node_stats(world_node(run->world, i), &stats);
-        if (!is_up(run, i, &stats)) {
+        if (!is_up(run, i, &stats, idle)) {
             return false;
         }
     }
@@ -137,7 +138,7 @@ static void say_what_is_missing(struct run *run) {
     for (uint32_t i = 0; i < expected(run); i++) {
         struct node_stats stats;
         node_stats(world_node(run->world, i), &stats);
-        if (!is_up(run, i, &stats)) {
+        if (!is_up(run, i, &stats, true)) {
             mem_printf(
                 &run->violation,
                 "n%u %s, sees %u of %u members up, %u joining, %u places to move, %llu hints "
@@ -151,17 +152,20 @@ static void say_what_is_missing(struct run *run) {
     }
 }
 
-/* Runs until everybody serves and sees everybody, and no request is open. Where nodes join and leave that has to last: somebody may still hear of one. */
+/* Runs until everybody serves and sees everybody, and no request is open. Where nodes join and
+ * leave the former has to last: somebody may still hear of one. Requests that nodes make by
+ * themselves come and go meanwhile. */
 static void settle(struct run *run, uint64_t bound_us, const char *what) {
     uint64_t until_us = world_now_us(run->world) + bound_us, since_us = world_now_us(run->world);
     uint64_t lasting_us = run->grown && run->plan.members_us > 0 ? 30 * SECOND_US : 0;
     for (;;) {
-        bool calm = !releases_catch_up(run->world) && faults_rejoin(run->faults) && all_up(run) &&
-                    world_history(run->world)->open == 0;
+        bool calm = !releases_catch_up(run->world) && faults_rejoin(run->faults) &&
+                    all_up(run, false) && world_history(run->world)->open == 0;
         if (!calm) {
             since_us = world_now_us(run->world);
         }
-        if (!fine(run) || (calm && world_now_us(run->world) >= since_us + lasting_us)) {
+        if (!fine(run) ||
+            (calm && world_now_us(run->world) >= since_us + lasting_us && all_up(run, true))) {
             return;
         }
         if (world_now_us(run->world) >= until_us) {

@@ -341,6 +341,17 @@ enum world_node_state world_state(const struct world *world, uint32_t node) {
     return world->machines[node].state;
 }
 
+uint32_t world_update_seeds(struct world *world) {
+    uint32_t moved = 0;
+    for (uint32_t i = 0; i < world->conf.nodes; i++) {
+        if (world->seeds[i].port != world->machines[i].conf.cluster_port) {
+            world->seeds[i].port = world->machines[i].conf.cluster_port;
+            moved |= UINT32_C(1) << i;
+        }
+    }
+    return moved;
+}
+
 struct node_conf *world_node_conf(struct world *world, uint32_t node) {
     assert(node < world->conf.nodes);
     return &world->machines[node].conf;

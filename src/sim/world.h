@@ -70,6 +70,10 @@ enum world_node_state world_state(const struct world *world, uint32_t node);
  */
 struct node_conf *world_node_conf(struct world *world, uint32_t node);
 
+/* From its next start each node has the others' addresses of now as its seeds. Returns a bit for
+ * each machine whose address is new to them. */
+uint32_t world_update_seeds(struct world *world);
+
 /* The running node; NULL if it is off. Borrowed. */
 struct node *world_node(const struct world *world, uint32_t node);
 

@@ -321,6 +321,29 @@ START_TEST(an_unmounted_disk_comes_back) {
 }
 END_TEST
 
+/* Both of two machines come back empty at other addresses, one after the other. The seeds of the
+ * second name nobody until they are corrected. */
+START_TEST(seeds_follow_machines_that_move) {
+    setup_with(2, FAULT_EMPTIED);
+    for (uint32_t i = 0; i < 2; i++) {
+        world_node_conf(world, i)->w = plan.world.node.w = 1;
+    }
+    start_all();
+    workload_stop(workload);
+    faults_start(faults);
+    for (unsigned tick = 0; world_node_conf(world, 0)->cluster_port == WORLD_CLUSTER_PORT ||
+                            world_node_conf(world, 1)->cluster_port == WORLD_CLUSTER_PORT;
+         tick++) {
+        ck_assert_uint_lt(tick, 600);
+        world_elapse(world, SECOND_US);
+    }
+    faults_heal(faults);
+    world_elapse(world, 30 * SECOND_US);
+    expect_all_well();
+    stop();
+}
+END_TEST
+
 /* An emptied disk keeps the node's name. */
 START_TEST(a_wiped_node_is_the_same) {
     setup_with(3, FAULT_WIPE_ALL);
@@ -381,6 +404,7 @@ int main(void) {
     tcase_add_loop_test(tcase, a_swizzle_ends_where_it_began, 1, 3);
     tcase_add_loop_test(tcase, a_night_ends, NIGHT_NONE + 1, NIGHT_KINDS);
     tcase_add_test(tcase, an_unmounted_disk_comes_back);
+    tcase_add_test(tcase, seeds_follow_machines_that_move);
     tcase_add_test(tcase, a_wiped_node_is_the_same);
     tcase_add_test(tcase, clusters_are_born_under_attack);
     suite_add_tcase(suite, tcase);
