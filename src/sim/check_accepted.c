@@ -2,6 +2,8 @@
  * be unknown where a node died or was cut off in the midst of it, but no node that serves and whose disk works says that there are too few.
  * One case is another matter: a context that was the answer to a write may name that write alone, and if only nodes out of reach know it, the next
  * one could not replace it (doc/guarantees.md). The context of a read names nothing alone, so a write that goes on from a read is accepted.
+ * Nor can a node be reached while it is suspended: a write whose time runs out meanwhile is refused
+ * (doc/health.md).
  */
 #include "sim/judge.h"
 
@@ -24,6 +26,14 @@ static bool may_name_one(const struct op *op) {
     return op->context != NULL && op->seen->kind != CLIENT_READ;
 }
 
+/* True if the node was suspended while it held the write, and `request-timeout` was over when it
+ * answered, by the fastest clock that there is. */
+static bool ran_out_suspended(const struct op *op, const struct node_conf *conf) {
+    uint64_t took_us = op->answered_us - op->asked_us;
+    return op->suspended && took_us + took_us * CLOCK_MAX_DRIFT_PPM / 1000000 >=
+                                (uint64_t)conf->request_timeout_ms * 1000;
+}
+
 void check_accepted(struct judge *judge, const struct history *history) {
     const struct node_conf *conf = &judge->plan->world.node;
     bool promised = conf->sloppy_quorum && conf->hinted_handoff &&
@@ -31,7 +41,7 @@ void check_accepted(struct judge *judge, const struct history *history) {
     for (size_t i = 0; promised && i < history->count; i++) {
         const struct op *op = history->ops[i];
         if (op->kind == CLIENT_WRITE && (op->w > 0 ? op->w : conf->w) == 1 && !may_name_one(op) &&
-            op->err == RD_ENOQUORUM) {
+            op->err == RD_ENOQUORUM && !ran_out_suspended(op, conf)) {
             judge_violated(judge, "refused: request %llu, a write with W=1, found no quorum: %s",
                            (unsigned long long)op->tag, op->text);
         }

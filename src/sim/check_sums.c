@@ -50,6 +50,46 @@ bool judge_is_calm(const struct plan *plan, const struct history *history, size_
            homes_alone(plan, history, ops, key);
 }
 
+/* The list of `key` that a request was answered with. That of a transaction has all, in order. */
+static struct resp_slice list_replied(const struct op *op, const struct blob *key) {
+    struct resp_slice list = {op->result->bytes, op->result->len};
+    for (int before = op->others == NULL ? 0 : key->bytes[key->len - 1] - '0'; before > 0;
+         list.data++, list.len--) {
+        before -= *list.data == ' ';
+    }
+    return list;
+}
+
+/* The first request in `list` that `op` did not see before it; NULL: there is none. */
+static const struct op *first_unseen(const struct history *history, const struct op *op,
+                                     const struct blob *key, const struct blob *list) {
+    struct resp_slice seen = list_replied(op, key);
+    uint64_t number = 0;
+    bool differs = false;
+    for (uint32_t i = 0; i < list->len; i++) {
+        differs = differs || i >= seen.len || seen.data[i] != list->bytes[i];
+        if (list->bytes[i] == ',' && differs) {
+            return history_op(history, number);
+        }
+        number = list->bytes[i] == ',' ? 0 : number * 10 + (uint64_t)(list->bytes[i] - '0');
+    }
+    return NULL;
+}
+
+/* True if `list` lacks the acknowledged request `lost` for the reason that doc/guarantees.md gives:
+ * it goes on from an earlier one that was left half-written, at a time when a node's clock had been
+ * ahead by enough to make that one the newer sibling. */
+static bool is_beaten_by_clock(const struct history *history, const struct op *lost,
+                               const struct blob *key, const struct blob *list) {
+    const struct op *won = lost->result == NULL ? NULL : first_unseen(history, lost, key, list);
+    if (won == NULL || (won->answered && won->err == RD_OK) || !judge_maybe_happened(won) ||
+        won->asked_us > lost->answered_us) {
+        return false;
+    }
+    int64_t ahead_ms = won->most_ahead_ms - lost->least_ahead_ms;
+    return ahead_ms > 0 && (int64_t)won->answered_us + ahead_ms * 1000 >= (int64_t)lost->asked_us;
+}
+
 bool check_sums(const struct plan *plan, const struct history *history, size_t ops,
                 const struct blob *key, const struct op *last, char text[160]) {
     uint32_t *counts = mem_zero((ops + 1) * sizeof *counts);
@@ -66,7 +106,8 @@ bool check_sums(const struct plan *plan, const struct history *history, size_t o
                      (unsigned long long)op->tag, (int)key->len, (const char *)key->bytes,
                      counts[op->tag]);
             fine = false;
-        } else if (calm && acknowledged && counts[op->tag] == 0) {
+        } else if (calm && acknowledged && counts[op->tag] == 0 &&
+                   (winner == NULL || !is_beaten_by_clock(history, op, key, winner->value))) {
             snprintf(text, 160,
                      "lost: request %llu, acknowledged at %llu us, is not in %.*s, and no two "
                      "nodes were parted",

@@ -118,7 +118,9 @@ bool judge_may_beat(const struct judge *judge, const struct judged_write *winner
         return false; /* a deletion adds no dot */
     }
     bool over = acknowledged(won) && won->answered_us < lost->asked_us;
-    if (over && judge_clocks_exact(judge) && lost->asked_us - won->answered_us > 2 * STAMP_US) {
+    uint64_t ahead_us = won->most_ahead_ms > 0 ? (uint64_t)won->most_ahead_ms * 1000 : 0;
+    if (over && judge_clocks_exact(judge) &&
+        lost->asked_us - won->answered_us > 2 * STAMP_US + ahead_us) {
         return false;
     }
     if (lost->with_context) {

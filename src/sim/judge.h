@@ -13,8 +13,9 @@
  *   replicas of what was asked for before: promise 1 holds while fewer than W are gone, promise 2
  *   with W reduced by them.
  * - Last-write-wins: which of two writes that do not know of each other the clocks prefer is not
- *   predicted, unless all clocks are exact. What a SET has beaten without knowing it may show while a deletion of the winner is on its way: that does not
- *   know it either, until a replica tells.
+ *   predicted, unless all clocks are exact and no node's time is still ahead from a crash.
+ *   What a SET has beaten without knowing it may show while a deletion of the winner is on its way:
+ *   that does not know it either, until a replica tells.
  * - A plain SET that is seen and replaced before it is acknowledged may come back once: its second
  *   round writes it anew, unless its coordinator knows by then. So may one that was seen by a read whose homes and those of the write need not meet.
  * - Who goes on from the answer of a write, without reading, replaces its value only where that is
@@ -23,8 +24,10 @@
  *   expires must be there until then where all clocks are exact.
  * - A write with W=1 (check_accepted.c) may find no quorum where disks are slow, full or fail, where hints have little room, and where its context
  *   was the answer to a write, which it may name alone while only a node that is away knows it.
+ *   So may one whose time ran out while its node was suspended.
  * - Sums (check_sums.c): an acknowledged read-modify-write must be in the value where no fault parts nodes
  *   that run; under sloppy quorums only if every one of the key that may have happened rests on homes.
+ *   It may lose against one that was left half-written while a clock was ahead.
  * - What acknowledgements rest on (sim/check_kept): rows that a fault destroyed, or whose disk is away,
  *   are forgiven.
  * - Tombstones and idle vector entries (sim/check_reaped) need be gone only after a calm time at the end.

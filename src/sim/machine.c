@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "replication/node_clock.h"
 #include "replication/values/preflist.h"
 #include "sim/mem.h"
 
@@ -112,10 +113,29 @@ void machine_note_homes(struct world *world, uint32_t i, struct op *op) {
     }
 }
 
+void machine_note_times(struct world *world, struct op *op) {
+    int64_t true_ms = (int64_t)((CLOCK_EPOCH_US + world->now_us) / 1000);
+    if (op->kind != CLIENT_WRITE && op->kind != CLIENT_RMW) {
+        return;
+    }
+    for (uint32_t k = 0; k < world->conf.nodes; k++) {
+        const struct machine *machine = &world->machines[k];
+        if (machine->node == NULL) {
+            continue;
+        }
+        int64_t ms =
+            (int64_t)node_clock_ms(machine->node, clock_read(&machine->clock, world->now_us));
+        world->latest_ms = ms > world->latest_ms ? ms : world->latest_ms;
+        op->least_ahead_ms = ms - true_ms < op->least_ahead_ms ? ms - true_ms : op->least_ahead_ms;
+    }
+    op->most_ahead_ms = world->latest_ms - true_ms;
+}
+
 static void give_reply(struct world *world, uint32_t i, uint64_t tag, struct client_reply *reply) {
     struct op *op = history_op(&world->history, tag);
     assert(op->node == i);
     machine_note_homes(world, i, op);
+    machine_note_times(world, op);
     trace_mark(&world->trace, world->now_us, EFF_REPLY, i, tag << 8 | reply->err);
     if (op->wants_token && reply->err == RD_OK) {
         mem_must(node_seal(world->machines[i].node, op->key->bytes, op->key->len, &reply->object,

@@ -54,6 +54,7 @@ struct world {
     struct world_hooks hooks;
     struct resp_limits limits;
     uint64_t steps, died_unready;
+    int64_t latest_ms;       /* the latest time that a node has been seen to go by */
     struct node_stats ended; /* counters of lives that have ended */
 };
 
@@ -80,6 +81,9 @@ void machine_skip_answered(struct world *world);
  * or, if it does not read, one of those homes, to which it may be forwarded and which may know
  * better. */
 void machine_note_homes(struct world *world, uint32_t i, struct op *op);
+
+/* Notes in a write or a read-modify-write by what times the nodes go now. */
+void machine_note_times(struct world *world, struct op *op);
 
 /* Steps a running node and carries out what it wants; a turn begins if none is open. */
 void machine_step(struct world *world, uint32_t i, const struct event *event);

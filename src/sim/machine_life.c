@@ -198,10 +198,14 @@ void machine_crash(struct world *world, uint32_t i, enum world_crash how) {
 }
 
 void machine_pause(struct world *world, uint32_t i) {
-    if (world->machines[i].state == NODE_RUNNING) {
-        world->machines[i].state = NODE_PAUSED;
-        trace_line(&world->trace, world->now_us, "%s stands still",
-                   network_name(world->network, i));
+    if (world->machines[i].state != NODE_RUNNING) {
+        return;
+    }
+    world->machines[i].state = NODE_PAUSED;
+    trace_line(&world->trace, world->now_us, "%s stands still", network_name(world->network, i));
+    for (size_t k = world->first_open; k < world->history.count; k++) {
+        struct op *op = world->history.ops[k];
+        op->suspended |= !op->answered && op->node == i;
     }
 }
 

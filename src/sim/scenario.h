@@ -98,6 +98,11 @@ void scenario_rmw_once(struct cluster *c);
 void scenario_rmw_batch(struct cluster *c);
 void scenario_rmw_home_comes_back(struct cluster *c);
 
+/* scenario_excused.c: exceptions that the manual makes to its promises. */
+void scenario_half_written_append_returns(struct cluster *none);
+void scenario_stamps_ahead_after_a_crash(struct cluster *c);
+void scenario_write_held_through_a_suspension(struct cluster *c);
+
 /* scenario_waiting.c: clients that wait for elements. */
 void scenario_elements_wake_the_oldest(struct cluster *c);
 void scenario_words_of_elements_get_lost(struct cluster *c);

@@ -199,6 +199,8 @@ static void handle_client(struct world *world, const struct sim_event *event) {
         buf_free(&text);
     }
     machine_note_homes(world, event->node, op);
+    op->least_ahead_ms = INT64_MAX;
+    machine_note_times(world, op);
     if (op->kind != CLIENT_READ || !machine_glance(world, event->node, &request)) {
         machine_step(world, event->node, &(struct event){.kind = EV_CLIENT, .client = &request});
     }

@@ -674,6 +674,13 @@ START_TEST(a_write_of_one_finds_its_quorum) {
     ck_assert_str_eq(verdict(ACCEPTED, NULL), "");
     add_value((struct op){.w = 1}, 1, 2, RD_ENOQUORUM);
     ck_assert_int_eq(strncmp(verdict(ACCEPTED, NULL), "refused: request 4", 18), 0);
+    node->request_timeout_ms = 500;
+    history.ops[3]->suspended = true; /* but there was time left */
+    ck_assert_int_eq(strncmp(verdict(ACCEPTED, NULL), "refused: request 4", 18), 0);
+    history.ops[3]->answered_us = 600000;
+    ck_assert_str_eq(verdict(ACCEPTED, NULL), "");
+    history.ops[3]->suspended = false;
+    ck_assert_int_eq(strncmp(verdict(ACCEPTED, NULL), "refused: request 4", 18), 0);
     node->w = 1; /* then the first may not fail either */
     history.ops[0]->w = 0;
     ck_assert_int_eq(strncmp(verdict(ACCEPTED, NULL), "refused: request 1", 18), 0);

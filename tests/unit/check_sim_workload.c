@@ -322,6 +322,29 @@ START_TEST(lists_add_up) {
 }
 END_TEST
 
+START_TEST(only_a_clock_that_was_ahead_excuses_a_loss) {
+    append(RD_OK);
+    append(RD_EUNKNOWN);
+    append(RD_OK);
+    struct op *half = asked.ops[1], *lost = asked.ops[2];
+    lost->asked_us = lost->answered_us = 5000000;
+    lost->result = mem_blob("1,3,", 4);
+    ck_assert(!holds("1,2,", false));
+    half->most_ahead_ms = 4000; /* not by enough */
+    ck_assert(!holds("1,2,", false));
+    half->most_ahead_ms = 6000;
+    ck_assert(holds("1,2,", false));
+    ck_assert(!holds("1,", false)); /* nothing has beaten it */
+    half->err = RD_OK;
+    ck_assert(!holds("1,2,", false)); /* it should have seen that */
+    half->err = RD_EUNKNOWN;
+    blob_unref(lost->result);
+    lost->result = mem_blob("1,2,3,", 6); /* it has */
+    ck_assert(!holds("1,2,", false));
+    history_free(&asked);
+}
+END_TEST
+
 START_TEST(homes_alone_lose_nothing) {
     append(RD_OK);
     append(RD_ENOQUORUM);
@@ -339,6 +362,7 @@ int main(void) {
     TCase *tcase = tcase_create("names and sums");
     tcase_add_test(tcase, keys_and_values_have_numbers);
     tcase_add_test(tcase, lists_add_up);
+    tcase_add_test(tcase, only_a_clock_that_was_ahead_excuses_a_loss);
     tcase_add_test(tcase, homes_alone_lose_nothing);
     suite_add_tcase(suite, tcase);
     tcase = tcase_create("requests");

@@ -1,0 +1,140 @@
+/* Scenarios: exceptions that the manual makes to its promises. Each shows what clients see, and
+ * that the checker of the promise takes it for what it is. */
+#include <assert.h>
+#include <stdio.h>
+
+#include "sim/judge.h"
+#include "sim/scenario.h"
+
+/* ---- half_written_append_returns ------------------------------------------------------------- */
+
+/* Appends the number of the request, as the clients of sums.h do. */
+static struct op *add_later(struct cluster *c, unsigned node, const char *key) {
+    char order[24];
+    snprintf(order, sizeof order, "%zu,", world_history(cluster_world(c))->count + 1);
+    return cluster_append_later(c, node, key, order);
+}
+
+/* n1 stores an APPEND that no other replica gets, while the clocks of those that run are
+ * `ahead_ms` ahead. It dies, and the others go on by the right time. */
+static void strand_append(int64_t ahead_ms, const char *values) {
+    static const unsigned n123[] = {1, 2, 3};
+    struct plan plan = {0};
+    char key[32], text[160];
+    cluster_conf(&plan.world, 3);
+    plan.world.node.sloppy_quorum = false;
+    struct cluster *c = cluster_make(&plan.world);
+    cluster_form(c);
+    cluster_key_at(c, n123, 3, key);
+    cluster_expect_outcome(c, add_later(c, 1, key), RD_OK);
+    cluster_elapse_ms(c, 100);
+    cluster_crash(c, 2);
+    cluster_skew_ms(c, 1, ahead_ms);
+    cluster_skew_ms(c, 3, ahead_ms);
+    cluster_elapse_ms(c, 10000);
+    cluster_lose(c, 1, 3, WIRE_WRITE, UINT32_MAX);
+    add_later(c, 1, key);
+    cluster_elapse_ms(c, 20);
+    cluster_expect_stored(c, 1, key, "{1,2,}");
+    cluster_crash(c, 1);
+    cluster_crash(c, 3);
+    cluster_release(c);
+    cluster_skew_ms(c, 1, 0);
+    cluster_skew_ms(c, 3, 0);
+    cluster_restart(c, 2);
+    cluster_restart(c, 3);
+    cluster_elapse_ms(c, 3000);
+    cluster_expect_outcome(c, add_later(c, 2, key), RD_OK);
+    cluster_restart(c, 1);
+    cluster_elapse_ms(c, 3000);
+    const struct history *history = world_history(cluster_world(c));
+    const struct op *last = cluster_await(c, cluster_get_r_later(c, 2, key, 3));
+    cluster_expect(c, 2, key, values);
+    cluster_expect_true(c, check_sums(&plan, history, history->count, last->key, last, text), text);
+    cluster_stop(&c);
+}
+
+/* What was acknowledged meanwhile is the newer sibling, unless the clocks were ahead. */
+void scenario_half_written_append_returns(struct cluster *none) {
+    assert(none == NULL);
+    strand_append(0, "1,3, 1,2,");
+    strand_append(60000, "1,2, 1,3,");
+}
+
+/* ---- stamps_ahead_after_a_crash -------------------------------------------------------------- */
+
+/* Writes a numbered value beside what there is, as the clients of workload.h do. */
+static void write_numbered(struct cluster *c, unsigned node, uint64_t number) {
+    char value[24];
+    snprintf(value, sizeof value, "w%llu.", (unsigned long long)number);
+    cluster_dynset(c, node, "key0", value, NULL)->value_id = number;
+}
+
+/* All clocks are right, and the last write wins. n1 has stored the time ahead, for a key that is
+ * about to expire, and crashes. It goes on from that time, so that what it writes beats a write
+ * that comes a moment later and has not seen it; one that comes after some seconds wins. */
+void scenario_stamps_ahead_after_a_crash(struct cluster *c) {
+    struct plan plan = {.keys = 2};
+    struct losses losses = {0};
+    struct judge judge;
+    assert(c == NULL);
+    cluster_conf(&plan.world, 3);
+    plan.world.node.conflict_resolution = CONFLICT_LAST_WRITE_WINS;
+    c = cluster_make(&plan.world);
+    struct world *world = cluster_world(c);
+    cluster_form(c);
+    struct op *brief = cluster_set_later(c, 1, "key1", "x");
+    brief->expires_ms = world_instant(world, 0).wall_us / 1000 + 1000;
+    cluster_expect_outcome(c, brief, RD_OK);
+    cluster_elapse_ms(c, brief->expires_ms - world_instant(world, 0).wall_us / 1000);
+    cluster_crash(c, 1);
+    cluster_restart(c, 1);
+    cluster_await_up(c, 1);
+    cluster_lose(c, 1, 2, WIRE_WRITE, 1);
+    write_numbered(c, 1, 1);
+    cluster_elapse_ms(c, 50);
+    write_numbered(c, 2, 2);
+    cluster_elapse_ms(c, 10);
+    cluster_expect(c, 3, "key0", "w1.");
+    cluster_elapse_ms(c, 10000);
+    write_numbered(c, 2, 3);
+    cluster_expect(c, 3, "key0", "w3.");
+    judge_init(&judge, &(struct judge_input){&plan, 3, world_history(world), &losses});
+    check_quorum(&judge, &judge.keys[0]);
+    cluster_expect_true(c, buf_len(&judge.violation) == 0, "that breaks no promise");
+    judge_free(&judge);
+    cluster_stop(&c);
+}
+
+/* ---- write_held_through_a_suspension --------------------------------------------------------- */
+
+/* n4 is no home, and is suspended while it waits for a home to take a write with W=1. The client
+ * gives up, and writes something else through n1. When n4 goes on the time of the first write is
+ * over: it is refused, and so does not replace the second one. */
+void scenario_write_held_through_a_suspension(struct cluster *c) {
+    static const unsigned n123[] = {1, 2, 3};
+    struct plan plan = {0};
+    struct judge judge = {.plan = &plan};
+    char key[32];
+    cluster_conf(&plan.world, 4);
+    cluster_key_at(c, n123, 3, key);
+    cluster_set(c, 1, "other", "x");
+    cluster_elapse_ms(c, 2000);
+    for (unsigned home = 1; home <= 3; home++) {
+        cluster_silence(c, home, 4);
+    }
+    cluster_elapse_ms(c, 100);
+    struct op *first = cluster_set_later(c, 4, key, "first");
+    first->w = 1;
+    cluster_elapse_ms(c, 10);
+    world_pause(cluster_world(c), 3);
+    cluster_heal_all(c);
+    cluster_elapse_ms(c, 3000);
+    cluster_set(c, 1, key, "second");
+    world_resume(cluster_world(c), 3);
+    cluster_expect_outcome(c, first, RD_ENOQUORUM);
+    cluster_elapse_ms(c, 3000);
+    cluster_expect_everywhere(c, key, "second");
+    check_accepted(&judge, world_history(cluster_world(c)));
+    cluster_expect_true(c, buf_len(&judge.violation) == 0, "that breaks no promise");
+}
