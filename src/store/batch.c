@@ -120,6 +120,7 @@ void batch_clear(struct batch *batch) {
     }
     for (size_t i = 0; i < batch->count; i++) {
         blob_unref(batch->rows[i].now.value);
+        blob_unref(batch->rows[i].patch);
     }
     if (batch->count > 0) {
         memset(batch->places, 0, 2 * batch->cap * sizeof *batch->places);
@@ -132,6 +133,7 @@ void batch_clear(struct batch *batch) {
 void batch_free(struct batch *batch) {
     for (size_t i = 0; i < batch->count; i++) {
         blob_unref(batch->rows[i].now.value);
+        blob_unref(batch->rows[i].patch);
     }
     free(batch->rows);
     free(batch->places);

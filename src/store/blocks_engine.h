@@ -87,6 +87,14 @@ static inline struct merge_side *engine_other(struct store_blocks *engine) {
     return &engine->sides[1 - engine->active];
 }
 
+/* A start applies patches to so many bytes of values while it reads one byte of a journal. */
+#define PATCHED_PER_JOURNAL_BYTE 8
+
+/* What a start would have to replay of a side, in bytes of a journal. */
+static inline uint64_t engine_replay_bytes(const struct merge_side *side) {
+    return journal_bytes(&side->journal) + side->mem.patched_bytes / PATCHED_PER_JOURNAL_BYTE;
+}
+
 /* The newest row in memory at `at`, whose row_place is `place`; NULL if there is none (the table may have one). */
 static inline const struct mem_row *engine_find(struct store_blocks *engine,
                                                 const struct store_key *at, uint64_t place) {
@@ -152,6 +160,10 @@ void engine_note_lost(struct store_blocks *engine);
 
 /* The same as engine_note_damage for the damaged rows of a page of objects. */
 void engine_note_damaged_rows(struct store_blocks *engine, const struct page *page);
+
+/* Gives patches to those rows of a batch that differ little from what the active memtable has. So a
+ * journal has each row whole before it has patches of it, and a start needs nothing else. */
+void engine_find_patches(struct store_blocks *engine, const struct batch *batch);
 
 /* What the journals hold, and how far they have been replayed. */
 struct recovery {

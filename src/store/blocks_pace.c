@@ -24,7 +24,7 @@
 static double filled(struct store_blocks *engine) {
     const struct merge_side *active = engine_active(engine);
     double mem = (double)active->mem.used_bytes / (double)engine->memtable_limit;
-    double wal = (double)journal_bytes(&active->journal) / (double)engine->journal_limit;
+    double wal = (double)engine_replay_bytes(active) / (double)engine->journal_limit;
     return mem > wal ? mem : wal;
 }
 

@@ -12,6 +12,7 @@
 
 #include "store/blocks_engine.h"
 #include "store/record.h"
+#include "store/row_patch.h"
 
 struct replay {
     struct memtable *mem;
@@ -52,6 +53,24 @@ static enum rd_err apply_row(const struct replay *replay, const struct record_ro
     return RD_OK;
 }
 
+static enum rd_err apply_patch(const struct replay *replay, struct record_row row) {
+    struct mem_put *put = &row.put;
+    const struct mem_row *old = memtable_find(replay->mem, &put->at, mem_put_place(put));
+    if (old == NULL || old->value == NULL) {
+        return RD_ECORRUPT;
+    }
+    enum rd_err err =
+        row_patch_apply(old->value, (struct resp_slice){put->value, put->value_len}, &put->whole);
+    if (err != RD_OK) {
+        return err;
+    }
+    put->value = put->whole->bytes;
+    put->value_len = put->whole->len;
+    err = apply_row(replay, &row);
+    blob_unref(put->whole);
+    return err;
+}
+
 /* In groups: what takes longest is waiting for the memory of rows, see memtable_fetch_row. */
 static enum rd_err apply(const struct replay *replay, struct record_reader reader) {
     struct record_row rows[MEMTABLE_FETCH_AHEAD];
@@ -66,7 +85,7 @@ static enum rd_err apply(const struct replay *replay, struct record_reader reade
             memtable_fetch_row(replay->mem, mem_put_place(&rows[i].put));
         }
         for (size_t i = 0; i < count && err == RD_OK; i++) {
-            err = apply_row(replay, &rows[i]);
+            err = rows[i].put.patched ? apply_patch(replay, rows[i]) : apply_row(replay, &rows[i]);
         }
     }
     return err;

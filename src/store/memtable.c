@@ -40,6 +40,7 @@ struct mem_chunk {
 struct mem_large {
     struct mem_large *next;
     struct blob *value;
+    size_t room; /* bytes that it has taken of the arena */
 };
 
 static size_t rounded(size_t len) {
@@ -185,7 +186,7 @@ void memtable_clear(struct memtable *mem) {
     mem->chunks = NULL;
     mem->due = NULL;
     mem->count = 0;
-    mem->used_bytes = mem->large_bytes = 0;
+    mem->used_bytes = mem->large_bytes = mem->patched_bytes = 0;
 }
 
 /* ---- room ------------------------------------------------------------------------------------------ */
@@ -347,14 +348,33 @@ static struct mem_row *insert(struct memtable *mem, const struct store_key *at, 
     return row;
 }
 
+/* What holds the row's value if that is a large one; else NULL. */
+static struct mem_large *holder_of(const struct memtable *mem, const struct mem_row *row) {
+    struct mem_large *large = row->value != NULL && row->value->refs > 0 ? mem->large : NULL;
+    while (large != NULL && large->value != row->value) {
+        large = large->next;
+    }
+    return large;
+}
+
 /* Memory for a copy would have to be brought and cleared first, which takes far longer than copying. The room is taken all the same, so that a memtable is full with
  * as many bytes as ever; where nothing is written there is no memory behind it. */
 static void refer_to(struct memtable *mem, struct mem_row *row, const struct mem_put *put) {
-    struct mem_large *large = take(mem, rounded(sizeof(struct blob) + put->value_len));
-    *large = (struct mem_large){.next = mem->large, .value = blob_ref(put->whole)};
-    mem->large = large;
-    mem->large_bytes += put->value_len;
-    row->value = put->whole;
+    const size_t room = rounded(sizeof(struct blob) + put->value_len);
+    struct mem_large *large = holder_of(mem, row);
+    if (large == NULL) {
+        large = take(mem, room);
+        *large = (struct mem_large){.next = mem->large, .room = room};
+        mem->large = large;
+        mem->large_bytes += room;
+    } else if (room > large->room) { /* a value that replaces another one has its room */
+        (void)take(mem, room - large->room);
+        mem->large_bytes += room - large->room;
+        large->room = room;
+    }
+    struct blob *old = large->value;
+    row->value = large->value = blob_ref(put->whole);
+    blob_unref(old);
     row->value_room = 0;
 }
 
@@ -403,6 +423,7 @@ void memtable_put(struct memtable *mem, const struct mem_put *put) {
     }
     set_value(mem, row, put);
     set_due(mem, row, put->due_ms);
+    mem->patched_bytes += put->patched ? put->value_len : 0;
     row->live = put->live;
     row->digest = put->digest;
 }

@@ -37,6 +37,7 @@ struct mem_put {
         whole; /* the blob that is the value: a large one is referenced, not copied. NULL: there is none */
     size_t value_len;
     bool erase;
+    bool patched; /* the journal has only a patch, of the value that this memtable has */
     bool live;
     uint64_t digest;
     uint64_t due_ms;
@@ -62,10 +63,11 @@ struct memtable {
     struct mem_large *large;  /* in the arena: the large values, each with a reference */
     uint64_t
         spare_limit; /* for whoever owns the memtable to set: so many bytes of them are kept when it is cleared */
-    uint64_t used_bytes;  /* of the arena, by rows */
-    uint64_t large_bytes; /* of these, for large values: no memory is behind them */
-    uint64_t chunk_bytes; /* of all chunks */
-    struct prng prng;     /* for priorities */
+    uint64_t used_bytes;    /* of the arena, by rows */
+    uint64_t large_bytes;   /* of these, for large values: no memory is behind them */
+    uint64_t patched_bytes; /* of all values that came as patches */
+    uint64_t chunk_bytes;   /* of all chunks */
+    struct prng prng;       /* for priorities */
 };
 
 /* Prepares an empty memtable. `secret`: random, where strangers choose the keys; with another one it is faster or slower, no more. Error: RD_ENOMEM. */

@@ -2,7 +2,7 @@
  *
  *   row: head: flags (8 bits), slot (16), length of the key or LONG (8), length of the value (32)
  *        if LONG: length of the key; if HAS_SUB: length of the sub; objects only: old digest, new digest; if HAS_DUE: due time
- *        key, sub, value
+ *        key, sub, value; if IS_PATCH in place of the value its patch (row_patch.h)
  */
 #include "store/record.h"
 
@@ -20,6 +20,7 @@ enum {
     IS_LIVE = 16,
     HAS_SUB = 32,
     HAS_DUE = 64,
+    IS_PATCH = 128,
 };
 
 static_assert(STORE_SPACES <= SPACE + 1, "a space has two bits");
@@ -33,10 +34,16 @@ struct mem_put record_put(const struct batch_row *row) {
         .value_len = value == NULL ? 0 : value->len,
         .whole = row->now.value,
         .erase = value == NULL,
+        .patched = row->patch != NULL,
         .live = row->now.live,
         .digest = row->now.digest,
         .due_ms = row->now.due_ms,
     };
+}
+
+/* What stands in the place of the value; NULL: nothing. */
+static struct blob *written(const struct batch_row *row) {
+    return row->patch != NULL ? row->patch : row->now.value;
 }
 
 size_t record_bytes(const struct batch *batch) {
@@ -46,7 +53,7 @@ size_t record_bytes(const struct batch *batch) {
         unsigned numbers = 1u + (row->at.key_len >= LONG) + (row->at.sub_len > 0) +
                            (row->now.due_ms != 0) + 2u * (row->at.space == STORE_OBJECTS);
         bytes += 8 * numbers + row->at.key_len + row->at.sub_len +
-                 (row->now.value == NULL ? 0 : row->now.value->len);
+                 (written(row) == NULL ? 0 : written(row)->len);
     }
     return bytes;
 }
@@ -66,10 +73,11 @@ static uint8_t *put_bytes(uint8_t *to, const void *bytes, size_t len) {
 /* All but the value. */
 static inline uint8_t *put_head(uint8_t *to, const struct batch_row *row) {
     const struct store_key *at = &row->at;
-    const struct blob *value = row->now.value;
+    const struct blob *value = written(row);
     unsigned flags = (unsigned)at->space | (value == NULL ? ERASE : 0) |
                      (row->was_live ? WAS_LIVE : 0) | (row->now.live ? IS_LIVE : 0) |
-                     (at->sub_len > 0 ? HAS_SUB : 0) | (row->now.due_ms != 0 ? HAS_DUE : 0);
+                     (at->sub_len > 0 ? HAS_SUB : 0) | (row->now.due_ms != 0 ? HAS_DUE : 0) |
+                     (row->patch != NULL ? IS_PATCH : 0);
     uint64_t key_len = at->key_len < LONG ? at->key_len : LONG;
     to = put_number(to, (uint64_t)flags << 56 | (uint64_t)at->slot << 40 | key_len << 32 |
                             (value == NULL ? 0 : value->len));
@@ -92,7 +100,7 @@ static inline uint8_t *put_head(uint8_t *to, const struct batch_row *row) {
 
 void record_write(const struct batch *batch, uint8_t *to) {
     for (size_t i = 0; i < batch->count; i++) {
-        const struct blob *value = batch->rows[i].now.value;
+        const struct blob *value = written(&batch->rows[i]);
         to = put_head(to, &batch->rows[i]);
         to = value == NULL ? to : put_bytes(to, value->bytes, value->len);
     }
@@ -105,7 +113,7 @@ static bool is_long(const struct blob *value) {
 size_t record_longs(const struct batch *batch, size_t *short_bytes) {
     size_t longs = 0, bytes = record_bytes(batch);
     for (size_t i = 0; i < batch->count; i++) {
-        const struct blob *value = batch->rows[i].now.value;
+        const struct blob *value = written(&batch->rows[i]);
         if (is_long(value)) {
             bytes -= value->len;
             longs++;
@@ -119,7 +127,7 @@ size_t record_gather(const struct batch *batch, uint8_t *to, struct iovec *parts
     size_t count = 0;
     uint8_t *from = to;
     for (size_t i = 0; i < batch->count; i++) {
-        struct blob *value = batch->rows[i].now.value;
+        struct blob *value = written(&batch->rows[i]);
         to = put_head(to, &batch->rows[i]);
         if (is_long(value)) {
             parts[count++] = (struct iovec){from, (size_t)(to - from)};
@@ -173,6 +181,7 @@ static const uint8_t *get_row(const uint8_t *at, const uint8_t *end, struct reco
                 .value = at + key_len + sub_len,
                 .value_len = (size_t)value_len,
                 .erase = (flags & ERASE) != 0,
+                .patched = (flags & IS_PATCH) != 0,
                 .live = (flags & IS_LIVE) != 0,
                 .digest = digest,
                 .due_ms = due_ms},

@@ -11,7 +11,7 @@
 #include "store/batch.h"
 #include "store/memtable.h"
 
-/* One row of a record; borrows from it. */
+/* One row of a record; borrows from it. If put.patched, put.value is still the patch. */
 struct record_row {
     struct mem_put put;
     uint64_t old_digest;

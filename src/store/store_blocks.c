@@ -58,7 +58,7 @@ static struct store_blocks *engine_of(struct store *store) {
 static bool over_limit(struct store_blocks *engine) {
     const struct merge_side *side = engine_active(engine);
     return side->mem.used_bytes >= engine->memtable_limit ||
-           journal_bytes(&side->journal) >= engine->journal_limit;
+           engine_replay_bytes(side) >= engine->journal_limit;
 }
 
 /* Invariant 4. All of them are 2 MB, which is felt when memtables are small. */
@@ -362,6 +362,7 @@ static enum rd_err commit_now(struct store_blocks *engine, const struct batch *b
     }
     err = reserve(engine, batch);
     if (err == RD_OK) {
+        engine_find_patches(engine, batch);
         err = append(engine, batch);
     }
     if (err == RD_OK) {

@@ -1,0 +1,25 @@
+/* Which rows of a commit the journal gets as patches; see blocks_engine.h. */
+#include <assert.h>
+
+#include "store/blocks_engine.h"
+#include "store/row_patch.h"
+#include "store/sqlite_file.h"
+
+void engine_find_patches(struct store_blocks *engine, const struct batch *batch) {
+    const struct memtable *mem = &engine_active(engine)->mem;
+    if (engine->format == SQLITE_FILE_FORMAT) { /* release 0.1.0 can still open the folder */
+        return;
+    }
+    for (size_t i = 0; i < batch->count; i++) {
+        struct batch_row *row = &batch->rows[i];
+        const struct blob *now = row->now.value;
+        assert(row->patch == NULL);
+        if (now == NULL || now->len < ROW_PATCH_LEAST_BYTES || row->at.space != STORE_OBJECTS) {
+            continue;
+        }
+        const struct mem_row *old = memtable_find(mem, &row->at, batch_place(row));
+        if (old != NULL && old->value != NULL) {
+            row->patch = row_patch_make(old->value, now);
+        }
+    }
+}

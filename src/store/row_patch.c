@@ -1,0 +1,292 @@
+/* Patches of rows; see row_patch.h.
+ *
+ * Encoding, integers as varints unless said otherwise:
+ *   the last 8 bytes of the old value, which are its checksum
+ *   steps, up to the end: a number of bytes times 4, plus the kind of step
+ *     KEEP   so many bytes of the old value stay
+ *     DROP   so many go
+ *     ADD    so many new ones follow
+ *     SHIFT  so many stay, as numbers of 4 bytes, little-endian; each grows by the number that
+ *            follows, modulo 2^32. That is what a new element does to the index of a bundle
+ * The steps go through all of the old value, from its beginning. */
+#include "store/row_patch.h"
+
+#include <assert.h>
+#include <endian.h>
+#include <string.h>
+
+#include "base/bounds.h"
+#include "base/buf.h"
+#include "replication/values/bundle.h"
+#include "replication/values/varint.h"
+
+#define CHECKSUM_BYTES 8
+#define NUMBER_BYTES 4
+#define STRIDE 1024 /* bytes that are compared at once while they stay */
+#define GRAIN 32    /* new bytes of a string are found in such pieces */
+#define SAMPLES 16
+
+enum kind_of_step { KEEP, DROP, ADD, SHIFT, KINDS_OF_STEPS };
+
+static uint32_t number_at(const uint8_t *at) {
+    uint32_t number;
+    memcpy(&number, at, sizeof number);
+    return le32toh(number);
+}
+
+/* ---- making one ------------------------------------------------------------------------------ */
+
+/* Goes through a part of both values, and notes the steps. */
+struct walk {
+    const uint8_t *old, *now; /* the next bytes */
+    struct buf steps;
+    size_t most; /* bytes of steps */
+    bool failed;
+};
+
+static void note(struct walk *walk, enum kind_of_step kind, size_t len) {
+    if (len > 0) {
+        walk->failed = walk->failed || buf_len(&walk->steps) > walk->most ||
+                       varint_put(&walk->steps, (uint64_t)len * KINDS_OF_STEPS + kind) != RD_OK;
+    }
+}
+
+/* Only for bytes that have been compared. */
+static void keep(struct walk *walk, size_t len) {
+    note(walk, KEEP, len);
+    walk->old += len;
+    walk->now += len;
+}
+
+static void replace(struct walk *walk, size_t old_len, size_t new_len) {
+    note(walk, DROP, old_len);
+    note(walk, ADD, new_len);
+    walk->failed = walk->failed || buf_len(&walk->steps) + new_len > walk->most ||
+                   buf_append(&walk->steps, walk->now, new_len) != RD_OK;
+    walk->old += old_len;
+    walk->now += new_len;
+}
+
+/* Passes `count` numbers, all of which should have grown by as much as the first one. */
+static void shift(struct walk *walk, size_t count) {
+    const size_t len = count * NUMBER_BYTES;
+    const uint32_t more = number_at(walk->now) - number_at(walk->old);
+    uint32_t differs = 0;
+    for (size_t at = 0; at < len; at += NUMBER_BYTES) {
+        differs |= number_at(walk->now + at) ^ (number_at(walk->old + at) + more);
+    }
+    note(walk, SHIFT, len);
+    walk->failed = walk->failed || differs != 0 || varint_put(&walk->steps, more) != RD_OK;
+    walk->old += len;
+    walk->now += len;
+}
+
+/* How many of the next `len` bytes are the same in both. */
+static size_t common_len(const struct walk *walk, size_t len) {
+    size_t at = 0;
+    for (size_t step = STRIDE; step > 0; step /= GRAIN) {
+        while (len - at >= step && memcmp(walk->old + at, walk->now + at, step) == 0) {
+            at += step;
+        }
+    }
+    return at;
+}
+
+/* How many of the next `len` bytes come before the next piece that is the same in both. */
+static size_t differing_len(const struct walk *walk, size_t len) {
+    size_t at = 0;
+    while (len - at >= GRAIN && memcmp(walk->old + at, walk->now + at, GRAIN) != 0) {
+        at += GRAIN;
+    }
+    return len - at >= GRAIN ? at : len;
+}
+
+/* Tells a changed string from a new one without reading all of it. */
+static bool looks_alike(const uint8_t *old, const uint8_t *now, size_t len) {
+    const size_t apart = len / SAMPLES;
+    size_t same = 0;
+    for (size_t i = 0; i < SAMPLES; i++) {
+        same += memcmp(old + i * apart, now + i * apart, least(apart, GRAIN)) == 0;
+    }
+    return same > SAMPLES / 2;
+}
+
+/* Bytes of a string keep their places. Stops where the shorter string ends. */
+static void walk_strings(struct walk *walk, const struct blob *old, const struct blob *now) {
+    struct object_glance before, after;
+    if (object_glance(old->bytes, old->len, 0, &before) != RD_OK || !before.found ||
+        object_glance(now->bytes, now->len, 0, &after) != RD_OK || !after.found ||
+        !looks_alike(before.value.data, after.value.data,
+                     least(before.value.len, after.value.len))) {
+        walk->failed = true;
+        return;
+    }
+    replace(walk, (size_t)(before.value.data - walk->old), (size_t)(after.value.data - walk->now));
+    const uint8_t *end = walk->now + least(before.value.len, after.value.len);
+    while (walk->now < end && !walk->failed) {
+        keep(walk, common_len(walk, (size_t)(end - walk->now)));
+        size_t len = differing_len(walk, (size_t)(end - walk->now));
+        replace(walk, len, len);
+    }
+}
+
+/* How many elements from `first` on, at most `most`, lie in the next `len` bytes. */
+static uint32_t whole_elements(const struct bundle *bundle, uint32_t first, uint32_t most,
+                               size_t len) {
+    uint32_t low = 0, high = most;
+    while (low < high) {
+        uint32_t middle = high - (high - low) / 2;
+        if (bundle_run(bundle, first, first + middle).len <= len) {
+            low = middle;
+        } else {
+            high = middle - 1;
+        }
+    }
+    return low;
+}
+
+/* Goes through the elements of both by name, and with `index` through what says where they are. */
+static void walk_elements(struct walk *walk, struct walk *index, const struct bundle *old,
+                          const struct bundle *now) {
+    uint32_t i = 0, k = 0;
+    while (i < old->count && k < now->count && !walk->failed) {
+        size_t left = least(bundle_run(old, i, old->count).len, bundle_run(now, k, now->count).len);
+        uint32_t most = (uint32_t)least(old->count - i, now->count - k);
+        uint32_t same = whole_elements(old, i, most, common_len(walk, left));
+        if (same > 0) {
+            keep(walk, bundle_run(old, i, i + same).len);
+            shift(index, same);
+            i += same;
+            k += same;
+            continue;
+        }
+        int order = resp_slice_compare(bundle_name(old, i), bundle_name(now, k));
+        uint32_t drops = order <= 0, adds = order >= 0;
+        replace(walk, bundle_run(old, i, i + drops).len, bundle_run(now, k, k + adds).len);
+        replace(index, (size_t)drops * NUMBER_BYTES, (size_t)adds * NUMBER_BYTES);
+        i += drops;
+        k += adds;
+    }
+    replace(walk, bundle_run(old, i, old->count).len, bundle_run(now, k, now->count).len);
+}
+
+/* Stops where one of the indexes ends. */
+static void walk_bundles(struct walk *walk, const struct bundle *old, const struct bundle *now) {
+    struct walk index = {
+        .old = walk->old + old->index_at, .now = walk->now + now->index_at, .most = walk->most};
+    replace(walk, old->elements_at, now->elements_at);
+    walk_elements(walk, &index, old, now);
+    walk->failed = walk->failed || index.failed || walk->old != old->row->bytes + old->index_at ||
+                   walk->now != now->row->bytes + now->index_at ||
+                   buf_append(&walk->steps, buf_data(&index.steps), buf_len(&index.steps)) != RD_OK;
+    walk->old = index.old;
+    walk->now = index.now;
+    buf_free(&index.steps);
+}
+
+/* Values of memtables must not be referenced, so the bundles get blobs that borrow their bytes. */
+static void walk_collections(struct walk *walk, const struct blob *old, const struct blob *now) {
+    struct blob old_row = {1, old->len, old->bytes}, new_row = {1, now->len, now->bytes};
+    struct object before = {0}, after = {0};
+    if (bundle_open(&old_row, &before) == RD_OK && bundle_open(&new_row, &after) == RD_OK) {
+        walk_bundles(walk, before.bundle, after.bundle);
+    } else {
+        walk->failed = true;
+    }
+    object_free(&before);
+    object_free(&after);
+}
+
+struct blob *row_patch_make(const struct blob *old, const struct blob *now) {
+    if (old->len < ROW_PATCH_LEAST_BYTES || now->len < ROW_PATCH_LEAST_BYTES) {
+        return NULL;
+    }
+    const uint8_t *old_end = old->bytes + old->len, *new_end = now->bytes + now->len;
+    struct walk walk = {.old = old->bytes, .now = now->bytes, .most = now->len / 2};
+    struct blob *patch = NULL;
+    walk.failed = buf_append(&walk.steps, old_end - CHECKSUM_BYTES, CHECKSUM_BYTES) != RD_OK;
+    (now->bytes[0] == BUNDLE_FORMAT ? walk_collections : walk_strings)(&walk, old, now);
+    assert(walk.old <= old_end && walk.now <= new_end);
+    replace(&walk, (size_t)(old_end - walk.old), (size_t)(new_end - walk.now));
+    if (!walk.failed) {
+        (void)blob_new(buf_data(&walk.steps), buf_len(&walk.steps), &patch);
+    }
+    buf_free(&walk.steps);
+    return patch;
+}
+
+/* ---- applying it ----------------------------------------------------------------------------- */
+
+struct step {
+    enum kind_of_step kind;
+    size_t len;
+    const uint8_t *added; /* of ADD */
+    uint64_t more;        /* of SHIFT */
+};
+
+/* Reads the step at *at, and moves *at behind it. False: there is no whole step. */
+static bool read_step(struct resp_slice patch, size_t *at, struct step *out) {
+    uint64_t number;
+    if (varint_get(patch.data, patch.len, at, &number) != RD_OK ||
+        number / KINDS_OF_STEPS > BLOB_MAX_BYTES) {
+        return false;
+    }
+    *out = (struct step){.kind = (enum kind_of_step)(number % KINDS_OF_STEPS),
+                         .len = (size_t)(number / KINDS_OF_STEPS),
+                         .added = patch.data + *at};
+    if (out->kind == SHIFT) {
+        return out->len % NUMBER_BYTES == 0 &&
+               varint_get(patch.data, patch.len, at, &out->more) == RD_OK;
+    }
+    if (out->kind == ADD && out->len > patch.len - *at) {
+        return false;
+    }
+    *at += out->kind == ADD ? out->len : 0;
+    return true;
+}
+
+/* Adds up how long the new value is. False: the steps are not those of a patch of `old`. */
+static bool measure(const struct blob *old, struct resp_slice patch, size_t *new_len) {
+    size_t at = CHECKSUM_BYTES, passed = 0;
+    struct step step;
+    if (patch.len < CHECKSUM_BYTES || old->len < CHECKSUM_BYTES ||
+        memcmp(patch.data, old->bytes + old->len - CHECKSUM_BYTES, CHECKSUM_BYTES) != 0) {
+        return false;
+    }
+    for (*new_len = 0; at < patch.len && passed <= old->len;) {
+        if (!read_step(patch, &at, &step)) {
+            return false;
+        }
+        passed += step.kind == ADD ? 0 : step.len;
+        *new_len += step.kind == DROP ? 0 : step.len;
+    }
+    return passed == old->len && *new_len <= BLOB_MAX_BYTES;
+}
+
+static void write_shifted(uint8_t *to, const uint8_t *from, const struct step *step) {
+    for (size_t at = 0; at < step->len; at += NUMBER_BYTES) {
+        const uint32_t number = htole32(number_at(from + at) + (uint32_t)step->more);
+        memcpy(to + at, &number, sizeof number);
+    }
+}
+
+enum rd_err row_patch_apply(const struct blob *old, struct resp_slice patch, struct blob **out) {
+    size_t len;
+    struct step step;
+    enum rd_err err = measure(old, patch, &len) ? blob_alloc(len, out) : RD_ECORRUPT;
+    if (err != RD_OK) {
+        return err;
+    }
+    const uint8_t *from = old->bytes;
+    uint8_t *to = (*out)->bytes;
+    for (size_t at = CHECKSUM_BYTES; at < patch.len && read_step(patch, &at, &step);) {
+        if (step.kind == SHIFT) {
+            write_shifted(to, from, &step);
+        } else if (step.kind != DROP) {
+            memcpy(to, step.kind == ADD ? step.added : from, step.len);
+        }
+        from += step.kind == ADD ? 0 : step.len;
+        to += step.kind == DROP ? 0 : step.len;
+    }
+    return RD_OK;
+}
