@@ -10,7 +10,9 @@
 #include "redis-tests/lib/random_command.h"
 #include "redis-tests/lib/run.h"
 #include "redis-tests/lib/show.h"
+#include "replication/values/score_order.h"
 #include "tests/lib/run.h"
+#include "tests/unit/must.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 #define COMMANDS 20000     /* and a fifth of them under sanitizers */
@@ -156,13 +158,14 @@ static bool same_reply(struct raw *ours, struct raw *theirs, const char *command
 }
 
 /* In windows, so that commands also overtake each other where they may. */
-static size_t compare_window(struct prng *prng, size_t window, struct raw *ours,
+static size_t compare_window(struct prng *prng, size_t window,
+                             void (*draw)(struct prng *, struct buf *), struct raw *ours,
                              struct raw *theirs) {
     static const char state[] = "MGET key:0 key:1 key:2 key:3 key:4 key:5 key:6 key:7";
     struct buf lines[WINDOW] = {{0}};
     size_t wrong = 0;
     for (size_t i = 0; i < window; i++) {
-        random_command(prng, &lines[i]);
+        draw(prng, &lines[i]);
         raw_command(ours, (const char *)buf_data(&lines[i]));
         raw_command(theirs, (const char *)buf_data(&lines[i]));
     }
@@ -217,12 +220,73 @@ START_TEST(same_replies_to_random_commands) {
             raw_command(&ours, "DYNCLUSTER UPGRADED");
             ck_assert_str_eq(raw_reply(&ours), "+OK");
         }
-        wrong += compare_window(&prng, window, &ours, &theirs);
+        wrong += compare_window(&prng, window, random_command, &ours, &theirs);
         if (wrong > 0) {
             printf("seed %llu, after %llu commands\n", (unsigned long long)seed,
                    (unsigned long long)i);
         }
     }
+    raw_close(&ours);
+    raw_close(&theirs);
+    fflush(stdout);
+    ck_assert_msg(wrong == 0, "%zu replies differ, see above", wrong);
+}
+END_TEST
+
+/* A command on one of two sorted sets, of which `lex` has one score only. ? stands for a member's
+ * number, # for a score, and @ for a small number. */
+static void draw_for_sorted_set(struct prng *prng, struct buf *line) {
+    static const char *const forms[] = {
+        "ZADD z # m? # m? # m? # m? # m? # m? # m? # m? # m? # m? # m? # m?",
+        "ZADD lex 0 m? 0 m? 0 m? 0 m? 0 m? 0 m?",
+        "ZINCRBY z @ m?",
+        "ZREM lex m?",
+        "ZPOPMIN z",
+        "ZPOPMAX z @",
+        "ZREMRANGEBYRANK lex @ @",
+        "ZRANK z m?",
+        "ZREVRANK z m?",
+        "ZRANGE z ? ? WITHSCORES",
+        "ZREVRANGE z @ @",
+        "ZCOUNT z (# #",
+        "ZCOUNT z # (#",
+        "ZRANGEBYSCORE z # +inf WITHSCORES LIMIT @ @",
+        "ZREVRANGEBYSCORE z (# # LIMIT @ @",
+        "ZLEXCOUNT lex (m? [m?",
+        "ZRANGEBYLEX lex [m? + LIMIT @ @",
+        "ZREVRANGEBYLEX lex (m? [m? LIMIT @ @",
+        ("EVAL \"redis.call('zadd', KEYS[1], #, 'm?', #, 'm?') redis.call('zpopmin', KEYS[1]) "
+         "return redis.call('zrangebyscore', KEYS[1], #, 100, 'limit', 0, 40)\" 1 z"),
+    };
+    for (const char *at = forms[prng_below(prng, COUNT(forms))]; *at != '\0'; at++) {
+        unsigned bound = *at == '?' ? 900 : *at == '#' ? 50 : *at == '@' ? 4 : 0;
+        enum rd_err err = bound == 0 ? buf_append(line, at, 1)
+                                     : buf_printf(line, "%u", (unsigned)prng_below(prng, bound));
+        MUST(err == RD_OK);
+    }
+    MUST(buf_append(line, "", 1) == RD_OK);
+}
+
+/* Nodes keep the order of such sets in memory, and bring it up to date when they have changed. */
+START_TEST(large_sorted_sets_have_the_same_order) {
+    struct raw ours, theirs;
+    struct prng prng;
+    size_t wrong = 0;
+    prng_seed(&prng, setting("REDYNAMO_SEED", 1));
+    raw_open(&theirs, redis_port);
+    for (uint64_t turn = 0; turn < 2 && wrong == 0; turn++) {
+        change_places(turn, &ours, &theirs);
+        for (int i = 0; i < 60 && wrong == 0; i++) {
+            wrong += compare_window(&prng, WINDOW, draw_for_sorted_set, &ours, &theirs);
+        }
+    }
+    for (int i = 0; i < 2; i++) {
+        raw_command(&ours, i == 0 ? "ZCARD z" : "ZCARD lex");
+        ck_assert_int_gt(strtol(raw_reply(&ours) + 1, NULL, 10), SCORE_ORDER_LEAST_MEMBERS + 50);
+    }
+    raw_command(&ours, "DEL z lex");
+    raw_command(&theirs, "DEL z lex");
+    ck_assert(same_reply(&ours, &theirs, "DEL z lex"));
     raw_close(&ours);
     raw_close(&theirs);
     fflush(stdout);
@@ -327,6 +391,7 @@ int main(void) {
     Suite *suite = suite_create("differential_random");
     TCase *shared = run_group(suite, start, stop);
     tcase_add_test(shared, same_replies_to_random_commands);
+    tcase_add_test(shared, large_sorted_sets_have_the_same_order);
     tcase_add_test(shared, payloads_go_both_ways);
     tcase_add_test(shared, collections_go_both_ways);
     return run_tests(suite);

@@ -156,6 +156,7 @@ void node_free(struct node **node) {
     reap_free(&at->reap);
     husks_free(&at->husks);
     sweeps_free(&at->core.sweeps);
+    score_orders_free(&at->core.score_orders);
     expirations_free(&at->expirations);
     notices_free(&at->notices);
     leftovers_free(&at->leftovers);

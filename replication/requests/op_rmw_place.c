@@ -48,6 +48,7 @@ enum rd_err op_rmw_fill_place(struct coordinator *co, struct request *head, stru
         collection_read(&rmw->basis, winner, now_ms, unique_number(co), &rmw->elements);
     if (err != RD_OK)
         return err;
+    score_orders_offer(&co->core->score_orders, out->key, &rmw->elements);
     out->elements = &rmw->elements;
     rmw->elements.writer = rmw->writer;
     rmw->change = (struct collection_change){

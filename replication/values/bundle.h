@@ -138,6 +138,25 @@ bool bundle_is_delta(struct resp_slice bytes);
  * object: all of it is needed), RD_EPROTO, RD_ENOMEM, RD_ETOOBIG. */
 enum rd_err bundle_patch(const struct object *old, struct resp_slice delta, struct object *out);
 
+/* ---- bundle_diff.c --------------------------------------------------------------------------- */
+
+/* Goes through any two bundles by name. Begin with the places at 0. */
+struct bundle_diff {
+    const struct bundle *old, *now;
+    uint32_t old_at, now_at; /* so many elements have been passed */
+};
+
+/* Elements that both have, and behind them one that only the old one has, or only the new one, or
+ * one of each with the same name. */
+struct bundle_difference {
+    uint32_t same;
+    size_t same_bytes, dropped_bytes, added_bytes; /* 0: there is no such element */
+    struct resp_slice name;                        /* borrowed from one of the bundles */
+};
+
+/* Finds the next difference. False: there is none, and `*out` has only the last same elements. */
+bool bundle_diff_next(struct bundle_diff *diff, struct bundle_difference *out);
+
 /* ---- bundle_merge.c -------------------------------------------------------------------------- */
 
 /* What the join of two objects is. */

@@ -3,7 +3,8 @@
  *
  * What stays of an old bundle is copied in runs between the changes, so that a write costs little
  * more than to copy its bytes. What the head says of all elements is known from the old head; only
- * where the newest element has gone, or elements have expiries that differ, all are looked at. */
+ * where elements have expiries that differ all are looked at, and where the newest one has gone
+ * their stamps. */
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
@@ -330,22 +331,45 @@ static void tally_all(struct plan *plan) {
     plan->head = tally.head;
 }
 
-/* Makes the head from the old one, if that can be: there is an old one, the newest element is
- * known, and no element has an expiry of its own. Says whether it could. */
+/* The old place of the newest element that stays. */
+static uint32_t newest_kept(const struct plan *plan) {
+    const struct bundle *base = plan->base;
+    struct sibling newest = {.stamp = 0};
+    struct bundle_element old;
+    uint32_t place = UINT32_MAX;
+    for (uint32_t i = 0, at = 0; i <= plan->edit_count; i++) {
+        for (; at < (i < plan->edit_count ? plan->edits[i].at : base->count); at++) {
+            bundle_at(base, at, &old);
+            if (old.stamp < newest.stamp)
+                continue;
+            const struct sibling sibling = bundle_sibling(base, plan->old, &old);
+            if (place == UINT32_MAX || sibling_compare(&sibling, &newest) < 0) {
+                newest = sibling;
+                place = at;
+            }
+        }
+        at += i < plan->edit_count ? plan->edits[i].drops : 0;
+    }
+    return place;
+}
+
+/* Makes the head from the old one, if that can be: there is an old one, and no element has an
+ * expiry of its own. Says whether it could. */
 static bool tally_changes(struct plan *plan) {
     const struct bundle *base = plan->base;
     const struct collection_change *change = plan->change;
     struct head head = {.count = plan->kept + plan->put_count,
                         .names = (base == NULL ? 0 : base->names) + plan->put_count};
     uint32_t index = 0, dropped = 0, put = 0;
-    if (base == NULL || plan->kept == 0 || base->own > 0 || base->first_ms != base->last_ms ||
-        (plan->drops_newest && plan->put_count == 0))
+    if (base == NULL || plan->kept == 0 || base->own > 0 || base->first_ms != base->last_ms)
         return false;
     bool expires = plan->ttl.value != NULL;
     if (!expires && plan->put_count > 0 && change->expires_ms != base->last_ms)
         return false;
     head.first_ms = head.last_ms = expires ? change->expires_ms : base->last_ms;
     head.digest = base->digest;
+    const uint32_t newest_at =
+        plan->drops_newest && plan->put_count == 0 ? newest_kept(plan) : base->newest_at;
     for (uint32_t i = 0; i < plan->edit_count; i++) {
         const struct edit *edit = &plan->edits[i];
         head.names -= edit->drops + edit->keeps > 0;
@@ -362,10 +386,10 @@ static bool tally_changes(struct plan *plan) {
                 return false;
         }
         dropped += edit->drops;
-        if (put == 0 && edit->at < base->newest_at)
+        if (put == 0 && edit->at < newest_at)
             index = dropped;
     }
-    head.newest_at = put > 0 ? index : base->newest_at - index;
+    head.newest_at = put > 0 ? index : newest_at - index;
     for (uint32_t i = 0; i < base->ttl_count; i++)
         head.digest -= sibling_digest(&base->ttls[i]);
     for (uint32_t i = 0; i < plan->ttls.count; i++)

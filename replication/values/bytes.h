@@ -1,5 +1,5 @@
 /* 64-bit integers as 8 bytes, big-endian: what stands on wires and disks where a varint would be
- * longer. */
+ * longer. And where two strings of bytes begin to differ. */
 #ifndef RD_REPLICATION_VALUES_BYTES_H
 #define RD_REPLICATION_VALUES_BYTES_H
 
@@ -18,6 +18,17 @@ static inline uint64_t bytes_get_u64(const uint8_t *at) {
     uint64_t big;
     memcpy(&big, at, sizeof big);
     return be64toh(big);
+}
+
+/* How many bytes are the same at the beginning of both, `len` at most. */
+static inline size_t bytes_common_len(const uint8_t *a, const uint8_t *b, size_t len) {
+    size_t at = 0;
+    for (size_t step = 32768; step > 0; step /= 32) {
+        while (len - at >= step && memcmp(a + at, b + at, step) == 0) {
+            at += step;
+        }
+    }
+    return at;
 }
 
 #endif

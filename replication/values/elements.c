@@ -441,6 +441,7 @@ void elements_clear(struct elements *elements) {
     free_index(&elements->changes);
     elements->replaced = true;
     elements->source = NULL;
+    elements->orders = NULL;
 }
 
 struct resp_slice elements_keep(struct elements *elements, const void *bytes, size_t len) {
@@ -502,6 +503,11 @@ enum rd_err elements_take_floors(struct elements *elements, struct floors *floor
     return RD_OK;
 }
 
+bool elements_are_those_of_bundle(const struct elements *elements) {
+    const struct element_index *living = &elements->living;
+    return elements->floors == NULL && living->block_count > 0 && living->blocks[0].items == NULL;
+}
+
 enum rd_err elements_error(const struct elements *elements) {
     return elements->err;
 }
@@ -517,4 +523,5 @@ const struct element *elements_change_at(const struct elements *elements, uint32
 void elements_settle(struct elements *elements) {
     free_index(&elements->changes);
     elements->replaced = false;
+    elements->orders = NULL;
 }

@@ -51,6 +51,7 @@ struct element {
 
 struct bundle;
 struct floors;
+struct score_orders;
 
 struct elements;
 
@@ -89,6 +90,8 @@ struct elements {
     uint64_t writer; /* likewise: this write has seen all earlier ones with that number; 0: none */
     bool replaced;   /* elements_clear was called: the changes begin after it */
     struct elements_source *source; /* borrowed: it has more of them; or NULL */
+    struct score_orders *orders;    /* see score_orders_offer; or NULL */
+    uint64_t key_hash;              /* for them */
     /* The rest is private to elements.c. */
     struct element_index living, changes;
     struct bundle *bundle; /* a reference: what has not been looked at yet is in there; or NULL */
@@ -165,6 +168,10 @@ enum rd_err elements_borrow(struct elements *elements, struct bundle *bundle, bo
 
 /* Takes the floors that go with that bundle; `*floors` is zeroed, unless the error is RD_ENOMEM. */
 enum rd_err elements_take_floors(struct elements *elements, struct floors *floors);
+
+/* Of elements that nobody has looked at yet: true if the bytes of a bundle alone say what they are,
+ * since none has expired, and no counter has floors. */
+bool elements_are_those_of_bundle(const struct elements *elements);
 
 /* RD_OK, or the first error of any function here: then the changes are not whole, and nothing of
  * them is to be used. */

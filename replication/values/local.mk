@@ -8,7 +8,7 @@ replication_values_libvalues_a_SOURCES = \
 	replication/values/adoption.h \
 	replication/values/bundle.c \
 	replication/values/bundle.h \
-	replication/values/bundle_delta.c \
+	replication/values/bundle_delta.c replication/values/bundle_diff.c \
 	replication/values/delta.c replication/values/delta.h \
 	replication/values/bundle_make.c \
 	replication/values/bundle_merge.c \

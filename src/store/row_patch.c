@@ -18,12 +18,12 @@
 #include "base/bounds.h"
 #include "base/buf.h"
 #include "replication/values/bundle.h"
+#include "replication/values/bytes.h"
 #include "replication/values/varint.h"
 
 #define CHECKSUM_BYTES 8
 #define NUMBER_BYTES 4
-#define STRIDE 1024 /* bytes that are compared at once while they stay */
-#define GRAIN 32    /* new bytes of a string are found in such pieces */
+#define GRAIN 32 /* new bytes of a string are found in such pieces */
 #define SAMPLES 16
 
 enum kind_of_step { KEEP, DROP, ADD, SHIFT, KINDS_OF_STEPS };
@@ -81,17 +81,6 @@ static void shift(struct walk *walk, size_t count) {
     walk->now += len;
 }
 
-/* How many of the next `len` bytes are the same in both. */
-static size_t common_len(const struct walk *walk, size_t len) {
-    size_t at = 0;
-    for (size_t step = STRIDE; step > 0; step /= GRAIN) {
-        while (len - at >= step && memcmp(walk->old + at, walk->now + at, step) == 0) {
-            at += step;
-        }
-    }
-    return at;
-}
-
 /* How many of the next `len` bytes come before the next piece that is the same in both. */
 static size_t differing_len(const struct walk *walk, size_t len) {
     size_t at = 0;
@@ -124,58 +113,29 @@ static void walk_strings(struct walk *walk, const struct blob *old, const struct
     replace(walk, (size_t)(before.value.data - walk->old), (size_t)(after.value.data - walk->now));
     const uint8_t *end = walk->now + least(before.value.len, after.value.len);
     while (walk->now < end && !walk->failed) {
-        keep(walk, common_len(walk, (size_t)(end - walk->now)));
+        keep(walk, bytes_common_len(walk->old, walk->now, (size_t)(end - walk->now)));
         size_t len = differing_len(walk, (size_t)(end - walk->now));
         replace(walk, len, len);
     }
 }
 
-/* How many elements from `first` on, at most `most`, lie in the next `len` bytes. */
-static uint32_t whole_elements(const struct bundle *bundle, uint32_t first, uint32_t most,
-                               size_t len) {
-    uint32_t low = 0, high = most;
-    while (low < high) {
-        uint32_t middle = high - (high - low) / 2;
-        if (bundle_run(bundle, first, first + middle).len <= len) {
-            low = middle;
-        } else {
-            high = middle - 1;
-        }
-    }
-    return low;
-}
-
-/* Goes through the elements of both by name, and with `index` through what says where they are. */
-static void walk_elements(struct walk *walk, struct walk *index, const struct bundle *old,
-                          const struct bundle *now) {
-    uint32_t i = 0, k = 0;
-    while (i < old->count && k < now->count && !walk->failed) {
-        size_t left = least(bundle_run(old, i, old->count).len, bundle_run(now, k, now->count).len);
-        uint32_t most = (uint32_t)least(old->count - i, now->count - k);
-        uint32_t same = whole_elements(old, i, most, common_len(walk, left));
-        if (same > 0) {
-            keep(walk, bundle_run(old, i, i + same).len);
-            shift(index, same);
-            i += same;
-            k += same;
-            continue;
-        }
-        int order = resp_slice_compare(bundle_name(old, i), bundle_name(now, k));
-        uint32_t drops = order <= 0, adds = order >= 0;
-        replace(walk, bundle_run(old, i, i + drops).len, bundle_run(now, k, k + adds).len);
-        replace(index, (size_t)drops * NUMBER_BYTES, (size_t)adds * NUMBER_BYTES);
-        i += drops;
-        k += adds;
-    }
-    replace(walk, bundle_run(old, i, old->count).len, bundle_run(now, k, now->count).len);
-}
-
-/* Stops where one of the indexes ends. */
+/* Goes through the elements, and at the same time through the indexes. Stops behind these. */
 static void walk_bundles(struct walk *walk, const struct bundle *old, const struct bundle *now) {
     struct walk index = {
         .old = walk->old + old->index_at, .now = walk->now + now->index_at, .most = walk->most};
+    struct bundle_diff diff = {.old = old, .now = now};
+    struct bundle_difference found;
     replace(walk, old->elements_at, now->elements_at);
-    walk_elements(walk, &index, old, now);
+    for (bool more = true; more && !walk->failed;) {
+        more = bundle_diff_next(&diff, &found);
+        keep(walk, found.same_bytes);
+        replace(walk, found.dropped_bytes, found.added_bytes);
+        if (found.same > 0) {
+            shift(&index, found.same);
+        }
+        replace(&index, found.dropped_bytes > 0 ? NUMBER_BYTES : 0,
+                found.added_bytes > 0 ? NUMBER_BYTES : 0);
+    }
     walk->failed = walk->failed || index.failed || walk->old != old->row->bytes + old->index_at ||
                    walk->now != now->row->bytes + now->index_at ||
                    buf_append(&walk->steps, buf_data(&index.steps), buf_len(&index.steps)) != RD_OK;

@@ -6,6 +6,7 @@
 #include "replication/values/hlc.h"
 #include "replication/values/lifetime.h"
 #include "replication/values/object.h"
+#include "replication/values/score_order.h"
 #include "server/clients/call.h"
 #include "server/clients/client_list.h"
 #include "server/clients/keyspace.h"
@@ -110,6 +111,8 @@ static enum call_progress read_reply(struct call *call, uint32_t part, struct cl
     if (collection_read(&reply->object, winner, op.now_ms, op.seed, &elements) != RD_OK) {
         return call_fail(call, RD_ENOMEM, NULL);
     }
+    score_orders_offer(node_score_orders(driver_node(call_server(call)->driver)),
+                       call->argv[call->row->first_key], &elements);
     op.elements = &elements;
     if (winner != NULL) {
         bool string = winner->kind == KIND_STRING;

@@ -14,12 +14,14 @@
 /* Compares the lower-cased `name` with a row's name behind its first `skip` bytes, as strcmp does. */
 static int compare_name(const char *lower, size_t len, const char *row_name, size_t skip) {
     const char *text = row_name + skip;
-    size_t text_len = strlen(text);
-    int order = memcmp(lower, text, len < text_len ? len : text_len);
-    if (order != 0) {
-        return order;
+    size_t at = 0;
+    while (at < len && text[at] != '\0' && lower[at] == text[at]) {
+        at++;
     }
-    return len < text_len ? -1 : len > text_len;
+    if (at == len || text[at] == '\0') {
+        return (at < len) - (text[at] != '\0');
+    }
+    return (uint8_t)lower[at] - (uint8_t)text[at];
 }
 
 /* Binary search in sorted rows whose names share their first `skip` bytes. */

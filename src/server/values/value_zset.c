@@ -59,12 +59,8 @@ void value_zrank(struct value_op *op) {
         return;
     }
     double score = zset_score(element);
-    uint32_t own = elements_index(op->elements, op->argv[2]), below = 0;
+    uint32_t below = zset_rank(op->elements, op->argv[2], score);
     uint32_t total = elements_count(op->elements);
-    for (uint32_t i = 0; i < total; i++) {
-        double other = zset_score(elements_at(op->elements, i));
-        below += other < score || (other == score && i < own);
-    }
     if (with_score) {
         resp_write_array(&op->w, 2);
     }

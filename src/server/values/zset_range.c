@@ -12,10 +12,6 @@
 
 /* ---- members --------------------------------------------------------------------------------- */
 
-double zset_score(const struct element *element) {
-    return element->value.len == SCORE_BYTES ? score_get(element->value.data) : 0;
-}
-
 void zset_put(struct elements *elements, struct resp_slice member, double score) {
     uint8_t bytes[SCORE_BYTES];
     score_put(bytes, score + 0.0); /* makes 0 of -0 */
@@ -148,18 +144,18 @@ static bool name_below(struct resp_slice name, const struct zset_name_bound *bou
 
 /* ---- order ----------------------------------------------------------------------------------- */
 
-static bool before(const struct zset_item *a, const struct zset_item *b) {
-    return a->score < b->score || (a->score == b->score && a->index < b->index);
-}
-
-static int compare(const void *a, const void *b) {
-    return before(a, b) ? -1 : 1;
-}
-
 static void swap(struct zset_item *a, struct zset_item *b) {
     struct zset_item moved = *a;
     *a = *b;
     *b = moved;
+}
+
+static const struct zset_item *middle_of(const struct zset_item *a, const struct zset_item *b,
+                                         const struct zset_item *c) {
+    if (zset_item_before(a, b) == zset_item_before(b, c)) {
+        return b;
+    }
+    return zset_item_before(a, b) == zset_item_before(a, c) ? c : a;
 }
 
 /* Moves the first `k` of the order to the front (Hoare's selection; the middle of three bounds
@@ -167,22 +163,16 @@ static void swap(struct zset_item *a, struct zset_item *b) {
 static void select_first(struct zset_item *items, uint32_t count, uint32_t k) {
     for (int rounds = 0; k > 0 && k < count; rounds++) {
         if (count < 64 || rounds > 64) {
-            qsort(items, count, sizeof *items, compare);
+            qsort(items, count, sizeof *items, zset_item_compare);
             return;
         }
-        struct zset_item *a = &items[0], *b = &items[count / 2], *c = &items[count - 1];
-        struct zset_item pivot = before(a, b) ? (before(b, c)   ? *b
-                                                 : before(a, c) ? *c
-                                                                : *a)
-                                              : (before(a, c)   ? *a
-                                                 : before(b, c) ? *c
-                                                                : *b);
+        const struct zset_item pivot = *middle_of(&items[0], &items[count / 2], &items[count - 1]);
         uint32_t low = 0, high = count - 1;
         for (;; low++, high--) {
-            while (before(&items[low], &pivot)) {
+            while (zset_item_before(&items[low], &pivot)) {
                 low++;
             }
-            while (before(&pivot, &items[high])) {
+            while (zset_item_before(&pivot, &items[high])) {
                 high--;
             }
             if (low >= high) {
@@ -204,7 +194,7 @@ static void select_first(struct zset_item *items, uint32_t count, uint32_t k) {
 /* For so few that a call for each comparison would cost more than moving them one by one. */
 static void sort_few(struct zset_item *items, uint32_t count) {
     for (uint32_t i = 1; i < count; i++) {
-        for (uint32_t at = i; at > 0 && before(&items[at], &items[at - 1]); at--) {
+        for (uint32_t at = i; at > 0 && zset_item_before(&items[at], &items[at - 1]); at--) {
             swap(&items[at], &items[at - 1]);
         }
     }
@@ -218,13 +208,65 @@ static void order_part(struct zset_item *items, uint32_t total, uint32_t first, 
     }
     select_first(items, total, first);
     select_first(items + first, total - first, count);
-    qsort(items + first, count, sizeof *items, compare);
+    qsort(items + first, count, sizeof *items, zset_item_compare);
+}
+
+/* How many of `total` members in order come before `item`. */
+static uint32_t count_before(const struct zset_item *items, uint32_t total, struct zset_item item) {
+    uint32_t low = 0, high = total;
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+        if (zset_item_before(&items[middle], &item)) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+uint32_t zset_rank(const struct elements *elements, struct resp_slice name, double score) {
+    const struct zset_item own = {score, elements_index(elements, name)};
+    const struct zset_item *items = score_order_of(elements);
+    uint32_t total = elements_count(elements), below = 0;
+    if (items != NULL) {
+        return count_before(items, total, own);
+    }
+    for (uint32_t i = 0; i < total; i++) {
+        below +=
+            zset_item_before(&(struct zset_item){zset_score(elements_at(elements, i)), i}, &own);
+    }
+    return below;
 }
 
 /* All members, or those whose scores are in the range. */
+struct members {
+    const struct zset_item *items;
+    uint32_t total;
+    struct zset_item
+        *own; /* the same, owned, and in no order yet. NULL: the node has their order */
+};
+
+static struct members take_ordered(const struct zset_item *items, uint32_t total,
+                                   const struct zset_range *range) {
+    if (range->by != ZSET_BY_SCORE) {
+        return (struct members){.items = items, .total = total};
+    }
+    const struct zset_item least = {range->least.score, range->least.open ? UINT32_MAX : 0};
+    const struct zset_item most = {range->most.score, range->most.open ? 0 : UINT32_MAX};
+    uint32_t first = count_before(items, total, least);
+    return (struct members){.items = items + first,
+                            .total = count_before(items + first, total - first, most)};
+}
+
 static enum rd_err take(const struct elements *elements, const struct zset_range *range,
-                        struct zset_item **out, uint32_t *count) {
+                        struct members *out) {
+    const struct zset_item *ordered = score_order_of(elements);
     uint32_t total = elements_count(elements), taken = 0;
+    if (ordered != NULL) {
+        *out = take_ordered(ordered, total, range);
+        return RD_OK;
+    }
     struct zset_item *items = calloc((size_t)total + 1, sizeof *items);
     if (items == NULL) {
         return RD_ENOMEM;
@@ -235,8 +277,7 @@ static enum rd_err take(const struct elements *elements, const struct zset_range
             items[taken++] = (struct zset_item){.score = score, .index = i};
         }
     }
-    *out = items;
-    *count = taken;
+    *out = (struct members){.items = items, .total = taken, .own = items};
     return RD_OK;
 }
 
@@ -256,37 +297,53 @@ static bool goes_on(const struct zset_range *range, struct resp_slice name) {
     return range->reverse ? name_above(name, &range->first) : name_below(name, &range->last);
 }
 
+/* The first place from `at` on, counted as by name_at, of whose name `test` does not say `wanted`.
+ * Members with one score stand in the order of their names, and are searched by halves. */
+static uint32_t pass_names(const struct elements *elements, const struct zset_range *range,
+                           const struct members *all, uint32_t at,
+                           bool (*test)(const struct zset_range *, struct resp_slice),
+                           bool wanted) {
+    const bool by_halves = all->items[0].score == all->items[all->total - 1].score;
+    for (uint32_t end = all->total; at < end;) {
+        uint32_t next = by_halves ? at + (end - at) / 2 : at;
+        if (test(range, name_at(elements, range, all->items, all->total, next)) == wanted) {
+            at = next + 1;
+        } else {
+            end = next;
+        }
+    }
+    return at;
+}
+
 /* Where the members with names in the range begin in the order, behind its offset, and how many
  * follow each other. Names say nothing where scores differ; then this is what Redis shows. */
 static uint32_t find_names(const struct elements *elements, const struct zset_range *range,
-                           const struct zset_item *items, uint32_t total, uint32_t *first) {
-    uint32_t at = 0, count = 0;
+                           const struct members *all, uint32_t *first) {
+    const struct zset_item *items = all->items;
+    const uint32_t total = all->total;
     *first = 0;
     if (total == 0 ||
         !name_above(elements_at(elements, items[total - 1].index)->name, &range->first) ||
         !name_below(elements_at(elements, items[0].index)->name, &range->last)) {
         return 0;
     }
-    while (at < total && !begins(range, name_at(elements, range, items, total, at))) {
-        at++;
-    }
+    uint32_t at = pass_names(elements, range, all, 0, begins, false);
     if (at == total || !goes_on(range, name_at(elements, range, items, total, at))) {
         return 0;
     }
     bool none = range->offset < 0 || range->offset >= total - at;
     at = none ? total : at + (uint32_t)range->offset;
-    while (at + count < total &&
-           goes_on(range, name_at(elements, range, items, total, at + count))) {
-        count++;
-    }
+    uint32_t count = pass_names(elements, range, all, at, goes_on, true) - at;
     *first = range->reverse ? total - at - count : at;
     return count;
 }
 
-/* Orders what the range needs, and says which part of `items` it is, before its limit, and the
+/* Orders what the range needs, and says which part of `all` it is, before its limit, and the
  * offset of scores. */
 static uint32_t find_part(const struct elements *elements, const struct zset_range *range,
-                          struct zset_item *items, uint32_t total, uint32_t *first) {
+                          const struct members *all, uint32_t *first) {
+    const uint32_t total = all->total;
+    struct zset_item *items = all->own;
     uint32_t count;
     *first = 0;
     switch (range->by) {
@@ -299,36 +356,36 @@ static uint32_t find_part(const struct elements *elements, const struct zset_ran
     case ZSET_BY_NAME:
         break;
     }
-    for (uint32_t i = 1; i < total; i++) { /* mostly all have one score, and stand in order */
-        if (!before(&items[i - 1], &items[i])) {
-            qsort(items, total, sizeof *items, compare);
+    for (uint32_t i = 1; items != NULL && i < total; i++) { /* mostly they stand in order */
+        if (!zset_item_before(&items[i - 1], &items[i])) {
+            qsort(items, total, sizeof *items, zset_item_compare);
             break;
         }
     }
-    return find_names(elements, range, items, total, first);
+    return find_names(elements, range, all, first);
 }
 
 enum rd_err zset_count(const struct elements *elements, const struct zset_range *range,
                        uint32_t *out) {
-    struct zset_item *items;
-    uint32_t total, first;
-    enum rd_err err = take(elements, range, &items, &total);
+    struct members all;
+    uint32_t first;
+    enum rd_err err = take(elements, range, &all);
     if (err == RD_OK) {
-        *out = find_part(elements, range, items, total, &first);
-        free(items);
+        *out = find_part(elements, range, &all, &first);
+        free(all.own);
     }
     return err;
 }
 
 enum rd_err zset_find(const struct elements *elements, const struct zset_range *range,
                       struct zset_found *out) {
-    struct zset_item *items;
-    uint32_t total, first;
-    enum rd_err err = take(elements, range, &items, &total);
+    struct members all;
+    uint32_t first;
+    enum rd_err err = take(elements, range, &all);
     if (err != RD_OK) {
         return err;
     }
-    uint32_t count = find_part(elements, range, items, total, &first);
+    uint32_t count = find_part(elements, range, &all, &first);
     if (range->by != ZSET_BY_RANK) {
         int64_t offset = range->by == ZSET_BY_SCORE ? range->offset : 0;
         bool none = offset < 0 || offset >= count;
@@ -337,7 +394,15 @@ enum rd_err zset_find(const struct elements *elements, const struct zset_range *
         first += range->reverse ? left - wanted : skipped;
         count = wanted;
     }
-    order_part(items, total, first, count);
+    struct zset_item *items = all.own;
+    if (items != NULL) {
+        order_part(items, all.total, first, count);
+    } else if ((items = malloc(((size_t)count + 1) * sizeof *items)) != NULL) {
+        memcpy(items, all.items + first, count * sizeof *items);
+        first = 0;
+    } else {
+        return RD_ENOMEM;
+    }
     for (uint32_t i = 0; range->reverse && i < count / 2; i++) {
         swap(&items[first + i], &items[first + count - 1 - i]);
     }

@@ -1,8 +1,8 @@
 /* The members of a sorted set by score and then name, and ranges of them: by rank, score or
  * name, from either end.
  *
- * Elements are kept by name; the order is made here for each command, of no more members than it
- * asks for. */
+ * Elements are kept by name. Where the node does not have their order (score_order.h) it is made
+ * here for each command, of no more members than that asks for. */
 #ifndef RD_SERVER_VALUES_ZSET_RANGE_H
 #define RD_SERVER_VALUES_ZSET_RANGE_H
 
@@ -10,14 +10,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "replication/values/elements.h"
+#include "replication/values/score_order.h"
 #include "server/values/value.h"
-
-/* A member in the order. */
-struct zset_item {
-    double score;
-    uint32_t index; /* among the elements, which are by name: so it orders those of one score */
-};
 
 enum zset_by { ZSET_BY_RANK, ZSET_BY_SCORE, ZSET_BY_NAME };
 
@@ -79,6 +73,9 @@ void zset_write(struct value_op *op, const struct elements *elements,
 enum rd_err zset_count(const struct elements *elements, const struct zset_range *range,
                        uint32_t *out);
 
+/* How many members come before the one that has that name and score. */
+uint32_t zset_rank(const struct elements *elements, struct resp_slice name, double score);
+
 struct zset_member {
     struct resp_slice name;
     double score;
@@ -94,9 +91,6 @@ struct zset_popped {
  * RD_ENOMEM. */
 enum rd_err zset_pop(struct elements *elements, bool greatest, int64_t count,
                      struct zset_popped *out);
-
-/* The score of a member. */
-double zset_score(const struct element *element);
 
 /* Puts a member with its score into the set. */
 void zset_put(struct elements *elements, struct resp_slice member, double score);

@@ -1,0 +1,58 @@
+/* The members of large sorted sets in the order of their scores.
+ *
+ * Elements are stored by name, so a rank or a range takes a look at all of them. For the sets that
+ * are asked for again and again a node keeps the order in memory, together with the bundle that it
+ * was made from. When the set has changed, the two bundles are compared, and only the members that
+ * differ are sorted in. So no write, merge or repair has to tell anybody, and a wrong key costs
+ * only time. */
+#ifndef RD_REPLICATION_VALUES_SCORE_ORDER_H
+#define RD_REPLICATION_VALUES_SCORE_ORDER_H
+
+#include "replication/values/elements.h"
+
+#define SCORE_ORDER_LEAST_MEMBERS 256
+#define SCORE_ORDERS_MOST 64
+#define SCORE_ORDERS_MOST_BYTES ((size_t)64 << 20) /* of orders and their bundles */
+
+/* A member in the order. */
+struct zset_item {
+    double score;
+    uint32_t index; /* among the elements, which are by name: so it orders those of one score */
+};
+
+struct score_order {
+    uint64_t key_hash;
+    uint64_t used;           /* score_orders.uses when it was last asked for */
+    struct elements members; /* of a bundle, unchanged */
+    struct zset_item *items; /* owned: all of them. NULL: the key was asked for only once */
+};
+
+/* A zeroed struct is empty. */
+struct score_orders {
+    struct score_order orders[SCORE_ORDERS_MOST];
+    uint64_t uses;
+    struct zset_item *changed; /* owned: the last order that was made of changed elements */
+};
+
+/* Frees all. */
+void score_orders_free(struct score_orders *orders);
+
+/* Lets score_order_of use `orders`, which must live as long as the elements, and stay in this
+ * thread. For elements that collection_read has just filled, of any kind. */
+void score_orders_offer(struct score_orders *orders, struct resp_slice key,
+                        struct elements *elements);
+
+/* All members as they are now, by score and then by name; borrowed until the next call. NULL: the
+ * set is small or is asked for the first time, no orders were offered, or memory has run out. */
+const struct zset_item *score_order_of(const struct elements *elements);
+
+/* The score of a member. */
+double zset_score(const struct element *element);
+
+/* True if `a` comes before `b`; and the same for qsort, of two members that differ. */
+static inline bool zset_item_before(const struct zset_item *a, const struct zset_item *b) {
+    return a->score < b->score || (a->score == b->score && a->index < b->index);
+}
+int zset_item_compare(const void *a, const void *b);
+
+#endif
