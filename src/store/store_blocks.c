@@ -323,7 +323,9 @@ static void conclude(struct store_blocks *engine, const struct batch *batch) {
     uint64_t before = engine_active(engine)->mem.used_bytes;
     remember(engine, batch);
     engine_move(engine);
-    engine_pace(engine, engine_active(engine)->mem.used_bytes - before);
+    uint64_t taken = engine_active(engine)->mem.used_bytes - before; /* none by an overwrite */
+    uint64_t journaled = engine->frozen ? record_bytes(batch) / JOURNAL_PER_MEMTABLE : 0;
+    engine_pace(engine, taken > journaled ? taken : journaled);
 }
 
 /* Once or twice in the life of a folder. A merge that is just being saved is waited for. */

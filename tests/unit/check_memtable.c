@@ -200,14 +200,14 @@ START_TEST(large_values_stay_where_they_are) {
         memtable_put(&mem, &row);
         ck_assert_ptr_eq(memtable_first(&mem, row.at.space, row.at.slot)->value, values[i]);
     }
-    ck_assert_uint_gt(mem.used_bytes, 2 * BYTES);
+    ck_assert(mem.used_bytes > BYTES && mem.used_bytes < 2 * BYTES); /* one replaced the other */
     row = (struct mem_put){.at = row.at, .hash = row.hash, .value = "", .value_len = 0};
     ck_assert_int_eq(memtable_reserve(&mem, memtable_room(row.at.key_len, 0, 0), 0), RD_OK);
     memtable_put(&mem, &row); /* a small one that follows is not written over it */
     ck_assert_uint_eq(memtable_first(&mem, row.at.space, row.at.slot)->value->len, 0);
     memtable_check(&mem);
     for (unsigned i = 0; i < 2; i++)
-        ck_assert(values[i]->refs == 2 && values[i]->len == BYTES);
+        ck_assert(values[i]->refs == 1 + i && values[i]->len == BYTES);
     memtable_let_go(&mem);
     for (unsigned i = 0; i < 2; i++) {
         ck_assert_uint_eq(values[i]->refs, 1);

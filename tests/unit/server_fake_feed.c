@@ -8,6 +8,11 @@ uint64_t store_above_in_slot(const struct store *store, uint16_t slot) {
     return 0;
 }
 
+struct score_orders *node_score_orders(struct node *node) {
+    (void)node;
+    return NULL;
+}
+
 void node_count_expiring(struct node *node) {
     (void)node;
 }
