@@ -9,6 +9,11 @@
 
 #include "replication/replica/new_object.h"
 #include "replication/requests/coordinator.h"
+#include "replication/values/bundle.h"
+
+/* Each write copies its collection. From this size on it is cheaper to take a turn, in which all
+ * commands that wait for the key share one copy. */
+#define SHARED_BYTES 32768
 
 struct held_reply {
     struct held_reply *prev, *next;
@@ -91,8 +96,10 @@ static bool make_next(struct coordinator *co, struct request *head, struct repli
 static bool run(struct coordinator *co, struct held_replies *held, struct request *head,
                 struct replica_past *past) {
     struct rmw *rmw = head->rmw;
+    const struct bundle *bundle = past->object.bundle;
     bool writes;
-    if (object_copy(&past->object, &rmw->basis) != RD_OK ||
+    if ((bundle != NULL && bundle->row->len >= SHARED_BYTES) ||
+        object_copy(&past->object, &rmw->basis) != RD_OK ||
         op_rmw_compute(co, head, &rmw->basis, &writes) != RD_OK)
         return false;
     if (rmw->err != RD_OK) {

@@ -5,8 +5,8 @@
  * (op_rmw.h). Only the reply is kept until the commit, so the next command on the key need not wait
  * for that; if the commit fails, all that were computed on top of it fail too.
  *
- * A key that has a turn (a DEL, a transaction), and a client that may have to wait for elements,
- * go the long way.
+ * A key that has a turn (a DEL, a transaction), a large collection, and a client that may have to
+ * wait for elements, go the long way.
  */
 #ifndef RD_REPLICATION_REQUESTS_OP_ALONE_H
 #define RD_REPLICATION_REQUESTS_OP_ALONE_H
