@@ -266,7 +266,7 @@ void twig_count(struct large *large, struct twig *twig) {
     twig->found.unsure |= unsure;
 }
 
-static void read_summaries(struct large *large, struct twig *twig) {
+void twig_read_summaries(struct large *large, struct twig *twig) {
     for (unsigned i = 0; i < PAGE_FAN && twig->id.depth < PAGE_MOST_DEPTH; i++) {
         uint8_t room[RESERVED_BYTES + 2];
         struct resp_slice name = twig_summary_name(i, room);
@@ -312,7 +312,7 @@ static void survey(struct large *large, struct twig *twig, uint32_t *budget) {
     if (twig->object == NULL) {
         believe(large, twig, budget);
     } else {
-        read_summaries(large, twig);
+        twig_read_summaries(large, twig);
         for (unsigned i = 0; i < PAGE_FAN; i++)
             if (twig->children[i] != NULL)
                 survey(large, twig->children[i], budget);

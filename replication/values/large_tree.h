@@ -86,6 +86,9 @@ bool twig_term(const struct large *large, const struct twig *twig, uint32_t inde
 /* Makes `found` of the twig and of all below it what they hold now, changes included. */
 void twig_count(struct large *large, struct twig *twig);
 
+/* Makes the children that a page has summaries of, and fills their `stored`. */
+void twig_read_summaries(struct large *large, struct twig *twig);
+
 /* Reads the summaries of the tree, counts, and notes where the two differ. */
 void large_survey(struct large *large);
 

@@ -44,6 +44,8 @@ replication_values_libvalues_a_SOURCES = \
 	replication/values/large.h \
 	replication/values/large_tree.c \
 	replication/values/large_tree.h \
+	replication/values/large_walk.c \
+	replication/values/large_walk.h \
 	replication/values/large_write.c \
 	replication/values/page.c \
 	replication/values/page.h \

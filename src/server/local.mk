@@ -116,6 +116,8 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/cmd_function_load.c \
 	src/server/commands/cmd_script_flush.c \
 	src/server/commands/cmd_sort.c src/server/commands/cmd_sort.h \
+	src/server/commands/large_list.c \
+	src/server/commands/large_list.h \
 	src/server/commands/large_read.c \
 	src/server/commands/large_read.h \
 	src/server/commands/lease.c src/server/commands/lease.h \

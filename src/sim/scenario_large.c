@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "replication/values/page.h"
+#include "replication/values/large_walk.h"
 #include "sim/mem.h"
 #include "sim/scenario.h"
 #include "sim/scenario_shown.h"
@@ -68,6 +68,47 @@ static void expect_members(struct cluster *c, const char *key, const char *membe
     ask(c, 2, key, "*2?", members);
 }
 
+static void collect(void *arg, const struct element *element) {
+    struct elements *all = arg;
+    (void)elements_add(all, elements_keep(all, element->name.data, element->name.len),
+                       elements_keep(all, element->value.data, element->value.len), 0);
+}
+
+static const struct object *read_page(struct cluster *c, const char *key, struct page_id page) {
+    struct buf name = {0};
+    cluster_expect_true(c, page_key(resp_slice_text(key), page, &name) == RD_OK, "there is memory");
+    const struct op read = {.kind = CLIENT_READ, .key = mem_blob(buf_data(&name), buf_len(&name))};
+    struct op *op = cluster_ask(c, &read);
+    blob_unref(read.key);
+    buf_free(&name);
+    return &cluster_await(c, op)->object;
+}
+
+/* A walk over the hash meets each field once. `values`: by field, each with a comma behind it. */
+static void expect_walk(struct cluster *c, const char *key, const char *values) {
+    struct elements all = {0};
+    struct buf text = {0};
+    struct large_walk *walk = NULL;
+    struct page_id page;
+    enum rd_err err = large_walk_new(&cluster_get(c, 1, key)->object, shown_wall_ms(c), &walk);
+    for (enum large_walk_next next = LARGE_WALK_GOES_ON; err == RD_OK && next != LARGE_WALK_ENDS;) {
+        err = large_walk_step(walk, collect, &all, &next, &page);
+        if (err == RD_OK && next == LARGE_WALK_NEEDS_PAGE) {
+            err = large_walk_add(walk, read_page(c, key, page));
+        }
+    }
+    for (uint32_t i = 0; i < elements_count(&all); i++) {
+        const struct resp_slice value = elements_at(&all, i)->value;
+        mem_printf(&text, "%.*s,", (int)value.len, (const char *)value.data);
+    }
+    cluster_expect_true(
+        c, err == RD_OK && resp_slice_compare(resp_slice_of(&text), resp_slice_text(values)) == 0,
+        "a walk shows the values that a turn does");
+    large_walk_free(walk);
+    elements_free(&all);
+    buf_free(&text);
+}
+
 static void expect_nothing_left(struct cluster *c, uint64_t within_ms) {
     cluster_del(c, 1, "other");
     for (uint64_t ms = 0; ms < within_ms && shown_traces_left(c) > 0; ms += 5000) {
@@ -117,6 +158,7 @@ void scenario_same_dot_in_two_rows(struct cluster *c) {
     cluster_append(c, 2, key, "*1+n x=right");
     cluster_append(c, 2, key, "*1y=right");
     heal(c);
+    expect_walk(c, key, "1,1,3,right,right,");
     ask(c, 3, key, "*1-x", "right,");
     ask(c, 3, key, "*1?", "1,1,3,right,");
     ask(c, 3, key, "*1#", "4");
@@ -214,6 +256,7 @@ void scenario_page_newer_than_its_key(struct cluster *c) {
     write_behind_the_turn(c, key, "*1+n");
     cluster_expect_outcome(c, slow, RD_OK);
     heal(c);
+    expect_walk(c, key, "1,1,1,2,"); /* two parts in one page */
     ask(c, 3, key, "*1?", "1,1,1,2,");
     cluster_stop(&c);
 }

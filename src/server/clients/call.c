@@ -262,6 +262,17 @@ struct resp_writer *call_reply(struct call *call) {
     return &call->writer;
 }
 
+void call_give_reply(struct call *call, struct buf *reply) {
+    struct resp_writer *writer = call_reply(call);
+    const struct buf before = *writer->out;
+    if (buf_len(&before) > 0) {
+        resp_write_raw(writer, buf_data(reply), buf_len(reply));
+        return;
+    }
+    *writer->out = *reply;
+    *reply = before;
+}
+
 struct resp_slice call_written_reply(const struct call *call) {
     const struct buf *out = call->direct ? &call->client->out : &call->out;
     size_t len = buf_len(out) - call->reply_at;

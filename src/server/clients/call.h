@@ -113,6 +113,10 @@ struct server *call_server(const struct call *call);
 /* The writer of the call's reply: the same one until the function returns, which must have written one whole reply then. */
 struct resp_writer *call_reply(struct call *call);
 
+/* Writes the whole reply, which is encoded already. If nothing waits to be sent before it, the
+ * memory of `reply` is taken over, not copied. The caller frees `reply` in either case. */
+void call_give_reply(struct call *call, struct buf *reply);
+
 /* The reply of a call that is ending, for the hook `end`; empty if there is none. Borrowed. */
 struct resp_slice call_written_reply(const struct call *call);
 

@@ -12,6 +12,7 @@
 #include "server/clients/keyspace.h"
 #include "server/clients/tracking.h"
 #include "server/commands/commands.h"
+#include "server/commands/large_list.h"
 #include "server/commands/options.h"
 #include "server/commands/reading.h"
 #include "server/config/config.h"
@@ -94,6 +95,11 @@ static enum call_progress compute_at_home(struct call *call, uint32_t w) {
     return progress;
 }
 
+/* The same for a command that only reads, but needs pages. */
+static enum call_progress read_at_home(struct call *call) {
+    return compute_at_home(call, 1);
+}
+
 static enum call_progress read_reply(struct call *call, uint32_t part, struct client_reply *reply) {
     (void)part;
     reading_join(call, reply);
@@ -103,8 +109,9 @@ static enum call_progress read_reply(struct call *call, uint32_t part, struct cl
     const struct sibling *winner = reading_winner(call, reply);
     struct value_op op = make_op(call);
     struct elements elements;
-    if (anchors_are_shown(&reply->object, op.now_ms)) {
-        return compute_at_home(call, 1); /* its pages are read there */
+    bool paged = anchors_are_shown(&reply->object, op.now_ms);
+    if (paged && !large_list_takes(call, &reply->object)) {
+        return read_at_home(call);
     }
     op.seed = driver_now(call_server(call)->driver).mono_us ^
               call_server(call)->counters.commands_processed << 40;
@@ -125,7 +132,8 @@ static enum call_progress read_reply(struct call *call, uint32_t part, struct cl
             call->clients, call->argv[call->row->first_key],
             key_events_field_expiry(call->row, call->argv, call->argc, &elements));
     }
-    enum call_progress progress = cmd_value_run(call, &op);
+    enum call_progress progress = paged ? large_list(call, &reply->object, op.now_ms, read_at_home)
+                                        : cmd_value_run(call, &op);
     elements_free(&elements);
     return progress;
 }

@@ -10,6 +10,7 @@
 #include "replication/values/page.h"
 #include "server/commands/cmd_value.h"
 #include "server/commands/options.h"
+#include "server/commands/reading.h"
 
 struct large_read {
     enum call_progress (*on_reply)(struct call *call, uint32_t part, struct client_reply *reply);
@@ -62,17 +63,6 @@ static enum rd_err take_page(struct large_read *read, struct object *page, uint6
     return err;
 }
 
-static enum call_progress ask(struct call *call) {
-    const struct large_read *read = call->state;
-    struct buf key = {0};
-    enum rd_err err = page_key(call->argv[1], read->page, &key);
-    struct client_request request = {
-        .op = CLIENT_READ, .key = buf_data(&key), .key_len = buf_len(&key)};
-    err = err != RD_OK ? err : call_submit(call, 0, &request);
-    buf_free(&key);
-    return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
-}
-
 static enum call_progress on_page(struct call *call, uint32_t part, struct client_reply *reply) {
     struct large_read *read = call->state;
     bool more = false;
@@ -84,7 +74,7 @@ static enum call_progress on_page(struct call *call, uint32_t part, struct clien
     if (more && read->page.depth < PAGE_MOST_DEPTH) {
         uint64_t hash = page_hash(read->name);
         read->page.first = hash - hash % page_width(++read->page.depth);
-        return ask(call);
+        return reading_ask_page(call, read->page);
     }
     object_free(&reply->object);
     reply->object = read->object;
@@ -109,7 +99,7 @@ enum call_progress large_read_element(struct call *call, struct client_reply *re
     enum rd_err err =
         anchors_read(&read->object, (enum kind)read->page.kind, now_ms, &read->anchors);
     err = err != RD_OK ? err : counter_fold_elements(&read->object, now_ms);
-    return err != RD_OK ? call_fail(call, err, NULL) : ask(call);
+    return err != RD_OK ? call_fail(call, err, NULL) : reading_ask_page(call, read->page);
 }
 
 enum call_progress large_read_dump(struct call *call, uint32_t part) {

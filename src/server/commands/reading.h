@@ -3,6 +3,7 @@
 #define RD_SERVER_COMMANDS_READING_H
 
 #include "replication/values/hll.h"
+#include "replication/values/page.h"
 #include "server/clients/call.h"
 #include "server/commands/options.h"
 
@@ -21,5 +22,8 @@ static inline void reading_join(struct call *call, struct client_reply *reply) {
 /* The value that a reader is shown: of concurrent ones the newest that has not expired by the wall clock; NULL: the key does not
  * exist. Counts a hit or a miss. Borrowed from the reply. */
 const struct sibling *reading_winner(struct call *call, const struct client_reply *reply);
+
+/* Submits the read of a page of the large collection call->argv[1]. An error is written. */
+enum call_progress reading_ask_page(struct call *call, struct page_id page);
 
 #endif

@@ -1,0 +1,161 @@
+/* Listing a large set or hash in steps. See large_list.h. */
+#include "server/commands/large_list.h"
+
+#include <event2/event.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "replication/values/anchors.h"
+#include "replication/values/bundle.h"
+#include "replication/values/large.h"
+#include "replication/values/large_walk.h"
+#include "server/commands/reading.h"
+#include "server/server.h"
+#include "server/values/collection_values.h"
+
+/* Left free at the beginning of the reply for its first line, which has the count. */
+#define FIRST_LINE_BYTES 32
+
+#define MOST_REPLY_BYTES ((size_t)512 << 20)
+
+struct listing {
+    command_fn *in_one_step;
+    struct object head;
+    struct large_walk *walk;
+    struct event *timer; /* for the next step: other clients come first */
+    struct buf reply;
+    struct resp_writer writer; /* of `reply` */
+    bool names, values;        /* what is replied of an element */
+    size_t count;
+};
+
+static void free_listing(void *state) {
+    struct listing *listing = state;
+    if (listing->timer != NULL)
+        event_free(listing->timer);
+    large_walk_free(listing->walk);
+    object_free(&listing->head);
+    buf_free(&listing->reply);
+    free(listing);
+}
+
+bool large_list_takes(const struct call *call, const struct object *head) {
+    enum kind kind = head->bundle != NULL ? (enum kind)head->bundle->kind : KIND_STRING;
+    return (call->row->value == value_smembers && kind == KIND_SET) ||
+           (call->row->value == value_hgetall && kind == KIND_HASH);
+}
+
+static void write_element(void *arg, const struct element *element) {
+    struct listing *listing = arg;
+    if (listing->names)
+        resp_write_bulk(&listing->writer, element->name.data, element->name.len);
+    if (listing->values)
+        resp_write_bulk(&listing->writer, element->value.data, element->value.len);
+    listing->count++;
+}
+
+/* Puts the first line in front of the elements, which stay where they are. */
+static enum call_progress answer(struct call *call) {
+    struct listing *listing = call->state;
+    struct buf line = {0};
+    struct resp_writer writer;
+    resp_writer_init(&writer, &line, call->proto);
+    enum rd_err err = call->row->value == value_smembers ? resp_write_set(&writer, listing->count)
+                      : listing->names && listing->values
+                          ? resp_write_map(&writer, listing->count)
+                          : resp_write_array(&writer, listing->count);
+    if (err == RD_OK) {
+        buf_consume(&listing->reply, FIRST_LINE_BYTES - buf_len(&line));
+        memcpy(listing->reply.base + listing->reply.head, buf_data(&line), buf_len(&line));
+        call_give_reply(call, &listing->reply);
+    }
+    buf_free(&line);
+    return err != RD_OK ? call_fail(call, err, NULL) : CALL_DONE;
+}
+
+/* All pages have been read, and the object of the key once more. */
+static enum call_progress on_head(struct call *call, uint32_t part, struct client_reply *reply) {
+    struct listing *listing = call->state;
+    enum kind kind;
+    (void)part;
+    if (reply->err != RD_OK)
+        return call_fail(call, reply->err, reply->text);
+    bool written = object_digest(&reply->object) != object_digest(&listing->head);
+    bool deleted =
+        anchors_oldest(&reply->object, 0, &kind) != anchors_oldest(&listing->head, 0, &kind);
+    if (!deleted && (!written || listing->count > LARGE_MOST_AT_ONCE))
+        return answer(call);
+    buf_free(&listing->reply);
+    return listing->in_one_step(call);
+}
+
+static enum call_progress pause_for_others(struct call *call) {
+    const struct listing *listing = call->state;
+    return evtimer_add(listing->timer, &(struct timeval){0}) == 0
+               ? CALL_WAITS
+               : call_fail(call, RD_ENOMEM, NULL);
+}
+
+static enum call_progress on_page(struct call *call, uint32_t part, struct client_reply *reply) {
+    const struct listing *listing = call->state;
+    (void)part;
+    if (reply->err != RD_OK)
+        return call_fail(call, reply->err, reply->text);
+    enum rd_err err = large_walk_add(listing->walk, &reply->object);
+    return err != RD_OK ? call_fail(call, err, NULL) : pause_for_others(call);
+}
+
+static enum call_progress step(struct call *call) {
+    struct listing *listing = call->state;
+    enum large_walk_next next;
+    struct page_id page;
+    enum rd_err err = large_walk_step(listing->walk, write_element, listing, &next, &page);
+    err = err != RD_OK ? err : resp_writer_end(&listing->writer);
+    if (err != RD_OK)
+        return call_fail(call, err, NULL);
+    if (buf_len(&listing->reply) > MOST_REPLY_BYTES)
+        return call_fail(call, RD_ETOOLARGE,
+                         "the reply would be more than 512 MB: read the key with SSCAN or HSCAN");
+    if (next == LARGE_WALK_GOES_ON)
+        return pause_for_others(call);
+    if (next == LARGE_WALK_NEEDS_PAGE)
+        return reading_ask_page(call, page);
+    struct client_request request = {
+        .op = CLIENT_READ, .key = call->argv[1].data, .key_len = call->argv[1].len};
+    call->on_reply = on_head;
+    err = call_submit(call, 0, &request);
+    return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
+}
+
+static void on_timer(evutil_socket_t fd, short what, void *arg) {
+    struct call *call = arg;
+    (void)fd;
+    (void)what;
+    enum call_progress progress = call->client != NULL
+                                      ? step(call)
+                                      : call_fail(call, RD_ECLOSED, NULL); /* nobody waits for it */
+    if (progress == CALL_DONE)
+        call_end(call);
+}
+
+enum call_progress large_list(struct call *call, const struct object *head, uint64_t wall_ms,
+                              command_fn *in_one_step) {
+    static const uint8_t room[FIRST_LINE_BYTES];
+    struct listing *listing = malloc(sizeof *listing);
+    if (listing == NULL)
+        return call_fail(call, RD_ENOMEM, NULL);
+    const char *name = call->row->name;
+    *listing =
+        (struct listing){.in_one_step = in_one_step,
+                         .timer = evtimer_new(call_server(call)->base, on_timer, call),
+                         .names = strcmp(name, "hvals") != 0,
+                         .values = strcmp(name, "hvals") == 0 || strcmp(name, "hgetall") == 0};
+    resp_writer_init(&listing->writer, &listing->reply, call->proto);
+    call->state = listing;
+    call->free_state = free_listing;
+    call->on_reply = on_page;
+    enum rd_err err = listing->timer == NULL ? RD_ENOMEM : object_copy(head, &listing->head);
+    err = err != RD_OK ? err : buf_append(&listing->reply, room, sizeof room);
+    err = err != RD_OK ? err : large_walk_new(&listing->head, wall_ms, &listing->walk);
+    return err != RD_OK ? call_fail(call, err, NULL) : step(call);
+}
