@@ -7,9 +7,12 @@ from typing import Any
 
 from measure import Table, load
 from servers import Bench, Group, settle
-from speed import CLIENTS, VALUE_BYTES, fill
+from speed import CLIENTS, VALUE_BYTES
 
-KEYS = {"blocks": 1000000, "sqlite": 200000}
+LARGE_BYTES = 100000
+SMALL_TESTS = (("GET", 16), ("SET", 1), ("SET", 16))  # command, pipeline
+CASES = (("blocks", 1000000, VALUE_BYTES, SMALL_TESTS), ("sqlite", 200000, VALUE_BYTES, SMALL_TESTS),
+         ("blocks", 5000, LARGE_BYTES, (("SET", 1),)), ("sqlite", 5000, LARGE_BYTES, (("SET", 1),)))
 WINDOW_S = 0.5  # of one measurement
 CALM_WINDOWS = 16  # before the backup, and as many after it: enough to meet merges, as the backup does
 MOST_WINDOWS = 120  # while it runs: enough to see its end, when most writes are sent again
@@ -21,7 +24,7 @@ def measure(bench: Bench, group: Group, folder: str, **options: Any) -> tuple[fl
     tools = os.path.join(os.path.dirname(bench.options.server), "redynamo-tools")
 
     def rate() -> float:
-        return float(load(bench, group.addresses(), clients=CLIENTS, value_bytes=VALUE_BYTES,
+        return float(load(bench, group.addresses(), clients=CLIENTS,
                           seconds=WINDOW_S, warmup=0.05, **options)["ops_per_s"])
 
     windows = 1 if bench.options.quick else CALM_WINDOWS
@@ -39,16 +42,20 @@ def measure(bench: Bench, group: Group, folder: str, **options: Any) -> tuple[fl
 
 def backup(bench: Bench, table: Table) -> None:
     """Least and most are of windows of half a second."""
-    for engine, all_keys in KEYS.items():
+    for engine, all_keys, value_bytes, tests in CASES:
+        if value_bytes not in bench.options.backup_bytes:
+            continue
         keys = all_keys // 10 if bench.options.quick else all_keys
-        table.heading("backup", f"N=R=W=1, {engine}, {keys} keys; ours: during a full backup, theirs: without")
+        table.heading("backup", f"N=R=W=1, {engine}, {keys} keys of {value_bytes} bytes; "
+                                "ours: during a full backup, theirs: without")
         group = bench.node("everysec", "--storage-engine", engine)
-        fill(bench, group, keys)
+        load(bench, group.addresses(), clients=CLIENTS, value_bytes=value_bytes, keys=keys, fill=True, requests=0)
         settle(group, looks=2, every_s=0.25, limit_s=10)
-        for test, pipeline in (("GET", 16), ("SET", 1), ("SET", 16)):
+        for test, pipeline in tests:
             calm, during, note = measure(bench, group, os.path.join(bench.folder, f"backup-{engine}"),
-                                         keys=keys, reads=int(test == "GET"), pipeline=pipeline)
-            table.add(f"{test} P{pipeline} {engine}", statistics.median(during), calm,
+                                         keys=keys, value_bytes=value_bytes, reads=int(test == "GET"),
+                                         pipeline=pipeline)
+            table.add(f"{test} P{pipeline} {engine} {value_bytes} B", statistics.median(during), calm,
                       [rate / calm for rate in during], TARGET, note)
         group.servers[0].kill()  # nobody needs what a clean stop would write
         bench.drop(group)

@@ -130,6 +130,10 @@ void engine_settle(
     struct store_blocks *engine); /* also has memory brought for the next memtable, in time */
 void engine_tidy(struct store_blocks *engine); /* when nobody writes */
 
+/* Brings a snapshot a step further, between two commits. True: this is its moment, and the caller
+ * has to freeze the active memtable; the other side is empty. */
+bool engine_snapshot_begins(struct store_blocks *engine);
+
 /* Is there anything to merge that would give the disk much room back, and nobody who writes? */
 bool engine_has_room_to_give_back(struct store_blocks *engine);
 

@@ -129,6 +129,14 @@ static uint64_t idle_us(const struct store_blocks *engine, uint64_t now_us) {
     return now_us > engine->last_commit_us ? now_us - engine->last_commit_us : 0;
 }
 
+static void let_go_gradually(struct store_blocks *engine) {
+    size_t left = engine_other(engine)->mem.index.count - engine->moved;
+    move_until(engine, engine->moved + (left < IDLE_MOVES ? left : IDLE_MOVES));
+    if (left <= IDLE_MOVES) {
+        engine_let_go(engine);
+    }
+}
+
 void engine_tidy(struct store_blocks *engine) {
     uint64_t idle = idle_us(engine, timing_now_us());
     if (idle <= IDLE_US) {
@@ -140,11 +148,28 @@ void engine_tidy(struct store_blocks *engine) {
         }
         return;
     }
-    size_t left = engine_other(engine)->mem.index.count - engine->moved;
-    move_until(engine, engine->moved + (left < IDLE_MOVES ? left : IDLE_MOVES));
-    if (left <= IDLE_MOVES) {
-        engine_let_go(engine);
+    let_go_gradually(engine);
+}
+
+bool engine_snapshot_begins(struct store_blocks *engine) {
+    struct table_snapshot *snapshot = &engine->writer.snapshot;
+    enum table_snapshot_state state = snapshot->state;
+    if (state == SNAPSHOT_NONE) {
+        return false;
     }
+    bool is_idle = merger_state(engine->merger) == MERGE_IDLE;
+    if (state == SNAPSHOT_WANTED && is_idle) {
+        table_snapshot_freeze(snapshot);
+        return true;
+    }
+    if (state == SNAPSHOT_RELEASED && is_idle) {
+        table_snapshot_free(snapshot);
+    } else if (state < SNAPSHOT_READY && merger_trouble(engine->merger) != RD_OK) {
+        table_snapshot_lose(snapshot);
+    } else if (state == SNAPSHOT_WANTED && engine->frozen) {
+        let_go_gradually(engine);
+    }
+    return false;
 }
 
 /* Most keys were deleted, and the memtable is not full: the disk would have to wait for its room until somebody writes much. */

@@ -3,7 +3,8 @@
  * 1. A change is left out only if the scan will come to its row. The scan never goes back, so once
  *    a change of a row has been collected, all later ones are: the last is the row's final state.
  * 2. Scans go to the engine directly, and do not wait for a commit that is under way. They do not
- *    see it, and neither do the leaves; its rows are collected when it ends. */
+ *    see it, and neither do the leaves; its rows are collected when it ends.
+ * 3. The scan of a snapshot begins after its moment, so it has the last version of each row. */
 #include "store/feed.h"
 
 #include <stdlib.h>
@@ -11,19 +12,23 @@
 
 #include "replication/values/bytes.h"
 #include "store/store_engine.h"
+#include "store/table_snapshot.h"
 #include "store/timing.h"
 
 #define PAGE_ROWS 256
 #define PAGE_BYTES ((size_t)256 << 10)
 #define SCAN_US 1000          /* no further page is begun: clients wait meanwhile */
 #define REST_PER_REQUEST 4    /* in lengths of the slice before the rest */
+#define BYTES_PER_US 1000     /* sending and storing rows is work too, and counts for the slice */
 #define BUSY_REQUESTS 8       /* more do not lengthen it, so the scan ends under any load */
 #define LONGEST_WAIT_US 10000 /* changes are to be fetched also while the scan rests */
+#define SNAPSHOT_WAIT_US 5000 /* between two looks at one that is not ready */
 #define CHANGES_BYTES ((size_t)4 << 20) /* in a portion */
 #define ROW_OVERHEAD_BYTES 160          /* of a row in a batch, about */
 
 struct store_feed {
-    struct store *store; /* NULL once the scan has ended, or the feed has failed */
+    struct store *store;             /* NULL once the scan has ended, or the feed has failed */
+    struct table_snapshot *snapshot; /* what is scanned; NULL: the store itself */
     enum rd_err err;
     uint64_t asked_us;
     bool begun; /* `leaf_set` is known */
@@ -44,6 +49,7 @@ struct store_feed {
 
     struct buf rows; /* of the last portion */
     struct feed_portion end;
+    uint64_t moment_us;
     uint8_t leaves[BACKUP_LEAVES_BYTES];
 };
 
@@ -52,6 +58,10 @@ static void detach(struct store_feed *feed) {
         feed->store->on_commit = NULL;
         feed->store->on_commit_arg = NULL;
         feed->store = NULL;
+    }
+    if (feed->snapshot != NULL) {
+        table_snapshot_release(feed->snapshot);
+        feed->snapshot = NULL;
     }
     page_free(&feed->page);
 }
@@ -187,8 +197,11 @@ static enum rd_err scan_page(struct store_feed *feed) {
     if (goes_on) {
         behind = address_of(feed, &feed->page.rows[feed->page.count - 1]);
     }
-    enum rd_err err = feed->store->ops->scan(feed->store, &range, goes_on ? &behind : NULL,
-                                             PAGE_ROWS, PAGE_BYTES, &page);
+    const struct store_key *from = goes_on ? &behind : NULL;
+    enum rd_err err =
+        feed->snapshot != NULL
+            ? table_snapshot_scan(feed->snapshot, &range, from, PAGE_ROWS, PAGE_BYTES, &page)
+            : feed->store->ops->scan(feed->store, &range, from, PAGE_ROWS, PAGE_BYTES, &page);
     page_free(&feed->page);
     feed->page = page;
     if (err == RD_OK) {
@@ -203,15 +216,25 @@ static enum rd_err scan_page(struct store_feed *feed) {
 }
 
 /* This is the moment that the feed shows. */
-static void end_scan(struct store_feed *feed) {
+static void note_moment(void *arg) {
+    struct store_feed *feed = arg;
     feed->end = (struct feed_portion){
         .leaves = note_leaves(feed), .level = feed->store->level, .damaged = feed->store->doubting};
+    feed->moment_us = timing_now_us();
+    feed->store->on_commit = NULL;
+}
+
+static void end_scan(struct store_feed *feed) {
+    if (feed->snapshot == NULL) {
+        note_moment(feed);
+    }
     detach(feed);
 }
 
 static enum rd_err scan_a_while(struct store_feed *feed) {
     uint64_t began_us = timing_now_us();
     uint64_t now_us = began_us;
+    size_t bytes_before = buf_len(&feed->rows);
     enum rd_err err = RD_OK;
     while (err == RD_OK && feed->store != NULL && now_us - began_us < SCAN_US) {
         if (feed->slot == SLOT_COUNT && feed->space == STORE_META) {
@@ -226,9 +249,19 @@ static enum rd_err scan_a_while(struct store_feed *feed) {
             feed->slot++;
         }
     }
-    feed->rests_until_us = now_us + REST_PER_REQUEST * feed->others * (now_us - began_us);
+    uint64_t work_us = now_us - began_us + (buf_len(&feed->rows) - bytes_before) / BYTES_PER_US;
+    feed->rests_until_us = now_us + REST_PER_REQUEST * feed->others * work_us;
     feed->others = 0;
     return err;
+}
+
+static enum rd_err scan_or_wait(struct store_feed *feed) {
+    if (feed->snapshot == NULL || feed->snapshot->state == SNAPSHOT_READY) {
+        return scan_a_while(feed);
+    }
+    store_tidy(feed->store); /* where nobody writes, this brings the snapshot further */
+    feed->rests_until_us = feed->asked_us + SNAPSHOT_WAIT_US;
+    return feed->snapshot->state == SNAPSHOT_LOST ? RD_EAGAIN : RD_OK;
 }
 
 /* ---- life ------------------------------------------------------------------------------------ */
@@ -268,6 +301,11 @@ static void begin(struct store_feed *feed, const uint8_t *leaf_set) {
     feed->collected_bytes = 0;
     collect(feed, &early);
     batch_free(&early);
+    struct store *store = feed->store;
+    if (store != NULL && store->snapshot != NULL && !store->doubting &&
+        table_snapshot_want(store->snapshot, note_moment, feed)) {
+        feed->snapshot = store->snapshot;
+    }
 }
 
 static uint64_t wait_us(const struct store_feed *feed) {
@@ -295,7 +333,7 @@ enum rd_err store_feed_next(struct store_feed *feed, const uint8_t *leaf_set, ui
     buf_reset(&feed->rows, 2 * CHANGES_BYTES);
     enum rd_err err = feed->err == RD_OK ? give_changes(feed) : feed->err;
     if (err == RD_OK && feed->asked_us >= feed->rests_until_us) {
-        err = scan_a_while(feed);
+        err = scan_or_wait(feed);
     }
     if (err != RD_OK) {
         fail(feed, err);
@@ -304,6 +342,7 @@ enum rd_err store_feed_next(struct store_feed *feed, const uint8_t *leaf_set, ui
     *out = feed->end;
     out->rows = (struct resp_slice){buf_data(&feed->rows), buf_len(&feed->rows)};
     out->wait_us = wait_us(feed);
+    out->age_us = timing_now_us() - feed->moment_us;
     out->percent = feed->space == STORE_OBJECTS ? feed->slot * 100 / SLOT_COUNT : 100;
     out->last =
         feed->store == NULL && feed->left == feed->leaving.count && feed->collected.count == 0;

@@ -1,16 +1,20 @@
 /* A feed: all rows of a store that is in use, a portion at a time, for a backup.
  *
- * It scans the store, and meanwhile collects the rows that commits change where the scan has been.
  * Of the versions of a row that it gives, the last one counts. Together they are the store as it
- * was between two commits, at the moment when the scan ended. It works alike for every engine,
- * holds up no merge, and writes nothing.
+ * was at one moment between two commits. Until that moment it collects the rows that commits
+ * change, unless its scan will come to them.
+ *
+ * If the engine makes a snapshot (table_snapshot.h), the moment is that of the snapshot, which is
+ * then scanned: later writes cost the feed nothing. Otherwise the store itself is scanned, and the
+ * moment is the end of the scan.
  *
  * For an incremental backup the scan is limited to a set of leaves: those that differed from the
  * last backup when the feed was opened. Changes in all other leaves are collected.
  *
  * The scan goes in slices of a millisecond, and rests after each for a time that grows with the
- * requests that the node has served since the slice before. So it runs at full speed on an idle
- * node, and takes 3 % of the loop's time on a busy one, however often portions are asked for. */
+ * requests that the node has served since the slice before, and with the bytes that it has read. So
+ * it runs at full speed on an idle node, and takes at most 3 % of the loop's time on a busy one,
+ * however often portions are asked for. */
 #ifndef RD_STORE_FEED_H
 #define RD_STORE_FEED_H
 
@@ -33,6 +37,7 @@ struct feed_portion {
     bool last;
     /* Of the last portion: the store at the moment that the feed shows. */
     struct resp_slice leaves; /* BACKUP_LEAVES_BYTES */
+    uint64_t age_us;          /* of that moment */
     unsigned level;
     bool damaged; /* the store has lost rows since it was opened: some may still be missing */
 };
@@ -45,7 +50,8 @@ enum rd_err store_feed_open(struct store *store, struct store_feed **out,
 /* Gives the next portion. `leaf_set`: what is to be scanned, BACKUP_LEAF_SET_BYTES, or NULL for
  * everything; only that of the first call counts. `requests`: how many the node has served so far,
  * with one for each of these calls. Errors, after which the feed is of no more use:
- * RD_ETOOBIG (FEED_BACKLOG_BYTES), RD_ECLOSED (FEED_SILENCE_S), RD_ENOMEM, those of a scan. */
+ * RD_ETOOBIG (FEED_BACKLOG_BYTES), RD_ECLOSED (FEED_SILENCE_S), RD_EAGAIN (the snapshot was lost;
+ * the next feed does without one), RD_ENOMEM, those of a scan. */
 enum rd_err store_feed_next(struct store_feed *feed, const uint8_t *leaf_set, uint64_t requests,
                             struct feed_portion *out);
 

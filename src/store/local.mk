@@ -61,6 +61,7 @@ src_store_libstore_a_SOURCES = \
 	src/store/table.c src/store/table.h \
 	src/store/table_merge.c src/store/table_merge.h \
 	src/store/table_salvage.c src/store/table_salvage.h \
+	src/store/table_snapshot.c src/store/table_snapshot.h \
 	src/store/thread.c src/store/thread.h \
 	src/store/types.h \
 	src/store/wal_gather.c src/store/wal_gather.h \

@@ -184,6 +184,9 @@ static bool is_full(struct store_blocks *engine) {
 /* Sees to it that the active side may take another commit. RD_EINCOMPLETE: the merge may be done until `patience_us`, and is to be waited for. A merge that is merely slow is no reason to refuse, see blocks_pace.c, as long as there is room. */
 static enum rd_err make_way(struct store_blocks *engine) {
     engine_settle(engine);
+    if (engine_snapshot_begins(engine)) {
+        rotate(engine);
+    }
     enum rd_err err = heal_sync(engine);
     if (err != RD_OK || !over_limit(engine)) {
         return err;
@@ -213,7 +216,7 @@ static void blocks_tidy(struct store *store) {
         return;
     }
     engine_tidy(engine);
-    if (engine_has_room_to_give_back(engine)) {
+    if (engine_snapshot_begins(engine) || engine_has_room_to_give_back(engine)) {
         rotate(engine);
     }
 }
@@ -748,6 +751,7 @@ enum rd_err store_blocks_open(const struct store_conf *conf, struct store **out,
         blocks_close(&engine->store);
         return err;
     }
+    engine->store.snapshot = &engine->writer.snapshot;
     *out = &engine->store;
     return RD_OK;
 }

@@ -19,6 +19,7 @@
 #include "store/scan_order.h"
 #include "store/types.h"
 
+struct table_snapshot;
 struct store;
 
 /* What an engine does. Outputs are untouched on error. */
@@ -108,6 +109,7 @@ struct store {
     /* Is shown the rows of each commit that has succeeded (feed.h); NULL: nobody is. */
     void (*on_commit)(void *arg, const struct batch *batch);
     void *on_commit_arg;
+    struct table_snapshot *snapshot; /* the engine's (table_snapshot.h); NULL: it makes none */
 };
 
 /* Prepares the shared part of a zeroed engine struct. Error: RD_ENOMEM. */

@@ -2,7 +2,8 @@
  *
  * 1. All rows of a place are in one block.
  * 2. A block that no row belongs to stays where it is, but among many that change, where only long ones do; its address stays in its list, which both maps share if all of it stays.
- * 3. Units of the file are free if no block of the reader's table lies there: so the last merge must have been adopted when a new one begins.
+ * 3. Units of the file are free if no block of the reader's table or of a snapshot lies there: so
+ *    the last merge must have been adopted when a new one begins.
  */
 #include "store/table_merge.h"
 
@@ -377,6 +378,9 @@ static enum rd_err begin(struct table_writer *writer) {
     block_writer_reset(&writer->blocks);
     for (int i = 0; i < STORE_SPACES && err == RD_OK; i++) {
         err = block_writer_keep(&writer->blocks, &writer->last[i]);
+        if (err == RD_OK && writer->snapshot.state == SNAPSHOT_READY) {
+            err = block_writer_keep(&writer->blocks, &writer->snapshot.table.maps[i]);
+        }
     }
     return err;
 }
@@ -447,6 +451,9 @@ enum rd_err table_merge_rows(struct table_writer *writer, const struct mem_sorte
         writer->unread_since_us = 0;
     }
     note_full(writer, err);
+    if (err != RD_OK || writer->lost_any) {
+        table_snapshot_lose(&writer->snapshot);
+    }
     if (err != RD_OK) {
         forget(writer);
         block_writer_cut(&writer->blocks, writer->last, STORE_SPACES);
@@ -455,6 +462,7 @@ enum rd_err table_merge_rows(struct table_writer *writer, const struct mem_sorte
     if (writer->due_count > 0) {
         qsort(writer->due, writer->due_count, sizeof *writer->due, due_order);
     }
+    table_snapshot_take(&writer->snapshot, writer->next, writer->blocks.fd, writer->spare_bytes);
     writer->written = true;
     return RD_OK;
 }
@@ -511,7 +519,9 @@ void table_adopt(struct table *reader, struct table_writer *writer) {
 void table_merge_end(struct table_writer *writer) {
     assert(!writer->written);
     forget(writer);
-    block_writer_give_back(&writer->blocks, writer->last, STORE_SPACES, writer->spare_bytes);
+    if (writer->snapshot.state != SNAPSHOT_READY) {
+        block_writer_give_back(&writer->blocks, writer->last, STORE_SPACES, writer->spare_bytes);
+    }
 }
 
 enum rd_err table_writer_open(const char *dir, const char *vfs, struct table_writer *writer,
@@ -548,6 +558,7 @@ void table_writer_close(struct table_writer *writer) {
     if (writer->last != NULL) {
         forget(writer);
     }
+    table_snapshot_free(&writer->snapshot);
     block_writer_free(&writer->blocks);
     free(writer->due);
     catalogue_close(&writer->catalogue);

@@ -18,6 +18,7 @@
 #include "store/catalogue.h"
 #include "store/memtable.h"
 #include "store/table.h"
+#include "store/table_snapshot.h"
 
 /* An object's due time has changed. */
 struct due_change {
@@ -34,10 +35,11 @@ struct table_writer {
         *last; /* the reader's: STORE_SPACES maps, which stay as they are during a merge */
     struct block_map
         next[STORE_SPACES]; /* what comes of the merge; once that is adopted, what was before */
-    uint64_t spare_bytes;   /* see block_writer_give_back */
-    bool written;           /* the first step is done */
-    uint64_t last_id;       /* of the lists of both */
-    struct due_change *due; /* owned: what changes in the catalogue beside the maps */
+    struct table_snapshot snapshot; /* whose blocks are kept, too */
+    uint64_t spare_bytes;           /* see block_writer_give_back */
+    bool written;                   /* the first step is done */
+    uint64_t last_id;               /* of the lists of both */
+    struct due_change *due;         /* owned: what changes in the catalogue beside the maps */
     size_t due_count, due_cap;
     uint64_t
         unread_since_us; /* since then merges fail because the disk cannot read blocks; 0: they do not */

@@ -76,7 +76,8 @@ static enum rd_err refused(struct job *job, const struct connection *node,
     if (strncmp(text, "ERR unknown", strlen("ERR unknown")) == 0) {
         text = "it is not a Redynamo node of release 0.2.0 or later";
     }
-    return disk_say(RD_EREFUSED, job->reason, "cannot back up %s: %s", job->from.address, text);
+    enum rd_err err = strncmp(text, "TRYAGAIN", strlen("TRYAGAIN")) == 0 ? RD_EAGAIN : RD_EREFUSED;
+    return disk_say(err, job->reason, "cannot back up %s: %s", job->from.address, text);
 }
 
 static enum rd_err start(struct job *job, struct connection *node) {
@@ -161,6 +162,15 @@ static enum rd_err fetch_rows(struct job *job, struct connection *node) {
             pause_us(reply->items[WAIT_US].integer);
         }
     }
+}
+
+static void forget_fetched(struct job *job) {
+    if (job->sorter.fd >= 0) {
+        close(job->sorter.fd);
+    }
+    row_sorter_free(&job->sorter);
+    job->sorter = (struct row_sorter){.fd = -1};
+    memset(job->leaf_set, 0, sizeof job->leaf_set);
 }
 
 static enum rd_err fetch(struct job *job) {
@@ -313,6 +323,11 @@ static enum rd_err back_up(struct job *job) {
     job->full = job->full || job->number == 1;
     err = err == RD_OK ? run_gently(open_last, job) : err;
     err = err == RD_OK ? fetch(job) : err;
+    if (err == RD_EAGAIN) {
+        printf("The node has given up its snapshot. Starting again without one.\n");
+        forget_fetched(job);
+        err = fetch(job);
+    }
     err = err == RD_OK ? run_gently(finish, job) : err;
     close(lock);
     return err;
@@ -346,10 +361,7 @@ enum tool_status tool_backup(int count, char **args) {
     if (err != RD_OK) {
         fprintf(stderr, "redynamo-tools: %s. No backup was made.\n", job.reason);
     }
-    if (job.sorter.fd >= 0) {
-        close(job.sorter.fd);
-    }
-    row_sorter_free(&job.sorter);
+    forget_fetched(&job);
     backup_close(&job.backup);
     return err == RD_OK ? TOOL_DONE : TOOL_FAILED;
 }

@@ -72,10 +72,11 @@ static void expect_leaves(const struct model *model, struct resp_slice leaves) {
 }
 
 /* Brings `copy` up to date by a feed, with a commit before each portion. Returns how many there
- * were before the scan ended. */
+ * were. The feed's moment lies just before one of them, or just after it. */
 static unsigned feed_into(struct model *copy, struct rig *rig, struct model *model,
                           const uint8_t *leaf_set, struct prng *prng) {
-    struct model *moment = calloc(1, sizeof *moment);
+    struct model *moments = calloc(2, sizeof *moments);
+    struct model *committed = calloc(1, sizeof *committed);
     FILE *file = tmpfile();
     struct row_sorter sorter = {.fd = fileno(file), .run_bytes = 5000};
     struct store_feed *feed = NULL;
@@ -86,25 +87,31 @@ static unsigned feed_into(struct model *copy, struct rig *rig, struct model *mod
     expect_leaves(model, leaves);
     put(rig, model, EARLY_ROW, 1); /* before the scan begins, and erased before it gets there */
     while (!portion.last) {
-        commit_some(rig, model, prng);
-        if (portion.leaves.len == 0) {
-            *moment = *model;
-            commits++;
+        bool has_moment = portion.leaves.len > 0;
+        if (!has_moment) {
+            moments[0] = *committed;
         }
-        MUST(store_feed_next(feed, leaf_set, 2 * commits, &portion) == RD_OK);
+        commit_some(rig, model, prng);
+        *committed = *model;
+        if (!has_moment) {
+            moments[1] = *committed;
+        }
+        MUST(store_feed_next(feed, leaf_set, 2 * ++commits, &portion) == RD_OK);
         MUST(row_sorter_add(&sorter, portion.rows) == RD_OK);
         put(rig, model, EARLY_ROW, 0);
         usleep((useconds_t)portion.wait_us / 2);
     }
     ck_assert_int_eq(row_sorter_flush(&sorter), RD_OK);
     lay_over(copy, &sorter);
+    const struct model *moment = &moments[memcmp(copy, &moments[0], sizeof *copy) != 0];
     ck_assert_int_eq(memcmp(copy, moment, sizeof *copy), 0);
     expect_leaves(moment, portion.leaves);
     store_feed_close(feed);
     MUST(rig_commit(rig) == RD_OK);
     row_sorter_free(&sorter);
     fclose(file);
-    free(moment);
+    free(moments);
+    free(committed);
     return commits;
 }
 
@@ -135,6 +142,52 @@ START_TEST(a_feed_shows_one_moment) {
     rig_close(&rig);
     free(model);
     free(copy);
+}
+END_TEST
+
+static void rewrite_all(struct rig *rig, struct model *model, uint64_t value) {
+    for (size_t i = 0; i < ROWS; i++) {
+        put(rig, model, i, value);
+    }
+    MUST(rig_commit(rig) == RD_OK && rig_merge(rig) == RD_OK);
+}
+
+/* Opens a feed, and asks it until its moment has come. */
+static struct store_feed *open_until_moment(struct rig *rig, struct feed_portion *portion) {
+    struct store_feed *feed = NULL;
+    struct resp_slice leaves;
+    ck_assert_int_eq(store_feed_open(rig->store, &feed, &leaves), RD_OK);
+    do {
+        MUST(store_feed_next(feed, NULL, 0, portion) == RD_OK);
+        usleep((useconds_t)portion->wait_us);
+    } while (portion->leaves.len == 0);
+    return feed;
+}
+
+/* Each merge would write over the blocks of the one before the last. */
+START_TEST(a_snapshot_gives_each_row_once_whatever_is_written) {
+    struct model *model = calloc(1, sizeof *model);
+    struct feed_portion portion;
+    struct rig rig;
+    size_t rows = 0;
+    rig_open(&rig, RIG_BLOCKS);
+    rewrite_all(&rig, model, 1);
+    struct store_feed *feed = open_until_moment(&rig, &portion);
+    for (uint64_t value = 2; !portion.last; value++) {
+        struct block_row row;
+        if (value < 6) {
+            rewrite_all(&rig, model, value);
+        }
+        MUST(store_feed_next(feed, NULL, 0, &portion) == RD_OK);
+        for (; backup_row_take(&portion.rows, &row) == RD_OK; rows++) {
+            MUST(bytes_get_u64(row.value) == 1);
+        }
+        usleep((useconds_t)portion.wait_us);
+    }
+    ck_assert_uint_eq(rows, ROWS);
+    store_feed_close(feed);
+    rig_close(&rig);
+    free(model);
 }
 END_TEST
 
@@ -267,6 +320,7 @@ int main(void) {
     TCase *cases = tcase_create("backup_rows");
     tcase_set_timeout(cases, 120);
     tcase_add_loop_test(cases, a_feed_shows_one_moment, 0, 3);
+    tcase_add_test(cases, a_snapshot_gives_each_row_once_whatever_is_written);
     tcase_add_loop_test(cases, the_scan_rests_only_on_a_busy_node, 0, 2);
     tcase_add_loop_test(cases, changes_that_nobody_fetches_take_bounded_memory, 0, 2);
     tcase_add_test(cases, each_damaged_byte_of_a_run_is_noticed);

@@ -65,6 +65,15 @@ static enum call_progress give_up(struct call *call, enum rd_err err) {
                            "network or disk, or a quieter time",
                            FEED_BACKLOG_BYTES >> 20);
     }
+    if (err == RD_EAGAIN) {
+        log_line(
+            call_server(call)->log, LOG_NOTICE,
+            "The snapshot for a backup was given up, since the disk is too full or has errors. "
+            "The next backup does without one, which slows writes down more");
+        return call_error(call,
+                          "TRYAGAIN the node has given up its snapshot, since its disk is too "
+                          "full or has errors; the next backup does without one");
+    }
     if (err == RD_ECLOSED) {
         return call_errorf(call,
                            "ERR this backup stood still for %d seconds, and another began; start "
@@ -100,7 +109,7 @@ static enum call_progress next(struct call *call, const uint8_t *leaf_set) {
         resp_write_int(w, portion.level);
         resp_write_int(w, store_engine_of(server->store));
         resp_write_int(w, portion.damaged);
-        resp_write_int(w, (int64_t)(driver_now(server->driver).wall_us / 1000));
+        resp_write_int(w, (int64_t)((driver_now(server->driver).wall_us - portion.age_us) / 1000));
         resp_write_int(w, server->config->tombstone_grace_s);
         end_backup(call->client);
     }
