@@ -152,6 +152,7 @@ static void restore_dirs(struct cluster *c, const char *options) {
     }
     cluster_wait(c);
     for (size_t i = 0; i < c->count; i++) {
+        WAIT_FOR(node_log_lines(&c->nodes[i], "no member has newer data") > 0);
         ck_assert_uint_eq(node_log_lines(&c->nodes[i], "old copy"), 0);
     }
 }
@@ -235,6 +236,38 @@ START_TEST(a_forgotten_deletion_stays) {
     client_close(&client);
     tool(1, "another node", "backup 2 --from 127.0.0.1:%d", node->port);
     tool(0, "000002.full", "backup 2 --from 127.0.0.1:%d --full", node->port);
+    cluster_free(&c);
+}
+END_TEST
+
+static int adopt(const struct node *node, const char *keys, struct buf *out) {
+    return proc_run(out, "%s --adopt %s/data %s", proc_built("src/redynamo-server"), node->dir,
+                    keys);
+}
+
+/* With one replica the restored node cannot be rebuilt. */
+START_TEST(a_backup_is_used_beside_newer_data_only_if_forced) {
+    struct cluster *c = begin(2, 2, FEW "replication-factor 1\nread-quorum 1\nwrite-quorum 1\n");
+    struct node *node = &c->nodes[1];
+    struct buf out = {0};
+    fill(c->nodes, 50);
+    back_up(c, "000001.full");
+    node_kill(node);
+    tool(0, "serves nothing", "restore 1 --dir %s/data --replace", node->dir);
+    node_launch(node);
+    WAIT_FOR(node_log_lines(node, "you cannot be rebuilt now") > 0);
+    say(node, "GET bulk:1", "-CLUSTERDOWN this node was restored from a backup*");
+    node_kill(node);
+    ck_assert_int_eq(adopt(node, "", &out), 1);
+    ck_assert_ptr_nonnull(strstr(show_text(&out), "restore it with --force"));
+    ck_assert_int_eq(adopt(node, "bulk:1", NULL), 0);
+
+    tool(0, "can come back", "restore 1 --dir %s/data --replace --force", node->dir);
+    ck_assert_int_eq(adopt(node, "", NULL), 0);
+    node_launch(node);
+    cluster_wait(c);
+    say(node, "DBSIZE", ":50");
+    buf_free(&out);
     cluster_free(&c);
 }
 END_TEST
@@ -423,6 +456,21 @@ START_TEST(an_interrupted_backup_spoils_nothing) {
 }
 END_TEST
 
+#define OVERWRITE(at) "printf 'XXXX' | dd bs=1 conv=notrunc seek=" #at " of="
+
+/* A damaged block makes the node give up its snapshot. */
+START_TEST(a_backup_goes_on_without_a_snapshot) {
+    struct cluster *c = begin(1, 1, "");
+    fill(c->nodes, 2000);
+    node_stop(c->nodes);
+    node_start(c->nodes);
+    ck_assert_int_eq(proc_run(NULL, OVERWRITE(100000) "%s/data/data.blocks", c->nodes[0].dir), 0);
+    back_up(c, "Starting again without one");
+    tool(0, "had found damaged rows", "verify 0");
+    cluster_free(&c);
+}
+END_TEST
+
 /* The second node has lost its disk. First it is alone; then it is rebuilt, very slowly. */
 START_TEST(a_node_that_lacks_its_keys_is_not_backed_up) {
     struct cluster *c = begin(3, 3, FEW "handoff-rate 64kb\n");
@@ -443,8 +491,6 @@ START_TEST(a_node_that_lacks_its_keys_is_not_backed_up) {
     cluster_free(&c);
 }
 END_TEST
-
-#define OVERWRITE(at) "printf 'XXXX' | dd bs=1 conv=notrunc seek=" #at " of="
 
 static const struct {
     const char *harm, *error;
@@ -506,11 +552,13 @@ int main(void) {
     TCase *own = run_group(suite, NULL, NULL);
     tcase_add_test(own, a_cluster_is_restored_in_each_way);
     tcase_add_test(own, a_forgotten_deletion_stays);
+    tcase_add_test(own, a_backup_is_used_beside_newer_data_only_if_forced);
     tcase_add_test(own, backups_of_several_nodes_are_merged);
     tcase_add_test(own, keys_are_restored_beside_the_living_data);
     tcase_add_test(own, large_sets_and_hashes_are_restored);
     tcase_add_loop_test(own, a_backup_under_load_shows_one_moment, 0, 2);
     tcase_add_test(own, an_interrupted_backup_spoils_nothing);
+    tcase_add_test(own, a_backup_goes_on_without_a_snapshot);
     tcase_add_test(own, a_node_that_lacks_its_keys_is_not_backed_up);
     tcase_add_test(own, a_bad_backup_changes_nothing);
     tcase_add_test(own, a_restore_touches_only_its_own_files);

@@ -18,6 +18,7 @@ replication_libreplication_a_SOURCES = \
 	replication/node_places.c \
 	replication/node_private.h \
 	replication/node_remove.c \
+	replication/node_restored.c \
 	replication/node_scan.c \
 	replication/node_settled.c \
 	replication/node_settled.h \

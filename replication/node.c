@@ -308,7 +308,8 @@ static void settle(struct node *node) {
 
 /* A member of a born cluster sees to what nobody waits for, too. */
 static bool has_background(const struct node *node) {
-    return node->birth.state == BIRTH_BORN && !node->birth.gone;
+    return node->birth.state == BIRTH_BORN && !node->birth.gone &&
+           !identity_waits(node->core.generation);
 }
 
 /* Says in the log how long it will take, once there is a pace to tell that from. */
@@ -395,6 +396,7 @@ static void on_timer(struct node *node) {
         node->budget.owed = is_data_owed(node);
         budget_lag(&node->budget, node->next_tick_us == 0 ? 0 : now - node->next_tick_us);
         node->next_tick_us = now + PEERS_TICK_US;
+        node_tick_restored(node);
         identity_tick(&node->identity, &node->core, &node->members.items[MEMBER_SELF]);
         node_tick_clock(node);
         peers_tend_secrets(&node->peers);

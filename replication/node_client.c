@@ -16,9 +16,9 @@ static const char *closed_reason(const struct node *node) {
                "ask another one";
     if (node->peers.outdated)
         return "the data of this node is an outdated copy, which it now sets aside";
-    if (node->peers.kept_out)
-        return "this node was restored from a backup, and the cluster has newer data; its log "
-               "says what to do";
+    if (identity_waits(node->core.generation))
+        return "this node was restored from a backup, and another member may have newer data; "
+               "its log says what to do";
     if (node->peers.copied)
         return "another process uses the id of this node (is a copied data directory in use "
                "twice?)";

@@ -15,10 +15,24 @@ static void let_in(struct node *node, struct link *link) {
     node_on_news(node, &news);
 }
 
+/* A new node would be filled with restored data, and could not be told from one that has newer
+ * data. So none is taken in while this node waits. True: the one behind `link` was refused. */
+static bool refuse_while_waiting(struct node *node, struct link *link, enum refusal why) {
+    if (!identity_waits(node->core.generation))
+        return false;
+    peers_refuse(&node->peers, link,
+                 "I was restored from a backup, and take in no new node until each other member "
+                 "has been restored or removed",
+                 why);
+    return true;
+}
+
 /* At the address of `member` an empty node answers: it takes the places, or is told why not. */
 static void on_stranger(struct node *node, uint16_t member, struct link *link) {
     char why[REPLACE_REASON_BYTES], reason[HANDSHAKE_REASON_BYTES], hex[NODE_ID_HEX + 1];
     struct node_id gone = node->members.items[member].id, by = link->theirs.node;
+    if (refuse_while_waiting(node, link, REFUSED_OUTCAST))
+        return;
     if (replace_may(&node->replace, member, REPLACE_BY_EMPTY, why)) {
         enum rd_err err = birth_replace(&node->birth, &gone, &by);
         if (err == RD_OK) {
@@ -131,6 +145,8 @@ static void on_applicant(struct node *node, struct link *link) {
         let_in(node, link);
         return;
     }
+    if (refuse_while_waiting(node, link, REFUSED_OUTCAST))
+        return;
     if (find_obstacle(node, link, reason)) {
         link->early = node->core.now.mono_us < applied_us(node, &id) + PEERS_EARLY_US;
         peers_refuse(&node->peers, link, reason, REFUSED_OUTCAST);
@@ -229,6 +245,8 @@ static void on_claim(struct node *node, const struct peers_news *claim, struct l
         peers_refuse(&node->peers, link, "you are not a member of this cluster", REFUSED_CLAIM);
         return;
     }
+    if (refuse_while_waiting(node, link, REFUSED_CLAIM))
+        return;
     if (member == MEMBER_NONE || !node_is_down(node, member, why) ||
         !replace_may(&node->replace, member, REPLACE_BY_EMPTY, why)) {
         peers_refuse(&node->peers, link, why, REFUSED_CLAIM);
@@ -273,25 +291,9 @@ static void on_gone(struct node *node, struct link *link) {
     peers_refuse(&node->peers, link, reason, REFUSED);
 }
 
-/* Right after its start a node may not have met the members that could rebuild a restored one. The
- * restored node is kept waiting meanwhile: it dials again. */
-static bool is_too_soon_for(const struct node *node, uint16_t member, const struct link *link) {
-    uint64_t until_us =
-        node->peers.started_us + (uint64_t)node->core.conf.failure_timeout_ms * 1000;
-    return node->core.now.mono_us < until_us &&
-           identity_was_restored(link->theirs.generation, &node->members, member);
-}
-
-/* True if the cluster lives on without a restored member: this node reaches most members, so it is
- * not one that a restore of all has missed. With one replica nobody knows better than a backup. */
-static bool can_do_without(const struct node *node, uint16_t member, const struct link *link) {
-    return identity_was_restored(link->theirs.generation, &node->members, member) &&
-           node->core.conf.n > 1 &&
-           2 * peers_reachable_count(&node->peers) >= peers_holder_count(&node->peers);
-}
-
 /* A member comes with a disk that is older than tombstone-grace, or was restored. It is to begin
- * with an empty one; but not if what it has may be needed. */
+ * with an empty one. If it cannot be rebuilt, a restored one is refused, and dials again; a plain
+ * copy is used, since what it has may be needed. */
 static void on_outdated(struct node *node, uint16_t member, struct link *link) {
     char why[REPLACE_REASON_BYTES], hex[NODE_ID_HEX + 1];
     if (replace_may(&node->replace, member, REPLACE_BY_ITSELF, why)) {
@@ -301,15 +303,11 @@ static void on_outdated(struct node *node, uint16_t member, struct link *link) {
                      REFUSED_OUTDATED);
         return;
     }
-    if (is_too_soon_for(node, member, link)) {
-        peers_close(&node->peers, link);
-        return;
-    }
-    if (can_do_without(node, member, link)) {
+    if (identity_was_restored(link->theirs.generation, &node->members, member)) {
         char reason[HANDSHAKE_REASON_BYTES];
         snprintf(reason, sizeof(reason),
                  "your data is from a backup, and you cannot be rebuilt now: %.170s", why);
-        peers_refuse(&node->peers, link, reason, REFUSED_RESTORED);
+        peers_refuse(&node->peers, link, reason, REFUSED);
         return;
     }
     text_hex(node->members.items[member].id.bytes, NODE_ID_BYTES, hex);

@@ -110,6 +110,7 @@ struct node {
     uint64_t tell_transfers_us; /* when the log hears next how far they are */
     struct leftovers leftovers;
     struct identity identity;
+    bool restore_said; /* the log has heard that this restored node waits */
     uint64_t next_batch;
     struct open_batch batch;
     bool
@@ -238,6 +239,10 @@ void node_on_adopted(struct node *node, const struct client_request *client);
 
 /* A CLIENT_JOIN: lets it wait until this node is a member, and has that on disk. */
 void node_on_join(struct node *node, const struct client_request *client);
+
+/* Lets a restored node go on as soon as no member can have newer data (node_restored.c); to be
+ * called before each identity_tick. */
+void node_tick_restored(struct node *node);
 
 /* Begins one round of gossip; and the same with one member. */
 void node_gossip(struct node *node);

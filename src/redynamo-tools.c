@@ -20,7 +20,7 @@ static const struct tool {
     {"verify", tool_verify, 1, INT_MAX, "BACKUP...",
      "checks backups: a folder's newest, or the file that is named"},
     {"restore", tool_restore, 1, INT_MAX,
-     "BACKUP --dir DIR [--storage-engine blocks|sqlite] [--replace]\n"
+     "BACKUP --dir DIR [--storage-engine blocks|sqlite] [--replace] [--force]\n"
      "        | BACKUP... --to HOST:PORT [--merge] [--force] [CONNECTION OPTION]...\n"
      "        | BACKUP... --to HOST:PORT --only KEY|--prefix TEXT [--db N] [--as NAME] [--replace]",
      "restores a node's directory; all keys to a new cluster; or some keys to any cluster"},

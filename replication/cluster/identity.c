@@ -9,8 +9,7 @@
 
 #define SHORTEST_AGE_MS 60000 /* a commit is on disk long before */
 #define AGE_SHIFT MEMBER_AGE_SHIFT
-#define RESTORES_SHIFT 56
-#define MOST_RESTORES 126 /* a generation stays below INT64_MAX */
+#define MOST_RESTORES 63 /* a generation stays below INT64_MAX */
 
 /* The row: id, generation, the last incarnation, the birth key, when the disk has aged last (not in old rows); numbers big-endian. */
 #define OLD_BYTES (NODE_ID_BYTES + 16 + CONTEXT_KEY_BYTES)
@@ -106,7 +105,7 @@ void identity_tick(struct identity *identity, struct core *core, struct member *
 }
 
 static uint64_t without_restores(uint64_t generation) {
-    return generation % ((uint64_t)1 << RESTORES_SHIFT);
+    return generation % ((uint64_t)1 << IDENTITY_RESTORE_SHIFT);
 }
 
 bool identity_is_outdated(uint64_t generation, uint64_t known) {
@@ -115,31 +114,57 @@ bool identity_is_outdated(uint64_t generation, uint64_t known) {
 
 /* ---- restored disks -------------------------------------------------------------------------- */
 
-static uint64_t most_restores(const struct members *members) {
+static uint64_t with_restore(uint64_t generation, unsigned restore, bool waits) {
+    assert(restore > 0 || !waits);
+    return (uint64_t)(2 * restore - waits) << IDENTITY_RESTORE_SHIFT | without_restores(generation);
+}
+
+unsigned identity_restore(uint64_t generation) {
+    return (unsigned)((generation >> IDENTITY_RESTORE_SHIFT) + 1) / 2;
+}
+
+uint64_t identity_highest(const struct members *members) {
     uint64_t highest = 0;
     for (uint16_t i = 0; i < members->count; i++)
         if (members->items[i].generation > highest)
             highest = members->items[i].generation;
-    return highest >> RESTORES_SHIFT;
+    return highest;
+}
+
+uint64_t identity_join_restore(uint64_t generation, uint64_t other, bool waits) {
+    unsigned restore = identity_restore(other);
+    return with_restore(generation, restore < MOST_RESTORES ? restore : MOST_RESTORES, waits);
 }
 
 bool identity_was_restored(uint64_t generation, const struct members *members, uint16_t member) {
-    return members->items[member].generation > 0 &&
-           generation >> RESTORES_SHIFT > most_restores(members);
+    uint64_t known = members->items[member].generation;
+    if (identity_waits(members->items[MEMBER_SELF].generation))
+        return false;
+    if (identity_waits(generation)) /* unless it was seen to wait in the same restore */
+        return generation >> IDENTITY_RESTORE_SHIFT != known >> IDENTITY_RESTORE_SHIFT;
+    return known > 0 && identity_restore(generation) > identity_restore(identity_highest(members));
 }
 
-enum rd_err identity_restored(struct resp_slice row, const struct members *members,
+bool identity_is_survivor(uint64_t other, uint64_t own) {
+    return identity_waits(own) && !identity_waits(other) &&
+           identity_restore(other) < identity_restore(own);
+}
+
+bool identity_row_waits(struct resp_slice row) {
+    return row.len >= OLD_BYTES && identity_waits(bytes_get_u64(row.data + NODE_ID_BYTES));
+}
+
+enum rd_err identity_restored(struct resp_slice row, const struct members *members, bool forced,
                               struct blob **out) {
     if (row.len != OLD_BYTES && row.len != ROW_BYTES)
         return RD_ECORRUPT;
-    uint64_t generation = bytes_get_u64(row.data + NODE_ID_BYTES);
-    uint64_t restores = most_restores(members);
-    if (restores < generation >> RESTORES_SHIFT)
-        restores = generation >> RESTORES_SHIFT;
-    restores = restores < MOST_RESTORES ? restores + 1 : MOST_RESTORES;
+    uint64_t own = bytes_get_u64(row.data + NODE_ID_BYTES), others = identity_highest(members);
+    unsigned last = identity_restore(own > others ? own : others);
+    uint64_t generation =
+        forced ? with_restore(own, identity_restore(own) - identity_waits(own), false)
+               : with_restore(own, last < MOST_RESTORES ? last + 1 : MOST_RESTORES, true);
     enum rd_err err = blob_new(row.data, row.len, out);
     if (err == RD_OK)
-        bytes_put_u64((*out)->bytes + NODE_ID_BYTES,
-                      restores << RESTORES_SHIFT | without_restores(generation));
+        bytes_put_u64((*out)->bytes + NODE_ID_BYTES, generation);
     return err;
 }

@@ -6,15 +6,19 @@
  * the disk does not age again before the last time is long on it, nor while it takes no writes.) No clocks of different machines are compared.
  *
  * A disk that redynamo-tools has restored from a backup is recognized at any age. The highest byte
- * of a generation counts restores, and the tool sets it above that of all members that the backup
- * knew. A node whose count is higher than any that a member knows of was restored while that member
- * was not. Where all were restored their counts are equal, and ages decide.
+ * of a generation is twice the number of the last restore, less one while the node *waits*: it does
+ * not know yet that all members were restored. The tool numbers a restore above all that the backup
+ * knew of. Nodes that wait take on the highest number among them, and stop waiting when all members
+ * have it, or one has stopped (node_restored.c). Until then they link with no node that has newer
+ * data, and no such node links with them.
  */
 #ifndef RD_REPLICATION_CLUSTER_IDENTITY_H
 #define RD_REPLICATION_CLUSTER_IDENTITY_H
 
 #include "replication/cluster/member.h"
 #include "replication/core/core.h"
+
+#define IDENTITY_RESTORE_SHIFT 56
 
 struct identity {
     uint64_t aged_ms;                     /* wall-clock time at which the disk has aged last */
@@ -38,13 +42,33 @@ void identity_tick(struct identity *identity, struct core *core, struct member *
 /* True if a disk of this generation lacks what the one of generation `known` had: more than a power failure can take. */
 bool identity_is_outdated(uint64_t generation, uint64_t known);
 
+/* True if the node of this generation was restored, and waits for the other members. */
+static inline bool identity_waits(uint64_t generation) {
+    return (generation >> IDENTITY_RESTORE_SHIFT & 1) != 0;
+}
+
+/* The number of the last restore of a node of this generation; 0: it was never restored. */
+unsigned identity_restore(uint64_t generation);
+
+/* The highest generation among the members, which is one of the last restore. */
+uint64_t identity_highest(const struct members *members);
+
+/* `generation` as it is after the restore that `other` is of, while the node `waits` or after. */
+uint64_t identity_join_restore(uint64_t generation, uint64_t other, bool waits);
+
 /* True if `member`, which has come with this generation, was restored while the node that knows
- * `members` was not. */
+ * `members` kept its data. */
 bool identity_was_restored(uint64_t generation, const struct members *members, uint16_t member);
 
+/* True if a node of generation `own` waits, and the one of `other` had no part in its restore. */
+bool identity_is_survivor(uint64_t other, uint64_t own);
+
+/* True if `row` is the identity row of a restored disk whose node waits. */
+bool identity_row_waits(struct resp_slice row);
+
 /* Makes `*out` the identity row of a restored disk, whose backup had `row` and knew `members`.
- * Errors: RD_ECORRUPT, RD_ENOMEM. */
-enum rd_err identity_restored(struct resp_slice row, const struct members *members,
+ * `forced`: its node does not wait, and counts as a plain copy. Errors: RD_ECORRUPT, RD_ENOMEM. */
+enum rd_err identity_restored(struct resp_slice row, const struct members *members, bool forced,
                               struct blob **out);
 
 #endif

@@ -10,6 +10,7 @@
 
 #include "replication/cluster/failure.h"
 #include "replication/cluster/handshake.h"
+#include "replication/cluster/identity.h"
 #include "replication/cluster/member.h"
 #include "replication/cluster/secrets.h"
 #include "replication/core/budget.h"
@@ -138,7 +139,6 @@ struct peers {
     uint64_t aside_us, aside_until_us; /* for how long it stands aside, and until when */
     bool
         outdated; /* the disk must not be used: it is an old copy (REFUSED_OUTDATED), or of places that were lost to another claim */
-    bool kept_out;  /* nor may it be used now, but it is to stay as it is (REFUSED_RESTORED) */
     bool contested; /* there may be links in LINK_CONTESTED */
     bool retiring;  /* there may be links that are retired */
     bool retired;   /* another has this node's places: nobody is dialled, nobody let in */
@@ -371,9 +371,10 @@ static inline bool peers_stand_aside(const struct peers *peers) {
     return peers->core->now.mono_us < peers->aside_until_us;
 }
 
-/* True if this node is to serve nothing: its disk is an old copy, or all that it meets have another process of its id. */
+/* True if this node is to serve nothing: its disk is an old copy or may be one, or all that it
+ * meets have another process of its id. */
 static inline bool peers_disowned(const struct peers *peers) {
-    return peers->outdated || peers->kept_out ||
+    return peers->outdated || identity_waits(peers->core->generation) ||
            (peers->copied && peers_reachable_count(peers) == 0);
 }
 

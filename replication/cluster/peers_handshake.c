@@ -286,9 +286,12 @@ void peers_let_in(struct peers *peers, struct link *link, struct peers_news *new
 static void admit(struct peers *peers, struct link *link, struct peers_news *news) {
     uint16_t member = members_find(peers->members, &link->theirs.node);
     uint64_t generation = link->theirs.generation;
-    if (member != MEMBER_NONE &&
-        (identity_is_outdated(generation, peers->members->items[member].generation) ||
-         identity_was_restored(generation, peers->members, member)))
+    if (identity_is_survivor(generation, peers->core->generation))
+        peers_refuse(peers, link,
+                     "my data is from a backup and yours is newer, so we exchange none", REFUSED);
+    else if (member != MEMBER_NONE &&
+             (identity_is_outdated(generation, peers->members->items[member].generation) ||
+              identity_was_restored(generation, peers->members, member)))
         *news = (struct peers_news){.change = PEERS_OUTDATED, .member = member, .link = link->id};
     else
         peers_let_in(peers, link, news);
@@ -412,14 +415,6 @@ static void stand_aside(struct peers *peers) {
     HASH_ITER(hh, peers->links, link, next) peers_close(peers, link);
 }
 
-static void keep_out(struct peers *peers) {
-    peers->kept_out = peers->retired = true;
-    effects_log(peers->core->effects, LOG_WARNING,
-                "This node was restored from a backup, but most members have newer data and "
-                "cannot rebuild it now. It serves nothing, since deleted keys would come back. "
-                "Restart it when all other members are online, or remove it: see doc/backup.md");
-}
-
 static void on_refuse(struct peers *peers, struct link *link, struct resp_slice text,
                       uint64_t why) {
     char reason[HANDSHAKE_REASON_BYTES];
@@ -437,8 +432,6 @@ static void on_refuse(struct peers *peers, struct link *link, struct resp_slice 
     bool copied = why == REFUSED_COPY && is_believed(link);
     if (why == REFUSED_OUTDATED && is_believed(link))
         peers->outdated = peers->retired = true;
-    if (why == REFUSED_RESTORED && is_believed(link))
-        keep_out(peers);
     if (why == REFUSED_CLAIM && peers->claim.open && link->id == peers->claim.link && len > 0)
         memcpy(peers->claim.refused, reason, sizeof(reason));
     if (why == REFUSED_OUTCAST && link->outgoing && peers->birth == NULL)
@@ -449,7 +442,7 @@ static void on_refuse(struct peers *peers, struct link *link, struct resp_slice 
         peers->copied = true;
         stand_aside(peers);
     }
-    for (uint16_t i = 1; (peers->outdated || peers->kept_out) && i < peers->peer_count; i++)
+    for (uint16_t i = 1; peers->outdated && i < peers->peer_count; i++)
         peers_end(peers, i); /* nobody is to take anything from that disk */
 }
 

@@ -102,8 +102,7 @@ enum refusal {
     REFUSED_OUTCAST,  /* its cluster was born without you, and you found no other one */
     REFUSED_COPY,     /* another process has your id, and answers */
     REFUSED_OUTDATED, /* your disk lacks deletions that may be forgotten: begin with an empty one */
-    REFUSED_CLAIM,    /* you cannot have the places that you asked for */
-    REFUSED_RESTORED  /* your disk is from a backup, and you cannot be rebuilt now: stay away */
+    REFUSED_CLAIM     /* you cannot have the places that you asked for */
 };
 
 /* HELLO and CHALLENGE: who speaks, and what must be equal in one cluster. */

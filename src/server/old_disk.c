@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "replication/cluster/identity.h"
 #include "replication/values/adoption.h"
 #include "replication/values/page.h"
 #include "replication/values/slot.h"
@@ -136,17 +137,25 @@ static enum rd_err read_space(struct old_disk *disk, enum store_space space) {
 }
 
 /* The first thing in the row is the node's id (identity.h). */
-static enum rd_err read_id(const char *dir, struct node_id *id, char reason[STORE_REASON_BYTES]) {
+static enum rd_err read_identity(struct old_disk *disk, const char *dir,
+                                 char reason[STORE_REASON_BYTES]) {
     struct blob *row = NULL;
     enum rd_err err = store_peek_meta(dir, "identity", &row);
     if (err == RD_OK && row->len < NODE_ID_BYTES) {
         err = RD_ECORRUPT;
     }
-    if (err == RD_OK) {
-        memcpy(id->bytes, row->bytes, NODE_ID_BYTES);
-    } else {
+    if (err != RD_OK) {
         snprintf(reason, STORE_REASON_BYTES, "%.150s is no data directory of a node: %s", dir,
                  rd_err_text(err));
+    } else if (disk->key_count == 0 &&
+               identity_row_waits((struct resp_slice){row->bytes, row->len})) {
+        err = RD_EREFUSED;
+        snprintf(reason, STORE_REASON_BYTES,
+                 "this directory was restored from a backup, so keys that were deleted since would "
+                 "come back. Name the keys that you want; or, if the backup is all there is, "
+                 "restore it with --force and adopt that");
+    } else {
+        memcpy(disk->id.bytes, row->bytes, NODE_ID_BYTES);
     }
     blob_unref(row);
     return err;
@@ -166,7 +175,7 @@ enum rd_err old_disk_write(const char *dir, char *const *keys, int key_count, FI
                            FILE *report, char reason[STORE_REASON_BYTES]) {
     struct old_disk disk = {.keys = keys, .key_count = key_count, .to = to};
     const struct store_conf conf = {.dir = dir, .fsync = STORE_FSYNC_NO};
-    enum rd_err err = read_id(dir, &disk.id, reason);
+    enum rd_err err = read_identity(&disk, dir, reason);
     if (err == RD_OK) {
         err = store_open(&conf, &disk.store, reason);
     }

@@ -215,6 +215,8 @@ void scenario_full_disk_is_no_old_copy(struct cluster *c);
 void scenario_backups_of_different_ages(struct cluster *c);
 void scenario_restored_by_the_tool(struct cluster *c);
 void scenario_two_restored_into_a_living_cluster(struct cluster *c);
+void scenario_restored_beside_a_survivor(struct cluster *c);
+void scenario_restored_nodes_wait_for_all(struct cluster *c);
 
 /* scenario_wiped.c: disks that come back empty. */
 void scenario_wiped_takes_its_places(struct cluster *c);

@@ -49,18 +49,26 @@ static void delete_and_forget(struct cluster *c, const char *key) {
 }
 
 /* Any of the nodes may meet any other first. */
-static struct cluster *begin_slow(unsigned nodes, unsigned seed) {
-    struct world_conf conf;
-    cluster_conf(&conf, nodes);
-    conf.node.tombstone_grace_ms = 0;
-    conf.check_every = 0;
-    conf.seed = seed;
-    conf.network.delay_mean_us = 1000;
-    struct cluster *c = cluster_make(&conf);
+static void slow_conf(struct world_conf *conf, unsigned nodes, unsigned seed) {
+    cluster_conf(conf, nodes);
+    conf->node.tombstone_grace_ms = 0;
+    conf->check_every = 0;
+    conf->seed = seed;
+    conf->network.delay_mean_us = 1000;
+}
+
+static struct cluster *begin_with(const struct world_conf *conf) {
+    struct cluster *c = cluster_make(conf);
     cluster_form(c);
     cluster_set(c, 1, "k", "v");
     cluster_elapse_ms(c, 1000);
     return c;
+}
+
+static struct cluster *begin_slow(unsigned nodes, unsigned seed) {
+    struct world_conf conf;
+    slow_conf(&conf, nodes, seed);
+    return begin_with(&conf);
 }
 
 static void put_back(struct cluster *c, unsigned node, const struct store_mem_image *image) {
@@ -329,6 +337,12 @@ void scenario_backups_of_different_ages(struct cluster *c) {
 
 /* ---- restored_by_the_tool -------------------------------------------------------------------- */
 
+static void back_up_all(struct cluster *c, unsigned nodes, struct store_mem_image **images) {
+    for (unsigned i = 0; i < nodes; i++) {
+        mem_must(store_mem_snapshot(disk_of(c, i + 1), &images[i]));
+    }
+}
+
 static void on_marked(void *arg, uint64_t token, enum rd_err err) {
     (void)arg, (void)token;
     mem_must(err);
@@ -345,7 +359,8 @@ static void restore(struct cluster *c, unsigned node, struct store_mem_image **i
     mem_must(store_mem_restore(disk, *image));
     store_mem_image_free(image);
     mem_must(store_meta_get(disk, "identity", &row));
-    mem_must(identity_restored((struct resp_slice){row->bytes, row->len}, &none, &put.value));
+    mem_must(
+        identity_restored((struct resp_slice){row->bytes, row->len}, &none, false, &put.value));
     mem_must(store_put(disk, &put));
     store_commit(disk, 0);
     store_mem_release(disk, SIZE_MAX);
@@ -360,9 +375,7 @@ static void restore(struct cluster *c, unsigned node, struct store_mem_image **i
 static void restore_all_then_one(unsigned seed) {
     struct store_mem_image *images[3] = {NULL};
     struct cluster *c = begin_slow(3, seed);
-    for (unsigned i = 0; i < 3; i++) {
-        mem_must(store_mem_snapshot(disk_of(c, i + 1), &images[i]));
-    }
+    back_up_all(c, 3, images);
     cluster_set(c, 1, "k", "later");
     for (unsigned i = 0; i < 3; i++) {
         restore(c, i + 1, &images[i]);
@@ -437,4 +450,170 @@ void scenario_two_restored_into_a_living_cluster(struct cluster *c) {
     cluster_expect_true(c, read->err == RD_OK && read->object.count == 0, "the key stays deleted");
     cluster_set(c, 4, "other", "w");
     cluster_stop(&c);
+}
+
+/* ---- restored_beside_a_survivor -------------------------------------------------------------- */
+
+static void free_images(unsigned nodes, struct store_mem_image **images) {
+    for (unsigned i = 0; i < nodes; i++) {
+        store_mem_image_free(&images[i]);
+    }
+}
+
+static void restore_and_start_all(struct cluster *c, unsigned nodes,
+                                  struct store_mem_image **images) {
+    for (unsigned i = 0; i < nodes; i++) {
+        restore(c, i + 1, &images[i]);
+    }
+    for (unsigned i = 0; i < nodes; i++) {
+        cluster_restart(c, i + 1);
+    }
+    cluster_elapse_ms(c, 5000);
+}
+
+static void expect_not_back(struct cluster *c, unsigned nodes) {
+    for (unsigned node = 1; node <= nodes; node++) {
+        if (world_node(cluster_world(c), node - 1) != NULL) {
+            struct op *read = cluster_await(c, cluster_get_r_later(c, node, "k", 1));
+            cluster_expect_true(c, read->err != RD_OK || read->object.count == 0,
+                                "no node has the deleted key for a client");
+        }
+    }
+}
+
+struct survival {
+    unsigned nodes, n;
+    unsigned restored; /* the first so many; the others survive */
+    bool offline;      /* the survivors are, at first */
+    bool again;        /* all nodes were restored from these backups before */
+};
+
+static void restore_beside_survivors(const struct survival *plan, unsigned seed) {
+    struct store_mem_image *images[5] = {NULL}, *earlier[5] = {NULL};
+    struct world_conf conf;
+    slow_conf(&conf, plan->nodes, seed);
+    conf.node.n = plan->n;
+    conf.node.r = conf.node.w = plan->n / 2 + 1;
+    struct cluster *c = begin_with(&conf);
+    back_up_all(c, plan->nodes, images);
+    if (plan->again) {
+        back_up_all(c, plan->nodes, earlier);
+        restore_and_start_all(c, plan->nodes, earlier);
+    }
+    cluster_del(c, 1, "k");
+    cluster_elapse_ms(c, 20000);
+    cluster_expect_true(c, tombstones(c) == 0, "the deletion is forgotten");
+    for (unsigned node = plan->restored + 1; plan->offline && node <= plan->nodes; node++) {
+        cluster_crash(c, node);
+    }
+    restore_and_start_all(c, plan->restored, images);
+    cluster_elapse_ms(c, 15000);
+    expect_not_back(c, plan->nodes);
+    for (unsigned node = plan->restored + 1; plan->offline && node <= plan->nodes; node++) {
+        cluster_restart(c, node);
+    }
+    cluster_elapse_ms(c, 15000);
+    expect_not_back(c, plan->nodes);
+    if (plan->restored == 1 && plan->n > 1) {
+        cluster_expect_true(c, is_outdated(c, 1), "it is rebuilt as soon as it can be");
+    }
+    free_images(plan->nodes, images);
+    cluster_stop(&c);
+}
+
+void scenario_restored_beside_a_survivor(struct cluster *c) {
+    static const struct survival plans[] = {
+        {.nodes = 3, .n = 3, .restored = 2},
+        {.nodes = 3, .n = 3, .restored = 2, .offline = true},
+        {.nodes = 3, .n = 3, .restored = 1, .offline = true},
+        {.nodes = 5, .n = 3, .restored = 4, .offline = true},
+        {.nodes = 3, .n = 1, .restored = 2},
+        {.nodes = 3, .n = 3, .restored = 1, .again = true},
+        {.nodes = 3, .n = 3, .restored = 2, .offline = true, .again = true},
+    };
+    assert(c == NULL);
+    for (unsigned i = 0; i < sizeof plans / sizeof plans[0]; i++) {
+        restore_beside_survivors(&plans[i], i + 1);
+    }
+}
+
+/* ---- restored_nodes_wait_for_all ------------------------------------------------------------- */
+
+/* n3 has no backup. The others wait until an empty node answers at its address, or until the
+ * operator removes it; if it turns up after that, it cannot stop them. */
+static void restore_all_but_one(bool replaced) {
+    struct store_mem_image *images[2] = {NULL};
+    struct cluster *c = begin_slow(3, 1);
+    const struct node_id id = node_self(world_node(cluster_world(c), 2));
+    char lost[NODE_ID_HEX + 1];
+    text_hex(id.bytes, NODE_ID_BYTES, lost);
+    back_up_all(c, 2, images);
+    cluster_crash(c, 3);
+    restore_and_start_all(c, 2, images);
+    cluster_elapse_ms(c, 10000);
+    cluster_expect_true(c, !serves(c, 1, "k", "w"), "they wait for n3");
+    if (replaced) {
+        cluster_wipe(c, 3);
+    } else {
+        struct op request = {
+            .kind = CLIENT_REMOVE, .key = mem_blob(lost, NODE_ID_HEX), .forced = true};
+        cluster_expect_outcome(c, cluster_ask(c, &request), RD_OK);
+        blob_unref(request.key);
+        cluster_elapse_ms(c, 3000);
+    }
+    cluster_restart(c, 3);
+    cluster_elapse_ms(c, 30000);
+    cluster_expect(c, 2, "k", "v");
+    cluster_set(c, 1, "k", "w");
+    cluster_expect_true(c, serves(c, 3, "k", "x") == replaced, "only a new n3 is a member");
+    cluster_stop(&c);
+}
+
+/* n3 is offline by the time that the others have met it, and then comes back. */
+static void restore_all_one_by_one(void) {
+    struct store_mem_image *images[3] = {NULL};
+    struct cluster *c = begin_slow(3, 1);
+    back_up_all(c, 3, images);
+    restore(c, 2, &images[1]);
+    restore(c, 3, &images[2]);
+    restore_and_start_all(c, 1, images);
+    cluster_restart(c, 3);
+    cluster_elapse_ms(c, 5000);
+    cluster_crash(c, 3);
+    cluster_restart(c, 2);
+    cluster_elapse_ms(c, 5000);
+    cluster_set(c, 2, "k", "w");
+    cluster_restart(c, 3);
+    cluster_await_up(c, 3);
+    cluster_elapse_ms(c, 5000);
+    cluster_expect_everywhere(c, "k", "w");
+    cluster_stop(&c);
+}
+
+/* The backup of n3 is so much older than the others that n3 is rebuilt from them. */
+static void restore_all_of_different_ages(void) {
+    struct store_mem_image *images[3] = {NULL};
+    struct cluster *c = begin_slow(3, 1);
+    mem_must(store_mem_snapshot(disk_of(c, 3), &images[2]));
+    delete_and_forget(c, "k");
+    back_up_all(c, 2, images);
+    restore(c, 3, &images[2]);
+    restore_and_start_all(c, 2, images);
+    cluster_restart(c, 3);
+    cluster_elapse_ms(c, 3000);
+    cluster_expect_true(c, is_outdated(c, 3), "the oldest backup is not used");
+    cluster_crash(c, 3);
+    cluster_wipe(c, 3);
+    cluster_restart(c, 3);
+    cluster_elapse_ms(c, 30000);
+    cluster_expect_everywhere(c, "k", "");
+    cluster_stop(&c);
+}
+
+void scenario_restored_nodes_wait_for_all(struct cluster *c) {
+    assert(c == NULL);
+    restore_all_but_one(false);
+    restore_all_but_one(true);
+    restore_all_one_by_one();
+    restore_all_of_different_ages();
 }

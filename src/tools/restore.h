@@ -11,13 +11,13 @@
 struct restore {
     struct backup *backups; /* checked */
     size_t count;
-    bool replace;
+    bool replace, force;
 
     const char *dir;
     enum store_engine engine; /* STORE_ENGINES: that of the backup */
 
     struct connection_options to;
-    bool merge, force;
+    bool merge;
     const char *name; /* of the only key that is wanted, */
     bool is_prefix;   /* or what the names of all begin with */
     const char *as;   /* takes the place of `name` */

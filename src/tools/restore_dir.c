@@ -7,7 +7,7 @@
 #include "tools/restore.h"
 
 struct source {
-    const struct backup *backup;
+    const struct restore *restore;
     struct run_merge rows;
     bool given; /* the current row has been */
 };
@@ -25,7 +25,8 @@ static enum rd_err next_row(void *arg, struct store_put *out) {
     *out = (struct store_put){.at = row->at, .due_ms = row->due_ms, .is_live = row->live};
     if (backup_is_identity(row)) {
         return identity_restored((struct resp_slice){row->value, row->value_len},
-                                 &source->backup->members, &out->value);
+                                 &source->restore->backups->members, source->restore->force,
+                                 &out->value);
     }
     enum rd_err err = row->at.space == STORE_OBJECTS ? backup_digest(row, &out->new_digest) : RD_OK;
     return err == RD_OK ? blob_new(row->value, row->value_len, &out->value) : err;
@@ -33,7 +34,7 @@ static enum rd_err next_row(void *arg, struct store_put *out) {
 
 enum rd_err restore_dir(const struct restore *restore, char reason[STORE_REASON_BYTES]) {
     const struct backup *backup = restore->backups;
-    struct source source = {.backup = backup};
+    struct source source = {.restore = restore};
     const struct staging_source rows = {next_row, &source, (unsigned)backup->facts.level};
     struct store_conf conf = {.dir = restore->dir, .engine = restore->engine};
     if (conf.engine == STORE_ENGINES) {
@@ -47,10 +48,12 @@ enum rd_err restore_dir(const struct restore *restore, char reason[STORE_REASON_
         printf("%s has been restored, with the engine %s.\n", conf.dir,
                store_engine_name(conf.engine));
     }
-    if (err == RD_OK && buf_len(&backup->holders) > NODE_ID_BYTES) {
-        printf("Restore all other nodes before you start any. If other nodes still have their "
-               "newer data, this one is of no use to them, and could bring deleted keys back. "
-               "Replace or remove the lost nodes instead (doc/backup.md).\n");
+    if (err == RD_OK && restore->force) {
+        printf("Because of --force the node waits for no other member. Keys that were deleted "
+               "after the backup can come back.\n");
+    } else if (err == RD_OK && buf_len(&backup->holders) > NODE_ID_BYTES) {
+        printf("Restore all other nodes too. While one of them may have newer data, this one "
+               "serves nothing, since it could bring deleted keys back (doc/backup.md).\n");
     }
     return err;
 }

@@ -52,7 +52,7 @@ static const char *misfit(const struct restore *restore, const struct arguments 
     if (restore->count == 0 || (restore->dir == NULL) == (restore->to.address == NULL)) {
         return "name a backup, and either --dir or --to";
     }
-    if (restore->dir != NULL && (restore->count > 1 || names || restore->merge || restore->force)) {
+    if (restore->dir != NULL && (restore->count > 1 || names || restore->merge)) {
         return "--dir restores the whole backup of one node";
     }
     if (given->engine != NULL && (restore->dir == NULL || restore->engine == STORE_ENGINES)) {
