@@ -95,6 +95,13 @@ static inline uint64_t engine_replay_bytes(const struct merge_side *side) {
     return journal_bytes(&side->journal) + side->mem.patched_bytes / PATCHED_PER_JOURNAL_BYTE;
 }
 
+/* True if the active side is due to be frozen. */
+static inline bool engine_is_over_limit(struct store_blocks *engine) {
+    const struct merge_side *side = engine_active(engine);
+    return side->mem.used_bytes >= engine->memtable_limit ||
+           journal_bytes(&side->journal) >= engine->journal_limit;
+}
+
 /* The newest row in memory at `at`, whose row_place is `place`; NULL if there is none (the table may have one). */
 static inline const struct mem_row *engine_find(struct store_blocks *engine,
                                                 const struct store_key *at, uint64_t place) {

@@ -55,12 +55,6 @@ static struct store_blocks *engine_of(struct store *store) {
 
 /* ---- sides ----------------------------------------------------------------------------------------- */
 
-static bool over_limit(struct store_blocks *engine) {
-    const struct merge_side *side = engine_active(engine);
-    return side->mem.used_bytes >= engine->memtable_limit ||
-           engine_replay_bytes(side) >= engine->journal_limit;
-}
-
 /* Invariant 4. All of them are 2 MB, which is felt when memtables are small. */
 static void note_counts(struct store_blocks *engine, struct merge_side *side) {
     enum store_space space;
@@ -188,7 +182,7 @@ static enum rd_err make_way(struct store_blocks *engine) {
         rotate(engine);
     }
     enum rd_err err = heal_sync(engine);
-    if (err != RD_OK || !over_limit(engine)) {
+    if (err != RD_OK || !engine_is_over_limit(engine)) {
         return err;
     }
     if (merger_state(engine->merger) == MERGE_IDLE) {
