@@ -7,6 +7,8 @@
  * 3. A power failure may have taken the end of the older journal while the newer one's beginning reached the disk. Then all
  *    behind the gap is dropped: what is left is a prefix of what was committed. Commits that were acknowledged as synced
  *    cannot be behind such a gap: finding one there is damage.
+ * 4. A patch is about a row that an earlier record of its journal has. If all earlier ones have been
+ *    merged and this one has not, its commit has failed, and it does not count.
  */
 #include <string.h>
 
@@ -18,6 +20,7 @@ struct replay {
     struct memtable *mem;
     struct store *store;
     struct store_blocks *ask;
+    uint64_t first; /* the number of the first commit that may count */
 };
 
 /* The salvage has counted the rows that are there: what the journal says of those before is of a
@@ -53,20 +56,29 @@ static enum rd_err apply_row(const struct replay *replay, const struct record_ro
     return RD_OK;
 }
 
-static enum rd_err apply_patch(const struct replay *replay, struct record_row row) {
-    struct mem_put *put = &row.put;
-    const struct mem_row *old = memtable_find(replay->mem, &put->at, mem_put_place(put));
+/* Makes put->whole, a new reference, if the record has a patch, or a value that is not copied. */
+static enum rd_err make_whole(const struct memtable *mem, struct mem_put *put) {
+    if (!put->patched) {
+        return put->value_len < MEMTABLE_LARGE_BYTES
+                   ? RD_OK
+                   : blob_new(put->value, put->value_len, &put->whole);
+    }
+    const struct mem_row *old = memtable_find(mem, &put->at, mem_put_place(put));
     if (old == NULL || old->value == NULL) {
         return RD_ECORRUPT;
     }
-    enum rd_err err =
-        row_patch_apply(old->value, (struct resp_slice){put->value, put->value_len}, &put->whole);
-    if (err != RD_OK) {
-        return err;
+    return row_patch_apply(old->value, (struct resp_slice){put->value, put->value_len},
+                           &put->whole);
+}
+
+static enum rd_err replay_row(const struct replay *replay, struct record_row *row) {
+    struct mem_put *put = &row->put;
+    enum rd_err err = make_whole(replay->mem, put);
+    if (put->whole != NULL) {
+        put->value = put->whole->bytes;
+        put->value_len = put->whole->len;
     }
-    put->value = put->whole->bytes;
-    put->value_len = put->whole->len;
-    err = apply_row(replay, &row);
+    err = err == RD_OK ? apply_row(replay, row) : err;
     blob_unref(put->whole);
     return err;
 }
@@ -85,7 +97,7 @@ static enum rd_err apply(const struct replay *replay, struct record_reader reade
             memtable_fetch_row(replay->mem, mem_put_place(&rows[i].put));
         }
         for (size_t i = 0; i < count && err == RD_OK; i++) {
-            err = rows[i].put.patched ? apply_patch(replay, rows[i]) : apply_row(replay, &rows[i]);
+            err = replay_row(replay, &rows[i]);
         }
     }
     return err;
@@ -111,6 +123,16 @@ enum rd_err recovery_plan(struct journal *journals[2], uint64_t merged, struct r
     return RD_OK;
 }
 
+static bool has_patch(struct record_reader rows) {
+    struct record_row row;
+    while (record_next(&rows, &row)) {
+        if (row.put.patched) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* One commit, if it counts. */
 static enum rd_err replay_one(struct recovery *plan, const struct journal_record *record,
                               const struct replay *replay) {
@@ -123,7 +145,7 @@ static enum rd_err replay_one(struct recovery *plan, const struct journal_record
         return record->synced ? RD_ECORRUPT : RD_OK;
     }
     enum rd_err err = record_open(record->bytes, record->len, &rows);
-    if (err == RD_OK) {
+    if (err == RD_OK && (record->seq > replay->first || !has_patch(rows))) { /* invariant 4 */
         plan->next++;
         err = apply(replay, rows);
     }
@@ -132,8 +154,7 @@ static enum rd_err replay_one(struct recovery *plan, const struct journal_record
 
 enum rd_err recovery_replay(struct recovery *plan, unsigned index, struct journal *journal,
                             struct memtable *mem, struct store *store, bool *used) {
-    const struct replay replay = {mem, store, plan->ask};
-    uint64_t next = plan->next;
+    const struct replay replay = {mem, store, plan->ask, plan->next};
     uint64_t newer = index == plan->older ? plan->first[1 - index] : 0; /* invariant 2 */
     struct journal_reader reader = journal_read(journal, plan->merged);
     struct journal_record record;
@@ -148,7 +169,7 @@ enum rd_err recovery_replay(struct recovery *plan, unsigned index, struct journa
         }
     }
     journal_read_end(&reader);
-    *used = plan->next != next;
+    *used = plan->next != replay.first;
     return err == RD_ENOTFOUND ? RD_OK : err;
 }
 

@@ -203,8 +203,9 @@ tests_unit_check_store_format_LDFLAGS = $(SHIM_WRAPS)
 
 check_PROGRAMS += tests/unit/check_row_patch
 tests_unit_check_row_patch_SOURCES = tests/unit/check_row_patch.c \
-	tests/lib/store_rig.c tests/lib/store_rig.h
+	tests/lib/store_rig.c tests/lib/store_rig.h $(SHIM_FILES)
 tests_unit_check_row_patch_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+tests_unit_check_row_patch_LDFLAGS = $(SHIM_WRAPS)
 
 check_PROGRAMS += tests/unit/check_store_rights
 tests_unit_check_store_rights_SOURCES = tests/unit/check_store_rights.c \

@@ -6,7 +6,7 @@
  * 3. The tree of a space and slot has the rows of its list but for `pending` ones at the head, fewer than MOST_PENDING: most slots have few
  *    rows and are not scanned while they are here, and putting rows in order costs as much as all the rest.
  * 4. `used` names each list with rows once: what is done to all rows takes no time for slots that have none.
- * 5. Rows and values lie in chunks; used_bytes <= chunk_bytes. What memtable_clear has kept of them is in `spare`, CHUNK_BYTES each: the
+ * 5. Rows and values lie in chunks; used_bytes - large_bytes <= chunk_bytes. What memtable_clear has kept of them is in `spare`, CHUNK_BYTES each: the
  *    system takes longer to bring (and clear) new memory than rows take to fill it, and whoever puts a row waits for that.
  */
 #include "store/memtable.h"
@@ -40,7 +40,6 @@ struct mem_chunk {
 struct mem_large {
     struct mem_large *next;
     struct blob *value;
-    size_t room; /* bytes that it has taken of the arena */
 };
 
 static size_t rounded(size_t len) {
@@ -50,12 +49,14 @@ static size_t rounded(size_t len) {
 /* A value that has grown will grow again, as a collection does with each element: with some room to
  * spare the next ones are written where it is, in memory that need not be brought and cleared. */
 static size_t room_to_grow(size_t value_len) {
-    return value_len < GROWING_BYTES || value_len >= LARGE_ROW_BYTES ? 0 : value_len / 8;
+    return value_len < GROWING_BYTES ? 0 : value_len / 8;
 }
 
 size_t memtable_room(size_t key_len, size_t sub_len, size_t value_len) {
-    return rounded(sizeof(struct mem_row) + key_len + sub_len) +
-           rounded(sizeof(struct blob) + value_len + room_to_grow(value_len));
+    size_t value_room = value_len >= MEMTABLE_LARGE_BYTES
+                            ? sizeof(struct mem_large)
+                            : sizeof(struct blob) + value_len + room_to_grow(value_len);
+    return rounded(sizeof(struct mem_row) + key_len + sub_len) + rounded(value_room);
 }
 
 enum rd_err memtable_init(struct memtable *mem, uint64_t secret) {
@@ -72,7 +73,7 @@ enum rd_err memtable_init(struct memtable *mem, uint64_t secret) {
     return RD_OK;
 }
 
-/* The room of a large value, of which next to nothing is written (refer_to): a huge page would be cleared for that. NULL: out of memory. */
+/* The room of a large row, which is no multiple of a huge page. NULL: out of memory. */
 static uint8_t *map_small_pages(size_t len) {
     void *at = mmap(NULL, len, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     return at == MAP_FAILED ? NULL : at;
@@ -357,25 +358,24 @@ static struct mem_large *holder_of(const struct memtable *mem, const struct mem_
     return large;
 }
 
-/* Memory for a copy would have to be brought and cleared first, which takes far longer than copying. The room is taken all the same, so that a memtable is full with
- * as many bytes as ever; where nothing is written there is no memory behind it. */
+/* Memory for a copy would have to be brought and cleared first, which takes far longer than copying.
+ * A large value that this one replaces is given up at once. */
 static void refer_to(struct memtable *mem, struct mem_row *row, const struct mem_put *put) {
-    const size_t room = rounded(sizeof(struct blob) + put->value_len);
     struct mem_large *large = holder_of(mem, row);
+    assert(put->whole != NULL && put->whole->len == put->value_len);
     if (large == NULL) {
-        large = take(mem, room);
-        *large = (struct mem_large){.next = mem->large, .room = room};
+        large = take(mem, rounded(sizeof *large));
+        *large = (struct mem_large){.next = mem->large};
         mem->large = large;
-        mem->large_bytes += room;
-    } else if (room > large->room) { /* a value that replaces another one has its room */
-        (void)take(mem, room - large->room);
-        mem->large_bytes += room - large->room;
-        large->room = room;
     }
     struct blob *old = large->value;
+    const uint64_t more =
+        put->value_len - (old == NULL ? 0 : old->len); /* wraps around, and back */
+    mem->used_bytes += more;
+    mem->large_bytes += more;
     row->value = large->value = blob_ref(put->whole);
-    blob_unref(old);
     row->value_room = 0;
+    blob_unref(old);
 }
 
 static void set_value(struct memtable *mem, struct mem_row *row, const struct mem_put *put) {
@@ -384,7 +384,7 @@ static void set_value(struct memtable *mem, struct mem_row *row, const struct me
         row->value_room = 0;
         return;
     }
-    if (put->whole != NULL && put->value_len >= LARGE_ROW_BYTES) {
+    if (put->value_len >= MEMTABLE_LARGE_BYTES) {
         refer_to(mem, row, put);
         return;
     }
@@ -509,7 +509,7 @@ enum rd_err memtable_sorted(const struct memtable *mem, struct mem_sorted **out)
 }
 
 uint64_t memtable_memory(const struct memtable *mem) {
-    return mem->chunk_bytes + hash_index_bytes(&mem->index) +
+    return mem->chunk_bytes + mem->large_bytes + hash_index_bytes(&mem->index) +
            LISTS * (sizeof *mem->lists + sizeof *mem->used);
 }
 
@@ -556,5 +556,6 @@ void memtable_check(const struct memtable *mem) {
         listed += in_list;
     }
     assert(listed == mem->count && in_trees == mem->count);
-    assert(check_tree(mem->due, MEM_BY_DUE) == due && mem->used_bytes <= mem->chunk_bytes);
+    assert(check_tree(mem->due, MEM_BY_DUE) == due &&
+           mem->used_bytes - mem->large_bytes <= mem->chunk_bytes);
 }

@@ -20,6 +20,9 @@
 #include "store/mem_tree.h"
 #include "store/types.h"
 
+/* From this size on a value is large: it is referenced, not copied. */
+#define MEMTABLE_LARGE_BYTES ((size_t)512 << 10)
+
 /* The rows of a space and slot. */
 struct mem_list {
     struct mem_row *head;
@@ -31,10 +34,9 @@ struct mem_list {
 /* What memtable_put takes: a row of a batch, or of the journal. */
 struct mem_put {
     struct store_key at;
-    uint64_t hash;     /* row_hash of it */
-    const void *value; /* borrowed */
-    struct blob *
-        whole; /* the blob that is the value: a large one is referenced, not copied. NULL: there is none */
+    uint64_t hash;      /* row_hash of it */
+    const void *value;  /* borrowed */
+    struct blob *whole; /* the blob that is the value; needed of a large one, else it may be NULL */
     size_t value_len;
     bool erase;
     bool patched; /* the journal has only a patch, of the value that this memtable has */
@@ -63,8 +65,8 @@ struct memtable {
     struct mem_large *large;  /* in the arena: the large values, each with a reference */
     uint64_t
         spare_limit; /* for whoever owns the memtable to set: so many bytes of them are kept when it is cleared */
-    uint64_t used_bytes;    /* of the arena, by rows */
-    uint64_t large_bytes;   /* of these, for large values: no memory is behind them */
+    uint64_t used_bytes;    /* by rows */
+    uint64_t large_bytes;   /* of these, by large values: the others are in the arena */
     uint64_t patched_bytes; /* of all values that came as patches */
     uint64_t chunk_bytes;   /* of all chunks */
     struct prng prng;       /* for priorities */

@@ -320,7 +320,8 @@ static void conclude(struct store_blocks *engine, const struct batch *batch) {
     uint64_t before = engine_active(engine)->mem.used_bytes;
     remember(engine, batch);
     engine_move(engine);
-    uint64_t taken = engine_active(engine)->mem.used_bytes - before; /* none by an overwrite */
+    uint64_t after = engine_active(engine)->mem.used_bytes;
+    uint64_t taken = after > before ? after - before : 0; /* an overwrite fills only the journal */
     uint64_t journaled = engine->frozen ? record_bytes(batch) / JOURNAL_PER_MEMTABLE : 0;
     engine_pace(engine, taken > journaled ? taken : journaled);
 }

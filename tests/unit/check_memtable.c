@@ -271,19 +271,22 @@ END_TEST
 /* A process that is out of memory for more buckets puts rows all the same. */
 /* Just over half a chunk each, with small ones in between. */
 START_TEST(large_rows_take_what_they_need) {
-    static uint8_t value[1100000];
-    for (unsigned i = 0; i < 60; i++) {
+    enum { BYTES = 1100000, KEYS = 20 };
+    for (unsigned i = 0; i < 3 * KEYS; i++) {
         uint8_t bytes[2];
-        struct mem_put row = {
-            .at = address(i, bytes), .value = value, .value_len = i % 3 == 0 ? 1000 : sizeof value};
+        struct mem_put row = {.at = address(i % KEYS, bytes), .value_len = BYTES + 5000 * i};
         size_t room = memtable_room(row.at.key_len, row.at.sub_len, row.value_len);
         row.hash = row_hash(&row.at);
+        ck_assert_int_eq(blob_alloc(row.value_len, &row.whole), RD_OK);
         ck_assert_int_eq(memtable_reserve(&mem, room, room), RD_OK);
         memtable_put(&mem, &row);
+        blob_unref(row.whole);
     }
     memtable_check(&mem);
-    ck_assert_uint_ge(mem.used_bytes, 40 * sizeof value);
-    ck_assert_uint_le(mem.chunk_bytes, 42 * sizeof value);
+    ck_assert_uint_ge(mem.used_bytes, KEYS * BYTES);
+    ck_assert_uint_ge(memtable_memory(&mem), mem.used_bytes);
+    ck_assert_uint_le(memtable_memory(&mem), 3 * KEYS * BYTES / 2);
+    memtable_let_go(&mem);
     memtable_clear(&mem);
     ck_assert_uint_eq(mem.chunk_bytes, 0);
 }

@@ -2,6 +2,7 @@
  * it again. */
 #include "store/row_patch.h"
 
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/wait.h>
@@ -11,6 +12,7 @@
 #include "replication/values/collection.h"
 #include "store/store_blocks.h"
 #include "tests/lib/run.h"
+#include "tests/lib/shim_vfs.h"
 #include "tests/lib/store_rig.h"
 #include "tests/unit/must.h"
 
@@ -157,13 +159,18 @@ static struct store_key address(void) {
     return rig_key(STORE_OBJECTS, 7, BYTES("key"), NULL, 0);
 }
 
+static enum rd_err store_version(struct rig *rig, const struct key *key) {
+    const struct store_put put = {.at = address(), .value = key->row};
+    MUST(store_put(rig->store, &put) == RD_OK);
+    return rig_commit(rig);
+}
+
 /* Stores WRITES versions of the key, and returns how many bytes the journals have then. */
 static uint64_t store_versions(struct rig *rig, struct key *key, bool merges) {
     struct store_stats stats;
     for (int i = 0; i < WRITES; i++) {
         write_key(key);
-        const struct store_put put = {.at = address(), .value = key->row};
-        MUST(store_put(rig->store, &put) == RD_OK && rig_commit(rig) == RD_OK);
+        MUST(store_version(rig, key) == RD_OK);
         MUST(!merges || i != WRITES / 2 || rig_merge(rig) == RD_OK);
     }
     store_stats(rig->store, &stats);
@@ -207,6 +214,43 @@ START_TEST(a_start_applies_the_patches) {
 }
 END_TEST
 
+static void copy_journal(const struct rig *rig, const char *from, const char *to) {
+    static uint8_t bytes[1 << 20]; /* the rest is empty */
+    char path[128];
+    snprintf(path, sizeof path, "%s/%s", rig->dir, from);
+    int in = open(path, O_RDONLY);
+    snprintf(path, sizeof path, "%s/%s", rig->dir, to);
+    int out = open(path, O_WRONLY | O_CREAT, 0600);
+    ssize_t len = read(in, bytes, sizeof bytes);
+    MUST(len > 0 && write(out, bytes, (size_t)len) == len && close(in) == 0 && close(out) == 0);
+}
+
+/* A commit fails though its record is written. The commits before it are merged, and the process
+ * ends before their journal is emptied. */
+START_TEST(the_patch_of_a_failed_commit_does_not_count_behind_a_merge) {
+    char reason[STORE_REASON_BYTES];
+    struct rig rig = {.engine = RIG_BLOCKS, .fsync = STORE_FSYNC_ALWAYS};
+    struct key key = new_key(HASH, 7);
+    struct blob *stored = blob_ref(key.row);
+    rig_make_dir(&rig);
+    ck_assert_msg(rig_start(&rig, reason) == RD_OK, "%s", reason);
+    store_set_level(rig.store, 1);
+    MUST(store_version(&rig, &key) == RD_OK);
+    write_key(&key);
+    shim_fail_flushes(true);
+    ck_assert_int_eq(store_version(&rig, &key), RD_EIO);
+    shim_fail_flushes(false);
+    copy_journal(&rig, "journal0", "kept");
+    store_close(&rig.store);
+    copy_journal(&rig, "kept", "journal0");
+    ck_assert_msg(rig_start(&rig, reason) == RD_OK, "%s", reason);
+    rig_expect(&rig, address(), stored->bytes, stored->len);
+    rig_close(&rig);
+    blob_unref(stored);
+    free_key(&key);
+}
+END_TEST
+
 START_TEST(a_folder_that_the_first_release_opens_has_no_patches) {
     struct rig rig = {.fsync = STORE_FSYNC_NO};
     struct key key = new_key(STRING, 5);
@@ -244,6 +288,7 @@ int main(void) {
     tcase_add_loop_test(tc, another_value_has_no_patch, 0, SORTS * SORTS);
     tcase_add_loop_test(tc, a_damaged_patch_is_refused_or_stays_in_bounds, 0, LARGE_STRING);
     tcase_add_loop_test(tc, a_start_applies_the_patches, 0, 2 * SORTS);
+    tcase_add_test(tc, the_patch_of_a_failed_commit_does_not_count_behind_a_merge);
     tcase_add_test(tc, a_folder_that_the_first_release_opens_has_no_patches);
     tcase_add_test(tc, patches_fill_a_journal_by_the_size_of_their_rows);
     suite_add_tcase(suite, tc);
