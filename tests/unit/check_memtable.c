@@ -173,14 +173,16 @@ END_TEST
 /* A row that needs more than half a piece of memory: the next one does not fit behind it. */
 static void put_large(unsigned i, size_t len) {
     uint8_t bytes[2];
-    uint8_t *value = calloc(1, len);
-    ck_assert_ptr_nonnull(value);
-    struct mem_put row = {.at = address(i, bytes), .value = value, .value_len = len};
+    uint8_t *key = calloc(1, len);
+    ck_assert_ptr_nonnull(key);
+    struct mem_put row = {.at = address(i, bytes)};
+    key[0] = (uint8_t)i;
+    row.at.key = key;
+    row.at.key_len = len;
     row.hash = row_hash(&row.at);
-    ck_assert_int_eq(memtable_reserve(&mem, memtable_room(row.at.key_len, row.at.sub_len, len), 0),
-                     RD_OK);
+    ck_assert_int_eq(memtable_reserve(&mem, memtable_room(len, row.at.sub_len, 0), 0), RD_OK);
     memtable_put(&mem, &row);
-    free(value);
+    free(key);
 }
 
 /* A large value is not copied; the memtable has a reference until it is told to let go, also of one
@@ -268,8 +270,7 @@ START_TEST(memory_is_brought_ahead) {
 }
 END_TEST
 
-/* A process that is out of memory for more buckets puts rows all the same. */
-/* Just over half a chunk each, with small ones in between. */
+/* Also those that grow with each write. */
 START_TEST(large_rows_take_what_they_need) {
     enum { BYTES = 1100000, KEYS = 20 };
     for (unsigned i = 0; i < 3 * KEYS; i++) {
@@ -292,6 +293,7 @@ START_TEST(large_rows_take_what_they_need) {
 }
 END_TEST
 
+/* A process that is out of memory for more buckets puts rows all the same. */
 START_TEST(buckets_need_no_memory) {
     struct prng prng;
     prng_seed(&prng, 1);
