@@ -404,17 +404,57 @@ bool coordinator_healthy(const struct coordinator *co, uint16_t member) {
     return member == MEMBER_SELF || peers_healthy(co->peers, member);
 }
 
+bool coordinator_same_zone(const struct coordinator *co, uint16_t a, uint16_t b) {
+    const char *zone = co->members->items[a].zone;
+    return zone[0] != 0 && strcmp(zone, co->members->items[b].zone) == 0;
+}
+
+/* How much the zone of `member` is in use by the first `count` of `list`, which begins with `homes`
+ * homes. One home weighs more than all fallbacks: its copy is certain to count for the quorum. */
+static size_t zone_use(const struct coordinator *co, uint16_t member, const uint16_t *list,
+                       size_t homes, size_t count) {
+    size_t use = 0;
+    for (size_t i = 0; i < count; i++)
+        if (coordinator_same_zone(co, member, list[i]))
+            use += i < homes ? PREFLIST_MAX_N : 1;
+    return use;
+}
+
+/* Moves the first fallback from list[at] on whose zone is least in use to list[at]. */
+static void pick_by_zone(const struct coordinator *co, uint16_t *list, size_t homes, size_t at,
+                         size_t count) {
+    size_t best = at, least = SIZE_MAX;
+    for (size_t i = at; i < count && least > 0; i++) {
+        size_t use = zone_use(co, list[i], list, homes, at);
+        if (use < least) {
+            best = i;
+            least = use;
+        }
+    }
+    uint16_t member = list[best];
+    memmove(list + at + 1, list + at, (best - at) * sizeof(*list));
+    list[at] = member;
+}
+
 size_t coordinator_fallbacks(const struct coordinator *co, uint16_t partition, uint16_t *out,
                              size_t max) {
     uint16_t list[RING_MAX_MEMBERS];
-    size_t count = 0, listed = 0, homes = 0;
-    if (co->core->conf.sloppy_quorum && co->core->conf.hinted_handoff) {
-        homes = placement_homes(co->placement, partition, list);
-        listed = placement_list(co->placement, partition, list, RING_MAX_MEMBERS);
+    if (!co->core->conf.sloppy_quorum || !co->core->conf.hinted_handoff)
+        return 0;
+    size_t n = placement_homes(co->placement, partition, list);
+    size_t listed = placement_list(co->placement, partition, list, RING_MAX_MEMBERS);
+    size_t healthy = 0, homes = 0, count = 0;
+    for (size_t i = 0; i < listed; i++) {
+        if (coordinator_healthy(co, list[i])) {
+            list[healthy++] = list[i];
+            homes += i < n;
+        }
     }
-    for (size_t i = homes; i < listed && count < max; i++)
-        if (coordinator_healthy(co, list[i]))
-            out[count++] = list[i];
+    for (size_t at = homes; at < healthy && count < max; at++) {
+        if (count < n)
+            pick_by_zone(co, list, homes, at, healthy);
+        out[count++] = list[at];
+    }
     return count;
 }
 

@@ -255,8 +255,12 @@ bool coordinator_can_ask(const struct coordinator *co, uint16_t member);
 /* True if `member` is this node or healthy (peers_healthy): the predicate for routing. */
 bool coordinator_healthy(const struct coordinator *co, uint16_t member);
 
-/* The healthy fallbacks of a partition, in order of preference, up to `max`; this node is one
- * if it is no home. None where sloppy quorums or hints are switched off. Returns how many. */
+/* True if two members have the same zone, and so may fail together. An empty zone equals none. */
+bool coordinator_same_zone(const struct coordinator *co, uint16_t a, uint16_t b);
+
+/* The healthy fallbacks of a partition, up to `max`; this node is one if it is no home. They come
+ * in the order of the preference list, except that the first N avoid the zones of the healthy homes
+ * and then each other's. None where sloppy quorums or hints are switched off. Returns how many. */
 size_t coordinator_fallbacks(const struct coordinator *co, uint16_t partition, uint16_t *out,
                              size_t max);
 

@@ -24,7 +24,7 @@ static bool is_target(const struct write_targets *to, uint16_t member) {
 }
 
 /* The next healthy fallback that is no target yet; MEMBER_NONE if there is none. A fallback that
- * coordinates is the first. */
+ * coordinates is the first, and others of its zone are the last. */
 static uint16_t next_fallback(const struct coordinator *co, const struct request *request) {
     const struct op_write *op = &request->write;
     uint16_t list[RING_MAX_MEMBERS];
@@ -33,10 +33,16 @@ static uint16_t next_fallback(const struct coordinator *co, const struct request
                        : 0;
     if (count > 0 && op->standing_in && !is_target(&op->to, MEMBER_SELF))
         return MEMBER_SELF;
-    for (size_t i = 0; i < count; i++)
-        if (!is_target(&op->to, list[i]))
+    uint16_t neighbour = MEMBER_NONE;
+    for (size_t i = 0; i < count; i++) {
+        if (is_target(&op->to, list[i]))
+            continue;
+        if (!op->standing_in || !coordinator_same_zone(co, MEMBER_SELF, list[i]))
             return list[i];
-    return MEMBER_NONE;
+        if (neighbour == MEMBER_NONE)
+            neighbour = list[i];
+    }
+    return neighbour;
 }
 
 /* Those that count as homes. */

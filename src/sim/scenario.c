@@ -403,6 +403,8 @@ static const struct scenario scenarios[] = {
      scenario_flush_and_a_hinted_deletion},
     {"hint_is_the_only_copy", "a hint that an acknowledgement rests on is kept", 6,
      scenario_hint_is_the_only_copy},
+    {"fallbacks_on_other_machines", "the two copies of a sloppy write are in different zones", 0,
+     scenario_fallbacks_on_other_machines},
     {"sloppy_acks_do_not_intersect", "with W homes in reach no fallback counts", 6,
      scenario_sloppy_acks_do_not_intersect},
     {"sloppy_first_round", "a SET that began with a fallback covers what homes say later", 6,

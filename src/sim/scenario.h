@@ -179,6 +179,7 @@ void scenario_hint_and_flush(struct cluster *c);
 void scenario_flush_and_a_hinted_deletion(struct cluster *c);
 void scenario_hint_behind_a_full_disk(struct cluster *c);
 void scenario_hint_is_the_only_copy(struct cluster *c);
+void scenario_fallbacks_on_other_machines(struct cluster *c);
 void scenario_sloppy_acks_do_not_intersect(struct cluster *c);
 void scenario_sloppy_first_round(struct cluster *c);
 void scenario_notfound_from_empty_fallback(struct cluster *c);

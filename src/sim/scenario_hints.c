@@ -2,6 +2,7 @@
  * are n1 n2 n3; n4 n5 n6 are fallbacks. */
 #include "sim/scenario.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -523,4 +524,47 @@ void scenario_flush_and_a_hinted_deletion(struct cluster *c) {
     flush_all(c, 1);
     cluster_expect(c, 1, key, "");
     cluster_expect(c, 2, key, "");
+}
+
+enum { MACHINES = 3, SHARING_NODES = 4 * MACHINES };
+
+/* Sets `key` while its last `offline` homes are cut off. Each node that takes a hint must be on
+ * another machine than the node that coordinates. */
+static void write_without_homes(struct cluster *c, const char *key, unsigned offline) {
+    unsigned homes[3];
+    cluster_homes(c, key, homes, 3);
+    for (unsigned i = 3 - offline; i < 3; i++) {
+        cluster_isolate(c, homes[i]);
+    }
+    cluster_elapse_ms(c, 100);
+    unsigned writer = offline < 3 ? homes[0] : (homes[0] - 1 + MACHINES) % SHARING_NODES + 1;
+    cluster_set(c, writer, key, "v");
+    cluster_elapse_ms(c, 100);
+    unsigned elsewhere = 0;
+    for (unsigned node = 1; node <= SHARING_NODES; node++) {
+        bool has_hint = node != writer && stats_of(c, node).hints_pending > 0;
+        elsewhere += has_hint && node % MACHINES != writer % MACHINES;
+    }
+    cluster_expect_true(c, elsewhere == 2, "both other copies are on other machines");
+    cluster_expect(c, writer, key, "v");
+    heal(c);
+}
+
+/* Three machines with four nodes each, and a zone for each machine. A write that is acknowledged
+ * by two nodes of one machine would be lost with that machine. */
+void scenario_fallbacks_on_other_machines(struct cluster *c) {
+    struct world_conf conf;
+    assert(c == NULL);
+    cluster_conf(&conf, SHARING_NODES);
+    conf.zones = MACHINES;
+    c = cluster_make(&conf);
+    cluster_form(c);
+    cluster_set(c, 1, "first", "v");
+    cluster_elapse_ms(c, 100);
+    for (unsigned i = 0; i < 8; i++) {
+        char key[32];
+        snprintf(key, sizeof key, "k%u", i);
+        write_without_homes(c, key, 2 + i % 2);
+    }
+    cluster_stop(&c);
 }

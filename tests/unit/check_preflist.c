@@ -493,6 +493,34 @@ START_TEST(survives_failing_allocations) {
 }
 END_TEST
 
+/* 20 machines with 32 nodes each, as doc/many-cores.md has them. */
+START_TEST(spreads_over_machines_with_many_nodes) {
+    enum { MACHINES = 20, COUNT = 32 * MACHINES, PARTITIONS = 16384 };
+    static struct ring_member members[COUNT];
+    uint32_t load[COUNT] = {0};
+    struct prng prng;
+    struct ring *ring;
+    struct preflist *list;
+    prng_seed(&prng, 1);
+    for (int m = 0; m < COUNT; m++) {
+        members[m] = member_make(&prng, 256, m % MACHINES);
+    }
+    ck_assert_int_eq(ring_new(members, COUNT, &ring), RD_OK);
+    ck_assert_int_eq(preflist_new(ring, PARTITIONS, N, &list), RD_OK);
+    preflist_check(list); /* the homes of each partition are in N zones */
+    for (uint32_t p = 0; p < PARTITIONS; p++) {
+        for (uint32_t h = 0; h < N; h++) {
+            load[preflist_homes(list, (uint16_t)p)[h]]++;
+        }
+    }
+    for (int m = 0; m < COUNT; m++) {
+        ck_assert_double_le(load[m], 1.1 * N * PARTITIONS / COUNT);
+    }
+    preflist_free(&list);
+    ring_free(&ring);
+}
+END_TEST
+
 /* For the reader only: a test asserts no time. */
 START_TEST(tells_how_long_a_table_takes) {
     struct ring_member members[MAX_MEMBERS];
@@ -526,6 +554,7 @@ int main(void) {
     tcase_add_loop_test(tcase, spans_zones, 0, (int)(sizeof zonings / sizeof *zonings));
     tcase_add_loop_test(tcase, loads_small_zones_as_the_rule_asks, 0, 5);
     tcase_add_loop_test(tcase, shares_out_what_a_small_zone_must_hold, 0, 5);
+    tcase_add_test(tcase, spreads_over_machines_with_many_nodes);
     tcase_add_loop_test(tcase, takes_no_zone_for_a_zone, 0, 3);
     tcase_add_loop_test(tcase, fallbacks_are_the_others, 0, 6);
     tcase_add_loop_test(tcase, a_dead_members_load_scatters, 0, 2);
