@@ -19,6 +19,7 @@
 #define BEGIN_BYTES ((size_t)1 << 20)
 #define PAGE_UNITS (4096 / BLOCK_BYTES) /* what a disk writes at once */
 #define WORD_UNITS 64
+#define NEGLIGIBLE 64    /* free room below one part in so many is not worth making holes */
 #define MOST_HOLES 10000 /* are made at once: whoever writes may be waiting for the next merge */
 
 /* ---- reading --------------------------------------------------------------------------------------- */
@@ -264,8 +265,8 @@ static size_t behind_free(const struct block_writer *writer, size_t end, uint64_
     return unit + count;
 }
 
-/* Makes holes of the free runs from `unit` to `end`. */
-static void make_holes(struct block_writer *writer, size_t unit, size_t end) {
+/* Makes holes of the free runs from `unit` to `end`. Returns where to go on; 0: it is done. */
+static size_t make_holes(const struct block_writer *writer, size_t unit, size_t end) {
     const int mode = FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE;
     unsigned left = MOST_HOLES;
     int rc = 0;
@@ -277,38 +278,62 @@ static void make_holes(struct block_writer *writer, size_t unit, size_t end) {
                            (off_t)(unit - from) * BLOCK_BYTES);
         }
     }
-    writer->given = unit < end && rc == 0 ? unit : 0;
+    return unit < end && rc == 0 ? unit : 0;
+}
+
+/* Marks the blocks of these maps as used, and nothing else. `*bytes`: the room that they take. */
+static enum rd_err keep_only(struct block_writer *writer, const struct block_map *maps,
+                             size_t count, uint64_t *bytes) {
+    enum rd_err err = RD_OK;
+    block_writer_reset(writer);
+    for (size_t i = 0; i < count && err == RD_OK; i++) {
+        err = block_writer_keep(writer, &maps[i]);
+    }
+    *bytes = 0;
+    for (size_t i = 0; i < writer->words; i++) {
+        *bytes += (uint64_t)__builtin_popcountll(writer->used[i]) * BLOCK_BYTES;
+    }
+    return err;
+}
+
+/* Gives back all free room but the first `kept_bytes`. Holes are made from the unit `from` on.
+ * Returns as make_holes. */
+static size_t release(const struct block_writer *writer, const struct stat *file,
+                      uint64_t kept_bytes, size_t from) {
+    size_t end = writer->words * WORD_UNITS;
+    while (end > 0 && !is_used(writer, end - 1)) {
+        end--;
+    }
+    size_t kept = behind_free(writer, end, kept_bytes / BLOCK_BYTES);
+    off_t size = (off_t)(kept > end ? kept : end) * BLOCK_BYTES;
+    if (file->st_size > size) {
+        (void)!ftruncate(writer->fd, size); /* else it is as it was */
+    }
+    return make_holes(writer, kept > from ? kept : from, end);
+}
+
+static uint64_t taken_bytes(const struct stat *file) {
+    return (uint64_t)file->st_blocks * 512;
 }
 
 void block_writer_give_back(struct block_writer *writer, const struct block_map *maps, size_t count,
                             uint64_t spare) {
     struct stat file;
-    uint64_t used = 0;
-    if (fstat(writer->fd, &file) != 0 || (uint64_t)file.st_blocks * 512 <= 2 * spare) {
-        return;
+    uint64_t used;
+    if (fstat(writer->fd, &file) == 0 && taken_bytes(&file) > 2 * spare &&
+        keep_only(writer, maps, count, &used) == RD_OK && taken_bytes(&file) > 2 * (used + spare)) {
+        writer->given = release(writer, &file, used + spare, writer->given);
     }
-    block_writer_reset(writer);
-    for (size_t i = 0; i < count; i++) {
-        if (block_writer_keep(writer, &maps[i]) != RD_OK) {
-            return;
-        }
-    }
-    for (size_t i = 0; i < writer->words; i++) {
-        used += (uint64_t)__builtin_popcountll(writer->used[i]);
-    }
-    if ((uint64_t)file.st_blocks * 512 <= 2 * (used * BLOCK_BYTES + spare)) {
-        return;
-    }
-    size_t end = writer->words * WORD_UNITS;
-    while (end > 0 && !is_used(writer, end - 1)) {
-        end--;
-    }
-    size_t kept = behind_free(writer, end, used + spare / BLOCK_BYTES);
-    off_t size = (off_t)(kept > end ? kept : end) * BLOCK_BYTES;
-    if (file.st_size > size) {
-        (void)!ftruncate(writer->fd, size); /* else it is as it was */
-    }
-    make_holes(writer, kept > writer->given ? kept : writer->given, end);
+}
+
+void block_writer_shrink(struct block_writer *writer, const struct block_map *maps, size_t count,
+                         struct block_shrinking *state) {
+    struct stat file;
+    bool is_worth_it = keep_only(writer, maps, count, &state->used_bytes) == RD_OK &&
+                       fstat(writer->fd, &file) == 0 &&
+                       taken_bytes(&file) > state->used_bytes + state->used_bytes / NEGLIGIBLE;
+    state->next = is_worth_it ? release(writer, &file, 0, state->next) : 0;
+    state->done = state->next == 0;
 }
 
 enum rd_err block_writer_keep(struct block_writer *writer, const struct block_map *map) {

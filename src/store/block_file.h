@@ -103,6 +103,18 @@ void block_writer_cut(struct block_writer *writer, const struct block_map *maps,
 void block_writer_give_back(struct block_writer *writer, const struct block_map *maps, size_t count,
                             uint64_t spare);
 
+/* How far block_writer_shrink has come; zeroed: it has not begun. */
+struct block_shrinking {
+    bool done;
+    size_t next;         /* the unit at which it goes on */
+    uint64_t used_bytes; /* the room that the blocks take */
+};
+
+/* As block_writer_give_back, but keeps no room for the next merge. To be called with the same maps
+ * until `state->done`. What the file system refuses stays as it is. */
+void block_writer_shrink(struct block_writer *writer, const struct block_map *maps, size_t count,
+                         struct block_shrinking *state);
+
 /* The blocks of a map are not to be written over. Error: RD_ENOMEM. */
 enum rd_err block_writer_keep(struct block_writer *writer, const struct block_map *map);
 

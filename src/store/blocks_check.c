@@ -1,4 +1,5 @@
 /* Verifies a store that nobody has open: structure, addresses, checksums, journals, counts and leaves; see store_blocks.h. */
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -258,4 +259,28 @@ uint64_t store_blocks_check(const char *dir, FILE *report) {
     }
     free(check);
     return problems;
+}
+
+/* The numbers are those of the invariants in store_blocks.c. */
+void store_blocks_verify(struct store *store) {
+    struct store_blocks *engine = (struct store_blocks *)store;
+    assert(store->ops->engine == STORE_ENGINE_BLOCKS);
+    const struct merge_side *active = engine_active(engine);
+    memtable_check(&active->mem);
+    if (engine->frozen) {
+        memtable_check(&engine_other(engine)->mem);
+        assert(merger_state(engine->merger) != MERGE_IDLE);
+        assert(engine_other(engine)->last_seq <= engine->seq);
+    }
+    cache_check(&engine->cache);
+    assert(active->mem.count == 0 || !active->journal.empty); /* 1 */
+    uint64_t live = 0;
+    for (size_t slot = 0; slot < SLOT_COUNT; slot++) {
+        live += store->live[slot];
+    }
+    assert(live == store->stats.live_keys);
+    uint64_t merged = 0;
+    enum rd_err err = catalogue_merged(&engine->reader.catalogue, &merged); /* 2 */
+    assert(err != RD_OK || (merged <= engine->seq &&
+                            (engine->frozen || active->journal.empty || merged < engine->seq)));
 }

@@ -141,8 +141,12 @@ void engine_tidy(struct store_blocks *engine); /* when nobody writes */
  * has to freeze the active memtable; the other side is empty. */
 bool engine_snapshot_begins(struct store_blocks *engine);
 
-/* Is there anything to merge that would give the disk much room back, and nobody who writes? */
-bool engine_has_room_to_give_back(struct store_blocks *engine);
+/* When nobody has written for half a minute, has the merger give spare room back to the disk, a
+ * step with each call. True: the next step is to merge the active side, and the merger is idle. */
+bool engine_shrink(struct store_blocks *engine);
+
+/* Gives spare room back if all is merged, and waits for it. It makes a limited number of holes. */
+void engine_shrink_at_close(struct store_blocks *engine);
 
 /* Brings some rows of the frozen memtable to the cache, so that all of them are there before the active one is full: invariant 3 of store_blocks.c. */
 void engine_move(struct store_blocks *engine);

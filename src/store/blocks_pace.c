@@ -7,14 +7,17 @@
  */
 #include "store/blocks_engine.h"
 
+#include <sys/statvfs.h>
+
 #define KEPT 0.75 /* so full is the active memtable when the other one has to be merged, and go */
-#define PREPARED 0.4     /* so full when memory is brought for the next one */
-#define MOVED 0.5        /* and so full when the cache has its rows */
-#define IDLE_US 2000000  /* or nothing was committed for so long */
-#define TRIM_US 30000000 /* and for so long: memory goes back to the system */
-#define IDLE_MOVES 8192  /* buckets, each time that somebody looks whether nobody commits */
-#define MOVE_STEP 8      /* buckets */
-#define IDLE_TRIMS 4     /* pieces of memory */
+#define PREPARED 0.4         /* so full when memory is brought for the next one */
+#define MOVED 0.5            /* and so full when the cache has its rows */
+#define IDLE_US 2000000      /* or nothing was committed for so long */
+#define TRIM_US 30000000     /* and for so long: memory and disk space go back to the system */
+#define TABLE_PER_JOURNAL 32 /* see is_worth_merging */
+#define IDLE_MOVES 8192      /* buckets, each time that somebody looks whether nobody commits */
+#define MOVE_STEP 8          /* buckets */
+#define IDLE_TRIMS 4         /* pieces of memory */
 #define HEAD_START                                                                                 \
     0.5 /* of a memtable that may be filled before anybody waits: the more rows a merge has, the less it takes for each */
 #define WORTH_US 300
@@ -172,11 +175,61 @@ bool engine_snapshot_begins(struct store_blocks *engine) {
     return false;
 }
 
-/* Most keys were deleted, and the memtable is not full: the disk would have to wait for its room until somebody writes much. */
-bool engine_has_room_to_give_back(struct store_blocks *engine) {
-    return engine->store.stats.live_keys < engine->merged_keys / 2 && !engine->frozen &&
-           idle_us(engine, timing_now_us()) > TRIM_US && !engine_active(engine)->journal.empty &&
-           merger_state(engine->merger) == MERGE_IDLE;
+/* Would a merge of the active side give the disk much room back? It would if most keys were
+ * deleted, or if its journal is long: only an empty one can be cut. The merge writes the whole
+ * table, so a journal that is small beside it is left alone. So is one that cannot be cut, as the
+ * other journal shows. */
+static bool is_worth_merging(struct store_blocks *engine) {
+    const struct journal *journal = &engine_active(engine)->journal;
+    if (engine->store.stats.live_keys < engine->merged_keys / 2 && !journal->empty) {
+        return true;
+    }
+    return journal_is_long(journal) && !journal_is_long(&engine_other(engine)->journal) &&
+           journal->size > engine->writer.shrinking.used_bytes / TABLE_PER_JOURNAL;
+}
+
+/* Packing writes the table a second time before the first one is freed. */
+static bool has_room_to_pack(const struct store_blocks *engine) {
+    struct statvfs disk;
+    return fstatvfs(engine->reader.fd, &disk) == 0 &&
+           (uint64_t)disk.f_bavail * disk.f_frsize >
+               engine->writer.shrinking.used_bytes + engine->memtable_limit;
+}
+
+/* A snapshot may have blocks in what is free room to the table. */
+static bool may_shrink(struct store_blocks *engine) {
+    return merger_state(engine->merger) == MERGE_IDLE &&
+           engine->writer.snapshot.state == SNAPSHOT_NONE;
+}
+
+bool engine_shrink(struct store_blocks *engine) {
+    if (idle_us(engine, timing_now_us()) <= TRIM_US || !may_shrink(engine)) {
+        return false;
+    }
+    if (!engine->writer.shrinking.done) {
+        engine->frozen_memory = memtable_memory(&engine_other(engine)->mem);
+        merger_shrink(engine->merger, engine_other(engine));
+        return false;
+    }
+    if (!is_worth_merging(engine)) {
+        return false;
+    }
+    if (has_room_to_pack(engine)) {
+        merger_pack(engine->merger);
+    }
+    return true;
+}
+
+void engine_shrink_at_close(struct store_blocks *engine) {
+    if (!may_shrink(engine) || !engine_active(engine)->journal.empty) {
+        return;
+    }
+    for (int i = 0; i < 2; i++) {
+        merger_shrink(engine->merger, &engine->sides[i]);
+        while (merger_state(engine->merger) != MERGE_IDLE) {
+            merger_wait(engine->merger, IDLE_US);
+        }
+    }
 }
 
 void engine_pace(struct store_blocks *engine, uint64_t bytes) {

@@ -10,7 +10,7 @@
  *    looks at both places.
  * 3. Whole blocks are written, so that the system need not read what is about to be overwritten. Behind the record there is what the buffer has:
  *    zeros, or pieces of earlier records.
- * 4. The file is never shortened: syncing one that grows costs twice as much.
+ * 4. Only journal_shorten shortens the file: syncing one that grows costs twice as much.
  *    So `sync` lengthens it before it is full; a small one grows as it is written.
  * 5. `end`, `before` and `empty` change only with an append that succeeded: a failed one is overwritten by the next.
  * 6. What is written past the cache is nowhere in it: whoever uses this way has the file synced first.
@@ -125,6 +125,7 @@ static enum rd_err serve(const struct journal_conf *conf, struct journal *journa
     if (err == RD_OK) {
         /* Zeros are no records. Where there is no space the file grows as it is written. */
         journal->size = disk_write_zeros(journal->fd, journal->size, conf->bytes);
+        journal->least = block_end(conf->bytes < sizeof zeros ? sizeof zeros : conf->bytes);
         err = fresh ? write_title(journal, conf->dir) : RD_OK;
     }
     if (err == RD_OK) {
@@ -461,6 +462,19 @@ enum rd_err journal_reset(struct journal *journal) {
     journal->unsynced = false;
     wal_sync_recovered(journal->sync);
     return RD_OK;
+}
+
+bool journal_is_long(const struct journal *journal) {
+    return journal->size > 2 * journal->least;
+}
+
+/* It need not be synced: nothing that is cut off counts, so a start may find either length. */
+void journal_shorten(struct journal *journal) {
+    assert(journal->empty);
+    follow_growth(journal, UINT64_MAX);
+    if (journal->size > journal->least && ftruncate(journal->fd, (off_t)journal->least) == 0) {
+        journal->size = journal->least;
+    }
 }
 
 /* ---- reading --------------------------------------------------------------------------------------- */

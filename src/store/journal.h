@@ -30,6 +30,7 @@ struct journal {
     size_t parts_bytes;
     uint64_t salt;
     uint64_t size;   /* of the file */
+    uint64_t least;  /* what is preallocated */
     bool growing;    /* `sync` makes the file longer: behind `size` nobody else may write */
     uint64_t end;    /* of the last record */
     uint64_t before; /* its checksum */
@@ -111,6 +112,12 @@ void journal_write_again(struct journal *journal);
 
 /* Empties it. Errors: RD_EIO, RD_EFULL; it must then be tried again before it is used. */
 enum rd_err journal_reset(struct journal *journal);
+
+/* True if the file has grown to more than twice what is preallocated. */
+bool journal_is_long(const struct journal *journal);
+
+/* Cuts an empty journal back to what is preallocated. If that fails it stays as it is. */
+void journal_shorten(struct journal *journal);
 
 /* ---- reading what is there ------------------------------------------------------------------------- */
 

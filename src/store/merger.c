@@ -131,6 +131,7 @@ static enum rd_err merge(struct merger *merger, struct merge_side *side) {
         err = table_merge_rows(merger->table, rows, side->mem.count, &merger->progress);
     }
     free(rows);
+    atomic_store(&merger->progress.packs, false);
     if (err != RD_OK) {
         return err;
     }
@@ -151,12 +152,27 @@ static enum rd_err clear(struct merger *merger, struct merge_side *side) {
     return journal_reset(&side->journal);
 }
 
+/* Nothing depends on it, so nothing is tried again. */
+static void shrink(struct merger *merger, struct merge_side *side) {
+    struct table_writer *table = merger->table;
+    bool complete;
+    journal_shorten(&side->journal);
+    if (!table->shrinking.done) {
+        block_writer_shrink(&table->blocks, table->last, STORE_SPACES, &table->shrinking);
+        merger->distrust |=
+            catalogue_checkpoint(&table->catalogue, SQLITE_CHECKPOINT_TRUNCATE, &complete) != RD_OK;
+    }
+}
+
 static enum rd_err act(struct merger *merger, enum merge_state state) {
     switch (state) {
     case MERGE_RUNNING:
         return merge(merger, merger->side);
     case MERGE_PREPARING:
         memtable_stock(&merger->side->mem);
+        return RD_OK;
+    case MERGE_SHRINKING:
+        shrink(merger, merger->side);
         return RD_OK;
     default:
         return clear(merger, merger->side);
@@ -291,11 +307,23 @@ void merger_begin(struct merger *merger, struct merge_side *side) {
     pthread_mutex_unlock(&merger->mutex);
 }
 
-void merger_prepare(struct merger *merger, struct merge_side *side) {
+void merger_pack(struct merger *merger) {
+    atomic_store(&merger->progress.packs, true);
+}
+
+static void lend(struct merger *merger, struct merge_side *side, enum merge_state state) {
     pthread_mutex_lock(&merger->mutex);
     merger->side = side;
-    set_state(merger, MERGE_IDLE, MERGE_PREPARING);
+    set_state(merger, MERGE_IDLE, state);
     pthread_mutex_unlock(&merger->mutex);
+}
+
+void merger_prepare(struct merger *merger, struct merge_side *side) {
+    lend(merger, side, MERGE_PREPARING);
+}
+
+void merger_shrink(struct merger *merger, struct merge_side *side) {
+    lend(merger, side, MERGE_SHRINKING);
 }
 
 enum merge_state merger_state(struct merger *merger) {
@@ -322,6 +350,7 @@ void merger_wait(struct merger *merger, uint64_t timeout_us) {
     uint64_t attempts = merger->attempts;
     merger->retry = true;
     atomic_store(&merger->wanted, UINT64_MAX);
+    atomic_store(&merger->progress.packs, false);
     pthread_cond_signal(&merger->wake);
     while (is_busy(state) && atomic_load(&merger->state) == state && merger->attempts == attempts &&
            pthread_cond_timedwait(&merger->changed, &merger->mutex, &until) == 0) {
@@ -332,6 +361,7 @@ void merger_wait(struct merger *merger, uint64_t timeout_us) {
 void merger_want(struct merger *merger, double share) {
     double rows = share * (double)atomic_load(&merger->rows_all);
     atomic_store(&merger->wanted, (uint64_t)rows);
+    atomic_store_explicit(&merger->progress.packs, false, memory_order_relaxed);
 }
 
 double merger_progress(struct merger *merger, uint64_t *since_us) {

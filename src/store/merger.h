@@ -6,6 +6,7 @@
  *     IDLE --merger_begin--> RUNNING --merged, durable--> DONE --merger_let_go--> CLEARING --> IDLE
  *
  * An empty side may be given for a moment to have memory brought for it: IDLE --merger_prepare--> PREPARING --> IDLE.
+ * Or to give spare room back to the disk: IDLE --merger_shrink--> SHRINKING --> IDLE.
  *
  * What fails is tried again, from the start of the step, until it succeeds.
  */
@@ -31,7 +32,14 @@ struct merge_side {
     uint64_t *leaves; /* owned; STORE_LEAVES_PER_SLOT for each slot */
 };
 
-enum merge_state { MERGE_IDLE, MERGE_RUNNING, MERGE_DONE, MERGE_CLEARING, MERGE_PREPARING };
+enum merge_state {
+    MERGE_IDLE,
+    MERGE_RUNNING,
+    MERGE_DONE,
+    MERGE_CLEARING,
+    MERGE_PREPARING,
+    MERGE_SHRINKING
+};
 
 struct merger_stats {
     uint64_t merges, rows, errors, last_ms;
@@ -48,8 +56,16 @@ void merger_free(struct merger **merger);
 /* Hands `side` over to be merged. Asserts that the state is IDLE. */
 void merger_begin(struct merger *merger, struct merge_side *side);
 
+/* The next merge also rewrites the blocks between its rows, so that all are full. It stops doing so
+ * when it fails, or when somebody needs it to end (merger_want, merger_wait). */
+void merger_pack(struct merger *merger);
+
 /* Has memory brought for `side`, which is empty and will be used next. Asserts that the state is IDLE. */
 void merger_prepare(struct merger *merger, struct merge_side *side);
+
+/* Has the journal of `side`, which is empty, cut back, and free room of the table given back: a
+ * part of it, unless the table's `shrinking.done` afterwards. Asserts that the state is IDLE. */
+void merger_shrink(struct merger *merger, struct merge_side *side);
 
 /* The state now. What the thread did before it became DONE or IDLE is visible. */
 enum merge_state merger_state(struct merger *merger);

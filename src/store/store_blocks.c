@@ -210,7 +210,7 @@ static void blocks_tidy(struct store *store) {
         return;
     }
     engine_tidy(engine);
-    if (engine_snapshot_begins(engine) || engine_has_room_to_give_back(engine)) {
+    if (engine_snapshot_begins(engine) || engine_shrink(engine)) {
         rotate(engine);
     }
 }
@@ -481,6 +481,7 @@ static void blocks_close(struct store *store) {
     cache_free(&engine->cache);
     if (engine->merger != NULL) { /* what cannot be merged is safe in the journals */
         engine_note_error(engine, merge_all(engine));
+        engine_shrink_at_close(engine);
     }
     merger_free(&engine->merger);
     for (int i = 0; i < 2; i++) {
@@ -733,6 +734,7 @@ enum rd_err store_blocks_open(const struct store_conf *conf, struct store **out,
     engine->lock_fd = -1;
     engine->reader.fd = -1;
     engine->watch = conf->watch;
+    engine->last_commit_us = timing_now_us();
     reason[0] = 0;
     err = open_files(engine, conf, reason);
     if (err == RD_OK) {
@@ -752,28 +754,6 @@ enum rd_err store_blocks_open(const struct store_conf *conf, struct store **out,
 }
 
 /* ---- the rest -------------------------------------------------------------------------------------- */
-
-void store_blocks_verify(struct store *store) {
-    struct store_blocks *engine = engine_of(store);
-    const struct merge_side *active = engine_active(engine);
-    memtable_check(&active->mem);
-    if (engine->frozen) {
-        memtable_check(&engine_other(engine)->mem);
-        assert(merger_state(engine->merger) != MERGE_IDLE);
-        assert(engine_other(engine)->last_seq <= engine->seq);
-    }
-    cache_check(&engine->cache);
-    assert(active->mem.count == 0 || !active->journal.empty); /* 1 */
-    uint64_t live = 0;
-    for (size_t slot = 0; slot < SLOT_COUNT; slot++) {
-        live += store->live[slot];
-    }
-    assert(live == store->stats.live_keys);
-    uint64_t merged = 0;
-    enum rd_err err = catalogue_merged(&engine->reader.catalogue, &merged); /* 2 */
-    assert(err != RD_OK || (merged <= engine->seq &&
-                            (engine->frozen || active->journal.empty || merged < engine->seq)));
-}
 
 static const struct store_ops blocks_ops = {
     .engine = STORE_ENGINE_BLOCKS,

@@ -35,6 +35,7 @@ struct out_row {
 /* The merge of one space. */
 struct merging {
     struct table_writer *writer;
+    const atomic_bool *packs; /* see merge_progress */
     enum store_space space;
     const struct block_map *old;
     struct block_map *new;
@@ -229,12 +230,14 @@ static bool is_hopeless(struct table_writer *writer) {
     return now - writer->unread_since_us >= PATIENCE_US && writer->unread++ < TABLE_MOST_UNREAD;
 }
 
-/* Do half of the next blocks change, or more? */
+/* Do half of the next blocks change, or more? All do while the merge packs. */
 static bool changes_most(struct merging *m) {
     const struct block_list *list = m->old->lists[m->at.list];
     uint32_t left = list->count - 1 - m->at.index;
     uint32_t near = left < NEAR_BLOCKS ? left : NEAR_BLOCKS;
-    if (near >= NEAR_BLOCKS / 4) { /* at the end of a list it is as before */
+    if (atomic_load(m->packs)) {
+        m->dense = true;
+    } else if (near >= NEAR_BLOCKS / 4) { /* at the end of a list it is as before */
         m->dense = m->end - m->next > near / 2 &&
                    m->next[near / 2].place < list->refs[m->at.index + near].first;
     }
@@ -305,7 +308,7 @@ static enum rd_err pass(struct merging *m, uint64_t place) {
         struct block_position next = block_map_next(m->old, m->at);
         const struct block_ref *behind = block_map_at(m->old, next);
         if (m->at.index == 0 && m->at.list + 1 < m->old->count &&
-            m->old->spans[m->at.list + 1].first <= place) {
+            m->old->spans[m->at.list + 1].first <= place && !atomic_load(m->packs)) {
             err = block_map_share(m->new, m->old, m->at.list);
             m->at = (struct block_position){m->at.list + 1, 0};
             continue;
@@ -430,6 +433,7 @@ enum rd_err table_merge_rows(struct table_writer *writer, const struct mem_sorte
             end++;
         }
         struct merging m = {.writer = writer,
+                            .packs = &progress->packs,
                             .space = (enum store_space)i,
                             .old = &writer->last[i],
                             .new = &writer->next[i],
@@ -519,6 +523,7 @@ void table_adopt(struct table *reader, struct table_writer *writer) {
 void table_merge_end(struct table_writer *writer) {
     assert(!writer->written);
     forget(writer);
+    writer->shrinking = (struct block_shrinking){0};
     if (writer->snapshot.state != SNAPSHOT_READY) {
         block_writer_give_back(&writer->blocks, writer->last, STORE_SPACES, writer->spare_bytes);
     }

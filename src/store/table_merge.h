@@ -35,11 +35,12 @@ struct table_writer {
         *last; /* the reader's: STORE_SPACES maps, which stay as they are during a merge */
     struct block_map
         next[STORE_SPACES]; /* what comes of the merge; once that is adopted, what was before */
-    struct table_snapshot snapshot; /* whose blocks are kept, too */
-    uint64_t spare_bytes;           /* see block_writer_give_back */
-    bool written;                   /* the first step is done */
-    uint64_t last_id;               /* of the lists of both */
-    struct due_change *due;         /* owned: what changes in the catalogue beside the maps */
+    struct table_snapshot snapshot;   /* whose blocks are kept, too */
+    uint64_t spare_bytes;             /* see block_writer_give_back */
+    struct block_shrinking shrinking; /* since the last merge */
+    bool written;                     /* the first step is done */
+    uint64_t last_id;                 /* of the lists of both */
+    struct due_change *due;           /* owned: what changes in the catalogue beside the maps */
     size_t due_count, due_cap;
     uint64_t
         unread_since_us; /* since then merges fail because the disk cannot read blocks; 0: they do not */
@@ -64,7 +65,8 @@ enum rd_err table_writer_serve(struct table_writer *writer, const char *dir,
 /* How far a merge has come, for other threads, and what it calls behind each block. */
 struct merge_progress {
     atomic_uint_fast64_t done; /* rows */
-    void (*rest)(void *arg);   /* may take its time; NULL: nothing */
+    atomic_bool packs; /* while set, blocks without a new row are written anew too, and filled */
+    void (*rest)(void *arg); /* may take its time; NULL: nothing */
     void *arg;
 };
 

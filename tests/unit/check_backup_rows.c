@@ -7,6 +7,7 @@
 
 #include "base/prng.h"
 #include "replication/values/bytes.h"
+#include "store/blocks_engine.h"
 #include "store/feed.h"
 #include "store/row.h"
 #include "tests/lib/run.h"
@@ -164,7 +165,16 @@ static struct store_feed *open_until_moment(struct rig *rig, struct feed_portion
     return feed;
 }
 
-/* Each merge would write over the blocks of the one before the last. */
+/* As if nobody had written for a long time. */
+static void tidy_when_idle(struct rig *rig) {
+    struct store_blocks *engine = (struct store_blocks *)rig->store;
+    engine->last_commit_us = 1;
+    store_tidy(rig->store);
+    merger_wait(engine->merger, 10000000);
+}
+
+/* Each merge would write over the blocks of the one before the last, and an idle store would give
+ * their room back. */
 START_TEST(a_snapshot_gives_each_row_once_whatever_is_written) {
     struct model *model = calloc(1, sizeof *model);
     struct feed_portion portion;
@@ -177,6 +187,7 @@ START_TEST(a_snapshot_gives_each_row_once_whatever_is_written) {
         struct block_row row;
         if (value < 6) {
             rewrite_all(&rig, model, value);
+            tidy_when_idle(&rig);
         }
         MUST(store_feed_next(feed, NULL, 0, &portion) == RD_OK);
         for (; backup_row_take(&portion.rows, &row) == RD_OK; rows++) {

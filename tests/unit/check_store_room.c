@@ -1,9 +1,10 @@
-/* store/store_blocks: the room that its file of blocks takes. */
-#include <stdio.h>
+/* store/store_blocks: the room that its files take. */
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "store/blocks_engine.h"
+#include "store/disk.h"
 #include "store/store_blocks.h"
 #include "tests/lib/run.h"
 #include "tests/lib/store_rig.h"
@@ -11,20 +12,44 @@
 static struct rig rig;
 static char reason[STORE_REASON_BYTES];
 
-static int64_t blocks_taken(void) {
+/* In units of 512 bytes. */
+static int64_t taken(const char *name) {
     struct stat file;
-    char path[400];
-    snprintf(path, sizeof path, "%s/" BLOCK_FILE, rig.dir);
-    ck_assert_int_eq(stat(path, &file), 0);
+    char path[PATH_MAX];
+    ck_assert_int_eq(stat(disk_path(path, rig.dir, name), &file), 0);
     return file.st_blocks;
 }
 
-static void put_all(unsigned count, const char *value, size_t len) {
-    for (unsigned i = 0; i < count; i++) {
+static int64_t blocks_taken(void) {
+    return taken(BLOCK_FILE);
+}
+
+static int64_t all_taken(void) {
+    return blocks_taken() + taken("journal0") + taken("journal1");
+}
+
+/* Nobody writes until the files take no more than `room`, as `measure` counts it. */
+static void idle_until(int64_t (*measure)(void), int64_t room) {
+    for (unsigned waited = 0; waited < 20000 && measure() > room; waited++) {
+        ((struct store_blocks *)rig.store)->last_commit_us = 1; /* long ago */
+        store_tidy(rig.store);
+        usleep(1000);
+    }
+    ck_assert_int_le(measure(), room);
+}
+
+/* The keys `first`, `first + step` and so on, below `count`. */
+static void put_some(unsigned first, unsigned step, unsigned count, const char *value, size_t len) {
+    for (unsigned i = first; i < count; i += step) {
         struct store_key at = rig_key(STORE_OBJECTS, (uint16_t)i, &i, sizeof i, NULL, 0);
         (void)rig_put_object(&rig, at, value, len, 0, value == NULL, value != NULL);
         ck_assert_int_eq(i % 50 == 49 ? rig_commit(&rig) : RD_OK, RD_OK);
     }
+    ck_assert_int_eq(rig_commit(&rig), RD_OK);
+}
+
+static void put_all(unsigned count, const char *value, size_t len) {
+    put_some(0, 1, count, value, len);
 }
 
 /* Most keys are deleted, and then nobody writes: the disk gets its room all the same. */
@@ -34,17 +59,74 @@ START_TEST(it_goes_back_when_nobody_writes) {
     rig = (struct rig){.engine = RIG_BLOCKS, .memtable_bytes = MEMTABLE};
     rig_make_dir(&rig);
     ck_assert_int_eq(rig_start(&rig, reason), RD_OK);
-    struct store_blocks *engine = (struct store_blocks *)rig.store;
     put_all(500, value, sizeof value);
     ck_assert_int_eq(store_blocks_merge(rig.store), RD_OK);
     put_all(500, NULL, 0);
     ck_assert_int_gt(blocks_taken(), 500 * 4000 / 512);
-    for (unsigned waited = 0; waited < 20000 && blocks_taken() > ROOM; waited++) {
-        engine->last_commit_us = 1; /* long ago */
-        store_tidy(rig.store);
-        usleep(1000);
+    idle_until(blocks_taken, ROOM);
+    rig_close(&rig);
+}
+END_TEST
+
+static void expect_all(unsigned count, const char *value, size_t len) {
+    for (unsigned i = 0; i < count; i++) {
+        struct store_key at = rig_key(STORE_OBJECTS, (uint16_t)i, &i, sizeof i, NULL, 0);
+        struct blob *found = NULL;
+        ck_assert_int_eq(engine_get(rig.store, &at, true, &found), RD_OK);
+        ck_assert(found->len == len && memcmp(found->bytes, value, len) == 0);
+        blob_unref(found);
     }
-    ck_assert_int_le(blocks_taken(), ROOM);
+}
+
+/* Every key is overwritten, so the file of blocks has room for two tables, and both journals are
+ * long. All that goes back when nobody writes (_i is 0) or at a stop (1), again and again. */
+START_TEST(spare_room_and_journals_go_back) {
+    enum { KEYS = 4000, VALUE = 230, DATA = KEYS * VALUE / 512, ROOM = DATA * 3 / 2 };
+    char value[VALUE];
+    rig = (struct rig){.engine = RIG_BLOCKS, .memtable_bytes = 400000};
+    rig_make_dir(&rig);
+    ck_assert_int_eq(rig_start(&rig, reason), RD_OK);
+    for (int round = 0; round < 2; round++) {
+        for (int pass = 0; pass < 2; pass++) {
+            memset(value, 'a' + 2 * round + pass, sizeof value);
+            put_all(KEYS, value, sizeof value);
+        }
+        ck_assert_int_gt(all_taken(), ROOM);
+        if (_i == 0) {
+            idle_until(all_taken, ROOM);
+        } else {
+            store_close(&rig.store);
+            ck_assert_int_le(all_taken(), ROOM);
+            ck_assert_int_eq(rig_start(&rig, reason), RD_OK);
+        }
+        expect_all(KEYS, value, sizeof value);
+    }
+    store_close(&rig.store);
+    ck_assert_int_eq(rig_start(&rig, reason), RD_OK);
+    expect_all(KEYS, value, sizeof value);
+    rig_close(&rig);
+}
+END_TEST
+
+/* Merges of a few rows split full blocks into halves. An idle node fills them again. */
+START_TEST(half_empty_blocks_are_packed) {
+    enum { KEYS = 4000, VALUE = 230, ROOM = KEYS * VALUE / 512 * 4 / 3, APART = 28 };
+    static const char value[VALUE];
+    rig = (struct rig){.engine = RIG_BLOCKS, .memtable_bytes = 4000000};
+    rig_make_dir(&rig);
+    ck_assert_int_eq(rig_start(&rig, reason), RD_OK);
+    for (unsigned round = 0; round < APART; round++) {
+        put_some(round, APART, KEYS, value, sizeof value);
+        ck_assert_int_eq(store_blocks_merge(rig.store), RD_OK);
+    }
+    store_close(&rig.store);
+    ck_assert_int_gt(blocks_taken(), ROOM);
+    ck_assert_int_eq(rig_start(&rig, reason), RD_OK);
+    for (unsigned i = 0; i < 30; i++) { /* a long journal, and few rows */
+        put_some(99, 100, KEYS, value, sizeof value);
+    }
+    idle_until(blocks_taken, ROOM);
+    expect_all(KEYS, value, sizeof value);
     rig_close(&rig);
 }
 END_TEST
@@ -54,6 +136,8 @@ int main(void) {
     TCase *tcase = tcase_create("store_room");
     tcase_set_timeout(tcase, 60);
     tcase_add_test(tcase, it_goes_back_when_nobody_writes);
+    tcase_add_loop_test(tcase, spare_room_and_journals_go_back, 0, 2);
+    tcase_add_test(tcase, half_empty_blocks_are_packed);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }
