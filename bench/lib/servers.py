@@ -9,6 +9,7 @@ import signal
 import socket
 import subprocess
 import time
+from pathlib import Path
 
 START_S = 60
 STOP_S = 30
@@ -62,10 +63,12 @@ class Client:
 class Server:
     """A process that serves on a port, in a folder of its own."""
 
-    def __init__(self, name, parent, port=None):
+    def __init__(self, name, parent):
         self.name = name
-        self.port = port or free_port()
-        self.folder = os.path.join(parent, f"{name}-{self.port}")
+        self.folder = None
+        while self.folder is None or os.path.exists(self.folder):  # a server that is not started yet has that port
+            self.port = free_port()
+            self.folder = os.path.join(parent, f"{name}-{self.port}")
         os.makedirs(self.folder)
         self.process = None
 
@@ -116,18 +119,23 @@ class Server:
     def address(self):
         return f"127.0.0.1:{self.port}"
 
-    def resident_bytes(self):
-        with open(f"/proc/{self.process.pid}/status", encoding="ascii") as status:
-            return int(re.search(r"VmRSS:\s*(\d+)", status.read()).group(1)) * 1024
+    def resident_bytes(self, field: str = "VmRSS") -> int:
+        """With "RssAnon": without the program and its libraries, which processes share."""
+        with open(self.proc_path("status"), encoding="ascii") as status:
+            return int(re.search(field + r":\s*(\d+)", status.read()).group(1)) * 1024
 
-    def disk_read_bytes(self):
-        """What the system did not have in its cache, and the disk had to bring for the process, since it started."""
-        with open(f"/proc/{self.process.pid}/io", encoding="ascii") as counts:
-            return next(int(line.split()[1]) for line in counts if line.startswith("read_bytes:"))
+    def proc_path(self, name: str) -> Path:
+        """Of a file in which the system describes the process."""
+        return Path(f"/proc/{self.process.pid}/{name}")
+
+    def disk_bytes(self, count: str) -> int:
+        """What the disk has read ("read_bytes") or written ("write_bytes") for the process since it started."""
+        with open(self.proc_path("io"), encoding="ascii") as counts:
+            return next(int(line.split()[1]) for line in counts if line.startswith(count + ":"))
 
     def processor_seconds(self):
         """Spent by the program, and by the kernel for it."""
-        with open(f"/proc/{self.process.pid}/stat", encoding="utf-8") as stat:
+        with open(self.proc_path("stat"), encoding="utf-8") as stat:
             fields = stat.read().rsplit(")", 1)[1].split()
         return [int(fields[at]) / os.sysconf("SC_CLK_TCK") for at in (11, 12)]
 
@@ -269,9 +277,12 @@ class Bench:
         group.servers[0].wait()
         return group
 
-    def nodes(self, count, fsync, *directives):
-        """A cluster with N=3 R=2 W=2."""
-        members = [Node(self.folder, self.options.server, fsync, directives, 3) for _ in range(count)]
+    def nodes(self, count, fsync, *directives, copies=3, zones=0):
+        """A cluster with N=3 R=2 W=2, unless `copies` gives another N. With `zones` the nodes take turns among so many."""
+        members = []
+        for number in range(count):
+            zone = ["--zone", f"machine{number % zones}"] if zones else []
+            members.append(Node(self.folder, self.options.server, fsync, [*directives, *zone], copies))
         group = self.keep(Group("redynamo", members))
         for member in members:
             member.seeds = members

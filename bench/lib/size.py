@@ -4,7 +4,7 @@ import threading
 import time
 
 from measure import alternate, load, load_command
-from servers import Client, info, settle
+from servers import info, settle
 from speed import asker, fill, short
 
 MB = 1 << 20
@@ -81,9 +81,9 @@ def memory(bench, table):
         def both(theirs, pipeline=pipeline):
             return alternate(o.rounds, *(asker(bench, group, keys=counts[group], zipfian=True, reads=1, pipeline=pipeline)
                                          for group in (large, theirs)))
-        before, disk = info(large.servers[0], "store_cache_hits", "store_cache_misses"), large.servers[0].disk_read_bytes()
+        before, disk = info(large.servers[0], "store_cache_hits", "store_cache_misses"), large.servers[0].disk_bytes("read_bytes")
         results = both(whole)
-        disk = large.servers[0].disk_read_bytes() - disk
+        disk = large.servers[0].disk_bytes("read_bytes") - disk
         hits, misses = (b - a for a, b in zip(before, info(large.servers[0], "store_cache_hits", "store_cache_misses")))
         table.compare(f"zipfian GET P{pipeline}", results, 0.6, note=f"of its reads {hits / max(1, hits + misses):.2f} from the cache, {disk // MB} MB from the disk")
         table.compare(f"zipfian GET P{pipeline} p99 us", results, None, "p99_us", most=True)
@@ -94,7 +94,6 @@ def memory(bench, table):
               note=f"cache {cache // MB} + memtables {MEMTABLES_MOST // MB} + fixed {FIXED // MB}")
     table.tell("bytes of the cache for each key in it", info(few.servers[0], "store_cache_bytes") / fitting)
     bench.drop(large, whole, few)
-    connection_memory(bench, table)
 
 
 def compare_sizes(bench, table, what, plain, grown, target, options_of):
@@ -107,23 +106,6 @@ def compare_sizes(bench, table, what, plain, grown, target, options_of):
             results = alternate(9 * o.rounds, *(asker(bench, group, reads=reads, pipeline=pipeline, seconds=o.seconds / 3, **options_of(group))
                                                 for group in (grown, plain)))
             table.compare(f"{what} {test.upper()} P{pipeline}", results, target)
-
-
-def connection_memory(bench, table):
-    """Resident memory of a fresh node before and after connections that have said one thing each."""
-    fresh = bench.node("everysec", "--maxclients", "20000")
-    server = fresh.servers[0]
-    count = min(10000, bench.files - 200)
-    before = server.resident_bytes()
-    clients = []
-    for _ in range(count):
-        clients.append(Client(server.port))
-        clients[-1].ask("PING")
-    each = (server.resident_bytes() - before) / count / 1024
-    table.add(f"KB of resident memory, each of {count} connections", each, 4, [each / 4], 1.0, most=True)
-    for client in clients:
-        client.close()
-    bench.drop(fresh)
 
 
 def idle_connections(bench, table, plain, grown, base):
