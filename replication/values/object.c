@@ -356,6 +356,18 @@ static enum rd_err become(struct object *into, const struct object *from) {
 
 /* Merges where a bundle is on one side, or on both: if the join is one of them that is it, else
  * they are taken apart. */
+/* True if `later`, which is no bundle, has seen all of `earlier` and has nothing of it, as after a
+ * DEL or SET. Then it is the join. */
+static bool replaces_all(const struct object *later, const struct object *earlier) {
+    for (uint32_t i = 0; i < later->count; i++) {
+        if (version_covers(&earlier->version, &later->siblings[i].dot)) {
+            return false;
+        }
+    }
+    return later->deleted_stamp >= earlier->deleted_stamp &&
+           version_descends(&later->version, &earlier->version);
+}
+
 static enum rd_err merge_bundles(struct object *into, const struct object *from,
                                  struct object_merge_result *result) {
     struct object apart;
@@ -364,6 +376,8 @@ static enum rd_err merge_bundles(struct object *into, const struct object *from,
         join = BUNDLE_RIGHT;
     } else if (into->bundle != NULL && from->bundle != NULL) {
         join = bundle_join(into, from);
+    } else if (into->bundle != NULL ? replaces_all(from, into) : replaces_all(into, from)) {
+        join = into->bundle != NULL ? BUNDLE_RIGHT : BUNDLE_LEFT;
     }
     if (join != BUNDLE_NEITHER) {
         if (result != NULL) {
