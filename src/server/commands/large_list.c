@@ -18,6 +18,11 @@
 
 #define MOST_REPLY_BYTES ((size_t)512 << 20)
 
+/* A reply that is longer than the first gets room for the second at once. malloc maps so much on
+ * its own, and from then on it grows without being copied, which would hold up other clients. */
+#define SHORT_REPLY_BYTES ((size_t)1 << 20)
+#define LONG_REPLY_BYTES ((size_t)32 << 20)
+
 struct listing {
     command_fn *in_one_step;
     struct object head;
@@ -116,6 +121,8 @@ static enum call_progress step(struct call *call) {
     if (buf_len(&listing->reply) > MOST_REPLY_BYTES)
         return call_fail(call, RD_ETOOLARGE,
                          "the reply would be more than 512 MB: read the key with SSCAN or HSCAN");
+    if (buf_len(&listing->reply) > SHORT_REPLY_BYTES && listing->reply.cap < LONG_REPLY_BYTES)
+        (void)buf_make_room(&listing->reply, LONG_REPLY_BYTES);
     if (next == LARGE_WALK_GOES_ON)
         return pause_for_others(call);
     if (next == LARGE_WALK_NEEDS_PAGE)
