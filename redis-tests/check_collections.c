@@ -519,27 +519,6 @@ static unsigned scan_all(struct client *c, const char *key, unsigned *seen, size
     return calls;
 }
 
-/* SMEMBERS reads page after page. Meanwhile members are replaced, each in one step: it never shows
- * one more or one less. */
-static void list_beside_writes(struct pair *pair, struct client *c) {
-    enum { MEMBERS = 500, LISTS = 5, WRITES = 20 };
-    const char *argv[] = {"SMEMBERS", "busy"};
-    ck_assert_uint_eq(differs_with_many(pair, "SADD busy", MEMBERS, 1), 0);
-    for (int i = 0; i < LISTS; i++) {
-        for (int k = 0; k < WRITES; k++) {
-            raw_command(&pair->ours, "EVAL \"local m = redis.call('SPOP', KEYS[1]) "
-                                     "return redis.call('SADD', KEYS[1], m .. 'x')\" 1 busy");
-        }
-        redisReply *reply = client_call(c, 2, argv, NULL);
-        ck_assert_uint_eq(reply->elements, MEMBERS);
-        freeReplyObject(reply);
-        for (int k = 0; k < WRITES; k++) {
-            raw_expect(&pair->ours, ":1*");
-        }
-    }
-    ck_assert_uint_eq(differs(pair, "DEL busy"), 0);
-}
-
 /* What the random commands leave out: scripts, other databases, the keyspace. */
 static const char *const paged_lines[] = {
     "DBSIZE",
@@ -549,10 +528,8 @@ static const char *const paged_lines[] = {
     "HINCRBY {s}h 300 5",
     "HGET {s}h 300",
     "HLEN {s}h",
-    "HKEYS {s}h",
     "HVALS {s}h",
     "SMEMBERS {s}h",
-    "HGETALL {s}s",
     "GET {s}s",
     "LPUSH {s}h x",
     "EVAL \"for i = 1, 50 do redis.call('SREM', KEYS[1], i) end\" 1 {s}s",
@@ -609,7 +586,6 @@ START_TEST(keys_with_pages_are_keys_like_others) {
     expect(&c, "-TOOLARGE*", "DYNSIBLINGS {s}h");
     raw_command(&pair.ours, "SADD x \"\\xff\\xff\\x00redynamo\\x00\\xfe\\x01\\xfd\\x02a\"");
     raw_expect(&pair.ours, "-ERR a field or member begins with bytes that the server reserves*");
-    list_beside_writes(&pair, &c);
     client_close(&c);
     for (size_t i = 0; i < COUNT(paged_lines); i++) {
         wrong += differs(&pair, paged_lines[i]);

@@ -251,6 +251,50 @@ START_TEST(counts_see_what_stands_before_them) {
 }
 END_TEST
 
+static void expect_members(struct raw *raw, int count) {
+    char line[16];
+    size_t len, wanted = (size_t)snprintf(line, sizeof line, "*%d\r\n", count);
+    (void)raw_reply(raw);
+    const uint8_t *bytes = raw_bytes(raw, &len);
+    ck_assert_msg(len > wanted && memcmp(bytes, line, wanted) == 0, "not %d members", count);
+}
+
+/* SMEMBERS reads page after page. Meanwhile another client replaces members, each in one step, and
+ * its own pipeline goes on. It never shows one more or one less. */
+START_TEST(a_set_with_pages_is_listed_as_of_one_moment) {
+    enum { MEMBERS = 500, ROUNDS = 5, WRITES = 20 };
+    struct cluster *one = cluster_start(1, "max-inline-elements 32\n");
+    struct raw reader, writer;
+    raw_open(&reader, one->nodes[0].port);
+    raw_open(&writer, one->nodes[0].port);
+    raw_command(&writer, "EVAL \"for i = 1, 500 do redis.call('SADD', KEYS[1], i) end\" 1 s");
+    (void)raw_reply(&writer);
+    for (int round = 0; round <= ROUNDS; round++) {
+        int writes = round < ROUNDS ? WRITES : 0;
+        for (int i = 0; i < writes; i++) {
+            raw_command(&writer, "EVAL \"local m = redis.call('SPOP', KEYS[1]) "
+                                 "return redis.call('SADD', KEYS[1], m .. 'x')\" 1 s");
+        }
+        raw_command(&reader, "SMEMBERS s");
+        raw_command(&reader, "SMEMBERS s");
+        expect_members(&reader, MEMBERS);
+        expect_members(&reader, MEMBERS);
+        for (int i = 0; i < writes; i++) {
+            raw_expect(&writer, ":1");
+        }
+    }
+    raw_command(&reader, "SMEMBERS s");
+    raw_command(&reader, "SADD s later");
+    raw_command(&reader, "SMEMBERS s");
+    expect_members(&reader, MEMBERS);
+    raw_expect(&reader, ":1");
+    expect_members(&reader, MEMBERS + 1);
+    raw_close(&reader);
+    raw_close(&writer);
+    cluster_free(&one);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("pipelines");
     TCase *tcase = run_group(suite, start, stop), *own = run_group(suite, NULL, NULL);
@@ -261,5 +305,6 @@ int main(void) {
     tcase_add_test(tcase, all_clients_together_have_a_limit);
     tcase_add_test(tcase, all_that_a_client_has_counts);
     tcase_add_test(own, counts_see_what_stands_before_them);
+    tcase_add_test(own, a_set_with_pages_is_listed_as_of_one_moment);
     return run_tests(suite);
 }
