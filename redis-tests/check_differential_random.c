@@ -10,9 +10,7 @@
 #include "redis-tests/lib/random_command.h"
 #include "redis-tests/lib/run.h"
 #include "redis-tests/lib/show.h"
-#include "replication/values/score_order.h"
 #include "tests/lib/run.h"
-#include "tests/unit/must.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 #define COMMANDS 20000     /* and a fifth of them under sanitizers */
@@ -258,16 +256,16 @@ static void draw_for_sorted_set(struct prng *prng, struct buf *line) {
         ("EVAL \"redis.call('zadd', KEYS[1], #, 'm?', #, 'm?') redis.call('zpopmin', KEYS[1]) "
          "return redis.call('zrangebyscore', KEYS[1], #, 100, 'limit', 0, 40)\" 1 z"),
     };
-    for (const char *at = forms[prng_below(prng, COUNT(forms))]; *at != '\0'; at++) {
+    enum rd_err err = RD_OK;
+    for (const char *at = forms[prng_below(prng, COUNT(forms))]; *at != 0 && err == RD_OK; at++) {
         unsigned bound = *at == '?' ? 900 : *at == '#' ? 50 : *at == '@' ? 4 : 0;
-        enum rd_err err = bound == 0 ? buf_append(line, at, 1)
-                                     : buf_printf(line, "%u", (unsigned)prng_below(prng, bound));
-        MUST(err == RD_OK);
+        err = bound == 0 ? buf_append(line, at, 1)
+                         : buf_printf(line, "%u", (unsigned)prng_below(prng, bound));
     }
-    MUST(buf_append(line, "", 1) == RD_OK);
+    ck_assert(err == RD_OK && buf_append(line, "", 1) == RD_OK);
 }
 
-/* Nodes keep the order of such sets in memory, and bring it up to date when they have changed. */
+/* From 256 members on a node keeps their order in memory, and brings it up to date. */
 START_TEST(large_sorted_sets_have_the_same_order) {
     struct raw ours, theirs;
     struct prng prng;
@@ -282,7 +280,7 @@ START_TEST(large_sorted_sets_have_the_same_order) {
     }
     for (int i = 0; i < 2; i++) {
         raw_command(&ours, i == 0 ? "ZCARD z" : "ZCARD lex");
-        ck_assert_int_gt(strtol(raw_reply(&ours) + 1, NULL, 10), SCORE_ORDER_LEAST_MEMBERS + 50);
+        ck_assert_int_gt(strtol(raw_reply(&ours) + 1, NULL, 10), 300);
     }
     raw_command(&ours, "DEL z lex");
     raw_command(&theirs, "DEL z lex");
