@@ -303,7 +303,9 @@ static void on_outdated(struct node *node, uint16_t member, struct link *link) {
                      REFUSED_OUTDATED);
         return;
     }
-    if (identity_was_restored(link->theirs.generation, &node->members, member)) {
+    const uint64_t generation = link->theirs.generation;
+    if (identity_waits(generation) ? identity_waits_apart(generation, &node->members, member)
+                                   : identity_restore(generation) > 0) {
         char reason[HANDSHAKE_REASON_BYTES];
         snprintf(reason, sizeof(reason),
                  "your data is from a backup, and you cannot be rebuilt now: %.170s", why);

@@ -136,13 +136,10 @@ uint64_t identity_join_restore(uint64_t generation, uint64_t other, bool waits) 
     return with_restore(generation, restore < MOST_RESTORES ? restore : MOST_RESTORES, waits);
 }
 
-bool identity_was_restored(uint64_t generation, const struct members *members, uint16_t member) {
+bool identity_waits_apart(uint64_t generation, const struct members *members, uint16_t member) {
     uint64_t known = members->items[member].generation;
-    if (identity_waits(members->items[MEMBER_SELF].generation))
-        return false;
-    if (identity_waits(generation)) /* unless it was seen to wait in the same restore */
-        return generation >> IDENTITY_RESTORE_SHIFT != known >> IDENTITY_RESTORE_SHIFT;
-    return known > 0 && identity_restore(generation) > identity_restore(identity_highest(members));
+    return identity_waits(generation) && !identity_waits(members->items[MEMBER_SELF].generation) &&
+           generation >> IDENTITY_RESTORE_SHIFT != known >> IDENTITY_RESTORE_SHIFT;
 }
 
 bool identity_is_survivor(uint64_t other, uint64_t own) {
@@ -161,7 +158,7 @@ enum rd_err identity_restored(struct resp_slice row, const struct members *membe
     uint64_t own = bytes_get_u64(row.data + NODE_ID_BYTES), others = identity_highest(members);
     unsigned last = identity_restore(own > others ? own : others);
     uint64_t generation =
-        forced ? with_restore(own, identity_restore(own) - identity_waits(own), false)
+        forced ? without_restores(own)
                : with_restore(own, last < MOST_RESTORES ? last + 1 : MOST_RESTORES, true);
     enum rd_err err = blob_new(row.data, row.len, out);
     if (err == RD_OK)

@@ -11,6 +11,9 @@
  * knew of. Nodes that wait take on the highest number among them, and stop waiting when all members
  * have it, or one has stopped (node_restored.c). Until then they link with no node that has newer
  * data, and no such node links with them.
+ *
+ * Two restores from the same backups get the same number, so the numbers of nodes that have stopped
+ * waiting are not compared. A member that the backups did not know goes by their age.
  */
 #ifndef RD_REPLICATION_CLUSTER_IDENTITY_H
 #define RD_REPLICATION_CLUSTER_IDENTITY_H
@@ -56,9 +59,9 @@ uint64_t identity_highest(const struct members *members);
 /* `generation` as it is after the restore that `other` is of, while the node `waits` or after. */
 uint64_t identity_join_restore(uint64_t generation, uint64_t other, bool waits);
 
-/* True if `member`, which has come with this generation, was restored while the node that knows
- * `members` kept its data. */
-bool identity_was_restored(uint64_t generation, const struct members *members, uint16_t member);
+/* True if `member`, which has come with this generation, waits in a restore that the node that knows
+ * `members` had no part in. */
+bool identity_waits_apart(uint64_t generation, const struct members *members, uint16_t member);
 
 /* True if a node of generation `own` waits, and the one of `other` had no part in its restore. */
 bool identity_is_survivor(uint64_t other, uint64_t own);

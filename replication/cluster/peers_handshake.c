@@ -291,7 +291,7 @@ static void admit(struct peers *peers, struct link *link, struct peers_news *new
                      "my data is from a backup and yours is newer, so we exchange none", REFUSED);
     else if (member != MEMBER_NONE &&
              (identity_is_outdated(generation, peers->members->items[member].generation) ||
-              identity_was_restored(generation, peers->members, member)))
+              identity_waits_apart(generation, peers->members, member)))
         *news = (struct peers_news){.change = PEERS_OUTDATED, .member = member, .link = link->id};
     else
         peers_let_in(peers, link, news);

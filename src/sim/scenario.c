@@ -313,6 +313,8 @@ static const struct scenario scenarios[] = {
      scenario_restored_beside_a_survivor},
     {"restored_nodes_wait_for_all", "until each member is restored, replaced or removed", 0,
      scenario_restored_nodes_wait_for_all},
+    {"restored_twice", "a second restore from the same backups harms no living node", 0,
+     scenario_restored_twice},
     {"copied_disk_in_use_twice", "of two processes with one disk's data the first one is the node",
      0, scenario_copied_disk_in_use_twice},
     {"clocks_set_back",

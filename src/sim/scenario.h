@@ -218,6 +218,7 @@ void scenario_restored_by_the_tool(struct cluster *c);
 void scenario_two_restored_into_a_living_cluster(struct cluster *c);
 void scenario_restored_beside_a_survivor(struct cluster *c);
 void scenario_restored_nodes_wait_for_all(struct cluster *c);
+void scenario_restored_twice(struct cluster *c);
 
 /* scenario_wiped.c: disks that come back empty. */
 void scenario_wiped_takes_its_places(struct cluster *c);

@@ -349,7 +349,8 @@ static void on_marked(void *arg, uint64_t token, enum rd_err err) {
 }
 
 /* Gives a node the disk that redynamo-tools restore makes of `image`, which is freed. */
-static void restore(struct cluster *c, unsigned node, struct store_mem_image **image) {
+static void restore_as(struct cluster *c, unsigned node, struct store_mem_image **image,
+                       bool forced) {
     static const struct members none;
     static const struct store_handler handler = {.on_commit = on_marked};
     struct store *disk = disk_of(c, node);
@@ -360,7 +361,7 @@ static void restore(struct cluster *c, unsigned node, struct store_mem_image **i
     store_mem_image_free(image);
     mem_must(store_meta_get(disk, "identity", &row));
     mem_must(
-        identity_restored((struct resp_slice){row->bytes, row->len}, &none, false, &put.value));
+        identity_restored((struct resp_slice){row->bytes, row->len}, &none, forced, &put.value));
     mem_must(store_put(disk, &put));
     store_commit(disk, 0);
     store_mem_release(disk, SIZE_MAX);
@@ -368,6 +369,10 @@ static void restore(struct cluster *c, unsigned node, struct store_mem_image **i
     store_mem_sync(disk, SIZE_MAX);
     blob_unref(row);
     blob_unref(put.value);
+}
+
+static void restore(struct cluster *c, unsigned node, struct store_mem_image **image) {
+    restore_as(c, node, image, false);
 }
 
 /* All nodes are restored: none is taken for an old copy. Then n3 alone is, from a backup that is
@@ -539,14 +544,21 @@ void scenario_restored_beside_a_survivor(struct cluster *c) {
 
 /* ---- restored_nodes_wait_for_all ------------------------------------------------------------- */
 
+static void remove_by_force(struct cluster *c, const struct node_id *id) {
+    char lost[NODE_ID_HEX + 1];
+    text_hex(id->bytes, NODE_ID_BYTES, lost);
+    struct op request = {.kind = CLIENT_REMOVE, .key = mem_blob(lost, NODE_ID_HEX), .forced = true};
+    cluster_expect_outcome(c, cluster_ask(c, &request), RD_OK);
+    blob_unref(request.key);
+    cluster_elapse_ms(c, 3000);
+}
+
 /* n3 has no backup. The others wait until an empty node answers at its address, or until the
  * operator removes it; if it turns up after that, it cannot stop them. */
 static void restore_all_but_one(bool replaced) {
     struct store_mem_image *images[2] = {NULL};
     struct cluster *c = begin_slow(3, 1);
     const struct node_id id = node_self(world_node(cluster_world(c), 2));
-    char lost[NODE_ID_HEX + 1];
-    text_hex(id.bytes, NODE_ID_BYTES, lost);
     back_up_all(c, 2, images);
     cluster_crash(c, 3);
     restore_and_start_all(c, 2, images);
@@ -555,11 +567,7 @@ static void restore_all_but_one(bool replaced) {
     if (replaced) {
         cluster_wipe(c, 3);
     } else {
-        struct op request = {
-            .kind = CLIENT_REMOVE, .key = mem_blob(lost, NODE_ID_HEX), .forced = true};
-        cluster_expect_outcome(c, cluster_ask(c, &request), RD_OK);
-        blob_unref(request.key);
-        cluster_elapse_ms(c, 3000);
+        remove_by_force(c, &id);
     }
     cluster_restart(c, 3);
     cluster_elapse_ms(c, 30000);
@@ -616,4 +624,58 @@ void scenario_restored_nodes_wait_for_all(struct cluster *c) {
     restore_all_but_one(true);
     restore_all_one_by_one();
     restore_all_of_different_ages();
+}
+
+/* ---- restored_twice -------------------------------------------------------------------------- */
+
+/* Both restores have the same number, and the backups do not know the only survivor. */
+static void restore_again_beside_a_newcomer(void) {
+    struct store_mem_image *first[2] = {NULL}, *second[2] = {NULL};
+    struct cluster *c = begin_slow(3, 1);
+    const struct node_id id = node_self(world_node(cluster_world(c), 2));
+    back_up_all(c, 2, first);
+    back_up_all(c, 2, second);
+    cluster_crash(c, 3);
+    cluster_wipe(c, 3);
+    restore_and_start_all(c, 2, first);
+    cluster_restart(c, 3);
+    cluster_elapse_ms(c, 30000);
+    delete_and_forget(c, "k");
+    cluster_crash(c, 3);
+    restore_and_start_all(c, 2, second);
+    cluster_elapse_ms(c, 10000);
+    remove_by_force(c, &id);
+    cluster_restart(c, 3);
+    cluster_elapse_ms(c, 30000);
+    struct op *read = cluster_await(c, cluster_get_r_later(c, 3, "k", 1));
+    cluster_expect_true(c, read->err != RD_OK || read->object.count == 0,
+                        "the survivor does not take the deleted key");
+    cluster_stop(&c);
+}
+
+/* The forced disks have a lower number than the living node, which is not the restored one. */
+static void force_after_a_restore(void) {
+    struct store_mem_image *first[3] = {NULL}, *second[2] = {NULL};
+    struct cluster *c = begin_slow(3, 1);
+    back_up_all(c, 3, first);
+    back_up_all(c, 2, second);
+    restore_and_start_all(c, 3, first);
+    cluster_set(c, 3, "k", "acknowledged");
+    cluster_elapse_ms(c, 1000);
+    for (unsigned node = 1; node <= 2; node++) {
+        restore_as(c, node, &second[node - 1], true);
+    }
+    cluster_restart(c, 1);
+    cluster_restart(c, 2);
+    cluster_elapse_ms(c, 15000);
+    cluster_expect_true(c, !is_outdated(c, 3), "the only current disk stays in use");
+    (void)cluster_repair(c);
+    cluster_expect_everywhere(c, "k", "acknowledged");
+    cluster_stop(&c);
+}
+
+void scenario_restored_twice(struct cluster *c) {
+    assert(c == NULL);
+    restore_again_beside_a_newcomer();
+    force_after_a_restore();
 }
