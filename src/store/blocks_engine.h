@@ -99,7 +99,7 @@ static inline uint64_t engine_replay_bytes(const struct merge_side *side) {
 static inline bool engine_is_over_limit(struct store_blocks *engine) {
     const struct merge_side *side = engine_active(engine);
     return side->mem.used_bytes >= engine->memtable_limit ||
-           journal_bytes(&side->journal) >= engine->journal_limit;
+           engine_replay_bytes(side) >= engine->journal_limit;
 }
 
 /* The newest row in memory at `at`, whose row_place is `place`; NULL if there is none (the table may have one). */

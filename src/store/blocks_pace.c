@@ -175,15 +175,15 @@ bool engine_snapshot_begins(struct store_blocks *engine) {
     return false;
 }
 
-/* Would a merge of the active side give the disk much room back? It would if most keys were
- * deleted, or if its journal is long: only an empty one can be cut. The merge writes the whole
- * table, so a journal that is small beside it is left alone. So is one that cannot be cut, as the
- * other journal shows. */
-static bool is_worth_merging(struct store_blocks *engine) {
+static bool has_lost_most_keys(struct store_blocks *engine) {
+    return engine->store.stats.live_keys < engine->merged_keys / 2 &&
+           !engine_active(engine)->journal.empty;
+}
+
+/* Only an empty journal can be cut. The merge writes the whole table, so a journal that is small
+ * beside it is left alone. So is one that cannot be cut, as the other journal shows. */
+static bool has_journal_to_cut(struct store_blocks *engine) {
     const struct journal *journal = &engine_active(engine)->journal;
-    if (engine->store.stats.live_keys < engine->merged_keys / 2 && !journal->empty) {
-        return true;
-    }
     return journal_is_long(journal) && !journal_is_long(&engine_other(engine)->journal) &&
            journal->size > engine->writer.shrinking.used_bytes / TABLE_PER_JOURNAL;
 }
@@ -211,13 +211,12 @@ bool engine_shrink(struct store_blocks *engine) {
         merger_shrink(engine->merger, engine_other(engine));
         return false;
     }
-    if (!is_worth_merging(engine)) {
-        return false;
-    }
-    if (has_room_to_pack(engine)) {
+    bool has_lost = has_lost_most_keys(engine); /* then a merge needs little room */
+    if ((has_lost || has_journal_to_cut(engine)) && has_room_to_pack(engine)) {
         merger_pack(engine->merger);
+        return true;
     }
-    return true;
+    return has_lost;
 }
 
 void engine_shrink_at_close(struct store_blocks *engine) {
