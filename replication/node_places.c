@@ -27,6 +27,20 @@ static bool refuse_while_waiting(struct node *node, struct link *link, enum refu
     return true;
 }
 
+/* A member of which this node has never heard may have joined after its backup, and then has newer
+ * data. So a node that was ever restored learns of new members only from those that it knows. */
+static bool refuse_unknown_member(struct node *node, struct link *link) {
+    if (identity_restore(node->core.generation) == 0 || !link->theirs.born ||
+        identity_waits(link->theirs.generation) ||
+        certificate_names(&node->birth.certificate, &link->theirs.node))
+        return false;
+    peers_refuse(&node->peers, link,
+                 "my data was restored from a backup that does not know you, so we exchange none "
+                 "until another member tells me of you",
+                 REFUSED);
+    return true;
+}
+
 /* At the address of `member` an empty node answers: it takes the places, or is told why not. */
 static void on_stranger(struct node *node, uint16_t member, struct link *link) {
     char why[REPLACE_REASON_BYTES], reason[HANDSHAKE_REASON_BYTES], hex[NODE_ID_HEX + 1];
@@ -137,6 +151,8 @@ static bool is_back(struct node *node, const struct link *link) {
 static void on_applicant(struct node *node, struct link *link) {
     char reason[HANDSHAKE_REASON_BYTES];
     struct node_id id = link->theirs.node;
+    if (refuse_unknown_member(node, link))
+        return;
     if (is_back(node, link)) {
         let_in(node, link);
         return;
@@ -267,6 +283,8 @@ static void on_claim(struct node *node, const struct peers_news *claim, struct l
 
 /* A node whose places another has: it hears so, and is shown out. */
 static void on_gone(struct node *node, struct link *link) {
+    if (refuse_unknown_member(node, link))
+        return;
     if (is_back(node, link)) {
         let_in(node, link);
         return;
@@ -303,9 +321,7 @@ static void on_outdated(struct node *node, uint16_t member, struct link *link) {
                      REFUSED_OUTDATED);
         return;
     }
-    const uint64_t generation = link->theirs.generation;
-    if (identity_waits(generation) ? identity_waits_apart(generation, &node->members, member)
-                                   : identity_restore(generation) > 0) {
+    if (identity_waits_apart(link->theirs.generation, &node->members, member)) {
         char reason[HANDSHAKE_REASON_BYTES];
         snprintf(reason, sizeof(reason),
                  "your data is from a backup, and you cannot be rebuilt now: %.170s", why);

@@ -13,7 +13,7 @@
  * data, and no such node links with them.
  *
  * Two restores from the same backups get the same number, so the numbers of nodes that have stopped
- * waiting are not compared. A member that the backups did not know goes by their age.
+ * waiting are not compared. Members that the backups did not know are refused (node_places.c).
  */
 #ifndef RD_REPLICATION_CLUSTER_IDENTITY_H
 #define RD_REPLICATION_CLUSTER_IDENTITY_H

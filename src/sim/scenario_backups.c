@@ -646,7 +646,7 @@ static void restore_again_beside_a_newcomer(void) {
     cluster_elapse_ms(c, 10000);
     remove_by_force(c, &id);
     cluster_restart(c, 3);
-    cluster_elapse_ms(c, 30000);
+    cluster_elapse_ms(c, 200000); /* the restored disks become as old as the survivor knew them */
     struct op *read = cluster_await(c, cluster_get_r_later(c, 3, "k", 1));
     cluster_expect_true(c, read->err != RD_OK || read->object.count == 0,
                         "the survivor does not take the deleted key");
