@@ -295,6 +295,31 @@ START_TEST(a_set_with_pages_is_listed_as_of_one_moment) {
 }
 END_TEST
 
+/* Side by side they would take 50 MB, and the client would be disconnected. */
+START_TEST(a_pipeline_lists_one_set_with_pages_at_a_time) {
+    enum { LISTINGS = 50 };
+    struct cluster *one = cluster_start(1, "max-inline-elements 600\nmaxmemory-clients 16mb\n");
+    struct buf all = {0};
+    struct raw raw;
+    raw_open(&raw, one->nodes[0].port);
+    raw_command(&raw, "EVAL \"for i = 1, 600 do redis.call('SADD', KEYS[1], i) end\" 1 s");
+    (void)raw_reply(&raw);
+    raw_command(&raw, "EVAL \"for i = 1, 5000 do "
+                      "redis.call('SADD', KEYS[1], string.rep('x', 200) .. i) end\" 1 s");
+    (void)raw_reply(&raw);
+    for (int i = 0; i < LISTINGS; i++) {
+        ck_assert_int_eq(buf_printf(&all, "SMEMBERS s\r\n"), RD_OK);
+    }
+    raw_send(&raw, buf_data(&all), buf_len(&all));
+    buf_free(&all);
+    for (int i = 0; i < LISTINGS; i++) {
+        expect_members(&raw, 5600);
+    }
+    raw_close(&raw);
+    cluster_free(&one);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("pipelines");
     TCase *tcase = run_group(suite, start, stop), *own = run_group(suite, NULL, NULL);
@@ -306,5 +331,6 @@ int main(void) {
     tcase_add_test(tcase, all_that_a_client_has_counts);
     tcase_add_test(own, counts_see_what_stands_before_them);
     tcase_add_test(own, a_set_with_pages_is_listed_as_of_one_moment);
+    tcase_add_test(own, a_pipeline_lists_one_set_with_pages_at_a_time);
     return run_tests(suite);
 }

@@ -619,6 +619,22 @@ enum rd_err call_submit(struct call *call, uint32_t part, struct client_request 
     return err;
 }
 
+/* False: out of memory, so the read is to be used now. */
+static bool put_off_read(struct call *call, uint32_t part, const struct client_reply *reply) {
+    struct put_off *off = malloc(sizeof(*off));
+    if (off == NULL) {
+        return false;
+    }
+    if (call->put_off == NULL) {
+        call->put_off_us = call->clients->now_us;
+    }
+    *off = (struct put_off){.next = call->put_off, .key = blob_ref(reply->key), .part = part};
+    call->put_off = off;
+    call->client->reads_put_off = true;
+    client_touch(call->client); /* the room may come before anything else does */
+    return true;
+}
+
 /* Puts the read off if there is no room for what it has brought; else counts that. */
 static bool put_off(struct call *call, uint32_t part, const struct client_reply *reply) {
     struct client *client = call->client;
@@ -628,20 +644,19 @@ static bool put_off(struct call *call, uint32_t part, const struct client_reply 
     }
     learn(client, bytes);
     size_t held = client->first_call == call ? 0 : client->held_bytes;
-    struct put_off *off =
-        buf_len(&client->out) + held < client_room_for_large(client) ? NULL : malloc(sizeof(*off));
-    if (off == NULL) {
-        hold(call, call->held_bytes + bytes);
-        return false;
+    if (buf_len(&client->out) + held >= client_room_for_large(client) &&
+        put_off_read(call, part, reply)) {
+        return true;
     }
-    if (call->put_off == NULL) {
-        call->put_off_us = call->clients->now_us;
-    }
-    *off = (struct put_off){.next = call->put_off, .key = blob_ref(reply->key), .part = part};
-    call->put_off = off;
-    client->reads_put_off = true;
-    client_touch(client); /* the room may come before anything else does */
-    return true;
+    hold(call, call->held_bytes + bytes);
+    return false;
+}
+
+bool call_put_off_until_first(struct call *call, uint32_t part, const struct client_reply *reply) {
+    const struct client *client = call->client;
+    return client != NULL && reply->key != NULL &&
+           (client->first_call != call || buf_len(&client->out) >= client_room_for_large(client)) &&
+           put_off_read(call, part, reply);
 }
 
 /* The time until now was the peer's, not the call's. */

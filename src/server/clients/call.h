@@ -174,6 +174,10 @@ enum rd_err call_submit(struct call *call, uint32_t part, struct client_request 
  * RD_ENOMEM. */
 enum rd_err call_await(struct call *call, uint32_t part, struct client_request *request);
 
+/* For on_reply, before it begins a reply of unknown length. True: it is to return CALL_WAITS, and
+ * the read is made again when the connection has sent the replies before this one. */
+bool call_put_off_until_first(struct call *call, uint32_t part, const struct client_reply *reply);
+
 /* ---- for dispatch.c, client.c and client_list.c ---------------------------------------------------- */
 
 /* A new call at the end of the connection's queue, not yet run; borrows the arguments. NULL: out of memory. */

@@ -101,16 +101,19 @@ static enum call_progress read_at_home(struct call *call) {
 }
 
 static enum call_progress read_reply(struct call *call, uint32_t part, struct client_reply *reply) {
-    (void)part;
     reading_join(call, reply);
     if (reply->err != RD_OK) {
         return call_fail(call, reply->err, reply->text);
     }
-    const struct sibling *winner = reading_winner(call, reply);
     struct value_op op = make_op(call);
     struct elements elements;
     bool paged = anchors_are_shown(&reply->object, op.now_ms);
-    if (paged && !large_list_takes(call, &reply->object)) {
+    bool lists = paged && large_list_takes(call, &reply->object);
+    if (lists && call_put_off_until_first(call, part, reply)) {
+        return CALL_WAITS;
+    }
+    const struct sibling *winner = reading_winner(call, reply);
+    if (paged && !lists) {
         return read_at_home(call);
     }
     op.seed = driver_now(call_server(call)->driver).mono_us ^

@@ -59,6 +59,15 @@ static void write_element(void *arg, const struct element *element) {
     listing->count++;
 }
 
+/* The connection takes the memory over, and all of it counts towards maxmemory-clients. */
+static void give_back_spare_room(struct buf *reply) {
+    uint8_t *fitted = realloc(reply->base, reply->tail);
+    if (fitted != NULL) {
+        reply->base = fitted;
+        reply->cap = reply->tail;
+    }
+}
+
 /* Puts the first line in front of the elements, which stay where they are. */
 static enum call_progress answer(struct call *call) {
     struct listing *listing = call->state;
@@ -72,10 +81,31 @@ static enum call_progress answer(struct call *call) {
     if (err == RD_OK) {
         buf_consume(&listing->reply, FIRST_LINE_BYTES - buf_len(&line));
         memcpy(listing->reply.base + listing->reply.head, buf_data(&line), buf_len(&line));
+        give_back_spare_room(&listing->reply);
         call_give_reply(call, &listing->reply);
     }
     buf_free(&line);
     return err != RD_OK ? call_fail(call, err, NULL) : CALL_DONE;
+}
+
+/* True if the walk, which judged the pages by `old`, may have missed elements that `now` shows:
+ * those of a writer with other anchors, and those that have moved to the object of the key. */
+static bool may_have_missed(const struct object *old, const struct object *now) {
+    struct anchors before = {0}, after = {0};
+    if (now->bundle == NULL)
+        return true;
+    const enum kind kind = (enum kind)old->bundle->kind;
+    bool missed =
+        anchors_read(old, kind, 0, &before) != RD_OK || anchors_read(now, kind, 0, &after) != RD_OK;
+    for (size_t i = 0; i < after.count && !missed; i++)
+        missed = after.items[i].since < anchors_since(&before, after.items[i].writer);
+    anchors_free(&before);
+    anchors_free(&after);
+    struct bundle_diff diff = {.old = old->bundle, .now = now->bundle};
+    struct bundle_difference found;
+    while (!missed && bundle_diff_next(&diff, &found))
+        missed = found.dropped_bytes == 0 && !reserved_is(found.name);
+    return missed;
 }
 
 /* All pages have been read, and the object of the key once more. */
@@ -88,7 +118,8 @@ static enum call_progress on_head(struct call *call, uint32_t part, struct clien
     bool written = object_digest(&reply->object) != object_digest(&listing->head);
     bool deleted =
         anchors_oldest(&reply->object, 0, &kind) != anchors_oldest(&listing->head, 0, &kind);
-    if (!deleted && (!written || listing->count > LARGE_MOST_AT_ONCE))
+    if (!deleted && (!written || (listing->count > LARGE_MOST_AT_ONCE &&
+                                  !may_have_missed(&listing->head, &reply->object))))
         return answer(call);
     buf_free(&listing->reply);
     return listing->in_one_step(call);

@@ -3,7 +3,7 @@
  * The node that was asked reads one page after the other, and serves other clients in between.
  * Every write changes the object of the key. So if that is the same afterwards, the reply is of one
  * moment. If not, the command is computed in one step after all, unless there are too many elements
- * for that: then the reply promises what a full SSCAN does. */
+ * for that: then the reply promises what a full SSCAN does, or is an error where it cannot. */
 #ifndef RD_SERVER_COMMANDS_LARGE_LIST_H
 #define RD_SERVER_COMMANDS_LARGE_LIST_H
 
