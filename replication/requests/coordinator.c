@@ -97,17 +97,34 @@ static void insert_deadline(struct coordinator *co, struct request *request) {
         DL_APPEND_ELEM(co->deadlines, at, request);
 }
 
+static uint64_t together_of(const struct request *request) {
+    return request->kind == REQUEST_WRITE && request->rmw != NULL ? request->rmw->together : 0;
+}
+
+static struct request *lingering_with(const struct coordinator *co, uint64_t together) {
+    struct request *at = co->deadlines;
+    while (at != NULL && !(at->replied && together_of(at) == together))
+        at = at->next;
+    return at;
+}
+
 /* Ends the oldest request that waits for late answers only: what they could repair is no reason to
- * turn a client away. */
+ * turn a client away. The writes of a transaction end together, or some might be sent once more
+ * without the others. */
 static bool make_room(struct coordinator *co) {
     struct request *at = co->lingering > 0 ? co->deadlines : NULL;
     while (at != NULL && !at->replied)
         at = at->next;
-    if (at != NULL && co->rows[at->kind].make_way != NULL)
-        co->rows[at->kind].make_way(co, at);
-    else if (at != NULL)
-        coordinator_close(co, at);
-    return at != NULL;
+    if (at == NULL)
+        return false;
+    uint64_t together = together_of(at);
+    do {
+        if (co->rows[at->kind].make_way != NULL)
+            co->rows[at->kind].make_way(co, at);
+        else
+            coordinator_close(co, at);
+    } while (together != 0 && (at = lingering_with(co, together)) != NULL);
+    return true;
 }
 
 /* Reads and writes are many, and their lists of nodes, which stand last, are long and filled as they grow: they are not

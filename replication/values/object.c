@@ -354,8 +354,6 @@ static enum rd_err become(struct object *into, const struct object *from) {
     return err;
 }
 
-/* Merges where a bundle is on one side, or on both: if the join is one of them that is it, else
- * they are taken apart. */
 /* True if `later`, which is no bundle, has seen all of `earlier` and has nothing of it, as after a
  * DEL or SET. Then it is the join. */
 static bool replaces_all(const struct object *later, const struct object *earlier) {
@@ -368,6 +366,8 @@ static bool replaces_all(const struct object *later, const struct object *earlie
            version_descends(&later->version, &earlier->version);
 }
 
+/* Merges where a bundle is on one side, or on both: if the join is one of them that is it, else
+ * they are taken apart. */
 static enum rd_err merge_bundles(struct object *into, const struct object *from,
                                  struct object_merge_result *result) {
     struct object apart;
