@@ -87,9 +87,12 @@ class KillingRound:
         kills = self.kills
         verdict = run_scenario(file, self.nodes.ports[(kills + 1) % 3], self.database)
         # A write that is in flight at a node that dies is answered -UNKNOWN, and they don't retry.
-        if verdict.startswith("FAIL") and self.kills > kills and "UNKNOWN" in verdict:
+        why = ("took until its own node was killed" if self.kills > kills + 1 else
+               "got -UNKNOWN when a node was killed" if self.kills > kills and "UNKNOWN" in verdict
+               else None)
+        if verdict.startswith("FAIL") and why:
             again = run_scenario(file, self.nodes.ports[(self.kills + 1) % 3], self.database)
-            return f"{again} (second run: the first got -UNKNOWN when a node was killed)"
+            return f"{again} (second run: the first {why})"
         return verdict
 
     def kill_until_done(self, runs: list[Future[str]]) -> None:
