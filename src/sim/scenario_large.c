@@ -428,10 +428,10 @@ void scenario_deleted_pages_leave_nothing(struct cluster *c) {
 /* Adds the members `letter`0 and `letter`1. Returns the bytes that the cheaper write has sent. */
 static uint64_t bytes_for_one(struct cluster *c, const char *key, char letter) {
     uint64_t least = UINT64_MAX;
-    for (char digit = '0'; digit <= '1'; digit++) { /* see scenario_deltas.c for why two */
+    for (int digit = '0'; digit <= '1'; digit++) { /* see scenario_deltas.c for why two */
         struct network_stats before, after;
         network_stats(world_network(cluster_world(c)), &before);
-        cluster_append(c, 1, key, (const char[]){'*', '2', letter, digit, '\0'});
+        cluster_append(c, 1, key, (const char[]){'*', '2', letter, (char)digit, '\0'});
         cluster_elapse_ms(c, 20);
         network_stats(world_network(cluster_world(c)), &after);
         least = after.bytes - before.bytes < least ? after.bytes - before.bytes : least;
