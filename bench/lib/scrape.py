@@ -2,7 +2,6 @@
 import statistics
 import time
 from http.client import HTTPConnection
-from pathlib import Path
 
 from measure import Table
 from servers import Bench, Group, Node, free_port, info, settle
@@ -36,8 +35,7 @@ def add_peer(bench: Bench, node: Node, used_ports: set[int]) -> None:
 
 def request(node: Node, port: int, path: str) -> tuple[float, float, int]:
     """Milliseconds on the clock, those that the node's event loop has run meanwhile, and bytes."""
-    assert node.process is not None
-    schedstat = Path(f"/proc/{node.process.pid}/schedstat")
+    schedstat = node.proc_path("schedstat")
     ran_ns, began = int(schedstat.read_text().split()[0]), time.monotonic()
     connection = HTTPConnection("127.0.0.1", port)
     connection.request("GET", path, headers={"Accept": "application/openmetrics-text"})

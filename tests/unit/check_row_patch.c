@@ -80,8 +80,10 @@ static void write_key(struct key *key) {
     } else {
         write_string(key);
     }
+    struct blob *row = NULL;
+    MUST(object_encode_blob(&key->object, &row) == RD_OK);
     blob_unref(key->row);
-    MUST(object_encode_blob(&key->object, &key->row) == RD_OK);
+    key->row = row;
 }
 
 static struct key new_key(int sort, uint64_t seed) {
