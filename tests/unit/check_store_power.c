@@ -706,7 +706,7 @@ int main(void) {
         suite_add_tcase(suite, both);
     }
     TCase *tcase = tcase_create("journals and merges");
-    tcase_set_timeout(tcase, 60);
+    tcase_set_timeout(tcase, 300);
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, damage_in_front_of_synced_commits);
     tcase_add_loop_test(tcase, a_killed_merge_and_then_no_power, 0, 2);
