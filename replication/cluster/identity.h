@@ -59,8 +59,8 @@ uint64_t identity_highest(const struct members *members);
 /* `generation` as it is after the restore that `other` is of, while the node `waits` or after. */
 uint64_t identity_join_restore(uint64_t generation, uint64_t other, bool waits);
 
-/* True if `member`, which has come with this generation, waits in a restore that the node that knows
- * `members` had no part in. */
+/* True if `member`, which has come with this generation, waits in a restore that the node that
+ * knows `members` had no part in. */
 bool identity_waits_apart(uint64_t generation, const struct members *members, uint16_t member);
 
 /* True if a node of generation `own` waits, and the one of `other` had no part in its restore. */

@@ -14,7 +14,7 @@
 #define MOVED 0.5            /* and so full when the cache has its rows */
 #define IDLE_US 2000000      /* or nothing was committed for so long */
 #define TRIM_US 30000000     /* and for so long: memory and disk space go back to the system */
-#define TABLE_PER_JOURNAL 32 /* see is_worth_merging */
+#define TABLE_PER_JOURNAL 32 /* see has_journal_to_cut */
 #define IDLE_MOVES 8192      /* buckets, each time that somebody looks whether nobody commits */
 #define MOVE_STEP 8          /* buckets */
 #define IDLE_TRIMS 4         /* pieces of memory */

@@ -7,8 +7,8 @@
  * 3. A power failure may have taken the end of the older journal while the newer one's beginning reached the disk. Then all
  *    behind the gap is dropped: what is left is a prefix of what was committed. Commits that were acknowledged as synced
  *    cannot be behind such a gap: finding one there is damage.
- * 4. A patch is about a row that an earlier record of its journal has. If all earlier ones have been
- *    merged and this one has not, its commit has failed, and it does not count.
+ * 4. A patch is about a row that an earlier record of its journal has. If all earlier ones have
+ *    been merged and this one has not, its commit has failed, and it does not count.
  */
 #include <string.h>
 

@@ -6,8 +6,9 @@
  * 3. The tree of a space and slot has the rows of its list but for `pending` ones at the head, fewer than MOST_PENDING: most slots have few
  *    rows and are not scanned while they are here, and putting rows in order costs as much as all the rest.
  * 4. `used` names each list with rows once: what is done to all rows takes no time for slots that have none.
- * 5. Rows and values lie in chunks; used_bytes - large_bytes <= chunk_bytes. What memtable_clear has kept of them is in `spare`, CHUNK_BYTES each: the
- *    system takes longer to bring (and clear) new memory than rows take to fill it, and whoever puts a row waits for that.
+ * 5. Rows and values lie in chunks; used_bytes - large_bytes <= chunk_bytes. What memtable_clear
+ *    has kept of them is in `spare`, CHUNK_BYTES each: the system takes longer to bring (and clear)
+ *    new memory than rows take to fill it, and whoever puts a row waits for that.
  */
 #include "store/memtable.h"
 
@@ -358,8 +359,8 @@ static struct mem_large *holder_of(const struct memtable *mem, const struct mem_
     return large;
 }
 
-/* Memory for a copy would have to be brought and cleared first, which takes far longer than copying.
- * A large value that this one replaces is given up at once. */
+/* Memory for a copy would have to be brought and cleared first, which takes far longer than
+ * copying. A large value that this one replaces is given up at once. */
 static void refer_to(struct memtable *mem, struct mem_row *row, const struct mem_put *put) {
     struct mem_large *large = holder_of(mem, row);
     assert(put->whole != NULL && put->whole->len == put->value_len);
