@@ -189,8 +189,8 @@ START_TEST(who_was_suspended_knows_it) {
     for (int i = 0; i < KEYS; i++) {
         expect(&other, "\"*\"", "DYNSET key%d old W 3", i);
     }
-    uint64_t from_ms = proc_now_ms();
     node_pause(&c->nodes[0]);
+    uint64_t from_ms = proc_now_ms() + 1; /* no earlier, or the monotonic clock would go back */
     WAIT_FOR(strstr(ask(&other, "DYNCLUSTER NODES"), "\"down\"") != NULL);
     proc_sleep_ms(1000);
     for (int i = 0; i < KEYS; i++) {

@@ -38,12 +38,19 @@ static int64_t ahead_ms(clockid_t id) {
 }
 
 int clock_gettime(clockid_t id, struct timespec *out) {
-    long rc = syscall(SYS_clock_gettime, id, out);
-    int64_t ms = rc == 0 ? ahead_ms(id) : 0;
+    long rc;
+    int64_t ms;
+    do { /* if the process is stopped in between, an old time must not get a new skew */
+        ms = ahead_ms(id);
+        rc = syscall(SYS_clock_gettime, id, out);
+    } while (ms != ahead_ms(id));
+    if (rc != 0) {
+        return (int)rc;
+    }
     int64_t ns = out->tv_nsec + ms % 1000 * 1000000;
     if (ms != 0) {
         out->tv_sec += ms / 1000 + (ns < 0 ? -1 : ns >= 1000000000 ? 1 : 0);
         out->tv_nsec = ns < 0 ? ns + 1000000000 : ns >= 1000000000 ? ns - 1000000000 : ns;
     }
-    return (int)rc;
+    return 0;
 }
