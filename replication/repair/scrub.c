@@ -242,7 +242,7 @@ void scrub_scanned(struct scrub *scrub, uint64_t token, enum rd_err err,
 
 void scrub_check(const struct scrub *scrub) {
     assert(scrub->slot < SLOT_COUNT && scrub->walk < SLOT_COUNT);
-    assert(scrub->wanted_count <= SCRUB_WANTED && scrub->tries < MAX_TRIES);
+    assert(scrub->wanted_count <= SCRUB_WANTED && scrub->tries <= MAX_TRIES);
     assert(scrub->found_count <= sizeof scrub->found / sizeof *scrub->found);
     assert(scrub->mends >> SCRUB_LEAVES == 0);
     assert(!scrub->mending || scrub->mends == 0); /* one batch of corrections at a time */

@@ -148,6 +148,21 @@ START_TEST(one_that_moves_meanwhile_is_read_again) {
 }
 END_TEST
 
+/* It is left to the next round. */
+START_TEST(one_that_never_rests_is_given_up) {
+    uint64_t token;
+    unsigned readings = 0;
+    leaves[0] ^= 1;
+    for (begin(&token); token != 0; token = scan_asked()) {
+        ck_assert_uint_lt(readings++, 100);
+        leaves[0] += 2;
+        scrub_scanned(&scrub, token, RD_OK, rows, LEAVES, true);
+        scrub_check(&scrub);
+    }
+    ck_assert(!scrub_dirty(&scrub));
+}
+END_TEST
+
 /* Its leaf is right: the row is what has to be fetched. */
 START_TEST(a_damaged_row_is_found) {
     uint64_t token;
@@ -184,6 +199,7 @@ int main(void) {
     tcase_add_test(tcase, leaves_that_are_right_stay);
     tcase_add_test(tcase, one_that_has_drifted_is_set_right);
     tcase_add_test(tcase, one_that_moves_meanwhile_is_read_again);
+    tcase_add_test(tcase, one_that_never_rests_is_given_up);
     tcase_add_test(tcase, a_damaged_row_is_found);
     tcase_add_test(tcase, pages_add_up);
     suite_add_tcase(suite, tcase);
