@@ -248,6 +248,7 @@ static void place_anew(struct node *node) {
     }
     if (node->layout_epoch == birth->epoch + birth->seats && node->layout_moves == birth->moves)
         node->placement.version = birth_version(birth);
+    transfer_resume(&node->transfer);
 }
 
 /* What a born cluster knows of its places has a number: most steps see at once that nothing has changed. */

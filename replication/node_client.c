@@ -104,7 +104,7 @@ void node_on_forward(struct node *node, uint16_t member, const struct wire_msg *
     }
     uint16_t partition = node_conf_partition(&node->core.conf, msg->forward.key);
     bool stands_in = (msg->forward.flags & WIRE_FORWARD_STAND_IN) != 0;
-    if (!stands_in && !placement_is_home(&node->placement, partition)) {
+    if ((!stands_in || node_has_left(node)) && !placement_is_home(&node->placement, partition)) {
         node_tell_homes(node, member, partition, partition);
         coordinator_turn_away(
             &node->co, &from, RD_EREFUSED,

@@ -1,6 +1,6 @@
 /* DYNCLUSTER REMOVE: a member is told that another one is gone for good. What comes of it: estate.h.
  * DYNCLUSTER ADOPTED: and that nobody waits for its disk.
- * DYNCLUSTER LEAVE: a member is told to leave (transfer.c).
+ * DYNCLUSTER LEAVE: a member is told to leave (transfer_status.c).
  * DYNCLUSTER JOIN: a fresh node is told whose cluster to join (peers.h, node_places.c).
  * All are answered when the decision is on disk. */
 #include <assert.h>

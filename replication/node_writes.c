@@ -121,7 +121,7 @@ static enum rd_err read_write(struct node *node, uint16_t member, const struct w
         return RD_EREFUSED;
     }
     for (uint8_t i = 0; i < owed->count && keeps_hint(node, msg); i++)
-        if (members_find(&node->members, &owed->targets[i]) == MEMBER_NONE)
+        if (node_has_left(node) || members_find(&node->members, &owed->targets[i]) == MEMBER_NONE)
             return RD_EREFUSED;
     enum rd_err err = read_object(node, msg, sent);
     /* the sender of a delta has all of the object to deal with, and is as slow for it */

@@ -10,8 +10,6 @@
 #include "replication/replica/hints.h"
 #include "replication/values/bytes.h"
 
-#define AGAIN_US 1000000 /* what was said is said again, if nothing came of it */
-#define GIVE_UP_US 60000000
 #define OUTBOXES 16 /* members that are spoken to in one tick */
 
 void transfer_init(struct transfer *transfer, const struct cluster *cluster,
@@ -350,28 +348,6 @@ static void give_all_on(struct transfer *transfer, struct outboxes *boxes) {
 
 /* ---- estates --------------------------------------------------------------------------------------- */
 
-/* True if all other members know the same of who holds what. Asks those that may not. */
-static bool all_know(struct transfer *transfer) {
-    const struct placement *placement = transfer->placement;
-    uint64_t hash = transfer->birth->certificate.layout.hash;
-    bool all = true, ask = transfer->asked_us + AGAIN_US <= now_us(transfer);
-    for (size_t i = 0; i < placement->count; i++) {
-        uint16_t member = placement->to_member[i];
-        bool absent =
-            transfer_owns_nothing(transfer, member) &&
-            !peers_reachable(transfer->peers, member); /* and nobody needs it to come back */
-        if (member == MEMBER_SELF || transfer->same[member] == hash || absent ||
-            estate_is(transfer->members, member))
-            continue;
-        all = false;
-        if (ask)
-            birth_tell_layout(transfer->birth, member, LAYOUT_ECHO);
-    }
-    if (ask)
-        transfer->asked_us = now_us(transfer);
-    return all;
-}
-
 /* True if a place of an estate, whose heir this node is, is to be nobody's: there are fewer members than N. */
 static bool is_to_end(struct transfer *transfer, uint16_t partition, const struct differences *now,
                       uint32_t *place) {
@@ -389,7 +365,7 @@ static bool is_to_end(struct transfer *transfer, uint16_t partition, const struc
 static bool is_to_begin(struct transfer *transfer, uint16_t partition,
                         const struct differences *now, uint32_t *place) {
     if (now->home_count == 0 || now->heir != MEMBER_NONE || now->wanted_count == 0 ||
-        now->wanted[0] != MEMBER_SELF || !all_know(transfer))
+        now->wanted[0] != MEMBER_SELF || !transfer_all_know(transfer))
         return false;
     for (size_t i = 0; i < transfer->placement->count; i++) {
         uint16_t member = transfer->placement->to_member[i];
@@ -458,7 +434,7 @@ static void say_taking(struct transfer *transfer) {
 static void take_on(struct transfer *transfer, uint16_t partition, struct outboxes *boxes) {
     struct passing *passing = &transfer->passing[partition];
     uint16_t member = mirror_from(&transfer->mirror, partition);
-    bool again = passing->taken + AGAIN_US <= now_us(transfer);
+    bool again = passing->taken + TRANSFER_AGAIN_US <= now_us(transfer);
     if (has_got(transfer, partition)) {
         end_taking(transfer, partition);
         return;
@@ -507,85 +483,7 @@ static void begin_taking(struct transfer *transfer, struct outboxes *boxes) {
         transfer->looked = transfer->placement->version;
 }
 
-/* ---- joining and leaving --------------------------------------------------------------------------- */
-
-bool transfer_owns_nothing(const struct transfer *transfer, uint16_t member) {
-    enum layout_status status =
-        layout_status(&transfer->birth->certificate.layout, &transfer->members->items[member].id);
-    return (status == LAYOUT_LEAVING || status == LAYOUT_JOINING) &&
-           placement_homes_of(transfer->placement, member) == 0;
-}
-
-void transfer_note_same(struct transfer *transfer, uint16_t member) {
-    transfer->same[member] = transfer->birth->certificate.layout.hash;
-}
-
-/* Tells all where the others are: two that have just come may know that of each other by this node alone. Over every link, since whoever hears over one that this node has left closes them all. */
-static void introduce_all(struct transfer *transfer) {
-    struct wire_msg msg = {.kind = WIRE_ENTRIES};
-    struct buf entries = {0};
-    struct blob *frame = NULL;
-    enum rd_err err = members_encode_all(transfer->members, &entries);
-    msg.entries.entries = resp_slice_of(&entries);
-    if (err == RD_OK && wire_encode(&msg, &frame) == RD_OK) {
-        peers_send_everywhere(transfer->peers, frame);
-        blob_unref(frame);
-    }
-    buf_free(&entries);
-}
-
-/* Says that this node has got its share, or has given all away. */
-static void change_status(struct transfer *transfer) {
-    const struct node_id *self = &transfer->core->self;
-    const struct placement *placement = transfer->placement;
-    enum layout_status status = layout_status(&transfer->birth->certificate.layout, self);
-    if (transfer->leaves && status < LAYOUT_LEAVING)
-        (void)birth_raise(transfer->birth, self, LAYOUT_LEAVING);
-    if ((status == LAYOUT_JOINING || status == LAYOUT_TAKING) &&
-        transfer->looked == placement->version)
-        (void)birth_raise(transfer->birth, self, LAYOUT_MEMBER);
-    if (status != LAYOUT_LEAVING || placement->owned > 0 || transfer->mirror.giving > 0 ||
-        transfer->mirror.taking > 0 || !transfer->hints->ledger.counted ||
-        transfer->hints->ledger.bytes > 0 || !all_know(transfer))
-        return;
-    if (transfer->closed_us == 0)
-        transfer->closed_us = now_us(transfer);
-    uint64_t last_us = 2000 * (uint64_t)transfer->core->conf.request_timeout_ms;
-    if (transfer->co->in_flight == 0 && transfer->closed_us + last_us <= now_us(transfer) &&
-        transfer->said_us + AGAIN_US <= now_us(transfer)) {
-        transfer->said_us = now_us(transfer);
-        introduce_all(transfer);
-        birth_say_left(transfer->birth);
-    }
-}
-
-/* Who wanted to join and vanished before it got a place is no member: everybody would wait for it for ever. */
-static void give_up_joining(struct transfer *transfer) {
-    const struct layout *layout = &transfer->birth->certificate.layout;
-    for (size_t i = 0; i < layout->member_count; i++) {
-        struct node_id id = layout->members[i].id;
-        uint16_t member = members_find(transfer->members, &id);
-        if (layout->members[i].status != LAYOUT_JOINING || member == MEMBER_SELF ||
-            member >= transfer->peers->peer_count ||
-            placement_homes_of(transfer->placement, member) > 0 ||
-            transfer->peers->peers[member].watch.alive_us + GIVE_UP_US > now_us(transfer))
-            continue;
-        (void)birth_raise(transfer->birth, &id, LAYOUT_GIVEN_UP);
-        return; /* the list has changed */
-    }
-}
-
-enum rd_err transfer_leave(struct transfer *transfer) {
-    uint32_t others = 0;
-    for (size_t i = 0; i < transfer->placement->count; i++) {
-        uint16_t member = transfer->placement->to_member[i];
-        others += member != MEMBER_SELF && transfer->placement->wanted_of[member] > 0;
-    }
-    if (others == 0)
-        return RD_EREFUSED;
-    transfer->leaves = true;
-    return RD_OK;
-}
+/* ---- what operators are shown ---------------------------------------------------------------- */
 
 /* True if this node is to get a place in the partition, or to lose one. */
 static bool is_to_move(const struct placement *placement, uint16_t partition) {
@@ -682,8 +580,7 @@ void transfer_tick(struct transfer *transfer) {
     if (placement->wanted.preflist != NULL && have_table(transfer) == RD_OK)
         move_places(transfer);
     progress_tick(&transfer->mirror.progress, now_us(transfer));
-    change_status(transfer);
-    give_up_joining(transfer);
+    transfer_tick_status(transfer);
     estates_close(&transfer->estates);
 }
 
@@ -715,7 +612,7 @@ static void hear(struct transfer *transfer, uint16_t member, uint16_t partition,
     case TRANSFER_NO:
         if (takes)
             end_taking(transfer, partition);
-        passing->rest_us = now_us(transfer) + AGAIN_US;
+        passing->rest_us = now_us(transfer) + TRANSFER_AGAIN_US;
         break;
     }
 }

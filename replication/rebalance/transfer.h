@@ -29,7 +29,8 @@
 #include "replication/replica/mirror.h"
 #include "replication/requests/coordinator.h"
 
-#define TRANSFER_BATCH 128 /* places that one member gets from another at a time */
+#define TRANSFER_BATCH 128        /* places that one member gets from another at a time */
+#define TRANSFER_AGAIN_US 1000000 /* what was said is said again, if nothing came of it */
 
 enum transfer_step { TRANSFER_TAKE, TRANSFER_OPEN, TRANSFER_FILLED, TRANSFER_NO };
 
@@ -80,8 +81,10 @@ struct transfer {
         [RING_MAX_MEMBERS]; /* by member: the layout that it knew when it was last heard to know the same as this node: its hash */
     uint64_t asked_us;      /* when the others were last asked whether they do */
     uint64_t
-        closed_us;    /* since when it has given away all, and takes no more requests; 0: it does */
-    uint64_t said_us; /* when it last told the others that it has left */
+        closed_us; /* since when it has given away all, and takes no more requests; 0: it does */
+    uint64_t closed_row; /* the row of the birth that was stored then */
+    uint64_t said_us;    /* when it last told the others that it has left */
+    bool resumed;        /* transfer_resume has seen the first placement */
 };
 
 /* Starts. Borrows `co`, `exchange` and `replace` for its life; the mirror in `copies` is its own. */
@@ -105,21 +108,11 @@ void transfer_mirrored(struct transfer *transfer, uint64_t id, uint16_t member, 
 /* A member has lost a link: what is on its way from or to it is given up, or, if it has changed hands already, not acknowledged. */
 void transfer_lost(struct transfer *transfer, uint16_t member);
 
-/* True of a member that has given away all, or has not got anything yet: nobody waits for it, and
- * no fresh node can be there to take its places. */
-bool transfer_owns_nothing(const struct transfer *transfer, uint16_t member);
-
-/* `member` knows the same of who holds which place as this node. */
-void transfer_note_same(struct transfer *transfer, uint16_t member);
-
 /* True if this node has all that belongs to a place of the partition, of which it may not have heard yet that it is its own: whoever asks has. */
 static inline bool transfer_is_ready(const struct transfer *transfer, uint16_t partition) {
     return transfer->mirror.taking > 0 && transfer->passing != NULL &&
            transfer->passing[partition].taking == TAKING_READY;
 }
-
-/* This node is to give away all it has, and be no member afterwards. May be called outside of steps. Error: RD_EREFUSED: there is nobody else. */
-enum rd_err transfer_leave(struct transfer *transfer);
 
 /* How many places are still to come to this node or to leave it. */
 uint32_t transfer_pending(const struct transfer *transfer);
@@ -140,5 +133,27 @@ bool transfer_look(const struct transfer *transfer, uint16_t partition, struct t
 /* Asserts the invariants: what is on its way is mirrored, and read-modify-writes wait just where a
  * place is about to change hands. O(partitions). */
 void transfer_check(const struct transfer *transfer);
+
+/* ---- transfer_status.c ----------------------------------------------------------------------- */
+
+/* True of a member that has given away all, or has not got anything yet: nobody waits for it, and
+ * no fresh node can be there to take its places. */
+bool transfer_owns_nothing(const struct transfer *transfer, uint16_t member);
+
+/* `member` knows the same of who holds which place as this node. */
+void transfer_note_same(struct transfer *transfer, uint16_t member);
+
+/* This node is to give away all it has, and be no member afterwards. May be called outside of steps. Error: RD_EREFUSED: there is nobody else. */
+enum rd_err transfer_leave(struct transfer *transfer);
+
+/* True if all other members know the same of who holds what. Asks those that may not. */
+bool transfer_all_know(struct transfer *transfer);
+
+/* To be called when the placement has changed. A node that starts while it is leaving, and holds
+ * no place, is closed at once: it may have said before that it has left. */
+void transfer_resume(struct transfer *transfer);
+
+/* The part of transfer_tick that changes the status of this node, and of those that vanished. */
+void transfer_tick_status(struct transfer *transfer);
 
 #endif

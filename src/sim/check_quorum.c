@@ -3,7 +3,10 @@
 #include "sim/judge.h"
 
 /* Values that expire may be gone from then on, which clocks that are wrong date anyhow. */
-static bool may_have_expired(const struct judge *judge, const struct op *write, uint64_t by_us) {
+static bool may_have_expired(const struct judge *judge, const struct op *write,
+                             const struct op *read) {
+    uint64_t ahead_us = read->most_ahead_ms > 0 ? (uint64_t)read->most_ahead_ms * 1000 : 0;
+    uint64_t by_us = read->answered_us + ahead_us;
     return write->expires_ms != 0 &&
            (!judge_clocks_exact(judge) || write->expires_ms * 1000 <= CLOCK_EPOCH_US + by_us);
 }
@@ -18,7 +21,7 @@ static void check_read(struct judge *judge, const struct judged_key *key, const 
     }
     for (size_t i = 0; i < key->write_count; i++) {
         const struct judged_write *write = &key->writes[i];
-        if (write->op->value == NULL || may_have_expired(judge, write->op, read->answered_us) ||
+        if (write->op->value == NULL || may_have_expired(judge, write->op, read) ||
             write->removable_us <= read->answered_us || judge_shows(&read->object, write)) {
             continue;
         }

@@ -37,11 +37,11 @@ static bool may_hide(const struct op *op, const struct judged_write *write, uint
            op->asked_us < to_us;
 }
 
-/* True if what is left is `other`, by its stamp, and it may have expired before `to_us`. */
+/* True if `other` may be the newer one, which decides, and it may have expired before `to_us`. */
 static bool may_outlast(const struct judge *judge, const struct judged_write *other,
                         const struct judged_write *write, uint64_t to_us) {
     return other != write && other->op->expires_ms != 0 && other->op->asked_us < to_us &&
-           judge_may_beat(judge, other, write);
+           judge_may_be_newer(judge, other, write);
 }
 
 /* True if the key is surely there from the write on until `to_us`, whatever has replaced it. */

@@ -75,16 +75,21 @@ static uint32_t count_staying(struct faults *faults, uint32_t leaver) {
     return staying;
 }
 
-/* The last but one member has left, and its copies with it. A key whose row was destroyed on the
- * one that stays has lost both replicas. It is no different if another has joined meanwhile: that
- * one has its copies from the one that stays. */
-static void note_last_copies(struct faults *faults, uint32_t leaver) {
-    bool last_but_one = faults->left_one || count_staying(faults, leaver) == 1;
-    faults->left_one = false;
-    for (size_t i = 0, count = faults->losses.count; last_but_one && i < count; i++) {
-        const struct loss loss = faults->losses.items[i];
-        losses_add(&faults->losses, loss.key, leaver, loss.at_us);
+/* Notes, once, if the copies of `leaver` end with it, since fewer than N members stay. */
+static void note_shrinking(struct faults *faults, uint32_t leaver) {
+    if (!faults->shrinks && count_staying(faults, leaver) < faults->plan->world.node.n) {
+        faults->shrinks = true;
+        losses_begin_shrinking(&faults->losses, faults->leaving_us);
     }
+}
+
+/* It has left. If another has joined meanwhile, that one may have its copies from those that stay. */
+static void note_left(struct faults *faults, uint32_t leaver) {
+    note_shrinking(faults, leaver);
+    if (faults->shrinks) {
+        losses_end_shrinking(&faults->losses, world_now_us(faults->world));
+    }
+    faults->shrinks = false;
 }
 
 bool faults_rejoin(struct faults *faults) {
@@ -108,7 +113,7 @@ bool faults_rejoin(struct faults *faults) {
             }
         } else if (anew) {
             world_crash(faults->world, i, CRASH_PROCESS);
-            note_last_copies(faults, i);
+            note_left(faults, i);
             faults_empty(faults, i);
             faults->fresh |= UINT32_C(1) << i;
             world_node_conf(faults->world, i)->seed_count = world_nodes(faults->world);
@@ -142,7 +147,8 @@ void faults_change_members(struct faults *faults) {
     } else if (world_state(faults->world, node) == NODE_RUNNING && faults->leaving == 0 &&
                node_leave(world_node(faults->world, node)) == RD_OK) {
         faults->leaving |= UINT32_C(1) << node;
-        faults->left_one = count_staying(faults, node) == 1;
+        faults->leaving_us = world_now_us(faults->world);
+        note_shrinking(faults, node);
         faults->leaves++;
     }
     world_at(faults->world,

@@ -110,11 +110,10 @@ bool judge_clocks_exact(const struct judge *judge) {
     return judge->plan->skew_us == 0 && judge->plan->fault_weights[FAULT_CLOCK_DRIFT] == 0;
 }
 
-bool judge_may_beat(const struct judge *judge, const struct judged_write *winner,
-                    const struct judged_write *loser) {
+bool judge_may_be_newer(const struct judge *judge, const struct judged_write *winner,
+                        const struct judged_write *loser) {
     const struct op *won = winner->op, *lost = loser->op;
-    if (judge->plan->world.node.conflict_resolution != CONFLICT_LAST_WRITE_WINS ||
-        won->value == NULL) {
+    if (won->value == NULL) {
         return false; /* a deletion adds no dot */
     }
     bool over = acknowledged(won) && won->answered_us < lost->asked_us;
@@ -128,6 +127,12 @@ bool judge_may_beat(const struct judge *judge, const struct judged_write *winner
         return seen == NULL || won->value_id == 0 || winner->same_id || !is_final(judge, won, seen);
     }
     return !(over && acknowledged(lost) && overlap(judge, winner, loser));
+}
+
+bool judge_may_beat(const struct judge *judge, const struct judged_write *winner,
+                    const struct judged_write *loser) {
+    return judge->plan->world.node.conflict_resolution == CONFLICT_LAST_WRITE_WINS &&
+           judge_may_be_newer(judge, winner, loser);
 }
 
 static bool may_remove(const struct judge *judge, const struct judged_write *remover,

@@ -21,7 +21,8 @@
  * - Who goes on from the answer of a write, without reading, replaces its value only where that is
  *   known: surely if W+W>N.
  * - An expired value may be gone, and may be seen (replies carry it, readers hide it). One that
- *   expires must be there until then where all clocks are exact.
+ *   expires must be there until then where all clocks are exact, by the time of a node that has
+ *   gone on from a later one after a crash. As the newest sibling it hides its key from scans.
  * - A write with W=1 (check_accepted.c) may find no quorum where disks are slow, full or fail, where hints have little room, and where its context
  *   was the answer to a write, which it may name alone while only a node that is away knows it.
  *   So may one whose time ran out while its node was suspended.
@@ -100,8 +101,11 @@ uint32_t judge_r(const struct judge *judge, const struct op *read);
 uint32_t judge_known(const struct judge *judge, const struct judged_write *write,
                      const uint64_t *times, uint32_t r, uint64_t before_us, uint64_t until_us);
 
-/* Last-write-wins: false if the stamp of `loser` surely exceeds that of `winner`, or if `winner` has none to win with. Always false
- * where siblings are kept. */
+/* False if the stamp of `loser` surely exceeds that of `winner`, or if `winner` has none. */
+bool judge_may_be_newer(const struct judge *judge, const struct judged_write *winner,
+                        const struct judged_write *loser);
+
+/* The same with last-write-wins. Always false where siblings are kept. */
 bool judge_may_beat(const struct judge *judge, const struct judged_write *winner,
                     const struct judged_write *loser);
 

@@ -8,6 +8,7 @@
 
 void losses_free(struct losses *losses) {
     free(losses->items);
+    free(losses->shrinkings);
     *losses = (struct losses){0};
 }
 
@@ -15,6 +16,17 @@ void losses_add(struct losses *losses, uint32_t key, uint32_t node, uint64_t at_
     assert(node < 64);
     losses->items = mem_grow(losses->items, &losses->cap, losses->count + 1, sizeof *losses->items);
     losses->items[losses->count++] = (struct loss){key, node, at_us};
+}
+
+void losses_begin_shrinking(struct losses *losses, uint64_t from_us) {
+    losses->shrinkings = mem_grow(losses->shrinkings, &losses->shrinking_cap,
+                                  losses->shrinking_count + 1, sizeof *losses->shrinkings);
+    losses->shrinkings[losses->shrinking_count++] = (struct shrinking){from_us, UINT64_MAX};
+}
+
+void losses_end_shrinking(struct losses *losses, uint64_t to_us) {
+    assert(losses->shrinking_count > 0);
+    losses->shrinkings[losses->shrinking_count - 1].to_us = to_us;
 }
 
 uint32_t losses_count(const struct losses *losses, uint32_t key, uint64_t since_us,
@@ -26,5 +38,10 @@ uint32_t losses_count(const struct losses *losses, uint32_t key, uint64_t since_
             nodes |= UINT64_C(1) << loss->node;
         }
     }
-    return (uint32_t)__builtin_popcountll(nodes);
+    uint32_t count = (uint32_t)__builtin_popcountll(nodes);
+    for (size_t i = 0; nodes != 0 && i < losses->shrinking_count; i++) {
+        const struct shrinking *shrinking = &losses->shrinkings[i];
+        count += shrinking->to_us >= since_us && shrinking->from_us <= until_us;
+    }
+    return count;
 }

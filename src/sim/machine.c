@@ -115,7 +115,7 @@ void machine_note_homes(struct world *world, uint32_t i, struct op *op) {
 
 void machine_note_times(struct world *world, struct op *op) {
     int64_t true_ms = (int64_t)((CLOCK_EPOCH_US + world->now_us) / 1000);
-    if (op->kind != CLIENT_WRITE && op->kind != CLIENT_RMW) {
+    if (op->kind != CLIENT_WRITE && op->kind != CLIENT_RMW && op->kind != CLIENT_READ) {
         return;
     }
     for (uint32_t k = 0; k < world->conf.nodes; k++) {

@@ -102,6 +102,9 @@ void scenario_rmw_home_comes_back(struct cluster *c);
 void scenario_half_written_append_returns(struct cluster *none);
 void scenario_stamps_ahead_after_a_crash(struct cluster *c);
 void scenario_write_held_through_a_suspension(struct cluster *c);
+void scenario_expires_early_after_a_crash(struct cluster *c);
+void scenario_expired_sibling_hides_a_key(struct cluster *c);
+void scenario_last_good_copy_leaves(struct cluster *c);
 
 /* scenario_waiting.c: clients that wait for elements. */
 void scenario_elements_wake_the_oldest(struct cluster *c);
@@ -290,6 +293,9 @@ void scenario_damaged_beside_a_leaver(struct cluster *c);
 void scenario_alone_between_leaver_and_newcomer(struct cluster *c);
 void scenario_left_when_others_know(struct cluster *c);
 void scenario_leaver_dies_with_nothing(struct cluster *c);
+void scenario_leaver_restarts_after_its_word(struct cluster *c);
+void scenario_leaver_keeps_no_hint(struct cluster *c);
+void scenario_leaver_with_a_full_disk(struct cluster *c);
 void scenario_leave_is_stored_when_answered(struct cluster *c);
 void scenario_join_is_stored_when_answered(struct cluster *c);
 

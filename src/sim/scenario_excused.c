@@ -5,6 +5,7 @@
 
 #include "sim/judge.h"
 #include "sim/scenario.h"
+#include "sim/scenario_places.h"
 
 /* ---- half_written_append_returns ------------------------------------------------------------- */
 
@@ -137,4 +138,106 @@ void scenario_write_held_through_a_suspension(struct cluster *c) {
     cluster_expect_everywhere(c, key, "second");
     check_accepted(&judge, world_history(cluster_world(c)));
     cluster_expect_true(c, buf_len(&judge.violation) == 0, "that breaks no promise");
+}
+
+/* ---- expires_early_after_a_crash, expired_sibling_hides_a_key -------------------------------- */
+
+/* Expects that reads and scans so far break no promise about "key0" and "key1". */
+static void expect_excused(struct cluster *c, const struct plan *plan,
+                           const struct losses *losses) {
+    const struct history *history = world_history(cluster_world(c));
+    struct judge judge;
+    judge_init(&judge, &(struct judge_input){plan, plan->world.nodes, history, losses});
+    check_quorum(&judge, &judge.keys[0]);
+    check_scans(&judge, history);
+    cluster_expect_true(c, buf_len(&judge.violation) == 0, "that breaks no promise");
+    judge_free(&judge);
+}
+
+/* Sets a key to a numbered value that expires at `expires_ms`. */
+static void set_until(struct cluster *c, unsigned node, const char *key, uint64_t expires_ms) {
+    struct op *op = cluster_set_later(c, node, key, "w1.");
+    op->value_id = 1;
+    op->expires_ms = expires_ms;
+    cluster_expect_outcome(c, op, RD_OK);
+}
+
+/* A node alone has stored the time ahead, and crashes. For the time from which it goes on a value
+ * has expired that has a tenth of a second left by all clocks. */
+void scenario_expires_early_after_a_crash(struct cluster *c) {
+    struct plan plan = {.keys = 2};
+    assert(c == NULL);
+    cluster_conf(&plan.world, 1);
+    plan.world.node.tombstone_grace_ms = 0;
+    c = cluster_make(&plan.world);
+    struct world *world = cluster_world(c);
+    cluster_form(c);
+    set_until(c, 1, "key1", world_instant(world, 0).wall_us / 1000 + 1000);
+    cluster_elapse_ms(c, 1000);
+    cluster_crash(c, 1);
+    cluster_restart(c, 1);
+    cluster_elapse_ms(c, 100);
+    set_until(c, 1, "key0", world_instant(world, 0).wall_us / 1000 + 100);
+    cluster_elapse_ms(c, 1);
+    const struct object *read = &cluster_get(c, 1, "key0")->object;
+    cluster_expect_true(c, !object_has_value(read), "the value is gone");
+    expect_excused(c, &plan, &(struct losses){0});
+    cluster_stop(&c);
+}
+
+/* A value with a TTL is written while the clocks are ahead, and later one beside it by a node that
+ * has not seen it. The first is the newer sibling: when it has expired, scans pass over the key. */
+void scenario_expired_sibling_hides_a_key(struct cluster *c) {
+    struct plan plan = {.keys = 2, .skew_us = 1000000};
+    assert(c == NULL);
+    cluster_conf(&plan.world, 3);
+    c = cluster_make(&plan.world);
+    struct world *world = cluster_world(c);
+    cluster_form(c);
+    cluster_set(c, 1, "key1", "x");
+    cluster_skew_ms(c, 1, 800);
+    cluster_lose(c, 1, 2, WIRE_WRITE, 1);
+    set_until(c, 1, "key0", world_instant(world, 0).wall_us / 1000 + 100);
+    cluster_elapse_ms(c, 1);
+    write_numbered(c, 2, 2);
+    cluster_elapse_ms(c, 2000);
+    const struct op *page = NULL;
+    size_t keys = 0;
+    do {
+        struct op scan = {.kind = CLIENT_SCAN, .count = 1000, .seen = page};
+        struct resp_slice key;
+        scan.cursor = page == NULL ? 0 : page->next_cursor;
+        page = cluster_await(c, cluster_ask(c, &scan));
+        for (size_t at = 0; client_reply_next_key(&page->keys, &at, &key);) {
+            keys++;
+        }
+    } while (page->err == RD_OK && page->next_cursor != 0);
+    cluster_expect_true(c, page->err == RD_OK && keys == 1, "a scan shows only the other key");
+    cluster_expect(c, 3, "key0", "w2."); /* DYNGET still shows that */
+    expect_excused(c, &plan, &(struct losses){0});
+    cluster_stop(&c);
+}
+
+/* ---- last_good_copy_leaves ------------------------------------------------------------------- */
+
+/* Three members have a value, and the rows of two are damaged without their knowing. The third
+ * leaves: its place ends, and trees that are equal give no reason to read the rows. */
+void scenario_last_good_copy_leaves(struct cluster *c) {
+    struct losses losses = {0};
+    cluster_set(c, 1, "key0", "v");
+    cluster_elapse_ms(c, 100);
+    uint64_t since_us = world_now_us(cluster_world(c));
+    for (unsigned node = 1; node <= 2; node++) {
+        cluster_damage(c, node, "key0");
+        losses_add(&losses, 0, node - 1, since_us);
+    }
+    losses_begin_shrinking(&losses, since_us);
+    places_leave(c, 3);
+    places_await(c, 3, MEMBER_REMOVED);
+    losses_end_shrinking(&losses, world_now_us(cluster_world(c)));
+    cluster_expect_true(c, places_read(c, 1, "key0", 2)->err != RD_OK, "a read is an error");
+    cluster_expect_true(c, losses_count(&losses, 0, 0, JUDGE_NEVER) == 3,
+                        "three replicas are lost");
+    cluster_expect_true(c, losses_count(&losses, 1, 0, JUDGE_NEVER) == 0, "none of another key");
+    losses_free(&losses);
 }

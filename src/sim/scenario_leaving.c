@@ -209,3 +209,83 @@ void scenario_join_is_stored_when_answered(struct cluster *c) {
     cluster_expect_everywhere(c, "k", "v");
     cluster_stop(&c);
 }
+
+/* ---- leaver_restarts_after_its_word, leaver_keeps_no_hint ------------------------------------ */
+
+/* Of four members n4 leaves. It has said so, and nobody has heard it yet: those frames are kept. */
+static struct cluster *leave_unheard(void) {
+    struct cluster *c = places_begin(4, 4);
+    cluster_set(c, 1, "other", "v");
+    places_leave(c, 4);
+    for (unsigned tick = 0; cluster_await(c, cluster_get_later(c, 4, "k"))->err != RD_EREMOVED;
+         tick++) {
+        cluster_expect_true(c, tick < 600, "it has given away all within a minute");
+        cluster_elapse_ms(c, 100);
+    }
+    for (unsigned node = 1; node <= 3; node++) {
+        cluster_keep(c, 4, node, WIRE_LAYOUT, UINT32_MAX);
+    }
+    cluster_elapse_ms(c, 5000);
+    cluster_expect_true(c, places_all_say(c, 4, MEMBER_LEAVING), "nobody knows that it has left");
+    return c;
+}
+
+/* The others hear that it has left, and it dies before it hears so from them. Started again, and
+ * cut off, it must not take a write as a fallback: nobody would take the hint from it. */
+void scenario_leaver_restarts_after_its_word(struct cluster *c) {
+    assert(c == NULL);
+    c = leave_unheard();
+    cluster_release(c);
+    cluster_crash(c, 4);
+    cluster_elapse_ms(c, 100);
+    cluster_isolate(c, 4);
+    cluster_restart(c, 4);
+    cluster_expect_true(c, places_status(c, 1, 4) == MEMBER_REMOVED, "n1 has heard it");
+    cluster_expect_true(c, own_status(c, 4) == MEMBER_LEAVING, "its own disk has not");
+    struct op *op = cluster_set_later(c, 4, "k", "v");
+    op->w = 1;
+    cluster_expect_outcome(c, op, RD_EREMOVED);
+    cluster_heal_all(c);
+    places_await(c, 4, MEMBER_REMOVED);
+    cluster_stop(&c);
+}
+
+/* Two homes go offline while its word is on the way. It must not count for W in their place. */
+void scenario_leaver_keeps_no_hint(struct cluster *c) {
+    assert(c == NULL);
+    c = leave_unheard();
+    cluster_crash(c, 2);
+    cluster_crash(c, 3);
+    cluster_elapse_ms(c, 1000);
+    cluster_expect_outcome(c, cluster_set_later(c, 1, "k", "v"), RD_EUNKNOWN);
+    cluster_release(c);
+    places_await(c, 4, MEMBER_REMOVED);
+    cluster_stop(&c);
+}
+
+/* ---- leaver_with_a_full_disk ----------------------------------------------------------------- */
+
+/* A node joins and is told to leave, and all the while its disk is full. It has not left before it
+ * has stored that it leaves: else it would come back as a fresh node that nobody ever accepts. */
+void scenario_leaver_with_a_full_disk(struct cluster *c) {
+    assert(c == NULL);
+    c = places_begin(4, 3);
+    struct store *store = world_disk(cluster_world(c), 3)->store;
+    cluster_set(c, 1, "k", "v");
+    cluster_isolate(c, 4);
+    cluster_restart(c, 4);
+    cluster_elapse_ms(c, 100); /* it has stored its name */
+    store_mem_fail(store, STORE_MEM_COMMIT, RD_EFULL, UINT64_MAX);
+    cluster_heal_all(c);
+    cluster_elapse_ms(c, 3000);
+    places_leave(c, 4);
+    cluster_elapse_ms(c, 20000);
+    cluster_expect_true(c, places_all_say(c, 4, MEMBER_LEAVING), "it has not left yet");
+    cluster_crash(c, 4);
+    store_mem_fail(store, STORE_MEM_COMMIT, RD_EFULL, 0);
+    cluster_restart(c, 4);
+    cluster_elapse_ms(c, 1000);
+    places_await(c, 4, MEMBER_REMOVED);
+    cluster_expect_outcome(c, cluster_get_later(c, 4, "k"), RD_EREMOVED);
+    cluster_stop(&c);
+}
