@@ -122,9 +122,9 @@ static void prove(struct failure *failure, struct watch *watch, uint64_t at_us) 
         failure->stale = false;
 }
 
-void watch_linked(struct failure *failure, struct watch *watch) {
+void watch_linked(struct failure *failure, struct watch *watch, uint64_t began_us) {
     watch_heard(failure, watch);
-    prove(failure, watch, failure->step_us);
+    prove(failure, watch, began_us);
     watch->served_us = failure->step_us;
     believe(watch);
 }

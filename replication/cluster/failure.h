@@ -92,8 +92,9 @@ uint64_t failure_patience_us(const struct failure *failure);
 /* A peer that has no link yet: suspect since now. */
 void watch_init(struct watch *watch, uint64_t now_us);
 
-/* A link to it is ready: up. */
-void watch_linked(struct failure *failure, struct watch *watch);
+/* A link to it is ready: up. That proves it reachable only as of `began_us`, when the handshake
+ * began: its last frame may be old. */
+void watch_linked(struct failure *failure, struct watch *watch, uint64_t began_us);
 
 /* A link to it broke, or it refused one. */
 void watch_lost(const struct failure *failure, struct watch *watch);

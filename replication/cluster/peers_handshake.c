@@ -268,7 +268,7 @@ static void make_ready(struct peers *peers, struct link *link, struct peers_news
     /* There is a cluster. Until its certificate arrives this node must not act as if there were
      * none, or it would answer nil for that cluster's keys. */
     peers->outcast |= peers->birth == NULL && link->theirs.born;
-    watch_linked(&peers->failure, &peer->watch);
+    watch_linked(&peers->failure, &peer->watch, link->since_us);
     *news = (struct peers_news){.change = PEERS_READY, .member = member, .link = link->id};
 }
 

@@ -470,6 +470,8 @@ static const struct scenario scenarios[] = {
     {"join_is_stored_when_answered",
      "who was told to join, and said OK, is a member then, also after a crash", 0,
      scenario_join_is_stored_when_answered},
+    {"late_handshake_of_the_dead", "the late end of a handshake does not show that a member lives",
+     0, scenario_late_handshake_of_the_dead},
     {"two_places_for_one_member",
      "a member that was given two places of a partition counts once, and hands one on", 0,
      scenario_two_places_for_one_member},

@@ -298,6 +298,7 @@ void scenario_leaver_keeps_no_hint(struct cluster *c);
 void scenario_leaver_with_a_full_disk(struct cluster *c);
 void scenario_leave_is_stored_when_answered(struct cluster *c);
 void scenario_join_is_stored_when_answered(struct cluster *c);
+void scenario_late_handshake_of_the_dead(struct cluster *c);
 
 /* scenario_two_places.c: a member that holds two places of one partition, or seems to. */
 void scenario_two_places_for_one_member(struct cluster *c);

@@ -1,5 +1,5 @@
 /* Scenarios: members that leave, and what the others still need of them; and what a node knows that
- * has just been told to leave or to join. */
+ * has just been told to leave or to join, or lets another join. */
 #include <assert.h>
 #include <string.h>
 
@@ -287,5 +287,32 @@ void scenario_leaver_with_a_full_disk(struct cluster *c) {
     cluster_elapse_ms(c, 1000);
     places_await(c, 4, MEMBER_REMOVED);
     cluster_expect_outcome(c, cluster_get_later(c, 4, "k"), RD_EREMOVED);
+    cluster_stop(&c);
+}
+
+/* ---- late_handshake_of_the_dead -------------------------------------------------------------- */
+
+/* A member's machine dies in the middle of a handshake, and a fresh node comes, perhaps to replace
+ * it. The last frame of that handshake arrives only then. It does not show that the member lives,
+ * so the fresh node is not let in beside it. */
+void scenario_late_handshake_of_the_dead(struct cluster *c) {
+    assert(c == NULL);
+    c = places_begin(4, 3);
+    cluster_set(c, 1, "k", "v"); /* founds the cluster */
+    cluster_elapse_ms(c, 1000);
+    cluster_crash(c, 2);
+    cluster_keep(c, 2, 1, WIRE_PROOF, UINT32_MAX);
+    cluster_keep(c, 2, 1, WIRE_WELCOME, UINT32_MAX);
+    cluster_restart(c, 2);
+    cluster_elapse_ms(c, 50);
+    world_pause(cluster_world(c), 1); /* nobody hears that its connections have ended */
+    cluster_elapse_ms(c, 10);
+    cluster_restart(c, 4);
+    cluster_elapse_ms(c, 50);
+    cluster_expect_true(c, cluster_release(c) > 0, "the end of the handshake was on its way");
+    cluster_elapse_ms(c, 3000);
+    cluster_expect_true(c, places_status(c, 1, 4) == MEMBER_REMOVED, "the fresh node waits");
+    world_resume(cluster_world(c), 1);
+    places_await(c, 4, MEMBER_MEMBER);
     cluster_stop(&c);
 }

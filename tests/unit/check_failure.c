@@ -41,7 +41,7 @@ static void begin(struct story *s) {
 static void happen(struct story *s, const char *word) {
     if (strcmp(word, "link") == 0) {
         s->linked = true;
-        watch_linked(&s->failure, &s->watch);
+        watch_linked(&s->failure, &s->watch, s->failure.step_us);
     } else if (strcmp(word, "lost") == 0) {
         s->linked = false;
         watch_lost(&s->failure, &s->watch);
