@@ -103,6 +103,17 @@ void hint_ledger_change(struct hint_ledger *ledger, uint16_t slot, const struct 
     }
 }
 
+/* A member that is online, and too slow, is told at once that it is behind, and is behind again. */
+static void say_dropped(struct hint_ledger *ledger) {
+    const uint64_t quiet_us = 60000000;
+    if (ledger->core->now.mono_us < ledger->quiet_until_us)
+        return;
+    ledger->quiet_until_us = ledger->core->now.mono_us + quiet_us;
+    effects_log(ledger->core->effects, LOG_WARNING,
+                "Hints for an offline node are dropped, since max-hints is reached. When "
+                "it is back anti-entropy will bring it up to date, which takes longer");
+}
+
 void hint_ledger_dropped(struct hint_ledger *ledger, const struct hint_owed *owed) {
     ledger->core->stats.hints_dropped++;
     if (hint_ledger_reserve(ledger, owed) != RD_OK) {
@@ -112,9 +123,7 @@ void hint_ledger_dropped(struct hint_ledger *ledger, const struct hint_owed *owe
     for (uint8_t i = 0; i < owed->count; i++) {
         struct hint_target *target = hint_ledger_find(ledger, &owed->targets[i]);
         if (!target->behind)
-            effects_log(ledger->core->effects, LOG_WARNING,
-                        "Hints for an offline node are dropped, since max-hints is reached. When "
-                        "it is back anti-entropy will bring it up to date, which takes longer");
+            say_dropped(ledger);
         target->behind = true;
     }
 }

@@ -38,6 +38,7 @@ struct hint_ledger {
     bool passing;                   /* a pass is under way */
     uint16_t passed_slot;           /* it has counted the rows up to here */
     struct blob *passed_key;        /* owned; NULL: none yet */
+    uint64_t quiet_until_us;        /* the log has heard of dropped hints, and is spared so long */
 };
 
 /* Starts empty. Borrows core for its life. */

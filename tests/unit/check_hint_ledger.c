@@ -199,7 +199,7 @@ START_TEST(keeps_an_eighth_for_those_that_must_be_kept) {
 }
 END_TEST
 
-/* Whoever missed something that nobody kept is marked; the log says so once. */
+/* Whoever missed something that nobody kept is marked; the log says so once a minute. */
 START_TEST(marks_who_is_behind) {
     struct hint_owed owed = owing(2, 1), other = owing(4, 1);
     hint_ledger_dropped(&ledger, &owed);
@@ -207,6 +207,12 @@ START_TEST(marks_who_is_behind) {
     ck_assert_uint_eq(core.stats.hints_dropped, 2);
     ck_assert_uint_eq(effects.count, 1);
     ck_assert(hint_ledger_find(&ledger, &owed.targets[0])->behind);
+    for (unsigned second = 1; second <= 90; second++) { /* it is told, and falls behind again */
+        hint_ledger_find(&ledger, &owed.targets[0])->behind = false;
+        core.now.mono_us += 1000000;
+        hint_ledger_dropped(&ledger, &owed);
+    }
+    ck_assert_uint_eq(effects.count, 2);
     MUST(hint_ledger_reserve(&ledger, &other) == RD_OK);
     ck_assert(!hint_ledger_find(&ledger, &other.targets[0])->behind);
     hint_ledger_lost_row(&ledger);
