@@ -552,7 +552,8 @@ static void on_turn_end(struct node *node) {
     batch.identity = identity && identity_flush(&node->identity, core);
     node_flush_time(node, identity);
     batch.leaves = scrub_flush(&node->scrub) > 0;
-    batch.sync = syncs_wanted(&node->co.syncs);
+    batch.birth_syncs = batch.birth && node->birth.row_durable < node->birth.row_to_sync;
+    batch.sync = batch.birth_syncs || syncs_wanted(&node->co.syncs);
     if (batch.sync)
         syncs_flush(&node->co.syncs);
     else if (rows == 0 && !batch.identity && !batch.birth && !batch.users && !batch.leaves &&
@@ -596,7 +597,7 @@ static void on_stored(struct node *node, uint64_t token, enum rd_err err, bool s
         node->identity.dirty = node->identity.dirty || err != RD_OK;
     }
     if (batch.birth)
-        birth_stored(&node->birth, batch.birth_row, err == RD_OK);
+        birth_stored(&node->birth, batch.birth_row, err == RD_OK && (synced || !batch.birth_syncs));
     if (batch.leaves)
         scrub_stored(&node->scrub);
     note_store(node, err);

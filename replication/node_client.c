@@ -7,7 +7,17 @@
 #include "replication/requests/requests.h"
 #include "replication/requests/write_begin.h"
 
+/* True of a node that takes no more requests since it leaves, and may still have the only copy of
+ * a write. It does not answer -REMOVED, upon which operators empty its dir. */
+static bool leaves_with_hints(const struct node *node) {
+    const struct hint_ledger *ledger = &node->hints.ledger;
+    return node_has_left(node) && !node->birth.gone && (!ledger->counted || ledger->bytes > 0);
+}
+
 static const char *closed_reason(const struct node *node) {
+    if (leaves_with_hints(node))
+        return "this node is leaving the cluster, and still has writes for members that are "
+               "offline; keep it running, and ask another one";
     if (node_has_left(node) && !node->birth.gone)
         return "this node has handed over all its data, and leaves the cluster as soon as the "
                "other members know; its log says when";
@@ -43,7 +53,8 @@ bool node_admits(struct node *node, const struct client_request *client) {
     const struct requester from = {.tag = client->tag};
     budget_note_client(&node->budget, node->core.now.mono_us);
     if (!node_is_open(node)) {
-        coordinator_turn_away(&node->co, &from, node_has_left(node) ? RD_EREMOVED : RD_ECLUSTERDOWN,
+        bool removed = node_has_left(node) && !leaves_with_hints(node);
+        coordinator_turn_away(&node->co, &from, removed ? RD_EREMOVED : RD_ECLUSTERDOWN,
                               closed_reason(node));
         return false;
     }

@@ -38,6 +38,7 @@ struct open_batch {
     bool identity;
     bool birth;
     uint64_t birth_row;
+    bool birth_syncs; /* that row has to be synced */
     bool users;
     bool sync;   /* syncs.h */
     bool leaves; /* corrections of leaves */

@@ -5,6 +5,11 @@ uint64_t birth_store(struct birth *birth) {
     return ++birth->row;
 }
 
+uint64_t birth_store_synced(struct birth *birth) {
+    birth->row_to_sync = birth_store(birth);
+    return birth->row_to_sync;
+}
+
 static struct blob *make_frame(struct resp_slice changes, uint64_t hash, enum layout_wish wish) {
     struct wire_msg msg = {.kind = WIRE_LAYOUT};
     struct blob *frame = NULL;

@@ -206,8 +206,10 @@ static uint32_t machine_of(struct kept *kept, const struct node_id *id) {
 }
 
 static bool ever_lost(const struct kept *kept, uint32_t node, const struct blob *key) {
-    const struct losses *losses =
-        kept->from.faults == NULL ? NULL : faults_losses(kept->from.faults);
+    const struct losses *losses = kept->from.losses;
+    if (losses != NULL && !workload_is_key(key)) {
+        return (losses->disks >> node & 1) != 0;
+    }
     for (size_t i = 0; losses != NULL && i < losses->count; i++) {
         if (losses->items[i].node == node && losses->items[i].key == workload_key_number(key)) {
             return true;
@@ -367,10 +369,10 @@ void kept_answer(struct kept *kept, const struct op *op, struct buf *violation) 
         holding += !has_own_disk(kept, i) || holds(kept, i, op, written);
     }
     uint64_t now_us = world_now_us(kept->from.world);
-    uint32_t lost = kept->from.faults == NULL
-                        ? 0
-                        : losses_count(faults_losses(kept->from.faults),
-                                       workload_key_number(op->key), op->asked_us, now_us);
+    uint32_t lost =
+        kept->from.losses == NULL
+            ? 0
+            : losses_count(kept->from.losses, workload_key_number(op->key), op->asked_us, now_us);
     if (holding + lost < (w < n ? w : n)) {
         mem_printf(violation,
                    "hollow: request %llu wrote %.*s and was told so when %u stores had it, with "

@@ -19,6 +19,7 @@ struct kept_input { /* all borrowed */
     struct world *world;
     const struct plan *plan;
     const struct faults *faults; /* NULL: there are none */
+    const struct losses *losses; /* NULL: there are none */
 };
 
 /* Starts with nothing seen. Free with kept_free. */

@@ -2,10 +2,13 @@
  * newer. */
 #include "sim/judge.h"
 
+#define MOST_AHEAD_MS 3000 /* a node's time: a second for each of three crashes in a row */
+
 /* Values that expire may be gone from then on, which clocks that are wrong date anyhow. */
 static bool may_have_expired(const struct judge *judge, const struct op *write,
                              const struct op *read) {
-    uint64_t ahead_us = read->most_ahead_ms > 0 ? (uint64_t)read->most_ahead_ms * 1000 : 0;
+    int64_t ahead_ms = read->most_ahead_ms < MOST_AHEAD_MS ? read->most_ahead_ms : MOST_AHEAD_MS;
+    uint64_t ahead_us = ahead_ms > 0 ? (uint64_t)ahead_ms * 1000 : 0;
     uint64_t by_us = read->answered_us + ahead_us;
     return write->expires_ms != 0 &&
            (!judge_clocks_exact(judge) || write->expires_ms * 1000 <= CLOCK_EPOCH_US + by_us);

@@ -43,6 +43,7 @@ static struct rows rows_of(struct faults *faults, uint32_t node) {
 /* Notes what was there before and is not now. Frees `before`. */
 static void note_losses(struct faults *faults, uint32_t node, struct rows *before) {
     struct rows now = rows_of(faults, node);
+    faults->losses.disks |= UINT64_C(1) << node;
     for (uint32_t key = 0; key < faults->plan->keys; key++) {
         if (before->contents[key] != 0 && before->contents[key] != now.contents[key]) {
             losses_add(&faults->losses, key, node, world_now_us(faults->world));

@@ -79,7 +79,7 @@ static uint32_t count_staying(struct faults *faults, uint32_t leaver) {
 static void note_shrinking(struct faults *faults, uint32_t leaver) {
     if (!faults->shrinks && count_staying(faults, leaver) < faults->plan->world.node.n) {
         faults->shrinks = true;
-        losses_begin_shrinking(&faults->losses, faults->leaving_us);
+        losses_begin_shrinking(&faults->losses, leaver, faults->leaving_us);
     }
 }
 

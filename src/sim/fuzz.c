@@ -653,8 +653,10 @@ static void prepare(struct run *run, const struct fuzz_order *order) {
     run->workload = workload_new(run->world, &run->plan);
     run->faults = faults_new(run->world, &run->plan);
     run->dots = dots_new();
-    run->kept = kept_new(
-        &(struct kept_input){.world = run->world, .plan = &run->plan, .faults = run->faults});
+    run->kept = kept_new(&(struct kept_input){.world = run->world,
+                                              .plan = &run->plan,
+                                              .faults = run->faults,
+                                              .losses = faults_losses(run->faults)});
     world_set_hooks(run->world, &(struct world_hooks){.arg = run,
                                                       .on_answer = on_answer,
                                                       .on_event = on_event,

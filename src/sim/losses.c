@@ -18,10 +18,10 @@ void losses_add(struct losses *losses, uint32_t key, uint32_t node, uint64_t at_
     losses->items[losses->count++] = (struct loss){key, node, at_us};
 }
 
-void losses_begin_shrinking(struct losses *losses, uint64_t from_us) {
+void losses_begin_shrinking(struct losses *losses, uint32_t node, uint64_t from_us) {
     losses->shrinkings = mem_grow(losses->shrinkings, &losses->shrinking_cap,
                                   losses->shrinking_count + 1, sizeof *losses->shrinkings);
-    losses->shrinkings[losses->shrinking_count++] = (struct shrinking){from_us, UINT64_MAX};
+    losses->shrinkings[losses->shrinking_count++] = (struct shrinking){node, from_us, UINT64_MAX};
 }
 
 void losses_end_shrinking(struct losses *losses, uint64_t to_us) {
@@ -29,8 +29,9 @@ void losses_end_shrinking(struct losses *losses, uint64_t to_us) {
     losses->shrinkings[losses->shrinking_count - 1].to_us = to_us;
 }
 
-uint32_t losses_count(const struct losses *losses, uint32_t key, uint64_t since_us,
-                      uint64_t until_us) {
+/* A bit for each machine that lost its row of the key in that time. */
+static uint64_t losers(const struct losses *losses, uint32_t key, uint64_t since_us,
+                       uint64_t until_us) {
     uint64_t nodes = 0;
     for (size_t i = 0; i < losses->count; i++) {
         const struct loss *loss = &losses->items[i];
@@ -38,10 +39,18 @@ uint32_t losses_count(const struct losses *losses, uint32_t key, uint64_t since_
             nodes |= UINT64_C(1) << loss->node;
         }
     }
+    return nodes;
+}
+
+uint32_t losses_count(const struct losses *losses, uint32_t key, uint64_t since_us,
+                      uint64_t until_us) {
+    uint64_t nodes = losers(losses, key, since_us, until_us);
     uint32_t count = (uint32_t)__builtin_popcountll(nodes);
     for (size_t i = 0; nodes != 0 && i < losses->shrinking_count; i++) {
-        const struct shrinking *shrinking = &losses->shrinkings[i];
-        count += shrinking->to_us >= since_us && shrinking->from_us <= until_us;
+        const struct shrinking *at = &losses->shrinkings[i];
+        uint64_t left_us = at->to_us < until_us ? at->to_us : until_us;
+        bool counted = (losers(losses, key, since_us, left_us) >> at->node & 1) != 0;
+        count += at->to_us >= since_us && at->from_us <= until_us && !counted;
     }
     return count;
 }

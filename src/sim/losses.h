@@ -19,6 +19,7 @@ struct loss {
 
 /* At some time between these a replica of each key has ended. */
 struct shrinking {
+    uint32_t node; /* that leaves */
     uint64_t from_us, to_us;
 };
 
@@ -27,6 +28,7 @@ struct losses {         /* a zeroed struct: nothing is lost */
     size_t count, cap;
     struct shrinking *shrinkings; /* owned */
     size_t shrinking_count, shrinking_cap;
+    uint64_t disks; /* bit i: machine i has lost rows of any keys, also of those without a number */
 };
 
 /* Frees all; the struct is empty and usable again. */
@@ -36,7 +38,7 @@ void losses_free(struct losses *losses);
 void losses_add(struct losses *losses, uint32_t key, uint32_t node, uint64_t at_us);
 
 /* Notes that one begins, or began at `from_us`, and that the last one has ended. */
-void losses_begin_shrinking(struct losses *losses, uint64_t from_us);
+void losses_begin_shrinking(struct losses *losses, uint32_t node, uint64_t from_us);
 void losses_end_shrinking(struct losses *losses, uint64_t to_us);
 
 /* How many machines lost their row of the key from `since_us` to `until_us`, both included. */

@@ -105,6 +105,7 @@ void scenario_write_held_through_a_suspension(struct cluster *c);
 void scenario_expires_early_after_a_crash(struct cluster *c);
 void scenario_expired_sibling_hides_a_key(struct cluster *c);
 void scenario_last_good_copy_leaves(struct cluster *c);
+void scenario_hint_for_a_disk_that_is_lost(struct cluster *c);
 
 /* scenario_waiting.c: clients that wait for elements. */
 void scenario_elements_wake_the_oldest(struct cluster *c);
@@ -295,6 +296,7 @@ void scenario_left_when_others_know(struct cluster *c);
 void scenario_leaver_dies_with_nothing(struct cluster *c);
 void scenario_leaver_restarts_after_its_word(struct cluster *c);
 void scenario_leaver_keeps_no_hint(struct cluster *c);
+void scenario_leaver_restarts_with_hints(struct cluster *c);
 void scenario_leaver_with_a_full_disk(struct cluster *c);
 void scenario_leave_is_stored_when_answered(struct cluster *c);
 void scenario_join_is_stored_when_answered(struct cluster *c);

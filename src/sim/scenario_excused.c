@@ -2,8 +2,11 @@
  * that the checker of the promise takes it for what it is. */
 #include <assert.h>
 #include <stdio.h>
+#include <string.h>
 
+#include "sim/check_kept.h"
 #include "sim/judge.h"
+#include "sim/mem.h"
 #include "sim/scenario.h"
 #include "sim/scenario_places.h"
 
@@ -231,7 +234,7 @@ void scenario_last_good_copy_leaves(struct cluster *c) {
         cluster_damage(c, node, "key0");
         losses_add(&losses, 0, node - 1, since_us);
     }
-    losses_begin_shrinking(&losses, since_us);
+    losses_begin_shrinking(&losses, 2, since_us);
     places_leave(c, 3);
     places_await(c, 3, MEMBER_REMOVED);
     losses_end_shrinking(&losses, world_now_us(cluster_world(c)));
@@ -239,5 +242,38 @@ void scenario_last_good_copy_leaves(struct cluster *c) {
     cluster_expect_true(c, losses_count(&losses, 0, 0, JUDGE_NEVER) == 3,
                         "three replicas are lost");
     cluster_expect_true(c, losses_count(&losses, 1, 0, JUDGE_NEVER) == 0, "none of another key");
+    losses_add(&losses, 1, 2, since_us);
+    cluster_expect_true(c, losses_count(&losses, 1, 0, JUDGE_NEVER) == 1, "the leaver counts once");
     losses_free(&losses);
+}
+
+/* ---- hint_for_a_disk_that_is_lost ------------------------------------------------------------ */
+
+/* A fallback erases a hint on which an acknowledgement rests, and its home does not have the key.
+ * That is no fault if the home's disk was emptied meanwhile, whatever kind of key it is. */
+void scenario_hint_for_a_disk_that_is_lost(struct cluster *c) {
+    static const unsigned n123[] = {1, 2, 3};
+    struct plan plan = {.keys = 1};
+    struct losses losses = {0};
+    struct buf violation = {0};
+    char key[32];
+    struct kept *kept =
+        kept_new(&(struct kept_input){.world = cluster_world(c), .plan = &plan, .losses = &losses});
+    cluster_key_at(c, n123, 3, key);
+    cluster_set(c, 1, "other", "v");
+    for (unsigned node = 2; node <= 3; node++) {
+        cluster_isolate(c, node);
+    }
+    cluster_elapse_ms(c, 1000);
+    cluster_set(c, 1, key, "v");
+    struct effect erasure = {.kind = EFF_STORE_PUT};
+    erasure.store_put.at = (struct row_key){STORE_HINTS, 0, mem_blob(key, strlen(key))};
+    kept_see(kept, 3, &erasure, &violation);
+    cluster_expect_true(c, buf_len(&violation) > 0, "by itself that gives the write up");
+    buf_free(&violation);
+    losses.disks = 1 << 1 | 1 << 2;
+    kept_see(kept, 3, &erasure, &violation);
+    cluster_expect_true(c, buf_len(&violation) == 0, "but not if the homes have lost their disks");
+    blob_unref(erasure.store_put.at.key);
+    kept_free(&kept);
 }

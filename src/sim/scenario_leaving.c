@@ -212,10 +212,13 @@ void scenario_join_is_stored_when_answered(struct cluster *c) {
 
 /* ---- leaver_restarts_after_its_word, leaver_keeps_no_hint ------------------------------------ */
 
-/* Of four members n4 leaves. It has said so, and nobody has heard it yet: those frames are kept. */
+/* Of four members n4 leaves, whose disk syncs only when it is asked to. It has said that it has
+ * left, and nobody has heard it yet: those frames are kept. */
 static struct cluster *leave_unheard(void) {
     struct cluster *c = places_begin(4, 4);
     cluster_set(c, 1, "other", "v");
+    cluster_elapse_ms(c, 100);
+    store_mem_set_fsync(world_disk(cluster_world(c), 3)->store, STORE_FSYNC_NO);
     places_leave(c, 4);
     for (unsigned tick = 0; cluster_await(c, cluster_get_later(c, 4, "k"))->err != RD_EREMOVED;
          tick++) {
@@ -230,16 +233,17 @@ static struct cluster *leave_unheard(void) {
     return c;
 }
 
-/* The others hear that it has left, and it dies before it hears so from them. Started again, and
+/* The others hear that it has left, and it loses power before it hears so. Started again, and
  * cut off, it must not take a write as a fallback: nobody would take the hint from it. */
 void scenario_leaver_restarts_after_its_word(struct cluster *c) {
     assert(c == NULL);
     c = leave_unheard();
     cluster_release(c);
-    cluster_crash(c, 4);
+    cluster_crash_losing_unsynced(c, 4);
     cluster_elapse_ms(c, 100);
     cluster_isolate(c, 4);
     cluster_restart(c, 4);
+    cluster_elapse_ms(c, 1000);
     cluster_expect_true(c, places_status(c, 1, 4) == MEMBER_REMOVED, "n1 has heard it");
     cluster_expect_true(c, own_status(c, 4) == MEMBER_LEAVING, "its own disk has not");
     struct op *op = cluster_set_later(c, 4, "k", "v");
@@ -260,6 +264,34 @@ void scenario_leaver_keeps_no_hint(struct cluster *c) {
     cluster_expect_outcome(c, cluster_set_later(c, 1, "k", "v"), RD_EUNKNOWN);
     cluster_release(c);
     places_await(c, 4, MEMBER_REMOVED);
+    cluster_stop(&c);
+}
+
+/* ---- leaver_restarts_with_hints -------------------------------------------------------------- */
+
+/* A node that leaves has given away its places, and has the only copy of a write as a hint. Started
+ * again it is closed, but does not say that it was removed before the hint is delivered. */
+void scenario_leaver_restarts_with_hints(struct cluster *c) {
+    assert(c == NULL);
+    c = places_begin(4, 4);
+    cluster_set(c, 1, "other", "v");
+    places_leave(c, 4);
+    for (unsigned tick = 0; tick < 20 || places_held(c, 4, 4) > 0; tick++) {
+        cluster_expect_true(c, tick < 6000, "it has given away all within a minute");
+        cluster_elapse_ms(c, 10);
+    }
+    cluster_isolate(c, 4);
+    cluster_elapse_ms(c, 100);
+    struct op *op = cluster_set_later(c, 4, "k", "v");
+    op->w = 1;
+    cluster_expect_outcome(c, op, RD_OK);
+    cluster_crash(c, 4);
+    cluster_restart(c, 4);
+    cluster_elapse_ms(c, 5000);
+    cluster_expect_outcome(c, cluster_get_later(c, 4, "k"), RD_ECLUSTERDOWN);
+    cluster_heal_all(c);
+    places_await(c, 4, MEMBER_REMOVED);
+    cluster_expect(c, 1, "k", "v");
     cluster_stop(&c);
 }
 

@@ -83,6 +83,10 @@ struct blob *workload_key(uint32_t i) {
     return mem_blob(key, (size_t)len);
 }
 
+bool workload_is_key(const struct blob *key) {
+    return key->len > 3 && memcmp(key->bytes, "key", 3) == 0;
+}
+
 uint32_t workload_number(const void *key, size_t len) {
     const char *text = key;
     uint32_t number = 0;

@@ -42,6 +42,9 @@ void workload_event(struct workload *workload, const struct sim_event *event);
 /* The bytes of key number `i`, 0 .. plan->keys - 1: a new blob. */
 struct blob *workload_key(uint32_t i);
 
+/* True of those keys, and not of sums, bags and the like. */
+bool workload_is_key(const struct blob *key);
+
 /* The number of a key made by workload_key; of the same as bytes. */
 uint32_t workload_key_number(const struct blob *key);
 uint32_t workload_number(const void *key, size_t len);
