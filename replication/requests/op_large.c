@@ -81,9 +81,11 @@ static enum rd_err open_one(struct coordinator *co, struct large_attempt *attemp
         struct page_id id;
         page->change.agreed =
             false; /* counters keep their parts: each has the stamp of its anchor */
-        if (page_parse(key_of(attempt->legs[k]), &owner, &id) &&
-            resp_slice_compare(owner, setup.key) == 0)
-            large_add_page(attempt->larges[i], id, &page->basis, &page->elements);
+        if (!page_parse(key_of(attempt->legs[k]), &owner, &id) ||
+            resp_slice_compare(owner, setup.key) != 0)
+            continue;
+        large_add_page(attempt->larges[i], id, &page->basis, &page->elements);
+        page->change.anchors = large_doubted_anchors(attempt->larges[i]);
     }
     if (rmw->large.unique == 0)
         rmw->large.unique = rmw->elements.unique;

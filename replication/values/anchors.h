@@ -42,6 +42,11 @@ void anchors_free(struct anchors *anchors);
 /* From which stamp on the elements of `writer` are alive; UINT64_MAX: none is. */
 uint64_t anchors_since(const struct anchors *anchors, uint64_t writer);
 
+/* True if a sibling in a page is alive. */
+static inline bool anchors_hold(const struct anchors *anchors, const struct sibling *sibling) {
+    return anchors_since(anchors, sibling->dot.actor.incarnation) <= sibling->stamp;
+}
+
 /* The `since` of the oldest anchor that is alive at `wall_ms`, and its kind; 0: there is none. */
 uint64_t anchors_oldest(const struct object *object, uint64_t wall_ms, enum kind *kind);
 

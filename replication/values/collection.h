@@ -18,6 +18,8 @@
 #include "replication/values/elements.h"
 #include "replication/values/object.h"
 
+struct anchors;
+
 /* What a command made of a collection. */
 struct collection_change {
     const struct elements *elements; /* borrowed: as collection_read filled them, and then changed;
@@ -26,6 +28,8 @@ struct collection_change {
     uint64_t expires_ms; /* the key's expiry from now on */
     bool agreed;         /* all homes are known to have just the object that is changed */
     bool alone; /* there is no other node: an incremented element is written like any other */
+    const struct anchors *anchors; /* of a page, borrowed: the parts of counters that these do not
+                                      hold stay (large.h); NULL: none do */
 };
 
 /* Makes `*out` (overwritten) the elements that a reader sees at `wall_ms`; none, if the key holds a

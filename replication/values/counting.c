@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "replication/values/anchors.h"
 #include "replication/values/bundle.h"
 #include "replication/values/counter.h"
 #include "replication/values/packed.h"
@@ -293,6 +294,20 @@ static uint32_t keep_counted(struct planner *planner, const struct term *terms, 
     return keeps;
 }
 
+/* Drops the old siblings of a name that is removed or written anew, but for the parts that its
+ * writer may have taken for dead. */
+static void drop_all(struct planner *planner, const struct term *terms, uint32_t count) {
+    const struct anchors *anchors = planner->change->anchors;
+    for (const struct term *term = terms; term < terms + count; term++) {
+        if (anchors != NULL && term->sibling.part && !anchors_hold(anchors, &term->sibling)) {
+            keep(planner->out, &term->sibling.dot);
+            planner->out->tangled = true;
+        } else {
+            drop(&planner->ledger, term);
+        }
+    }
+}
+
 /* Plans an increment of the name whose old siblings are `terms`. */
 static void plan_increment(struct planner *planner, uint32_t index, const struct term *terms,
                            uint32_t count) {
@@ -317,8 +332,8 @@ static void plan_increment(struct planner *planner, uint32_t index, const struct
     if (goes_on && !based)
         planner->out->names[index].keeps =
             keep_counted(planner, terms, count, survey.own, &counter);
-    for (uint32_t i = 0; (based || !goes_on) && i < count; i++)
-        drop(&planner->ledger, &terms[i]);
+    else
+        drop_all(planner, terms, count);
     if (based)
         add_base(planner, element, gathers ? survey.stamp : planner->stamp, &counter);
     part->shown = element->value;
@@ -360,8 +375,7 @@ static void plan_names(struct planner *planner) {
         else if (is_counted(planner->change, change))
             plan_increment(planner, index, terms, count);
         else
-            for (uint32_t i = 0; i < count; i++)
-                drop(&planner->ledger, &terms[i]);
+            drop_all(planner, terms, count);
         at += count;
         index += order >= 0;
     }

@@ -15,7 +15,8 @@
  * 5. A page can be newer than the head, and then a new element looks dead. That is ruled out only
  *    if head and pages are what all homes together had at one moment (`missing` is 0). Otherwise
  *    nothing is swept, and an increment replaces nothing: neither dead siblings, nor the parts in
- *    other objects, of which another node might make one number at the same time.
+ *    other objects, of which another node might make one number at the same time. Any other write
+ *    of a name spares the dead parts of its counter, since its reply has not counted them.
  *
  * This is one attempt to compute on such a key, with the pages that have been read so far. A
  * command that needs others goes on as if they were empty; its result is thrown away, and it is
@@ -39,6 +40,7 @@
 #define LARGE_PAGE_SHARE 16
 #define LARGE_PAGE_MOST 512
 
+struct anchors;
 struct large;
 
 /* All borrowed until large_free. */
@@ -82,6 +84,10 @@ const struct resp_slice *large_wanted(const struct large *large, size_t *count);
 /* Makes the changes of the view in head and pages, if `changed`, and corrects summaries. Errors:
  * RD_ENOMEM; RD_EEXIST: an element has a reserved name. */
 enum rd_err large_apply(struct large *large, bool changed);
+
+/* For the changes of its pages: the anchors, borrowed, if some may be missing (rule 5); else
+ * NULL. */
+const struct anchors *large_doubted_anchors(const struct large *large);
 
 /* In the place of a command: removes the dead elements of some pages. large_apply follows. */
 void large_sweep(struct large *large);

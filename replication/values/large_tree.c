@@ -116,8 +116,7 @@ bool twig_term(const struct large *large, const struct twig *twig, uint32_t inde
     if (!any_term(large, twig, index, out) || reserved_is(out->name))
         return false;
     if (twig != &large->head)
-        out->alive = anchors_since(&large->anchors, out->sibling.dot.actor.incarnation) <=
-                     out->sibling.stamp;
+        out->alive = anchors_hold(&large->anchors, &out->sibling);
     return true;
 }
 
@@ -182,6 +181,17 @@ static void count_name(struct large *large, struct twig *twig, const struct term
     twig->found.digest += alive ? page_hash(terms->name) : 0;
 }
 
+/* Notes an old sibling of a name that is changed, if it may stay: an increment leaves living ones,
+ * a removal the parts that are spared. */
+static void count_if_left(struct large *large, struct twig *twig, const struct element *change,
+                          const struct term *term) {
+    const struct sibling *at = &term->sibling;
+    const struct span span = {at->dot.actor.incarnation, at->stamp, at->stamp, term->alive};
+    bool spared = change->removed && at->part && large_doubted_anchors(large) != NULL;
+    if (term->alive ? change->increment != NULL : spared)
+        large_note(large, summary_cover(&twig->found, &span));
+}
+
 /* Counts the elements of the page itself. */
 static void count_own(struct large *large, struct twig *twig) {
     const struct elements *elements = twig->elements;
@@ -189,8 +199,7 @@ static void count_own(struct large *large, struct twig *twig) {
     struct term *terms = NULL;
     large_note(large, terms_of(twig->object, large->setup.wall_ms, &terms, &count));
     for (uint32_t i = 0; i < count; i++)
-        terms[i].alive = anchors_since(&large->anchors, terms[i].sibling.dot.actor.incarnation) <=
-                         terms[i].sibling.stamp;
+        terms[i].alive = anchors_hold(&large->anchors, &terms[i].sibling);
     for (uint32_t i = 0, alike; i < count; i += alike) {
         const struct element *met = NULL;
         int order = 1;
@@ -202,11 +211,8 @@ static void count_own(struct large *large, struct twig *twig) {
         }
         if (order != 0 && !reserved_is(terms[i].name))
             count_name(large, twig, terms + i, alike);
-        for (uint32_t k = i; order == 0 && met->increment != NULL && k < i + alike; k++) {
-            const struct sibling *at = &terms[k].sibling; /* an increment may leave it */
-            const struct span span = {at->dot.actor.incarnation, at->stamp, at->stamp, true};
-            large_note(large, terms[k].alive ? summary_cover(&twig->found, &span) : RD_OK);
-        }
+        for (uint32_t k = i; order == 0 && k < i + alike; k++)
+            count_if_left(large, twig, met, &terms[k]);
     }
     free(terms);
     for (uint32_t i = 0; i < changes; i++) {

@@ -56,6 +56,8 @@ static const struct scenario scenarios[] = {
      scenario_page_newer_than_its_key},
     {"page_without_its_key", "an increment whose anchor only an offline replica has still counts",
      0, scenario_page_without_its_key},
+    {"removal_in_a_page_without_its_key", "a removal takes only the increments that it has shown",
+     0, scenario_removal_in_a_page_without_its_key},
     {"paged_write_sends_little", "a write to a large set sends what it changes, in one frame", 0,
      scenario_paged_write_sends_little},
     {"sweep_meets_a_new_member", "a sweep leaves the members that are added while it reads", 0,

@@ -284,6 +284,34 @@ void scenario_page_without_its_key(struct cluster *c) {
     cluster_stop(&c);
 }
 
+/* The same, and n1 takes the field away and replies its value, or puts another one there. The
+ * increment that is not in that reply still counts afterwards. */
+static void replace_without_the_key(const char *order, const char *values) {
+    char key[32];
+    struct cluster *c = begin_patient(key, "*1a=1 b=1");
+    cluster_append(c, 1, key, "*1+n +n");
+    cluster_elapse_ms(c, 100);
+    cluster_isolate(c, 1);
+    cluster_elapse_ms(c, 100);
+    cluster_append(c, 2, key, "*1+n");
+    cluster_isolate(c, 2);
+    cluster_elapse_ms(c, 100);
+    cluster_erase(c, 3, key);
+    cluster_heal(c, 1, 3);
+    cluster_elapse_ms(c, 3000);
+    ask(c, 1, key, order, "2,");
+    heal(c);
+    ask(c, 3, key, "*1?", values);
+    ask(c, 2, key, "*1#", "3");
+    cluster_stop(&c);
+}
+
+void scenario_removal_in_a_page_without_its_key(struct cluster *c) {
+    (void)c;
+    replace_without_the_key("*1-n", "1,1,1,");
+    replace_without_the_key("*1n=5", "1,1,6,");
+}
+
 /* The sweep after a DEL reads the key's object, then n2 adds members, then the sweep reads their
  * pages. It must not take them for dead ones. */
 void scenario_sweep_meets_a_new_member(struct cluster *c) {
