@@ -105,7 +105,8 @@ static void on_answer(struct peers *peers, uint16_t from, const struct wire_msg 
     if (msg->probe.asker.len == 0) {
         if (watch->state == WATCH_SUSPECT && RD_PLANTED(peers->core, SUSPECT_NEVER_CLEARED))
             return;
-        peers->revived |= !watch_answers(&peers->failure, watch);
+        peers->revived |=
+            !watch_answers(&peers->failure, watch) || !watch_is_proven(&peers->failure, watch);
         watch_answered(&peers->failure, watch, msg->probe.sent_us);
         return;
     }

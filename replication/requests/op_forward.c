@@ -135,6 +135,13 @@ static bool may_take(const struct coordinator *co, const struct request *request
            !member_is_filling(&co->members->items[home]);
 }
 
+/* True of a home that is worth the same wait only because this node has been suspended, or its clock
+ * has jumped: it was up before, and has not been heard since. */
+static bool is_unheard(const struct coordinator *co, const struct request *request, uint16_t home) {
+    return keeps_order(co, request) && peers_reachable(co->peers, home) &&
+           !peers_is_proven(co->peers, home) && !was_tried(&request->forward, home);
+}
+
 /* Gives it to the first home that has just answered something, or begins it here; says whether it could. */
 static bool give_to_home(struct coordinator *co, struct request *request, const uint16_t *homes,
                          size_t count, const struct wire_msg *msg) {
@@ -144,6 +151,8 @@ static bool give_to_home(struct coordinator *co, struct request *request, const 
             begin_here(co, request);
             return true;
         }
+        if (is_unheard(co, request, homes[i]))
+            return false;
         if (!may_take(co, request, homes[i]))
             continue;
         if (peers_answers(co->peers, homes[i]) && hand_to(co, request, homes[i], msg))
@@ -159,7 +168,8 @@ static bool check_on_homes(struct coordinator *co, struct request *request, cons
                            size_t count) {
     bool checking = false;
     for (size_t i = 0; i < count && !(checking && keeps_order(co, request)); i++)
-        if (may_take(co, request, homes[i]) && peers_check_on(co->peers, homes[i]))
+        if ((may_take(co, request, homes[i]) || is_unheard(co, request, homes[i])) &&
+            peers_check_on(co->peers, homes[i]))
             checking = true;
     request->forward.checking = checking;
     co->checking |= checking;

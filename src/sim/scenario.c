@@ -162,6 +162,8 @@ static const struct scenario scenarios[] = {
      scenario_del_comes_late},
     {"rmw_at_a_woken_home", "nobody computes beside a home that has only been suspended", 0,
      scenario_rmw_at_a_woken_home},
+    {"rmw_at_a_woken_neighbour", "nor does a node that has only been suspended itself", 4,
+     scenario_rmw_at_a_woken_neighbour},
     {"rmw_shares_the_outcome", "who shares a turn is told what became of it", 3,
      scenario_rmw_shares_the_outcome},
     {"rmw_home_lost_between_rounds", "what has been written once is not called unwritten", 0,

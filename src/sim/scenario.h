@@ -117,6 +117,7 @@ void scenario_who_knew_the_waiting_dies(struct cluster *c);
 void scenario_rmw_shares_the_outcome(struct cluster *c);
 void scenario_del_comes_late(struct cluster *c);
 void scenario_rmw_at_a_woken_home(struct cluster *c);
+void scenario_rmw_at_a_woken_neighbour(struct cluster *c);
 void scenario_rmw_home_lost_between_rounds(struct cluster *c);
 void scenario_rmw_nothing_to_do(struct cluster *c);
 void scenario_rmw_last_write_wins(struct cluster *c);

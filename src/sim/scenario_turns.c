@@ -271,3 +271,25 @@ void scenario_rmw_at_a_woken_home(struct cluster *c) {
                         "each has added its letter");
     cluster_stop(&c);
 }
+
+/* A clock that jumps tells another node that it has been suspended: n2, the second home, or n4, no
+ * home. Until n1 has answered it, it must not take n1 for offline, and compute beside it. */
+void scenario_rmw_at_a_woken_neighbour(struct cluster *c) {
+    char key[32];
+    cluster_key_at(c, n123, 3, key);
+    cluster_append(c, 1, key, "0");
+    for (unsigned node = 2; node <= 4; node += 2) {
+        struct node_stats before, after;
+        cluster_elapse_ms(c, 2000);
+        node_stats(world_node(cluster_world(c), node - 1), &before);
+        uint64_t from_us = world_now_us(cluster_world(c));
+        cluster_skew_ms(c, node, 800);
+        cluster_append(c, node, key, "+");
+        node_stats(world_node(cluster_world(c), node - 1), &after);
+        cluster_expect_true(c, after.requests_forwarded == before.requests_forwarded + 1,
+                            "the first home computes it");
+        cluster_expect_true(c, world_now_us(cluster_world(c)) < from_us + 15000,
+                            "as soon as it has answered a probe");
+    }
+    cluster_expect_everywhere(c, key, "0++");
+}
