@@ -11,7 +11,8 @@
 #define TICK_US 1000      /* is no difference: two clocks are not read at once */
 
 void node_time_init(struct node_time *time, uint64_t stored_ms) {
-    *time = (struct node_time){.stored_us = stored_ms * 1000, .middle_ms = CLOCK_UNHEARD};
+    *time = (struct node_time){
+        .stored_us = stored_ms * 1000, .start_us = stored_ms * 1000, .middle_ms = CLOCK_UNHEARD};
 }
 
 static uint64_t later(uint64_t a, uint64_t b) {
@@ -35,6 +36,8 @@ static uint64_t passed_us(const struct node_time *time, struct instant clock) {
 /* It was later than this already. */
 static uint64_t least_us(const struct node_time *time, struct instant clock) {
     uint64_t passed = passed_us(time, clock);
+    if (time->stands)
+        return time->start_us;
     if (!time->sure)
         return time->stored_us + (time->at.wall_us == 0 ? 0 : passed);
     if (time->pace == TIME_HELD)
@@ -78,6 +81,7 @@ void node_time_look(struct node_time *time, struct instant clock, const struct c
     time->stored_us = least;
     time->at = (struct instant){clock.mono_us, later(clocks_us, least)};
     uint64_t ahead_us = time->at.wall_us - clocks_us;
+    time->stands = least == time->start_us && ahead_us > 0 && ahead_us <= NEAR_US;
     time->pace = !time->sure || ahead_us < TICK_US ? TIME_FOLLOWS
                  : ahead_us > FAR_US               ? TIME_HELD
                                                    : TIME_SLOW;

@@ -12,6 +12,9 @@
  * expired whatever the time is, so nothing that was gone returns. To go slow for years would be
  * worse: what a client gives an absolute time would expire at once.
  *
+ * After a crash the disk's time may be up to a second ahead of the clocks (node_clock.c). Then the
+ * time stands still until they have reached it, so that crash after crash does not add up.
+ *
  * Until most members have been heard for the first time the node has nothing but its own clock,
  * which may be wrong, and the time that its disk has, which has come. Then it is free to go back to
  * that. Values only.
@@ -27,6 +30,8 @@ struct node_time {
     /* When the clocks were looked at last, and what the time was then; both 0: they never were. */
     struct instant at;
     uint64_t stored_us; /* what the disk says that it is: later than it was when it was stored */
+    uint64_t start_us;  /* what it said at the start */
+    bool stands;        /* at that time, which the clocks are about to reach */
     int64_t middle_ms;  /* of the members' clocks, minus the monotonic clock; CLOCK_UNHEARD */
     enum time_pace pace;
     bool sure; /* most members have been heard */

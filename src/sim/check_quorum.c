@@ -2,7 +2,7 @@
  * newer. */
 #include "sim/judge.h"
 
-#define MOST_AHEAD_MS 3000 /* a node's time: a second for each of three crashes in a row */
+#define MOST_AHEAD_MS 1000 /* a node's time, after a crash */
 
 /* Values that expire may be gone from then on, which clocks that are wrong date anyhow. */
 static bool may_have_expired(const struct judge *judge, const struct op *write,

@@ -55,7 +55,7 @@ uint64_t faults_leaves(const struct faults *faults);
 /* How many came, by kind. */
 const uint64_t *faults_counts(const struct faults *faults);
 
-/* True if the node knows its cluster, and nobody in it is being filled. */
+/* True if the node knows its cluster, nobody in it is being filled, and no place is to move. */
 bool faults_is_filled(const struct node *node, struct instant now);
 
 /* True while the machine runs with an empty disk instead of its own, which comes back. */

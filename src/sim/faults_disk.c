@@ -170,7 +170,7 @@ bool faults_is_filled(const struct node *node, struct instant now) {
             return false;
         }
     }
-    return stats.born;
+    return stats.born && stats.transfers_pending == 0;
 }
 
 /* Sees who has its places again. */

@@ -104,6 +104,7 @@ void scenario_half_written_append_returns(struct cluster *none);
 void scenario_stamps_ahead_after_a_crash(struct cluster *c);
 void scenario_write_held_through_a_suspension(struct cluster *c);
 void scenario_expires_early_after_a_crash(struct cluster *c);
+void scenario_time_in_a_crash_loop(struct cluster *c);
 void scenario_expired_sibling_hides_a_key(struct cluster *c);
 void scenario_last_good_copy_leaves(struct cluster *c);
 void scenario_hint_for_a_disk_that_is_lost(struct cluster *c);
@@ -303,6 +304,7 @@ void scenario_leaver_with_a_full_disk(struct cluster *c);
 void scenario_leave_is_stored_when_answered(struct cluster *c);
 void scenario_join_is_stored_when_answered(struct cluster *c);
 void scenario_late_handshake_of_the_dead(struct cluster *c);
+void scenario_member_with_places_to_come(struct cluster *c);
 
 /* scenario_two_places.c: a member that holds two places of one partition, or seems to. */
 void scenario_two_places_for_one_member(struct cluster *c);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "sim/faults.h"
 #include "sim/mem.h"
 #include "sim/scenario.h"
 #include "sim/scenario_places.h"
@@ -346,5 +347,27 @@ void scenario_late_handshake_of_the_dead(struct cluster *c) {
     cluster_expect_true(c, places_status(c, 1, 4) == MEMBER_REMOVED, "the fresh node waits");
     world_resume(cluster_world(c), 1);
     places_await(c, 4, MEMBER_MEMBER);
+    cluster_stop(&c);
+}
+
+/* ---- member_with_places_to_come -------------------------------------------------------------- */
+
+/* A node is a full member, and places are still to come to it. Faults within the promise empty no
+ * other disk meanwhile: a partition might be left with too few replicas to rebuild that one. */
+void scenario_member_with_places_to_come(struct cluster *c) {
+    assert(c == NULL);
+    c = places_begin(4, 4);
+    struct world *world = cluster_world(c);
+    places_write(c, 1, "v");
+    cluster_keep(c, 1, 4, WIRE_TRANSFER, UINT32_MAX);
+    places_leave(c, 4);
+    cluster_elapse_ms(c, 1000);
+    cluster_expect_true(c, own_status(c, 1) == MEMBER_MEMBER, "n1 is a member");
+    cluster_expect_true(c, !faults_is_filled(world_node(world, 0), world_instant(world, 0)),
+                        "but it does not have all its places");
+    cluster_release(c);
+    places_await(c, 4, MEMBER_REMOVED);
+    cluster_expect_true(c, faults_is_filled(world_node(world, 0), world_instant(world, 0)),
+                        "now it has");
     cluster_stop(&c);
 }

@@ -1,4 +1,5 @@
 /* Scenarios: clocks that are wrong, and reads in the midst of writes. */
+#include "replication/node_clock.h"
 #include "sim/scenario.h"
 
 static const unsigned n123[] = {1, 2, 3};
@@ -81,4 +82,30 @@ void scenario_quorum_not_linearizable(struct cluster *c) {
     cluster_isolate(c, 1);
     cluster_expect(c, 2, key, "v2");
     cluster_expect(c, 3, key, "v2");
+}
+
+/* A node crashes again and again while keys expire, and each time has stored the time ahead. Its
+ * time never goes back, and is never more than a second ahead. */
+void scenario_time_in_a_crash_loop(struct cluster *c) {
+    struct world *world = cluster_world(c);
+
+    for (unsigned crash = 0; crash < 10; crash++) {
+        struct op *brief = cluster_set_later(c, 1, "brief", "x");
+        brief->expires_ms = node_clock_ms(world_node(world, 0), world_instant(world, 0)) + 100;
+        cluster_expect_outcome(c, brief, RD_OK);
+        cluster_elapse_ms(c, 60 + 40 * crash);
+        uint64_t before_ms = node_clock_ms(world_node(world, 0), world_instant(world, 0));
+        cluster_crash(c, 1);
+        cluster_restart(c, 1);
+        cluster_elapse_ms(c, 60);
+        uint64_t now_ms = node_clock_ms(world_node(world, 0), world_instant(world, 0));
+        cluster_expect_true(c, now_ms >= before_ms, "the time has not gone back");
+        cluster_expect_true(c, now_ms <= world_instant(world, 0).wall_us / 1000 + 1000,
+                            "it is ahead by a second at most");
+    }
+    cluster_elapse_ms(c, 1000);
+    cluster_expect_true(c,
+                        node_clock_ms(world_node(world, 0), world_instant(world, 0)) ==
+                            world_instant(world, 0).wall_us / 1000,
+                        "a second later it is what the clock shows");
 }
