@@ -233,10 +233,6 @@ struct elements *large_view(struct large *large) {
     return &large->view;
 }
 
-const struct anchors *large_doubted_anchors(const struct large *large) {
-    return large->setup.missing != 0 && !large->setup.alone ? &large->anchors : NULL;
-}
-
 bool large_wants_all(const struct large *large) {
     return large->source.wants_all;
 }

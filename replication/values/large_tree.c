@@ -102,6 +102,10 @@ struct resp_slice twig_summary_name(unsigned branch, uint8_t room[RESERVED_BYTES
     return (struct resp_slice){room, RESERVED_BYTES + 2};
 }
 
+const struct anchors *large_doubted_anchors(const struct large *large) {
+    return large->setup.missing != 0 && !large->setup.alone ? &large->anchors : NULL;
+}
+
 /* ---- siblings -------------------------------------------------------------------------------- */
 
 static bool any_term(const struct large *large, const struct twig *twig, uint32_t index,

@@ -353,10 +353,14 @@ START_TEST(what_won_may_expire_before_a_scan) {
     FINE(empty_scan(100, 110));
     put(30, 40, NULL);
     SAYS(empty_scan(100, 110), "overlooked");
-    plan.world.node.conflict_resolution = CONFLICT_SIBLINGS;
+    plan.world.node.conflict_resolution = CONFLICT_SIBLINGS; /* the newest one decides */
     add_value((struct op){.expires_ms = 1}, 10, 20, RD_OK);
     put(30, 40, NULL);
-    SAYS(empty_scan(100, 110), "overlooked");
+    FINE(empty_scan(100, 110));
+    plan.skew_us = 0;
+    add_value((struct op){.expires_ms = 1}, 10, 20, RD_OK);
+    put(30000, 40000, NULL);
+    SAYS(empty_scan(100000, 110000), "overlooked");
 }
 END_TEST
 
