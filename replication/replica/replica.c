@@ -408,12 +408,12 @@ static void settle(struct replica *replica, struct object *object) {
         blob_unref(object->siblings[--object->count].value);
 }
 
-/* Last-write-wins: true if the newest sibling of `sent` is the one that was kept. */
+/* Last-write-wins: true if the newest sibling of `sent` was kept, and beats all deleted ones too. */
 static bool has_won(const struct object *held, const struct object *sent) {
     if (held->count == 0 || sent->count == 0)
         return false;
     const struct sibling kept = object_newest(held), brought = object_newest(sent);
-    return dot_compare(&kept.dot, &brought.dot) == 0;
+    return dot_compare(&kept.dot, &brought.dot) == 0 && brought.stamp >= held->deleted_stamp;
 }
 
 /* Merges what a waiter brought into the loaded object. What it does not cover is counted before

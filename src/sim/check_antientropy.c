@@ -8,6 +8,7 @@
 #define SECOND_US UINT64_C(1000000)
 #define AGREE_US (600 * SECOND_US) /* slow hints and the scrub of damaged rows included */
 #define ROUND_US (120 * SECOND_US)
+#define IDLE_TRIES 3 /* a round may meet a key that one home has forgotten, and another not yet */
 #define FRAME_BYTES 300 /* of both frames of an exchange that finds nothing */
 
 static bool is_quiet(struct world *world) {
@@ -82,16 +83,9 @@ static uint64_t damaged_copies(struct world *world, uint32_t keys) {
     return damaged;
 }
 
-void check_antientropy(struct world *world, const struct plan *plan, struct buf *violation) {
+/* A round between replicas that agree. */
+static void check_idle_round(struct world *world, const struct plan *plan, struct buf *violation) {
     struct node_stats before, after;
-    uint64_t until_us = world_now_us(world) + AGREE_US;
-    while (one_round(world) != 0 || !all_agree(world, plan->keys)) {
-        if (world_now_us(world) >= until_us) {
-            mem_printf(violation,
-                       "different: replicas do not agree though anti-entropy has had its time");
-            return;
-        }
-    }
     world_stats(world, &before);
     uint64_t damaged = damaged_copies(world, plan->keys);
     if (one_round(world) > damaged) {
@@ -107,4 +101,26 @@ void check_antientropy(struct world *world, const struct plan *plan, struct buf 
         mem_printf(violation, "wasteful: %llu bytes in %llu exchanges that found nothing",
                    (unsigned long long)bytes, (unsigned long long)exchanges);
     }
+}
+
+void check_antientropy(struct world *world, const struct plan *plan, struct buf *violation) {
+    uint64_t until_us = world_now_us(world) + AGREE_US;
+    while (one_round(world) != 0 || !all_agree(world, plan->keys)) {
+        if (world_now_us(world) >= until_us) {
+            mem_printf(violation,
+                       "different: replicas do not agree though anti-entropy has had its time");
+            return;
+        }
+    }
+    struct buf found = {0}; /* other checkers may append to `violation` meanwhile */
+    check_idle_round(world, plan, &found);
+    for (unsigned tries = 1; tries < IDLE_TRIES && buf_len(&found) > 0; tries++) {
+        buf_truncate(&found, 0);
+        world_elapse(world, SECOND_US);
+        check_idle_round(world, plan, &found);
+    }
+    if (buf_len(&found) > 0 && buf_len(violation) == 0) {
+        mem_append(violation, buf_data(&found), buf_len(&found));
+    }
+    buf_free(&found);
 }

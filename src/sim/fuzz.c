@@ -510,7 +510,7 @@ static void judge_reaped(struct run *run) {
 
 static void judge_all(struct run *run) {
     struct judge judge;
-    if (run->plan.world.node.anti_entropy) {
+    if (run->plan.world.node.anti_entropy && fine(run)) {
         check_antientropy(run->world, &run->plan, &run->violation);
     }
     read_and_repair(run); /* finds damaged rows that the scrub has not come to */

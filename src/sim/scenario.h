@@ -108,6 +108,7 @@ void scenario_time_in_a_crash_loop(struct cluster *c);
 void scenario_expired_sibling_hides_a_key(struct cluster *c);
 void scenario_last_good_copy_leaves(struct cluster *c);
 void scenario_hint_for_a_disk_that_is_lost(struct cluster *c);
+void scenario_exchanges_beside_the_reaper(struct cluster *c);
 
 /* scenario_waiting.c: clients that wait for elements. */
 void scenario_elements_wake_the_oldest(struct cluster *c);
@@ -155,6 +156,7 @@ void scenario_clock_set_back_while_off(struct cluster *c);
 void scenario_clock_set_back_after_a_crash(struct cluster *c);
 void scenario_started_with_a_wrong_clock(struct cluster *c);
 void scenario_lww_skew(struct cluster *c);
+void scenario_lww_deleted_value_comes_late(struct cluster *c);
 void scenario_future_metadata(struct cluster *c);
 void scenario_quorum_not_linearizable(struct cluster *c);
 

@@ -277,3 +277,35 @@ void scenario_hint_for_a_disk_that_is_lost(struct cluster *c) {
     blob_unref(erasure.store_put.at.key);
     kept_free(&kept);
 }
+
+/* ---- exchanges_beside_the_reaper ------------------------------------------------------------- */
+
+/* The homes of a key forget its tombstone one after the other, so their trees differ for a moment,
+ * and an exchange that meets this moves more than a hash. That is no waste. */
+void scenario_exchanges_beside_the_reaper(struct cluster *c) {
+    struct plan plan = {0};
+    struct buf violation = {0};
+    struct node_stats stats = {0};
+    char key[16];
+    assert(c == NULL);
+    cluster_conf(&plan.world, 3);
+    plan.world.node.tombstone_grace_ms = 0;
+    plan.world.node.trace = false;
+    c = cluster_make(&plan.world);
+    cluster_form(c);
+    for (unsigned round = 0; round < 30; round++) {
+        for (unsigned i = 0; i < 20; i++) {
+            places_key(20 * round + i, key);
+            cluster_set(c, 1, key, "v");
+            cluster_del(c, 1, key);
+        }
+        cluster_elapse_ms(c, 20 + 37 * round % 900);
+        world_disk(cluster_world(c), 1)->slow_us = 300000;
+        check_antientropy(cluster_world(c), &plan, &violation);
+        world_disk(cluster_world(c), 1)->slow_us = 0;
+        cluster_expect_true(c, buf_len(&violation) == 0, "that breaks no promise");
+    }
+    world_stats(cluster_world(c), &stats);
+    cluster_expect_true(c, stats.tombstones_reaped > 0, "keys were forgotten meanwhile");
+    cluster_stop(&c);
+}

@@ -109,3 +109,29 @@ void scenario_time_in_a_crash_loop(struct cluster *c) {
                             world_instant(world, 0).wall_us / 1000,
                         "a second later it is what the clock shows");
 }
+
+/* The last write wins. n1, whose clock is ahead, writes a value and deletes it. n3 has heard of
+ * neither, and takes a SET; then the deleted value arrives there. It must not beat that SET. */
+void scenario_lww_deleted_value_comes_late(struct cluster *c) {
+    struct world_conf conf;
+    char key[32];
+    cluster_conf(&conf, 3);
+    conf.node.conflict_resolution = CONFLICT_LAST_WRITE_WINS;
+    c = cluster_make(&conf);
+    cluster_form(c);
+    cluster_key_at(c, n123, 3, key);
+    cluster_set(c, 1, "other", "x");
+    cluster_elapse_ms(c, 100);
+    cluster_skew_ms(c, 1, 400);
+    cluster_keep(c, 1, 3, WIRE_WRITE, 1);
+    cluster_set(c, 1, key, "deleted");
+    cluster_lose(c, 1, 3, WIRE_WRITE, 1);
+    cluster_del(c, 1, key);
+    cluster_expect_stored(c, 3, key, "nothing");
+    cluster_set(c, 3, key, "new");
+    cluster_expect_true(c, cluster_release(c) == 1, "the deleted value was on its way");
+    cluster_elapse_ms(c, 3000);
+    cluster_repair(c);
+    cluster_expect_everywhere(c, key, "new");
+    cluster_stop(&c);
+}
