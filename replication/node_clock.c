@@ -80,7 +80,7 @@ static void note_expiries(struct node *node) {
 
 static void store_time(struct node *node) {
     struct expiries *expiries = &node->expiries;
-    uint64_t waits_ms = node->time.stands ? node_clock_waits_ms(node, node->clock) + 1 : 0;
+    uint64_t waits_ms = node->time.stands_us > 0 ? node_clock_waits_ms(node, node->clock) + 1 : 0;
     uint64_t ahead_ms = expiries->ends || waits_ms > AHEAD_MS ? 0 : AHEAD_MS - waits_ms;
     uint64_t noted_ms = node->core.now.wall_us / 1000 + ahead_ms;
     uint8_t row[ROW_BYTES];

@@ -36,8 +36,8 @@ static uint64_t passed_us(const struct node_time *time, struct instant clock) {
 /* It was later than this already. */
 static uint64_t least_us(const struct node_time *time, struct instant clock) {
     uint64_t passed = passed_us(time, clock);
-    if (time->stands)
-        return time->start_us;
+    if (time->stands_us > 0)
+        return time->start_us + (passed > time->stands_us ? passed - time->stands_us : 0);
     if (!time->sure)
         return time->stored_us + (time->at.wall_us == 0 ? 0 : passed);
     if (time->pace == TIME_HELD)
@@ -81,7 +81,7 @@ void node_time_look(struct node_time *time, struct instant clock, const struct c
     time->stored_us = least;
     time->at = (struct instant){clock.mono_us, later(clocks_us, least)};
     uint64_t ahead_us = time->at.wall_us - clocks_us;
-    time->stands = least == time->start_us && ahead_us > 0 && ahead_us <= NEAR_US;
+    time->stands_us = least == time->start_us && ahead_us <= NEAR_US ? ahead_us : 0;
     time->pace = !time->sure || ahead_us < TICK_US ? TIME_FOLLOWS
                  : ahead_us > FAR_US               ? TIME_HELD
                                                    : TIME_SLOW;

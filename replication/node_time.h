@@ -31,7 +31,7 @@ struct node_time {
     struct instant at;
     uint64_t stored_us; /* what the disk says that it is: later than it was when it was stored */
     uint64_t start_us;  /* what it said at the start */
-    bool stands;        /* at that time, which the clocks are about to reach */
+    uint64_t stands_us; /* it stays at that for so long after `at`; 0: it does not */
     int64_t middle_ms;  /* of the members' clocks, minus the monotonic clock; CLOCK_UNHEARD */
     enum time_pace pace;
     bool sure; /* most members have been heard */

@@ -260,6 +260,9 @@ bool peers_is_awake(const struct peers *peers, uint64_t now_us);
 /* False if this node stood still and `member` has not answered a probe since: what it says may be of before. */
 bool peers_is_proven(const struct peers *peers, uint16_t member);
 
+/* True if only that keeps `member` from being healthy. */
+bool peers_awaits_proof(const struct peers *peers, uint16_t member);
+
 /* The protocol of the link over which a frame for `member` goes now: the newest that both know, from NODE_PROTOCOL_OLDEST to NODE_PROTOCOL_NEWEST; 0: there
  * is no link. To be asked in the step that sends, since a node may come back with another release. What each protocol allows, beside what the one before it does:
  *

@@ -66,6 +66,11 @@ bool peers_is_proven(const struct peers *peers, uint16_t member) {
            watch_is_proven(&peers->failure, &peers->peers[member].watch);
 }
 
+bool peers_awaits_proof(const struct peers *peers, uint16_t member) {
+    return peers_reachable(peers, member) && peers->peers[member].watch.state == WATCH_UP &&
+           !peers_is_proven(peers, member);
+}
+
 void peers_served_since(struct peers *peers, uint16_t member, uint64_t asked_us) {
     if (member != MEMBER_SELF && member < peers->peer_count)
         latency_count(&peers->peers[member].times, now_us(peers) - asked_us);

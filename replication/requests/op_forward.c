@@ -135,11 +135,11 @@ static bool may_take(const struct coordinator *co, const struct request *request
            !member_is_filling(&co->members->items[home]);
 }
 
-/* True of a home that is worth the same wait only because this node has been suspended, or its clock
- * has jumped: it was up before, and has not been heard since. */
+/* True of a home that is worth the same wait: it could take the request, had not this node been
+ * suspended, or its clock jumped. */
 static bool is_unheard(const struct coordinator *co, const struct request *request, uint16_t home) {
-    return keeps_order(co, request) && peers_reachable(co->peers, home) &&
-           !peers_is_proven(co->peers, home) && !was_tried(&request->forward, home);
+    return keeps_order(co, request) && peers_awaits_proof(co->peers, home) &&
+           !was_tried(&request->forward, home) && !member_is_filling(&co->members->items[home]);
 }
 
 /* Gives it to the first home that has just answered something, or begins it here; says whether it could. */

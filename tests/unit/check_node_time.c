@@ -78,6 +78,21 @@ START_TEST(it_is_what_the_clock_shows) {
 }
 END_TEST
 
+/* The disk's time is ahead. Once the clock has passed it, setting that back takes nothing back. */
+START_TEST(after_a_crash_it_waits_for_the_clock) {
+    struct scene scene = begin(1, (START + SECOND / 2) / 1000);
+    look(&scene);
+    scene.passed_us = 480000;
+    look(&scene);
+    ck_assert_int_eq(ahead(&scene), 20000);
+    scene.passed_us = 520000;
+    ck_assert_int_eq(ahead(&scene), 0);
+    scene.off[0] = -10 * (int64_t)SECOND;
+    ck_assert_int_eq(ahead(&scene), 0);
+    end(&scene);
+}
+END_TEST
+
 /* The own clock, and another's, is wrong: by how much does not matter. */
 START_TEST(one_wrong_clock_of_three_changes_nothing) {
     static const int64_t wrong[] = {-(int64_t)YEAR, -20 * (int64_t)SECOND, 20 * (int64_t)SECOND,
@@ -221,6 +236,7 @@ int main(void) {
     TCase *tcase = tcase_create("node_time");
     suite_add_tcase(suite, tcase);
     tcase_add_test(tcase, it_is_what_the_clock_shows);
+    tcase_add_test(tcase, after_a_crash_it_waits_for_the_clock);
     tcase_add_loop_test(tcase, one_wrong_clock_of_three_changes_nothing, 0, 4);
     tcase_add_test(tcase, alone_it_has_only_its_own);
     tcase_add_loop_test(tcase, set_back_by_a_minute_it_goes_slow, 0, 2);
