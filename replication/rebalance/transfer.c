@@ -548,6 +548,8 @@ bool transfer_look(const struct transfer *transfer, uint16_t partition,
     return true;
 }
 
+/* ---- the tick -------------------------------------------------------------------------------- */
+
 /* What is on its way goes on, and what is wanted is asked for. */
 static void move_places(struct transfer *transfer) {
     const struct placement *placement = transfer->placement;
