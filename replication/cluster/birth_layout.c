@@ -68,7 +68,8 @@ enum rd_err birth_learn_layout(struct birth *birth, const struct layout *layout)
     return err;
 }
 
-/* Sees whether this node itself is still one of them; `before`: what it was. One that had not got anything yet when it was given up (transfer_status.c) begins anew. */
+/* Sees whether this node itself is still one of them; `before`: what it was. One that had not got
+ * anything yet when it was given up (transfer_status.c) begins anew. */
 static void look_at_self(struct birth *birth, enum layout_status before) {
     if (birth->gone || !layout_is_gone(&birth->certificate.layout, &birth->core->self))
         return;

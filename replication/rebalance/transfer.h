@@ -143,7 +143,8 @@ bool transfer_owns_nothing(const struct transfer *transfer, uint16_t member);
 /* `member` knows the same of who holds which place as this node. */
 void transfer_note_same(struct transfer *transfer, uint16_t member);
 
-/* This node is to give away all it has, and be no member afterwards. May be called outside of steps. Error: RD_EREFUSED: there is nobody else. */
+/* This node is to give away all it has, and be no member afterwards. May be called outside of
+ * steps. Error: RD_EREFUSED: there is nobody else. */
 enum rd_err transfer_leave(struct transfer *transfer);
 
 /* True if all other members know the same of who holds what. Asks those that may not. */

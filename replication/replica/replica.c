@@ -408,7 +408,7 @@ static void settle(struct replica *replica, struct object *object) {
         blob_unref(object->siblings[--object->count].value);
 }
 
-/* Last-write-wins: true if the newest sibling of `sent` was kept, and beats all deleted ones too. */
+/* Last-write-wins: true if the newest sibling of `sent` was kept, and beats the deleted ones. */
 static bool has_won(const struct object *held, const struct object *sent) {
     if (held->count == 0 || sent->count == 0)
         return false;

@@ -83,7 +83,7 @@ static void note_shrinking(struct faults *faults, uint32_t leaver) {
     }
 }
 
-/* It has left. If another has joined meanwhile, that one may have its copies from those that stay. */
+/* It has left. If another has joined meanwhile, it may have its copies from those that stay. */
 static void note_left(struct faults *faults, uint32_t leaver) {
     note_shrinking(faults, leaver);
     if (faults->shrinks) {

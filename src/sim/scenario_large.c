@@ -261,12 +261,8 @@ void scenario_page_newer_than_its_key(struct cluster *c) {
     cluster_stop(&c);
 }
 
-/* The same where reading again cannot help: n3 has the page but not the key's object, as when
- * repair has brought only one of them so far, and n2 is cut off. */
-void scenario_page_without_its_key(struct cluster *c) {
-    char key[32];
-    c = begin_patient(key, "*1a=1 b=1");
-    cluster_append(c, 1, key, "*1c=1");
+/* n2 increments the field n, and is cut off. n1 can hear of that from n3, but only of the page. */
+static void increment_only_in_the_page(struct cluster *c, const char *key) {
     cluster_elapse_ms(c, 100);
     cluster_isolate(c, 1);
     cluster_elapse_ms(c, 100);
@@ -276,6 +272,15 @@ void scenario_page_without_its_key(struct cluster *c) {
     cluster_erase(c, 3, key);
     cluster_heal(c, 1, 3);
     cluster_elapse_ms(c, 3000);
+}
+
+/* The same where reading again cannot help: n3 has the page but not the key's object, as when
+ * repair has brought only one of them so far, and n2 is cut off. */
+void scenario_page_without_its_key(struct cluster *c) {
+    char key[32];
+    c = begin_patient(key, "*1a=1 b=1");
+    cluster_append(c, 1, key, "*1c=1");
+    increment_only_in_the_page(c, key);
     cluster_append(c, 1, key, "*1+n +n");
     cluster_append(c, 1, key, "*1+n");
     ask(c, 1, key, "*1?", "1,1,1,3,");
@@ -290,15 +295,7 @@ static void replace_without_the_key(const char *order, const char *values) {
     char key[32];
     struct cluster *c = begin_patient(key, "*1a=1 b=1");
     cluster_append(c, 1, key, "*1+n +n");
-    cluster_elapse_ms(c, 100);
-    cluster_isolate(c, 1);
-    cluster_elapse_ms(c, 100);
-    cluster_append(c, 2, key, "*1+n");
-    cluster_isolate(c, 2);
-    cluster_elapse_ms(c, 100);
-    cluster_erase(c, 3, key);
-    cluster_heal(c, 1, 3);
-    cluster_elapse_ms(c, 3000);
+    increment_only_in_the_page(c, key);
     ask(c, 1, key, order, "2,");
     heal(c);
     ask(c, 3, key, "*1?", values);

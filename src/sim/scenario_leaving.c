@@ -70,6 +70,16 @@ static enum member_status own_status(struct cluster *c, unsigned node) {
     return view.status;
 }
 
+/* Runs until n4, which leaves, takes no more requests. */
+static void await_closed(struct cluster *c) {
+    struct op *op = cluster_get_later(c, 4, "k");
+    for (unsigned tick = 0; cluster_await(c, op)->err != RD_EREMOVED; tick++) {
+        cluster_expect_true(c, tick < 600, "it has given away all within a minute");
+        cluster_elapse_ms(c, 100);
+        op = cluster_get_later(c, 4, "k");
+    }
+}
+
 /* A node that leaves is cut off when it has given away all: it has not left before the others
  * can know, and when it says so it may be stopped at once. */
 void scenario_left_when_others_know(struct cluster *c) {
@@ -77,12 +87,7 @@ void scenario_left_when_others_know(struct cluster *c) {
     c = places_begin(5, 4);
     cluster_set(c, 1, "k", "v");
     places_leave(c, 4);
-    struct op *op = cluster_get_later(c, 4, "k");
-    for (unsigned tick = 0; cluster_await(c, op)->err != RD_EREMOVED; tick++) {
-        cluster_expect_true(c, tick < 600, "it has given away all within a minute");
-        cluster_elapse_ms(c, 100);
-        op = cluster_get_later(c, 4, "k");
-    }
+    await_closed(c);
     cluster_isolate(c, 4);
     cluster_elapse_ms(c, 20000);
     cluster_expect_true(c, own_status(c, 4) == MEMBER_LEAVING,
@@ -221,11 +226,7 @@ static struct cluster *leave_unheard(void) {
     cluster_elapse_ms(c, 100);
     store_mem_set_fsync(world_disk(cluster_world(c), 3)->store, STORE_FSYNC_NO);
     places_leave(c, 4);
-    for (unsigned tick = 0; cluster_await(c, cluster_get_later(c, 4, "k"))->err != RD_EREMOVED;
-         tick++) {
-        cluster_expect_true(c, tick < 600, "it has given away all within a minute");
-        cluster_elapse_ms(c, 100);
-    }
+    await_closed(c);
     for (unsigned node = 1; node <= 3; node++) {
         cluster_keep(c, 4, node, WIRE_LAYOUT, UINT32_MAX);
     }
