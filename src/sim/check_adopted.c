@@ -18,8 +18,9 @@
 
 struct expected {       /* of a key */
     struct blob *value; /* owned; NULL: none */
-    bool unsure;        /* it may expire, or a write has failed */
+    bool unsure;        /* it may expire, a write has failed, or a deletion may have missed it */
     bool touched;       /* by clients, since the loss */
+    uint64_t set_us;    /* when it was last set */
 };
 
 struct ending {
@@ -88,6 +89,13 @@ static const struct sibling *winner_of(const struct ending *ending, const struct
     return object_winner(&read->object, wall_ms);
 }
 
+/* True if a deletion may have met none of the replicas that have the key's value so far. */
+static bool may_miss(const struct ending *ending, const struct expected *expected,
+                     const struct op *deletion) {
+    const struct node_conf *conf = &ending->plan->world.node;
+    return 2 * conf->w <= conf->n && deletion->asked_us < expected->set_us + SECOND_US;
+}
+
 /* A client sets or deletes the key. */
 static void touch(struct ending *ending, uint32_t k, bool deletes) {
     struct expected *expected = &ending->keys[k];
@@ -100,7 +108,8 @@ static void touch(struct ending *ending, uint32_t k, bool deletes) {
                          .value_id = deletes ? 0 : id};
     const struct op *op = ask(ending, &request);
     blob_unref(request.key);
-    if (!op->answered || op->err != RD_OK) {
+    expected->set_us = deletes ? expected->set_us : world_now_us(ending->world);
+    if (!op->answered || op->err != RD_OK || (deletes && may_miss(ending, expected, op))) {
         expected->unsure = true;
     } else if (!deletes || op->existed) { /* who deletes what is lost has changed nothing */
         blob_unref(expected->value);

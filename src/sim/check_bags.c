@@ -153,7 +153,7 @@ static bool check_requests(const struct bag *bag, char text[160]) {
     return true;
 }
 
-bool check_copies(struct world *world, const struct blob *key, char text[160]) {
+static bool are_same(struct world *world, const struct blob *key) {
     struct stored_copy copies[JUDGE_MAX_N];
     size_t count = stored_copies(world, key, copies, JUDGE_MAX_N);
     bool same = true;
@@ -161,12 +161,20 @@ bool check_copies(struct world *world, const struct blob *key, char text[160]) {
         same = copies[i].state == copies[0].state &&
                object_equal(&copies[i].object, &copies[0].object);
     }
-    snprintf(text, 160, "different: the homes of %.*s do not hold the same", (int)key->len,
-             (const char *)key->bytes);
     for (size_t i = 0; i < count; i++) {
         object_free(&copies[i].object);
     }
     return same;
+}
+
+bool check_copies(struct world *world, const struct blob *key, char text[160]) {
+    if (are_same(world, key)) {
+        return true;
+    }
+    world_elapse(world, 1000000); /* the reaper prunes a vector at one home after the other */
+    snprintf(text, 160, "different: the homes of %.*s do not hold the same", (int)key->len,
+             (const char *)key->bytes);
+    return are_same(world, key);
 }
 
 bool judge_destroys(const struct plan *plan) {

@@ -39,6 +39,7 @@ struct op {
     uint32_t
         homes; /* of the key, as the node or one of them saw it when it was asked or answered, the least; 0: not known */
     bool suspended; /* the node was, after it had been asked and before it answered */
+    bool early;     /* the node knew of no founded cluster when it was asked */
     /* READ, WRITE, RMW: how far ahead of true time it can be dated, by the latest time that any
      * node had reached; and how far at least, by the nodes that ran when it began or ended. */
     int64_t most_ahead_ms, least_ahead_ms;

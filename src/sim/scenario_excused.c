@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "sim/check_adopted.h"
 #include "sim/check_kept.h"
 #include "sim/judge.h"
 #include "sim/mem.h"
@@ -308,4 +309,84 @@ void scenario_exchanges_beside_the_reaper(struct cluster *c) {
     world_stats(cluster_world(c), &stats);
     cluster_expect_true(c, stats.tombstones_reaped > 0, "keys were forgotten meanwhile");
     cluster_stop(&c);
+}
+
+/* ---- write_waits_for_the_founding ------------------------------------------------------------ */
+
+/* The first writes wait for most of request-timeout until the cluster is founded. Then the homes
+ * of some give no sign of life, and the time is over before n1 would stand in for them. */
+void scenario_write_waits_for_the_founding(struct cluster *unused) {
+    struct plan plan = {0};
+    struct judge judge = {.plan = &plan};
+    struct op *writes[8];
+    unsigned refused = 0;
+    assert(unused == NULL);
+    cluster_conf(&plan.world, 3);
+    plan.world.node.n = plan.world.node.r = plan.world.node.w = 1;
+    struct cluster *c = cluster_make(&plan.world);
+    for (unsigned node = 1; node <= 3; node++) {
+        cluster_restart(c, node);
+    }
+    cluster_elapse_ms(c, 3000);
+    for (unsigned node = 2; node <= 3; node++) {
+        cluster_keep(c, node, 1, WIRE_BIRTH_YES, UINT32_MAX);
+    }
+    for (unsigned i = 0; i < 8; i++) {
+        const char key[] = {'k', (char)('0' + i), 0};
+        writes[i] = cluster_set_later(c, 1, key, "v");
+    }
+    cluster_elapse_ms(c, 400);
+    cluster_silence(c, 1, 2);
+    cluster_silence(c, 1, 3);
+    cluster_release(c);
+    for (unsigned i = 0; i < 8; i++) {
+        refused += cluster_await(c, writes[i])->err == RD_ENOQUORUM;
+    }
+    cluster_expect_true(c, refused > 0, "a write is refused");
+    check_accepted(&judge, world_history(cluster_world(c)));
+    cluster_expect_true(c, buf_len(&judge.violation) == 0, "that breaks no promise");
+    cluster_stop(&c);
+}
+
+/* ---- deletion_overtakes_a_set ---------------------------------------------------------------- */
+
+/* With N=2 and W=1 a DEL at one home can come before the SET that the other has acknowledged, and
+ * the value stays. The clients that go on after a loss of disks do that by chance. */
+void scenario_deletion_overtakes_a_set(struct cluster *unused) {
+    assert(unused == NULL);
+    for (uint64_t seed = 0; seed < 12; seed++) {
+        struct plan plan = {.seed = seed, .keys = 6};
+        struct buf violation = {0};
+        cluster_conf(&plan.world, 4);
+        plan.world.node.n = 2;
+        plan.world.node.w = 1;
+        plan.world.node.partitions = 8;
+        plan.world.node.trace = false;
+        plan.world.network.delay_mean_us = 10000;
+        plan.world.check_every = 64;
+        struct cluster *c = cluster_make(&plan.world);
+        cluster_form(c);
+        (void)check_adopted(cluster_world(c), &plan, &violation);
+        mem_append(&violation, "", 1);
+        cluster_expect_true(c, buf_len(&violation) == 1, (const char *)buf_data(&violation));
+        buf_free(&violation);
+        cluster_stop(&c);
+    }
+}
+
+/* ---- copies_differ_for_a_moment -------------------------------------------------------------- */
+
+/* Homes that are about to hold the same, as while the reaper prunes a vector, break no promise.
+ * Homes that stay apart do. */
+void scenario_copies_differ_for_a_moment(struct cluster *c) {
+    char text[160];
+    cluster_set(c, 1, "other", "x");
+    cluster_hold(c, 1, 3);
+    struct op *write = cluster_set_later(c, 1, "key", "v");
+    cluster_expect_outcome(c, write, RD_OK);
+    cluster_expect_stored(c, 3, "key", "nothing");
+    cluster_heal_all(c);
+    cluster_expect_true(c, check_copies(cluster_world(c), write->key, text), text);
+    cluster_erase(c, 3, "key");
+    cluster_expect_true(c, !check_copies(cluster_world(c), write->key, text), "a copy is missed");
 }

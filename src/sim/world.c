@@ -161,6 +161,16 @@ static void handle_network(struct world *world, const struct sim_event *event) {
     }
 }
 
+/* True if the node of a running machine knows a founded cluster. Asking it takes long. */
+static bool is_born(struct machine *machine) {
+    if (machine->born_life != machine->life + 1) {
+        struct node_stats stats;
+        node_stats(machine->node, &stats);
+        machine->born_life = stats.born ? machine->life + 1 : 0;
+    }
+    return machine->born_life != 0;
+}
+
 static void handle_client(struct world *world, const struct sim_event *event) {
     struct op *op = history_op(&world->history, event->a);
     if (op->answered) {
@@ -199,6 +209,7 @@ static void handle_client(struct world *world, const struct sim_event *event) {
         buf_free(&text);
     }
     machine_note_homes(world, event->node, op);
+    op->early = !is_born(&world->machines[event->node]);
     op->least_ahead_ms = INT64_MAX;
     machine_note_times(world, op);
     if (op->kind != CLIENT_READ || !machine_glance(world, event->node, &request)) {
