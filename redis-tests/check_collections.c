@@ -482,7 +482,7 @@ START_TEST(same_replies_to_random_commands) {
 }
 END_TEST
 
-/* Sets and hashes with more than one element have pages. */
+/* Collections with more than one element have pages. */
 START_TEST(same_replies_with_pages) {
     compare(compare_window, COMMANDS / 2, "max-inline-elements 1\n");
 }

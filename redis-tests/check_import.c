@@ -297,6 +297,9 @@ static void expect_large(struct client *c) {
     static const struct exchange large[] = {
         {"SCARD set", ":9000"},
         {"HLEN hash", ":9000"},
+        {"ZRANGE zset 8999 9000 WITHSCORES", "[\"*08999\", \"8999.25\"]"},
+        {"LRANGE list 4999 5000", "[\"*04999\", \"*05000\"]"},
+        {"LRANGE list 8999 9000", "[\"*08999\"]"},
         {"PEXPIRETIME set", ":4102444800000"},
         {"PEXPIRETIME hash", ":-1"},
         {"HMGET hash f1 f999", "[\"*01\", \"*0999\"]"},
@@ -312,13 +315,19 @@ static void make_large(struct client *c) {
             "h[#h + 1] = 'f' .. i h[#h + 1] = s[#s] end redis.call('SADD', KEYS[1], unpack(s)) "
             "redis.call('HSET', KEYS[2], unpack(h))\" 2 set hash",
             from, from + 999);
+        expect(c, "nil",
+               "EVAL \"local l, z = {}, {} for i = %d, %d do z[#z + 1] = i + 0.25 "
+               "l[#l + 1] = string.format('%%040d', i) z[#z + 1] = l[#l] end "
+               "redis.call('RPUSH', KEYS[1], unpack(l)) redis.call('ZADD', KEYS[2], unpack(z))\" "
+               "2 list zset",
+               from, from + 999);
     }
     expect(c, ":1", "PEXPIREAT set 4102444800000");
     expect(c, "[:1]", "HPEXPIREAT hash 4102444800123 FIELDS 1 f999");
 }
 
 /* A user without DUMP stands in for keys that are too large for it. */
-START_TEST(large_sets_and_hashes_go_in_pieces) {
+START_TEST(large_collections_go_in_pieces) {
     struct cluster *source = cluster_start(1, "request-timeout 20000\n");
     struct client from;
     int from_port = source->nodes[0].port;
@@ -331,20 +340,20 @@ START_TEST(large_sets_and_hashes_go_in_pieces) {
     run_tool(PARTLY, "import --from 127.0.0.1:%d --to 127.0.0.1:%d", from_port, port);
     expect(&client, ":1", "SCARD set");
     run_tool(DONE, "import --from 127.0.0.1:%d --to 127.0.0.1:%d --replace", from_port, port);
-    expect_said("Imported 2 keys");
+    expect_said("Imported 4 keys");
     expect_large(&client);
     expect(&client, "*cmdstat_sadd:calls=5,*", "INFO commandstats");
 
     expect(&client, "+OK", "ACL SETUSER ann on >pw ~* +@all -dump -hset");
     run_tool(DONE, "export --from 127.0.0.1:%d --user ann --pass pw >%s/out", port, dir);
-    expect(&from, ":2", "DEL set hash");
+    expect(&from, ":4", "DEL set hash zset list");
     ck_assert_int_eq(proc_run(&said, "redis-cli -p %d --pipe <%s/out", from_port, dir), 0);
     expect_large(&from);
 
     run_tool(PARTLY, "import --from 127.0.0.1:%d --to 127.0.0.1:%d --replace --user ann --pass pw",
              from_port, port);
     expect_said("db 1 key \"hash\": NOPERM");
-    expect_said("Imported 1 key and");
+    expect_said("Imported 3 keys and");
     expect(&client, ":0", "EXISTS hash");
     client_close(&from);
     cluster_free(&source);
@@ -455,7 +464,7 @@ int main(void) {
     tcase_add_test(own, there_and_back_again);
     tcase_add_test(own, a_source_without_pexpiretime_prolongs_no_key);
     tcase_add_test(own, an_export_has_the_expiries_of_fields);
-    tcase_add_test(own, large_sets_and_hashes_go_in_pieces);
+    tcase_add_test(own, large_collections_go_in_pieces);
     tcase_add_test(own, errors_repeat_no_password);
     tcase_add_test(own, with_tls_and_a_password);
     tcase_add_test(own, it_waits_for_a_quorum);

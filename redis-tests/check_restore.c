@@ -334,6 +334,8 @@ static void add_elements(struct client *client, int from, int to) {
     for (int i = from; i < to; i++) {
         expect(client, ":1", "SADD l:set m%d", i);
         expect(client, ":1", "HSET l:hash f%d %d", i, i);
+        expect(client, ":1", "ZADD l:zset %d.5 m%d", i, i);
+        expect(client, ":*", "%cPUSH l:list %d", i % 2 == 0 ? 'L' : 'R', i);
     }
 }
 
@@ -343,30 +345,34 @@ static const struct exchange large_keys[] = {
     {"HLEN l:hash", ":100"},
     {"HMGET l:hash f0 f100 f150 f199", "[nil, \"100\", \"157\", \"199\"]"},
     {"PEXPIRETIME l:hash", ":4102444800000"},
+    {"ZRANGE l:zset 99 100 WITHSCORES", "[\"m150\", \"250.5\"]"},
+    {"LRANGE l:list 49 50", "[\"100\", \"101\"]"},
+    {"LRANGE l:list -2 100", "[\"197\", \"199\"]"},
 };
 
 /* Their pages have dead elements, too, and the head of the set has none of its own left. */
-START_TEST(large_sets_and_hashes_are_restored) {
+START_TEST(large_collections_are_restored) {
     struct cluster *c = begin(1, 1, "max-inline-elements 16\n");
     struct cluster *other = cluster_start(1, "");
     struct client client;
     int port = c->nodes[0].port;
     client_open(&client, port);
     add_elements(&client, 0, 100);
-    expect(&client, ":2", "DEL l:set l:hash");
+    expect(&client, ":4", "DEL l:set l:hash l:zset l:list");
     add_elements(&client, 100, 200);
     for (int i = 100; i < 120; i++) {
         expect(&client, ":1", "SREM l:set m%d", i);
     }
     expect(&client, ":157", "HINCRBY l:hash f150 7");
+    expect(&client, "\"250.5\"", "ZINCRBY l:zset 100 m150");
     expect(&client, ":1", "PEXPIREAT l:hash 4102444800000");
-    back_up(c, "keys: 2,");
-    tool(0, "Restored 2 keys", "restore 0 --to 127.0.0.1:%d", other->nodes[0].port);
+    back_up(c, "keys: 4,");
+    tool(0, "Restored 4 keys", "restore 0 --to 127.0.0.1:%d", other->nodes[0].port);
     play(other->nodes, large_keys, COUNT(large_keys));
 
-    expect(&client, ":2", "DEL l:set l:hash");
+    expect(&client, ":4", "DEL l:set l:hash l:zset l:list");
     expect(&client, ":1", "SADD l:set living");
-    tool(0, "Restored 1 key.", "restore 0 --to 127.0.0.1:%d --prefix l:", port);
+    tool(0, "Restored 3 keys", "restore 0 --to 127.0.0.1:%d --prefix l:", port);
     expect(&client, ":1", "SCARD l:set");
     tool(0, "Restored 1 key.", "restore 0 --to 127.0.0.1:%d --only l:set --replace", port);
     PLAY(&client, large_keys);
@@ -555,7 +561,7 @@ int main(void) {
     tcase_add_test(own, a_backup_is_used_beside_newer_data_only_if_forced);
     tcase_add_test(own, backups_of_several_nodes_are_merged);
     tcase_add_test(own, keys_are_restored_beside_the_living_data);
-    tcase_add_test(own, large_sets_and_hashes_are_restored);
+    tcase_add_test(own, large_collections_are_restored);
     tcase_add_loop_test(own, a_backup_under_load_shows_one_moment, 0, 2);
     tcase_add_test(own, an_interrupted_backup_spoils_nothing);
     tcase_add_test(own, a_backup_goes_on_without_a_snapshot);

@@ -149,7 +149,11 @@ START_TEST(elements_in_pages_are_shown) {
     expect(&client, ":3", "SADD s x y z");
     expect_rows("SELECT key, element, value FROM elements ORDER BY 1, 2",
                 "h|a|1\nh|b|2\nh|c|3\nh|e|5\ns|x|\ns|y|\ns|z|\n");
-    expect(&client, ":2", "DEL h s");
+    expect(&client, ":2", "RPUSH l b c");
+    expect(&client, ":3", "LPUSH l a");
+    expect(&client, ":4", "RPUSH l d");
+    expect_rows("SELECT element, value FROM elements WHERE key = 'l'", "0|a\n1|b\n2|c\n3|d\n");
+    expect(&client, ":3", "DEL h s l");
     expect(&client, ":1", "HSET h f 6");
     expect_rows("SELECT key FROM keys; SELECT element FROM elements", "h\nf\n");
     finish();

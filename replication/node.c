@@ -157,6 +157,7 @@ void node_free(struct node **node) {
     husks_free(&at->husks);
     sweeps_free(&at->core.sweeps);
     score_orders_free(&at->core.score_orders);
+    rankings_trim(&at->core.rankings, 0);
     expirations_free(&at->expirations);
     notices_free(&at->notices);
     leftovers_free(&at->leftovers);

@@ -18,6 +18,7 @@
 #include "replication/values/hlc.h"
 #include "replication/values/instant.h"
 #include "replication/values/node_id.h"
+#include "replication/values/ranking.h"
 #include "replication/values/score_order.h"
 
 /* How many rows of this node are tombstones: counted once after a start, by a pass over the rows that are due, and kept up to date. */
@@ -59,6 +60,7 @@ struct core {
     void *rmw_arg;
     struct sweeps sweeps;
     struct score_orders score_orders;
+    struct rankings rankings;
 };
 
 /* How long an answer to what was asked at `since_us` may take: request-timeout, and what large

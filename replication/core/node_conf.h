@@ -57,7 +57,8 @@ struct node_conf {
         joins; /* this node is to become a member of its seeds' cluster, even while some of that are away */
     uint32_t request_timeout_ms, gossip_interval_ms, failure_timeout_ms;
     uint32_t max_siblings;
-    uint32_t inline_elements; /* a set or hash with more gets pages (values/large.h); 0: never */
+    uint32_t inline_elements; /* a collection with more gets pages (values/large.h); 0: never */
+    uint64_t ranking_bytes;   /* for the order of sorted sets that have pages (values/ranking.h) */
     uint64_t max_object_bytes;
     uint32_t max_requests; /* in flight; above it clients get RD_EOVERLOADED */
     bool read_repair;

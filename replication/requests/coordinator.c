@@ -361,8 +361,15 @@ void coordinator_reply(struct coordinator *co, struct request *request,
                        struct client_reply *reply) {
     if (request->rmw != NULL)
         op_rmw_ended(co, request, reply);
+    /* Before it lingers: then it could be closed to make room for its successor. */
+    bool goes_on = reply != NULL && reply->err == RD_ELOADING &&
+                   request->from.kind == FROM_CLIENT &&
+                   co->rows[REQUEST_RESTING].takes_over(co, request);
     note_replied(co, request, reply == NULL ? RD_ENOMEM : reply->err);
-    answer(co, &request->from, reply, true);
+    if (goes_on)
+        client_reply_free(reply);
+    else
+        answer(co, &request->from, reply, true);
 }
 
 void coordinator_close(struct coordinator *co, struct request *request) {

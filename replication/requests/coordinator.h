@@ -40,7 +40,8 @@ enum request_kind {
     REQUEST_REPORT,
     REQUEST_COUNT,
     REQUEST_SCAN,
-    REQUEST_SYNC
+    REQUEST_SYNC,
+    REQUEST_RESTING /* a read-modify-write that has met RD_ELOADING, before its next try */
 };
 
 /* Who is answered in the end. */
@@ -71,6 +72,7 @@ struct write_order {
     uint32_t r, w;    /* r: of a read-modify-write; 0: the node's own */
     enum level level; /* as in struct client_request, like the next */
     uint64_t waits_us, behind_us;
+    uint64_t first_try_us; /* of one that has rested, else 0 */
 };
 
 /* Frees what it owns. */
@@ -116,6 +118,8 @@ struct request_row {
     void (*gone)(struct coordinator *, struct request *, uint16_t member);
     void (*moved)(struct coordinator *, struct request *);  /* not of answered requests, */
     void (*review)(struct coordinator *, struct request *); /* nor this */
+    /* RESTING: goes on for one that has ended with RD_ELOADING. False: that is its answer */
+    bool (*takes_over)(struct coordinator *, const struct request *);
     void (*hedge)(struct coordinator *, struct request *);
     void (*expired)(struct coordinator *, struct request *);
     void (*make_way)(struct coordinator *, struct request *); /* NULL: it is just closed */

@@ -15,11 +15,17 @@ static struct resp_slice key_of(const struct request *request) {
 }
 
 /* A fallback replica puts nothing into pages. Its hints are delivered one by one, and an element
- * that arrived before its anchor could be swept away. */
+ * that arrived before its anchor could be swept away. A head that has half of max-object-size is
+ * full, however few its elements are. */
 static uint32_t room_of(const struct coordinator *co, const struct request *head) {
     bool internal = database_of(key_of(head)) == DATABASE_SCRIPTS; /* they are read as a whole */
     bool stands_in = head->kind == REQUEST_WRITE && head->write.standing_in;
-    return stands_in || internal ? 0 : co->core->conf.inline_elements;
+    const struct object *basis = &head->rmw->basis;
+    const uint32_t room = stands_in || internal ? 0 : co->core->conf.inline_elements;
+    const uint32_t half = (basis->count + 1) / 2;
+    bool is_heavy =
+        basis->bundle != NULL && object_bytes(basis) > co->core->conf.max_object_bytes / 2;
+    return is_heavy && half < room ? half : room;
 }
 
 void op_large_adopts(struct coordinator *co, const struct request *head) {
@@ -66,7 +72,10 @@ static enum rd_err open_one(struct coordinator *co, struct large_attempt *attemp
                                 .since = attempt->stamp + 1,
                                 .missing = unsure ? UINT32_MAX : rmw->missing,
                                 .agreed = rmw->change.agreed,
-                                .alone = rmw->change.alone};
+                                .alone = rmw->change.alone,
+                                .sweeps = attempt->sweeps != 0,
+                                .rankings = &co->core->rankings,
+                                .ranking_bytes = core->conf.ranking_bytes};
     if (attempt->sweeps != 0) { /* no single clock decides that something goes for good */
         setup.kind = (enum kind)attempt->sweeps;
         setup.wall_ms = core->husks_ms;
@@ -102,6 +111,7 @@ static enum rd_err note_wanted(struct large_attempt *attempt) {
         for (size_t k = 0; k < count && err == RD_OK; k++)
             err = client_reply_add_key(&attempt->keys, keys[k]);
         attempt->key_count += count;
+        attempt->descends |= count > 0 && attempt->legs[i]->rmw->elements.kind == KIND_LIST;
     }
     attempt->again |= attempt->key_count > 0;
     return err;
@@ -109,6 +119,7 @@ static enum rd_err note_wanted(struct large_attempt *attempt) {
 
 enum rd_err op_large_open(struct coordinator *co, struct large_attempt *attempt) {
     enum rd_err err = RD_OK;
+    rankings_trim(&co->core->rankings, co->core->conf.ranking_bytes); /* none is in use now */
     for (size_t i = 0; i < attempt->named && err == RD_OK; i++) {
         struct request *leg = attempt->legs[i];
         if (attempt->sweeps == 0 && !leg->rmw->large.overflows && !op_large_is_there(co, leg))
@@ -141,6 +152,30 @@ static void learn(const struct coordinator *co, struct large_attempt *attempt, s
         attempt->again = leg->rmw->large.all = true;
 }
 
+/* RD_ELOADING: a ranking lacks more than one request should read. RD_ETOOBIG: those that are needed
+ * do not fit. Wrong summaries make a ranking look behind for ever, and no write corrects them
+ * meanwhile: a sweep does. */
+static enum rd_err judge_rankings(struct coordinator *co, struct large_attempt *attempt) {
+    enum rd_err err = RD_OK;
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < attempt->named; i++) {
+        struct large_turn *turn = &attempt->legs[i]->rmw->large;
+        const struct large *large = large_at(attempt, i);
+        if (large == NULL)
+            continue;
+        if (large_error(large) != RD_OK)
+            return large_error(large);
+        const struct large_loading loading = large_loading(large);
+        turn->loaded += loading.members;
+        bytes += loading.bytes;
+        if (loading.goes_on && turn->loaded >= LARGE_LOADED_AT_ONCE) {
+            sweeps_add(&co->core->sweeps, key_of(attempt->legs[i]), KIND_ZSET);
+            err = RD_ELOADING;
+        }
+    }
+    return bytes > co->core->conf.ranking_bytes ? RD_ETOOBIG : err;
+}
+
 static enum rd_err apply(struct coordinator *co, struct large_attempt *attempt, size_t i) {
     struct rmw_place *place = &attempt->places[i];
     struct rmw *rmw = attempt->legs[i]->rmw;
@@ -153,12 +188,15 @@ static enum rd_err apply(struct coordinator *co, struct large_attempt *attempt, 
         *place = (struct rmw_place){
             .elements = &rmw->elements, .expires_ms = rmw->change.was_ms, .changed = true};
     }
-    if (large_is_untidy(attempt->larges[i]) && (kind == KIND_SET || kind == KIND_HASH))
+    if (large_is_untidy(attempt->larges[i]) && page_kind_is_paged(kind))
         sweeps_add(&co->core->sweeps, key_of(attempt->legs[i]), kind);
     return err;
 }
 
 enum rd_err op_large_close(struct coordinator *co, struct large_attempt *attempt, enum rd_err err) {
+    const enum rd_err own = judge_rankings(co, attempt);
+    if (own != RD_OK)
+        return own;
     for (size_t i = 0; i < attempt->named; i++)
         learn(co, attempt, i);
     enum rd_err noted = note_wanted(attempt);
@@ -169,6 +207,22 @@ enum rd_err op_large_close(struct coordinator *co, struct large_attempt *attempt
     for (size_t i = attempt->named; i < attempt->count; i++)
         attempt->places[i].changed = elements_change_count(attempt->places[i].elements) > 0;
     return err != RD_OK ? err : note_wanted(attempt);
+}
+
+const char *op_large_explain(enum rd_err *err) {
+    switch (*err) {
+    case RD_ETOOLARGE:
+        return "that is too much of a large collection for one command: name fewer elements, or "
+               "a shorter range, or scan it";
+    case RD_ETOOBIG:
+        *err = RD_ETOOLARGE;
+        return "the order of this sorted set does not fit into max-order-memory: raise that, or "
+               "remove members by name";
+    case RD_EEXIST:
+        return "a field or member begins with bytes that the server reserves";
+    default:
+        return NULL;
+    }
 }
 
 void op_large_free(struct large_attempt *attempt) {

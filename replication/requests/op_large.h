@@ -26,6 +26,7 @@ struct large_turn {
     bool overflows;  /* it has no pages yet, and needs some */
     bool all;        /* a command looks at all its elements */
     uint64_t unique; /* so that each attempt draws the same by chance; 0: there was none */
+    uint64_t loaded; /* so many members have been read into its ranking */
 };
 
 struct large_attempt {
@@ -38,6 +39,7 @@ struct large_attempt {
     bool again;      /* it has to be computed again: at once, or when these have been read: */
     struct buf keys; /* of pages, as client_reply_add_key packs them */
     size_t key_count;
+    bool descends;         /* these will name more pages, which the own copies can tell */
     struct large **larges; /* private: for each named key, or NULL; NULL: none is large */
 };
 
@@ -55,8 +57,13 @@ void op_large_root(const struct coordinator *co, const struct request *head, str
 enum rd_err op_large_open(struct coordinator *co, struct large_attempt *attempt);
 
 /* After it, with its error: gives the places their own elements back, with the changes in them.
- * Returns the error that counts; with `again` that is none. */
+ * Returns the error that counts; with `again` that is none. RD_ELOADING: the order of a sorted set
+ * is needed, and this request has read its share of that. */
 enum rd_err op_large_close(struct coordinator *co, struct large_attempt *attempt, enum rd_err err);
+
+/* The sentence for a client about an error that has to do with pages, or NULL. `*err` becomes the
+ * error that the client gets. */
+const char *op_large_explain(enum rd_err *err);
 
 /* Frees what it owns, when the objects have been made. */
 void op_large_free(struct large_attempt *attempt);

@@ -36,7 +36,7 @@ struct multi {
     char text[sizeof(((struct client_reply *)0)->text)];
     bool single;           /* the order is about one key: see op_multi_take_over */
     size_t named, count;   /* legs: of the keys of the order; and with pages (op_large.h) */
-    bool guesses;          /* nothing has been read yet: the own copies tell the pages */
+    bool guesses;          /* the own copies tell the pages, before the homes are read */
     uint32_t readings;     /* since pages were last added */
     uint64_t digest;       /* of all that was known before the last one */
     struct request **legs; /* owned array, in the order of the keys; NULL: it has ended */
@@ -106,12 +106,8 @@ static void fail(struct coordinator *co, struct multi *multi, enum rd_err err, c
 /* Nothing was written by this round. */
 static void fail_clean(struct coordinator *co, struct multi *multi, enum rd_err err) {
     char text[sizeof(multi->text)];
-    bool paged = err == RD_ETOOLARGE && has_pages(multi);
-    snprintf(text, sizeof(text), "%s; nothing was written",
-             paged ? "that is too much of a large set or hash for one command: name fewer "
-                     "elements, or read it with SSCAN or HSCAN"
-             : err == RD_EEXIST ? "a field or member begins with bytes that the server reserves"
-                                : rd_err_text(err));
+    const char *why = has_pages(multi) || err == RD_EEXIST ? op_large_explain(&err) : NULL;
+    snprintf(text, sizeof(text), "%s; nothing was written", why != NULL ? why : rd_err_text(err));
     fail(co, multi, err, text);
 }
 
@@ -500,7 +496,7 @@ static enum rd_err attempt_all(struct coordinator *co, struct multi *multi, stru
     struct rmw *first = multi->legs[0]->rmw;
     for (;;) {
         enum rd_err err = attempt(co, multi, work);
-        if (err != RD_OK && op_rmw_unshare(first->key))
+        if (err != RD_OK && err != RD_ELOADING && op_rmw_unshare(first->key))
             first->large.all = false;
         else if (err != RD_OK || !work->large.again || work->large.key_count > 0)
             return err;
@@ -609,15 +605,17 @@ static void read_again(struct coordinator *co, struct multi *multi) {
     read_all(co, multi);
 }
 
-/* Keeps what is known, and reads these pages besides. */
-static void read_pages(struct coordinator *co, struct multi *multi, const struct buf *keys) {
+/* Keeps what is known, and reads the pages that are wanted besides. */
+static void read_pages(struct coordinator *co, struct multi *multi,
+                       const struct large_attempt *large) {
+    multi->guesses = large->descends && !multi->out;
     for (size_t i = 0; i < multi->count; i++) {
         op_rmw_keep_seen(multi->legs[i]);
         multi->legs[i]->kind = REQUEST_RMW;
     }
     multi->readings = 0;
     enter(multi, MULTI_TURNS);
-    add_pages(co, multi, keys);
+    add_pages(co, multi, &large->keys);
 }
 
 /* Notes what is known now. Returns whether that is more than at the last call. */
@@ -633,7 +631,7 @@ static bool note_known(struct multi *multi, const struct work *work) {
 static void guess_pages(struct coordinator *co, struct multi *multi, struct work *work) {
     multi->guesses = false;
     if (attempt_all(co, multi, work) == RD_OK && work->large.again)
-        read_pages(co, multi, &work->large.keys);
+        read_pages(co, multi, &work->large);
     else
         read_again(co, multi);
 }
@@ -646,7 +644,7 @@ static void conclude(struct coordinator *co, struct multi *multi, struct replica
     if (err != RD_OK) {
         fail_clean(co, multi, err);
     } else if (work->large.again) {
-        read_pages(co, multi, &work->large.keys);
+        read_pages(co, multi, &work->large);
     } else if (writes) {
         write_all(co, multi, entries, work);
     } else if (is_durable(multi, work)) {

@@ -11,6 +11,7 @@
 
 #include "replication/requests/coordinator.h"
 #include "replication/requests/op_confirm.h"
+#include "replication/requests/write_begin.h"
 
 #define REVIEW_SHARE 4 /* of request-timeout: who has waited so long is looked at again */
 
@@ -64,6 +65,7 @@ static void scan_deleted(struct coordinator *co, struct request *request,
 
 static const struct request_row rows[] = {
     [REQUEST_PARKED] = {.expired = parked_expired},
+    [REQUEST_RESTING] = {.takes_over = write_begin_later, .expired = write_begin_rested},
     [REQUEST_READ] = {.start = read_start,
                       .read_answer = op_read_answer,
                       .write_answer = read_repaired,

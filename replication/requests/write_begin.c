@@ -8,6 +8,10 @@
 #include "replication/requests/coordinator.h"
 #include "replication/values/slot.h"
 
+/* A request is tried again for so long while the order of a sorted set is read. */
+#define LOADING_US (UINT64_C(60) * 1000 * 1000)
+#define REST_US 100
+
 /* Opens a sealed context. One that covers nothing may have been sealed before the cluster was born,
  * with the zero key: it has no power, so it is believed. */
 static enum rd_err open_context(const struct coordinator *co, const struct client_request *client,
@@ -156,4 +160,35 @@ void write_begin_parked(struct coordinator *co) {
         if (stays_here(co, request))
             op_write_start(co, request);
     }
+}
+
+bool write_begin_later(struct coordinator *co, const struct request *ended) {
+    const struct write_order *order = &ended->order;
+    const uint64_t now_us = co->core->now.mono_us;
+    const uint64_t first_us = order->first_try_us != 0 ? order->first_try_us : ended->started_us;
+    const struct client_request again = {.op = CLIENT_RMW,
+                                         .value = order->rmw,
+                                         .r = order->r,
+                                         .w = order->w,
+                                         .level = order->level,
+                                         .others = resp_slice_of(&order->others),
+                                         .waits_us = order->waits_us,
+                                         .behind_us = order->behind_us};
+    if (order->rmw == NULL || order->adopts || now_us - first_us > LOADING_US)
+        return false;
+    struct request *request = open_request(co, &ended->from, &again, ended->key, ended->hash_slot);
+    if (request != NULL) {
+        request->kind = REQUEST_RESTING;
+        request->order.first_try_us = first_us;
+        coordinator_deadline_at(co, request, now_us + REST_US);
+    }
+    return true;
+}
+
+void write_begin_rested(struct coordinator *co, struct request *request) {
+    request->kind = REQUEST_PARKED;
+    request->started_us = co->core->now.mono_us;
+    coordinator_deadline_at(
+        co, request, request->started_us + (uint64_t)co->core->conf.request_timeout_ms * 1000);
+    (void)stays_here(co, request); /* a read-modify-write never does */
 }

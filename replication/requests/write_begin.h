@@ -34,4 +34,12 @@ void write_begin_forwarded(struct coordinator *co, const struct requester *from,
 /* The cluster has been born: begins the writes that waited for that. */
 void write_begin_parked(struct coordinator *co);
 
+/* A client's read-modify-write has `ended` with RD_ELOADING: a home replica has read one more part
+ * of the order of a sorted set for it. Opens another request for the same client, which rests until
+ * others have been served. False: it has been tried for too long, and the client is to be told. */
+bool write_begin_later(struct coordinator *co, const struct request *ended);
+
+/* Begins such a request, with a request-timeout of its own. */
+void write_begin_rested(struct coordinator *co, struct request *request);
+
 #endif

@@ -48,7 +48,7 @@ static bool next(struct walk *walk, struct anchor *out, enum kind *kind) {
         if (!term_at(walk->object, &walk->lifetimes, walk->index++, walk->wall_ms, &term) ||
             !term.alive || term.name.len != NAME_BYTES || !reserved_is(term.name) ||
             term.name.data[RESERVED_BYTES] != RESERVED_ANCHOR ||
-            (term.sibling.kind != KIND_SET && term.sibling.kind != KIND_HASH))
+            !page_kind_is_paged(term.sibling.kind))
             continue;
         const uint8_t *at = term.name.data + RESERVED_BYTES + 1;
         *out = (struct anchor){bytes_get_u64(at), bytes_get_u64(at + 8), bytes_get_u64(at + 16)};

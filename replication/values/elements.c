@@ -321,14 +321,39 @@ bool elements_have_all(const struct elements *elements) {
     return false;
 }
 
-const struct element *elements_at(const struct elements *elements, uint32_t index) {
-    if (!elements_have_all(elements) && index >= elements->living.count) {
-        return &unknown;
+bool elements_have_range(const struct elements *elements, uint32_t first, uint32_t count) {
+    struct elements_source *source = elements->source;
+    if (source == NULL || count == 0) {
+        return true;
     }
+    if (source->reach == NULL) {
+        return elements_have_all(elements);
+    }
+    return source->reach(source, first, count) || fail(reading(elements), RD_EAGAIN) == RD_OK;
+}
+
+bool elements_have_ranks(const struct elements *elements, struct ranks *out) {
+    struct elements_source *source = elements->source;
+    return source->rank(source, out) || fail(reading(elements), RD_EAGAIN) == RD_OK;
+}
+
+const struct element *elements_taken_at(const struct elements *elements, uint32_t index) {
     return item_at(reading(elements), &elements->living, index);
 }
 
+const struct element *elements_at(const struct elements *elements, uint32_t index) {
+    struct elements_source *source = elements->source;
+    bool is_there = source == NULL ||
+                    (source->locate != NULL && source->locate(source, index, &index)) ||
+                    elements_have_all(elements);
+    return is_there || index < elements->living.count ? elements_taken_at(elements, index)
+                                                      : &unknown;
+}
+
 const struct element *elements_any(const struct elements *elements, uint32_t index) {
+    if (elements->source != NULL && elements->source->reach != NULL) {
+        return elements_have_range(elements, index, 1) ? elements_at(elements, index) : &unknown;
+    }
     if (elements->source == NULL || index < elements->living.count) {
         return item_at(reading(elements), &elements->living, index);
     }
@@ -343,12 +368,10 @@ const struct element *elements_any(const struct elements *elements, uint32_t ind
 /* The place of a name among the living. If the source has such an element, it is there now. */
 static struct place locate_living(struct elements *elements, struct resp_slice name) {
     struct place place = locate(elements, &elements->living, name);
-    struct element taken;
     if (elements->source == NULL || place.found ||
-        !elements->source->take(elements->source, name, &taken)) {
+        !elements->source->take(elements->source, name)) {
         return place;
     }
-    (void)elements_add(elements, taken.name, taken.value, taken.expires_ms);
     return locate(elements, &elements->living, name);
 }
 

@@ -51,6 +51,7 @@ struct element {
 
 struct bundle;
 struct floors;
+struct ranks;
 struct score_orders;
 
 struct elements;
@@ -64,8 +65,9 @@ struct elements_source {
     bool wants_all;    /* somebody has asked for them in the order of their names */
     bool spoiled;      /* a computation has given up, and left changes that must not be written */
 
-    /* Takes the element of that name. False: there is none, or it has been taken. */
-    bool (*take)(struct elements_source *source, struct resp_slice name, struct element *out);
+    /* Adds the element of that name to those that have been taken; of a list its neighbours too.
+     * False: nothing was added, since there is none, or it has been taken. */
+    bool (*take)(struct elements_source *source, struct resp_slice name);
 
     /* One of those that have not been taken, another for each number below `count`. Borrowed until
      * the next call. NULL: it is not at hand. */
@@ -75,6 +77,17 @@ struct elements_source {
      * that they are about `count`. False: they are not at hand. */
     bool (*scan)(struct elements_source *source, uint64_t cursor, uint64_t count,
                  struct elements *into, uint64_t *last);
+
+    /* Of a list, else NULL. Takes `count` > 0 elements from the index `first` on, which counts all
+     * of them. False: they are not at hand. */
+    bool (*reach)(struct elements_source *source, uint32_t first, uint32_t count);
+
+    /* Likewise. Makes `*out` the index that an element has among the taken ones. False: it is not
+     * among those that were reached last. */
+    bool (*locate)(struct elements_source *source, uint32_t index, uint32_t *out);
+
+    /* Of a sorted set, else NULL. Fills `*out` (ranks.h). False: the order is not at hand. */
+    bool (*rank)(struct elements_source *source, struct ranks *out);
 };
 
 /* Elements by name, in blocks, so that one more costs little among millions. Private to
@@ -123,6 +136,13 @@ const struct element *elements_any(const struct elements *elements, uint32_t ind
  * have to be read first. Then elements_error is set, and the command will be computed again. */
 bool elements_have_all(const struct elements *elements);
 
+/* The same before elements_at is called for `count` indexes from `first` on. Of a long list only
+ * these are read. It holds until the next such call, also while elements among them come and go. */
+bool elements_have_range(const struct elements *elements, uint32_t first, uint32_t count);
+
+/* The same for the order of a sorted set that has a source with `rank`; then `*out` is filled. */
+bool elements_have_ranks(const struct elements *elements, struct ranks *out);
+
 /* The element of that name, or NULL. Borrowed likewise, and only until the next call. */
 const struct element *elements_find(const struct elements *elements, struct resp_slice name);
 
@@ -160,6 +180,9 @@ struct resp_slice elements_keep(struct elements *elements, const void *bytes, si
  * new. Borrows the bytes until elements_free. Errors as elements_put. */
 enum rd_err elements_add(struct elements *elements, struct resp_slice name, struct resp_slice value,
                          uint64_t expires_ms);
+
+/* As elements_at, but of those alone that have been taken from the source, or put. */
+const struct element *elements_taken_at(const struct elements *elements, uint32_t index);
 
 /* Keeps a reference to `bundle`, whose bytes elements may borrow. `all`: its elements are there
  * already, as if elements_add had been called for each; there are no others yet. They are read when

@@ -5,31 +5,23 @@
 #include "replication/values/bundle.h"
 #include "replication/values/large_tree.h"
 
-static struct large *large_of(struct elements_source *source) {
-    return (struct large *)source;
-}
-
 /* ---- by name --------------------------------------------------------------------------------- */
 
-/* Looks a name up, and notes it if several objects have it. False: it is not there, or unknown. */
-static bool look_up(struct large *large, struct resp_slice name, struct path *path,
-                    struct element *out) {
-    if (!large_path(large, name, path))
-        return false;
-    struct holding holding = large_find(large, path, name);
-    *out = holding.element;
-    if (holding.holders > 1 && elements_find(&large->doubles, name) == NULL)
-        large_note(large, elements_add(&large->doubles, out->name, out->value, out->expires_ms));
-    return holding.newest != NULL;
-}
-
-static bool take(struct elements_source *source, struct resp_slice name, struct element *out) {
+static bool take(struct elements_source *source, struct resp_slice name) {
     struct large *large = large_of(source);
     struct path path;
-    if (elements_find(&large->taken, name) != NULL || !look_up(large, name, &path, out))
+    struct element found;
+    if (elements_find(&large->taken, name) != NULL)
         return false;
-    large_note(large, elements_add(&large->taken, out->name, (struct resp_slice){0}, 0));
-    source->count -= source->count > 0;
+    uint32_t holders = large_look_up(large, name, &path, &found);
+    if (holders == 0 && (holders = large_guess_member(large, name, &found)) == 0)
+        return false;
+    large_note(large, elements_add(&large->taken, found.name, (struct resp_slice){0}, 0));
+    (void)elements_add(&large->view, found.name, found.value, found.expires_ms);
+    if (source->rank != NULL)
+        large_note(large, buf_append(&large->order.newly_taken, &found.name, sizeof found.name));
+    holders = source->rank != NULL ? holders : 1; /* the ranks count it once from now on */
+    source->count -= holders < source->count ? holders : source->count;
     for (size_t i = 0; i < path.count; i++) {
         struct twig *twig = path.twigs[i];
         if (twig_find(large, twig, name).newest == NULL)
@@ -69,7 +61,7 @@ static const struct element *pick(struct elements_source *source, uint32_t numbe
     if (twig == NULL || !twig_list(large, twig))
         return NULL;
     source->wants_all |= index >= twig->name_count;
-    return !source->wants_all && look_up(large, twig->names[index], &path, &large->picked)
+    return !source->wants_all && large_look_up(large, twig->names[index], &path, &large->picked) > 0
                ? &large->picked
                : NULL;
 }
@@ -79,8 +71,7 @@ static const struct element *pick(struct elements_source *source, uint32_t numbe
 /* The elements whose hashes are first..last. */
 struct stretch {
     uint64_t first, last;
-    uint64_t enough;  /* it may end after so many more */
-    struct buf found; /* of struct element; those that need a closer look are marked as removed */
+    uint64_t enough; /* it may end after so many more */
 };
 
 /* Finds where the stretch ends, and wants the pages that it reaches into. */
@@ -98,44 +89,6 @@ static void reach(struct large *large, struct twig *twig, struct stretch *stretc
         stretch->last = last;
 }
 
-static void gather(struct large *large, const struct twig *twig, struct stretch *stretch) {
-    struct term term;
-    assert(twig->object != NULL);
-    for (uint32_t i = 0; i < twig->object->count; i++) {
-        if (!twig_term(large, twig, i, &term) || !term.alive)
-            continue;
-        const struct element element = {.name = term.name,
-                                        .value = term.value,
-                                        .expires_ms = term.sibling.expires_ms,
-                                        .removed = term.sibling.part};
-        uint64_t hash = page_hash(term.name);
-        if (hash >= stretch->first && hash <= stretch->last)
-            large_note(large, buf_append(&stretch->found, &element, sizeof element));
-    }
-}
-
-static int by_name(const void *a, const void *b) {
-    return resp_slice_compare(((const struct element *)a)->name, ((const struct element *)b)->name);
-}
-
-/* Adds what has been gathered, and the view has not taken, to `into`. */
-static void deliver(struct large *large, struct buf *found, struct elements *into) {
-    struct element *all = (struct element *)(void *)buf_data(found);
-    size_t count = buf_len(found) / sizeof *all;
-    struct path path;
-    if (count > 0)
-        qsort(all, count, sizeof *all, by_name);
-    for (size_t i = 0, end; i < count; i = end) {
-        struct element element = all[i];
-        for (end = i + 1; end < count && by_name(&all[i], &all[end]) == 0;)
-            end++;
-        bool plain = end == i + 1 && !element.removed;
-        if (elements_find(&large->taken, element.name) == NULL &&
-            (plain || look_up(large, element.name, &path, &element)))
-            large_note(large, elements_add(into, element.name, element.value, element.expires_ms));
-    }
-}
-
 static bool scan(struct elements_source *source, uint64_t cursor, uint64_t count,
                  struct elements *into, uint64_t *last) {
     struct large *large = large_of(source);
@@ -145,12 +98,13 @@ static bool scan(struct elements_source *source, uint64_t cursor, uint64_t count
         reach(large, root, &stretch);
     if (large_lacks_pages(large))
         return false;
-    gather(large, &large->head, &stretch);
+    struct buf found = {0};
+    twig_gather(large, &large->head, stretch.first, stretch.last, &found);
     for (const struct twig *at = large->twigs; at != NULL; at = at->next)
         if (at->object != NULL)
-            gather(large, at, &stretch);
-    deliver(large, &stretch.found, into);
-    buf_free(&stretch.found);
+            twig_gather(large, at, stretch.first, stretch.last, &found);
+    large_deliver(large, &found, into);
+    buf_free(&found);
     *last = stretch.last;
     return true;
 }
@@ -163,6 +117,13 @@ enum rd_err large_new(const struct large_setup *setup, struct large **out) {
     if (large == NULL)
         return RD_ENOMEM;
     large->source = (struct elements_source){.take = take, .pick = pick, .scan = scan};
+    if (setup->kind == KIND_ZSET)
+        large->source.rank = large_ranks;
+    if (setup->kind == KIND_LIST) {
+        large->source.take = large_take_position;
+        large->source.reach = large_reach;
+        large->source.locate = large_locate;
+    }
     large->setup = *setup;
     large->head.object = setup->head;
     large->head.elements = setup->elements;
@@ -185,6 +146,9 @@ void large_free(struct large *large) {
     elements_free(&large->view);
     elements_free(&large->taken);
     elements_free(&large->doubles);
+    buf_free(&large->order.newly_taken);
+    buf_free(&large->order.hidden);
+    buf_free(&large->order.added);
     buf_free(&large->wanted);
     arena_free(&large->bytes);
     free(large);
@@ -217,8 +181,8 @@ enum rd_err large_open(struct large *large, bool all, uint64_t unique) {
         return large->err;
     if (large->anchors.count > 0)
         (void)twig_need(large, root);
-    large_survey(large);
     elements_init(&large->view, elements->kind, unique);
+    large_survey(large); /* it keeps sums in the view */
     large->view.writer = elements->writer;
     large->view.source = &large->source;
     large->head.own = count_head(elements);
@@ -226,11 +190,17 @@ enum rd_err large_open(struct large *large, bool all, uint64_t unique) {
     uint64_t count = large->head.left + root->left;
     large->source.count = count < INT32_MAX ? (uint32_t)count : INT32_MAX;
     large->source.first_ms = bundle != NULL && bundle->own > 0 ? bundle->first_ms : 0;
+    if (!all && !large->setup.sweeps && large->setup.kind == KIND_LIST)
+        large_take_leaves(large, root);
     return all ? fill_view(large) : large->err;
 }
 
 struct elements *large_view(struct large *large) {
     return &large->view;
+}
+
+enum rd_err large_error(const struct large *large) {
+    return large->err;
 }
 
 bool large_wants_all(const struct large *large) {
@@ -244,7 +214,7 @@ const struct resp_slice *large_wanted(const struct large *large, size_t *count) 
 }
 
 bool large_is_needed(const struct elements *elements, uint32_t room) {
-    if (elements->kind != KIND_SET && elements->kind != KIND_HASH)
+    if (!page_kind_is_paged(elements->kind))
         return false;
     bool full = room > 0 && elements_count(elements) > room;
     for (uint32_t i = elements_change_count(elements); i > 0; i--) {

@@ -1,17 +1,19 @@
-/* Large sets and hashes: more elements than one object should hold.
+/* Large hashes, sets, sorted sets and lists: more elements than one object should hold.
  *
  * The object of the key, the *head*, keeps the first elements, and all that have an expiry of their
  * own. The others are in a tree of *pages* (page.h). Each page is an ordinary object with the
  * ordinary merge, so hints, read repair, anti-entropy, handoff and reaping need not know of it.
  *
- * 1. An element never moves. A new one goes to the first page on its path that has room. So a
- *    removal and a concurrent write meet in the same object, whatever has grown meanwhile.
+ * 1. An element never moves. A new one goes to the first page on its path that has room, or in a
+ *    list to the last (list_pages.h). So a removal and a concurrent write meet in the same object,
+ *    whatever has grown meanwhile.
  * 2. Two sides of a partition may put one name into two objects of its path. Readers take these for
  *    siblings, and the next write of the name leaves one; an increment only if all homes have
  *    answered. Until then it is counted twice.
  * 3. Pages never expire and are not deleted with the key: their elements live by the anchors in the
  *    head (anchors.h). Dead ones are removed later (large_sweep).
- * 4. A page has a summary of each child (summary.h).
+ * 4. A page has a summary of each child (summary.h). The order of a sorted set is not stored, but
+ *    kept in memory and checked against the summaries (ranking.h).
  * 5. A page can be newer than the head, and then a new element looks dead. That is ruled out only
  *    if head and pages are what all homes together had at one moment (`missing` is 0). Otherwise
  *    nothing is swept, and an increment replaces nothing: neither dead siblings, nor the parts in
@@ -40,8 +42,12 @@
 #define LARGE_PAGE_SHARE 16
 #define LARGE_PAGE_MOST 512
 
+/* One request reads about so many members into the ranking of a sorted set. */
+#define LARGE_LOADED_AT_ONCE 4096
+
 struct anchors;
 struct large;
+struct rankings;
 
 /* All borrowed until large_free. */
 struct large_setup {
@@ -56,6 +62,16 @@ struct large_setup {
     uint32_t missing; /* a bit for each home replica that has not answered for some object */
     bool agreed;      /* all of them have just this head */
     bool alone;       /* the cluster has one node: increments are stored as numbers, not parts */
+    bool sweeps;      /* large_sweep will be called in the place of a command */
+    struct rankings *rankings;
+    uint64_t ranking_bytes; /* no ranking may take more */
+};
+
+/* What an attempt has done about the ranking of a sorted set. */
+struct large_loading {
+    uint64_t members; /* so many have been read into it */
+    uint64_t bytes;   /* so many it takes, if it is needed */
+    bool goes_on;     /* it is needed, and lacks more */
 };
 
 /* Error: RD_ENOMEM. */
@@ -77,6 +93,13 @@ struct elements *large_view(struct large *large);
 
 /* True if a command has asked the view for all elements, which it was not opened with. */
 bool large_wants_all(const struct large *large);
+
+/* After the command: RD_OK, RD_ENOMEM, or RD_ETOOBIG: it needs the order of a sorted set, which
+ * takes more than `ranking_bytes`. */
+enum rd_err large_error(const struct large *large);
+
+/* After the command. */
+struct large_loading large_loading(const struct large *large);
 
 /* The keys of the pages that are needed and have not been added, as `count` slices. Borrowed. */
 const struct resp_slice *large_wanted(const struct large *large, size_t *count);

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "replication/values/bundle.h"
+#include "replication/values/list_pages.h"
 
 /* One command reads so many pages at most only because their summaries are in doubt. */
 #define MOST_RECOUNTED 256
@@ -36,11 +37,10 @@ static struct twig *new_twig(struct large *large, struct twig *parent, struct pa
 }
 
 static struct twig *root_of(struct large *large, uint8_t kind) {
-    struct twig **root = &large->roots[kind == KIND_SET];
-    if (*root == NULL)
-        *root = new_twig(large, NULL,
-                         (struct page_id){.kind = kind == KIND_SET ? KIND_SET : KIND_HASH});
-    return *root;
+    const struct page_id id = {.kind = page_kind_is_paged(kind) ? kind : KIND_HASH};
+    if (large->roots[id.kind] == NULL)
+        large->roots[id.kind] = new_twig(large, NULL, id);
+    return large->roots[id.kind];
 }
 
 struct twig *twig_root(struct large *large) {
@@ -167,14 +167,59 @@ bool twig_list(struct large *large, struct twig *twig) {
 
 /* ---- counting -------------------------------------------------------------------------------- */
 
+/* The member that the `count` siblings of one name in a page show; one of them is alive. */
+static struct zset_member member_of(struct large *large, struct twig *twig,
+                                    const struct term *terms, uint32_t count) {
+    bool plain = count == 1 && !terms->sibling.part;
+    return ranking_member(terms->name,
+                          plain ? terms->value : twig_find(large, twig, terms->name).element.value);
+}
+
+/* The terms of a page, to be freed. They are alive if the anchors say so. */
+static struct term *page_terms(struct large *large, const struct twig *twig, uint32_t *count) {
+    struct term *terms = NULL;
+    *count = 0;
+    large_note(large, terms_of(twig->object, large->setup.wall_ms, &terms, count));
+    for (uint32_t i = 0; i < *count; i++)
+        terms[i].alive = anchors_hold(&large->anchors, &terms[i].sibling);
+    return terms;
+}
+
+static bool any_is_alive(const struct term *terms, uint32_t count) {
+    bool alive = false;
+    for (uint32_t i = 0; i < count; i++)
+        alive |= terms[i].alive;
+    return alive;
+}
+
+void twig_members(struct large *large, struct twig *twig, struct buf *out) {
+    uint32_t count;
+    struct term *terms = page_terms(large, twig, &count);
+    for (uint32_t i = 0, alike; i < count; i += alike) {
+        alike = terms_alike(terms + i, count - i);
+        if (terms[i].sibling.kind != KIND_ZSET || reserved_is(terms[i].name) ||
+            !any_is_alive(terms + i, alike))
+            continue;
+        const struct zset_member member = member_of(large, twig, terms + i, alike);
+        large_note(large, buf_append(out, &member, sizeof member));
+    }
+    free(terms);
+}
+
+static uint64_t digest_of(struct large *large, struct twig *twig, const struct term *terms,
+                          uint32_t count) {
+    if (twig->id.kind != KIND_ZSET)
+        return page_hash(terms->name);
+    const struct zset_member member = member_of(large, twig, terms, count);
+    return ranking_digest(&member);
+}
+
 /* Counts the `count` siblings of one name. Dead ones are noted only if none is alive, since only
  * then can they be swept away. */
 static void count_name(struct large *large, struct twig *twig, const struct term *terms,
                        uint32_t count) {
     assert(count > 0);
-    bool alive = false;
-    for (uint32_t i = 0; i < count; i++)
-        alive |= terms[i].alive;
+    bool alive = any_is_alive(terms, count);
     for (uint32_t i = 0; i < count; i++) {
         const struct sibling *at = &terms[i].sibling;
         const struct span span = {at->dot.actor.incarnation, at->stamp, at->stamp, alive};
@@ -182,7 +227,7 @@ static void count_name(struct large *large, struct twig *twig, const struct term
             large_note(large, summary_cover(&twig->found, &span));
     }
     twig->own += alive;
-    twig->found.digest += alive ? page_hash(terms->name) : 0;
+    twig->found.digest += alive ? digest_of(large, twig, terms, count) : 0;
 }
 
 /* Notes an old sibling of a name that is changed, if it may stay: an increment leaves living ones,
@@ -199,11 +244,8 @@ static void count_if_left(struct large *large, struct twig *twig, const struct e
 /* Counts the elements of the page itself. */
 static void count_own(struct large *large, struct twig *twig) {
     const struct elements *elements = twig->elements;
-    uint32_t count = 0, change = 0, changes = elements_change_count(elements);
-    struct term *terms = NULL;
-    large_note(large, terms_of(twig->object, large->setup.wall_ms, &terms, &count));
-    for (uint32_t i = 0; i < count; i++)
-        terms[i].alive = anchors_hold(&large->anchors, &terms[i].sibling);
+    uint32_t count, change = 0, changes = elements_change_count(elements);
+    struct term *terms = page_terms(large, twig, &count);
     for (uint32_t i = 0, alike; i < count; i += alike) {
         const struct element *met = NULL;
         int order = 1;
@@ -221,7 +263,7 @@ static void count_own(struct large *large, struct twig *twig) {
     free(terms);
     for (uint32_t i = 0; i < changes; i++) {
         const struct element *put = elements_change_at(elements, i);
-        struct term term = {.name = put->name, .alive = true};
+        struct term term = {.name = put->name, .value = put->value, .alive = true};
         term.sibling.dot.actor.incarnation = large->setup.writer;
         term.sibling.stamp = large->setup.since;
         if (!put->removed && !reserved_is(put->name))
@@ -253,6 +295,7 @@ static void sum_up(struct large *large, struct twig *twig) {
     twig->own = 0;
     count_own(large, twig);
     twig->found.count = twig->own;
+    twig->own_digest = twig->found.digest;
     for (unsigned i = 0; i < PAGE_FAN; i++)
         if (twig->children[i] != NULL)
             add_child(large, &twig->found, &twig->children[i]->found, false);
@@ -261,7 +304,7 @@ static void sum_up(struct large *large, struct twig *twig) {
     /* Removing the summary would not conflict with one that another side writes, whose count would
      * then be believed. So it says for a while that there is something dead. */
     bool early = large->setup.missing != 0 ? !summary_is_empty(&twig->stored)
-                                           : twig->edited && !large->sweeps;
+                                           : twig->edited && !large->setup.sweeps;
     if (early && twig->parent != NULL && summary_is_empty(&twig->found))
         large_note(large, summary_cover(&twig->found, &(struct span){.alive = false}));
 }
@@ -347,8 +390,12 @@ void large_survey(struct large *large) {
 
 /* ---- names ----------------------------------------------------------------------------------- */
 
+uint64_t large_place(const struct large *large, struct resp_slice name) {
+    return large->setup.kind == KIND_LIST ? list_pages_place(name) : page_hash(name);
+}
+
 bool large_path(struct large *large, struct resp_slice name, struct path *out) {
-    uint64_t hash = page_hash(name);
+    uint64_t hash = large_place(large, name);
     struct twig *twig = large->anchors.count > 0 ? twig_root(large) : NULL;
     out->twigs[0] = &large->head;
     out->count = 1;
@@ -383,7 +430,7 @@ static int newest_first(const void *a, const void *b) {
 /* The value that several siblings show together, or the part of a counter does. */
 static struct resp_slice add_up(struct large *large, const struct held *all, size_t count) {
     assert(count > 0);
-    struct counter counter = {0};
+    struct counter counter = {.score = large->setup.kind == KIND_ZSET};
     uint8_t room[AMOUNT_TEXT_BYTES];
     for (size_t i = 0; i < count; i++) {
         struct floors floors = {0};
@@ -424,4 +471,53 @@ struct holding large_find(struct large *large, const struct path *path, struct r
     }
     buf_free(&living);
     return out;
+}
+
+uint32_t large_look_up(struct large *large, struct resp_slice name, struct path *path,
+                       struct element *out) {
+    if (!large_path(large, name, path))
+        return 0;
+    struct holding holding = large_find(large, path, name);
+    *out = holding.element;
+    if (holding.holders > 1 && elements_find(&large->doubles, name) == NULL)
+        large_note(large, elements_add(&large->doubles, out->name, out->value, out->expires_ms));
+    return holding.holders;
+}
+
+void twig_gather(struct large *large, const struct twig *twig, uint64_t first, uint64_t last,
+                 struct buf *found) {
+    struct term term;
+    assert(twig->object != NULL);
+    for (uint32_t i = 0; i < twig->object->count; i++) {
+        if (!twig_term(large, twig, i, &term) || !term.alive)
+            continue;
+        const struct element element = {.name = term.name,
+                                        .value = term.value,
+                                        .expires_ms = term.sibling.expires_ms,
+                                        .removed = term.sibling.part}; /* a closer look */
+        uint64_t hash = page_hash(term.name);
+        if (hash >= first && hash <= last)
+            large_note(large, buf_append(found, &element, sizeof element));
+    }
+}
+
+static int by_element_name(const void *a, const void *b) {
+    return resp_slice_compare(((const struct element *)a)->name, ((const struct element *)b)->name);
+}
+
+void large_deliver(struct large *large, struct buf *found, struct elements *into) {
+    struct element *all = (struct element *)(void *)buf_data(found);
+    size_t count = buf_len(found) / sizeof *all;
+    struct path path;
+    if (count > 0)
+        qsort(all, count, sizeof *all, by_element_name);
+    for (size_t i = 0, end; i < count; i = end) {
+        struct element element = all[i];
+        for (end = i + 1; end < count && by_element_name(&all[i], &all[end]) == 0;)
+            end++;
+        bool plain = end == i + 1 && !element.removed;
+        if (elements_find(&large->taken, element.name) == NULL &&
+            (plain || large_look_up(large, element.name, &path, &element) > 0))
+            large_note(large, elements_add(into, element.name, element.value, element.expires_ms));
+    }
 }

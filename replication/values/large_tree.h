@@ -4,6 +4,7 @@
 
 #include "replication/values/counter.h"
 #include "replication/values/large.h"
+#include "replication/values/ranking.h"
 #include "replication/values/summary.h"
 
 /* The head, or a page: one that has been read, or is only known from its parent. */
@@ -20,11 +21,16 @@ struct twig {
     uint32_t versions;     /* so many concurrent ones there are */
     struct summary found;  /* of itself and all below, as far as they have been read */
     uint32_t own;          /* living elements in this object */
+    uint64_t own_digest;   /* their part of found.digest */
     bool edited;           /* its elements have been changed */
 
     uint64_t left;            /* of found.count, those that the view has not taken */
     struct resp_slice *names; /* its own ones of those, or NULL: see twig_list */
     uint32_t name_count;
+
+    /* Of a list. */
+    bool taken;             /* it is a leaf that the view has taken */
+    uint32_t taken_of_head; /* so many elements of the head went with the leaves below it */
 };
 
 /* The objects that may have a name: the head, then the pages from the root on. */
@@ -41,20 +47,43 @@ struct holding {
     struct element element;
 };
 
+/* Leaves of a list that follow each other, and that the view has taken. Zeroed: none. */
+struct window {
+    uint64_t first, end; /* their places */
+    uint32_t untaken;    /* so many elements before them are not in the view */
+};
+
+/* What the order of a sorted set is made of (ranks.h). */
+struct large_order {
+    struct ranking *ranking;  /* borrowed; NULL: nobody has asked for the order */
+    bool is_behind;           /* it lacks pages that have not been read, or a part of the head */
+    uint64_t loaded;          /* see struct large_loading */
+    struct buf newly_taken;   /* of struct resp_slice: by the view, and not hidden yet */
+    struct buf hidden, added; /* of struct zset_member */
+};
+
 struct large {
     struct elements_source source; /* first: the view's */
     struct large_setup setup;
     struct anchors anchors;
-    struct twig head, *roots[2], *twigs; /* roots: of a hash, of a set */
+    struct twig head, *roots[KIND_LIST + 1], *twigs; /* roots: by kind */
     struct elements view;
     struct elements taken;   /* the names that the view has */
     struct elements doubles; /* elements that are in several objects */
     struct element picked;
+    struct window window;
+    uint32_t leaves; /* so many of a list have been read */
+    struct large_order order;
     struct buf wanted; /* of struct resp_slice */
     struct arena bytes;
-    bool sweeps, untidy;
+    bool untidy;
     enum rd_err err; /* the first */
 };
+
+/* Of the source of its view. */
+static inline struct large *large_of(struct elements_source *source) {
+    return (struct large *)source;
+}
 
 /* Keeps the first error; RD_OK is none. */
 void large_note(struct large *large, enum rd_err err);
@@ -92,8 +121,27 @@ void twig_read_summaries(struct large *large, struct twig *twig);
 /* Reads the summaries of the tree, counts, and notes where the two differ. */
 void large_survey(struct large *large);
 
+/* Appends the living members of a page of a sorted set to `out`, as struct zset_member, by name. */
+void twig_members(struct large *large, struct twig *twig, struct buf *out);
+
+/* Appends its living elements whose page_hash is `first` to `last` to `found`, as struct element.
+ * Some may be there twice, or need a closer look. */
+void twig_gather(struct large *large, const struct twig *twig, uint64_t first, uint64_t last,
+                 struct buf *found);
+
+/* Adds what has been gathered, and the view has not taken by name, to `into`. */
+void large_deliver(struct large *large, struct buf *found, struct elements *into);
+
+/* Looks a name up, and notes it if several objects have it. Returns how many do; 0: it is not
+ * there, or unknown. */
+uint32_t large_look_up(struct large *large, struct resp_slice name, struct path *path,
+                       struct element *out);
+
 /* Fills twig->names. False: no memory. */
 bool twig_list(struct large *large, struct twig *twig);
+
+/* The number whose bits choose the path of a name. */
+uint64_t large_place(const struct large *large, struct resp_slice name);
 
 /* Finds the path of a name. False: some of its pages are wanted. */
 bool large_path(struct large *large, struct resp_slice name, struct path *out);
@@ -109,5 +157,29 @@ static inline struct holding twig_find(struct large *large, struct twig *twig,
 
 /* The name of the summary of a child. */
 struct resp_slice twig_summary_name(unsigned branch, uint8_t room[RESERVED_BYTES + 2]);
+
+/* ---- large_indexes.c: lists ------------------------------------------------------------------ */
+
+/* As `take`, `reach` and `locate` of struct elements_source. */
+bool large_take_position(struct elements_source *source, struct resp_slice name);
+bool large_reach(struct elements_source *source, uint32_t first, uint32_t count);
+bool large_locate(struct elements_source *source, uint32_t index, uint32_t *out);
+
+/* Has the view take all leaves below a twig that have been read. A name that is in the head too
+ * counts once from then on, so the length does not change under a command. */
+void large_take_leaves(struct large *large, struct twig *twig);
+
+/* ---- large_ranks.c: sorted sets -------------------------------------------------------------- */
+
+/* As `rank` of struct elements_source. */
+bool large_ranks(struct elements_source *source, struct ranks *out);
+
+/* For a name whose pages are wanted: fills `*out` from the ranking, so that a command which pops
+ * again and again finds all its pages in one attempt. Returns how often the name is there. */
+uint32_t large_guess_member(struct large *large, struct resp_slice name, struct element *out);
+
+/* Repeats the changes of the pages in the ranking, which spares reading them again. `adds`: a page
+ * has got an element. */
+void large_rank_changes(struct large *large, bool adds);
 
 #endif

@@ -4,13 +4,10 @@
 
 #include "replication/values/bundle.h"
 #include "replication/values/large_tree.h"
+#include "replication/values/list_pages.h"
 
 /* One sweep reads about so many pages. */
 #define SWEPT_PAGES 16
-
-static bool has_pages(enum kind kind) {
-    return kind == KIND_SET || kind == KIND_HASH;
-}
 
 static void mark_edited(struct twig *twig) {
     for (; twig != NULL && !twig->edited; twig = twig->parent)
@@ -37,17 +34,20 @@ static bool suits(struct large *large, struct twig *twig, const struct element *
 static struct twig *find_room(struct large *large, const struct element *change) {
     uint32_t room = large->setup.room, page_room = (room + LARGE_PAGE_SHARE - 1) / LARGE_PAGE_SHARE;
     page_room = page_room < LARGE_PAGE_MOST ? page_room : LARGE_PAGE_MOST;
-    if (!has_pages(large->setup.kind) || (large->anchors.count == 0 && large->head.own < room))
+    if (!page_kind_is_paged(large->setup.kind) ||
+        (large->anchors.count == 0 && large->head.own < room))
         return &large->head;
     assert(room > 0);
-    uint64_t hash = page_hash(change->name);
+    uint64_t hash = large_place(large, change->name);
     struct twig *twig = twig_root(large);
     while (twig != NULL) {
         unsigned depth = twig->id.depth; /* the root has only summaries: each write changes it */
         (void)twig_need(large, twig);
         if (depth == PAGE_MOST_DEPTH)
             return suits(large, twig, change) ? twig : &large->head;
-        if (depth > 0 && twig->own < page_room && suits(large, twig, change))
+        if (large->setup.kind == KIND_LIST
+                ? list_pages_is_leaf(twig->id)
+                : depth > 0 && twig->own < page_room && suits(large, twig, change))
             break;
         twig = twig_child(large, twig, page_branch(hash, depth));
     }
@@ -80,11 +80,12 @@ static struct twig *find_place(struct large *large, const struct element *change
 static bool count_in(struct large *large, struct twig *twig, struct element *sum,
                      uint8_t text[AMOUNT_TEXT_BYTES]) {
     const struct holding here = twig_find(large, twig, sum->name);
+    const bool score = large->setup.kind == KIND_ZSET;
     struct amount own = {0};
-    if (here.newest != NULL && !amount_parse(here.element.value, false, &own))
+    if (here.newest != NULL && !amount_parse(here.element.value, score, &own))
         return false;
     amount_add(&own, &sum->increment->step);
-    sum->value = (struct resp_slice){text, amount_print(&own, false, text)};
+    sum->value = (struct resp_slice){text, amount_print(&own, score, text)};
     return true;
 }
 
@@ -134,7 +135,7 @@ static void begin_anew(struct large *large) {
     large->head.own = 0;
     large->head.edited = true;
     large->setup.kind = large->view.kind;
-    if (has_pages(large->setup.kind))
+    if (page_kind_is_paged(large->setup.kind))
         large_survey(large);
 }
 
@@ -147,7 +148,7 @@ static bool write_view(struct large *large) {
     large->head.elements->kind = view->kind;
     for (uint32_t i = 0; i < elements_change_count(view) && large->err == RD_OK; i++) {
         const struct element *change = elements_change_at(view, i);
-        if (has_pages(view->kind) && reserved_is(change->name))
+        if (page_kind_is_paged(view->kind) && reserved_is(change->name))
             large_note(large, RD_EEXIST);
         else
             adds |= write_one(large, change, replaced);
@@ -243,11 +244,13 @@ static void write_anchors(struct large *large, const struct twig *root, bool add
 enum rd_err large_apply(struct large *large, bool changed) {
     large_note(large, elements_error(&large->view));
     bool adds = changed ? write_view(large) : write_doubles(large);
-    struct twig *root = has_pages(large->setup.kind) ? twig_root(large) : NULL;
+    struct twig *root = page_kind_is_paged(large->setup.kind) ? twig_root(large) : NULL;
     if (root != NULL && root->object != NULL && !large_lacks_pages(large)) {
         twig_count(large, root);
         write_summaries(large, root);
         write_anchors(large, root, adds, changed);
+        if (large->setup.kind == KIND_ZSET && large->err == RD_OK)
+            large_rank_changes(large, adds);
     }
     return large->err;
 }
@@ -260,7 +263,7 @@ bool large_is_untidy(const struct large *large) {
 
 static void sweep_page(struct large *large, struct twig *twig) {
     struct term term;
-    assert(large->sweeps && large->setup.missing == 0);
+    assert(large->setup.sweeps && large->setup.missing == 0);
     for (uint32_t i = 0; i < twig->object->count; i++)
         if (twig_term(large, twig, i, &term) && !term.alive &&
             twig_find(large, twig, term.name).newest == NULL &&
@@ -289,7 +292,6 @@ static void sweep(struct large *large, struct twig *twig, uint32_t *budget) {
 void large_sweep(struct large *large) {
     struct twig *root = twig_root(large);
     uint32_t budget = SWEPT_PAGES;
-    large->sweeps = true;
     large->untidy = large->setup.missing != 0;
     if (root != NULL && large->setup.missing == 0)
         sweep(large, root, &budget);

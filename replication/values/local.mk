@@ -42,11 +42,21 @@ replication_values_libvalues_a_SOURCES = \
 	replication/values/anchors.h \
 	replication/values/large.c \
 	replication/values/large.h \
+	replication/values/large_indexes.c \
+	replication/values/large_ranks.c \
 	replication/values/large_tree.c \
 	replication/values/large_tree.h \
 	replication/values/large_walk.c \
 	replication/values/large_walk.h \
 	replication/values/large_write.c \
+	replication/values/list_pages.c \
+	replication/values/list_pages.h \
+	replication/values/rank_list.c \
+	replication/values/rank_list.h \
+	replication/values/ranking.c \
+	replication/values/ranking.h \
+	replication/values/ranks.c \
+	replication/values/ranks.h \
 	replication/values/page.c \
 	replication/values/page.h \
 	replication/values/summary.c \

@@ -9,7 +9,6 @@
 
 #include "base/hash.h"
 #include "replication/values/bytes.h"
-#include "replication/values/elements.h"
 
 #define PREFIX_BYTES (DATABASE_HEAD_BYTES + 3 + 8)
 
@@ -34,9 +33,8 @@ bool page_parse(struct resp_slice key, struct resp_slice *owner, struct page_id 
         return false;
     const uint8_t *at = key.data + DATABASE_HEAD_BYTES;
     const struct page_id read = {.kind = at[1], .depth = at[2], .first = bytes_get_u64(at + 3)};
-    if (at[0] != 0 || (read.kind != KIND_SET && read.kind != KIND_HASH) ||
-        read.depth > PAGE_MOST_DEPTH || read.first >= page_width(0) ||
-        read.first % page_width(read.depth) != 0)
+    if (at[0] != 0 || !page_kind_is_paged(read.kind) || read.depth > PAGE_MOST_DEPTH ||
+        read.first >= page_width(0) || read.first % page_width(read.depth) != 0)
         return false;
     const struct resp_slice rest = {key.data + PREFIX_BYTES, key.len - PREFIX_BYTES};
     if (database_of(rest) == DATABASE_SCRIPTS)

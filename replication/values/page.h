@@ -1,7 +1,8 @@
-/* The pages of a large set or hash (large.h): which one an element belongs to, and their keys.
+/* The pages of a large collection (large.h): which one an element belongs to, and their keys.
  *
  * Pages form a tree. Each level uses four more bits of the hash of an element's name, so a name has
- * one path from the root, and is stored in one of the pages on it.
+ * one path from the root, and is stored in one of the pages on it. Lists have another number in the
+ * place of that hash (list_pages.h).
  *
  * A page is stored under a key of its own, in the slot of the collection's key. That key is in
  * DATABASE_SCRIPTS, so no client can name it or is shown it. */
@@ -10,6 +11,7 @@
 
 #include "base/buf.h"
 #include "replication/values/database.h"
+#include "replication/values/elements.h"
 
 #define PAGE_HASH_BITS 48 /* few enough for clients that take a cursor for a double */
 #define PAGE_FAN_BITS 4
@@ -17,12 +19,17 @@
 #define PAGE_MOST_DEPTH (PAGE_HASH_BITS / PAGE_FAN_BITS)
 
 struct page_id {
-    uint8_t kind;   /* KIND_SET or KIND_HASH */
+    uint8_t kind;   /* one that page_kind_is_paged */
     uint8_t depth;  /* 0: the root */
     uint64_t first; /* the lowest hash that belongs to it */
 };
 
-/* The hash of an element's name. It is also its place in the order of HSCAN and SSCAN. */
+/* True of the kinds of collections that can have pages. */
+static inline bool page_kind_is_paged(unsigned kind) {
+    return kind >= KIND_HASH && kind <= KIND_LIST;
+}
+
+/* The hash of an element's name. It is also its place in the order of HSCAN and its kin. */
 uint64_t page_hash(struct resp_slice name);
 
 /* How many hashes belong to a page at `depth`. */

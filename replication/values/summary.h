@@ -17,7 +17,7 @@ struct span {
 /* Zeroed: there is nothing. */
 struct summary {
     uint64_t count;     /* of the living elements */
-    uint64_t digest;    /* the hashes of their names, added up */
+    uint64_t digest;    /* the hashes of their names, or their ranking_digest, added up */
     uint8_t height;     /* how many levels of pages there are */
     bool unsure;        /* the pages may differ from it: it stays until all homes have been asked */
     struct span *spans; /* owned */

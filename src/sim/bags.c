@@ -2,10 +2,13 @@
 #include "sim/bags.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "replication/values/collection.h"
 #include "replication/values/position.h"
+#include "replication/values/ranks.h"
+#include "replication/values/score.h"
 #include "sim/mem.h"
 
 struct blob *bags_key(uint32_t i) {
@@ -44,6 +47,9 @@ static void push(struct elements *elements, struct resp_slice edit) {
     struct resp_slice after = {0}, before = {0};
     uint32_t count = elements_count(elements);
     uint8_t name[200];
+    if (count > 0 && !elements_have_range(elements, edit.data[0] == '>' ? count - 1 : 0, 1)) {
+        return;
+    }
     if (count > 0 && edit.data[0] == '>') {
         after = elements_at(elements, count - 1)->name;
     } else if (count > 0) {
@@ -69,6 +75,69 @@ static void increment(struct elements *elements, struct resp_slice name) {
     (void)elements_increment(elements, name, elements_keep(elements, &digit, 1), 0, &one);
 }
 
+static void say_all(const struct elements *elements, struct rmw_output *out) {
+    for (uint32_t i = 0; i < elements_count(elements); i++) {
+        say(out, elements_at(elements, i));
+    }
+}
+
+/* False: it is no sorted set with pages, or its order is not at hand. */
+static bool have_ranks(const struct elements *elements, struct ranks *out) {
+    return elements->source != NULL && elements->source->rank != NULL &&
+           elements_have_ranks(elements, out);
+}
+
+/* The members of a sorted set by score, to be freed. None, if its order is not at hand. */
+static struct zset_member *in_order(const struct elements *elements, uint32_t *count) {
+    struct ranks ranks;
+    bool ranked = have_ranks(elements, &ranks);
+    *count = ranked ? ranks_count(&ranks) : elements->source == NULL ? elements_count(elements) : 0;
+    struct zset_member *members = mem_zero(*count * sizeof *members);
+    if (ranked) {
+        ranks_copy(&ranks, 0, *count, members);
+        return members;
+    }
+    for (uint32_t i = 0; i < *count; i++) {
+        const struct element *element = elements_at(elements, i);
+        members[i] = ranking_member(element->name, element->value);
+    }
+    qsort(members, *count, sizeof *members, zset_member_compare);
+    return members;
+}
+
+static void say_in_order(const struct elements *elements, struct rmw_output *out) {
+    uint32_t count = elements_count(elements);
+    if (elements->kind == KIND_LIST) {
+        if (elements_have_range(elements, 0, count)) {
+            say_all(elements, out);
+        }
+        return;
+    }
+    struct zset_member *members = in_order(elements, &count);
+    for (uint32_t i = 0; i < count; i++) {
+        uint8_t score[SCORE_BYTES];
+        score_put(score, members[i].score);
+        say(out, &(struct element){.value = {score, sizeof score}});
+    }
+    free(members);
+}
+
+static void check_end(const struct elements *elements, bool last, struct rmw_output *out) {
+    struct ranks ranks;
+    struct zset_member member;
+    if (!have_ranks(elements, &ranks) || ranks_count(&ranks) == 0) {
+        return;
+    }
+    ranks_copy(&ranks, last ? ranks_count(&ranks) - 1 : 0, 1, &member);
+    if (ranks_is_doubled(&ranks, member.name)) {
+        return;
+    }
+    const struct element *element = elements_find(elements, member.name);
+    if (element == NULL || ranking_member(element->name, element->value).score != member.score) {
+        mem_printf(&out->reply, BAGS_WRONG);
+    }
+}
+
 static void edit_one(const struct rmw_input *in, struct resp_slice edit, struct rmw_output *out) {
     switch (edit.data[0]) {
     case '-':
@@ -82,15 +151,20 @@ static void edit_one(const struct rmw_input *in, struct resp_slice edit, struct 
         return;
     case '?':
     case '~':
-        for (uint32_t i = 0; i < elements_count(in->elements); i++) {
-            say(out, elements_at(in->elements, i));
-        }
+        say_all(in->elements, out);
         if (edit.data[0] == '~') {
             elements_clear(in->elements);
         }
         return;
+    case '^':
+        say_in_order(in->elements, out);
+        return;
+    case '%':
+        check_end(in->elements, false, out);
+        check_end(in->elements, true, out);
+        return;
     case '!':
-        if (elements_count(in->elements) > 0) {
+        if (elements_count(in->elements) > 0 && elements_have_range(in->elements, 0, 1)) {
             drop(in->elements, elements_at(in->elements, 0)->name, out);
         }
         return;

@@ -9,7 +9,11 @@
  *     +x      x, a digit or nothing, is incremented
  *     ~       all elements go, as by DEL
  *     ?       all values are replied; with # only their number
+ *     ^       all values of a list by index, or of a sorted set by score, as ranges find them
+ *     %       BAGS_WRONG, if the ends of a sorted set's order are not as its members are
  *     @5000   the key expires at that wall time in ms; @0: never
+ *
+ * A value of 8 digits is a score, and such scores are in the order of these numbers.
  *
  * The reply is a list of the values that have been replaced or removed, each with a comma behind
  * it, of a set the names; or WRONGTYPE. So whoever looks at all replies knows which should be
@@ -21,6 +25,7 @@
 #include "replication/values/object.h"
 
 #define BAGS_KEYS 4
+#define BAGS_WRONG "wrong"
 
 /* The key of bag `i` < BAGS_KEYS: a new blob. */
 struct blob *bags_key(uint32_t i);

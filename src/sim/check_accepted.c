@@ -31,7 +31,7 @@ static bool may_name_one(const struct op *op) {
 static bool ran_out_waiting(const struct op *op, const struct node_conf *conf) {
     uint64_t took_us = op->answered_us - op->asked_us;
     return (op->suspended || op->early) && took_us + took_us * CLOCK_MAX_DRIFT_PPM / 1000000 >=
-                                (uint64_t)conf->request_timeout_ms * 1000;
+                                               (uint64_t)conf->request_timeout_ms * 1000;
 }
 
 void check_accepted(struct judge *judge, const struct history *history) {

@@ -89,11 +89,9 @@ static const struct sibling *winner_of(const struct ending *ending, const struct
     return object_winner(&read->object, wall_ms);
 }
 
-/* True if a deletion may have met none of the replicas that have the key's value so far. */
-static bool may_miss(const struct ending *ending, const struct expected *expected,
-                     const struct op *deletion) {
-    const struct node_conf *conf = &ending->plan->world.node;
-    return 2 * conf->w <= conf->n && deletion->asked_us < expected->set_us + SECOND_US;
+bool check_adopted_may_miss(const struct node_conf *conf, uint64_t set_us,
+                            const struct op *deletion) {
+    return 2 * conf->w <= conf->n && deletion->asked_us < set_us + SECOND_US;
 }
 
 /* A client sets or deletes the key. */
@@ -109,7 +107,8 @@ static void touch(struct ending *ending, uint32_t k, bool deletes) {
     const struct op *op = ask(ending, &request);
     blob_unref(request.key);
     expected->set_us = deletes ? expected->set_us : world_now_us(ending->world);
-    if (!op->answered || op->err != RD_OK || (deletes && may_miss(ending, expected, op))) {
+    if (!op->answered || op->err != RD_OK ||
+        (deletes && check_adopted_may_miss(&ending->plan->world.node, expected->set_us, op))) {
         expected->unsure = true;
     } else if (!deletes || op->existed) { /* who deletes what is lost has changed nothing */
         blob_unref(expected->value);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "replication/values/packed.h"
+#include "replication/values/score.h"
 #include "sim/bags.h"
 #include "sim/judge.h"
 #include "sim/mem.h"
@@ -16,7 +17,8 @@ struct bag {
     const struct blob *key;
     size_t ops;
     enum kind kind;
-    uint32_t w;        /* the write quorum */
+    uint32_t n, w;     /* the homes, and the write quorum */
+    bool is_listed;    /* it has pages, so only the newest value of each name is known */
     uint32_t *removed; /* by tag: so many acknowledged requests have seen it and removed it */
     uint32_t *there;   /* by tag: so often its value is there, if only beside a newer one */
 };
@@ -30,7 +32,7 @@ static bool is_about(const struct bag *bag, const struct op *op) {
  * the value that it writes, 0: it removes. */
 static bool names(const struct bag *bag, const struct op *op, struct resp_slice *name,
                   uint64_t *value) {
-    if (!is_about(bag, op) || strchr("@!~", op->value->bytes[2]) != NULL) {
+    if (!is_about(bag, op) || strchr("@!~%", op->value->bytes[2]) != NULL) {
         return false;
     }
     const uint8_t *edit = op->value->bytes + 2;
@@ -88,9 +90,16 @@ static bool may_clear(const struct bag *bag, const struct op *op, bool before) {
            (!before || op->stand_ins >= bag->w);
 }
 
+/* True if an `earlier` write of its name is shown in the end, which `op` need not have met. Then
+ * its value is a sibling behind that one. */
+static bool may_be_hidden(const struct bag *bag, const struct op *op, const struct op *earlier) {
+    bool have_met = 2 * bag->w > bag->n + op->stand_ins + earlier->stand_ins;
+    return bag->is_listed && !have_met && bag->there[earlier->tag] > 0;
+}
+
 /* True if somebody else may have changed the name after `op` was asked. */
 static bool may_be_gone(const struct bag *bag, const struct op *op, struct resp_slice name) {
-    for (size_t i = 0; i < bag->ops && bag->kind != KIND_LIST; i++) {
+    for (size_t i = 0; i < bag->ops; i++) {
         const struct op *other = bag->history->ops[i];
         struct resp_slice same;
         uint64_t value;
@@ -98,8 +107,9 @@ static bool may_be_gone(const struct bag *bag, const struct op *op, struct resp_
         if (may_clear(bag, other, before)) {
             return true;
         }
-        if (other != op && !before && names(bag, other, &same, &value) &&
-            judge_maybe_happened(other) && resp_slice_compare(same, name) == 0) {
+        if (other != op && (!before || may_be_hidden(bag, op, other)) && bag->kind != KIND_LIST &&
+            names(bag, other, &same, &value) && judge_maybe_happened(other) &&
+            resp_slice_compare(same, name) == 0) {
             return true;
         }
     }
@@ -131,6 +141,11 @@ static bool check_requests(const struct bag *bag, char text[160]) {
         const struct op *op = bag->history->ops[i];
         struct resp_slice name;
         uint64_t tag;
+        if (is_about(bag, op) && op->result != NULL &&
+            resp_slice_begins((struct resp_slice){op->result->bytes, op->result->len},
+                              BAGS_WRONG)) {
+            return say(bag, op->tag, "disordered: the order of a sorted set is out of date", text);
+        }
         if (!names(bag, op, &name, &tag) || tag == 0) {
             continue;
         }
@@ -192,7 +207,9 @@ bool check_bags(struct world *world, const struct plan *plan, size_t ops, uint32
                       .key = key,
                       .ops = ops,
                       .kind = bags_kind(i),
+                      .n = plan->world.node.n,
                       .w = plan->world.node.w,
+                      .is_listed = last->kind == CLIENT_RMW,
                       .removed = mem_zero((ops + 1) * sizeof *bag.removed),
                       .there = mem_zero((ops + 1) * sizeof *bag.there)};
     count_all(&bag, last);
@@ -202,4 +219,22 @@ bool check_bags(struct world *world, const struct plan *plan, size_t ops, uint32
     free(bag.there);
     blob_unref(key);
     return good;
+}
+
+static int by_bytes(const void *a, const void *b) {
+    return memcmp(a, b, SCORE_BYTES);
+}
+
+bool check_bag_order(enum kind kind, const struct op *all, const struct op *ordered) {
+    const size_t len = all->result != NULL ? all->result->len : 0;
+    if (len == 0 || ordered->result == NULL || ordered->result->len != len) {
+        return len == (ordered->result != NULL ? ordered->result->len : 0);
+    }
+    uint8_t *wanted = memcpy(mem_zero(len), all->result->bytes, len);
+    if (kind == KIND_ZSET) {
+        qsort(wanted, len / (SCORE_BYTES + 1), SCORE_BYTES + 1, by_bytes);
+    }
+    bool same = memcmp(wanted, ordered->result->bytes, len) == 0;
+    free(wanted);
+    return same;
 }

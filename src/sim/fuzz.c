@@ -395,11 +395,16 @@ static const struct op *ask_large(struct run *run, const struct blob *key, const
     return NULL;
 }
 
-/* Lists a bag that has pages. Its count is kept apart from its elements, and has to match. */
+static const struct op *ask_bag(struct run *run, const struct blob *key, uint32_t i, char edit) {
+    const char order[] = {'*', (char)('0' + bags_kind(i)), edit, 0};
+    return ask_large(run, key, order);
+}
+
+/* Lists a bag that has pages. Its count and its order are kept apart from its elements, and have to
+ * match. */
 static const struct op *list_bag(struct run *run, const struct blob *key, uint32_t i) {
-    bool is_set = bags_kind(i) == KIND_SET;
-    const struct op *list = ask_large(run, key, is_set ? "*2?" : "*1?");
-    const struct op *count = list == NULL ? NULL : ask_large(run, key, is_set ? "*2#" : "*1#");
+    const struct op *list = ask_bag(run, key, i, '?');
+    const struct op *count = list == NULL ? NULL : ask_bag(run, key, i, '#');
     unsigned listed = 0;
     char text[16];
     if (count == NULL) {
@@ -411,6 +416,10 @@ static const struct op *list_bag(struct run *run, const struct blob *key, uint32
     size_t len = (size_t)snprintf(text, sizeof text, "%u", listed);
     if (count->result->len != len || memcmp(count->result->bytes, text, len) != 0) {
         violated(run, "miscounted: a large collection has not as many elements as it says");
+    }
+    const struct op *ordered = bags_kind(i) >= KIND_ZSET ? ask_bag(run, key, i, '^') : NULL;
+    if (ordered != NULL && !check_bag_order(bags_kind(i), list, ordered)) {
+        violated(run, "disordered: ranges of a large collection do not show its elements");
     }
     return list;
 }

@@ -48,6 +48,7 @@ bool judge_maybe_happened(const struct op *op) {
     case RD_ECLUSTERDOWN:
     case RD_EREMOVED:
     case RD_EOLDNODES:
+    case RD_ELOADING:
         return false;
     default:
         return true;

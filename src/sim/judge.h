@@ -150,6 +150,9 @@ bool check_sums(const struct plan *plan, const struct history *history, size_t o
 bool check_bags(struct world *world, const struct plan *plan, size_t ops, uint32_t i,
                 const struct op *last, char text[160]);
 
+/* check_bags.c: true if the replies to "?" and to "^" (bags.h) of a list or sorted set match. */
+bool check_bag_order(enum kind kind, const struct op *all, const struct op *ordered);
+
 /* check_bags.c: true if the homes of `key` hold the same; else fills `text`. */
 bool check_copies(struct world *world, const struct blob *key, char text[160]);
 

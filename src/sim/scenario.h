@@ -72,6 +72,12 @@ void scenario_pages_expire_with_their_key(struct cluster *c);
 void scenario_deleted_pages_leave_nothing(struct cluster *c);
 void scenario_queue_leaves_nothing(struct cluster *c);
 
+/* scenario_ordered.c: lists and sorted sets with pages. */
+void scenario_backlog_in_pages(struct cluster *c);
+void scenario_long_list_on_both_sides(struct cluster *c);
+void scenario_order_follows_a_merge(struct cluster *c);
+void scenario_order_is_read_in_steps(struct cluster *c);
+
 /* scenario_counters.c: increments that add up. */
 void scenario_both_sides_count(struct cluster *c);
 void scenario_del_forgets_what_it_saw(struct cluster *c);
@@ -106,6 +112,7 @@ void scenario_write_held_through_a_suspension(struct cluster *c);
 void scenario_write_waits_for_the_founding(struct cluster *c);
 void scenario_deletion_overtakes_a_set(struct cluster *c);
 void scenario_copies_differ_for_a_moment(struct cluster *c);
+void scenario_earlier_field_hides_a_later_one(struct cluster *c);
 void scenario_expires_early_after_a_crash(struct cluster *c);
 void scenario_time_in_a_crash_loop(struct cluster *c);
 void scenario_expired_sibling_hides_a_key(struct cluster *c);

@@ -353,25 +353,27 @@ void scenario_write_waits_for_the_founding(struct cluster *unused) {
 /* With N=2 and W=1 a DEL at one home can come before the SET that the other has acknowledged, and
  * the value stays. The clients that go on after a loss of disks do that by chance. */
 void scenario_deletion_overtakes_a_set(struct cluster *unused) {
+    struct world_conf conf;
     assert(unused == NULL);
-    for (uint64_t seed = 0; seed < 12; seed++) {
-        struct plan plan = {.seed = seed, .keys = 6};
-        struct buf violation = {0};
-        cluster_conf(&plan.world, 4);
-        plan.world.node.n = 2;
-        plan.world.node.w = 1;
-        plan.world.node.partitions = 8;
-        plan.world.node.trace = false;
-        plan.world.network.delay_mean_us = 10000;
-        plan.world.check_every = 64;
-        struct cluster *c = cluster_make(&plan.world);
-        cluster_form(c);
-        (void)check_adopted(cluster_world(c), &plan, &violation);
-        mem_append(&violation, "", 1);
-        cluster_expect_true(c, buf_len(&violation) == 1, (const char *)buf_data(&violation));
-        buf_free(&violation);
-        cluster_stop(&c);
-    }
+    cluster_conf(&conf, 2);
+    conf.node.n = 2;
+    conf.node.w = 1;
+    struct cluster *c = cluster_make(&conf);
+    cluster_form(c);
+    cluster_set(c, 1, "key", "old");
+    cluster_elapse_ms(c, 100);
+    cluster_keep(c, 1, 2, WIRE_WRITE, 1);
+    const uint64_t set_us = cluster_set(c, 1, "key", "new")->answered_us;
+    const struct op *deletion = cluster_del(c, 2, "key");
+    cluster_release(c);
+    cluster_elapse_ms(c, 2000);
+    cluster_expect_everywhere(c, "key", "new");
+    cluster_expect_true(c, check_adopted_may_miss(&conf.node, set_us, deletion),
+                        "that is expected");
+    deletion = cluster_del(c, 2, "key");
+    cluster_expect_everywhere(c, "key", "");
+    cluster_expect_true(c, !check_adopted_may_miss(&conf.node, set_us, deletion), "so is that");
+    cluster_stop(&c);
 }
 
 /* ---- copies_differ_for_a_moment -------------------------------------------------------------- */
@@ -389,4 +391,57 @@ void scenario_copies_differ_for_a_moment(struct cluster *c) {
     cluster_expect_true(c, check_copies(cluster_world(c), write->key, text), text);
     cluster_erase(c, 3, "key");
     cluster_expect_true(c, !check_copies(cluster_world(c), write->key, text), "a copy is missed");
+}
+
+/* ---- earlier_field_hides_a_later_one --------------------------------------------------------- */
+
+/* Gives a field of the first bag the number of the request. */
+static const struct op *set_field(struct cluster *c, unsigned node, char field) {
+    char order[32];
+    snprintf(order, sizeof order, "*1%c=%zu", field, world_history(cluster_world(c))->count + 1);
+    return cluster_append(c, node, "bag0", order);
+}
+
+/* Two sides of a partition write one field of a hash with pages. The first side's clock is ahead,
+ * so its value is the one that a listing shows. */
+void scenario_earlier_field_hides_a_later_one(struct cluster *unused) {
+    struct plan plan = {0};
+    char text[160];
+    assert(unused == NULL);
+    cluster_conf(&plan.world, 5);
+    plan.world.node.inline_elements = 1;
+    struct cluster *c = cluster_make(&plan.world);
+    cluster_form(c);
+    set_field(c, 1, 'a');
+    set_field(c, 1, 'b');
+    cluster_elapse_ms(c, 100);
+    unsigned homes[3], fallback = 1;
+    cluster_homes(c, "bag0", homes, 3);
+    while (fallback == homes[0] || fallback == homes[1] || fallback == homes[2]) {
+        fallback++;
+    }
+    for (unsigned node = 1; node <= 5; node++) {
+        if (node != homes[0] && node != fallback) {
+            cluster_cut(c, node, homes[0]);
+            cluster_cut(c, node, fallback);
+        }
+    }
+    cluster_elapse_ms(c, 8000);
+    cluster_skew_ms(c, homes[0], 900);
+    cluster_elapse_ms(c, 500);
+    const struct op *first = set_field(c, homes[0], 'b');
+    cluster_elapse_ms(c, 10);
+    set_field(c, homes[1], 'b');
+    cluster_heal_all(c);
+    cluster_elapse_ms(c, 3000);
+    cluster_repair(c);
+    const size_t ops = world_history(cluster_world(c))->count;
+    const struct op *listing = cluster_append(c, 1, "bag0", "*1?");
+    snprintf(text, sizeof text, "1,%llu,", (unsigned long long)first->tag);
+    cluster_expect_true(c,
+                        listing->result->len == strlen(text) &&
+                            memcmp(listing->result->bytes, text, strlen(text)) == 0,
+                        "the earlier value is shown");
+    cluster_expect_true(c, check_bags(cluster_world(c), &plan, ops, 0, listing, text), text);
+    cluster_stop(&c);
 }

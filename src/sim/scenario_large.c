@@ -500,7 +500,9 @@ static uint64_t pass_through(struct cluster *c, const char *key, unsigned count)
  * small as it was, and when it is empty nothing is left. */
 void scenario_queue_leaves_nothing(struct cluster *c) {
     char key[32];
-    c = begin(3, key);
+    struct world_conf conf = conf_for(3);
+    conf.node.inline_elements = 100; /* backlog_in_pages has the same with pages */
+    c = begin_with(&conf, key);
     cluster_append(c, 1, key, "*4>j");
     uint64_t first = pass_through(c, key, 20);
     cluster_crash(c, 1);

@@ -296,16 +296,16 @@ static void append(struct workload *workload, uint32_t i) {
 }
 
 /* A change of a hash or sorted set: adds `number` mostly under a name that nobody else writes, or
- * removes a name. */
-static int draw_named(struct prng *prng, uint64_t number, char text[64]) {
+ * removes a name. The value has `digits` at least. */
+static int draw_named(struct prng *prng, uint64_t number, int digits, char text[64]) {
     char shared = (char)('a' + prng_below(prng, 4));
     uint64_t drawn = prng_below(prng, 19);
     if (drawn < 9) {
-        return snprintf(text, 64, "n%llu=%llu", (unsigned long long)number,
+        return snprintf(text, 64, "n%llu=%0*llu", (unsigned long long)number, digits,
                         (unsigned long long)number);
     }
     if (drawn < 14) {
-        return snprintf(text, 64, "%c=%llu", shared, (unsigned long long)number);
+        return snprintf(text, 64, "%c=%0*llu", shared, digits, (unsigned long long)number);
     }
     return drawn < 16 ? snprintf(text, 64, "-%c", shared)
                       : snprintf(text, 64, "-n%llu", (unsigned long long)prng_below(prng, number));
@@ -332,18 +332,20 @@ static void edit(struct workload *workload, uint32_t i) {
     uint64_t number = world_history(workload->world)->count + 1;
     uint32_t bag = (uint32_t)prng_below(prng, BAGS_KEYS);
     enum kind kind = bags_kind(bag);
+    bool paged = workload->plan->world.node.inline_elements > 0;
     char text[80], one[64];
     if (prng_chance(prng, 1, 20)) { /* an expiry so late that no clock of a run gets there */
         snprintf(one, sizeof one, "@%llu", 9000000000000000 + (unsigned long long)number);
-    } else if (kind <= KIND_SET && workload->plan->world.node.inline_elements > 0 &&
-               prng_chance(prng, 1, 40)) {
+    } else if (paged && prng_chance(prng, 1, 40)) {
         snprintf(one, sizeof one, "~");
+    } else if (paged && kind == KIND_ZSET && prng_chance(prng, 1, 4)) {
+        snprintf(one, sizeof one, "%%");
     } else if (kind == KIND_LIST) {
         draw_push(prng, number, one);
     } else if (kind == KIND_SET) {
         draw_member(prng, number, one);
     } else {
-        draw_named(prng, number, one);
+        draw_named(prng, number, paged && kind == KIND_ZSET ? 8 : 1, one);
     }
     int len = snprintf(text, sizeof text, "*%d%s", (int)kind, one);
     struct op request = {

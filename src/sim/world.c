@@ -36,6 +36,7 @@ void world_conf_default(struct world_conf *conf, uint32_t nodes, uint64_t seed) 
     node->gossip_interval_ms = 1000;
     node->failure_timeout_ms = 5000;
     node->max_siblings = 100;
+    node->ranking_bytes = UINT64_C(1) << 30;
     node->max_object_bytes = 64 << 20;
     node->max_requests = 10000;
     node->read_repair = true;

@@ -51,15 +51,17 @@
     "CREATE VIEW elements AS SELECT\n"                                                             \
     "  db, key, type, iif(type = 'list',\n"                                                        \
     "    row_number() OVER (PARTITION BY db, key, type ORDER BY sort) - 1, element) AS element,\n" \
-    "  e.value AS value, " SCHEMA_TIME("expires_ms") " AS expires\n"                               \
+    "  value, expires FROM (\n"                                                                    \
+    "  SELECT db, key, type, sort, element, e.value AS value,\n"                                   \
+    "  " SCHEMA_TIME("expires_ms") " AS expires\n"                                                 \
     "  FROM keys CROSS JOIN element_rows e ON object = id\n"                                       \
     "  WHERE " SCHEMA_ALIVE("expires_ms") " AND NOT " SCHEMA_RESERVED(sort) "\n"                   \
-    "  UNION ALL SELECT k.db, key, k.type, element, e.value, NULL\n"                               \
+    "  UNION ALL SELECT k.db, key, k.type, e.sort, element, e.value, NULL\n"                       \
     "  FROM keys k CROSS JOIN objects o ON o.id = k.id\n"                                          \
     "  CROSS JOIN objects p ON p.db = 16383 AND " SCHEMA_OWNER(p.name) " = +o.name\n"              \
     "  CROSS JOIN element_rows e ON e.object = p.id\n"                                             \
     "  WHERE p.type = k.type AND NOT " SCHEMA_RESERVED(e.sort) " AND EXISTS (\n"                   \
-    "    SELECT 1 FROM element_rows a WHERE a.object = k.id AND " SCHEMA_RESERVED(a.sort) ");\n"   \
+    "    SELECT 1 FROM element_rows a WHERE a.object = k.id AND " SCHEMA_RESERVED(a.sort) "));\n"  \
     "CREATE VIEW conflicts AS SELECT\n"                                                            \
     "  db, key, s.element AS element, coalesce(k.value, e.value) AS value,\n"                      \
     "  s.type AS sibling_type, s.value AS sibling,\n"                                              \

@@ -1,18 +1,33 @@
-/* A large set or hash in pieces; see pieces.h. */
+/* A large collection in pieces; see pieces.h. */
 #include "tools/pieces.h"
 
 #include <stdlib.h>
 
 #include "replication/values/page.h"
+#include "replication/values/score_order.h"
 #include "server/values/rdb_collection.h"
 #include "server/values/rdb_types.h"
 
 #define PIECE_BYTES ((size_t)256 << 10) /* a piece ends with the element that exceeds this */
 
 bool pieces_are_due(struct resp_slice payload) {
-    static const uint8_t types[] = {RDB_SET,        RDB_SET_INTSET,          RDB_SET_LISTPACK,
-                                    RDB_HASH,       RDB_HASH_ZIPLIST,        RDB_HASH_LISTPACK,
-                                    RDB_HASH_TIMED, RDB_HASH_TIMED_LISTPACK, RDB_HASH_TIMED_VALKEY};
+    static const uint8_t types[] = {RDB_SET,
+                                    RDB_SET_INTSET,
+                                    RDB_SET_LISTPACK,
+                                    RDB_HASH,
+                                    RDB_HASH_ZIPLIST,
+                                    RDB_HASH_LISTPACK,
+                                    RDB_HASH_TIMED,
+                                    RDB_HASH_TIMED_LISTPACK,
+                                    RDB_HASH_TIMED_VALKEY,
+                                    RDB_ZSET_TEXT,
+                                    RDB_ZSET,
+                                    RDB_ZSET_ZIPLIST,
+                                    RDB_ZSET_LISTPACK,
+                                    RDB_LIST,
+                                    RDB_LIST_ZIPLIST,
+                                    RDB_LIST_ZIPLISTS,
+                                    RDB_LIST_LISTPACKS};
     return payload.len > PIECE_BYTES && memchr(types, payload.data[0], sizeof types) != NULL;
 }
 
@@ -62,7 +77,7 @@ static uint32_t piece_end(const struct pieces *pieces) {
 
 enum rd_err pieces_first(struct pieces *pieces, struct buf *payload) {
     struct elements first;
-    enum rd_err err = sort(pieces);
+    enum rd_err err = pieces->elements->kind == KIND_LIST ? RD_OK : sort(pieces);
     elements_init(&first, pieces->elements->kind, 0);
     pieces->next = piece_end(pieces);
     for (uint32_t i = 0; err == RD_OK && i < elements_count(pieces->elements); i++) {
@@ -76,19 +91,35 @@ enum rd_err pieces_first(struct pieces *pieces, struct buf *payload) {
     return err;
 }
 
+/* Puts the words of an element behind `count` others, and returns how many there are then. */
+static size_t add_words(struct pieces *pieces, size_t count, const struct element *element) {
+    const enum kind kind = pieces->elements->kind;
+    if (kind == KIND_ZSET) {
+        char *score = pieces->scores[count / 2 - 1];
+        pieces->words[count++] =
+            (struct resp_slice){(const uint8_t *)score, double_text(zset_score(element), score)};
+    }
+    if (kind != KIND_LIST) {
+        pieces->words[count++] = element->name;
+    }
+    if (kind == KIND_HASH || kind == KIND_LIST) {
+        pieces->words[count++] = element->value;
+    }
+    return count;
+}
+
 size_t pieces_next(struct pieces *pieces) {
-    bool is_hash = pieces->elements->kind == KIND_HASH;
+    static const char *const commands[] = {
+        [KIND_HASH] = "HSET", [KIND_SET] = "SADD", [KIND_ZSET] = "ZADD", [KIND_LIST] = "RPUSH"};
     struct resp_slice *words = pieces->words;
     size_t count = 2;
-    words[0] = resp_slice_text(is_hash ? "HSET" : "SADD");
+    words[0] = resp_slice_text(commands[pieces->elements->kind]);
     words[1] = pieces->name;
     while (count == 2 && pieces->next < elements_count(pieces->elements)) {
         for (uint32_t end = piece_end(pieces); pieces->next < end; pieces->next++) {
             const struct element *element = element_at(pieces, pieces->next);
             if (element->expires_ms == 0) {
-                words[count] = element->name;
-                words[count + 1] = element->value;
-                count += is_hash ? 2 : 1;
+                count = add_words(pieces, count, element);
             }
         }
     }

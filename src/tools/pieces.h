@@ -1,13 +1,14 @@
-/* A large set or hash in pieces, since one command with all of it would hold up a node for longer
- * than its request-timeout.
+/* A large hash, set, sorted set or list in pieces, since one command with all of it would hold up a
+ * node for longer than its request-timeout.
  *
  * The first piece is a payload for RESTORE, which leaves an existing key alone unless told not to.
- * It also has all fields that expire. The others are SADD or HSET. PEXPIREAT comes last, because
- * these would make the key anew, without its expiry, if that has passed meanwhile. */
+ * It also has all fields that expire. The others are HSET, SADD, ZADD or RPUSH. PEXPIREAT comes
+ * last, because these would make the key anew, without its expiry, if that has passed meanwhile. */
 #ifndef RD_TOOLS_PIECES_H
 #define RD_TOOLS_PIECES_H
 
 #include "replication/values/elements.h"
+#include "resp/double_text.h"
 #include "tools/transfer.h"
 
 #define PIECE_ELEMENTS 2000
@@ -22,9 +23,10 @@ struct pieces {
     bool has_ended;
     char time[TRANSFER_NUMBER_BYTES];
     struct resp_slice words[2 + 2 * PIECE_ELEMENTS]; /* of the last command */
+    char scores[PIECE_ELEMENTS][DOUBLE_TEXT_BYTES];  /* among them */
 };
 
-/* True if the payload is that of a set or hash that is to go in pieces. */
+/* True if the payload is that of a collection that is to go in pieces. */
 bool pieces_are_due(struct resp_slice payload);
 
 /* Appends the first piece to `payload`; there must be an element. It is not needed for a key that

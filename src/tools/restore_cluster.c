@@ -210,6 +210,7 @@ static void send_keys(struct job *job) {
     if (job->has_pages || job->large.table != NULL) {
         restore_walk(job->restore, &job->sender.transfer, &walks[1]);
     }
+    large_keys_send_lists(&job->large);
 }
 
 static enum tool_status conclude(struct job *job) {

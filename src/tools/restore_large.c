@@ -1,4 +1,4 @@
-/* Large sets and hashes, written anew; see restore_large.h. */
+/* Large collections, written anew; see restore_large.h. */
 #define HASH_NONFATAL_OOM 1
 
 #include "tools/restore_large.h"
@@ -22,6 +22,7 @@ struct large_key {
     uint64_t wall_ms, expires_ms;
     struct anchors anchors;
     enum pieces_state state;
+    struct elements list; /* of a list: its elements so far */
 };
 
 static enum rd_err send_elements(struct sender *sender, struct large_key *key,
@@ -34,12 +35,49 @@ static enum rd_err send_elements(struct sender *sender, struct large_key *key,
     return err == RD_OK ? elements_error(elements) : err;
 }
 
+/* Sends them, or keeps those of a list. Of a position that is there twice the first one counts. */
+static enum rd_err take_elements(struct sender *sender, struct large_key *key,
+                                 const struct elements *elements) {
+    struct elements *list = &key->list;
+    if (key->kind != KIND_LIST) {
+        return send_elements(sender, key, elements);
+    }
+    for (uint32_t i = 0; i < elements_count(elements) && elements_error(list) == RD_OK; i++) {
+        const struct element *at = elements_at(elements, i);
+        const struct resp_slice name = elements_keep(list, at->name.data, at->name.len);
+        if (elements_find(list, name) == NULL) {
+            (void)elements_add(list, name, elements_keep(list, at->value.data, at->value.len), 0);
+        }
+    }
+    enum rd_err err = elements_error(elements);
+    err = err == RD_OK ? elements_error(list) : err;
+    key->state = err == RD_OK ? key->state : PIECES_REFUSED;
+    return err;
+}
+
+void large_keys_send_lists(struct large_keys *keys) {
+    struct transfer *transfer = &keys->sender->transfer;
+    for (struct large_key *key = keys->table; key != NULL; key = key->hh.next) {
+        const struct resp_slice stored = {key->stored->bytes, key->stored->len};
+        bool due = key->kind == KIND_LIST && key->state == PIECES_UNSENT;
+        enum rd_err err = due && transfer_goes_on(transfer)
+                              ? send_elements(keys->sender, key, &key->list)
+                              : RD_OK;
+        if (err != RD_OK) {
+            transfer_leave_key(transfer, database_of(stored), database_shown(stored),
+                               rd_err_text(err));
+        }
+        elements_free(&key->list);
+    }
+}
+
 /* ---- heads ----------------------------------------------------------------------------------- */
 
 static void free_key(struct large_key *key) {
     blob_unref(key->stored);
     blob_unref(key->name);
     anchors_free(&key->anchors);
+    elements_free(&key->list);
     free(key);
 }
 
@@ -57,7 +95,7 @@ static enum rd_err send_head(struct sender *sender, struct large_key *key,
             (void)elements_remove(&elements, element->name);
         }
     }
-    err = send_elements(sender, key, &elements);
+    err = take_elements(sender, key, &elements);
     elements_free(&elements);
     return err;
 }
@@ -73,6 +111,7 @@ enum rd_err large_keys_take_head(struct large_keys *keys, struct resp_slice key,
     *large = (struct large_key){.kind = (enum kind)object_winner(head, wall_ms)->kind,
                                 .wall_ms = wall_ms,
                                 .expires_ms = lifetime_of_key(head, wall_ms)};
+    elements_init(&large->list, KIND_LIST, 0);
     enum rd_err err = blob_new(key.data, key.len, &large->stored);
     err = err == RD_OK ? blob_new(name.data, name.len, &large->name) : err;
     err = err == RD_OK ? anchors_read(head, large->kind, wall_ms, &large->anchors) : err;
@@ -132,7 +171,7 @@ enum rd_err large_keys_take_page(struct large_keys *keys, struct resp_slice key,
             err = elements_add(&living, element.name, element.value, 0);
         }
     }
-    err = err == RD_OK ? send_elements(keys->sender, owner, &living) : err;
+    err = err == RD_OK ? take_elements(keys->sender, owner, &living) : err;
     elements_free(&living);
     return err;
 }

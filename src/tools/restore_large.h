@@ -1,5 +1,6 @@
-/* Writes large sets and hashes (replication/values/large.h) anew. The backups have the head of such
- * a key and its pages in no useful order, so one walk gives the heads, a second the pages. */
+/* Writes large collections (replication/values/large.h) anew. The backups have the head of such
+ * a key and its pages in no useful order, so one walk gives the heads, a second the pages. A
+ * list is kept in memory until then, since it can only be written in its order. */
 #ifndef RD_TOOLS_RESTORE_LARGE_H
 #define RD_TOOLS_RESTORE_LARGE_H
 
@@ -26,6 +27,9 @@ bool large_keys_want(const struct large_keys *keys, struct resp_slice key);
 /* Sends the living elements of such a page, and may change it. Errors: as large_keys_take_head. */
 enum rd_err large_keys_take_page(struct large_keys *keys, struct resp_slice key,
                                  struct object *page);
+
+/* When all pages have been taken: sends the lists, and tells the transfer of those that fail. */
+void large_keys_send_lists(struct large_keys *keys);
 
 /* Forgets all keys. */
 void large_keys_free(struct large_keys *keys);

@@ -1,13 +1,21 @@
-/* A set or hash that is too large for DUMP; see scan_key.h. */
+/* A collection that is too large for DUMP; see scan_key.h. */
 #include "tools/scan_key.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "replication/values/page.h"
+#include "server/values/collections.h"
+#include "server/values/list.h"
 #include "server/values/rdb_collection.h"
+#include "server/values/value_kind.h"
+#include "server/values/zset_range.h"
+#include "tools/transfer.h"
 
 #define SCAN_COUNT "5000"
+#define RANGE_COUNT 5000
 #define TIMES_WORDS 4 /* of HPEXPIRETIME, before the fields */
+#define ANY_COUNT SIZE_MAX
 #define NO_FIELD (-2) /* in its reply */
 
 struct scan {
@@ -28,7 +36,8 @@ static const struct reply *ask(struct scan *scan, size_t count, const struct res
                                size_t items) {
     connection_send(scan->connection, count, words);
     const struct reply *reply = connection_receive(scan->connection);
-    if (reply == NULL || reply->count != items) {
+    if (reply == NULL || reply->type != REPLY_ARRAY ||
+        (items != ANY_COUNT && reply->count != items)) {
         fail(scan, reply == NULL                ? connection_error(scan->connection)
                    : reply->type == REPLY_ERROR ? (const char *)reply->text.data
                                                 : "the server sent a reply of the wrong type");
@@ -75,9 +84,22 @@ static bool take_fields(struct scan *scan, const struct reply *found) {
     return times != NULL;
 }
 
+/* `found`: members and scores in turn. */
+static bool take_members(struct scan *scan, const struct reply *found) {
+    for (size_t i = 0; i + 1 < found->count; i += 2) {
+        double score;
+        if (!collection_double(found->items[i + 1].text, &score)) {
+            return fail(scan, "the server sent a score that is no number");
+        }
+        zset_put(&scan->elements, keep(scan, &found->items[i]), score);
+    }
+    return true;
+}
+
 static bool take_page(struct scan *scan) {
-    bool is_hash = scan->elements.kind == KIND_HASH;
-    const struct resp_slice words[] = {resp_slice_text(is_hash ? "HSCAN" : "SSCAN"), scan->name,
+    const enum kind kind = scan->elements.kind;
+    const char *command = kind == KIND_HASH ? "HSCAN" : kind == KIND_SET ? "SSCAN" : "ZSCAN";
+    const struct resp_slice words[] = {resp_slice_text(command), scan->name,
                                        resp_slice_text(scan->cursor), resp_slice_text("COUNT"),
                                        resp_slice_text(SCAN_COUNT)};
     const struct reply *reply = ask(scan, sizeof words / sizeof words[0], words, 2);
@@ -86,11 +108,50 @@ static bool take_page(struct scan *scan) {
     }
     const struct reply *found = &reply->items[1];
     snprintf(scan->cursor, sizeof scan->cursor, "%s", (const char *)reply->items[0].text.data);
-    if (is_hash) {
+    if (kind == KIND_HASH) {
         return found->count < 2 || take_fields(scan, found);
+    }
+    if (kind == KIND_ZSET) {
+        return take_members(scan, found);
     }
     for (size_t i = 0; i < found->count; i++) {
         add(scan, keep(scan, &found->items[i]), resp_slice_text(""), 0);
+    }
+    return true;
+}
+
+static bool take_pages(struct scan *scan) {
+    bool is_read = take_page(scan);
+    while (is_read && strcmp(scan->cursor, "0") != 0) {
+        is_read = take_page(scan);
+    }
+    return is_read;
+}
+
+/* Each range begins with the last element of the one before. If that is another one, the indexes
+ * have shifted. */
+static bool take_ranges(struct scan *scan) {
+    for (bool more = true; more;) {
+        const uint32_t count = elements_count(&scan->elements), known = count > 0;
+        char first[TRANSFER_NUMBER_BYTES], last[TRANSFER_NUMBER_BYTES];
+        const struct resp_slice words[] = {resp_slice_text("LRANGE"), scan->name,
+                                           transfer_number(first, count - known),
+                                           transfer_number(last, count + RANGE_COUNT - 1)};
+        const struct reply *found = ask(scan, sizeof words / sizeof words[0], words, ANY_COUNT);
+        if (found == NULL) {
+            return false;
+        }
+        if (known && (found->count == 0 ||
+                      resp_slice_compare(found->items->text,
+                                         elements_at(&scan->elements, count - 1)->value) != 0)) {
+            return fail(scan, "it is a long list, and has changed while it was read");
+        }
+        for (size_t i = known; i < found->count; i++) {
+            if (list_push(&scan->elements, false, keep(scan, &found->items[i])) != RD_OK) {
+                return fail(scan, rd_err_text(RD_ENOMEM));
+            }
+        }
+        more = found->count == known + RANGE_COUNT;
     }
     return true;
 }
@@ -103,14 +164,15 @@ bool scan_key(struct connection *connection, struct resp_slice name, struct buf 
     connection_send(connection, 2, words);
     const struct reply *reply = connection_receive(connection);
     const char *type = reply == NULL ? "" : (const char *)reply->text.data;
-    if (strcmp(type, "set") != 0 && strcmp(type, "hash") != 0) {
+    enum kind kind = KIND_HASH;
+    while (page_kind_is_paged(kind) && strcmp(type, value_kind_name(kind)) != 0) {
+        kind++;
+    }
+    if (!page_kind_is_paged(kind)) {
         return false;
     }
-    elements_init(&scan.elements, strcmp(type, "set") == 0 ? KIND_SET : KIND_HASH, 0);
-    bool is_read = take_page(&scan);
-    while (is_read && strcmp(scan.cursor, "0") != 0) {
-        is_read = take_page(&scan);
-    }
+    elements_init(&scan.elements, kind, 0);
+    bool is_read = kind == KIND_LIST ? take_ranges(&scan) : take_pages(&scan);
     enum rd_err err = elements_error(&scan.elements);
     if (is_read && err == RD_OK && elements_count(&scan.elements) > 0) {
         err = rdb_dump_elements(&scan.elements, payload);

@@ -1,5 +1,6 @@
-/* Reads a set or hash that is too large for DUMP, with SSCAN or HSCAN. All of it is kept in memory.
- * If it changes meanwhile, the result has every element that was there all the time. */
+/* Reads a collection that is too large for DUMP, with HSCAN and its kin, or LRANGE. All of it is
+ * kept in memory. If it changes meanwhile, the result has every element that was there all the
+ * time; a list is given up. */
 #ifndef RD_TOOLS_SCAN_KEY_H
 #define RD_TOOLS_SCAN_KEY_H
 

@@ -35,7 +35,9 @@ static void try_batch(struct sender *sender, char error[SENDER_REASON_BYTES]) {
         const struct reply *reply = connection_receive(sender->connection);
         if (reply != NULL && reply->type == REPLY_ERROR && is_passing(reply->text)) {
             snprintf(error, SENDER_REASON_BYTES, "%s", (const char *)reply->text.data);
-            sender->batch[i].may_be_done |= resp_slice_begins(reply->text, "UNKNOWN ");
+            bool unknown = resp_slice_begins(reply->text, "UNKNOWN ");
+            sender->batch[i].may_be_done |= unknown;
+            sender->unknowns += unknown;
             sender->batch[kept++] = sender->batch[i];
         } else if (reply != NULL) {
             sender->note_reply(sender, &sender->batch[i], reply);

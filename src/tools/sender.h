@@ -27,6 +27,7 @@ struct sender {
     struct connection *connection; /* owned; may be used for other commands after sender_flush */
     const char *address;
     uint64_t bulk_bytes; /* the server closes a connection that sends a longer word */
+    uint64_t unknowns;   /* so many tries have got -UNKNOWN */
     struct sender_command batch[SENDER_BATCH_COMMANDS];
     size_t count, bytes; /* of the batch */
     struct arena words;  /* of the batch */

@@ -1,4 +1,4 @@
-/* A set or hash on its way to a cluster; see sender_pieces.h. */
+/* A collection on its way to a cluster; see sender_pieces.h. */
 #include "tools/sender_pieces.h"
 
 /* A RESTORE that was repeated may find its own key in the way. That must not pass for a key that
@@ -55,6 +55,14 @@ static bool send_rest(struct sender *sender, struct pieces *pieces) {
     return is_fine;
 }
 
+/* RPUSH is not safe to repeat, and the sender repeats what has got -UNKNOWN. */
+static bool has_its_length(struct sender *sender, const struct pieces *pieces) {
+    const struct resp_slice words[] = {resp_slice_text("LLEN"), pieces->name};
+    connection_send(sender->connection, 2, words);
+    const struct reply *reply = connection_receive(sender->connection);
+    return reply != NULL && reply->integer == elements_count(pieces->elements);
+}
+
 enum rd_err sender_add_pieces(struct sender *sender, struct pieces *pieces,
                               enum pieces_state *state) {
     enum rd_err err = RD_OK;
@@ -65,10 +73,17 @@ enum rd_err sender_add_pieces(struct sender *sender, struct pieces *pieces,
         }
     }
     sender_flush(sender); /* what is counted from here on is of this key */
+    const uint64_t unknowns = sender->unknowns;
     if (*state == PIECES_UNSENT && elements_count(pieces->elements) > 0) {
         err = send_first(sender, pieces, state);
     }
-    if (*state == PIECES_WRITTEN && !send_rest(sender, pieces)) {
+    bool fails = *state == PIECES_WRITTEN && !send_rest(sender, pieces);
+    if (!fails && *state == PIECES_WRITTEN && pieces->elements->kind == KIND_LIST &&
+        sender->unknowns > unknowns && !has_its_length(sender, pieces)) {
+        fails = true;
+        err = RD_EUNKNOWN;
+    }
+    if (fails) {
         *state = PIECES_REFUSED;
         sender->transfer.keys--;
         sender_add(sender,

@@ -1,6 +1,6 @@
 /* redynamo-tools import: the keys and functions of an RDB file or a running server go to a cluster.
  *
- * Keys are sent as RESTORE, large sets and hashes in pieces. Those that the cluster will never
+ * Keys are sent as RESTORE, large collections in pieces. Those that the cluster will never
  * take are listed. */
 #include <stdlib.h>
 

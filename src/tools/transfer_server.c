@@ -105,7 +105,7 @@ static void hand_key(struct source *source, struct found_key *found, struct aren
     }
 }
 
-/* Redynamo refuses to DUMP a very large set or hash, or takes too long for it. */
+/* Redynamo refuses to DUMP a very large collection, or takes too long for it. */
 static void hand_undumped(struct source *source, struct found_key found) {
     char reason[SCAN_KEY_REASON_BYTES];
     struct buf payload = {0};

@@ -278,6 +278,7 @@ START_TEST(errors_have_codes) {
         {RD_EBADCONTEXT, "-BADCONTEXT the fake says RD_EBADCONTEXT\r\n"},
         {RD_ETOOMANYSIBLINGS, "-TOOMANYSIBLINGS the fake says RD_ETOOMANYSIBLINGS\r\n"},
         {RD_ETOOLARGE, "-TOOLARGE the fake says RD_ETOOLARGE\r\n"},
+        {RD_ELOADING, "-LOADING the fake says RD_ELOADING\r\n"},
         {RD_ECROWDED, "-CROWDED the fake says RD_ECROWDED\r\n"},
         {RD_EFULL, "-DISKFULL the fake says RD_EFULL\r\n"},
         {RD_EOVERLOADED, "-OVERLOADED the fake says RD_EOVERLOADED\r\n"},

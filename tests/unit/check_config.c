@@ -144,6 +144,7 @@ static const struct {
     {"partitioner database", "partitioner", "database"},
     {"conflict-resolution last-write-wins", "conflict-resolution", "last-write-wins"},
     {"max-inline-elements 7", "max-inline-elements", "7"},
+    {"max-order-memory 2mb", "max-order-memory", "2097152"},
     {"max-siblings 7", "max-siblings", "7"},
     {"maxmemory-clients 30%", "maxmemory-clients", "30%"},
     {"maxmemory-clients 5mb", "maxmemory-clients", "5242880"},

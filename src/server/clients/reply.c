@@ -76,6 +76,8 @@ static const char *code_of(enum rd_err err) {
         return "REMOVED";
     case RD_EOLDNODES:
         return "OLDNODES";
+    case RD_ELOADING:
+        return "LOADING";
     default:
         return "ERR";
     }

@@ -76,8 +76,8 @@ static enum call_progress siblings_reply(struct call *call, uint32_t part,
     if (large_read_is_needed(call, reply)) {
         return call->argc > 2
                    ? large_read_element(call, reply, 2)
-                   : call_error(call, "TOOLARGE this set or hash is too large to show all "
-                                      "its siblings; ask for one element");
+                   : call_error(call, "TOOLARGE this collection is too large to show all "
+                                      "its siblings; ask for one field or member");
     }
     const struct object *object = &reply->object;
     struct buf clock = {0};

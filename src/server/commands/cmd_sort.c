@@ -151,7 +151,8 @@ static enum rd_err take_value(struct call *call, struct wanted *wanted,
     struct sorting *sorting = call->state;
     const struct sibling *winner = object_winner(object, call_time_ms(call));
     struct elements fields = {0};
-    if (wanted->lookup.field.len > 0 && anchors_are_shown(object, call_time_ms(call))) {
+    if (wanted->lookup.field.len > 0 && anchors_are_shown(object, call_time_ms(call)) &&
+        winner->kind == KIND_HASH) {
         return RD_ETOOLARGE; /* the field may be in a page */
     }
     enum rd_err err = collection_read(object, winner, call_time_ms(call), 0, &fields);

@@ -1,4 +1,4 @@
-/* For commands that have read the object of a key, and found a large set or hash
+/* For commands that have read the object of a key, and found a large collection
  * (replication/values/large.h): how they get what is in its pages. */
 #ifndef RD_SERVER_COMMANDS_LARGE_READ_H
 #define RD_SERVER_COMMANDS_LARGE_READ_H

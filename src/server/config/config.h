@@ -111,6 +111,7 @@ struct config {
     int conflict_resolution; /* enum conflict_resolution */
     int64_t max_siblings;
     int64_t max_inline_elements;
+    uint64_t max_order_bytes;
     uint64_t max_object_bytes;
     int64_t request_timeout_ms, gossip_interval_ms, failure_timeout_ms;
     bool read_repair;

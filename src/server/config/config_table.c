@@ -222,9 +222,13 @@ static const struct config_directive directives[] = {
      "Past it a write is refused with TOOMANYSIBLINGS."},
     {"max-inline-elements", CONFIG_INT, CONFIG_AT_START, AT(max_inline_elements), "100000", 1,
      100000, NULL, NULL,
-     "A set or hash keeps so many elements in the object of its key, and further ones in\n"
-     "pages. A lower number makes writes to large keys faster, but a key with pages has\n"
-     "weaker promises during a partition: see doc/types.md."},
+     "A hash, set, sorted set or list keeps so many elements in the object of its key, and\n"
+     "further ones in pages. A lower number makes writes to large keys faster, but a key\n"
+     "with pages has weaker promises during a partition: see doc/types.md."},
+    {"max-order-memory", CONFIG_BYTES, CONFIG_AT_START, AT(max_order_bytes), "1gb", 1 * MB,
+     1024 * GB, NULL, NULL,
+     "Memory for the order of sorted sets that have pages: about 100 bytes a member, and\n"
+     "its name. Ranks and ranges of a set that needs more are refused with TOOLARGE."},
     {"max-object-size", CONFIG_BYTES, CONFIG_AT_START, AT(max_object_bytes), "64mb", 1 * KB,
      512 * MB, NULL, NULL, "All siblings of a key together; past it a client's write is refused."},
     {"request-timeout", CONFIG_INT, CONFIG_AT_START, AT(request_timeout_ms), "500", 1, DAY_MS, NULL,

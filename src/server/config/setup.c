@@ -98,6 +98,7 @@ void setup_node_conf(const struct config *config, struct node_conf *out) {
     out->gossip_interval_ms = (uint32_t)config->gossip_interval_ms;
     out->failure_timeout_ms = (uint32_t)config->failure_timeout_ms;
     out->inline_elements = (uint32_t)config->max_inline_elements;
+    out->ranking_bytes = config->max_order_bytes;
     out->max_siblings = (uint32_t)config->max_siblings;
     out->max_object_bytes = config->max_object_bytes;
     out->max_requests = MAX_REQUESTS;

@@ -133,6 +133,9 @@ static enum rd_err apply_to_all(struct run *run, const struct command *row,
                   ? scripted_sort(run, &op)
                   : value_run(row->value, &op, run->proto, &run->one);
     }
+    for (size_t i = 0; i < keys.count && err == RD_OK; i++) { /* pages may have been missing */
+        err = places[i]->elements != NULL ? elements_error(places[i]->elements) : RD_OK;
+    }
     run->work += allowed - work_left;
     free(places);
     return err != RD_OK ? err : buf_append(run->reply, buf_data(&run->one), buf_len(&run->one));

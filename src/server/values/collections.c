@@ -404,7 +404,7 @@ static void take_stretch(struct elements *elements, struct scan *scan, struct el
         return;
     }
     for (uint32_t i = 0; i < elements_count(elements) - source->count; i++) { /* the taken ones */
-        const struct element *at = elements_any(elements, i);
+        const struct element *at = elements_taken_at(elements, i);
         if (page_hash(at->name) >= scan->cursor && page_hash(at->name) <= last) {
             (void)elements_add(out, at->name, at->value, at->expires_ms);
         }
@@ -430,7 +430,7 @@ void collection_scan(struct value_op *op, enum kind kind,
     if (!parse_scan(op, &scan)) {
         return;
     }
-    if (all->source != NULL) {
+    if (all->source != NULL && all->source->reach == NULL) { /* else it was a list just before */
         take_stretch(all, &scan, &stretch);
         op->elements = &stretch;
     }

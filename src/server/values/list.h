@@ -14,4 +14,7 @@ enum rd_err list_push(struct elements *elements, bool left, struct resp_slice va
  * is one. */
 struct resp_slice list_pop(struct elements *elements, bool left);
 
+/* elements_have_range for `count` elements at an end, before they are popped one by one. */
+bool list_have_end(const struct elements *elements, bool left, uint32_t count);
+
 #endif

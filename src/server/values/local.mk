@@ -12,6 +12,10 @@ check_PROGRAMS += tests/unit/check_elements
 tests_unit_check_elements_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 tests_unit_check_elements_LDFLAGS = $(OOM_LDFLAGS)
 
+check_PROGRAMS += tests/unit/check_ranking
+tests_unit_check_ranking_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+tests_unit_check_ranking_LDFLAGS = $(OOM_LDFLAGS)
+
 check_PROGRAMS += tests/unit/check_position
 tests_unit_check_position_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 

@@ -30,8 +30,10 @@ static bool is_integer(struct resp_slice text) {
 const char *value_collection_encoding(const struct elements *elements) {
     if (elements->kind == KIND_STREAM)
         return "stream";
+    if (elements->source != NULL && elements->kind == KIND_LIST)
+        return "quicklist";
     if (elements->source != NULL)
-        return "hashtable";
+        return elements->kind == KIND_ZSET ? "skiplist" : "hashtable";
     uint32_t count = elements_count(elements);
     bool short_ones = true, integers = true;
     size_t bytes = 0;

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "replication/values/large.h"
 #include "replication/values/position.h"
 #include "server/values/collection_values.h"
 #include "server/values/collections.h"
@@ -17,10 +18,14 @@ static void write_value(struct value_op *op, struct resp_slice value) {
 /* Puts `value` between the elements with the indexes `at` - 1 and `at`. */
 static enum rd_err insert(struct elements *elements, uint32_t at, struct resp_slice value) {
     struct resp_slice after = {0}, before = {0};
+    uint32_t count = elements_count(elements);
+    if (!elements_have_range(elements, at - (at > 0), (uint32_t)(at > 0) + (at < count))) {
+        return RD_OK;
+    }
     if (at > 0) {
         after = elements_at(elements, at - 1)->name;
     }
-    if (at < elements_count(elements)) {
+    if (at < count) {
         before = elements_at(elements, at)->name;
     }
     uint8_t *name = arena_alloc(&elements->bytes, after.len + before.len + POSITION_PART_BYTES);
@@ -37,11 +42,18 @@ enum rd_err list_push(struct elements *elements, bool left, struct resp_slice va
 }
 
 struct resp_slice list_pop(struct elements *elements, bool left) {
-    uint32_t count = elements_count(elements);
-    const struct element *element = elements_at(elements, left ? 0 : count - 1);
+    if (!list_have_end(elements, left, 1)) {
+        return resp_slice_text("");
+    }
+    const struct element *element = elements_at(elements, left ? 0 : elements_count(elements) - 1);
     struct resp_slice value = element->value;
     elements_remove(elements, element->name);
     return value;
+}
+
+bool list_have_end(const struct elements *elements, bool left, uint32_t count) {
+    return elements->source == NULL ||
+           elements_have_range(elements, left ? 0 : elements_count(elements) - count, count);
 }
 
 /* ---- pushing and popping --------------------------------------------------------------------- */
@@ -82,6 +94,10 @@ void value_pop(struct value_op *op) {
         return;
     }
     count = count < total ? count : total;
+    if (!list_have_end(op->elements, left, (uint32_t)count)) {
+        resp_write_null(&op->w);
+        return;
+    }
     if (some) {
         resp_write_array(&op->w, (size_t)count);
     }
@@ -106,6 +122,7 @@ void value_lrange(struct value_op *op) {
     }
     uint32_t first = 0;
     uint32_t count = collection_range(start, end, elements_count(op->elements), &first);
+    count = elements_have_range(op->elements, first, count) ? count : 0;
     resp_write_array(&op->w, count);
     for (uint32_t i = 0; i < count; i++) {
         write_value(op, elements_at(op->elements, first + i)->value);
@@ -116,7 +133,10 @@ void value_lrange(struct value_op *op) {
 static const struct element *find(struct value_op *op, int64_t index) {
     int64_t total = elements_count(op->elements);
     index = index < 0 ? index + total : index;
-    return index >= 0 && index < total ? elements_at(op->elements, (uint32_t)index) : NULL;
+    if (index < 0 || index >= total || !elements_have_range(op->elements, (uint32_t)index, 1)) {
+        return NULL;
+    }
+    return elements_at(op->elements, (uint32_t)index);
 }
 
 void value_lindex(struct value_op *op) {
@@ -160,6 +180,12 @@ void value_lset(struct value_op *op) {
     resp_write_ok(&op->w);
 }
 
+static void drop_end(struct elements *elements, bool left, uint32_t count) {
+    for (count = list_have_end(elements, left, count) ? count : 0; count > 0; count--) {
+        list_pop(elements, left);
+    }
+}
+
 void value_ltrim(struct value_op *op) {
     int64_t start, end;
     if (!value_arg_i64(op, 2, NULL, &start) || !value_arg_i64(op, 3, NULL, &end) ||
@@ -168,16 +194,26 @@ void value_ltrim(struct value_op *op) {
     }
     uint32_t total = elements_count(op->elements), first = 0;
     uint32_t count = collection_range(start, end, total, &first);
-    for (uint32_t i = first + count; i < total; i++) {
-        list_pop(op->elements, false);
-    }
-    for (uint32_t i = 0; i < first; i++) {
-        list_pop(op->elements, true);
-    }
+    drop_end(op->elements, false, total - first - count);
+    drop_end(op->elements, true, first);
     resp_write_ok(&op->w);
 }
 
 /* ---- by value -------------------------------------------------------------------------------- */
+
+/* True if a search that has looked at `seen` elements can go on at `index`. Of a long list it reads
+ * as many more as it has seen, so that few attempts are needed. */
+static bool goes_on(const struct elements *elements, uint32_t index, bool back, uint32_t seen) {
+    if (elements->source == NULL || (seen & (seen - 1)) != 0) {
+        return true;
+    }
+    if (seen > LARGE_MOST_AT_ONCE / 2) {
+        return elements_have_all(elements);
+    }
+    uint32_t rest = back ? index + 1 : elements_count(elements) - index;
+    uint32_t count = seen == 0 ? 1 : seen < rest ? seen : rest;
+    return elements_have_range(elements, back ? index + 1 - count : index, count);
+}
 
 static bool is(const struct elements *elements, uint32_t index, struct resp_slice value) {
     struct resp_slice own = elements_at(elements, index)->value;
@@ -192,9 +228,12 @@ void value_lrem(struct value_op *op) {
     }
     bool back = count < 0;
     int64_t most = count == 0 ? INT64_MAX : back ? -count : count;
-    uint32_t left = elements_count(op->elements), at = back ? left : 0;
-    for (; left > 0 && removed < most; left--) {
+    uint32_t total = elements_count(op->elements), at = back ? total : 0;
+    for (uint32_t seen = 0; seen < total && removed < most; seen++) {
         uint32_t index = back ? --at : at;
+        if (!goes_on(op->elements, index, back, seen)) {
+            break;
+        }
         if (is(op->elements, index, op->argv[3])) {
             elements_remove(op->elements, elements_at(op->elements, index)->name);
             removed++;
@@ -214,10 +253,11 @@ void value_linsert(struct value_op *op) {
         return;
     }
     uint32_t total = elements_count(op->elements), at = 0;
-    while (at < total && !is(op->elements, at, op->argv[3])) {
+    while (at < total && goes_on(op->elements, at, false, at) &&
+           !is(op->elements, at, op->argv[3])) {
         at++;
     }
-    if (at < total) {
+    if (at < total && elements_error(op->elements) == RD_OK) {
         op->err = insert(op->elements, at + behind, op->argv[4]);
     }
     resp_write_int(&op->w, total == 0 ? 0 : at == total ? -1 : (int64_t)total + 1);
@@ -276,6 +316,9 @@ void value_lpos(struct value_op *op) {
     }
     for (uint32_t i = 0; i < most && count < wanted; i++) {
         uint32_t index = back ? total - 1 - i : i;
+        if (!goes_on(op->elements, index, back, i)) {
+            break;
+        }
         if (is(op->elements, index, op->argv[2]) && skip-- <= 0) {
             resp_write_int(&op->w, index);
             count++;

@@ -57,6 +57,7 @@ void value_lmpop(struct value_op *op) {
     struct elements *elements = op->places[first]->elements;
     uint32_t total = elements_count(elements);
     count = count < total ? count : total;
+    count = list_have_end(elements, left, (uint32_t)count) ? count : 0;
     resp_write_array(&op->w, 2);
     const struct resp_slice key = database_shown(op->argv[2 + first]);
     resp_write_bulk(&op->w, key.data, key.len);

@@ -241,13 +241,14 @@ static struct item *take(struct value_op *op, const struct elements *elements,
     struct zset_found ranks = {0};
     struct item *items = calloc((size_t)total + 1, sizeof *items);
     op->err = items == NULL ? RD_ENOMEM : RD_OK;
-    if (op->err == RD_OK && elements->kind == KIND_ZSET) {
+    if (op->err == RD_OK && elements->kind == KIND_ZSET && elements_have_all(elements)) {
         op->err = zset_find(elements, &all, &ranks);
     }
     for (uint32_t i = 0; i < total && op->err == RD_OK && !op->replied; i++) {
-        const struct element *at =
-            elements_at(elements, ranks.own != NULL ? ranks.items[i].index : i);
-        items[i].text = elements->kind == KIND_LIST ? at->value : at->name;
+        const struct element *at = elements_at(elements, i);
+        items[i].text = i < ranks.count               ? ranks.members[i].name
+                        : elements->kind == KIND_LIST ? at->value
+                                                      : at->name;
         if (items[i].text.len == 0) {
             items[i].text = resp_slice_text(""); /* not to be taken for nothing */
         }

@@ -1,7 +1,6 @@
 /* What the commands that wait do when they need not: BLPOP and its kin in a transaction, and each
  * time one tries (server/commands/blocking.h). Most do what their plain relative does. */
 #include <math.h>
-#include <stdlib.h>
 
 #include "replication/values/database.h"
 #include "server/values/collection_values.h"
@@ -102,15 +101,17 @@ void value_bpop(struct value_op *op) {
 /* BZPOPMIN and BZPOPMAX. */
 void value_bzpop(struct value_op *op) {
     size_t at;
-    struct zset_popped popped;
+    struct zset_found popped;
     if (!begin_reply(op, KIND_ZSET, 3, &at)) {
         return;
     }
     op->err = zset_pop(op->places[at]->elements, op->name[6] == 'a', 1, &popped);
     if (op->err == RD_OK) {
-        resp_write_bulk(&op->w, popped.members[0].name.data, popped.members[0].name.len);
-        resp_write_double(&op->w, popped.members[0].score);
-        free(popped.members);
+        const struct zset_member unread = {resp_slice_text(""), 0}; /* it is computed again */
+        const struct zset_member *member = popped.count > 0 ? popped.members : &unread;
+        resp_write_bulk(&op->w, member->name.data, member->name.len);
+        resp_write_double(&op->w, member->score);
+        zset_found_free(&popped);
         place_note_change(op->places[at]);
     }
 }

@@ -250,7 +250,7 @@ void value_zpop(struct value_op *op) {
     if (value_checked(op) || !collection_is(op, KIND_ZSET)) {
         return;
     }
-    struct zset_popped popped;
+    struct zset_found popped;
     op->err = zset_pop(op->elements, op->name[5] == 'a', count, &popped);
     if (op->err != RD_OK) {
         return;
@@ -264,5 +264,5 @@ void value_zpop(struct value_op *op) {
         resp_write_bulk(&op->w, popped.members[i].name.data, popped.members[i].name.len);
         resp_write_double(&op->w, popped.members[i].score);
     }
-    free(popped.members);
+    zset_found_free(&popped);
 }

@@ -191,7 +191,7 @@ static void write_members(struct value_op *op, const struct elements *found, boo
     struct zset_found order;
     op->err = zset_find(found, &all, &order);
     if (op->err == RD_OK) {
-        zset_write(op, found, &order, scores);
+        zset_write(op, &order, scores);
         zset_found_free(&order);
     }
 }
@@ -245,8 +245,7 @@ void value_zrangestore(struct value_op *op) {
     op->err = place_count(op, 1) > 0 ? zset_find(from, &range, &found) : RD_OK;
     if (op->err == RD_OK && place_count(op, 1) > 0) {
         for (uint32_t i = 0; i < found.count; i++) {
-            const struct element *at = elements_at(from, found.items[i].index);
-            elements_add(&part, at->name, at->value, 0);
+            zset_put(&part, found.members[i].name, found.members[i].score);
         }
         zset_found_free(&found);
         op->err = elements_error(&part);
@@ -261,7 +260,7 @@ void value_zrangestore(struct value_op *op) {
 void value_zmpop(struct value_op *op) {
     size_t keys, first;
     int64_t count;
-    struct zset_popped popped;
+    struct zset_found popped;
     if (!place_numkeys(op, 1, PLACE_FEW_KEYS, PLACE_FEW_KEYS, "ERR syntax error", &keys)) {
         return;
     }
@@ -291,6 +290,6 @@ void value_zmpop(struct value_op *op) {
         resp_write_bulk(&op->w, popped.members[i].name.data, popped.members[i].name.len);
         resp_write_double(&op->w, popped.members[i].score);
     }
-    free(popped.members);
+    zset_found_free(&popped);
     place_note_change(op->places[first]);
 }

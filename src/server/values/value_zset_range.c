@@ -1,6 +1,4 @@
 /* Ranges of sorted sets: shown, counted, removed. How a range is found: zset_range.h. */
-#include <stdlib.h>
-
 #include "server/values/collection_values.h"
 #include "server/values/collections.h"
 #include "server/values/zset_range.h"
@@ -20,7 +18,7 @@ void value_zrange(struct value_op *op) {
     if (op->err != RD_OK) {
         return;
     }
-    zset_write(op, op->elements, &found, scores);
+    zset_write(op, &found, scores);
     zset_found_free(&found);
 }
 
@@ -53,19 +51,7 @@ void value_zremrange(struct value_op *op) {
     if (op->err != RD_OK) {
         return;
     }
-    struct resp_slice *names = malloc((found.count + 1) * sizeof *names);
-    if (names == NULL) {
-        op->err = RD_ENOMEM;
-        zset_found_free(&found);
-        return;
-    }
-    for (uint32_t i = 0; i < found.count; i++) { /* a removal changes the indexes */
-        names[i] = elements_at(op->elements, found.items[i].index)->name;
-    }
-    for (uint32_t i = 0; i < found.count; i++) {
-        elements_remove(op->elements, names[i]);
-    }
+    zset_remove(op->elements, &found);
     resp_write_int(&op->w, found.count);
-    free(names);
     zset_found_free(&found);
 }

@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "replication/values/large.h"
+#include "replication/values/ranks.h"
 #include "replication/values/score.h"
 #include "server/values/collections.h"
 
@@ -225,7 +227,16 @@ static uint32_t count_before(const struct zset_item *items, uint32_t total, stru
     return low;
 }
 
+static bool has_ranks(const struct elements *elements) {
+    return elements->source != NULL && elements->source->rank != NULL;
+}
+
 uint32_t zset_rank(const struct elements *elements, struct resp_slice name, double score) {
+    if (has_ranks(elements)) {
+        struct ranks ranks;
+        const struct zset_member member = {name, score};
+        return elements_have_ranks(elements, &ranks) ? ranks_before(&ranks, &member) : 0;
+    }
     const struct zset_item own = {score, elements_index(elements, name)};
     const struct zset_item *items = score_order_of(elements);
     uint32_t total = elements_count(elements), below = 0;
@@ -244,8 +255,31 @@ struct members {
     const struct zset_item *items;
     uint32_t total;
     struct zset_item
-        *own; /* the same, owned, and in no order yet. NULL: the node has their order */
+        *own;           /* the same, owned, and in no order yet. NULL: the node has their order */
+    struct ranks ranks; /* in the place of the items, if it has a ranking: */
+    uint32_t first;     /* they are those from this rank on */
 };
+
+/* How many members have a lower score; with `or_equal` also those that have this one. */
+static uint32_t count_lower(const struct ranks *ranks, double score, bool or_equal) {
+    const struct zset_member bound = {.score = or_equal ? nextafter(score, INFINITY) : score};
+    return or_equal && score == INFINITY ? ranks_count(ranks) : ranks_before(ranks, &bound);
+}
+
+/* If the order is not at hand there are none. */
+static struct members take_ranked(const struct elements *elements, const struct zset_range *range) {
+    struct members all = {0};
+    if (!elements_have_ranks(elements, &all.ranks)) {
+        return (struct members){0};
+    }
+    uint32_t end = ranks_count(&all.ranks);
+    if (range->by == ZSET_BY_SCORE) {
+        all.first = count_lower(&all.ranks, range->least.score, range->least.open);
+        end = count_lower(&all.ranks, range->most.score, !range->most.open);
+    }
+    all.total = end > all.first ? end - all.first : 0;
+    return all;
+}
 
 static struct members take_ordered(const struct zset_item *items, uint32_t total,
                                    const struct zset_range *range) {
@@ -261,6 +295,10 @@ static struct members take_ordered(const struct zset_item *items, uint32_t total
 
 static enum rd_err take(const struct elements *elements, const struct zset_range *range,
                         struct members *out) {
+    if (has_ranks(elements)) {
+        *out = take_ranked(elements, range);
+        return RD_OK;
+    }
     const struct zset_item *ordered = score_order_of(elements);
     uint32_t total = elements_count(elements), taken = 0;
     if (ordered != NULL) {
@@ -281,10 +319,30 @@ static enum rd_err take(const struct elements *elements, const struct zset_range
     return RD_OK;
 }
 
+/* Fills `out` with `count` of them from `first` on, which must be in order. */
+static void copy_members(const struct elements *elements, const struct members *all, uint32_t first,
+                         uint32_t count, struct zset_member *out) {
+    if (all->ranks.ranking != NULL) {
+        ranks_copy(&all->ranks, all->first + first, count, out);
+        return;
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        const struct zset_item *item = &all->items[first + i];
+        out[i] = (struct zset_member){elements_at(elements, item->index)->name, item->score};
+    }
+}
+
+static struct zset_member member_at(const struct elements *elements, const struct members *all,
+                                    uint32_t at) {
+    struct zset_member member;
+    copy_members(elements, all, at, 1, &member);
+    return member;
+}
+
 /* The name that is at `at` from the end at which the range begins. */
 static struct resp_slice name_at(const struct elements *elements, const struct zset_range *range,
-                                 const struct zset_item *items, uint32_t total, uint32_t at) {
-    return elements_at(elements, items[range->reverse ? total - 1 - at : at].index)->name;
+                                 const struct members *all, uint32_t at) {
+    return member_at(elements, all, range->reverse ? all->total - 1 - at : at).name;
 }
 
 /* Is `name` beyond the bound from which the range is gone through, and not yet beyond the other
@@ -303,10 +361,11 @@ static uint32_t pass_names(const struct elements *elements, const struct zset_ra
                            const struct members *all, uint32_t at,
                            bool (*test)(const struct zset_range *, struct resp_slice),
                            bool wanted) {
-    const bool by_halves = all->items[0].score == all->items[all->total - 1].score;
+    const bool by_halves =
+        member_at(elements, all, 0).score == member_at(elements, all, all->total - 1).score;
     for (uint32_t end = all->total; at < end;) {
         uint32_t next = by_halves ? at + (end - at) / 2 : at;
-        if (test(range, name_at(elements, range, all->items, all->total, next)) == wanted) {
+        if (test(range, name_at(elements, range, all, next)) == wanted) {
             at = next + 1;
         } else {
             end = next;
@@ -319,16 +378,14 @@ static uint32_t pass_names(const struct elements *elements, const struct zset_ra
  * follow each other. Names say nothing where scores differ; then this is what Redis shows. */
 static uint32_t find_names(const struct elements *elements, const struct zset_range *range,
                            const struct members *all, uint32_t *first) {
-    const struct zset_item *items = all->items;
     const uint32_t total = all->total;
     *first = 0;
-    if (total == 0 ||
-        !name_above(elements_at(elements, items[total - 1].index)->name, &range->first) ||
-        !name_below(elements_at(elements, items[0].index)->name, &range->last)) {
+    if (total == 0 || !name_above(member_at(elements, all, total - 1).name, &range->first) ||
+        !name_below(member_at(elements, all, 0).name, &range->last)) {
         return 0;
     }
     uint32_t at = pass_names(elements, range, all, 0, begins, false);
-    if (at == total || !goes_on(range, name_at(elements, range, items, total, at))) {
+    if (at == total || !goes_on(range, name_at(elements, range, all, at))) {
         return 0;
     }
     bool none = range->offset < 0 || range->offset >= total - at;
@@ -377,82 +434,110 @@ enum rd_err zset_count(const struct elements *elements, const struct zset_range 
     return err;
 }
 
-enum rd_err zset_find(const struct elements *elements, const struct zset_range *range,
-                      struct zset_found *out) {
+/* As find_part, and within the offset and the limit. */
+static uint32_t find_limited(const struct elements *elements, const struct zset_range *range,
+                             const struct members *all, uint32_t *first) {
+    uint32_t count = find_part(elements, range, all, first);
+    if (range->by == ZSET_BY_RANK) {
+        return count;
+    }
+    int64_t offset = range->by == ZSET_BY_SCORE ? range->offset : 0;
+    bool none = offset < 0 || offset >= count;
+    uint32_t skipped = none ? count : (uint32_t)offset, left = count - skipped;
+    uint32_t wanted = range->limit < 0 || range->limit > left ? left : (uint32_t)range->limit;
+    *first += range->reverse ? left - wanted : skipped;
+    return wanted;
+}
+
+/* Finds the range from its lowest member on. `*ranks`: those that it is taken from, or zeroed. */
+static enum rd_err find_once(const struct elements *elements, const struct zset_range *range,
+                             struct zset_found *out, struct ranks *ranks) {
     struct members all;
     uint32_t first;
     enum rd_err err = take(elements, range, &all);
     if (err != RD_OK) {
         return err;
     }
-    uint32_t count = find_part(elements, range, &all, &first);
-    if (range->by != ZSET_BY_RANK) {
-        int64_t offset = range->by == ZSET_BY_SCORE ? range->offset : 0;
-        bool none = offset < 0 || offset >= count;
-        uint32_t skipped = none ? count : (uint32_t)offset, left = count - skipped;
-        uint32_t wanted = range->limit < 0 || range->limit > left ? left : (uint32_t)range->limit;
-        first += range->reverse ? left - wanted : skipped;
-        count = wanted;
+    uint32_t count = find_limited(elements, range, &all, &first);
+    if (count > LARGE_MOST_AT_ONCE && !elements_have_all(elements)) {
+        count = 0;
     }
-    struct zset_item *items = all.own;
-    if (items != NULL) {
-        order_part(items, all.total, first, count);
-    } else if ((items = malloc(((size_t)count + 1) * sizeof *items)) != NULL) {
-        memcpy(items, all.items + first, count * sizeof *items);
-        first = 0;
-    } else {
-        return RD_ENOMEM;
+    struct zset_member *members = malloc(((size_t)count + 1) * sizeof *members);
+    if (members != NULL && all.own != NULL) {
+        order_part(all.own, all.total, first, count);
     }
-    for (uint32_t i = 0; range->reverse && i < count / 2; i++) {
-        swap(&items[first + i], &items[first + count - 1 - i]);
+    if (members != NULL) {
+        copy_members(elements, &all, first, count, members);
+        *out = (struct zset_found){.members = members, .count = count};
     }
-    *out = (struct zset_found){.items = items + first, .count = count, .own = items};
-    return RD_OK;
+    *ranks = all.ranks;
+    free(all.own);
+    return members != NULL ? RD_OK : RD_ENOMEM;
+}
+
+/* Asks the elements for the names that the ranks have twice. Returns whether that has changed the
+ * ranks. */
+static bool settle_doubles(const struct elements *elements, const struct ranks *ranks,
+                           const struct zset_found *found) {
+    if (ranks->ranking == NULL) {
+        return false;
+    }
+    const uint32_t untaken = elements->source->count;
+    for (uint32_t i = 0; i < found->count; i++) {
+        if (ranks_is_doubled(ranks, found->members[i].name)) {
+            (void)elements_find(elements, found->members[i].name);
+        }
+    }
+    return elements->source->count < untaken;
+}
+
+enum rd_err zset_find(const struct elements *elements, const struct zset_range *range,
+                      struct zset_found *out) {
+    struct ranks ranks;
+    enum rd_err err = find_once(elements, range, out, &ranks);
+    while (err == RD_OK && settle_doubles(elements, &ranks, out)) {
+        zset_found_free(out);
+        err = find_once(elements, range, out, &ranks);
+    }
+    for (uint32_t i = 0; err == RD_OK && range->reverse && i < out->count / 2; i++) {
+        const struct zset_member moved = out->members[i];
+        out->members[i] = out->members[out->count - 1 - i];
+        out->members[out->count - 1 - i] = moved;
+    }
+    return err;
 }
 
 void zset_found_free(struct zset_found *found) {
-    free(found->own);
+    free(found->members);
     *found = (struct zset_found){0};
 }
 
-void zset_write(struct value_op *op, const struct elements *elements,
-                const struct zset_found *found, bool scores) {
+void zset_write(struct value_op *op, const struct zset_found *found, bool scores) {
     bool nested = scores && op->w.proto == 3;
     resp_write_array(&op->w, scores && !nested ? 2 * (size_t)found->count : found->count);
     for (uint32_t i = 0; i < found->count; i++) {
-        const struct resp_slice name = elements_at(elements, found->items[i].index)->name;
+        const struct zset_member *member = &found->members[i];
         if (nested) {
             resp_write_array(&op->w, 2);
         }
-        resp_write_bulk(&op->w, name.data, name.len);
+        resp_write_bulk(&op->w, member->name.data, member->name.len);
         if (scores) {
-            resp_write_double(&op->w, found->items[i].score);
+            resp_write_double(&op->w, member->score);
         }
+    }
+}
+
+void zset_remove(struct elements *elements, const struct zset_found *found) {
+    for (uint32_t i = 0; i < found->count; i++) {
+        elements_remove(elements, found->members[i].name);
     }
 }
 
 enum rd_err zset_pop(struct elements *elements, bool greatest, int64_t count,
-                     struct zset_popped *out) {
+                     struct zset_found *out) {
     struct zset_range range = {.by = ZSET_BY_RANK, .reverse = greatest, .end = count - 1};
-    struct zset_found found = {0};
-    *out = (struct zset_popped){0};
-    enum rd_err err = count > 0 ? zset_find(elements, &range, &found) : RD_OK;
-    if (err != RD_OK) {
-        return err;
-    }
-    struct zset_member *members = malloc((found.count + 1) * sizeof *members);
-    if (members == NULL) {
-        zset_found_free(&found);
-        return RD_ENOMEM;
-    }
-    for (uint32_t i = 0; i < found.count; i++) { /* a removal changes the indexes */
-        members[i] = (struct zset_member){elements_at(elements, found.items[i].index)->name,
-                                          found.items[i].score};
-    }
-    for (uint32_t i = 0; i < found.count; i++) {
-        elements_remove(elements, members[i].name);
-    }
-    *out = (struct zset_popped){.members = members, .count = found.count};
-    zset_found_free(&found);
-    return RD_OK;
+    *out = (struct zset_found){0};
+    enum rd_err err = count > 0 ? zset_find(elements, &range, out) : RD_OK;
+    zset_remove(elements, out);
+    return err;
 }

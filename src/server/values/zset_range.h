@@ -1,8 +1,8 @@
 /* The members of a sorted set by score and then name, and ranges of them: by rank, score or
  * name, from either end.
  *
- * Elements are kept by name. Where the node does not have their order (score_order.h) it is made
- * here for each command, of no more members than that asks for. */
+ * Elements are kept by name. Where the node does not have their order (score_order.h, and ranks.h
+ * for a set with pages) it is made here for each command, of no more members than that asks for. */
 #ifndef RD_SERVER_VALUES_ZSET_RANGE_H
 #define RD_SERVER_VALUES_ZSET_RANGE_H
 
@@ -10,6 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "replication/values/rank_list.h"
 #include "replication/values/score_order.h"
 #include "server/values/value.h"
 
@@ -37,9 +38,8 @@ struct zset_range {
 
 /* Members that a range has, in the order in which they are replied. */
 struct zset_found {
-    struct zset_item *items;
+    struct zset_member *members; /* owned; their names last until elements_free */
     uint32_t count;
-    struct zset_item *own; /* private: where what is to be freed begins */
 };
 
 /* Parses a bound: a number, or "(" and one; "-", "+", or "[" or "(" and a name. False if it is
@@ -66,8 +66,7 @@ enum rd_err zset_find(const struct elements *elements, const struct zset_range *
 void zset_found_free(struct zset_found *found);
 
 /* Writes what was found as ZRANGE does; `scores`: with WITHSCORES. */
-void zset_write(struct value_op *op, const struct elements *elements,
-                const struct zset_found *found, bool scores);
+void zset_write(struct value_op *op, const struct zset_found *found, bool scores);
 
 /* Counts what is in the range, without its offset and limit; not by rank. Error: RD_ENOMEM. */
 enum rd_err zset_count(const struct elements *elements, const struct zset_range *range,
@@ -76,21 +75,13 @@ enum rd_err zset_count(const struct elements *elements, const struct zset_range 
 /* How many members come before the one that has that name and score. */
 uint32_t zset_rank(const struct elements *elements, struct resp_slice name, double score);
 
-struct zset_member {
-    struct resp_slice name;
-    double score;
-};
-
-/* Members that are in the set no more. */
-struct zset_popped {
-    struct zset_member *members; /* owned: free it */
-    uint32_t count;
-};
-
-/* Removes the members with the smallest scores, or the greatest, `count` at most. Error:
- * RD_ENOMEM. */
+/* Removes the members with the smallest scores, or the greatest, `count` at most. `*out` and
+ * the error are as with zset_find. */
 enum rd_err zset_pop(struct elements *elements, bool greatest, int64_t count,
-                     struct zset_popped *out);
+                     struct zset_found *out);
+
+/* Removes what was found. */
+void zset_remove(struct elements *elements, const struct zset_found *found);
 
 /* Puts a member with its score into the set. */
 void zset_put(struct elements *elements, struct resp_slice member, double score);

@@ -1,0 +1,282 @@
+/* Lists and sorted sets with many pages. Their replies are compared with those of a node that keeps
+ * them without pages, which check_collections compares with Redis. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/prng.h"
+#include "redis-tests/lib/client.h"
+#include "redis-tests/lib/cluster.h"
+#include "redis-tests/lib/run.h"
+#include "redis-tests/lib/show.h"
+#include "tests/lib/run.h"
+
+#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
+#define ELEMENTS 6000
+#define COMMANDS 1500 /* and a fifth of them under sanitizers */
+
+/* ---- random commands ------------------------------------------------------------------------- */
+
+/* In these, $n is a number below ELEMENTS, $i an index from either end, $e one near an end, $c a
+ * count, $s a score, and $+ the last number plus a little. */
+static const char *const patterns[] = {
+    "LPUSH {k}l v$n v$n",
+    "RPUSH {k}l v$n v$n v$n",
+    "LPOP {k}l $c",
+    "RPOP {k}l",
+    "LMOVE {k}l {k}l LEFT RIGHT",
+    "BLMOVE {k}l {k}m RIGHT LEFT 1",
+    "LMPOP 2 {k}none {k}l RIGHT COUNT $c",
+    "BLPOP {k}l 1",
+    "LLEN {k}l",
+    "LINDEX {k}l $i",
+    "LSET {k}l $i v$n",
+    "LRANGE {k}l $i $+",
+    "LRANGE {k}l $e $+",
+    "LTRIM {k}l $c -2",
+    "LINSERT {k}l BEFORE v$n v$n",
+    "LINSERT {k}l AFTER v$n v$n",
+    "LREM {k}l 1 v$n",
+    "LREM {k}l -2 v$n",
+    "LREM {k}l 0 v$n",
+    "LPOS {k}l v$n RANK -1 COUNT 2",
+    "EVAL \"local r, k = redis.call, KEYS[1] r('LPUSH', k, r('LINDEX', k, $n % 999)) "
+    "r('RPOP', k, 2) return {r('LRANGE', k, -2, -1), r('LINDEX', k, 1)}\" 1 {k}l",
+    "ZADD {k}z $s m$n $s new$n",
+    "ZADD {k}z GT CH $s m$n",
+    "ZINCRBY {k}z $c m$n",
+    "ZREM {k}z m$n",
+    "ZPOPMIN {k}z $c",
+    "BZPOPMAX {k}z 1",
+    "ZCARD {k}z",
+    "ZMSCORE {k}z m$n m$n",
+    "ZRANK {k}z m$n",
+    "ZREVRANK {k}z m$n WITHSCORE",
+    "ZRANGE {k}z $i $+ WITHSCORES",
+    "ZREVRANGE {k}z $e $+",
+    "ZRANGE {k}z ($s $+ BYSCORE",
+    "ZRANGE {k}z +inf $s BYSCORE REV LIMIT $c $c",
+    "ZCOUNT {k}z $s (inf",
+    "ZREMRANGEBYRANK {k}z $i $+",
+    "ZREMRANGEBYSCORE {k}z $s ($+",
+    "ZRANGESTORE {k}part {k}z $i $+",
+    "ZRANGE {k}part 0 -1 WITHSCORES",
+    "ZRANGEBYLEX {k}names [m$n + LIMIT $c $c",
+    "ZLEXCOUNT {k}names - (m$n",
+    "EVAL \"local r, k = redis.call, KEYS[1] r('ZADD', k, $s, 'm$n', -5, 'low$c') r('ZPOPMAX', k) "
+    "return {r('ZRANK', k, 'm$n'), r('ZRANGE', k, 0, 3), r('ZRANGE', k, -2, -1)}\" 1 {k}z"};
+
+static long draw(struct prng *prng, char what, long last) {
+    const long sign = prng_chance(prng, 1, 2) ? 1 : -1;
+    switch (what) {
+    case 'n':
+        return (long)prng_below(prng, ELEMENTS);
+    case 'i':
+        return sign * (long)prng_below(prng, ELEMENTS);
+    case 'e':
+        return sign * (long)prng_below(prng, 300);
+    case 'c':
+        return 1 + (long)prng_below(prng, 20);
+    case 's':
+        return (long)prng_below(prng, ELEMENTS / 3);
+    default:
+        return last + (long)prng_below(prng, 4) + (last < -4 || last >= 0 ? 0 : -4);
+    }
+}
+
+static const char *make_line(struct prng *prng, struct buf *line) {
+    long last = 0;
+    buf_truncate(line, 0);
+    for (const char *at = patterns[prng_below(prng, COUNT(patterns))]; *at != '\0'; at++) {
+        if (*at == '$') {
+            last = draw(prng, *++at, last);
+            buf_printf(line, "%ld", last);
+        } else {
+            buf_printf(line, "%c", *at);
+        }
+    }
+    return show_text(line);
+}
+
+static void ask_both(struct client *plain, struct client *paged, const char *line) {
+    const char *wanted = ask(plain, "%s", line), *got = ask(paged, "%s", line);
+    ck_assert_msg(strcmp(wanted, got) == 0, "%.300s: %.300s instead of %.300s", line, got, wanted);
+}
+
+static void fill(struct client *plain, struct client *paged) {
+    static const char *const heads[] = {"LPUSH {k}l", "RPUSH {k}l", "ZADD {k}z", "ZADD {k}names"};
+    struct buf line = {0};
+    for (unsigned first = 0; first < ELEMENTS; first += 200) {
+        for (size_t h = 0; h < COUNT(heads); h++) {
+            buf_truncate(&line, 0);
+            buf_printf(&line, "%s", heads[h]);
+            for (unsigned i = first; i < first + 200; i += h == 2 ? 1 : h == 3 ? 10 : 2) {
+                if (h < 2) {
+                    buf_printf(&line, " v%u", i * 7 % ELEMENTS);
+                } else {
+                    buf_printf(&line, " %u m%u", h == 2 ? i * 7 % (ELEMENTS / 3) : 0, i);
+                }
+            }
+            ask_both(plain, paged, show_text(&line));
+        }
+    }
+    buf_free(&line);
+}
+
+/* Halfway the nodes are restarted, so that the order has to be read from the pages. */
+START_TEST(same_replies_as_without_pages) {
+    struct cluster *one = cluster_start(1, "request-timeout 20000\n");
+    struct cluster *three = cluster_start(3, "max-inline-elements 400\nrequest-timeout 20000\n");
+    struct client plain, paged;
+    struct buf line = {0};
+    struct prng prng;
+    const char *seed = getenv("REDYNAMO_SEED");
+    prng_seed(&prng, seed != NULL ? strtoull(seed, NULL, 10) : 1);
+    client_open(&plain, one->nodes[0].port);
+    for (size_t half = 0; half < 2; half++) {
+        client_open(&paged, three->nodes[half].port);
+        if (half == 0) {
+            fill(&plain, &paged);
+        }
+        for (int i = 0; i < test_share(COMMANDS) / 2; i++) {
+            ask_both(&plain, &paged, make_line(&prng, &line));
+        }
+        ask_both(&plain, &paged, "LRANGE {k}l 0 -1");
+        ask_both(&plain, &paged, "ZRANGE {k}z 0 -1 WITHSCORES");
+        client_close(&paged);
+        for (size_t i = 0; half == 0 && i < 3; i++) {
+            node_stop(&three->nodes[i]);
+            node_start(&three->nodes[i]);
+        }
+        cluster_wait(three);
+    }
+    buf_free(&line);
+    client_close(&plain);
+    cluster_free(&three);
+    cluster_free(&one);
+}
+END_TEST
+
+/* ---- partitions and limits ------------------------------------------------------------------- */
+
+static void add_members(struct client *c, const char *prefix, unsigned count) {
+    struct buf line = {0};
+    for (unsigned i = 0; i < count; i++) {
+        buf_printf(&line, " %u %s%u", 100 + i, prefix, i);
+        if (i % 500 == 499 || i + 1 == count) {
+            expect(c, ":*", "ZADD z%s", show_text(&line));
+            buf_truncate(&line, 0);
+        }
+    }
+    buf_free(&line);
+}
+
+/* Two nodes that are up in turn do not hear of each other, as in a partition. One side fills the
+ * upper pages first, so the same new members go into other pages on the two sides. */
+START_TEST(members_that_both_sides_add_are_ranked_once) {
+    struct cluster *cluster =
+        cluster_start(2, "max-inline-elements 2\nread-quorum 1\nwrite-quorum 1\n");
+    struct node *nodes = cluster->nodes;
+    struct client c;
+    client_open(&c, nodes[0].port);
+    expect(&c, "[*]", "DYNQUORUM W 2");
+    expect(&c, ":3", "ZADD z 50 x 51 y 52 z");
+    client_close(&c);
+    for (size_t side = 0; side < 2; side++) {
+        node_stop(&nodes[1 - side]);
+        if (side == 1) {
+            node_start(&nodes[side]);
+        }
+        cluster_wait(cluster);
+        client_open(&c, nodes[side].port);
+        if (side == 0) {
+            add_members(&c, "filler", 100);
+        }
+        expect(&c, ":1", "ZADD z %zu set", 1 + side);
+        expect(&c, "\"10\"", "ZINCRBY z 10 counted");
+        expect(&c, "[\"set\", \"counted\"]", "ZRANGE z 0 1");
+        client_close(&c);
+    }
+    node_start(&nodes[0]);
+    cluster_wait(cluster);
+    client_open(&c, nodes[1].port);
+    expect(&c, "[*]", "DYNQUORUM R 2");
+    expect(&c, "[\"counted\"]", "ZRANGEBYSCORE z 15 25"); /* neither of its parts is in there */
+    expect(&c, "[\"set\", \"2\", \"counted\", \"20\", \"x\", \"50\"]", "ZRANGE z 0 2 WITHSCORES");
+    expect(&c, ":105", "ZCARD z");
+    expect(&c, ":2", "ZRANK z x");
+    client_close(&c);
+    cluster_free(&cluster);
+}
+END_TEST
+
+/* While pages are missing a script goes on, and is computed again. It has to come to an end. */
+START_TEST(scripts_empty_what_has_pages) {
+    static const struct exchange lines[] = {
+        {"EVAL \"for i = 1, 3000 do redis.call('RPUSH', KEYS[1], i) end\" 1 {q}queue", "nil"},
+        {"EVAL \"while redis.call('RPOPLPUSH', KEYS[1], KEYS[2]) do end\" 2 {q}queue {q}done",
+         "nil"},
+        {"LRANGE {q}done 2998 -1", "[\"2999\", \"3000\"]"},
+        {"EVAL \"local r, k = redis.call, KEYS[1] r('LTRIM', k, 1, 0) r('SADD', k, 'a') "
+         "return r('SSCAN', k, 0)\" 1 {q}done",
+         "[\"0\", [\"a\"]]"},
+        {"EVAL \"while redis.call('ZCARD', 'z') > 1 do redis.call('ZPOPMIN', 'z') end\" 1 z",
+         "nil"},
+        {"ZRANGE z 0 -1", "[\"m299\"]"}};
+    struct cluster *cluster =
+        cluster_start(1, "max-inline-elements 64\nrequest-timeout 20000\nbusy-reply-threshold 0\n");
+    struct client c;
+    client_open(&c, cluster->nodes[0].port);
+    add_members(&c, "m", 300);
+    PLAY(&c, lines);
+    client_close(&c);
+    cluster_free(&cluster);
+}
+END_TEST
+
+/* Together they are three times what one object may hold. */
+START_TEST(long_elements_go_into_pages) {
+    struct cluster *cluster = cluster_start(1, "max-object-size 128kb\n");
+    struct client c;
+    client_open(&c, cluster->nodes[0].port);
+    for (int i = 0; i < 4000; i += 50) {
+        expect(&c, "nil",
+               "EVAL \"for i = %d, %d do redis.call('RPUSH', KEYS[1], string.format('%%090d', i)) "
+               "end\" 1 jobs",
+               i, i + 49);
+    }
+    expect(&c, "[\"*03998\", \"*03999\"]", "LRANGE jobs 3998 4000");
+    client_close(&c);
+    cluster_free(&cluster);
+}
+END_TEST
+
+START_TEST(an_order_that_does_not_fit_is_refused) {
+    struct cluster *cluster =
+        cluster_start(1, "max-inline-elements 4000\nmax-order-memory 1mb\nrequest-timeout 20000\n");
+    struct client c;
+    client_open(&c, cluster->nodes[0].port);
+    add_members(&c, "a", 5000);
+    expect(&c, ":4999", "ZRANK z a4999");
+    for (const char *prefix = "bc"; *prefix != '\0'; prefix++) { /* then the count alone tells */
+        add_members(&c, prefix, 8000);
+        expect(&c, "-TOOLARGE *max-order-memory*", "ZRANK z a0");
+    }
+    expect(&c, "-TOOLARGE *nothing was written", "ZPOPMIN z");
+    expect(&c, "\"100\"", "ZSCORE z a0");
+    expect(&c, ":1", "ZREM z a0");
+    expect(&c, ":20999", "ZCARD z");
+    client_close(&c);
+    cluster_free(&cluster);
+}
+END_TEST
+
+int main(void) {
+    Suite *suite = suite_create("ordered");
+    TCase *tcase = run_group(suite, NULL, NULL);
+    tcase_add_test(tcase, same_replies_as_without_pages);
+    tcase_add_test(tcase, members_that_both_sides_add_are_ranked_once);
+    tcase_add_test(tcase, scripts_empty_what_has_pages);
+    tcase_add_test(tcase, long_elements_go_into_pages);
+    tcase_add_test(tcase, an_order_that_does_not_fit_is_refused);
+    return run_tests(suite);
+}

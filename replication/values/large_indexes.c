@@ -1,0 +1,174 @@
+/* The elements of a long list by their indexes. See large.h, and list_pages.h for its tree.
+ *
+ * The view takes a leaf at a time: its elements, and those of the head that lie among them. So an
+ * element is in one of three places: in the view, in the head, or in a page. Indexes count all. */
+#include <assert.h>
+
+#include "replication/values/large_tree.h"
+#include "replication/values/list_pages.h"
+
+#define MOST_READ_AHEAD 128 /* leaves */
+
+/* How many of `elements` come before a place. Of the view only those count that it has taken. */
+static uint32_t count_before(const struct elements *elements, uint64_t place) {
+    uint8_t room[POSITION_PART_BYTES];
+    return elements_index(elements, list_pages_bound(place, room));
+}
+
+static uint64_t end_of(struct page_id id) {
+    return id.first + page_width(id.depth);
+}
+
+/* ---- taking ---------------------------------------------------------------------------------- */
+
+/* Leaves out what does not belong in the leaf. Only damage can have put it there. */
+static void keep_fitting(struct buf *found, const struct twig *leaf) {
+    struct element *all = (struct element *)(void *)buf_data(found);
+    size_t kept = 0;
+    for (size_t i = 0; i < buf_len(found) / sizeof *all; i++)
+        if (position_ok(all[i].name) && list_pages_place(all[i].name) == leaf->id.first)
+            all[kept++] = all[i];
+    buf_truncate(found, kept * sizeof *all);
+}
+
+/* Gives the view a leaf that has been read, or holds nothing. */
+static void take_leaf(struct large *large, struct twig *leaf) {
+    const struct elements *head = large->head.elements;
+    const uint32_t first = count_before(head, leaf->id.first);
+    const uint32_t of_head = count_before(head, end_of(leaf->id)) - first;
+    const uint64_t of_page = leaf->left, all = of_head + of_page;
+    struct buf found = {0};
+    assert(!leaf->taken && list_pages_is_leaf(leaf->id));
+    for (uint32_t i = first; i < first + of_head; i++)
+        large_note(large, buf_append(&found, elements_at(head, i), sizeof(struct element)));
+    if (twig_may_hold(large, leaf))
+        twig_gather(large, leaf, 0, UINT64_MAX, &found);
+    keep_fitting(&found, leaf);
+    large_deliver(large, &found, &large->view);
+    buf_free(&found);
+    large->source.count -= all < large->source.count ? (uint32_t)all : large->source.count;
+    large->window = (struct window){0};
+    leaf->taken = true;
+    for (struct twig *at = leaf; at != NULL; at = at->parent) {
+        at->left -= of_page < at->left ? of_page : at->left;
+        at->taken_of_head += of_head;
+    }
+}
+
+bool large_take_position(struct elements_source *source, struct resp_slice name) {
+    struct large *large = large_of(source);
+    struct path path;
+    if (!position_ok(name) || !large_path(large, name, &path))
+        return false;
+    const uint64_t place = list_pages_place(name);
+    struct twig *twig = twig_root(large);
+    while (twig != NULL && !list_pages_is_leaf(twig->id))
+        twig = twig_child(large, twig, page_branch(place, twig->id.depth));
+    if (twig == NULL || twig->taken)
+        return false;
+    take_leaf(large, twig);
+    return true;
+}
+
+void large_take_leaves(struct large *large, struct twig *twig) {
+    if (twig == NULL || twig->object == NULL)
+        return;
+    if (list_pages_is_leaf(twig->id)) {
+        take_leaf(large, twig);
+        large->leaves++;
+    }
+    for (unsigned i = 0; i < PAGE_FAN && !twig->taken; i++)
+        large_take_leaves(large, twig->children[i]);
+}
+
+/* ---- by index -------------------------------------------------------------------------------- */
+
+/* A search for the leaves that have the indexes from `first` to before `end`. */
+struct reach {
+    uint64_t first, end;
+    bool lacks; /* pages are wanted */
+    struct window window;
+};
+
+/* How many come before a place in the view and in the head; some are in both. */
+static uint64_t count_at_hand(const struct large *large, uint64_t place) {
+    return (uint64_t)count_before(&large->view, place) + count_before(large->head.elements, place);
+}
+
+static void reach_leaf(struct large *large, struct twig *leaf, uint64_t index,
+                       struct reach *reach) {
+    if (!leaf->taken)
+        take_leaf(large, leaf);
+    if (reach->window.end == 0) {
+        reach->window.first = leaf->id.first;
+        reach->window.untaken = (uint32_t)index - count_before(&large->view, leaf->id.first);
+    }
+    reach->window.end = end_of(leaf->id);
+}
+
+/* `index`: that of the first element in the twig. */
+static void reach_into(struct large *large, struct twig *twig, uint64_t index,
+                       struct reach *reach) {
+    if (twig == NULL || (twig_may_hold(large, twig) && !twig_need(large, twig))) {
+        reach->lacks = true;
+        return;
+    }
+    if (list_pages_is_leaf(twig->id)) {
+        reach_leaf(large, twig, index, reach);
+        return;
+    }
+    const uint64_t width = page_width(twig->id.depth + 1u);
+    uint64_t before = count_at_hand(large, twig->id.first);
+    for (unsigned i = 0; i < PAGE_FAN && index < reach->end; i++) {
+        const struct twig *child = twig->children[i];
+        const uint64_t end = twig->id.first + (i + 1) * width;
+        uint64_t until = count_at_hand(large, end), count = until - before;
+        count += child != NULL ? child->left - child->taken_of_head : 0;
+        if (count > 0 && index + count > reach->first) {
+            reach_into(large, twig_child(large, twig, i), index, reach);
+            until = count_at_hand(large, end);
+        }
+        index += count;
+        before = until;
+    }
+}
+
+bool large_locate(struct elements_source *source, uint32_t index, uint32_t *out) {
+    const struct large *large = large_of(source);
+    const struct window *window = &large->window;
+    const uint32_t own = index - window->untaken;
+    if (index < window->untaken || own >= elements_count(&large->view) - source->count)
+        return false;
+    const uint64_t place = list_pages_place(elements_taken_at(&large->view, own)->name);
+    if (place < window->first || place >= window->end)
+        return false;
+    *out = own;
+    return true;
+}
+
+/* Wants about as many more leaves as have been read, so that a script which goes through the list
+ * one element at a time needs few attempts. */
+static void read_ahead(struct large *large, const struct reach *reach) {
+    const uint64_t leaves = large->leaves < MOST_READ_AHEAD ? large->leaves : MOST_READ_AHEAD;
+    const uint64_t more = leaves * LIST_PAGES_LEAF_MOST;
+    struct reach wider = {.first = reach->first > more ? reach->first - more : 0,
+                          .end = reach->end + more};
+    if (leaves > 1)
+        reach_into(large, twig_root(large), 0, &wider);
+}
+
+bool large_reach(struct elements_source *source, uint32_t first, uint32_t count) {
+    struct large *large = large_of(source);
+    struct reach reach = {.first = first, .end = (uint64_t)first + count};
+    uint32_t own;
+    assert(count > 0);
+    if (source->wants_all || count > LARGE_MOST_AT_ONCE)
+        return elements_have_all(&large->view);
+    if (large_locate(source, first, &own) && large_locate(source, first + count - 1, &own))
+        return true;
+    reach_into(large, twig_root(large), 0, &reach);
+    if (reach.lacks)
+        read_ahead(large, &reach);
+    large->window = reach.lacks ? (struct window){0} : reach.window;
+    return !reach.lacks;
+}
