@@ -60,6 +60,24 @@ static void count(const uint8_t *text, size_t len, uint32_t *counts, size_t ops)
     }
 }
 
+/* True if a home that has acknowledged one of two requests has taken part in the other. */
+static bool have_met(const struct bag *bag, const struct op *one, const struct op *other) {
+    return 2 * bag->w > bag->n + one->stand_ins + other->stand_ins;
+}
+
+/* Counts what `clear` has shown, and must have removed. It may have got the page of an addition and
+ * not yet its anchor, and then the element stays (doc/types.md). */
+static void count_cleared(const struct bag *bag, const struct op *clear) {
+    uint32_t *shown = mem_zero((bag->ops + 1) * sizeof *shown);
+    count(clear->result->bytes, clear->result->len, shown, bag->ops);
+    for (size_t tag = 1; tag <= bag->ops; tag++) {
+        const struct op *op = bag->history->ops[tag - 1];
+        bool before = op->answered && op->err == RD_OK && op->answered_us < clear->asked_us;
+        bag->removed[tag] += before && have_met(bag, op, clear) ? shown[tag] : 0;
+    }
+    free(shown);
+}
+
 /* Counts what the key holds, and what acknowledged requests have removed from it. */
 static void count_all(const struct bag *bag, const struct op *last) {
     const struct object *object = &last->object;
@@ -76,7 +94,12 @@ static void count_all(const struct bag *bag, const struct op *last) {
     }
     for (size_t i = 0; i < bag->ops; i++) {
         const struct op *op = bag->history->ops[i];
-        if (is_about(bag, op) && op->answered && op->err == RD_OK && op->result != NULL) {
+        if (!is_about(bag, op) || !op->answered || op->err != RD_OK || op->result == NULL) {
+            continue;
+        }
+        if (bag->is_listed && op->value->bytes[2] == '~') {
+            count_cleared(bag, op);
+        } else {
             count(op->result->bytes, op->result->len, bag->removed, bag->ops);
         }
     }
@@ -93,8 +116,7 @@ static bool may_clear(const struct bag *bag, const struct op *op, bool before) {
 /* True if an `earlier` write of its name is shown in the end, which `op` need not have met. Then
  * its value is a sibling behind that one. */
 static bool may_be_hidden(const struct bag *bag, const struct op *op, const struct op *earlier) {
-    bool have_met = 2 * bag->w > bag->n + op->stand_ins + earlier->stand_ins;
-    return bag->is_listed && !have_met && bag->there[earlier->tag] > 0;
+    return bag->is_listed && !have_met(bag, op, earlier) && bag->there[earlier->tag] > 0;
 }
 
 /* True if somebody else may have changed the name after `op` was asked. */

@@ -4,12 +4,14 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "replication/values/page.h"
 #include "sim/check_adopted.h"
 #include "sim/check_kept.h"
 #include "sim/judge.h"
 #include "sim/mem.h"
 #include "sim/scenario.h"
 #include "sim/scenario_places.h"
+#include "sim/scenario_shown.h"
 
 /* ---- half_written_append_returns ------------------------------------------------------------- */
 
@@ -393,7 +395,7 @@ void scenario_copies_differ_for_a_moment(struct cluster *c) {
     cluster_expect_true(c, !check_copies(cluster_world(c), write->key, text), "a copy is missed");
 }
 
-/* ---- earlier_field_hides_a_later_one --------------------------------------------------------- */
+/* ---- earlier_field_hides_a_later_one, page_comes_before_its_anchor --------------------------- */
 
 /* Gives a field of the first bag the number of the request. */
 static const struct op *set_field(struct cluster *c, unsigned node, char field) {
@@ -402,11 +404,18 @@ static const struct op *set_field(struct cluster *c, unsigned node, char field) 
     return cluster_append(c, node, "bag0", order);
 }
 
+static void expect_bag_excused(struct cluster *c, const struct plan *plan, const char *values) {
+    char text[160];
+    const size_t ops = world_history(cluster_world(c))->count;
+    struct op *listing = cluster_append_later(c, 1, "bag0", "*1?");
+    shown_expect_reply(c, listing, values);
+    cluster_expect_true(c, check_bags(cluster_world(c), plan, ops, 0, listing, text), text);
+}
+
 /* Two sides of a partition write one field of a hash with pages. The first side's clock is ahead,
  * so its value is the one that a listing shows. */
 void scenario_earlier_field_hides_a_later_one(struct cluster *unused) {
     struct plan plan = {0};
-    char text[160];
     assert(unused == NULL);
     cluster_conf(&plan.world, 5);
     plan.world.node.inline_elements = 1;
@@ -429,19 +438,65 @@ void scenario_earlier_field_hides_a_later_one(struct cluster *unused) {
     cluster_elapse_ms(c, 8000);
     cluster_skew_ms(c, homes[0], 900);
     cluster_elapse_ms(c, 500);
-    const struct op *first = set_field(c, homes[0], 'b');
+    set_field(c, homes[0], 'b');
     cluster_elapse_ms(c, 10);
     set_field(c, homes[1], 'b');
     cluster_heal_all(c);
     cluster_elapse_ms(c, 3000);
     cluster_repair(c);
-    const size_t ops = world_history(cluster_world(c))->count;
-    const struct op *listing = cluster_append(c, 1, "bag0", "*1?");
-    snprintf(text, sizeof text, "1,%llu,", (unsigned long long)first->tag);
-    cluster_expect_true(c,
-                        listing->result->len == strlen(text) &&
-                            memcmp(listing->result->bytes, text, strlen(text)) == 0,
-                        "the earlier value is shown");
-    cluster_expect_true(c, check_bags(cluster_world(c), &plan, ops, 0, listing, text), text);
+    expect_bag_excused(c, &plan, "1,3,");
+    cluster_stop(&c);
+}
+
+/* Has read repair bring the pages of a field of the first bag to all homes. */
+static void repair_pages(struct cluster *c, const char *field) {
+    const uint64_t hash = page_hash(resp_slice_text(field));
+    for (uint8_t depth = 0; depth <= 2; depth++) {
+        const struct page_id id = {KIND_HASH, depth, hash - hash % page_width(depth)};
+        struct buf name = {0};
+        mem_must(page_key(resp_slice_text("bag0"), id, &name));
+        const struct op read = {
+            .kind = CLIENT_READ, .key = mem_blob(buf_data(&name), buf_len(&name)), .r = 2};
+        cluster_expect_outcome(c, cluster_ask(c, &read), RD_OK);
+        blob_unref(read.key);
+        buf_free(&name);
+    }
+    cluster_elapse_ms(c, 100);
+}
+
+/* n2 gets the page of a field that n1 has added, but not the object of the key. It shows the field,
+ * and deletes the key. The field stays. */
+void scenario_page_comes_before_its_anchor(struct cluster *unused) {
+    struct plan plan = {0};
+    assert(unused == NULL);
+    cluster_conf(&plan.world, 2);
+    struct node_conf *conf = &plan.world.node;
+    conf->n = 2;
+    conf->r = conf->w = conf->inline_elements = 1;
+    conf->anti_entropy = conf->hinted_handoff = false;
+    struct cluster *c = cluster_make(&plan.world);
+    cluster_form(c);
+    set_field(c, 1, 'a');
+    cluster_elapse_ms(c, 100);
+    for (char field = 'b'; field <= 'c'; field++) { /* n2 gets the anchor of b alone */
+        cluster_cut(c, 1, 2);
+        cluster_elapse_ms(c, 8000);
+        set_field(c, 1, field);
+        cluster_heal_all(c);
+        cluster_elapse_ms(c, 8000);
+        repair_pages(c, (const char[]){field, 0});
+        if (field == 'b') {
+            cluster_expect_outcome(c, cluster_get_r_later(c, 1, "bag0", 2), RD_OK);
+            cluster_elapse_ms(c, 100);
+        }
+    }
+    cluster_cut(c, 1, 2);
+    cluster_elapse_ms(c, 8000);
+    shown_expect_reply(c, cluster_append_later(c, 2, "bag0", "*1~"), "1,2,7,");
+    cluster_heal_all(c);
+    cluster_elapse_ms(c, 8000);
+    cluster_expect_outcome(c, cluster_get_r_later(c, 1, "bag0", 2), RD_OK);
+    cluster_elapse_ms(c, 100);
+    expect_bag_excused(c, &plan, "7,");
     cluster_stop(&c);
 }
