@@ -413,8 +413,8 @@ static void on_timer(struct node *node) {
         node_tell_removed(node);
         node_say_store_is_well(node);
         requests_review(&node->co, peers_take_turned(&node->peers));
-        if (node->batch.token != 0) /* who waits for nothing but a slow disk has no deadline */
-            replica_give_up(&node->replica, (uint64_t)node->core.conf.request_timeout_ms * 1000);
+        /* Who waits only for the disk, or for the node that a place goes to, has no deadline. */
+        replica_give_up(&node->replica, (uint64_t)node->core.conf.request_timeout_ms * 1000);
         hints_tick(&node->hints);
         if (has_background(node))
             tick_background(node);

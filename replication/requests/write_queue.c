@@ -161,7 +161,7 @@ void write_queue_stored(struct write_queue *queue, uint64_t tag, enum rd_err err
     else
         coordinator_turn_away(queue->co, &client, err,
                               err == RD_EUNKNOWN
-                                  ? "the disk did not answer in time: the write may have happened"
+                                  ? "it was not stored in time: the write may have happened"
                                   : rd_err_text(err));
 }
 

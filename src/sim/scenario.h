@@ -332,6 +332,7 @@ void scenario_partition_comes_back(struct cluster *c);
 void scenario_given_up_before_it_heard(struct cluster *c);
 void scenario_join_beside_busy_clients(struct cluster *c);
 void scenario_tree_answers_come_twice(struct cluster *c);
+void scenario_write_waits_for_the_next_home(struct cluster *c);
 void scenario_strangers_introduced_by_a_leaver(struct cluster *none);
 
 /* scenario_levels.c: two releases in one cluster. */

@@ -86,6 +86,57 @@ void scenario_tree_answers_come_twice(struct cluster *c) {
     }
 }
 
+/* ---- write_waits_for_the_next_home ----------------------------------------------------------- */
+
+/* n1 is the only home of its keys, and gives places to n2, which falls silent. Its disk is busy with
+ * the write of key `first` when those of the others come. */
+static unsigned write_behind_a_commit(unsigned first) {
+    struct world_conf conf;
+    struct op *writes[PLACES_KEYS];
+    unsigned unknown = 0;
+    char key[16];
+    cluster_conf(&conf, 2);
+    conf.node.n = conf.node.r = conf.node.w = 1;
+    conf.node.partitions = 4;
+    conf.memory = true;
+    conf.disk.commit_min_us = 200000;
+    struct cluster *c = cluster_make(&conf);
+    world_node_conf(cluster_world(c), 0)->seed_count = 1;
+    cluster_restart(c, 1);
+    cluster_elapse_ms(c, 3000);
+    cluster_await(c, cluster_set_later(c, 1, "founds it", "v"));
+    cluster_elapse_ms(c, 1000);
+    places_write(c, 1, "v");
+    cluster_keep(c, 1, 2, WIRE_ROWS_ANSWER, UINT32_MAX);
+    cluster_keep(c, 1, 2, WIRE_NODES_ANSWER, UINT32_MAX);
+    cluster_restart(c, 2);
+    cluster_elapse_ms(c, 2500);
+    cluster_hold(c, 2, 1);
+    for (unsigned i = 0; i < PLACES_KEYS; i++) {
+        places_key((first + i) % PLACES_KEYS, key);
+        writes[i] = cluster_set_later(c, 1, key, "w");
+        cluster_elapse_ms(c, i == 0);
+    }
+    cluster_elapse_ms(c, conf.node.request_timeout_ms + 100);
+    for (unsigned i = 0; i < PLACES_KEYS; i++) {
+        cluster_expect_true(c, writes[i]->answered, "each write is answered in time");
+        unknown += writes[i]->err == RD_EUNKNOWN;
+    }
+    cluster_release(c);
+    cluster_stop(&c);
+    return unknown;
+}
+
+/* A write that makes no request has a deadline also when only the next home keeps it waiting. */
+void scenario_write_waits_for_the_next_home(struct cluster *none) {
+    unsigned unknown = 0;
+    assert(none == NULL);
+    for (unsigned first = 0; first < 6; first++) {
+        unknown += write_behind_a_commit(first);
+    }
+    assert(unknown > 0);
+}
+
 /* ---- join_beside_busy_clients ---------------------------------------------------------------- */
 
 #define STORED_KEYS 30000
