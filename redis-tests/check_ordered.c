@@ -39,8 +39,8 @@ static const char *const patterns[] = {
     "LREM {k}l -2 v$n",
     "LREM {k}l 0 v$n",
     "LPOS {k}l v$n RANK -1 COUNT 2",
-    "EVAL \"local r, k = redis.call, KEYS[1] r('LPUSH', k, r('LINDEX', k, $n % 999)) "
-    "r('RPOP', k, 2) return {r('LRANGE', k, -2, -1), r('LINDEX', k, 1)}\" 1 {k}l",
+    ("EVAL \"local r, k = redis.call, KEYS[1] r('LPUSH', k, r('LINDEX', k, $n % 999)) "
+     "r('RPOP', k, 2) return {r('LRANGE', k, -2, -1), r('LINDEX', k, 1)}\" 1 {k}l"),
     "ZADD {k}z $s m$n $s new$n",
     "ZADD {k}z GT CH $s m$n",
     "ZINCRBY {k}z $c m$n",
@@ -62,8 +62,8 @@ static const char *const patterns[] = {
     "ZRANGE {k}part 0 -1 WITHSCORES",
     "ZRANGEBYLEX {k}names [m$n + LIMIT $c $c",
     "ZLEXCOUNT {k}names - (m$n",
-    "EVAL \"local r, k = redis.call, KEYS[1] r('ZADD', k, $s, 'm$n', -5, 'low$c') r('ZPOPMAX', k) "
-    "return {r('ZRANK', k, 'm$n'), r('ZRANGE', k, 0, 3), r('ZRANGE', k, -2, -1)}\" 1 {k}z"};
+    ("EVAL \"local r, k = redis.call, KEYS[1] r('ZADD', k, $s, 'm$n', -5, 'low$c') r('ZPOPMAX', k) "
+     "return {r('ZRANK', k, 'm$n'), r('ZRANGE', k, 0, 3), r('ZRANGE', k, -2, -1)}\" 1 {k}z")};
 
 static long draw(struct prng *prng, char what, long last) {
     const long sign = prng_chance(prng, 1, 2) ? 1 : -1;

@@ -317,15 +317,15 @@ void scenario_exchanges_beside_the_reaper(struct cluster *c) {
 
 /* The first writes wait for most of request-timeout until the cluster is founded. Then the homes
  * of some give no sign of life, and the time is over before n1 would stand in for them. */
-void scenario_write_waits_for_the_founding(struct cluster *unused) {
+void scenario_write_waits_for_the_founding(struct cluster *c) {
     struct plan plan = {0};
     struct judge judge = {.plan = &plan};
     struct op *writes[8];
     unsigned refused = 0;
-    assert(unused == NULL);
+    assert(c == NULL);
     cluster_conf(&plan.world, 3);
     plan.world.node.n = plan.world.node.r = plan.world.node.w = 1;
-    struct cluster *c = cluster_make(&plan.world);
+    c = cluster_make(&plan.world);
     for (unsigned node = 1; node <= 3; node++) {
         cluster_restart(c, node);
     }
@@ -354,13 +354,13 @@ void scenario_write_waits_for_the_founding(struct cluster *unused) {
 
 /* With N=2 and W=1 a DEL at one home can come before the SET that the other has acknowledged, and
  * the value stays. The clients that go on after a loss of disks do that by chance. */
-void scenario_deletion_overtakes_a_set(struct cluster *unused) {
+void scenario_deletion_overtakes_a_set(struct cluster *c) {
     struct world_conf conf;
-    assert(unused == NULL);
+    assert(c == NULL);
     cluster_conf(&conf, 2);
     conf.node.n = 2;
     conf.node.w = 1;
-    struct cluster *c = cluster_make(&conf);
+    c = cluster_make(&conf);
     cluster_form(c);
     cluster_set(c, 1, "key", "old");
     cluster_elapse_ms(c, 100);
@@ -414,12 +414,12 @@ static void expect_bag_excused(struct cluster *c, const struct plan *plan, const
 
 /* Two sides of a partition write one field of a hash with pages. The first side's clock is ahead,
  * so its value is the one that a listing shows. */
-void scenario_earlier_field_hides_a_later_one(struct cluster *unused) {
+void scenario_earlier_field_hides_a_later_one(struct cluster *c) {
     struct plan plan = {0};
-    assert(unused == NULL);
+    assert(c == NULL);
     cluster_conf(&plan.world, 5);
     plan.world.node.inline_elements = 1;
-    struct cluster *c = cluster_make(&plan.world);
+    c = cluster_make(&plan.world);
     cluster_form(c);
     set_field(c, 1, 'a');
     set_field(c, 1, 'b');
@@ -466,26 +466,26 @@ static void repair_pages(struct cluster *c, const char *field) {
 
 /* n2 gets the page of a field that n1 has added, but not the object of the key. It shows the field,
  * and deletes the key. The field stays. */
-void scenario_page_comes_before_its_anchor(struct cluster *unused) {
+void scenario_page_comes_before_its_anchor(struct cluster *c) {
     struct plan plan = {0};
-    assert(unused == NULL);
+    assert(c == NULL);
     cluster_conf(&plan.world, 2);
     struct node_conf *conf = &plan.world.node;
     conf->n = 2;
     conf->r = conf->w = conf->inline_elements = 1;
     conf->anti_entropy = conf->hinted_handoff = false;
-    struct cluster *c = cluster_make(&plan.world);
+    c = cluster_make(&plan.world);
     cluster_form(c);
     set_field(c, 1, 'a');
     cluster_elapse_ms(c, 100);
-    for (char field = 'b'; field <= 'c'; field++) { /* n2 gets the anchor of b alone */
+    for (const char *at = "bc"; *at != 0; at++) { /* n2 gets the anchor of b alone */
         cluster_cut(c, 1, 2);
         cluster_elapse_ms(c, 8000);
-        set_field(c, 1, field);
+        set_field(c, 1, *at);
         cluster_heal_all(c);
         cluster_elapse_ms(c, 8000);
-        repair_pages(c, (const char[]){field, 0});
-        if (field == 'b') {
+        repair_pages(c, (const char[]){*at, 0});
+        if (*at == 'b') {
             cluster_expect_outcome(c, cluster_get_r_later(c, 1, "bag0", 2), RD_OK);
             cluster_elapse_ms(c, 100);
         }

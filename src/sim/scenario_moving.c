@@ -88,8 +88,8 @@ void scenario_tree_answers_come_twice(struct cluster *c) {
 
 /* ---- write_waits_for_the_next_home ----------------------------------------------------------- */
 
-/* n1 is the only home of its keys, and gives places to n2, which falls silent. Its disk is busy with
- * the write of key `first` when those of the others come. */
+/* n1 is the only home of its keys, and gives places to n2, which falls silent. n1's disk is busy
+ * with the write of key `first` when those of the others come. */
 static unsigned write_behind_a_commit(unsigned first) {
     struct world_conf conf;
     struct op *writes[PLACES_KEYS];
@@ -128,9 +128,9 @@ static unsigned write_behind_a_commit(unsigned first) {
 }
 
 /* A write that makes no request has a deadline also when only the next home keeps it waiting. */
-void scenario_write_waits_for_the_next_home(struct cluster *none) {
+void scenario_write_waits_for_the_next_home(struct cluster *c) {
     unsigned unknown = 0;
-    assert(none == NULL);
+    assert(c == NULL);
     for (unsigned first = 0; first < 6; first++) {
         unknown += write_behind_a_commit(first);
     }

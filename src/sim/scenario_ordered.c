@@ -66,10 +66,10 @@ static void pop(struct cluster *c, unsigned node, const char *key, unsigned firs
 
 /* A backlog of 300 moves through pages of three depths. The first home is away for a part of that.
  * Each element comes once, in its order, and in the end nothing is left on any disk. */
-void scenario_backlog_in_pages(struct cluster *unused) {
+void scenario_backlog_in_pages(struct cluster *c) {
     char key[32];
-    assert(unused == NULL);
-    struct cluster *c = begin(2, key);
+    assert(c == NULL);
+    c = begin(2, key);
     push(c, 1, key, 0, 300);
     for (unsigned round = 0; round < 24; round++) {
         if (round == 8) {
@@ -95,10 +95,10 @@ void scenario_backlog_in_pages(struct cluster *unused) {
 
 /* One side pops through the head and into a page, and pushes to the left. The other side pushes to
  * the right. */
-void scenario_long_list_on_both_sides(struct cluster *unused) {
+void scenario_long_list_on_both_sides(struct cluster *c) {
     char key[32];
-    assert(unused == NULL);
-    struct cluster *c = begin(2, key);
+    assert(c == NULL);
+    c = begin(2, key);
     push(c, 1, key, 10, 2);
     push(c, 1, key, 12, 18);
     cluster_elapse_ms(c, 100);
@@ -116,10 +116,10 @@ void scenario_long_list_on_both_sides(struct cluster *unused) {
 /* ---- sorted sets ----------------------------------------------------------------------------- */
 
 /* n1 has the order in memory, and gets the other side's changes only by hints and repair. */
-void scenario_order_follows_a_merge(struct cluster *unused) {
+void scenario_order_follows_a_merge(struct cluster *c) {
     char key[32];
-    assert(unused == NULL);
-    struct cluster *c = begin(2, key);
+    assert(c == NULL);
+    c = begin(2, key);
     ask(c, 1, key, "*3a=00000001 b=00000002", "");
     ask(c, 1, key, "*3c=00000003 d=00000004 e=00000005", "");
     ask(c, 1, key, "*3^", "00000001,00000002,00000003,00000004,00000005,");
@@ -137,12 +137,12 @@ void scenario_order_follows_a_merge(struct cluster *unused) {
 
 /* The first home dies. The next one has no order, and reads it in several requests, of which the
  * clients notice nothing: neither the one that asks it, nor one whose request is forwarded. */
-void scenario_order_is_read_in_steps(struct cluster *unused) {
+void scenario_order_is_read_in_steps(struct cluster *c) {
     enum { MEMBERS = 15000, AT_ONCE = 5000 };
     struct buf order = {0}, reply = {0}, all = {0};
     char key[32];
-    assert(unused == NULL);
-    struct cluster *c = begin(AT_ONCE, key);
+    assert(c == NULL);
+    c = begin(AT_ONCE, key);
     for (unsigned i = 0; i < MEMBERS; i++) {
         mem_printf(&order, "%sm%u=%08u", i % AT_ONCE == 0 ? "*3" : " ", i, MEMBERS - i);
         mem_printf(&all, "%08u,", i + 1);
