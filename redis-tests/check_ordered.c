@@ -235,7 +235,7 @@ END_TEST
 
 /* Together they are three times what one object may hold. */
 START_TEST(long_elements_go_into_pages) {
-    struct cluster *cluster = cluster_start(1, "max-object-size 128kb\n");
+    struct cluster *cluster = cluster_start(1, "max-object-size 128kb\nrequest-timeout 20000\n");
     struct client c;
     client_open(&c, cluster->nodes[0].port);
     for (int i = 0; i < 4000; i += 50) {
@@ -245,6 +245,27 @@ START_TEST(long_elements_go_into_pages) {
                i, i + 49);
     }
     expect(&c, "[\"*03998\", \"*03999\"]", "LRANGE jobs 3998 4000");
+    for (int i = 0; i < 200; i++) {
+        expect(&c, ":1", "HSET texts %d %02000d", i, i);
+    }
+    expect(&c, "\"*0199\"", "HGET texts 199");
+    client_close(&c);
+    cluster_free(&cluster);
+}
+END_TEST
+
+/* The order is read while the set has no pages yet. _i: 1 if it does not fit. */
+START_TEST(a_script_adds_the_first_page_and_asks_for_a_rank) {
+    static const char *const directives[] = {
+        "max-inline-elements 17000\nrequest-timeout 20000\nbusy-reply-threshold 0\n",
+        "max-inline-elements 17000\nrequest-timeout 20000\nmax-order-memory 1mb\n"};
+    struct cluster *cluster = cluster_start(1, directives[_i]);
+    struct client c;
+    client_open(&c, cluster->nodes[0].port);
+    add_members(&c, "m", 17000);
+    expect(&c, _i == 0 ? ":5" : "-TOOLARGE *max-order-memory*",
+           "EVAL \"redis.call('ZADD', 'z', 104.5, 'new') return redis.call('ZRANK', 'z', 'new')\" "
+           "1 z");
     client_close(&c);
     cluster_free(&cluster);
 }
@@ -277,6 +298,7 @@ int main(void) {
     tcase_add_test(tcase, members_that_both_sides_add_are_ranked_once);
     tcase_add_test(tcase, scripts_empty_what_has_pages);
     tcase_add_test(tcase, long_elements_go_into_pages);
+    tcase_add_loop_test(tcase, a_script_adds_the_first_page_and_asks_for_a_rank, 0, 2);
     tcase_add_test(tcase, an_order_that_does_not_fit_is_refused);
     return run_tests(suite);
 }

@@ -8,6 +8,9 @@
 #include "replication/values/anchors.h"
 #include "replication/values/large.h"
 
+/* A page that has this share of max-object-size is full. */
+#define PAGES_PER_OBJECT 64
+
 #define ADOPTION_US (UINT64_C(600) * 1000 * 1000)
 
 static struct resp_slice key_of(const struct request *request) {
@@ -15,17 +18,17 @@ static struct resp_slice key_of(const struct request *request) {
 }
 
 /* A fallback replica puts nothing into pages. Its hints are delivered one by one, and an element
- * that arrived before its anchor could be swept away. A head that has half of max-object-size is
- * full, however few its elements are. */
+ * that arrived before its anchor could be swept away. */
 static uint32_t room_of(const struct coordinator *co, const struct request *head) {
     bool internal = database_of(key_of(head)) == DATABASE_SCRIPTS; /* they are read as a whole */
     bool stands_in = head->kind == REQUEST_WRITE && head->write.standing_in;
+    return stands_in || internal ? 0 : co->core->conf.inline_elements;
+}
+
+/* A head that has half of max-object-size is full, however few its elements are. */
+static bool is_heavy(const struct coordinator *co, const struct request *head) {
     const struct object *basis = &head->rmw->basis;
-    const uint32_t room = stands_in || internal ? 0 : co->core->conf.inline_elements;
-    const uint32_t half = (basis->count + 1) / 2;
-    bool is_heavy =
-        basis->bundle != NULL && object_bytes(basis) > co->core->conf.max_object_bytes / 2;
-    return is_heavy && half < room ? half : room;
+    return basis->bundle != NULL && object_bytes(basis) > co->core->conf.max_object_bytes / 2;
 }
 
 void op_large_adopts(struct coordinator *co, const struct request *head) {
@@ -42,7 +45,10 @@ bool op_large_is_there(const struct coordinator *co, const struct request *head)
 }
 
 bool op_large_is_needed(const struct coordinator *co, const struct request *head) {
-    return large_is_needed(&head->rmw->elements, room_of(co, head));
+    const struct elements *elements = &head->rmw->elements;
+    const uint32_t room = room_of(co, head);
+    const bool is_full = room > 0 && !elements->replaced && is_heavy(co, head);
+    return large_is_needed(elements, is_full ? 1 : room);
 }
 
 void op_large_root(const struct coordinator *co, const struct request *head, struct buf *keys) {
@@ -68,6 +74,8 @@ static enum rd_err open_one(struct coordinator *co, struct large_attempt *attemp
                                 .kind = rmw->elements.kind,
                                 .wall_ms = core->now.wall_us / 1000,
                                 .room = room_of(co, leg),
+                                .heavy = is_heavy(co, leg),
+                                .page_bytes = core->conf.max_object_bytes / PAGES_PER_OBJECT,
                                 .writer = core->actors.incarnation,
                                 .since = attempt->stamp + 1,
                                 .missing = unsure ? UINT32_MAX : rmw->missing,
@@ -168,10 +176,11 @@ static enum rd_err judge_rankings(struct coordinator *co, struct large_attempt *
         const struct large_loading loading = large_loading(large);
         turn->loaded += loading.members;
         bytes += loading.bytes;
-        if (loading.goes_on && turn->loaded >= LARGE_LOADED_AT_ONCE) {
+        if (!loading.goes_on || turn->loaded < LARGE_LOADED_AT_ONCE)
+            continue;
+        if (op_large_is_there(co, attempt->legs[i])) /* else the sweep would free the ranking */
             sweeps_add(&co->core->sweeps, key_of(attempt->legs[i]), KIND_ZSET);
-            err = RD_ELOADING;
-        }
+        err = RD_ELOADING;
     }
     return bytes > co->core->conf.ranking_bytes ? RD_ETOOBIG : err;
 }

@@ -36,6 +36,7 @@ struct multi {
     char text[sizeof(((struct client_reply *)0)->text)];
     bool single;           /* the order is about one key: see op_multi_take_over */
     size_t named, count;   /* legs: of the keys of the order; and with pages (op_large.h) */
+    bool is_large;         /* a key has pages, or is to get some */
     bool guesses;          /* the own copies tell the pages, before the homes are read */
     uint32_t readings;     /* since pages were last added */
     uint64_t digest;       /* of all that was known before the last one */
@@ -106,7 +107,7 @@ static void fail(struct coordinator *co, struct multi *multi, enum rd_err err, c
 /* Nothing was written by this round. */
 static void fail_clean(struct coordinator *co, struct multi *multi, enum rd_err err) {
     char text[sizeof(multi->text)];
-    const char *why = has_pages(multi) || err == RD_EEXIST ? op_large_explain(&err) : NULL;
+    const char *why = multi->is_large ? op_large_explain(&err) : NULL;
     snprintf(text, sizeof(text), "%s; nothing was written", why != NULL ? why : rd_err_text(err));
     fail(co, multi, err, text);
 }
@@ -484,6 +485,7 @@ static enum rd_err attempt(struct coordinator *co, struct multi *multi, struct w
                                     .sweeps = multi->parent->rmw->sweeps,
                                     .torn = work->torn};
     enum rd_err err = op_large_open(co, large);
+    multi->is_large |= large->larges != NULL;
     if (err == RD_OK && !large->again)
         err = op_large_close(co, large, run_order(co, multi, work));
     size_t most = multi->legs[0]->rmw->key->batch != NULL ? MOST_SHARED_PAGES : RMW_MOST_KEYS;

@@ -56,8 +56,10 @@ struct large_setup {
     struct elements *elements; /* of the head, from collection_read */
     enum kind kind;            /* whose pages are looked at */
     uint64_t wall_ms;
-    uint32_t room;    /* how many elements the head takes; 0: all that are written */
-    uint64_t writer;  /* the incarnation in the dots that will be given out */
+    uint32_t room;       /* how many elements the head takes; 0: all that are written */
+    bool heavy;          /* it takes no more, since they are long */
+    uint64_t page_bytes; /* nor does a page that has so many bytes, unless it is of a list */
+    uint64_t writer;     /* the incarnation in the dots that will be given out */
     uint64_t since;   /* above all stamps that were read, and not above those that will be given */
     uint32_t missing; /* a bit for each home replica that has not answered for some object */
     bool agreed;      /* all of them have just this head */

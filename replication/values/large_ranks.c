@@ -14,6 +14,9 @@
 /* One command corrects the scores of so many names that are in several objects. */
 #define MOST_DOUBLES 32
 
+/* Each change moves half of the head's members. Beyond so many it is quicker to go through all. */
+#define MOST_PATCHED 128
+
 static uint64_t weight_of(uint64_t members) {
     return members > LEAST_WEIGHT ? members : LEAST_WEIGHT;
 }
@@ -28,12 +31,17 @@ static void add_member(struct large *large, struct buf *to, const struct element
     large_note(large, buf_append(to, &member, sizeof member));
 }
 
-/* Makes a page of the ranking have these members, and frees them. */
-static void fill(struct large *large, struct ranking_page *page, struct buf *found) {
+/* Makes a page of the ranking have these members, and frees them. One that lacks more than `most`
+ * of them gets only so many. */
+static void fill(struct large *large, struct ranking_page *page, struct buf *found, uint32_t most) {
     uint32_t count;
     const struct zset_member *members = members_in(found, &count);
     if (large->err == RD_OK)
-        large_note(large, ranking_fill(large->order.ranking, page, members, count));
+        large_note(large, ranking_fill(large->order.ranking, page, members, count, most));
+    if (large->err == RD_OK && page->count < count) {
+        large->order.is_behind = true;
+        large->order.loaded += most;
+    }
     buf_free(found);
 }
 
@@ -50,32 +58,27 @@ static uint64_t digest_floors(struct large *large) {
     return digest;
 }
 
-/* A ranking that lacks much of the head gets only the next part. */
 static void fill_head(struct large *large) {
     const struct elements *elements = large->head.elements;
-    const uint32_t most = large->order.ranking->head.count + LARGE_LOADED_AT_ONCE;
     struct buf found = {0};
-    if (large->head.own > most) {
-        large->order.is_behind = true;
-        large->order.loaded += LARGE_LOADED_AT_ONCE;
-    }
-    for (uint32_t i = 0, count = 0; i < elements_count(elements) && count < most; i++) {
+    for (uint32_t i = 0; i < elements_count(elements); i++) {
         const struct element *element = elements_at(elements, i);
-        if (reserved_is(element->name))
-            continue;
-        add_member(large, &found, element);
-        count++;
+        if (!reserved_is(element->name))
+            add_member(large, &found, element);
     }
     large_note(large, elements_error(elements));
-    fill(large, &large->order.ranking->head, &found);
+    fill(large, &large->order.ranking->head, &found, LARGE_LOADED_AT_ONCE);
 }
 
-/* Goes through the names of which the head has other siblings than it had. */
-static void patch_head(struct large *large) {
+/* Goes through the names of which the head has other siblings than it had. False: they
+ * are too many. */
+static bool patch_head(struct large *large) {
     struct ranking *ranking = large->order.ranking;
     struct bundle_diff diff = {.old = ranking->head_bundle, .now = large->setup.head->bundle};
     struct bundle_difference found;
-    while (diff.old != diff.now && large->err == RD_OK && bundle_diff_next(&diff, &found)) {
+    for (uint32_t count = 0; diff.old != diff.now && bundle_diff_next(&diff, &found); count++) {
+        if (count == MOST_PATCHED)
+            return false;
         const struct element *element = elements_find(large->head.elements, found.name);
         if (element == NULL || reserved_is(found.name)) {
             ranking_remove(ranking, &ranking->head, found.name);
@@ -85,6 +88,7 @@ static void patch_head(struct large *large) {
         }
     }
     large_note(large, elements_error(large->head.elements));
+    return true;
 }
 
 /* The head has no summary, so it is compared with the bundle that it had the last time. */
@@ -93,9 +97,8 @@ static void follow_head(struct large *large) {
     struct bundle *bundle = large->setup.head->bundle;
     const uint64_t floors = digest_floors(large);
     bool tells_all = bundle != NULL && bundle_is_alive(bundle, large->setup.wall_ms);
-    if (tells_all && ranking->head_bundle != NULL && floors == ranking->head_floors)
-        patch_head(large);
-    else
+    if (!tells_all || ranking->head_bundle == NULL || floors != ranking->head_floors ||
+        !patch_head(large))
         fill_head(large);
     bundle = tells_all && large->err == RD_OK && !large->order.is_behind ? bundle : NULL;
     if (bundle != NULL)
@@ -111,7 +114,7 @@ static void fill_page(struct large *large, struct twig *twig, struct ranking_pag
     struct buf found = {0};
     twig_members(large, twig, &found);
     large->order.loaded += weight_of(buf_len(&found) / sizeof(struct zset_member));
-    fill(large, page, &found);
+    fill(large, page, &found, UINT32_MAX);
 }
 
 /* Makes `page`, which may be NULL, and all below it as the twig is. Pages that differ and have not
@@ -260,10 +263,12 @@ void large_rank_changes(struct large *large, bool adds) {
     const struct large_setup *setup = &large->setup;
     assert(setup->kind == KIND_ZSET && !large_lacks_pages(large));
     large->order.ranking = NULL;
-    if (large->anchors.count == 0) /* its pages held nothing before this write */
+    const bool is_new = large->anchors.count == 0; /* its pages held nothing before this write */
+    struct ranking *ranking = rankings_find(setup->rankings, setup->key, is_new && adds);
+    if (is_new && ranking != NULL && (!adds || ranking->root.total > 0 || ranking->too_many > 0)) {
         rankings_drop(setup->rankings, setup->key);
-    bool begins = adds && large->anchors.count == 0;
-    struct ranking *ranking = rankings_find(setup->rankings, setup->key, begins);
+        ranking = rankings_find(setup->rankings, setup->key, adds);
+    }
     if (ranking == NULL || ranking->too_many != 0)
         return;
     for (const struct twig *twig = large->twigs; twig != NULL; twig = twig->next)

@@ -29,15 +29,25 @@ static bool suits(struct large *large, struct twig *twig, const struct element *
            !twig_find(large, twig, change->name).dead;
 }
 
+/* True if a new element can go into a page that is not the root. */
+static bool has_room(struct large *large, struct twig *twig, const struct element *change) {
+    const struct large_setup *setup = &large->setup;
+    if (setup->kind == KIND_LIST)
+        return list_pages_is_leaf(twig->id);
+    const uint32_t share = (setup->room + LARGE_PAGE_SHARE - 1) / LARGE_PAGE_SHARE;
+    return twig->own < share && twig->own < LARGE_PAGE_MOST &&
+           (twig->object == NULL || object_bytes(twig->object) < setup->page_bytes) &&
+           suits(large, twig, change);
+}
+
 /* The first object on the path that can take one more name. A page that has not been read is taken
  * to be empty, so that one attempt finds all that a large write needs. NULL: no memory. */
 static struct twig *find_room(struct large *large, const struct element *change) {
-    uint32_t room = large->setup.room, page_room = (room + LARGE_PAGE_SHARE - 1) / LARGE_PAGE_SHARE;
-    page_room = page_room < LARGE_PAGE_MOST ? page_room : LARGE_PAGE_MOST;
-    if (!page_kind_is_paged(large->setup.kind) ||
-        (large->anchors.count == 0 && large->head.own < room))
+    const struct large_setup *setup = &large->setup;
+    if (!page_kind_is_paged(setup->kind) ||
+        (large->anchors.count == 0 && large->head.own < setup->room && !setup->heavy))
         return &large->head;
-    assert(room > 0);
+    assert(setup->room > 0);
     uint64_t hash = large_place(large, change->name);
     struct twig *twig = twig_root(large);
     while (twig != NULL) {
@@ -45,9 +55,7 @@ static struct twig *find_room(struct large *large, const struct element *change)
         (void)twig_need(large, twig);
         if (depth == PAGE_MOST_DEPTH)
             return suits(large, twig, change) ? twig : &large->head;
-        if (large->setup.kind == KIND_LIST
-                ? list_pages_is_leaf(twig->id)
-                : depth > 0 && twig->own < page_room && suits(large, twig, change))
+        if (depth > 0 && has_room(large, twig, change))
             break;
         twig = twig_child(large, twig, page_branch(hash, depth));
     }
@@ -133,6 +141,7 @@ static void begin_anew(struct large *large) {
     large->untidy = large->anchors.count > 0;
     anchors_free(&large->anchors);
     large->head.own = 0;
+    large->setup.heavy = false;
     large->head.edited = true;
     large->setup.kind = large->view.kind;
     if (page_kind_is_paged(large->setup.kind))

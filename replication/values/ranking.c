@@ -75,17 +75,23 @@ static void note_if_doubled(struct ranking *ranking, struct resp_slice name) {
                            (struct resp_slice){0}, 0);
 }
 
+/* Makes room in the array of a page for `count` members. */
+static enum rd_err reserve(struct ranking *ranking, struct ranking_page *page, uint32_t count) {
+    if (count <= page->cap)
+        return RD_OK;
+    const uint32_t cap = count + count / 8 + 4;
+    struct zset_member *all = realloc(page->members, cap * sizeof *all);
+    if (all == NULL)
+        return RD_ENOMEM;
+    ranking->page_bytes += (cap - page->cap) * sizeof *all;
+    page->members = all;
+    page->cap = cap;
+    return RD_OK;
+}
+
+/* Into a page that has room. */
 static enum rd_err insert(struct ranking *ranking, struct ranking_page *page, uint32_t at,
                           const struct zset_member *member) {
-    if (page->count == page->cap) {
-        uint32_t more = page->cap / 4 + 4;
-        struct zset_member *all = realloc(page->members, (page->cap + more) * sizeof *all);
-        if (all == NULL)
-            return RD_ENOMEM;
-        ranking->page_bytes += more * sizeof *all;
-        page->members = all;
-        page->cap += more;
-    }
     uint8_t *name = malloc(member->name.len + 1);
     const struct zset_member copy = {{name, member->name.len}, member->score};
     if (name != NULL && member->name.len > 0)
@@ -131,13 +137,14 @@ enum rd_err ranking_put(struct ranking *ranking, struct ranking_page *page,
         return RD_OK;
     if (found)
         ranking_remove(ranking, page, member->name);
-    return insert(ranking, page, at, member);
+    enum rd_err err = reserve(ranking, page, page->count + 1);
+    return err == RD_OK ? insert(ranking, page, at, member) : err;
 }
 
-enum rd_err ranking_fill(struct ranking *ranking, struct ranking_page *page,
-                         const struct zset_member *members, uint32_t count) {
+/* Removes the members of a page that are not among these. */
+static void keep_only(struct ranking *ranking, struct ranking_page *page,
+                      const struct zset_member *members, uint32_t count) {
     uint32_t kept = 0;
-    enum rd_err err = RD_OK;
     for (uint32_t i = 0, at = 0; i < page->count; i++) {
         const struct zset_member *old = &page->members[i];
         while (at < count && resp_slice_compare(members[at].name, old->name) < 0)
@@ -148,9 +155,26 @@ enum rd_err ranking_fill(struct ranking *ranking, struct ranking_page *page,
             release(ranking, page, old);
     }
     page->count = kept;
-    for (uint32_t i = 0; page->count < count && err == RD_OK; i++)
-        if (i == page->count || !is_same(&page->members[i], &members[i]))
-            err = insert(ranking, page, i, &members[i]);
+}
+
+/* Those that stay wait at the end of the array, so that each is moved only twice. */
+enum rd_err ranking_fill(struct ranking *ranking, struct ranking_page *page,
+                         const struct zset_member *members, uint32_t count, uint32_t most) {
+    keep_only(ranking, page, members, count);
+    enum rd_err err = reserve(ranking, page, count);
+    if (err != RD_OK || page->count == count)
+        return err;
+    uint32_t kept = count - page->count;
+    memmove(page->members + kept, page->members, page->count * sizeof *members);
+    page->count = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        if (kept < count && is_same(&page->members[kept], &members[i])) {
+            page->members[page->count++] = page->members[kept++];
+        } else if (err == RD_OK && most > 0) {
+            err = insert(ranking, page, page->count, &members[i]);
+            most--;
+        }
+    }
     return err;
 }
 

@@ -63,9 +63,10 @@ enum rd_err ranking_put(struct ranking *ranking, struct ranking_page *page,
 /* Removes the member with that name from a page, if there is one. */
 void ranking_remove(struct ranking *ranking, struct ranking_page *page, struct resp_slice name);
 
-/* Makes these `count` members, which are by name, the only ones of a page. */
+/* Makes these `count` members, which are by name, the only ones of a page. Of those that it lacks
+ * it gets `most` at most. */
 enum rd_err ranking_fill(struct ranking *ranking, struct ranking_page *page,
-                         const struct zset_member *members, uint32_t count);
+                         const struct zset_member *members, uint32_t count, uint32_t most);
 
 /* Empties a page and all below it, which are freed. NULL is ignored. */
 void ranking_clear(struct ranking *ranking, struct ranking_page *page);

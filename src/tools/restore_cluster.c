@@ -51,7 +51,7 @@ static void note_reply(struct sender *sender, const struct sender_command *comma
     if (reply->type == REPLY_ERROR && !resp_slice_begins(reply->text, "BUSYKEY ")) {
         leave_out(job, key_of(job, command), (const char *)reply->text.data);
         if (command->kind == RESTORES_ELEMENT) { /* the rest of the key would fail alike */
-            transfer_fail(&sender->transfer, "large sets or hashes are incomplete; remove the "
+            transfer_fail(&sender->transfer, "large collections are incomplete; remove the "
                                              "cause, and restore them again with --replace");
         }
     } else if (reply->type == REPLY_STATUS || reply->integer == 1) {

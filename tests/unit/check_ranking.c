@@ -139,9 +139,11 @@ START_TEST(a_page_is_filled_anew) {
             digest += members[count].score != 0 ? ranking_digest(&members[count++]) : 0;
         }
         oom_fail_at(1 + round * round);
-        enum rd_err err = ranking_fill(model->ranking, root, members, count);
+        enum rd_err err = ranking_fill(model->ranking, root, members, count, count);
         MUST(err == (oom_stop() ? RD_ENOMEM : RD_OK) && (err == RD_OK) == (root->digest == digest));
-        MUST(ranking_fill(model->ranking, root, members, count) == RD_OK);
+        const uint32_t some = count - root->count < 5 ? count : root->count + 5;
+        MUST(ranking_fill(model->ranking, root, members, count, 5) == RD_OK && root->count == some);
+        MUST(ranking_fill(model->ranking, root, members, count, count) == RD_OK);
         check_ranks(model, &prng);
     }
     model_free(model);

@@ -223,8 +223,9 @@ static const struct config_directive directives[] = {
     {"max-inline-elements", CONFIG_INT, CONFIG_AT_START, AT(max_inline_elements), "100000", 1,
      100000, NULL, NULL,
      "A hash, set, sorted set or list keeps so many elements in the object of its key, and\n"
-     "further ones in pages. A lower number makes writes to large keys faster, but a key\n"
-     "with pages has weaker promises during a partition: see doc/types.md."},
+     "further ones in pages; fewer, if they fill half of max-object-size. A lower number\n"
+     "makes writes to large keys faster, but a key with pages has weaker promises during\n"
+     "a partition: see doc/types.md."},
     {"max-order-memory", CONFIG_BYTES, CONFIG_AT_START, AT(max_order_bytes), "1gb", 1 * MB,
      1024 * GB, NULL, NULL,
      "Memory for the order of sorted sets that have pages: about 100 bytes a member, and\n"
