@@ -165,10 +165,14 @@ static struct place locate(struct elements *elements, const struct element_index
     return place;
 }
 
-static struct element *item_at(struct elements *elements, const struct element_index *index,
-                               uint32_t number) {
-    assert(number < index->count);
+/* The block that has the element with that number. Those of a bundle are all equally long. */
+static uint32_t block_at(const struct element_index *index, uint32_t number) {
     uint32_t from = 0, to = index->block_count;
+    uint32_t guess = to > 1 ? number / index->blocks[1].start : 0;
+    if (guess < to && index->blocks[guess].start <= number &&
+        (guess + 1 == to || number < index->blocks[guess + 1].start)) {
+        return guess;
+    }
     while (to - from > 1) {
         uint32_t middle = from + (to - from) / 2;
         if (index->blocks[middle].start <= number) {
@@ -177,7 +181,14 @@ static struct element *item_at(struct elements *elements, const struct element_i
             to = middle;
         }
     }
-    return &items_of(elements, index, from)[number - index->blocks[from].start];
+    return from;
+}
+
+static inline struct element *item_at(struct elements *elements, const struct element_index *index,
+                                      uint32_t number) {
+    assert(number < index->count);
+    uint32_t block = block_at(index, number);
+    return &items_of(elements, index, block)[number - index->blocks[block].start];
 }
 
 /* Puts a new block, with room for `room` elements, behind `block` others. */
@@ -341,13 +352,19 @@ const struct element *elements_taken_at(const struct elements *elements, uint32_
     return item_at(reading(elements), &elements->living, index);
 }
 
-const struct element *elements_at(const struct elements *elements, uint32_t index) {
+/* Not inlined, so that elements without a source pay nothing for it. */
+__attribute__((noinline)) static const struct element *
+at_with_source(const struct elements *elements, uint32_t index) {
     struct elements_source *source = elements->source;
-    bool is_there = source == NULL ||
-                    (source->locate != NULL && source->locate(source, index, &index)) ||
+    bool is_there = (source->locate != NULL && source->locate(source, index, &index)) ||
                     elements_have_all(elements);
     return is_there || index < elements->living.count ? elements_taken_at(elements, index)
                                                       : &unknown;
+}
+
+const struct element *elements_at(const struct elements *elements, uint32_t index) {
+    return elements->source == NULL ? item_at(reading(elements), &elements->living, index)
+                                    : at_with_source(elements, index);
 }
 
 const struct element *elements_any(const struct elements *elements, uint32_t index) {

@@ -297,7 +297,7 @@ START_TEST(errors_have_codes) {
             ck_assert_str_eq(fake_ask(fake, fd, commands[j]), cases[i].reply);
         }
     }
-    ck_assert_uint_eq(fake->server.clients->error_count, 10);
+    ck_assert_uint_eq(fake->server.clients->error_count, 11);
     ck_assert_uint_eq(fake->server.clients->errors[0].count,
                       sizeof(commands) / sizeof(commands[0]));
     close(fd);
