@@ -365,6 +365,9 @@ void kept_answer(struct kept *kept, const struct op *op, struct buf *violation) 
     if (written->count == 0 || written->newest_us < op->asked_us) {
         return; /* replaced in the turn in which it came: its dot was in no row, and those of earlier tries say nothing */
     }
+    if (op->expires_ms != 0 && written->newest_us < world_resumed_us(kept->from.world, op->node)) {
+        return; /* it may have expired before it was stored; the dots are those of another try */
+    }
     for (uint32_t i = 0; i < nodes; i++) {
         holding += !has_own_disk(kept, i) || holds(kept, i, op, written);
     }

@@ -114,6 +114,7 @@ void scenario_deletion_overtakes_a_set(struct cluster *c);
 void scenario_copies_differ_for_a_moment(struct cluster *c);
 void scenario_earlier_field_hides_a_later_one(struct cluster *c);
 void scenario_page_comes_before_its_anchor(struct cluster *c);
+void scenario_write_expires_in_a_suspension(struct cluster *c);
 void scenario_expires_early_after_a_crash(struct cluster *c);
 void scenario_time_in_a_crash_loop(struct cluster *c);
 void scenario_expired_sibling_hides_a_key(struct cluster *c);

@@ -500,3 +500,48 @@ void scenario_page_comes_before_its_anchor(struct cluster *c) {
     expect_bag_excused(c, &plan, "7,");
     cluster_stop(&c);
 }
+
+/* ---- write_expires_in_a_suspension ----------------------------------------------------------- */
+
+struct keeping {
+    struct kept *kept;
+    struct buf violation;
+};
+
+static void see_row(void *arg, uint32_t node, const struct effect *put) {
+    struct keeping *keeping = arg;
+    kept_see(keeping->kept, node, put, &keeping->violation);
+}
+
+/* A client gives n1, which is suspended, a value that has expired, and then the same to n2, which
+ * has just started and cannot tell. When n1 goes on it stores only a husk under its dot. */
+void scenario_write_expires_in_a_suspension(struct cluster *c) {
+    struct plan plan = {.keys = 1};
+    struct keeping keeping = {0};
+    assert(c == NULL);
+    cluster_conf(&plan.world, 3);
+    plan.world.node.tombstone_grace_ms = 0;
+    c = cluster_make(&plan.world);
+    struct world *world = cluster_world(c);
+    cluster_form(c);
+    cluster_set(c, 1, "other", "v");
+    cluster_isolate(c, 2);
+    cluster_crash(c, 2);
+    cluster_elapse_ms(c, 8000);
+    cluster_restart(c, 2);
+    cluster_elapse_ms(c, 100);
+    keeping.kept = kept_new(&(struct kept_input){.world = world, .plan = &plan});
+    world_set_hooks(world, &(struct world_hooks){.arg = &keeping, .on_row = see_row});
+    world_pause(world, 0);
+    struct op *first = cluster_set_later(c, 1, "key0", "w1.");
+    struct op *second = cluster_set_later(c, 2, "key0", "w1.");
+    first->value_id = second->w = 1;
+    first->expires_ms = second->expires_ms = shown_wall_ms(c) - 4000;
+    cluster_elapse_ms(c, 2500);
+    world_resume(world, 0);
+    cluster_expect_outcome(c, first, RD_OK);
+    kept_answer(keeping.kept, first, &keeping.violation);
+    cluster_expect_true(c, buf_len(&keeping.violation) == 0, "that breaks no promise");
+    cluster_stop(&c);
+    kept_free(&keeping.kept);
+}
