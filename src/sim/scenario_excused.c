@@ -521,6 +521,7 @@ void scenario_write_expires_in_a_suspension(struct cluster *c) {
     assert(c == NULL);
     cluster_conf(&plan.world, 3);
     plan.world.node.tombstone_grace_ms = 0;
+    plan.world.node.hinted_handoff = false; /* a hint would have the value */
     c = cluster_make(&plan.world);
     struct world *world = cluster_world(c);
     cluster_form(c);
