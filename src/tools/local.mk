@@ -28,6 +28,11 @@ tests_unit_check_backup_rows_SOURCES = tests/unit/check_backup_rows.c $(BACKUP_R
 	tests/lib/store_rig.c tests/lib/store_rig.h
 tests_unit_check_backup_rows_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 
+check_PROGRAMS += tests/unit/check_sender
+tests_unit_check_sender_SOURCES = tests/unit/check_sender.c \
+	src/tools/connection.c src/tools/sender.c src/tools/transfer.c
+tests_unit_check_sender_LDADD = $(TEST_LIBS) src/net/libnet.a $(src_redynamo_tools_LDADD)
+
 check_PROGRAMS += redis-tests/check_restore
 redis_tests_check_restore_LDADD = $(REDIS_TEST_LIBS)
 

@@ -46,13 +46,38 @@ static void try_batch(struct sender *sender, char error[SENDER_REASON_BYTES]) {
     sender->count = kept;
 }
 
+/* Sleeps before the next try, after so many earlier pauses. */
+static void pause_after(unsigned pauses) {
+    unsigned ms = (unsigned)FIRST_PAUSE_MS << pauses;
+    sleep(ms / 1000);
+    usleep(ms % 1000 * 1000);
+}
+
+const struct reply *sender_ask(struct sender *sender, const char *command, struct resp_slice key) {
+    const struct resp_slice words[] = {resp_slice_text(command), key};
+    for (unsigned pauses = 0;; pauses++) {
+        connection_send(sender->connection, 2, words);
+        const struct reply *reply = connection_receive(sender->connection);
+        if (!transfer_is_connected(&sender->transfer, sender->connection) || reply == NULL) {
+            return NULL;
+        }
+        if (reply->type != REPLY_ERROR || !is_passing(reply->text)) {
+            return reply;
+        }
+        if (pauses == MOST_PAUSES) {
+            transfer_fail(&sender->transfer, "%s does not answer reads: %s", sender->address,
+                          (const char *)reply->text.data);
+            return NULL;
+        }
+        pause_after(pauses);
+    }
+}
+
 void sender_flush(struct sender *sender) {
     char error[SENDER_REASON_BYTES] = "";
     try_batch(sender, error);
     for (unsigned pauses = 0; sender->count > 0 && pauses < MOST_PAUSES; pauses++) {
-        unsigned ms = (unsigned)FIRST_PAUSE_MS << pauses;
-        sleep(ms / 1000);
-        usleep(ms % 1000 * 1000);
+        pause_after(pauses);
         try_batch(sender, error);
     }
     if (transfer_is_connected(&sender->transfer, sender->connection) && sender->count > 0) {

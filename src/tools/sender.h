@@ -46,6 +46,10 @@ void sender_add(struct sender *sender, struct sender_command command);
 void sender_call(struct sender *sender, struct sender_command noted, size_t count,
                  const struct resp_slice *words);
 
+/* After sender_flush: sends a command that reads `key`, again and again as the others. The reply is
+ * borrowed until the next command. NULL: the transfer has stopped. */
+const struct reply *sender_ask(struct sender *sender, const char *command, struct resp_slice key);
+
 /* Returns when all commands have been answered, or the transfer has stopped. */
 void sender_flush(struct sender *sender);
 

@@ -5,10 +5,8 @@
  * was there before, since it has only the first elements. */
 static enum rd_err make_key(struct sender *sender, const struct sender_command *restore,
                             enum pieces_state *state) {
-    const struct resp_slice exists[] = {resp_slice_text("EXISTS"), restore->words[1]};
     const struct transfer *transfer = &sender->transfer;
-    connection_send(sender->connection, 2, exists);
-    const struct reply *reply = connection_receive(sender->connection);
+    const struct reply *reply = sender_ask(sender, "EXISTS", restore->words[1]);
     bool existed = reply != NULL && reply->integer == 1;
     uint64_t written = transfer->keys;
     uint64_t left_out = transfer->left_out;
@@ -57,9 +55,7 @@ static bool send_rest(struct sender *sender, struct pieces *pieces) {
 
 /* RPUSH is not safe to repeat, and the sender repeats what has got -UNKNOWN. */
 static bool has_its_length(struct sender *sender, const struct pieces *pieces) {
-    const struct resp_slice words[] = {resp_slice_text("LLEN"), pieces->name};
-    connection_send(sender->connection, 2, words);
-    const struct reply *reply = connection_receive(sender->connection);
+    const struct reply *reply = sender_ask(sender, "LLEN", pieces->name);
     return reply != NULL && reply->integer == elements_count(pieces->elements);
 }
 
