@@ -282,6 +282,10 @@ void node_set_rmw(struct node *node, rmw_fn *rmw, void *arg);
  * should be. */
 bool node_has_links(const struct node *node);
 
+/* About how much memory is held by writes that an EV_TURN_END would commit now. Only packed ones
+ * count (replica_put.c): the others stay in memory after their commit, until peers answer. */
+uint64_t node_unstored_bytes(const struct node *node);
+
 /* True if the members have found that this node's disk is an old copy, which may lack deletions that are forgotten by now. It serves nothing any more; the driver
  * is to set the disk aside, and to begin with an empty one. */
 bool node_is_outdated(const struct node *node);

@@ -177,6 +177,10 @@ void node_expect(const struct node *node, const struct resp_slice *keys, size_t 
     view->prefetch(view->arg, rows, count);
 }
 
+uint64_t node_unstored_bytes(const struct node *node) {
+    return node->batch.token == 0 ? node->replica.packed_bytes : 0;
+}
+
 bool node_has_links(const struct node *node) {
     bool all = true;
     for (uint16_t i = 0; i < node->members.count && node->birth.state == BIRTH_BORN; i++)

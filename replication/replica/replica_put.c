@@ -15,6 +15,9 @@
 /* A counter has no more siblings than this, unless it has seen many restarts and partitions. */
 #define FEW_SIBLINGS 8
 
+/* What a write holds beside its row until that is stored: its key, its entry and its waiter. */
+#define PACKED_ENTRY_BYTES 400
+
 /* Reads the past of a key that is not in flight. */
 static bool past_of_row(const struct replica *replica, struct resp_slice key, uint16_t slot,
                         struct replica_past *out) {
@@ -122,6 +125,7 @@ static enum rd_err store_packed(struct replica *replica, struct blob *key, uint1
     replica_mark_changed(replica, entry, object_digest(next));
     entry->packed = true;
     entry->row = blob_ref(row);
+    replica->packed_bytes += row->len + PACKED_ENTRY_BYTES;
     entry->packed_due_ms = replica_due_ms(replica, next);
     if (next->bundle != NULL)
         recent_keep(&replica->recent, next);

@@ -298,6 +298,7 @@ size_t replica_flush(struct replica *replica, uint64_t batch, uint64_t *bytes) {
             count++;
     }
     replica->bound = false; /* they have all gone */
+    replica->packed_bytes = 0;
     return count;
 }
 

@@ -375,15 +375,6 @@ static void settle(struct driver *driver) {
     } while (poll_store(driver) > 0);
 }
 
-void driver_settle(struct driver *driver) {
-    if (driver->settling) {
-        return;
-    }
-    driver->settling = true;
-    settle(driver);
-    driver->settling = false;
-}
-
 /* ---- the turn ------------------------------------------------------------------------------------- */
 
 /* Here also leaves what was asked for since EV_TURN_END. */
@@ -426,6 +417,20 @@ static bool run_round(struct driver *driver) {
     size_t completed = poll_store(driver);
     carry_out_all(driver);
     return completed > 0 || driver->stepped;
+}
+
+void driver_settle(struct driver *driver) {
+    if (driver->settling) {
+        return;
+    }
+    driver->settling = true;
+    settle(driver);
+    if (node_unstored_bytes(driver->node) >= DRIVER_EARLY_COMMIT_BYTES &&
+        store_commits_cheaply(driver->store)) {
+        (void)run_round(driver); /* what it leaves is for the end of the turn */
+        driver->stepped = true;
+    }
+    driver->settling = false;
 }
 
 /* A timer that is set too early goes off for nothing, once; to move it with every request that ends would cost more. */

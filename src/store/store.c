@@ -167,6 +167,10 @@ bool store_commit_waits(const struct store *store) {
     return store->ops->waits != NULL && store->ops->waits(store, &store->batch);
 }
 
+bool store_commits_cheaply(const struct store *store) {
+    return store->ops->is_cheap != NULL && store->ops->is_cheap(store);
+}
+
 void store_forget(struct store *store) {
     assert(!store->polling);
     for (size_t i = 0; i < store->ring_count; i++) {

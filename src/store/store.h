@@ -99,6 +99,10 @@ int store_wake_fd(const struct store *store);
 /* True if the next commit may wait, for the disk or for a merge that is behind: then others should have their work before it. */
 bool store_commit_waits(const struct store *store);
 
+/* True if two commits cost about as much as one with the rows of both. Then store_commit_waits is
+ * false. */
+bool store_commits_cheaply(const struct store *store);
+
 /* Reads a meta row now, for the start of a node. `*out`: a new reference. Errors: RD_ENOTFOUND, RD_ECORRUPT, RD_EIO, RD_ENOMEM. */
 enum rd_err store_meta_get(struct store *store, const char *name, struct blob **out);
 

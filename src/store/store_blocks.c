@@ -246,6 +246,10 @@ static bool blocks_waits(const struct store *store, const struct batch *batch) {
     return engine->fsync == STORE_FSYNC_ALWAYS && is_worth_waiting(engine, batch);
 }
 
+static bool blocks_is_cheap(const struct store *store) {
+    return ((const struct store_blocks *)store)->fsync != STORE_FSYNC_ALWAYS;
+}
+
 /* A large record is left to the thread: the loop has others to serve meanwhile. RD_EINCOMPLETE: it is on its way. */
 static enum rd_err append_large(struct store_blocks *engine, const struct batch *batch, size_t len,
                                 bool full) {
@@ -766,6 +770,7 @@ static const struct store_ops blocks_ops = {
     .commit = blocks_commit,
     .finish = blocks_finish,
     .waits = blocks_waits,
+    .is_cheap = blocks_is_cheap,
     .scan = engine_scan,
     .scan_due = engine_scan_due,
     .look = engine_look,

@@ -46,6 +46,8 @@ struct store_ops {
     enum rd_err (*finish)(struct store *store, const struct batch *batch, bool wait);
     /* May the commit of `batch` wait, for a disk or a merge? NULL: no. */
     bool (*waits)(const struct store *store, const struct batch *batch);
+    /* As store_commits_cheaply; NULL: no. */
+    bool (*is_cheap)(const struct store *store);
     /* Fills an empty page, behind `behind` (NULL: from the start), at least one row if there is one. On error
      * the page holds whatever it holds. */
     enum rd_err (*scan)(struct store *store, const struct store_range *range,

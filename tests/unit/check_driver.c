@@ -2,7 +2,9 @@
  * store's failure does, how three of them form a cluster, and that a lost peer is noticed. The node's own logic has its own tests. */
 #include <errno.h>
 #include <event2/event.h>
+#include <ftw.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -14,6 +16,7 @@
 #include "server/driver.h"
 #include "server/large_share.h"
 #include "server/log.h"
+#include "store/open.h"
 #include "store/store_mem.h"
 #include "tests/lib/run.h"
 
@@ -201,7 +204,10 @@ static void start_with(struct rig *rig, size_t count, uint32_t homes) {
     ck_assert_int_eq(volley_new(&rig->volley), RD_OK);
     ck_assert_int_eq(log_new("/dev/null", LOG_WARNING, &rig->log), RD_OK);
     for (size_t i = 0; i < count; i++) {
-        rig->ports[i] = free_port();
+        do { /* the system may name a free port twice */
+            rig->ports[i] = free_port();
+        } while ((i > 0 && rig->ports[i] == rig->ports[0]) ||
+                 (i > 1 && rig->ports[i] == rig->ports[1]));
     }
     for (size_t i = 0; i < count; i++) {
         ck_assert_msg(start_node(rig, i, count, NULL, reason) == RD_OK, "%s", reason);
@@ -323,6 +329,46 @@ START_TEST(settling_commits_nothing) {
     ck_assert_str_eq(rig.value, "new");
     ck_assert_uint_eq(after.commits, before.commits + 1);
     stop(&rig);
+}
+END_TEST
+
+static int remove_file(const char *path, const struct stat *about, int kind, struct FTW *walk) {
+    (void)about;
+    (void)kind;
+    (void)walk;
+    return remove(path);
+}
+
+/* ... unless many writes wait, and a commit needs neither a sync nor pages of SQLite's. */
+START_TEST(many_writes_are_committed_before_the_turn_ends) {
+    char dir[] = "/tmp/redynamo-driver-XXXXXX", reason[256], key[16];
+    const struct store_conf conf = {.dir = mkdtemp(dir),
+                                    .engine = _i == 2 ? STORE_ENGINE_SQLITE : STORE_ENGINE_BLOCKS,
+                                    .fsync = _i == 1 ? STORE_FSYNC_ALWAYS : STORE_FSYNC_EVERYSEC};
+    struct store *store;
+    struct rig rig;
+    start(&rig, 1);
+    driver_free(&rig.drivers[0]);
+    ck_assert_msg(store_open(&conf, &store, reason) == RD_OK, "%s", reason);
+    ck_assert_msg(start_node(&rig, 0, 1, store, reason) == RD_OK, "%s", reason);
+    while (!stats_of(&rig, 0).open) {
+        pass(&rig);
+    }
+    submit_set(rig.drivers[0], 0, "first", "v");
+    run_until_replies(&rig, 1);
+    while (!driver_turn(rig.drivers[0])) {
+    }
+    for (uint64_t i = 1; i <= 1000; i++) {
+        snprintf(key, sizeof(key), "k%d", (int)i);
+        submit_set(rig.drivers[0], i, key, "v");
+        driver_settle(rig.drivers[0]);
+        ck_assert_uint_eq(store_live_count(store, 0, 16383), rig.replies);
+    }
+    ck_assert(_i == 0 ? rig.replies > 800 : rig.replies == 1);
+    run_until_replies(&rig, 1001);
+    ck_assert_uint_eq(store_live_count(store, 0, 16383), 1001);
+    stop(&rig);
+    ck_assert_int_eq(nftw(dir, remove_file, 4, FTW_DEPTH), 0);
 }
 END_TEST
 
@@ -573,6 +619,7 @@ int main(void) {
     tcase_add_test(tc, a_turn_is_one_commit);
     tcase_add_test(tc, replies_wait_for_the_commit);
     tcase_add_test(tc, settling_commits_nothing);
+    tcase_add_loop_test(tc, many_writes_are_committed_before_the_turn_ends, 0, 3);
     tcase_add_test(tc, a_failed_commit_is_told);
     tcase_add_test(tc, submitting_from_a_reply);
     tcase_add_test(tc, a_restart_keeps_identity_and_data);
