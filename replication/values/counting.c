@@ -483,17 +483,43 @@ static bool can_count(uint8_t kind) {
     return kind == KIND_STRING || kind == KIND_HASH || kind == KIND_ZSET;
 }
 
+/* True of most changes, and seen without a ledger: no floor is there, no expiry changes, and no
+ * part comes or goes. */
+static bool meets_no_counter(const struct bundle *bundle, const struct collection_change *change,
+                             uint64_t wall_ms) {
+    const struct elements *elements = change->elements;
+    if (bundle == NULL || bundle->ttl_count > 0 || bundle->names < bundle->count ||
+        bundle->kind != (uint8_t)elements->kind || elements->replaced ||
+        change->expires_ms != change->was_ms || !bundle_is_alive(bundle, wall_ms))
+        return false;
+    for (uint32_t i = 0; can_count(bundle->kind) && i < elements_change_count(elements); i++) {
+        const struct element *element = elements_change_at(elements, i);
+        struct bundle_element old = {.part = false};
+        bool found;
+        if (is_counted(change, element))
+            return false;
+        uint32_t at = bundle_index(bundle, element->name, &found);
+        if (found)
+            bundle_at(bundle, at, &old);
+        if (old.part)
+            return false;
+    }
+    return true;
+}
+
 enum rd_err counting_plan(const struct object *object, const struct collection_change *change,
                           const struct dot *dot, uint64_t stamp, uint64_t wall_ms,
                           struct counting *out) {
     const struct bundle *bundle = object->bundle;
+    *out = (struct counting){0};
+    if (meets_no_counter(bundle, change, wall_ms))
+        return RD_OK;
     struct planner planner = {.ledger = ledger_open(object, &dot->actor, wall_ms),
                               .change = change,
                               .out = out,
                               .stamp = stamp,
                               .score = change->elements->kind == KIND_ZSET};
     struct ledger *ledger = &planner.ledger;
-    *out = (struct counting){0};
     bool may_be = ledger->old.count > 0 || can_count(change->elements->kind) ||
                   (bundle != NULL ? can_count(bundle->kind) : object->count > 0);
     if (may_be && ledger->err == RD_OK)

@@ -11,6 +11,7 @@
 #include "base/hash.h"
 #include "replication/values/bundle.h"
 #include "replication/values/score.h"
+#include "replication/values/score_order.h"
 
 #define NAME_OVERHEAD_BYTES 16 /* what the allocator adds, about */
 
@@ -26,7 +27,7 @@ static uint64_t hash_of(struct resp_slice bytes, uint64_t seed) {
 }
 
 struct zset_member ranking_member(struct resp_slice name, struct resp_slice value) {
-    double score = value.len == SCORE_BYTES ? score_get(value.data) : 0;
+    double score = zset_score(&(struct element){.value = value});
     return (struct zset_member){name, isnan(score) ? 0 : score};
 }
 

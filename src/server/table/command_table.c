@@ -38,7 +38,8 @@ static const struct command *find_in(const struct command *table, size_t count, 
     size_t low = 0, high = count;
     while (low < high) {
         size_t middle = (low + high) / 2;
-        int order = compare_name(lower, len, table[middle].name, skip);
+        int order = (uint8_t)lower[0] - (uint8_t)table[middle].name[skip];
+        order = order != 0 ? order : compare_name(lower, len, table[middle].name, skip);
         if (order == 0) {
             return &table[middle];
         }
