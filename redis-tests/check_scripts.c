@@ -504,6 +504,28 @@ START_TEST(an_endless_script_is_killed_while_others_are_served) {
 END_TEST
 
 /* On one key and on several, at a home replica and in the background. */
+/* A script reads only the members that it needs, and ranks them by the order that the node keeps. */
+START_TEST(a_script_ranks_what_it_has_changed) {
+    struct cluster *cluster = cluster_start(1, "");
+    struct client c;
+    char wanted[64];
+    client_open(&c, cluster->nodes[0].port);
+    expect(&c, "nil", "EVAL \"for i = 1, 2000 do redis.call('zadd', KEYS[1], -i, i) end\" 1 z");
+    for (int i = 1; i <= 6; i++) {
+        snprintf(wanted, sizeof wanted, "[:1, :%d, :%d]", 501 + i, 2000 - i);
+        expect(&c, ":1", "ZREM z %d", 1000 + i);
+        expect(&c, wanted,
+               "EVAL \"local function z(name, ...) return redis.call(name, KEYS[1], ...) end "
+               "z('zrank', 1) z('zadd', -9000 - ARGV[1], ARGV[1]) z('zadd', -9999, 'first') "
+               "local ranks = {z('zrank', ARGV[1]), z('zrank', 1500)} "
+               "z('zrem', 'first') return {ranks[1], ranks[2], z('zcard')}\" 1 z %d",
+               i);
+    }
+    client_close(&c);
+    cluster_free(&cluster);
+}
+END_TEST
+
 START_TEST(a_script_gives_a_key_another_type) {
     struct cluster *cluster = cluster_start(1, "busy-reply-threshold 10\n");
     struct client c;
@@ -705,6 +727,7 @@ int main(void) {
     tcase_add_test(tcase, a_script_is_whole_while_nodes_die);
     tcase_add_test(tcase, an_endless_script_is_killed_while_others_are_served);
     tcase_add_test(tcase, a_long_script_ends_and_loses_no_write);
+    tcase_add_test(tcase, a_script_ranks_what_it_has_changed);
     tcase_add_test(tcase, a_script_gives_a_key_another_type);
     tcase_add_test(tcase, random_scripts_beside_redis);
     suite_add_tcase(suite, tcase);

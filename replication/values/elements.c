@@ -533,6 +533,45 @@ enum rd_err elements_borrow(struct elements *elements, struct bundle *bundle, bo
     return RD_OK;
 }
 
+enum rd_err elements_fork(const struct elements *from, struct elements *to) {
+    const struct element_index *old = &from->living;
+    assert(from->source == NULL);
+    elements_init(to, from->kind, from->unique);
+    to->writer = from->writer;
+    if (old->block_count == 0) {
+        return RD_OK;
+    }
+    struct element_block *blocks = calloc(old->block_count, sizeof *blocks);
+    if (blocks == NULL) {
+        return fail(to, RD_ENOMEM);
+    }
+    if (from->bundle != NULL) {
+        (void)elements_borrow(to, from->bundle, false);
+    }
+    to->living = *old;
+    to->living.blocks = blocks;
+    to->living.block_cap = old->block_count;
+    for (uint32_t i = 0; i < old->block_count; i++) {
+        if (from->floors != NULL) { /* only `from` can add up its counters */
+            (void)items_of(reading(from), old, i);
+        }
+        blocks[i] = old->blocks[i];
+        if (blocks[i].items != NULL) {
+            blocks[i].items = malloc(blocks[i].cap * sizeof *blocks[i].items);
+            if (blocks[i].items == NULL) {
+                return fail(to, RD_ENOMEM);
+            }
+            memcpy(blocks[i].items, old->blocks[i].items,
+                   block_len(old, i) * sizeof *blocks[i].items);
+        }
+    }
+    if (from->changes.count == 0) { /* an order goes by the bundle and the changes */
+        to->orders = from->orders;
+        to->key_hash = from->key_hash;
+    }
+    return fail(to, from->err);
+}
+
 enum rd_err elements_take_floors(struct elements *elements, struct floors *floors) {
     elements->floors = arena_alloc(&elements->bytes, sizeof *floors);
     if (elements->floors == NULL) {

@@ -189,6 +189,11 @@ const struct element *elements_taken_at(const struct elements *elements, uint32_
  * somebody looks at them. Error: RD_ENOMEM. */
 enum rd_err elements_borrow(struct elements *elements, struct bundle *bundle, bool all);
 
+/* Makes `*to` (overwritten) the same elements without changes, to be changed apart from `from`,
+ * which has no source. It borrows their bytes, so `from` must outlive it. Free it also on error.
+ * What nobody has looked at is not copied. Error: RD_ENOMEM. */
+enum rd_err elements_fork(const struct elements *from, struct elements *to);
+
 /* Takes the floors that go with that bundle; `*floors` is zeroed, unless the error is RD_ENOMEM. */
 enum rd_err elements_take_floors(struct elements *elements, struct floors *floors);
 

@@ -41,11 +41,12 @@ static struct dot next_dot(const struct copy *copy) {
 /* What a reader sees under that name, as a text; "": nothing. */
 static const char *shown(const struct copy *copy, const char *name, char text[64]) {
     struct object object;
-    struct elements elements;
+    struct elements read, elements;
     OK(object_copy(&copy->object, &object));
     OK(counter_fold_string(&object, NOW_MS));
     const struct sibling *winner = object_winner(&object, NOW_MS);
-    OK(collection_read(&object, winner, NOW_MS, 0, &elements));
+    OK(collection_read(&object, winner, NOW_MS, 0, &read));
+    OK(elements_fork(&read, &elements)); /* as a script sees them */
     const struct element *element = elements_find(&elements, slice_of(name));
     text[0] = 0;
     if (winner != NULL && winner->kind == KIND_STRING)
@@ -55,6 +56,7 @@ static const char *shown(const struct copy *copy, const char *name, char text[64
     else if (element != NULL)
         snprintf(text, 64, "%.*s", (int)element->value.len, (const char *)element->value.data);
     elements_free(&elements);
+    elements_free(&read);
     object_free(&object);
     return text;
 }

@@ -301,17 +301,6 @@ static enum rd_err run_on_one(struct run *run, const struct rmw_input *in, struc
 
 /* ---- orders with scripts --------------------------------------------------------------------- */
 
-static enum rd_err copy_elements(const struct elements *from, struct elements *to) {
-    enum rd_err err = RD_OK;
-    elements_init(to, from->kind, from->unique);
-    to->writer = from->writer;
-    for (uint32_t i = 0; i < elements_count(from) && err == RD_OK; i++) {
-        const struct element *element = elements_at(from, i);
-        err = elements_add(to, element->name, element->value, element->expires_ms);
-    }
-    return err;
-}
-
 /* Does to `to` what was done to a copy of it. */
 static enum rd_err repeat_changes(const struct elements *from, struct elements *to) {
     if (from->replaced) {
@@ -346,7 +335,7 @@ static enum rd_err run_scripts_on_one(struct run *run, const struct rmw_input *i
     place.key = key;
     struct elements_source *source = in->elements != NULL ? in->elements->source : NULL;
     if (in->elements != NULL && source == NULL) {
-        err = copy_elements(in->elements, &copy);
+        err = elements_fork(in->elements, &copy);
         place.elements = &copy;
     }
     run->places = &place;
