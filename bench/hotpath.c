@@ -38,6 +38,10 @@ enum { ELEMENTS = 20 };
 
 #define SET "SET key:# @"
 #define GET "GET key:#"
+/* Three commands on a hash. It has no spaces, since these separate the words. */
+#define SCRIPT                                                                                     \
+    "redis.call('HGET',KEYS[1],ARGV[1]);redis.call('HSET',KEYS[1],ARGV[1],ARGV[1]);"               \
+    "return(redis.call('HLEN',KEYS[1]))"
 
 struct rig {
     struct server *servers[NODES_MAX];
@@ -85,6 +89,7 @@ static struct server *start(const char *dir, size_t number, size_t count, const 
                        "bind 127.0.0.1\nport %u\ncluster-port %u\ndir %s/%zu\nlogfile %s/log\n"
                        "appendfsync everysec\nreplication-factor %zu\nread-quorum %d\n"
                        "write-quorum %d\nrequest-timeout 20000\nanti-entropy no\n"
+                       "max-inline-elements 1000\n"
                        /* on a busy machine all would be slow, and what the log costs be counted */
                        "slowlog-log-slower-than 1000000000\n",
                        client_port, ports[number], dir, number, dir, count, count > 1 ? 2 : 1,
@@ -164,12 +169,16 @@ struct requests {
     size_t at[KEYS + 1]; /* where each begins, and the last one ends */
 };
 
-/* Writes one word of a command. In it `#` stands for `number`, `@` for a value of 100 bytes and `%`
- * for one of 50 that ends in `element`. */
+/* Writes one word of a command. In it `#` stands for `number`, `@` for a value of 100 bytes, `%`
+ * for one of 50 that ends in `element`, and `&` for a number that is made of both. */
 static void put_word(FILE *out, const char *word, size_t len, unsigned number, unsigned element) {
     char text[2 * VALUE_BYTES];
     char last = word[len - 1];
-    int kept = (int)len - (strchr("#@%", last) != NULL);
+    int kept = (int)len - (strchr("#@%&", last) != NULL);
+    if (last == '&') {
+        number = number * ELEMENTS + element;
+        last = '#';
+    }
     int digits = last == '#' ? 12 : last == '@' ? VALUE_BYTES : last == '%' ? VALUE_BYTES / 2 : 0;
     snprintf(text, sizeof text, "%.*s%.*u", kept, word, digits,
              last == '#'   ? number
@@ -256,6 +265,16 @@ static void measure(struct rig *rig, const char *name, const char *command, unsi
     free(requests.bytes);
 }
 
+/* Sends the command for each key and element. What `measure` sends comes last. */
+static void fill(struct rig *rig, const char *command) {
+    for (unsigned first = 1; first <= ELEMENTS; first++) {
+        struct requests requests;
+        make_requests(&requests, command, first);
+        repeat(rig, &requests, DEPTH);
+        free(requests.bytes);
+    }
+}
+
 /* Counters, and collections of ELEMENTS elements, with pipeline 16. */
 static void measure_types(struct rig *rig, const char *prefix) {
     static const struct {
@@ -266,15 +285,12 @@ static void measure_types(struct rig *rig, const char *prefix) {
         {"hget", "HGET hash:# %", false},       {"hincrby", "HINCRBY sums:# % 1", true},
         {"sadd", "SADD set:# %", true},         {"zadd", "ZADD zset:# % %", true},
         {"zrange", "ZRANGE zset:# 0 9", false}, {"lpush", "LPUSH list:# %", true},
-        {"rpop", "RPOP list:#", false},
+        {"rpop", "RPOP list:#", false},         {"script", "EVAL " SCRIPT " 1 hash:# %", false},
     };
     for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
         char name[32];
-        for (unsigned element = 0; paths[i].fills && element < ELEMENTS; element++) {
-            struct requests requests;
-            make_requests(&requests, paths[i].command, element);
-            repeat(rig, &requests, DEPTH);
-            free(requests.bytes);
+        if (paths[i].fills) {
+            fill(rig, paths[i].command);
         }
         snprintf(name, sizeof name, "%s%s_16", prefix, paths[i].name);
         measure(rig, name, paths[i].command, DEPTH);
@@ -300,6 +316,19 @@ static void fill_hash(struct rig *rig) {
     }
     if (reply[0] != ':') {
         die("the hash could not be filled");
+    }
+}
+
+/* A set, a sorted set and a list with pages: those behind the first thousand elements. */
+static void measure_pages(struct rig *rig) {
+    static const struct {
+        const char *name, *command;
+    } paths[] = {{"three_sadd_paged", "SADD large-set &"},
+                 {"three_zadd_paged", "ZADD large-zset % &"},
+                 {"three_rpush_paged", "RPUSH large-list &"}};
+    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
+        fill(rig, paths[i].command);
+        measure(rig, paths[i].name, paths[i].command, 1);
     }
 }
 
@@ -402,7 +431,9 @@ int main(int argc, char **argv) {
     fill_hash(&rig);
     measure(&rig, "three_hset_of_500", "HSET hash key:# @", 1);
     measure(&rig, "three_hget_of_500", "HGET hash key:#", 1);
+    measure(&rig, "three_script_of_500", "EVAL " SCRIPT " 1 hash key:#", 1);
     measure_types(&rig, "three_");
+    measure_pages(&rig);
     rig_stop(&rig);
 
     snprintf(dir + len, sizeof dir - len, "/store");

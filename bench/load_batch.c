@@ -43,26 +43,37 @@ static void make_tail(struct batch_maker *maker) {
     maker->write_tail_len = head + bytes + 2;
 }
 
+/* Writes the words before `end` as bulk strings, unless `file` is NULL. Returns their number. */
+static size_t put_words(FILE *file, const char *at, const char *end) {
+    size_t words = 0;
+    for (; (at += strspn(at, " ")) < end; words++) {
+        size_t len = strcspn(at, " ");
+        if (file != NULL) {
+            fprintf(file, "$%zu\r\n%.*s\r\n", len, (int)len, at);
+        }
+        at += len;
+    }
+    return words;
+}
+
 /* What stands around the key of --command. */
 static void make_command(struct batch_maker *maker, size_t key_bytes) {
-    const char *command = maker->conf->command;
-    size_t name = strcspn(command, " "), words = 2;
+    const char *command = maker->conf->command, *end = command + strlen(command);
+    const char *mark = strstr(command, " " LOAD_KEY);
+    const char *key = mark != NULL ? mark : command + strcspn(command, " ");
+    const char *rest = mark != NULL ? mark + strlen(" " LOAD_KEY) : key;
+    FILE *head = open_memstream(&maker->write_head, &maker->write_head_len);
     FILE *tail = open_memstream(&maker->write_tail, &maker->write_tail_len);
-    if (tail == NULL) {
+    if (head == NULL || tail == NULL) {
         abort();
     }
     fputs("\r\n", tail);
-    for (const char *at = command + name; *(at += strspn(at, " ")) != '\0'; words++) {
-        size_t len = strcspn(at, " ");
-        fprintf(tail, "$%zu\r\n%.*s\r\n", len, (int)len, at);
-        at += len;
-    }
-    int len = asprintf(&maker->write_head, "*%zu\r\n$%zu\r\n%.*s\r\n$%zu\r\n%s", words, name,
-                       (int)name, command, key_bytes, maker->conf->prefix);
-    if (fclose(tail) != 0 || len < 0) {
+    fprintf(head, "*%zu\r\n", put_words(NULL, command, key) + 1 + put_words(tail, rest, end));
+    (void)put_words(head, command, key);
+    fprintf(head, "$%zu\r\n%s", key_bytes, maker->conf->prefix);
+    if (fclose(head) != 0 || fclose(tail) != 0) {
         abort();
     }
-    maker->write_head_len = (size_t)len;
 }
 
 void batch_maker_init(struct batch_maker *maker, const struct load_conf *conf,

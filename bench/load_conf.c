@@ -33,8 +33,9 @@ static const char HELP[] =
     "  --write set|del|dynset\n"
     "                       what a write is; dynset without context makes a sibling (set)\n"
     "  --command \"NAME ARGUMENT...\"\n"
-    "                       a write is this command, with the key behind its name; each\n"
-    "                       " LOAD_ELEMENT " in it becomes 12 random digits\n"
+    "                       a write is this command, with the key behind its name or in place\n"
+    "                       of " LOAD_KEY "; each " LOAD_ELEMENT
+    " behind the key becomes 12 random digits\n"
     "  --elements N         different numbers that these digits can be (20)\n"
     "  --value-bytes N      of each value written (100)\n"
     "  --wait N             WAIT N behind each write, in the same pipeline; the write counts when "

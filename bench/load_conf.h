@@ -11,6 +11,7 @@
 #define LOAD_PREFIX_BYTES 32
 #define LOAD_REASON_BYTES 256
 #define LOAD_KEY_DIGITS 12
+#define LOAD_KEY "__key__"
 #define LOAD_ELEMENT "__rand_int__" /* as in redis-benchmark; as long as the digits in its place */
 
 struct load_node {

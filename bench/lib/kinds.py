@@ -1,15 +1,20 @@
-"""Part types: counters, hashes, sets, sorted sets and lists beside the peers, with one node and with three."""
+"""Part types: counters, hashes, sets, sorted sets, lists and a script beside the peers, with one node and with three."""
 import functools
+import hashlib
 from typing import NamedTuple
 
 from measure import Table, alternate
-from servers import Bench, Group
+from servers import Bench, Group, ask
 from speed import asker, cost, fastest, fill, short
 
 ELEMENTS = 20
 VALUE = "v" * 50
 NUMBER = "__rand_int__"  # bench/load puts 12 digits here
 MEMBER = VALUE[len(NUMBER):] + NUMBER
+SCRIPT = """local old = redis.call('HGET', KEYS[1], ARGV[1])
+redis.call('HSET', KEYS[1], ARGV[1], ARGV[2])
+return redis.call('HLEN', KEYS[1]) + #old"""
+SCRIPT_SHA = hashlib.sha1(SCRIPT.encode()).hexdigest()
 
 
 class Kind(NamedTuple):
@@ -26,6 +31,7 @@ KINDS = {
     "set": Kind("SADD", MEMBER, {"sadd": f"SADD {MEMBER}"}),
     "zset": Kind("ZADD", f"{NUMBER} {MEMBER}", {"zadd": f"ZADD {NUMBER} {MEMBER}", "zrange": "ZRANGE 0 9"}),
     "list": Kind("LPUSH", VALUE, {"lpush": f"LPUSH {VALUE}", "rpop": "RPOP"}),
+    "script": Kind("HSET", f"{NUMBER} {VALUE}", {"script": f"EVALSHA {SCRIPT_SHA} 1 __key__ {NUMBER} {VALUE}"}),
 }
 TESTS = [test for kind in KINDS.values() for test in kind.commands]
 READS = ("hget", "zrange")
@@ -40,16 +46,16 @@ def compare(bench: Bench, table: Table, ours: Group, peers: list[Group], test: s
     alone = len(ours.servers) == 1
     waits = not alone and test not in READS
     for pipeline in bench.options.pipelines:
-        ask = functools.partial(asker, bench, pipeline=pipeline, **options)
+        measure = functools.partial(asker, bench, pipeline=pipeline, **options)
         deep = pipeline >= 16
-        name, theirs = fastest({peer.name: ask(peer, wait=int(waits)) for peer in peers})
-        results = alternate(bench.options.rounds, ask(ours), theirs)
+        name, theirs = fastest({peer.name: measure(peer, wait=int(waits)) for peer in peers})
+        results = alternate(bench.options.rounds, measure(ours), theirs)
         what = f"{test.upper()} P{pipeline}" + (" / with WAIT 1" if waits else "")
         table.compare(what, results, (0.8 if deep else 1.0) if alone else (1.5 if deep else 1.2) if waits else None, note=name)
         cost(table, what, results)
         if test == "incr":
-            plain = ask(ours, command=None, prefix="string:", value_bytes=len(VALUE))
-            table.compare(f"INCR P{pipeline} / our own SET", alternate(bench.options.rounds, ask(ours), plain), 0.8)
+            plain = measure(ours, command=None, prefix="string:", value_bytes=len(VALUE))
+            table.compare(f"INCR P{pipeline} / our own SET", alternate(bench.options.rounds, measure(ours), plain), 0.8)
 
 
 def types(bench: Bench, table: Table) -> None:
@@ -66,6 +72,8 @@ def types(bench: Bench, table: Table) -> None:
             peers = bench.peers("everysec", replicas=count - 1)
             keys = {"keys": o.type_keys, "prefix": name + ":"}
             for group in [ours] + peers:
+                for server in group.asked:
+                    ask(server, "SCRIPT", "LOAD", SCRIPT)
                 fill(bench, group, command=filling(kind), **keys)
             for test in tests:
                 compare(bench, table, ours, peers, test, command=kind.commands[test], elements=ELEMENTS, **keys)

@@ -153,6 +153,13 @@ START_TEST(a_command_gets_its_key_and_elements) {
     ck_assert_str_eq((char *)bytes, "*4\r\n$4\r\nZADD\r\n$16\r\nkey:000000000000\r\n"
                                     "$12\r\n000000000000\r\n$13\r\nm000000000000\r\n");
     batch_maker_free(&maker);
+    conf.command = "EVALSHA s 1 __key__ x";
+    batch_maker_init(&maker, &conf, NULL);
+    ck_assert_uint_eq(batch_make(&maker, 0, bytes, &len, expected), 1);
+    bytes[len] = 0;
+    ck_assert_str_eq((char *)bytes, "*5\r\n$7\r\nEVALSHA\r\n$1\r\ns\r\n$1\r\n1\r\n"
+                                    "$16\r\nkey:000000000000\r\n$1\r\nx\r\n");
+    batch_maker_free(&maker);
 }
 END_TEST
 
