@@ -5,7 +5,7 @@ import subprocess
 from typing import Callable
 
 from measure import alternate, load
-from servers import settle
+from servers import Group, settle
 
 CLIENTS = 50
 VALUE_BYTES = 100
@@ -19,8 +19,8 @@ def asker(bench, group, **options):
     settings = {"clients": CLIENTS, "value_bytes": VALUE_BYTES, "seconds": o.seconds, "warmup": o.warmup, **options}
 
     def measure():
-        for other in bench.groups:
-            settle(other, looks=1, every_s=0.1, limit_s=1)
+        everybody = Group("all", [server for other in bench.groups for server in other.servers])
+        settle(everybody, looks=1, every_s=0.1, busy_s=0.03, limit_s=1)
         before = group.processor_seconds()
         result = load(bench, group.addresses(), **settings)
         spent = [b - a for a, b in zip(before, group.processor_seconds())]
@@ -92,14 +92,14 @@ def three(bench, table):
             if "set" in o.tests:
                 results = both({}, {"wait": 1})
                 table.compare(f"SET / SET+WAIT 1 {at}", results, 2.0 if deep else 1.2)
-                table.compare(f"SET / SET+WAIT 1 {at} p99", results, None, "p99_us", most=True)
+                table.compare(f"SET / SET+WAIT 1 {at} p99", results, 1.2, "p99_us", most=True)
                 cost(table, f"SET / SET+WAIT 1 {at}", results)
                 if deep:
                     table.compare(f"SET / 16 SETs then one WAIT {at}", both({}, {"wait": 1, "wait_once": True}))
-                table.compare(f"SET / asynchronous SET {at}", both({}, {}), 0.6)
+                table.compare(f"SET / asynchronous SET {at}", both({}, {}), 1.0 if deep else 0.6)
             if "get" in o.tests:
                 results = both({"reads": 1}, {"reads": 1})
-                table.compare(f"GET R=2 / GET {at}", results, 0.5 if deep else 0.7)
+                table.compare(f"GET R=2 / GET {at}", results, 0.9 if deep else 0.75)
                 cost(table, f"GET R=2 / GET {at}", results)
                 table.compare(f"GET R=1 to homes / GET {at}", both({"reads": 1, "read_quorum": 1, "homes": True}, {"reads": 1}), 0.9)
         bench.drop(nodes, *peers)
