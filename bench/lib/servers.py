@@ -1,4 +1,5 @@
 """Servers on loopback: starting, asking, and stopping those that this program started, and no others."""
+import contextlib
 import os
 import random
 import re
@@ -9,6 +10,7 @@ import signal
 import socket
 import subprocess
 import time
+from collections.abc import Iterator
 from pathlib import Path
 
 START_S = 60
@@ -226,6 +228,19 @@ def settle(group, looks=4, every_s=0.5, busy_s=0.02, limit_s=120):
         now = sum(group.processor_seconds())
         quiet = quiet + 1 if now - last < busy_s else 0
         last = now
+
+
+@contextlib.contextmanager
+def suspended(servers: list[Redis]) -> Iterator[None]:
+    """Keeps peers off the processors: Redis 8.8 with io-threads can take a whole one while nobody asks it."""
+    running = [server.process for server in servers if server.process is not None]
+    try:
+        for process in running:
+            process.send_signal(signal.SIGSTOP)
+        yield
+    finally:
+        for process in running:
+            process.send_signal(signal.SIGCONT)
 
 
 class Group:

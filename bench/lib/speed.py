@@ -5,7 +5,7 @@ import subprocess
 from typing import Callable
 
 from measure import alternate, load
-from servers import Group, settle
+from servers import Group, Redis, settle, suspended
 
 CLIENTS = 50
 VALUE_BYTES = 100
@@ -19,11 +19,14 @@ def asker(bench, group, **options):
     settings = {"clients": CLIENTS, "value_bytes": VALUE_BYTES, "seconds": o.seconds, "warmup": o.warmup, **options}
 
     def measure():
-        everybody = Group("all", [server for other in bench.groups for server in other.servers])
-        settle(everybody, looks=1, every_s=0.1, busy_s=0.03, limit_s=1)
-        before = group.processor_seconds()
-        result = load(bench, group.addresses(), **settings)
-        spent = [b - a for a, b in zip(before, group.processor_seconds())]
+        everybody = [server for other in bench.groups for server in other.servers]
+        idle_peers = [server for server in everybody if isinstance(server, Redis) and server not in group.servers]
+        awake = Group("awake", [server for server in everybody if server not in idle_peers])
+        settle(awake, looks=1, every_s=0.1, busy_s=0.03, limit_s=1)
+        with suspended(idle_peers):
+            before = group.processor_seconds()
+            result = load(bench, group.addresses(), **settings)
+            spent = [b - a for a, b in zip(before, group.processor_seconds())]
         # The warm-up has cost as much per request as the rest.
         requests = max(1, result["ops"] * (settings["seconds"] + settings["warmup"]) / settings["seconds"])
         result["server_us"], result["kernel_us"] = sum(spent) / requests * 1e6, spent[1] / requests * 1e6
