@@ -383,11 +383,12 @@ static void flush_links(struct driver *driver) {
     links_flush(driver->links);
 }
 
-static void commit(struct driver *driver) {
+/* `early`: sockets are being read, so none can be written to. */
+static void commit(struct driver *driver, bool early) {
     if (!driver->committing) {
         return;
     }
-    if (store_commit_waits(driver->store)) {
+    if (!early && store_commit_waits(driver->store)) {
         flush_links(driver);
         volley_fire(driver->volley);
     }
@@ -405,14 +406,14 @@ static void commit(struct driver *driver) {
 }
 
 /* One round; returns true if it brought something new to do. */
-static bool run_round(struct driver *driver) {
+static bool run_round(struct driver *driver, bool early) {
     settle(driver);
     if (driver->stepped) {
         const struct event event = {.kind = EV_TURN_END};
         node_step(driver->node, driver->now, &event, &driver->pending);
         driver->stepped = false;
         carry_out_all(driver);
-        commit(driver);
+        commit(driver, early);
     }
     size_t completed = poll_store(driver);
     carry_out_all(driver);
@@ -427,7 +428,7 @@ void driver_settle(struct driver *driver) {
     settle(driver);
     if (node_unstored_bytes(driver->node) >= DRIVER_EARLY_COMMIT_BYTES &&
         store_commits_cheaply(driver->store)) {
-        (void)run_round(driver); /* what it leaves is for the end of the turn */
+        (void)run_round(driver, true); /* what it leaves is for the end of the turn */
         driver->stepped = true;
     }
     driver->settling = false;
@@ -456,7 +457,7 @@ bool driver_turn(struct driver *driver) {
     driver_read_clock(driver);
     driver->stats.turns++;
     for (unsigned i = 0; i < ROUNDS_PER_TURN && more; i++) {
-        more = run_round(driver);
+        more = run_round(driver, false);
     }
     driver->settling = false;
     flush_links(driver);
