@@ -394,7 +394,8 @@ static struct place locate_living(struct elements *elements, struct resp_slice n
 
 const struct element *elements_find(const struct elements *elements, struct resp_slice name) {
     struct place place = locate_living(reading(elements), name);
-    return place.found ? &elements->living.blocks[place.block].items[place.at] : NULL;
+    const struct element *items = place.found ? elements->living.blocks[place.block].items : NULL;
+    return items != NULL ? &items[place.at] : NULL; /* none, too, if the block could not be read */
 }
 
 uint32_t elements_index(const struct elements *elements, struct resp_slice name) {
