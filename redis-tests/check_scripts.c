@@ -503,7 +503,6 @@ START_TEST(an_endless_script_is_killed_while_others_are_served) {
 }
 END_TEST
 
-/* On one key and on several, at a home replica and in the background. */
 /* A script reads only the members that it needs, and ranks them by the node's order. */
 START_TEST(a_script_ranks_what_it_has_changed) {
     struct cluster *cluster = cluster_start(1, "");
@@ -526,6 +525,7 @@ START_TEST(a_script_ranks_what_it_has_changed) {
 }
 END_TEST
 
+/* On one key and on several, at a home replica and in the background. */
 START_TEST(a_script_gives_a_key_another_type) {
     struct cluster *cluster = cluster_start(1, "busy-reply-threshold 10\n");
     struct client c;
