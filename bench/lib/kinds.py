@@ -72,8 +72,9 @@ def types(bench: Bench, table: Table) -> None:
             peers = bench.peers("everysec", replicas=count - 1)
             keys = {"keys": o.type_keys, "prefix": name + ":"}
             for group in [ours] + peers:
-                for server in group.asked:
-                    ask(server, "SCRIPT", "LOAD", SCRIPT)
+                if name == "script":
+                    for server in group.asked:
+                        ask(server, "SCRIPT", "LOAD", SCRIPT)
                 fill(bench, group, command=filling(kind), **keys)
             for test in tests:
                 compare(bench, table, ours, peers, test, command=kind.commands[test], elements=ELEMENTS, **keys)
