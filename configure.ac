@@ -64,6 +64,9 @@ AM_CONDITIONAL([PLAIN], [test -z "$RD_SANITIZE"])
 RD_TRY_FLAGS([RD_CFLAGS], [-fstack-protector-strong])
 AS_IF([test -z "$RD_SANITIZE"],
     [RD_TRY_FLAGS([RD_CFLAGS], [-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2])])
+# On x86 gcc clears and copies structs with "rep" instructions, which take long to start.
+rd_copying=vector_loop:256:noalign,libcall:-1:noalign
+RD_TRY_FLAGS([RD_CFLAGS], [-mmemset-strategy=$rd_copying -mmemcpy-strategy=$rd_copying])
 RD_CFLAGS="$RD_CFLAGS$RD_SANITIZE"
 
 RD_CFLAGS="$RD_CFLAGS -Wall -Wextra -Wstrict-prototypes -Wmissing-prototypes -Wvla"
