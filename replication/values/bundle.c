@@ -52,27 +52,22 @@ static inline struct resp_slice take_slice(const uint8_t **at) {
     return slice;
 }
 
-uint32_t bundle_offset(const struct bundle *bundle, uint32_t index) {
-    uint32_t offset;
-    if (index == bundle->count)
-        return (uint32_t)(bundle->index_at - bundle->elements_at);
-    memcpy(&offset, bundle->row->bytes + bundle->index_at + (size_t)index * OFFSET_BYTES,
-           sizeof offset);
-    return le32toh(offset);
-}
-
 static inline const uint8_t *element_start(const struct bundle *bundle, uint32_t index) {
     assert(index < bundle->count);
     return bundle->row->bytes + bundle->elements_at + bundle_offset(bundle, index);
 }
 
-void bundle_at(const struct bundle *bundle, uint32_t index, struct bundle_element *out) {
+void bundle_pair(const struct bundle *bundle, uint32_t index, struct bundle_element *out) {
     const uint8_t *at = element_start(bundle, index);
     out->name = take_slice(&at);
     uint64_t doubled = take_varint(&at);
     out->part = doubled % 2 != 0;
     out->value = (struct resp_slice){at, (size_t)(doubled / 2)};
-    at += out->value.len;
+}
+
+void bundle_at(const struct bundle *bundle, uint32_t index, struct bundle_element *out) {
+    bundle_pair(bundle, index, out);
+    const uint8_t *at = out->value.data + out->value.len;
     out->actor = (uint32_t)take_varint(&at);
     out->counter = take_varint(&at);
     out->stamp = bytes_get_u64(at);
@@ -100,12 +95,6 @@ uint32_t bundle_index(const struct bundle *bundle, struct resp_slice name, bool 
             to = middle;
     }
     return from;
-}
-
-struct resp_slice bundle_run(const struct bundle *bundle, uint32_t first, uint32_t last) {
-    assert(first <= last && last <= bundle->count);
-    uint32_t from = bundle_offset(bundle, first), to = bundle_offset(bundle, last);
-    return (struct resp_slice){bundle->row->bytes + bundle->elements_at + from, to - from};
 }
 
 struct sibling bundle_sibling(const struct bundle *bundle, const struct version *version,
@@ -193,16 +182,18 @@ struct head {
     uint8_t kind;
 };
 
-static enum rd_err read_head(const uint8_t *bytes, size_t len, size_t *at, struct head *out) {
+__attribute__((always_inline)) static inline enum rd_err read_head(const uint8_t *bytes, size_t len,
+                                                                   size_t *at, struct head *out) {
     if (varint_get(bytes, len, at, &out->deleted_stamp) != RD_OK || *at == len)
         return RD_EPROTO;
     out->kind = bytes[(*at)++];
-    uint64_t *const numbers[] = {&out->count,    &out->doubles, &out->ttl_count, &out->own,
-                                 &out->first_ms, &out->last_ms, &out->newest_at};
-    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++)
-        if (varint_get(bytes, len, at, numbers[i]) != RD_OK)
-            return RD_EPROTO;
-    if (len - *at < 8)
+    if (varint_get(bytes, len, at, &out->count) != RD_OK ||
+        varint_get(bytes, len, at, &out->doubles) != RD_OK ||
+        varint_get(bytes, len, at, &out->ttl_count) != RD_OK ||
+        varint_get(bytes, len, at, &out->own) != RD_OK ||
+        varint_get(bytes, len, at, &out->first_ms) != RD_OK ||
+        varint_get(bytes, len, at, &out->last_ms) != RD_OK ||
+        varint_get(bytes, len, at, &out->newest_at) != RD_OK || len - *at < 8)
         return RD_EPROTO;
     out->digest = bytes_get_u64(bytes + *at);
     *at += 8;
@@ -274,10 +265,12 @@ static enum rd_err read_rest(struct bundle *bundle, uint32_t ttl_count, size_t a
 static enum rd_err make(struct blob *row, const struct head *head, size_t at, size_t end,
                         const struct version *version, struct bundle **out) {
     struct bundle *bundle =
-        calloc(1, sizeof(*bundle) + (size_t)head->ttl_count * sizeof(bundle->ttls[0]));
+        malloc(sizeof(*bundle) + (size_t)head->ttl_count * sizeof(bundle->ttls[0]));
     if (bundle == NULL)
         return RD_ENOMEM;
     bundle->refs = 1;
+    bundle->forerunner = bundle->ttl_count = 0;
+    bundle->delta = NULL;
     bundle->count = (uint32_t)head->count;
     bundle->names = (uint32_t)(head->count - head->doubles);
     bundle->own = (uint32_t)head->own;
@@ -317,4 +310,46 @@ enum rd_err bundle_open(struct blob *row, struct object *out) {
     object.count = object.bundle->count + object.bundle->ttl_count;
     *out = object;
     return RD_OK;
+}
+
+/* Moves *at behind a varint that says how many bytes follow, and behind those. */
+static bool pass_slice(const uint8_t *bytes, size_t len, size_t *at) {
+    uint64_t count;
+    if (varint_get(bytes, len, at, &count) != RD_OK || count > len - *at)
+        return false;
+    *at += (size_t)count;
+    return true;
+}
+
+/* Moves *at behind `before` varints, 8 bytes, and `behind` more varints. */
+static bool pass(const uint8_t *bytes, size_t len, size_t *at, unsigned before, unsigned behind) {
+    for (; before > 0 && *at < len; ++*at)
+        before -= bytes[*at] < 0x80;
+    if (len - *at < 8)
+        return false;
+    for (*at += 8; behind > 0 && *at < len; ++*at)
+        behind -= bytes[*at] < 0x80;
+    return behind == 0;
+}
+
+bool bundle_outline(const struct blob *row, struct bundle *out) {
+    const uint8_t *bytes = row->bytes;
+    const size_t end = row->len - CHECKSUM_BYTES;
+    size_t at = 1;
+    uint64_t actors;
+    struct head head;
+    bool good = row->len > CHECKSUM_BYTES && bytes[0] == BUNDLE_FORMAT &&
+                varint_get(bytes, end, &at, &actors) == RD_OK;
+    for (; good && actors > 0; actors--)
+        good = pass(bytes, end, &at, 0, 2);
+    good = good && read_head(bytes, end, &at, &head) == RD_OK;
+    for (; good && head.ttl_count > 0; head.ttl_count--)
+        good = pass(bytes, end, &at, 2, 1) && pass_slice(bytes, end, &at);
+    if (!good || head.count * OFFSET_BYTES >= end - at)
+        return false;
+    out->row = (struct blob *)row;
+    out->count = (uint32_t)head.count;
+    out->elements_at = at;
+    out->index_at = end - (size_t)head.count * OFFSET_BYTES;
+    return true;
 }

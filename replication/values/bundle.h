@@ -58,11 +58,19 @@ static inline bool bundle_is_alive(const struct bundle *bundle, uint64_t wall_ms
  * RD_EPROTO, RD_ETOOBIG, RD_ENOMEM. */
 enum rd_err bundle_open(struct blob *row, struct object *out);
 
+/* For those who only compare bytes: fills `*out` with no more than bundle_name, bundle_run
+ * and bundle_diff_next need. It borrows the row, and is not freed. False: the row is
+ * no bundle. */
+bool bundle_outline(const struct blob *row, struct bundle *out);
+
 /* Gives up one reference; the last one frees. */
 void bundle_unref(struct bundle *bundle);
 
 /* The element at that place, by name; asserts index < count. */
 void bundle_at(const struct bundle *bundle, uint32_t index, struct bundle_element *out);
+
+/* Only name, value and `part` of that element; the rest of `*out` stays as it is. */
+void bundle_pair(const struct bundle *bundle, uint32_t index, struct bundle_element *out);
 
 /* Only the name of that element. */
 struct resp_slice bundle_name(const struct bundle *bundle, uint32_t index);
@@ -71,8 +79,18 @@ struct resp_slice bundle_name(const struct bundle *bundle, uint32_t index);
 uint32_t bundle_index(const struct bundle *bundle, struct resp_slice name, bool *found);
 
 /* The bytes of the elements first..last-1, and where each begins in those of all. */
-struct resp_slice bundle_run(const struct bundle *bundle, uint32_t first, uint32_t last);
-uint32_t bundle_offset(const struct bundle *bundle, uint32_t index);
+static inline uint32_t bundle_offset(const struct bundle *bundle, uint32_t index) {
+    if (index == bundle->count)
+        return (uint32_t)(bundle->index_at - bundle->elements_at);
+    const uint8_t *at = bundle->row->bytes + bundle->index_at + (size_t)index * sizeof(uint32_t);
+    return at[0] | (uint32_t)at[1] << 8 | (uint32_t)at[2] << 16 | (uint32_t)at[3] << 24;
+}
+static inline struct resp_slice bundle_run(const struct bundle *bundle, uint32_t first,
+                                           uint32_t last) {
+    assert(first <= last && last <= bundle->count);
+    uint32_t from = bundle_offset(bundle, first), to = bundle_offset(bundle, last);
+    return (struct resp_slice){bundle->row->bytes + bundle->elements_at + from, to - from};
+}
 
 /* The sibling of an element, without its value. `version`: the object's vector. */
 struct sibling bundle_sibling(const struct bundle *bundle, const struct version *version,

@@ -14,6 +14,8 @@ static uint32_t count_same(const struct bundle_diff *diff) {
     uint32_t low = 0;
     uint32_t high =
         (uint32_t)least(diff->old->count - diff->old_at, diff->now->count - diff->now_at);
+    if (len == old.len && len == now.len)
+        return high;
     while (low < high) {
         uint32_t middle = high - (high - low) / 2;
         if (bundle_run(diff->old, diff->old_at, diff->old_at + middle).len <= len)

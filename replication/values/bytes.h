@@ -23,10 +23,16 @@ static inline uint64_t bytes_get_u64(const uint8_t *at) {
 /* How many bytes are the same at the beginning of both, `len` at most. */
 static inline size_t bytes_common_len(const uint8_t *a, const uint8_t *b, size_t len) {
     size_t at = 0;
-    for (size_t step = 32768; step > 0; step /= 32) {
+    for (size_t step = 32768; step >= 128; step /= 16) {
         while (len - at >= step && memcmp(a + at, b + at, step) == 0) {
             at += step;
         }
+    }
+    while (len - at >= 8 && memcmp(a + at, b + at, 8) == 0) {
+        at += 8;
+    }
+    while (at < len && a[at] == b[at]) {
+        at++;
     }
     return at;
 }

@@ -28,6 +28,12 @@ struct due_passed {
     uint8_t key[DUE_PASSED_KEY];
 };
 
+/* Room of the cache that memtables use; see blocks_loan.c. */
+struct loan {
+    uint64_t active_bytes, frozen_bytes; /* the cache's limit is lower by both */
+    uint64_t pushed_out_bytes;           /* of the cache when the active side's loan began */
+};
+
 struct store_blocks {
     struct store store; /* first */
     int lock_fd;
@@ -50,6 +56,9 @@ struct store_blocks {
     uint64_t
         waited_in_vain; /* so many attempts to merge had failed when a commit waited for the next one, and it did not end; else 0 */
     struct cache cache;
+    bool shares; /* the last row that was peeked at had its value apart from it: so may the next */
+    struct loan loan;
+    struct shared_values spent; /* of the last memtable that was let go: given up a few at a time */
     struct blob *read;   /* the last value read from memory: used again if nobody has kept it */
     struct blob *peeked; /* the last value of the table that was peeked at */
     enum store_fsync fsync;
@@ -95,11 +104,16 @@ static inline uint64_t engine_replay_bytes(const struct merge_side *side) {
     return journal_bytes(&side->journal) + side->mem.patched_bytes / PATCHED_PER_JOURNAL_BYTE;
 }
 
+/* What counts against the limit of the active memtable. */
+static inline uint64_t engine_own_bytes(struct store_blocks *engine) {
+    const uint64_t used = engine_active(engine)->mem.used_bytes, lent = engine->loan.active_bytes;
+    return used > lent ? used - lent : 0;
+}
+
 /* True if the active side is due to be frozen. */
 static inline bool engine_is_over_limit(struct store_blocks *engine) {
-    const struct merge_side *side = engine_active(engine);
-    return side->mem.used_bytes >= engine->memtable_limit ||
-           engine_replay_bytes(side) >= engine->journal_limit;
+    return engine_own_bytes(engine) >= engine->memtable_limit ||
+           engine_replay_bytes(engine_active(engine)) >= engine->journal_limit;
 }
 
 /* The newest row in memory at `at`, whose row_place is `place`; NULL if there is none (the table may have one). */
@@ -150,6 +164,21 @@ void engine_shrink_at_close(struct store_blocks *engine);
 
 /* Brings some rows of the frozen memtable to the cache, so that all of them are there before the active one is full: invariant 3 of store_blocks.c. */
 void engine_move(struct store_blocks *engine);
+
+/* A commit has given a row of the active memtable a shared value: the cache's copy is of no use. */
+void loan_note_shared(struct store_blocks *engine, struct mem_row *row);
+
+/* After a commit: the active memtable borrows what it needs, if the cache can spare it. */
+void loan_take(struct store_blocks *engine);
+
+/* True if readers need that room, and the merger is idle: the active side should be frozen. */
+bool loan_is_recalled(struct store_blocks *engine);
+
+/* The active side has been frozen. */
+void loan_freeze(struct store_blocks *engine);
+
+/* Gives back up to `bytes` of what the frozen side has borrowed. */
+void loan_repay(struct store_blocks *engine, uint64_t bytes);
 
 /* Sleeps a little if commits are so fast that the active memtable would be full before the other one is merged. `bytes`: of the
  * commit that was just made. */

@@ -10,14 +10,15 @@
 #include <sys/statvfs.h>
 
 #define KEPT 0.75 /* so full is the active memtable when the other one has to be merged, and go */
-#define PREPARED 0.4         /* so full when memory is brought for the next one */
-#define MOVED 0.5            /* and so full when the cache has its rows */
-#define IDLE_US 2000000      /* or nothing was committed for so long */
-#define TRIM_US 30000000     /* and for so long: memory and disk space go back to the system */
-#define TABLE_PER_JOURNAL 32 /* see has_journal_to_cut */
-#define IDLE_MOVES 8192      /* buckets, each time that somebody looks whether nobody commits */
-#define MOVE_STEP 8          /* buckets */
-#define IDLE_TRIMS 4         /* pieces of memory */
+#define PREPARED 0.4          /* so full when memory is brought for the next one */
+#define MOVED 0.5             /* and so full when the cache has its rows */
+#define IDLE_US 2000000       /* or nothing was committed for so long */
+#define TRIM_US 30000000      /* and for so long: memory and disk space go back to the system */
+#define TABLE_PER_JOURNAL 32  /* see has_journal_to_cut */
+#define IDLE_MOVES 8192       /* buckets, each time that somebody looks whether nobody commits */
+#define MOVE_STEP 8           /* buckets */
+#define RELEASES_AT_ONCE 1024 /* shared values */
+#define IDLE_TRIMS 4          /* pieces of memory */
 #define HEAD_START                                                                                 \
     0.5 /* of a memtable that may be filled before anybody waits: the more rows a merge has, the less it takes for each */
 #define WORTH_US 300
@@ -26,19 +27,26 @@
 
 static double filled(struct store_blocks *engine) {
     const struct merge_side *active = engine_active(engine);
-    double mem = (double)active->mem.used_bytes / (double)engine->memtable_limit;
+    double mem = (double)engine_own_bytes(engine) / (double)engine->memtable_limit;
     double wal = (double)engine_replay_bytes(active) / (double)engine->journal_limit;
     return mem > wal ? mem : wal;
 }
 
 /* What a memtable has is newer than what the cache has of it, or the same. What was written is soon asked for again, and the table would take long to
  * find it, so it goes to the cache as long as that has room. */
-static void move_row(struct cache *cache, const struct mem_row *row) {
+static void move_row(struct store_blocks *engine, const struct mem_row *row) {
+    struct cache *cache = &engine->cache;
     const struct store_key at = mem_row_key(row);
     const struct row_value value = {
         .value = row->value, .digest = row->digest, .due_ms = row->due_ms, .live = row->live};
-    if (!cache_update(cache, &at, row->node.hash, &value) && row->value != NULL &&
-        row->space == STORE_OBJECTS && cache_has_room(cache)) {
+    if (row->shares) {
+        loan_repay(engine, shared_value_bytes(row->value));
+        if (cache_drop(cache, &at, row->node.hash) || row->was_cached ||
+            (row->space == STORE_OBJECTS && cache_has_room(cache))) {
+            cache_share(cache, &at, row->node.hash, &value);
+        }
+    } else if (!cache_update(cache, &at, row->node.hash, &value) && row->value != NULL &&
+               row->space == STORE_OBJECTS && cache_has_room(cache)) {
         cache_add(cache, &at, row->node.hash, &value);
     }
 }
@@ -53,6 +61,7 @@ static void fetch_ahead(const struct cache *cache, const struct memtable *mem, s
     row = memtable_bucket(mem, i + 2 * MOVE_STEP);
     if (row != NULL) {
         cache_fetch_bucket(cache, row->node.hash);
+        __builtin_prefetch(row->value);
     }
     row = memtable_bucket(mem, i + MOVE_STEP);
     if (row != NULL) {
@@ -62,14 +71,14 @@ static void fetch_ahead(const struct cache *cache, const struct memtable *mem, s
 
 static void move_until(struct store_blocks *engine, size_t bucket) {
     const struct memtable *mem = &engine_other(engine)->mem;
-    if (engine->cache.count == 0 && !cache_has_room(&engine->cache)) {
+    if (engine->cache.limit_bytes == 0) {
         engine->moved = bucket; /* there is none */
     }
     for (; engine->moved < bucket; engine->moved++) {
         fetch_ahead(&engine->cache, mem, engine->moved);
         for (const struct mem_row *row = memtable_bucket(mem, engine->moved); row != NULL;
              row = memtable_same_bucket(row)) {
-            move_row(&engine->cache, row);
+            move_row(engine, row);
         }
     }
 }
@@ -85,7 +94,10 @@ void engine_move(struct store_blocks *engine) {
 void engine_let_go(struct store_blocks *engine) {
     if (engine->frozen && merger_state(engine->merger) == MERGE_DONE) {
         move_until(engine, engine_other(engine)->mem.index.count);
-        memtable_let_go(&engine_other(engine)->mem);
+        loan_repay(engine, UINT64_MAX);
+        shared_values_free(&engine->spent);
+        memtable_let_go(&engine_other(engine)->mem, &engine->spent);
+        shared_values_release(&engine->spent, RELEASES_AT_ONCE);
         engine->frozen = false;
         engine->settled++;
         table_adopt(&engine->reader, &engine->writer);
@@ -94,10 +106,10 @@ void engine_let_go(struct store_blocks *engine) {
     }
 }
 
-/* Large values are not copied into a memtable. If they are most of what it holds, memory that is
+/* Shared values are not copied into a memtable. If they are most of what it holds, memory that is
  * brought for the next one would not be used. */
 static bool needs_chunks(const struct memtable *mem) {
-    return mem->large_bytes <= mem->used_bytes / 2;
+    return mem->shared_bytes <= mem->used_bytes / 2;
 }
 
 void engine_settle(struct store_blocks *engine) {
@@ -142,6 +154,7 @@ static void let_go_gradually(struct store_blocks *engine) {
 
 void engine_tidy(struct store_blocks *engine) {
     uint64_t idle = idle_us(engine, timing_now_us());
+    shared_values_release(&engine->spent, RELEASES_AT_ONCE);
     if (idle <= IDLE_US) {
         return;
     }

@@ -14,7 +14,7 @@ void engine_find_patches(struct store_blocks *engine, const struct batch *batch)
         struct batch_row *row = &batch->rows[i];
         const struct blob *now = row->now.value;
         assert(row->patch == NULL);
-        if (now == NULL || now->len < ROW_PATCH_LEAST_BYTES || row->at.space != STORE_OBJECTS) {
+        if (now == NULL || !row_patch_pays(now) || row->at.space != STORE_OBJECTS) {
             continue;
         }
         const struct mem_row *old = memtable_find(mem, &row->at, batch_place(row));

@@ -2,11 +2,14 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/bounds.h"
 #include "replication/values/key_order.h"
 #include "store/blocks_engine.h"
 #include "store/store.h"
 
 #define READ_BYTES ((size_t)1000)
+#define LINE_BYTES 64
+#define FETCHED_BYTES 4096
 #define MISSES_WORTH_IT 2 /* since the last rows were prefetched */
 
 static_assert(STORE_PREFETCHED <= BLOCK_BATCH_MAX, "blocks are read together");
@@ -14,7 +17,7 @@ static_assert(STORE_PREFETCHED <= BLOCK_BATCH_MAX, "blocks are read together");
 /* A value of a memtable, which may change, as a blob of its own. Most are forgotten before the next one is asked for: then no memory is
  * allocated. */
 static enum rd_err copy_value(struct store_blocks *engine, struct blob *value, struct blob **out) {
-    if (value->refs > 0) { /* a large one, which does not change */
+    if (value->refs > 0) { /* a shared one, which does not change */
         *out = blob_ref(value);
         return RD_OK;
     }
@@ -151,6 +154,7 @@ bool engine_peek(struct store *store, const struct store_key *at, const struct b
     uint64_t place = row_place(at);
     const struct mem_row *row = engine_find(engine, at, place);
     if (row != NULL) {
+        engine->shares = row->shares;
         *out = row->value;
         *digest = row->digest;
         return true;
@@ -159,6 +163,7 @@ bool engine_peek(struct store *store, const struct store_key *at, const struct b
     if (cached == NULL) {
         return peek_table(engine, at, place, out, digest);
     }
+    engine->shares = shared_bytes_pay(cached->bytes, cached->len);
     *out = cached;
     return true;
 }
@@ -191,6 +196,31 @@ static void expect_blocks(struct store_blocks *engine, const struct store_key *r
     }
 }
 
+/* Reads a byte of each line. Of so many prefetch instructions a processor drops most. */
+static void touch(const volatile uint8_t *bytes, size_t len) {
+    for (size_t at = 0; at < len; at += LINE_BYTES) {
+        (void)bytes[at];
+    }
+    (void)bytes[len - 1];
+}
+
+/* Whoever looks into a collection waits for its head, its index, and each element of a binary
+ * search, one after the other. It takes less time to fetch a small one whole. */
+static void fetch_values(struct store_blocks *engine, const struct store_key *rows,
+                         const uint64_t *places, size_t count) {
+    const struct blob *values[STORE_PREFETCHED];
+    for (size_t i = 0; i < count; i++) {
+        const struct mem_row *row = engine_find(engine, &rows[i], places[i]);
+        values[i] = row != NULL ? row->value : cache_look(&engine->cache, &rows[i], places[i]);
+        __builtin_prefetch(values[i]);
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (values[i] != NULL && values[i]->len <= FETCHED_BYTES && values[i]->len > 0) {
+            touch(values[i]->bytes, values[i]->len);
+        }
+    }
+}
+
 /* Finding a row waits for memory twice, for its bucket and for the row; of many in a row each is asked for while the others are on their way. */
 void engine_prefetch(struct store *store, const struct store_key *rows, size_t count) {
     struct store_blocks *engine = (struct store_blocks *)store;
@@ -216,6 +246,9 @@ void engine_prefetch(struct store *store, const struct store_key *rows, size_t c
             memtable_fetch_row(frozen, places[i]);
         }
         cache_fetch_row(&engine->cache, places[i]);
+    }
+    if (engine->shares) {
+        fetch_values(engine, rows, places, count);
     }
     if (count > 1) {
         expect_blocks(engine, rows, places, count);

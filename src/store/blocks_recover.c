@@ -59,9 +59,9 @@ static enum rd_err apply_row(const struct replay *replay, const struct record_ro
 /* Makes put->whole, a new reference, if the record has a patch, or a value that is not copied. */
 static enum rd_err make_whole(const struct memtable *mem, struct mem_put *put) {
     if (!put->patched) {
-        return put->value_len < MEMTABLE_LARGE_BYTES
-                   ? RD_OK
-                   : blob_new(put->value, put->value_len, &put->whole);
+        return shared_bytes_pay(put->value, put->value_len)
+                   ? blob_new(put->value, put->value_len, &put->whole)
+                   : RD_OK;
     }
     const struct mem_row *old = memtable_find(mem, &put->at, mem_put_place(put));
     if (old == NULL || old->value == NULL) {

@@ -17,6 +17,7 @@
 
 #include "replication/values/key_order.h"
 #include "store/row.h"
+#include "store/shared_values.h"
 
 #define BUCKET_BYTES sizeof(uint64_t)
 #define ASKED_MOST 3
@@ -26,7 +27,8 @@ struct cache_entry {
     struct hash_node node; /* by row_place */
     uint64_t digest;
     uint32_t words : 27; /* so many times 8 bytes of a value fit in front of it */
-    uint32_t space : 3;
+    uint32_t shares : 1; /* in place of a value the piece has a reference to one */
+    uint32_t space : 2;
     uint32_t asked : 2; /* so many times may the hand come by; at most ASKED_MOST */
     uint16_t key_len, sub_len;
     uint8_t bytes[];
@@ -38,8 +40,25 @@ static size_t room_of(const struct cache_entry *entry) {
     return (size_t)8 * entry->words;
 }
 
-static struct blob *value_of(const struct cache_entry *entry) {
+static_assert(STORE_SPACES <= 4, "a space has two bits");
+
+static struct blob *piece_of(const struct cache_entry *entry) {
     return (struct blob *)((uintptr_t)entry - room_of(entry) - sizeof(struct blob));
+}
+
+static struct blob **reference_of(const struct cache_entry *entry) {
+    return (struct blob **)(void *)(piece_of(entry) + 1);
+}
+
+static struct blob *value_of(const struct cache_entry *entry) {
+    return entry->shares ? *reference_of(entry) : piece_of(entry);
+}
+
+static void free_entry(struct cache_entry *entry) {
+    if (entry->shares) {
+        blob_unref(*reference_of(entry));
+    }
+    blob_unref(piece_of(entry));
 }
 
 void cache_init(struct cache *cache, uint64_t limit_bytes, uint64_t secret) {
@@ -58,15 +77,15 @@ static bool fits(const struct cache *cache, const struct store_key *at, size_t v
            at->key_len + at->sub_len + value_len <= cache->limit_bytes / 8;
 }
 
-/* What an entry takes, with so many bytes of key and sub. The allocator has pieces of four sizes between a power of two and the next. */
+/* What an entry takes, with so many bytes of key and sub. */
 static uint64_t piece_bytes(size_t words, size_t key_bytes) {
-    uint64_t bytes = sizeof(struct blob) + 8 * words + sizeof(struct cache_entry) + key_bytes;
-    uint64_t step = (uint64_t)1 << (61 - __builtin_clzll(bytes - 1));
-    return (bytes + step - 1) & ~(step - 1);
+    return allocated_bytes(sizeof(struct blob) + 8 * words + sizeof(struct cache_entry) +
+                           key_bytes);
 }
 
 static uint64_t entry_bytes(const struct cache_entry *entry) {
-    return piece_bytes(entry->words, (size_t)entry->key_len + entry->sub_len);
+    return piece_bytes(entry->words, (size_t)entry->key_len + entry->sub_len) +
+           (entry->shares ? shared_value_bytes(value_of(entry)) : 0);
 }
 
 static bool same(const struct cache_entry *entry, const struct store_key *at) {
@@ -111,7 +130,7 @@ static void drop(struct cache *cache, struct cache_entry *entry) {
     hash_index_remove(&cache->index, &entry->node);
     cache->bytes -= entry_bytes(entry);
     cache->count--;
-    blob_unref(value_of(entry));
+    free_entry(entry);
 }
 
 /* Pushes entries out until it is within its limit. Each turn of the hand takes from `asked`, so it ends. All idle ones of a bucket go together: the room
@@ -123,6 +142,7 @@ static void make_room(struct cache *cache) {
             struct cache_entry *entry = (struct cache_entry *)node;
             next = node->next;
             if (entry->asked == 0) {
+                cache->pushed_out_bytes += entry_bytes(entry);
                 drop(cache, entry);
             } else {
                 entry->asked--;
@@ -174,6 +194,12 @@ static bool is_back(struct cache *cache, uint64_t place) {
 
 bool cache_has(const struct cache *cache, const struct store_key *at, uint64_t place) {
     return find(cache, at, place) != NULL;
+}
+
+const struct blob *cache_look(const struct cache *cache, const struct store_key *at,
+                              uint64_t place) {
+    const struct cache_entry *entry = find(cache, at, place);
+    return entry != NULL ? value_of(entry) : NULL;
 }
 
 struct blob *cache_peek(struct cache *cache, const struct store_key *at, uint64_t place,
@@ -228,6 +254,13 @@ static void set_value(struct cache_entry *entry, const struct row_value *row) {
     entry->digest = row->digest;
 }
 
+static void admit(struct cache *cache, struct cache_entry *entry) {
+    hash_index_add(&cache->index, &entry->node);
+    cache->count++;
+    cache->bytes += entry_bytes(entry);
+    make_room(cache);
+}
+
 void cache_add(struct cache *cache, const struct store_key *at, uint64_t place,
                const struct row_value *row) {
     if (!fits(cache, at, row->value->len) || !grow(cache)) {
@@ -242,10 +275,31 @@ void cache_add(struct cache *cache, const struct store_key *at, uint64_t place,
         return;
     }
     set_value(entry, row);
-    hash_index_add(&cache->index, &entry->node);
-    cache->count++;
-    cache->bytes += entry_bytes(entry);
-    make_room(cache);
+    admit(cache, entry);
+}
+
+void cache_share(struct cache *cache, const struct store_key *at, uint64_t place,
+                 const struct row_value *row) {
+    if (!fits(cache, at, row->value->len) || !grow(cache)) {
+        return;
+    }
+    struct cache_entry *entry = make_entry(at, place, sizeof(struct blob *));
+    if (entry == NULL) {
+        return;
+    }
+    *reference_of(entry) = blob_ref(row->value);
+    entry->shares = true;
+    entry->asked = 1; /* its writer has read it */
+    entry->digest = row->digest;
+    admit(cache, entry);
+}
+
+bool cache_drop(struct cache *cache, const struct store_key *at, uint64_t place) {
+    struct cache_entry *entry = find(cache, at, place);
+    if (entry != NULL) {
+        drop(cache, entry);
+    }
+    return entry != NULL;
 }
 
 /* Another entry in the place of one whose value is too short, or borrowed. */
@@ -259,7 +313,7 @@ static struct cache_entry *replace(struct cache *cache, struct cache_entry *old,
     hash_index_replace(&cache->index, &old->node, &entry->node);
     entry->asked = old->asked;
     cache->bytes += entry_bytes(entry) - entry_bytes(old);
-    blob_unref(value_of(old));
+    free_entry(old);
     return entry;
 }
 
@@ -275,7 +329,7 @@ bool cache_update(struct cache *cache, const struct store_key *at, uint64_t plac
         return true;
     }
     size_t room = room_of(entry);
-    if (value->len > room || value->len < room / 2 || value_of(entry)->refs > 1) {
+    if (value->len > room || value->len < room / 2 || entry->shares || piece_of(entry)->refs > 1) {
         entry = replace(cache, entry, at, value->len);
     }
     if (entry != NULL) {

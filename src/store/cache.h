@@ -23,9 +23,10 @@ struct cache {
     uint8_t *marks;     /* owned */
     size_t marks_count; /* 0, or a power of two */
     size_t count;
-    size_t hand;    /* the bucket that is looked at next when room is needed */
-    uint64_t bytes; /* of the entries and buckets */
-    uint64_t limit_bytes;
+    size_t hand;               /* the bucket that is looked at next when room is needed */
+    uint64_t bytes;            /* of the entries and buckets */
+    uint64_t limit_bytes;      /* its owner may lower it, to no less than `bytes`, and raise it */
+    uint64_t pushed_out_bytes; /* of all entries that had to make room for others */
     uint64_t hits;
     uint64_t misses;
 };
@@ -46,6 +47,10 @@ struct blob *cache_peek(struct cache *cache, const struct store_key *at, uint64_
 /* True if it is there. Counts nothing, and nobody has asked for the row. */
 bool cache_has(const struct cache *cache, const struct store_key *at, uint64_t place);
 
+/* Likewise: its value, or NULL. */
+const struct blob *cache_look(const struct cache *cache, const struct store_key *at,
+                              uint64_t place);
+
 /* As memtable_fetch_bucket and memtable_fetch_row. */
 void cache_fetch_bucket(const struct cache *cache, uint64_t place);
 void cache_fetch_row(const struct cache *cache, uint64_t place);
@@ -56,6 +61,14 @@ bool cache_fetched(const struct cache *cache, uint64_t place);
 /* Offers a row that is not there; if it is taken in, the cache keeps a copy of its value. Without memory nothing happens. */
 void cache_add(struct cache *cache, const struct store_key *at, uint64_t place,
                const struct row_value *row);
+
+/* Takes in a row that is not there, also if others have to go for it. The cache keeps a reference
+ * to its value, which is a shared one (shared_values.h). Without memory nothing happens. */
+void cache_share(struct cache *cache, const struct store_key *at, uint64_t place,
+                 const struct row_value *row);
+
+/* Forgets a row. True: it was there. */
+bool cache_drop(struct cache *cache, const struct store_key *at, uint64_t place);
 
 /* True if rows can be added for some time before others have to go. */
 static inline bool cache_has_room(const struct cache *cache) {

@@ -34,6 +34,7 @@ src_store_libstore_a_SOURCES = \
 	src/store/port.c src/store/port.h \
 	src/store/record.c src/store/record.h \
 	src/store/blocks_patches.c src/store/row_patch.c src/store/row_patch.h \
+	src/store/blocks_loan.c src/store/shared_values.c src/store/shared_values.h \
 	src/store/row.c src/store/row.h \
 	src/store/row_list.c src/store/row_list.h \
 	src/store/scan_order.c src/store/scan_order.h \
@@ -206,6 +207,11 @@ tests_unit_check_row_patch_SOURCES = tests/unit/check_row_patch.c \
 	tests/lib/store_rig.c tests/lib/store_rig.h $(SHIM_FILES)
 tests_unit_check_row_patch_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 tests_unit_check_row_patch_LDFLAGS = $(SHIM_WRAPS)
+
+check_PROGRAMS += tests/unit/check_store_shared
+tests_unit_check_store_shared_SOURCES = tests/unit/check_store_shared.c \
+	tests/lib/store_rig.c tests/lib/store_rig.h
+tests_unit_check_store_shared_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 
 check_PROGRAMS += tests/unit/check_store_rights
 tests_unit_check_store_rights_SOURCES = tests/unit/check_store_rights.c \

@@ -29,9 +29,14 @@ struct mem_row {
     uint32_t sub_len;
     uint16_t slot;
     uint8_t space;
-    bool live;
-    uint32_t value_room; /* bytes of a value that fit in place of `value` */
-    struct blob *value;  /* never to be referenced if it says 0 references; NULL: erased */
+    bool live : 1;
+    bool shares : 1;     /* its value is not in the arena (shared_values.h) */
+    bool was_cached : 1; /* for whoever owns the memtable to set; false at first */
+    union {
+        uint32_t value_room; /* bytes of a value that fit in place of `value` */
+        uint32_t shared_at;  /* if that is shared: its place among the memtable's */
+    };
+    struct blob *value; /* never to be referenced unless it is shared; NULL: erased */
     uint64_t digest;
     uint64_t due_ms;
     struct mem_row *slot_next;         /* of the same space and slot, the newest first */

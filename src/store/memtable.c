@@ -6,7 +6,7 @@
  * 3. The tree of a space and slot has the rows of its list but for `pending` ones at the head, fewer than MOST_PENDING: most slots have few
  *    rows and are not scanned while they are here, and putting rows in order costs as much as all the rest.
  * 4. `used` names each list with rows once: what is done to all rows takes no time for slots that have none.
- * 5. Rows and values lie in chunks; used_bytes - large_bytes <= chunk_bytes. What memtable_clear
+ * 5. Rows and values lie in chunks; used_bytes - shared_bytes <= chunk_bytes. What memtable_clear
  *    has kept of them is in `spare`, CHUNK_BYTES each: the system takes longer to bring (and clear)
  *    new memory than rows take to fill it, and whoever puts a row waits for that.
  */
@@ -37,25 +37,19 @@ struct mem_chunk {
         bytes; /* mapped for the chunk alone: the allocator would keep what is given back as long as something lies behind it */
 };
 
-/* Stands where a large value would, had it been copied. */
-struct mem_large {
-    struct mem_large *next;
-    struct blob *value;
-};
-
 static size_t rounded(size_t len) {
     return (len + 7) & ~(size_t)7;
 }
 
-/* A value that has grown will grow again, as a collection does with each element: with some room to
+/* A value that has grown will grow again, as a string does with each APPEND: with some room to
  * spare the next ones are written where it is, in memory that need not be brought and cleared. */
 static size_t room_to_grow(size_t value_len) {
     return value_len < GROWING_BYTES ? 0 : value_len / 8;
 }
 
 size_t memtable_room(size_t key_len, size_t sub_len, size_t value_len) {
-    size_t value_room = value_len >= MEMTABLE_LARGE_BYTES
-                            ? sizeof(struct mem_large)
+    size_t value_room = value_len >= SHARED_ANY_BYTES
+                            ? SHARED_COLLECTION_BYTES /* see memtable_reserve */
                             : sizeof(struct blob) + value_len + room_to_grow(value_len);
     return rounded(sizeof(struct mem_row) + key_len + sub_len) + rounded(value_room);
 }
@@ -103,14 +97,13 @@ static void chunks_free(struct mem_chunk *chunk) {
     }
 }
 
-void memtable_let_go(struct memtable *mem) {
-    for (; mem->large != NULL; mem->large = mem->large->next) {
-        blob_unref(mem->large->value);
-    }
+void memtable_let_go(struct memtable *mem, struct shared_values *out) {
+    *out = mem->shared;
+    mem->shared = (struct shared_values){0};
 }
 
 void memtable_free(struct memtable *mem) {
-    memtable_let_go(mem);
+    shared_values_free(&mem->shared);
     chunks_free(mem->chunks);
     chunks_free(mem->spare);
     hash_index_free(&mem->index);
@@ -178,7 +171,7 @@ bool memtable_trim(struct memtable *mem) {
 }
 
 void memtable_clear(struct memtable *mem) {
-    assert(mem->large == NULL);
+    assert(mem->shared.count == 0);
     put_aside(mem);
     hash_index_clear(&mem->index, 4 * mem->count);
     for (size_t n = 0; n < mem->used_count; n++) {
@@ -188,7 +181,7 @@ void memtable_clear(struct memtable *mem) {
     mem->chunks = NULL;
     mem->due = NULL;
     mem->count = 0;
-    mem->used_bytes = mem->large_bytes = mem->patched_bytes = 0;
+    mem->used_bytes = mem->shared_bytes = mem->collection_bytes = mem->patched_bytes = 0;
 }
 
 /* ---- room ------------------------------------------------------------------------------------------ */
@@ -214,6 +207,10 @@ static size_t new_size(const struct memtable *mem, size_t bytes, size_t largest)
 }
 
 enum rd_err memtable_reserve(struct memtable *mem, size_t bytes, size_t largest) {
+    if (largest >= SHARED_COLLECTION_BYTES &&
+        shared_values_reserve(&mem->shared, bytes / SHARED_COLLECTION_BYTES) != RD_OK) {
+        return RD_ENOMEM;
+    }
     if (room_in(mem->chunks) < bytes) {
         choose_chunk(mem);
     }
@@ -350,43 +347,50 @@ static struct mem_row *insert(struct memtable *mem, const struct store_key *at, 
     return row;
 }
 
-/* What holds the row's value if that is a large one; else NULL. */
-static struct mem_large *holder_of(const struct memtable *mem, const struct mem_row *row) {
-    struct mem_large *large = row->value != NULL && row->value->refs > 0 ? mem->large : NULL;
-    while (large != NULL && large->value != row->value) {
-        large = large->next;
-    }
-    return large;
+/* Counts a shared value that comes (`sign` 1) or goes (-1). */
+static void count_shared(struct memtable *mem, const struct blob *value, int sign) {
+    const uint64_t bytes = (uint64_t)sign * shared_value_bytes(value); /* wraps around, and back */
+    mem->used_bytes += bytes;
+    mem->shared_bytes += bytes;
+    mem->collection_bytes += value->bytes[0] == BUNDLE_FORMAT ? bytes : 0;
 }
 
-/* Memory for a copy would have to be brought and cleared first, which takes far longer than
- * copying. A large value that this one replaces is given up at once. */
-static void refer_to(struct memtable *mem, struct mem_row *row, const struct mem_put *put) {
-    struct mem_large *large = holder_of(mem, row);
-    assert(put->whole != NULL && put->whole->len == put->value_len);
-    if (large == NULL) {
-        large = take(mem, rounded(sizeof *large));
-        *large = (struct mem_large){.next = mem->large};
-        mem->large = large;
+/* A shared value that this one replaces is given up at once. */
+static void share(struct memtable *mem, struct mem_row *row, struct blob *value) {
+    if (row->shares) {
+        count_shared(mem, row->value, -1);
+        blob_unref(row->value); /* if it is the same, the caller has another reference */
+    } else {
+        assert(mem->shared.count < mem->shared.cap);
+        row->shared_at = (uint32_t)mem->shared.count++;
+        row->shares = true;
+        mem->used_bytes += sizeof(struct blob *); /* that place is not used again */
+        mem->shared_bytes += sizeof(struct blob *);
     }
-    struct blob *old = large->value;
-    const uint64_t more =
-        put->value_len - (old == NULL ? 0 : old->len); /* wraps around, and back */
-    mem->used_bytes += more;
-    mem->large_bytes += more;
-    row->value = large->value = blob_ref(put->whole);
-    row->value_room = 0;
-    blob_unref(old);
+    row->value = mem->shared.items[row->shared_at] = blob_ref(value);
+    count_shared(mem, value, 1);
+}
+
+static void unshare(struct memtable *mem, struct mem_row *row) {
+    count_shared(mem, row->value, -1);
+    blob_unref(row->value);
+    row->value = mem->shared.items[row->shared_at] = NULL;
+    row->shares = false;
 }
 
 static void set_value(struct memtable *mem, struct mem_row *row, const struct mem_put *put) {
+    if (put->whole != NULL && shared_value_pays(put->whole)) {
+        assert(put->whole->len == put->value_len);
+        share(mem, row, put->whole);
+        return;
+    }
+    assert(put->value_len < SHARED_ANY_BYTES);
+    if (row->shares) {
+        unshare(mem, row);
+    }
     if (put->erase) {
         row->value = NULL;
         row->value_room = 0;
-        return;
-    }
-    if (put->value_len >= MEMTABLE_LARGE_BYTES) {
-        refer_to(mem, row, put);
         return;
     }
     if (row->value == NULL || row->value_room == 0 || row->value_room < put->value_len) {
@@ -416,7 +420,7 @@ static void set_due(struct memtable *mem, struct mem_row *row, uint64_t due_ms) 
     }
 }
 
-void memtable_put(struct memtable *mem, const struct mem_put *put) {
+struct mem_row *memtable_put(struct memtable *mem, const struct mem_put *put) {
     uint64_t place = mem_put_place(put);
     struct mem_row *row = find(mem, &put->at, place);
     if (row == NULL) {
@@ -427,6 +431,7 @@ void memtable_put(struct memtable *mem, const struct mem_put *put) {
     mem->patched_bytes += put->patched ? put->value_len : 0;
     row->live = put->live;
     row->digest = put->digest;
+    return row;
 }
 
 /* ---- order ----------------------------------------------------------------------------------------- */
@@ -510,7 +515,7 @@ enum rd_err memtable_sorted(const struct memtable *mem, struct mem_sorted **out)
 }
 
 uint64_t memtable_memory(const struct memtable *mem) {
-    return mem->chunk_bytes + mem->large_bytes + hash_index_bytes(&mem->index) +
+    return mem->chunk_bytes + mem->shared_bytes + hash_index_bytes(&mem->index) +
            LISTS * (sizeof *mem->lists + sizeof *mem->used);
 }
 
@@ -539,6 +544,7 @@ void memtable_check(const struct memtable *mem) {
             struct store_key at = mem_row_key(row);
             assert(row_place(&at) == row->node.hash && find(mem, &at, row->node.hash) == row);
             assert(row->space == STORE_OBJECTS || (!row->live && row->due_ms == 0));
+            assert(!row->shares || mem->shared.items[row->shared_at] == row->value);
             due += row->due_ms != 0;
         }
     }
@@ -558,5 +564,5 @@ void memtable_check(const struct memtable *mem) {
     }
     assert(listed == mem->count && in_trees == mem->count);
     assert(check_tree(mem->due, MEM_BY_DUE) == due &&
-           mem->used_bytes - mem->large_bytes <= mem->chunk_bytes);
+           mem->used_bytes - mem->shared_bytes <= mem->chunk_bytes);
 }

@@ -1,7 +1,7 @@
 /* A memtable: the newest rows, in memory, until a merge has brought them to the main table.
  *
  * Rows are found by a hash table, listed in order by space and slot, and by due time, so that a point read is O(1), and the next row of a
- * scan O(log rows). Bytes lie in an arena that is forgotten as a whole; large values stay where they are, and have only their place there. An erased row stays as a row without a
+ * scan O(log rows). Bytes lie in an arena that is forgotten as a whole; shared values (shared_values.h) stay where they are. An erased row stays as a row without a
  * value: it hides what older tables hold.
  */
 #ifndef RD_STORE_MEMTABLE_H
@@ -18,10 +18,8 @@
 #include "replication/values/slot.h"
 #include "store/hash_index.h"
 #include "store/mem_tree.h"
+#include "store/shared_values.h"
 #include "store/types.h"
-
-/* From this size on a value is large: it is referenced, not copied. */
-#define MEMTABLE_LARGE_BYTES ((size_t)512 << 10)
 
 /* The rows of a space and slot. */
 struct mem_list {
@@ -36,7 +34,7 @@ struct mem_put {
     struct store_key at;
     uint64_t hash;      /* row_hash of it */
     const void *value;  /* borrowed */
-    struct blob *whole; /* the blob that is the value; needed of a large one, else it may be NULL */
+    struct blob *whole; /* the blob that is the value; needed to share it, else it may be NULL */
     size_t value_len;
     bool erase;
     bool patched; /* the journal has only a patch, of the value that this memtable has */
@@ -51,7 +49,6 @@ static inline uint64_t mem_put_place(const struct mem_put *put) {
 }
 
 struct mem_chunk;
-struct mem_large;
 
 struct memtable {
     struct hash_index index; /* of all rows */
@@ -62,14 +59,15 @@ struct memtable {
     struct mem_row *due;      /* the tree by due time */
     struct mem_chunk *chunks; /* owned, the one being filled first */
     struct mem_chunk *spare;  /* owned: no row lies in them yet */
-    struct mem_large *large;  /* in the arena: the large values, each with a reference */
+    struct shared_values shared;
     uint64_t
         spare_limit; /* for whoever owns the memtable to set: so many bytes of them are kept when it is cleared */
-    uint64_t used_bytes;    /* by rows */
-    uint64_t large_bytes;   /* of these, by large values: the others are in the arena */
-    uint64_t patched_bytes; /* of all values that came as patches */
-    uint64_t chunk_bytes;   /* of all chunks */
-    struct prng prng;       /* for priorities */
+    uint64_t used_bytes;       /* by rows */
+    uint64_t shared_bytes;     /* of these, by shared values: the others are in the arena */
+    uint64_t collection_bytes; /* of those, by collections */
+    uint64_t patched_bytes;    /* of all values that came as patches */
+    uint64_t chunk_bytes;      /* of all chunks */
+    struct prng prng;          /* for priorities */
 };
 
 /* Prepares an empty memtable. `secret`: random, where strangers choose the keys; with another one it is faster or slower, no more. Error: RD_ENOMEM. */
@@ -90,9 +88,10 @@ void memtable_stock(struct memtable *mem);
 /* Gives back to the system a piece of memory in which no row lies yet, about 2 MB; false: there is none. */
 bool memtable_trim(struct memtable *mem);
 
-/* Gives up the references to large values. Blobs count in one thread: to be called by the one that puts rows, when nobody looks at these any more, before another one clears
- * the memtable. */
-void memtable_let_go(struct memtable *mem);
+/* Hands the references to shared values over to `*out` (overwritten), when nobody looks at the rows
+ * any more. Blobs count in one thread: so the one that puts rows calls this, before another one
+ * clears the memtable. */
+void memtable_let_go(struct memtable *mem, struct shared_values *out);
 
 /* The bytes that memtable_put may take of the arena for such a row. */
 size_t memtable_room(size_t key_len, size_t sub_len, size_t value_len);
@@ -100,8 +99,8 @@ size_t memtable_room(size_t key_len, size_t sub_len, size_t value_len);
 /* Makes sure that puts that take so many bytes by memtable_room, `largest` of them for one row, cannot fail. Error: RD_ENOMEM, nothing changed. */
 enum rd_err memtable_reserve(struct memtable *mem, size_t bytes, size_t largest);
 
-/* Puts a row; room must have been reserved. */
-void memtable_put(struct memtable *mem, const struct mem_put *put);
+/* Puts a row, and returns it; room must have been reserved. */
+struct mem_row *memtable_put(struct memtable *mem, const struct mem_put *put);
 
 /* For those who put many rows one after another: begins to fetch what finding a row of that place reads first, and, some puts later, the
  * row itself, so that the processor need not wait for each. Changes nothing. */

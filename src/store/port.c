@@ -3,6 +3,8 @@
 
 #include <assert.h>
 
+#include "store/shared_values.h"
+
 static_assert(ROWS_PREFETCHED <= STORE_PREFETCHED, "the node's rows are fetched at once");
 
 static struct store_key key_of(const struct row_key *at) {
@@ -97,7 +99,8 @@ static bool peek(void *arg, uint16_t slot, struct resp_slice key, struct peeked_
     if (!store_peek(arg, &at, &value, &out->digest)) {
         return false;
     }
-    out->large = value != NULL && value->len >= BLOB_LARGE_BYTES && value->refs > 0
+    out->large = value != NULL && value->refs > 0 &&
+                         (value->len >= BLOB_LARGE_BYTES || shared_value_pays(value))
                      ? (struct blob *)value
                      : NULL;
     out->bytes =

@@ -13,10 +13,10 @@
 
 #include <assert.h>
 #include <endian.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/bounds.h"
-#include "base/buf.h"
 #include "replication/values/bundle.h"
 #include "replication/values/bytes.h"
 #include "replication/values/varint.h"
@@ -25,6 +25,7 @@
 #define NUMBER_BYTES 4
 #define GRAIN 32 /* new bytes of a string are found in such pieces */
 #define SAMPLES 16
+#define USUAL_BYTES ((size_t)4096) /* nearly all patches are shorter */
 
 enum kind_of_step { KEEP, DROP, ADD, SHIFT, KINDS_OF_STEPS };
 
@@ -39,15 +40,28 @@ static uint32_t number_at(const uint8_t *at) {
 /* Goes through a part of both values, and notes the steps. */
 struct walk {
     const uint8_t *old, *now; /* the next bytes */
-    struct buf steps;
-    size_t most; /* bytes of steps */
+    uint8_t *to, *end;        /* the room for further steps */
     bool failed;
 };
 
+static void note_bytes(struct walk *walk, const uint8_t *bytes, size_t len) {
+    walk->failed |= len > (size_t)(walk->end - walk->to);
+    if (!walk->failed && len > 0) {
+        memcpy(walk->to, bytes, len);
+        walk->to += len;
+    }
+}
+
+static void note_number(struct walk *walk, uint64_t number) {
+    walk->failed |= walk->end - walk->to < VARINT_MAX_BYTES;
+    if (!walk->failed) {
+        walk->to += varint_write(walk->to, number);
+    }
+}
+
 static void note(struct walk *walk, enum kind_of_step kind, size_t len) {
     if (len > 0) {
-        walk->failed = walk->failed || buf_len(&walk->steps) > walk->most ||
-                       varint_put(&walk->steps, (uint64_t)len * KINDS_OF_STEPS + kind) != RD_OK;
+        note_number(walk, (uint64_t)len * KINDS_OF_STEPS + kind);
     }
 }
 
@@ -61,8 +75,7 @@ static void keep(struct walk *walk, size_t len) {
 static void replace(struct walk *walk, size_t old_len, size_t new_len) {
     note(walk, DROP, old_len);
     note(walk, ADD, new_len);
-    walk->failed = walk->failed || buf_len(&walk->steps) + new_len > walk->most ||
-                   buf_append(&walk->steps, walk->now, new_len) != RD_OK;
+    note_bytes(walk, walk->now, new_len);
     walk->old += old_len;
     walk->now += new_len;
 }
@@ -76,7 +89,8 @@ static void shift(struct walk *walk, size_t count) {
         differs |= number_at(walk->now + at) ^ (number_at(walk->old + at) + more);
     }
     note(walk, SHIFT, len);
-    walk->failed = walk->failed || differs != 0 || varint_put(&walk->steps, more) != RD_OK;
+    note_number(walk, more);
+    walk->failed |= differs != 0;
     walk->old += len;
     walk->now += len;
 }
@@ -121,8 +135,10 @@ static void walk_strings(struct walk *walk, const struct blob *old, const struct
 
 /* Goes through the elements, and at the same time through the indexes. Stops behind these. */
 static void walk_bundles(struct walk *walk, const struct bundle *old, const struct bundle *now) {
-    struct walk index = {
-        .old = walk->old + old->index_at, .now = walk->now + now->index_at, .most = walk->most};
+    /* The steps of the index wait behind the room of the others, which is as long again. */
+    uint8_t *const index_steps = walk->end;
+    struct walk index = {walk->old + old->index_at, walk->now + now->index_at, index_steps,
+                         index_steps + (walk->end - walk->to), false};
     struct bundle_diff diff = {.old = old, .now = now};
     struct bundle_difference found;
     replace(walk, old->elements_at, now->elements_at);
@@ -137,41 +153,50 @@ static void walk_bundles(struct walk *walk, const struct bundle *old, const stru
                 found.added_bytes > 0 ? NUMBER_BYTES : 0);
     }
     walk->failed = walk->failed || index.failed || walk->old != old->row->bytes + old->index_at ||
-                   walk->now != now->row->bytes + now->index_at ||
-                   buf_append(&walk->steps, buf_data(&index.steps), buf_len(&index.steps)) != RD_OK;
+                   walk->now != now->row->bytes + now->index_at;
+    note_bytes(walk, index_steps, (size_t)(index.to - index_steps));
     walk->old = index.old;
     walk->now = index.now;
-    buf_free(&index.steps);
 }
 
-/* Values of memtables must not be referenced, so the bundles get blobs that borrow their bytes. */
 static void walk_collections(struct walk *walk, const struct blob *old, const struct blob *now) {
-    struct blob old_row = {1, old->len, old->bytes}, new_row = {1, now->len, now->bytes};
-    struct object before = {0}, after = {0};
-    if (bundle_open(&old_row, &before) == RD_OK && bundle_open(&new_row, &after) == RD_OK) {
-        walk_bundles(walk, before.bundle, after.bundle);
+    struct bundle before, after;
+    if (bundle_outline(old, &before) && bundle_outline(now, &after)) {
+        walk_bundles(walk, &before, &after);
     } else {
         walk->failed = true;
     }
-    object_free(&before);
-    object_free(&after);
 }
 
-struct blob *row_patch_make(const struct blob *old, const struct blob *now) {
-    if (old->len < ROW_PATCH_LEAST_BYTES || now->len < ROW_PATCH_LEAST_BYTES) {
-        return NULL;
-    }
+/* A patch of at most `most` bytes, or NULL. `room` has twice as many. */
+static struct blob *make_in(uint8_t *room, size_t most, const struct blob *old,
+                            const struct blob *now) {
     const uint8_t *old_end = old->bytes + old->len, *new_end = now->bytes + now->len;
-    struct walk walk = {.old = old->bytes, .now = now->bytes, .most = now->len / 2};
+    struct walk walk = {old->bytes, now->bytes, room, room + most, false};
     struct blob *patch = NULL;
-    walk.failed = buf_append(&walk.steps, old_end - CHECKSUM_BYTES, CHECKSUM_BYTES) != RD_OK;
+    note_bytes(&walk, old_end - CHECKSUM_BYTES, CHECKSUM_BYTES);
     (now->bytes[0] == BUNDLE_FORMAT ? walk_collections : walk_strings)(&walk, old, now);
     assert(walk.old <= old_end && walk.now <= new_end);
     replace(&walk, (size_t)(old_end - walk.old), (size_t)(new_end - walk.now));
     if (!walk.failed) {
-        (void)blob_new(buf_data(&walk.steps), buf_len(&walk.steps), &patch);
+        (void)blob_new(room, (size_t)(walk.to - room), &patch);
     }
-    buf_free(&walk.steps);
+    return patch;
+}
+
+struct blob *row_patch_make(const struct blob *old, const struct blob *now) {
+    uint8_t usual[2 * USUAL_BYTES];
+    const size_t most = now->len / 2;
+    if (!row_patch_pays(old) || !row_patch_pays(now)) {
+        return NULL;
+    }
+    struct blob *patch = make_in(usual, least(most, USUAL_BYTES), old, now);
+    if (patch != NULL || most <= USUAL_BYTES) {
+        return patch;
+    }
+    uint8_t *room = malloc(2 * most);
+    patch = room == NULL ? NULL : make_in(room, most, old, now);
+    free(room);
     return patch;
 }
 

@@ -1,5 +1,5 @@
 /* A row's new value as the changes to its old one, which is what a journal keeps where one element
- * of a large collection, or a few bytes of a long string, have changed.
+ * of a collection, or a few bytes of a long string, have changed.
  *
  * A patch only says which bytes stay, go and come. What the bytes mean is used to find a short
  * patch, never to apply one. */
@@ -8,10 +8,18 @@
 
 #include "base/blob.h"
 #include "base/err.h"
+#include "replication/values/bundle.h"
 #include "resp/slice.h"
 
 /* A shorter value is written as quickly as it is compared. */
-#define ROW_PATCH_LEAST_BYTES 4096
+#define ROW_PATCH_LEAST_BYTES 384
+#define ROW_PATCH_LEAST_STRING_BYTES 4096
+
+/* False if row_patch_make would not even try. */
+static inline bool row_patch_pays(const struct blob *value) {
+    return value->len >= ROW_PATCH_LEAST_BYTES &&
+           (value->bytes[0] == BUNDLE_FORMAT || value->len >= ROW_PATCH_LEAST_STRING_BYTES);
+}
 
 /* The patch from `old` to `now`, two encoded objects that are known to be whole; the caller owns
  * the reference. NULL: it would be longer than half of `now`, or memory has run out. */

@@ -41,6 +41,7 @@
 #define FAR_BEYOND 1.5
 #define FORMAT_WAIT_MS 3000
 #define FEW_ROWS 40
+#define RELEASES_PER_ROW 8
 #define QUICK_US 200
 #define LARGE_RECORD_BYTES ((size_t)256 << 10) /* not written by the loop, synced or not */
 #define MOST 3 /* memtables' limits: no more is taken until the merge is done */
@@ -99,6 +100,7 @@ static void rotate(struct store_blocks *engine) {
     assert(!engine->frozen && merger_state(engine->merger) == MERGE_IDLE);
     note_counts(engine, engine_active(engine));
     engine->active = 1 - engine->active;
+    loan_freeze(engine);
     set_most(engine);
     hand_over(engine);
 }
@@ -171,7 +173,7 @@ static enum rd_err await_retry(struct store_blocks *engine) {
 /* Whoever goes on now runs out of memory, or fills the disk with a journal, before a slow disk has what came before. */
 static bool is_full(struct store_blocks *engine) {
     const struct merge_side *side = engine_active(engine);
-    return side->mem.used_bytes >= engine->most_bytes ||
+    return engine_own_bytes(engine) >= engine->most_bytes ||
            journal_bytes(&side->journal) >= engine->most_journal_bytes;
 }
 
@@ -194,7 +196,7 @@ static enum rd_err make_way(struct store_blocks *engine) {
         return await_retry(engine);
     }
     bool full = is_full(engine);
-    if (!full && engine_active(engine)->mem.used_bytes <= FAR_BEYOND * engine->memtable_limit) {
+    if (!full && engine_own_bytes(engine) <= FAR_BEYOND * engine->memtable_limit) {
         return RD_OK;
     }
     uint64_t now = timing_now_us(); /* pacing was not enough */
@@ -210,7 +212,7 @@ static void blocks_tidy(struct store *store) {
         return;
     }
     engine_tidy(engine);
-    if (engine_snapshot_begins(engine) || engine_shrink(engine)) {
+    if (engine_snapshot_begins(engine) || engine_shrink(engine) || loan_is_recalled(engine)) {
         rotate(engine);
     }
 }
@@ -314,7 +316,11 @@ static void remember(struct store_blocks *engine, const struct batch *batch) {
             memtable_fetch_row(mem, batch_place(&row[MEMTABLE_FETCH_AHEAD / 2]));
         }
         struct mem_put put = record_put(row);
-        memtable_put(mem, &put);
+        const size_t shared = mem->shared.count;
+        struct mem_row *placed = memtable_put(mem, &put);
+        if (mem->shared.count > shared) {
+            loan_note_shared(engine, placed);
+        }
     }
 }
 
@@ -324,6 +330,10 @@ static void conclude(struct store_blocks *engine, const struct batch *batch) {
     uint64_t before = engine_active(engine)->mem.used_bytes;
     remember(engine, batch);
     engine_move(engine);
+    loan_take(engine);
+    if (engine->spent.count > 0) {
+        shared_values_release(&engine->spent, RELEASES_PER_ROW * batch->count);
+    }
     uint64_t after = engine_active(engine)->mem.used_bytes;
     uint64_t taken = after > before ? after - before : 0; /* an overwrite fills only the journal */
     uint64_t journaled = engine->frozen ? record_bytes(batch) / JOURNAL_PER_MEMTABLE : 0;
@@ -488,6 +498,7 @@ static void blocks_close(struct store *store) {
         engine_shrink_at_close(engine);
     }
     merger_free(&engine->merger);
+    shared_values_free(&engine->spent);
     for (int i = 0; i < 2; i++) {
         struct merge_side *side = &engine->sides[i];
         journal_close(&side->journal);

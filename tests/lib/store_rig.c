@@ -74,7 +74,7 @@ enum rd_err rig_start(struct rig *rig, char reason[STORE_REASON_BYTES]) {
         .dir = rig->dir,
         .engine = rig->engine == RIG_SQLITE ? STORE_ENGINE_SQLITE : STORE_ENGINE_BLOCKS,
         .fsync = rig->fsync,
-        .cache_bytes = 1 << 20,
+        .cache_bytes = rig->cache_bytes != 0 ? rig->cache_bytes : 1 << 20,
         .memtable_bytes = rig->memtable_bytes,
         .journal_bytes = rig->memtable_bytes == 0 && rig->engine < RIG_SMALL ? 256 << 10 : 32 << 10,
         .vfs = rig->vfs,

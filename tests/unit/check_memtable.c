@@ -185,16 +185,23 @@ static void put_large(unsigned i, size_t len) {
     free(key);
 }
 
-/* A large value is not copied; the memtable has a reference until it is told to let go, also of one
- * that was replaced. */
-START_TEST(large_values_stay_where_they_are) {
-    enum { BYTES = 600000 };
+static void let_go(void) {
+    struct shared_values values;
+    memtable_let_go(&mem, &values);
+    shared_values_free(&values);
+}
+
+/* A long value or a collection is not copied; the memtable has a reference until it is replaced, or
+ * the memtable is told to let go. */
+START_TEST(shared_values_stay_where_they_are) {
+    const size_t BYTES = _i == 0 ? 600000 : 2000;
     struct blob *values[2];
     uint8_t bytes[2];
     struct mem_put row = {.at = address(1, bytes), .value_len = BYTES};
     row.hash = row_hash(&row.at);
     for (unsigned i = 0; i < 2; i++) {
         ck_assert_int_eq(blob_alloc(BYTES, &values[i]), RD_OK);
+        values[i]->bytes[0] = _i == 0 ? 0 : BUNDLE_FORMAT;
         ck_assert_int_eq(memtable_reserve(&mem, memtable_room(row.at.key_len, 0, BYTES), BYTES),
                          RD_OK);
         row.whole = values[i];
@@ -203,14 +210,15 @@ START_TEST(large_values_stay_where_they_are) {
         ck_assert_ptr_eq(memtable_first(&mem, row.at.space, row.at.slot)->value, values[i]);
     }
     ck_assert(mem.used_bytes > BYTES && mem.used_bytes < 2 * BYTES); /* one replaced the other */
-    row = (struct mem_put){.at = row.at, .hash = row.hash, .value = "", .value_len = 0};
-    ck_assert_int_eq(memtable_reserve(&mem, memtable_room(row.at.key_len, 0, 0), 0), RD_OK);
-    memtable_put(&mem, &row); /* a small one that follows is not written over it */
-    ck_assert_uint_eq(memtable_first(&mem, row.at.space, row.at.slot)->value->len, 0);
+    ck_assert(values[0]->refs == 1 && values[1]->refs == 2);
+    const struct mem_put small = {.at = row.at, .hash = row.hash, .value = "x", .value_len = 1};
+    ck_assert_int_eq(memtable_reserve(&mem, memtable_room(row.at.key_len, 0, 1), 0), RD_OK);
+    ck_assert_uint_eq(memtable_put(&mem, &small)->value->len, 1); /* not written over it */
+    ck_assert(values[1]->refs == 1 && values[1]->len == BYTES && mem.used_bytes < 200);
+    ck_assert_int_eq(memtable_reserve(&mem, memtable_room(row.at.key_len, 0, BYTES), BYTES), RD_OK);
+    ck_assert_ptr_eq(memtable_put(&mem, &row)->value, values[1]);
     memtable_check(&mem);
-    for (unsigned i = 0; i < 2; i++)
-        ck_assert(values[i]->refs == 1 + i && values[i]->len == BYTES);
-    memtable_let_go(&mem);
+    let_go();
     for (unsigned i = 0; i < 2; i++) {
         ck_assert_uint_eq(values[i]->refs, 1);
         blob_unref(values[i]);
@@ -279,6 +287,7 @@ START_TEST(large_rows_take_what_they_need) {
         size_t room = memtable_room(row.at.key_len, row.at.sub_len, row.value_len);
         row.hash = row_hash(&row.at);
         ck_assert_int_eq(blob_alloc(row.value_len, &row.whole), RD_OK);
+        row.whole->bytes[0] = 0;
         ck_assert_int_eq(memtable_reserve(&mem, room, room), RD_OK);
         memtable_put(&mem, &row);
         blob_unref(row.whole);
@@ -287,7 +296,7 @@ START_TEST(large_rows_take_what_they_need) {
     ck_assert_uint_ge(mem.used_bytes, KEYS * BYTES);
     ck_assert_uint_ge(memtable_memory(&mem), mem.used_bytes);
     ck_assert_uint_le(memtable_memory(&mem), 3 * KEYS * BYTES / 2);
-    memtable_let_go(&mem);
+    let_go();
     memtable_clear(&mem);
     ck_assert_uint_eq(mem.chunk_bytes, 0);
 }
@@ -332,7 +341,7 @@ int main(void) {
     TCase *tcase = tcase_create("memtable");
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_loop_test(tcase, rows_agree_with_an_array, 0, 6);
-    tcase_add_test(tcase, large_values_stay_where_they_are);
+    tcase_add_loop_test(tcase, shared_values_stay_where_they_are, 0, 2);
     tcase_add_test(tcase, memory_is_used_again);
     tcase_add_test(tcase, memory_is_brought_ahead);
     tcase_add_test(tcase, large_rows_take_what_they_need);

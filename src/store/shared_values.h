@@ -1,0 +1,55 @@
+/* Values that memtables and the cache share with whoever wrote them, instead of copying them.
+ *
+ * These are very long values, for which memory would have to be brought and cleared first, and all
+ * but the smallest collections. A collection is read and written again for each element that
+ * changes; shared, it is copied once for that and not three times, and leaves nothing behind when
+ * it grows. */
+#ifndef RD_STORE_SHARED_VALUES_H
+#define RD_STORE_SHARED_VALUES_H
+
+#include "base/blob.h"
+#include "replication/values/bundle.h"
+
+/* From this size on a value is shared. */
+#define SHARED_ANY_BYTES ((size_t)512 << 10)
+#define SHARED_COLLECTION_BYTES ((size_t)384)
+
+/* References to such values. A zeroed struct has none. */
+struct shared_values {
+    struct blob **items; /* owned; each a reference, or NULL */
+    size_t count, cap;
+};
+
+/* True if a value with these bytes is to be shared. */
+static inline bool shared_bytes_pay(const uint8_t *bytes, size_t len) {
+    return len >= SHARED_COLLECTION_BYTES && (bytes[0] == BUNDLE_FORMAT || len >= SHARED_ANY_BYTES);
+}
+
+/* The same of a blob. A short part of another blob is copied: it would keep all of that. */
+static inline bool shared_value_pays(const struct blob *value) {
+    return shared_bytes_pay(value->bytes, value->len) &&
+           (!blob_is_part(value) || value->len >= SHARED_ANY_BYTES);
+}
+
+/* What the allocator takes for `bytes` > 16: it has four sizes between two powers of two. */
+static inline uint64_t allocated_bytes(uint64_t bytes) {
+    uint64_t step = (uint64_t)1 << (61 - __builtin_clzll(bytes - 1));
+    return (bytes + step - 1) & ~(step - 1);
+}
+
+/* About the memory that a shared value takes. Of a long one only the pages count that it uses. */
+static inline uint64_t shared_value_bytes(const struct blob *value) {
+    const uint64_t spare = 128; /* the blob itself, and what its writer has left unused */
+    return value->len >= SHARED_ANY_BYTES ? value->len : allocated_bytes(value->len + spare);
+}
+
+/* Makes room for `more` items. Error: RD_ENOMEM, nothing changed. */
+enum rd_err shared_values_reserve(struct shared_values *values, size_t more);
+
+/* Gives up the last `count` references, or all if there are no more. Many take some time. */
+void shared_values_release(struct shared_values *values, size_t count);
+
+/* Gives up all. */
+void shared_values_free(struct shared_values *values);
+
+#endif
