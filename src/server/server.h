@@ -10,6 +10,7 @@
 #include "base/err.h"
 #include "server/config/config.h"
 #include "server/script/shelf.h"
+#include "server/table/command_table.h"
 
 #define SERVER_RUN_ID_HEX 40
 
@@ -67,6 +68,7 @@ struct server {
     struct buf doors; /* of run/settings.c: the lines of doors.h that the log has */
 
     /* The rest belongs to run/server_run.c. */
+    struct command_index commands;
     uint64_t told_us; /* monotonic: when the log heard last how far the store is */
     struct listener *listeners
         [4]; /* for clients: port, tls-port, and the same two for those that know the cluster; NULL where that is 0 */

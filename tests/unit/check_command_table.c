@@ -87,21 +87,24 @@ START_TEST(ordinals_name_every_row_once) {
 END_TEST
 
 START_TEST(finds_every_row_in_any_case) {
+    struct command_index index;
+    command_index_make(&index, command_rows());
+    const struct command_table *table = _i == 0 ? command_rows() : &index.table;
     for (size_t i = 0; i < command_total(command_rows()); i++) {
         const struct command *row = command_by_ordinal(command_rows(), i);
         char name[64];
         for (size_t j = 0; j <= strlen(row->name); j++) {
             name[j] = j % 2 == 0 ? (char)toupper((unsigned char)row->name[j]) : row->name[j];
         }
-        ck_assert_ptr_eq(command_find_full(command_rows(), name, strlen(name)), row);
-        ck_assert_ptr_ne(command_find_full(command_rows(), name, strlen(name) - 1), row);
+        ck_assert_ptr_eq(command_find_full(table, name, strlen(name)), row);
+        ck_assert_ptr_ne(command_find_full(table, name, strlen(name) - 1), row);
     }
     const char *const unknown[] = {
         "",     "g",          "gett",
         "get|", "client|",    "|",
         "zzz",  "client|idx", "a-name-that-is-longer-than-all-names-are"};
     for (size_t i = 0; i < sizeof(unknown) / sizeof(unknown[0]); i++) {
-        ck_assert_ptr_null(command_find_full(command_rows(), unknown[i], strlen(unknown[i])));
+        ck_assert_ptr_null(command_find_full(table, unknown[i], strlen(unknown[i])));
     }
 }
 END_TEST
@@ -384,7 +387,7 @@ int main(void) {
     TCase *tcase = tcase_create("command_table");
     tcase_add_test(tcase, rows_keep_their_promises);
     tcase_add_test(tcase, ordinals_name_every_row_once);
-    tcase_add_test(tcase, finds_every_row_in_any_case);
+    tcase_add_loop_test(tcase, finds_every_row_in_any_case, 0, 2);
     tcase_add_test(tcase, finds_keys);
     tcase_add_test(tcase, checks_arity);
     tcase_add_test(tcase, usage_reads_well);

@@ -237,11 +237,8 @@ void dispatch(struct client *client, const struct resp_slice *argv, size_t argc)
         return;
     }
     const struct command_table *table = client->clients->commands;
-    const struct command *parent = client->last_command;
-    call->row = parent;
-    if (!command_is(table, parent, argv[0])) {
-        call->row = command_resolve(table, argv, argc, &parent);
-    }
+    const struct command *parent;
+    call->row = command_resolve(table, argv, argc, &parent);
     struct command_keys keys = {0};
     bool refused = refuse(call, parent);
     if (!refused) {

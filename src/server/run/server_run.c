@@ -241,7 +241,7 @@ static void log_warnings(struct server *server, const struct config *config) {
 
 static enum rd_err compute(void *arg, const struct rmw_input *in, struct rmw_output *out) {
     const struct server *server = arg;
-    return server_compute(server, command_rows(), in, out);
+    return server_compute(server, &server->commands.table, in, out);
 }
 
 /* The log hears how far a store is that takes long to open or to close. */
@@ -383,6 +383,7 @@ enum rd_err server_new(struct config **config, const char *executable, struct se
     server->executable = executable;
     server->stop = server_stop;
     server->config = *config;
+    command_index_make(&server->commands, command_rows());
     name_run(server);
     enum rd_err err = make_log(server, *config, reason);
     if (err == RD_OK) {
@@ -391,7 +392,7 @@ enum rd_err server_new(struct config **config, const char *executable, struct se
         err = make_loop(server);
     }
     if (err == RD_OK) {
-        err = clients_new(server, command_rows(), &server->clients);
+        err = clients_new(server, &server->commands.table, &server->clients);
     }
     if (err == RD_OK && (*config)->huge_pages) {
         err = heap_new(server->base, &server->heap);

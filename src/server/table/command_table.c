@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/bounds.h"
 #include "base/text.h"
 #include "server/values/rdb_collection.h"
 #include "server/values/values.h"
@@ -52,9 +53,56 @@ static const struct command *find_in(const struct command *table, size_t count, 
     return NULL;
 }
 
+/* Where the search for a name begins, whatever its case. */
+static size_t first_place(const uint8_t *name, size_t len) {
+    uint32_t hash = 0;
+    for (size_t i = 0; i < len; i++) {
+        hash = 37 * hash + (name[i] | 0x20U);
+    }
+    return hash % COMMAND_INDEX_PLACES;
+}
+
+static bool has_name(const struct command *row, const uint8_t *name, size_t len) {
+    size_t i = 0;
+    for (; i < len && row->name[i] != '\0'; i++) {
+        uint8_t c = name[i];
+        if ((c >= 'A' && c <= 'Z' ? c + ('a' - 'A') : c) != (uint8_t)row->name[i]) {
+            return false;
+        }
+    }
+    return i == len && row->name[i] == '\0';
+}
+
+void command_index_make(struct command_index *index, const struct command_table *table) {
+    assert(command_count(table) < COMMAND_INDEX_PLACES / 2);
+    *index = (struct command_index){.table = *table};
+    index->table.by_hash = index->by_hash;
+    for (; table != NULL; table = table->next) {
+        for (const struct command *row = table->rows; row < table->rows + table->count; row++) {
+            size_t at = first_place((const uint8_t *)row->name, strlen(row->name));
+            while (index->by_hash[at] != NULL) {
+                at = (at + 1) % COMMAND_INDEX_PLACES;
+            }
+            index->by_hash[at] = row;
+        }
+    }
+}
+
+static const struct command *find_by_hash(const struct command *const *by_hash, const uint8_t *name,
+                                          size_t len) {
+    size_t at = first_place(name, least(len, LONGEST_NAME));
+    while (by_hash[at] != NULL && !has_name(by_hash[at], name, len)) {
+        at = (at + 1) % COMMAND_INDEX_PLACES;
+    }
+    return by_hash[at];
+}
+
 const struct command *command_find(const struct command_table *table, const void *name,
                                    size_t len) {
     const struct command *row = NULL;
+    if (table->by_hash != NULL) {
+        return find_by_hash(table->by_hash, name, len);
+    }
     for (; table != NULL && row == NULL; table = table->next) {
         row = find_in(table->rows, table->count, 0, name, len);
     }
@@ -87,24 +135,6 @@ const struct command *command_resolve(const struct command_table *table,
         return row;
     }
     return command_find_sub(row, argv[1].data, argv[1].len);
-}
-
-bool command_is(const struct command_table *table, const struct command *row,
-                struct resp_slice name) {
-    while (table != NULL && (row < table->rows || row >= table->rows + table->count)) {
-        table = table->next;
-    }
-    if (row == NULL || table == NULL || row->subcommand_count > 0) {
-        return false;
-    }
-    size_t i = 0;
-    for (; i < name.len && row->name[i] != '\0'; i++) {
-        uint8_t c = name.data[i];
-        if ((c >= 'A' && c <= 'Z' ? c + ('a' - 'A') : c) != (uint8_t)row->name[i]) {
-            return false;
-        }
-    }
-    return i == name.len && row->name[i] == '\0';
 }
 
 bool command_arity_ok(const struct command *row, size_t argc) {

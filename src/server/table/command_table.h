@@ -14,7 +14,19 @@ struct command_table {
     const struct command_table *next; /* more rows, of other commands; NULL: these are all */
     /* Of the first table, or NULL. Says why a command of Redis is missing; else returns NULL. */
     const char *(*why_absent)(struct resp_slice name);
+    const struct command *const *by_hash; /* of the table in a command_index; else NULL */
 };
+
+#define COMMAND_INDEX_PLACES 1024 /* a power of two, more than twice the commands */
+
+/* A table in which a name is found at once, and not by searching one part after another. */
+struct command_index {
+    struct command_table table;
+    const struct command *by_hash[COMMAND_INDEX_PLACES];
+};
+
+/* Makes index->table one that has the rows of `table`. `index` must not move afterwards. */
+void command_index_make(struct command_index *index, const struct command_table *table);
 
 /* How many commands there are, without subcommands: command_by_ordinal has them first. */
 size_t command_count(const struct command_table *table);
@@ -34,11 +46,6 @@ const struct command *command_find_full(const struct command_table *table, const
 const struct command *command_resolve(const struct command_table *table,
                                       const struct resp_slice *argv, size_t argc,
                                       const struct command **parent);
-
-/* True if `row` (may be NULL) is what command_resolve finds for any arguments that begin with `name`: a quicker look at the
- * command that a client called last. */
-bool command_is(const struct command_table *table, const struct command *row,
-                struct resp_slice name);
 
 /* True if `row` may be called with `argc` arguments, its name included. */
 bool command_arity_ok(const struct command *row, size_t argc);
