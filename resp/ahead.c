@@ -22,16 +22,19 @@ static const uint8_t *read_bulk(const uint8_t *at, const uint8_t *end, struct re
     return at + len + 4;
 }
 
-size_t resp_ahead(const uint8_t *data, size_t len, struct resp_slice *out, size_t max) {
-    static const char begin[] = "*2\r\n";
-    const size_t begin_len = sizeof begin - 1;
+size_t resp_ahead(const uint8_t *data, size_t len, unsigned most_args, struct resp_slice *out,
+                  size_t max) {
     const uint8_t *at = data;
     const uint8_t *end = data + len;
-    struct resp_slice name;
+    struct resp_slice other;
     size_t count = 0;
-    while (count < max && (size_t)(end - at) > begin_len && memcmp(at, begin, begin_len) == 0) {
-        at = read_bulk(at + begin_len, end, &name);
+    while (count < max && end - at > 4 && at[0] == '*' && memcmp(at + 2, "\r\n", 2) == 0) {
+        unsigned further = (unsigned)at[1] - '2'; /* behind name and key; or wraps around */
+        at = further < most_args ? read_bulk(at + 4, end, &other) : NULL;
         at = at == NULL ? NULL : read_bulk(at, end, &out[count]);
+        for (; at != NULL && further > 0; further--) {
+            at = read_bulk(at, end, &other);
+        }
         if (at == NULL) {
             break;
         }

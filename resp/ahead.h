@@ -11,8 +11,10 @@
 
 #include "resp/slice.h"
 
-/* The arguments of the next commands that have a single one, as GET has its key: at most `max`, borrowed from `data`. Ends before the first command that has more or fewer, is not
+/* The first arguments of the next commands, where most have their key: at most `max`, borrowed from
+ * `data`. Ends before the first command that has none or more than `most_args` (1 to 8), is not
  * whole, or is not written as clients write them. Returns how many. */
-size_t resp_ahead(const uint8_t *data, size_t len, struct resp_slice *out, size_t max);
+size_t resp_ahead(const uint8_t *data, size_t len, unsigned most_args, struct resp_slice *out,
+                  size_t max);
 
 #endif

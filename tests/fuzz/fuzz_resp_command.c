@@ -39,8 +39,8 @@ static bool read_up_to(struct buf *notes, struct resp_command_reader *reader, co
         if (err == RD_OK) {
             struct resp_slice key;
             must(consumed > 0 && consumed <= len && argc <= reader->limits->max_args);
-            must(resp_ahead(copy, len, &key, 1) == 0 ||
-                 (argc == 2 && key.data == argv[1].data && key.len == argv[1].len));
+            must(resp_ahead(copy, len, 8, &key, 1) == 0 ||
+                 (argc >= 2 && key.data == argv[1].data && key.len == argv[1].len));
             must(buf_printf(notes, "%zu %zu ", consumed, argc) == RD_OK);
             for (size_t i = 0; i < argc; i++) {
                 must(argv[i].len <= len);

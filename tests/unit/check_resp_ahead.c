@@ -18,7 +18,9 @@ static const struct {
     {GET("1", "a"), {"a"}},
     {GET("1", "a") GET("3", "b\r\n") GET("0", ""), {"a", "b\r\n", ""}},
     {GET("1", "a") GET("1", "b") GET("1", "c") GET("1", "d") GET("1", "e"), {"a", "b", "c", "d"}},
-    {GET("1", "a") "*3\r\n$3\r\nSET\r\n$1\r\nb\r\n$1\r\nc\r\n" GET("1", "d"), {"a"}},
+    {GET("1", "a") "*3\r\n$3\r\nSET\r\n$1\r\nb\r\n$1\r\nc\r\n" GET("1", "d"), {"a", "b", "d"}},
+    {GET("1", "a") "*4\r\n$4\r\nHSET\r\n$1\r\nb\r\n$1\r\nc\r\n$1\r\nd\r\n", {"a"}},
+    {"*3\r\n$4\r\nHGET\r\n$1\r\nb\r\n$2\r\nc\r\n", {NULL}},
     {GET("1", "a") "*1\r\n$4\r\nPING\r\n" GET("1", "d"), {"a"}},
     {GET("1", "a") "GET b\r\n", {"a"}},
     {GET("2", "a"), {NULL}},
@@ -41,7 +43,7 @@ START_TEST(keys_are_found) {
         uint8_t *copy = malloc(part + 1);
         ck_assert_ptr_nonnull(copy);
         memcpy(copy + 1, cases[_i].text, part);
-        size_t count = resp_ahead(copy + 1, part, keys, MOST);
+        size_t count = resp_ahead(copy + 1, part, 2, keys, MOST);
         ck_assert(part < len ? count <= expected : count == expected);
         for (size_t i = 0; i < count; i++) {
             ck_assert_uint_eq(keys[i].len, strlen(cases[_i].keys[i]));

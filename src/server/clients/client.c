@@ -35,6 +35,7 @@
 #define RECV_SLICE_BYTES (256u << 10) /* of a long argument, whose memory is new and so slow */
 #define KEPT_BYTES (64u << 10)
 #define COMMANDS_AHEAD 16
+#define ARGS_AHEAD 8
 #define COMMANDS_PER_TURN 16 /* of a connection that has waited for the pace */
 
 static void on_readable(evutil_socket_t fd, short what, void *arg);
@@ -272,7 +273,11 @@ static void refuse_input(struct client *client) {
 
 /* The keys that the connection's next commands read, as they lie in its input `in`; at most COMMANDS_AHEAD. */
 static size_t keys_ahead(struct client *client, const struct buf *in, struct resp_slice *out) {
-    size_t count = resp_ahead(buf_data(in), buf_len(in), out, COMMANDS_AHEAD);
+    /* Writes have their rows brought by the node. After one read more are likely to come. */
+    const struct command *last = client->last_command;
+    bool reads = last != NULL && last->first_key == 1 && !command_writes(last);
+    size_t count =
+        resp_ahead(buf_data(in), buf_len(in), reads ? ARGS_AHEAD : 1, out, COMMANDS_AHEAD);
     const struct command_keys all = {.step = 1, .count = count};
     const struct resp_slice *stored = out;
     client->ahead = count > 1 ? count : 1;
