@@ -21,7 +21,9 @@ static void check(const struct buf *buf) {
 }
 
 void buf_free(struct buf *buf) {
-    free(buf->base);
+    if (buf->base != NULL) { /* many were never used, and free is slow to find that out */
+        free(buf->base);
+    }
     *buf = (struct buf){0};
 }
 
@@ -48,7 +50,9 @@ static enum rd_err grow(struct buf *buf, size_t more) {
         cap *= 2; /* cannot wrap: len + more <= SIZE_MAX / 2 */
     }
     uint8_t *base;
-    if (buf->head == 0) {
+    if (buf->base == NULL) {
+        base = malloc(cap);
+    } else if (buf->head == 0) {
         base = realloc(buf->base, cap); /* may grow in place */
     } else {
         base = malloc(cap);

@@ -19,6 +19,7 @@
 #include "replication/values/varint.h"
 
 #define SHORTEST_WITH_DELTA 256
+#define FEW_EDITS 2
 #define HEAD_BYTES (1 + 1 + 8 + 8 * VARINT_MAX_BYTES) /* all but the vector and the EXPIREs */
 
 /* ---- writing --------------------------------------------------------------------------------- */
@@ -207,7 +208,8 @@ struct plan {
     const struct version *old; /* the vector of that */
     const struct collection_change *change;
     const struct counting *counting;
-    struct edit *edits;
+    struct edit *edits; /* owned, unless they are few */
+    struct edit *few;   /* room for FEW_EDITS */
     uint32_t edit_count, put_count, drop_count, kept;
     bool drops_newest;
     struct version version; /* the new one */
@@ -215,11 +217,12 @@ struct plan {
     struct lifetimes ttls;  /* the new ones */
     struct sibling ttl;     /* one that this change adds; else without a value */
     struct head head;
-    uint64_t bytes; /* of the elements */
+    size_t elements_at; /* in the new row */
 };
 
 static void close_plan(struct plan *plan) {
-    free(plan->edits);
+    if (plan->edits != plan->few)
+        free(plan->edits);
     version_free(&plan->version);
     blob_unref(plan->ttl.value);
 }
@@ -228,10 +231,13 @@ static struct line line_of(const struct plan *plan, const struct edit *edit) {
     return (struct line){edit->element->name, edit->value, plan->actor, &edit->sibling};
 }
 
-/* How many elements have that name; `*at`: the place of the first, or where it would be. */
-static uint32_t count_named(const struct bundle *bundle, struct resp_slice name, uint32_t *at) {
+/* How many old elements have the name of a change; `*at`: the place of the first, or where it would
+ * be. */
+static uint32_t count_named(const struct plan *plan, const struct element *change, uint32_t *at) {
+    const struct bundle *bundle = plan->base;
+    const struct resp_slice name = change->name;
     bool found;
-    *at = bundle_index(bundle, name, &found);
+    *at = elements_change_place(plan->change->elements, change, bundle, &found);
     uint32_t count = found;
     while (found && bundle->names < bundle->count && *at + count < bundle->count) {
         struct bundle_element next;
@@ -248,17 +254,18 @@ static enum rd_err find_edits(struct plan *plan, const struct dot *dot, uint64_t
     const struct elements *elements = plan->change->elements;
     const struct bundle *base = plan->base;
     plan->edit_count = elements_change_count(elements);
-    plan->edits = calloc((size_t)plan->edit_count + 1, sizeof(*plan->edits));
+    plan->edits =
+        plan->edit_count <= FEW_EDITS ? plan->few : malloc(plan->edit_count * sizeof(*plan->edits));
     if (plan->edits == NULL)
         return RD_ENOMEM;
     for (uint32_t i = 0; i < plan->edit_count; i++) {
         struct edit *edit = &plan->edits[i];
-        edit->element = elements_change_at(elements, i);
+        *edit = (struct edit){.element = elements_change_at(elements, i)};
         const struct counted counted = counting_name(plan->counting, i);
         edit->keeps = counted.keeps;
         edit->value = counted.part.data != NULL ? counted.part : edit->element->value;
         if (base != NULL) {
-            edit->drops = count_named(base, edit->element->name, &edit->at) - edit->keeps;
+            edit->drops = count_named(plan, edit->element, &edit->at) - edit->keeps;
             plan->drops_newest |= base->newest_at - edit->at < edit->drops; /* or wraps around */
         }
         plan->drop_count += edit->drops;
@@ -427,6 +434,7 @@ static enum rd_err write_plan(struct plan *plan, uint64_t deleted_stamp, struct 
     }
     if (base != NULL)
         pen_run(&pen, base, from, base->count);
+    plan->elements_at = (size_t)(pen.elements - pen.row->bytes);
     *out = pen_end(&pen);
     return RD_OK;
 }
@@ -456,20 +464,55 @@ static void note_delta(const struct plan *plan, struct bundle *next) {
     if (base == NULL || next->row->len < SHORTEST_WITH_DELTA || plan->change->alone)
         return;
     next->forerunner = bundle_sum(base);
-    struct bundle_edit *edits = malloc((plan->edit_count + 1) * sizeof(*edits));
+    struct bundle_edit few[FEW_EDITS];
+    struct bundle_edit *edits =
+        plan->edit_count <= FEW_EDITS ? few : malloc(plan->edit_count * sizeof(*edits));
     for (uint32_t i = 0; edits != NULL && i < plan->edit_count; i++) {
         const struct edit *edit = &plan->edits[i];
         edits[i] = (struct bundle_edit){edit->at, edit->drops, !edit->element->removed};
     }
     if (edits != NULL)
         (void)bundle_delta(base, next, edits, plan->edit_count, &next->delta);
-    free(edits);
+    if (edits != few)
+        free(edits);
+}
+
+/* As bundle_open of a row without EXPIREs, from what the plan knows. Takes its vector. */
+static enum rd_err open_planned(struct plan *plan, uint64_t deleted_stamp, struct blob *row,
+                                struct object *out) {
+    const struct head *head = &plan->head;
+    struct bundle_element newest;
+    struct bundle *bundle = malloc(sizeof(*bundle));
+    if (bundle == NULL)
+        return RD_ENOMEM;
+    *bundle = (struct bundle){.refs = 1,
+                              .count = head->count,
+                              .names = head->names,
+                              .own = head->own,
+                              .newest_at = head->newest_at,
+                              .kind = (uint8_t)plan->change->elements->kind,
+                              .row = blob_ref(row),
+                              .elements_at = plan->elements_at,
+                              .index_at = row->len - 8 - head->count * sizeof(uint32_t),
+                              .first_ms = head->first_ms,
+                              .last_ms = head->last_ms,
+                              .digest = head->digest};
+    bundle_at(bundle, head->newest_at, &newest);
+    bundle->newest = bundle_sibling(bundle, &plan->version, &newest);
+    *out = (struct object){.version = plan->version,
+                           .bundle = bundle,
+                           .count = head->count,
+                           .deleted_stamp = deleted_stamp};
+    plan->version = (struct version){0};
+    return RD_OK;
 }
 
 /* Puts what has been written in the place of the object's siblings. Errors: as bundle_open. */
-static enum rd_err adopt(struct object *object, const struct plan *plan, struct blob *row) {
+static enum rd_err adopt(struct object *object, struct plan *plan, uint64_t deleted_stamp,
+                         struct blob *row) {
     struct object next;
-    enum rd_err err = bundle_open(row, &next);
+    enum rd_err err = plan->ttls.count == 0 ? open_planned(plan, deleted_stamp, row, &next)
+                                            : bundle_open(row, &next);
     if (err != RD_OK)
         return err;
     note_delta(plan, next.bundle);
@@ -495,7 +538,9 @@ enum rd_err bundle_write(struct object *object, const struct collection_change *
                          const struct counting *counting, const struct dot *dot, uint64_t stamp,
                          struct dot *last) {
     const struct elements *elements = change->elements;
+    struct edit few[FEW_EDITS];
     struct plan plan = {.base = elements->replaced ? NULL : object->bundle,
+                        .few = few,
                         .old = &object->version,
                         .change = change,
                         .counting = counting};
@@ -516,7 +561,7 @@ enum rd_err bundle_write(struct object *object, const struct collection_change *
             tally_all(&plan);
         err = write_plan(&plan, deleted_stamp, &row);
         if (err == RD_OK)
-            err = adopt(object, &plan, row);
+            err = adopt(object, &plan, deleted_stamp, row);
         blob_unref(row);
     }
     close_plan(&plan);

@@ -498,9 +498,9 @@ static bool meets_no_counter(const struct bundle *bundle, const struct collectio
         bool found;
         if (is_counted(change, element))
             return false;
-        uint32_t at = bundle_index(bundle, element->name, &found);
+        uint32_t at = elements_change_place(elements, element, bundle, &found);
         if (found)
-            bundle_at(bundle, at, &old);
+            bundle_pair(bundle, at, &old);
         if (old.part)
             return false;
     }

@@ -7,7 +7,8 @@
  * siblings, as counters do, all names are looked at once, to find where the blocks begin.
  *
  * Invariants: 1. No block is empty. 2. A block without `items` has not been read: it is as in the
- * bundle. 3. A change names what `living` has, unless it is marked as removed. */
+ * bundle. 3. A change names what `living` has, unless it is marked as removed.
+ * 4. The origin of an element is 0, or 1 more than the first place of its name in the bundle. */
 #include "replication/values/elements.h"
 
 #include <assert.h>
@@ -101,9 +102,12 @@ static struct element *items_of(struct elements *elements, const struct element_
         const struct bundle *bundle = elements->bundle;
         uint32_t behind = bundle->names == bundle->count ? at + 1 : behind_name(bundle, at);
         struct bundle_element element;
-        bundle_at(bundle, at, &element);
-        items[i] = (struct element){
-            .name = element.name, .value = element.value, .expires_ms = element.expires_ms};
+        element.expires_ms = 0;
+        (bundle->own == 0 ? bundle_pair : bundle_at)(bundle, at, &element);
+        items[i] = (struct element){.name = element.name,
+                                    .value = element.value,
+                                    .expires_ms = element.expires_ms,
+                                    .origin = at + 1};
         if (element.part || behind > at + 1) {
             items[i].value = add_up(elements, at, behind);
         }
@@ -195,7 +199,9 @@ static inline struct element *item_at(struct elements *elements, const struct el
 static enum rd_err add_block(struct element_index *index, uint32_t block, uint32_t room) {
     if (index->block_count == index->block_cap) {
         uint32_t cap = index->block_cap == 0 ? 1 : 2 * index->block_cap;
-        struct element_block *blocks = realloc(index->blocks, cap * sizeof *blocks);
+        struct element_block *blocks = index->blocks == NULL
+                                           ? malloc(sizeof *blocks)
+                                           : realloc(index->blocks, cap * sizeof *blocks);
         if (blocks == NULL) {
             return RD_ENOMEM;
         }
@@ -286,9 +292,13 @@ static void erase(struct element_index *index, struct place place) {
 
 static void free_index(struct element_index *index) {
     for (uint32_t i = 0; i < index->block_count; i++) {
-        free(index->blocks[i].items);
+        if (index->blocks[i].items != NULL) { /* most have not been read */
+            free(index->blocks[i].items);
+        }
     }
-    free(index->blocks);
+    if (index->blocks != NULL) {
+        free(index->blocks);
+    }
     *index = (struct element_index){0};
 }
 
@@ -422,6 +432,8 @@ enum rd_err elements_put(struct elements *elements, struct resp_slice name, stru
                  change = locate(elements, &elements->changes, name);
     enum rd_err err = elements->err; /* where a block could not be read nothing can be put */
     if (err == RD_OK) {
+        element.origin =
+            living.found ? elements->living.blocks[living.block].items[living.at].origin : 0;
         err = store(&elements->living, living, &element);
     }
     if (err == RD_OK) {
@@ -463,8 +475,8 @@ bool elements_remove(struct elements *elements, struct resp_slice name) {
     if (!living.found || elements->err != RD_OK) {
         return false;
     }
-    const struct element gone = {
-        .name = elements->living.blocks[living.block].items[living.at].name, .removed = true};
+    const struct element *old = &elements->living.blocks[living.block].items[living.at];
+    const struct element gone = {.name = old->name, .origin = old->origin, .removed = true};
     erase(&elements->living, living);
     if (change.found && elements->changes.blocks[change.block].items[change.at].fresh) {
         erase(&elements->changes, change);
@@ -513,12 +525,12 @@ enum rd_err elements_borrow(struct elements *elements, struct bundle *bundle, bo
     }
     uint32_t each = bundle->names <= FEW_NAMES ? SMALLEST - 1 : READ_AT_ONCE;
     uint32_t blocks = (bundle->names + each - 1) / each;
-    living->blocks = calloc(blocks, sizeof *living->blocks);
+    living->blocks = malloc(blocks * sizeof *living->blocks);
     if (living->blocks == NULL) {
         return fail(elements, RD_ENOMEM);
     }
     for (uint32_t i = 0; i < blocks; i++) {
-        living->blocks[i].start = living->blocks[i].from = i * each;
+        living->blocks[i] = (struct element_block){.start = i * each, .from = i * each};
     }
     for (uint32_t i = 0, at = 0; bundle->names < bundle->count && i < bundle->names; i++) {
         if (at == bundle->count) { /* a peer's change has told of more names than there are */
@@ -598,6 +610,12 @@ uint32_t elements_change_count(const struct elements *elements) {
 
 const struct element *elements_change_at(const struct elements *elements, uint32_t index) {
     return item_at(reading(elements), &elements->changes, index);
+}
+
+uint32_t elements_change_place(const struct elements *elements, const struct element *change,
+                               const struct bundle *bundle, bool *found) {
+    *found = change->origin != 0 && bundle == elements->bundle;
+    return *found ? change->origin - 1 : bundle_index(bundle, change->name, found);
 }
 
 void elements_settle(struct elements *elements) {

@@ -45,6 +45,7 @@ struct element {
     struct resp_slice name, value;
     uint64_t expires_ms;               /* absolute wall time in ms; 0: never, or with the key */
     const struct increment *increment; /* elements_change_at: how the value came about; or NULL */
+    uint32_t origin;                   /* private to elements.c */
     bool removed;                      /* elements_change_at: it was, and only `name` counts */
     bool fresh;                        /* elements_change_at: there was none of that name before */
 };
@@ -209,6 +210,10 @@ enum rd_err elements_error(const struct elements *elements);
  * is not told. Borrowed until the next change. */
 uint32_t elements_change_count(const struct elements *elements);
 const struct element *elements_change_at(const struct elements *elements, uint32_t index);
+
+/* As bundle_index, for the name of a change; without a search where that is known. */
+uint32_t elements_change_place(const struct elements *elements, const struct element *change,
+                               const struct bundle *bundle, bool *found);
 
 /* Forgets what has changed, as after it was stored. */
 void elements_settle(struct elements *elements);

@@ -72,7 +72,9 @@ static void unref_values(struct object *object) {
 
 void object_free_all(struct object *object) {
     unref_values(object);
-    free(object->siblings);
+    if (object->siblings != NULL) {
+        free(object->siblings);
+    }
     version_free(&object->version);
     *object = (struct object){0};
 }

@@ -23,11 +23,15 @@ enum rd_err varint_get_long(const uint8_t *bytes, size_t len, size_t *at, uint64
 /* Reads one value at *at (an index into `bytes`) and moves *at behind it. Error: RD_EPROTO (cut
  * off, not shortest, over 64 bits), *at unchanged. */
 static inline enum rd_err varint_get(const uint8_t *bytes, size_t len, size_t *at, uint64_t *out) {
-    if (*at < len && bytes[*at] < 0x80) {
-        *out = bytes[(*at)++];
+    size_t next = *at; /* a copy, so that the caller's can stay in a register */
+    if (next < len && bytes[next] < 0x80) {
+        *out = bytes[next];
+        *at = next + 1;
         return RD_OK;
     }
-    return varint_get_long(bytes, len, at, out);
+    enum rd_err err = varint_get_long(bytes, len, &next, out);
+    *at = next;
+    return err;
 }
 
 #endif

@@ -140,7 +140,9 @@ enum rd_err version_reserve(struct version *version, size_t count) {
     if (count > UINT32_MAX / sizeof *version->entries) {
         return RD_ENOMEM;
     }
-    struct version_entry *entries = realloc(version->entries, count * sizeof *entries);
+    const size_t bytes = count * sizeof *version->entries;
+    struct version_entry *entries =
+        version->entries == NULL ? malloc(bytes) : realloc(version->entries, bytes);
     if (entries == NULL) {
         return RD_ENOMEM;
     }
