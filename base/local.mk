@@ -4,7 +4,7 @@ noinst_LIBRARIES += base/libbase.a
 base_libbase_a_SOURCES = \
 	base/arena.c base/arena.h \
 	base/blob.c base/blob.h \
-	base/bounds.h \
+	base/bounds.h base/touch.h \
 	base/buf.c base/buf.h \
 	base/digits.h \
 	base/err.c base/err.h \

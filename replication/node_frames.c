@@ -196,11 +196,18 @@ static enum rd_err on_write_answer(struct node *node, uint16_t member, const str
 }
 
 static enum rd_err on_stored(struct node *node, uint16_t member, struct resp_slice acks) {
-    struct write_answer answer = {.member = member};
-    uint64_t id;
+    enum { TOGETHER = 16 };
+    uint64_t ids[TOGETHER], rounds[TOGETHER];
+    const struct request *requests[TOGETHER];
     size_t at = 0;
-    while (acks_next(acks, &at, &id, &answer.round))
-        route_write_answer(node, id, &answer);
+    for (size_t count = TOGETHER; count == TOGETHER;) {
+        for (count = 0; count < TOGETHER && acks_next(acks, &at, &ids[count], &rounds[count]);)
+            count++;
+        (void)coordinator_expect(&node->co, ids, count, requests);
+        for (size_t i = 0; i < count; i++)
+            route_write_answer(node, ids[i],
+                               &(struct write_answer){.member = member, .round = rounds[i]});
+    }
     return at == acks.len ? RD_OK : RD_EPROTO;
 }
 

@@ -174,7 +174,7 @@ void node_expect(const struct node *node, const struct resp_slice *keys, size_t 
         return;
     for (size_t i = 0; i < count; i++)
         rows[i] = (struct row_name){node_slot(node, keys[i].data, keys[i].len), keys[i]};
-    view->prefetch(view->arg, rows, count);
+    view->prefetch(view->arg, rows, count, true);
 }
 
 uint64_t node_unstored_bytes(const struct node *node) {

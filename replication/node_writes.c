@@ -10,6 +10,7 @@
 #include "replication/node_lend.h"
 #include "replication/node_private.h"
 #include "replication/requests/together.h"
+#include "replication/values/bundle.h"
 #include "replication/values/delta.h"
 
 void node_answer_write(struct node *node, const struct asker *asker, enum rd_err err,
@@ -99,10 +100,10 @@ static enum rd_err read_object(struct node *node, const struct wire_msg *msg, st
     return err == RD_OK || err == RD_ENOMEM || err == RD_EAGAIN ? err : RD_EPROTO;
 }
 
-/* Takes a WRITE apart; `sent` is to be freed. Errors: RD_EPROTO; RD_ECLUSTERDOWN, RD_EREFUSED,
- * RD_EAGAIN, RD_ENOMEM: `asker` is to be told, if it is a peer. */
-static enum rd_err read_write(struct node *node, uint16_t member, const struct wire_msg *msg,
-                              struct asker *asker, struct hint_owed *owed, struct object *sent) {
+/* Takes a WRITE apart, but for its object. Errors: RD_EPROTO; RD_ECLUSTERDOWN, RD_EREFUSED: `asker`
+ * is to be told, if it is a peer. */
+static enum rd_err read_head(struct node *node, uint16_t member, const struct wire_msg *msg,
+                             struct asker *asker, struct hint_owed *owed) {
     *asker = (struct asker){.kind = msg->write.id == 0 ? ASKER_NONE : ASKER_PEER,
                             .member = member,
                             .id = msg->write.id,
@@ -123,6 +124,12 @@ static enum rd_err read_write(struct node *node, uint16_t member, const struct w
     for (uint8_t i = 0; i < owed->count && keeps_hint(node, msg); i++)
         if (node_has_left(node) || members_find(&node->members, &owed->targets[i]) == MEMBER_NONE)
             return RD_EREFUSED;
+    return RD_OK;
+}
+
+/* The rest; `sent` is to be freed. Errors: RD_EPROTO; RD_EAGAIN, RD_ENOMEM: as of read_head. */
+static enum rd_err read_sent(struct node *node, uint16_t member, const struct wire_msg *msg,
+                             struct object *sent) {
     enum rd_err err = read_object(node, msg, sent);
     /* the sender of a delta has all of the object to deal with, and is as slow for it */
     bool patched = err == RD_OK && delta_is(msg->write.object);
@@ -130,29 +137,38 @@ static enum rd_err read_write(struct node *node, uint16_t member, const struct w
     return err;
 }
 
+/* Makes the object of a WRITE at once, and has it stored. Errors as read_sent, and RD_EOVERLOADED. */
+static enum rd_err take_object(struct node *node, const struct wire_msg *msg,
+                               const struct asker *asker, const struct hint_owed *owed) {
+    struct object sent;
+    struct blob *key;
+    enum rd_err err = read_sent(node, asker->member, msg, &sent);
+    if (err != RD_OK)
+        return err;
+    if (owed->count == 0 || !keeps_hint(node, msg))
+        return write_queue_add_peer(&node->writes, msg->write.key, msg->write.object, &sent, asker);
+    err = blob_new(msg->write.key.data, msg->write.key.len, &key);
+    if (err != RD_OK) {
+        object_free(&sent);
+        return err;
+    }
+    node->core.stats.hints_kept++;
+    err = replica_keep(&node->hints.copies, key, &sent, owed, asker);
+    blob_unref(key);
+    return err;
+}
+
 enum rd_err node_on_write(struct node *node, uint16_t member, const struct wire_msg *msg) {
     struct asker asker;
     struct hint_owed owed;
-    struct object sent;
-    struct blob *key;
-    enum rd_err err = read_write(node, member, msg, &asker, &owed, &sent);
-    if (err == RD_EPROTO)
-        return err;
-    if (err == RD_OK && (owed.count == 0 || !keeps_hint(node, msg))) {
-        err = write_queue_add_peer(&node->writes, msg->write.key, msg->write.object, &sent, &asker);
-    } else if (err == RD_OK) {
-        err = blob_new(msg->write.key.data, msg->write.key.len, &key);
-        if (err == RD_OK) {
-            node->core.stats.hints_kept++;
-            err = replica_keep(&node->hints.copies, key, &sent, &owed, &asker);
-            blob_unref(key);
-        } else {
-            object_free(&sent);
-        }
-    }
-    if (err != RD_OK)
+    enum rd_err err = read_head(node, member, msg, &asker, &owed);
+    if (err == RD_OK && owed.count == 0 && bundle_is_delta(msg->write.object))
+        err = write_queue_add_delta(&node->writes, msg->write.key, msg->write.object, &asker);
+    else if (err == RD_OK)
+        err = take_object(node, msg, &asker, &owed);
+    if (err != RD_OK && err != RD_EPROTO)
         write_queue_refuse(&node->writes, &asker, err);
-    return RD_OK;
+    return err == RD_EPROTO ? err : RD_OK;
 }
 
 /* ---- writes that belong together ----------------------------------------------------------------- */
@@ -232,8 +248,9 @@ static enum rd_err read_all(struct node *node, uint16_t member, const struct wir
     enum rd_err err = RD_OK;
     for (size_t i = 0; i < writes->count && err != RD_EPROTO; i++) {
         struct together_write *write = &writes->items[i];
-        enum rd_err one =
-            read_write(node, member, &list[i], &write->asker, &write->owed, &write->sent);
+        enum rd_err one = read_head(node, member, &list[i], &write->asker, &write->owed);
+        if (one == RD_OK)
+            one = read_sent(node, member, &list[i], &write->sent);
         bool hint = write->owed.count > 0 && keeps_hint(node, &list[i]);
         writes->hints = i == 0 ? hint : writes->hints;
         if (one == RD_OK && hint != writes->hints)

@@ -64,8 +64,9 @@ struct store_view {
     unsigned leaves_per_slot;
     /* True if it can be told without waiting what the object row of `key` holds; false: it has to be read (EFF_STORE_GET). */
     bool (*peek)(void *arg, uint16_t slot, struct resp_slice key, struct peeked_row *out);
-    /* So many rows, at most ROWS_PREFETCHED, are going to be peeked at: memory brings them closer, all at once. NULL: it does not. */
-    void (*prefetch)(void *arg, const struct row_name *rows, size_t count);
+    /* So many rows, at most ROWS_PREFETCHED, are going to be peeked at: memory brings them closer, all at once. NULL: it does not.
+     * `whole`: their values are going to be read, and not only their digests. */
+    void (*prefetch)(void *arg, const struct row_name *rows, size_t count, bool whole);
 };
 
 #endif

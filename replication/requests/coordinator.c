@@ -13,6 +13,7 @@
 
 #include <utlist.h>
 
+#include "base/touch.h"
 #include "replication/core/question.h"
 
 #define LATE_SHARE 10 /* who was asked late has so much of request-timeout all the same */
@@ -190,6 +191,23 @@ uint64_t request_id(const struct request *request) {
 void coordinator_rename(struct coordinator *co, struct request *request) {
     request->generation = (request->generation + 1) & INT32_MAX;
     co->generations[request->slot] = request->generation;
+}
+
+size_t coordinator_expect(const struct coordinator *co, const uint64_t *ids, size_t count,
+                          const struct request **out) {
+    const size_t used_bytes = offsetof(struct request, write.to.all[3]); /* by most */
+    size_t found = 0;
+    for (size_t i = 0; i < count; i++) {
+        uint32_t slot = (uint32_t)ids[i] - 1;
+        if (slot < co->slot_count && co->slots[slot] != NULL)
+            touch(out[found++] = co->slots[slot], used_bytes);
+    }
+    for (size_t i = 0; i < found; i++) {
+        __builtin_prefetch(out[i]->key);
+        if (out[i]->rmw != NULL)
+            touch(out[i]->rmw, sizeof(*out[i]->rmw));
+    }
+    return found;
 }
 
 struct request *coordinator_find(struct coordinator *co, uint64_t id) {

@@ -253,6 +253,11 @@ size_t coordinator_homes_with_self(const struct coordinator *co, uint16_t partit
 size_t coordinator_homes(const struct coordinator *co, const struct request *request,
                          uint16_t *out);
 
+/* Answers for these requests are about to be dealt with: has memory bring all of them at once.
+ * Fills `out` with those that are there, and returns how many. Changes nothing. */
+size_t coordinator_expect(const struct coordinator *co, const uint64_t *ids, size_t count,
+                          const struct request **out);
+
 /* True if `member` is this node or can be reached now. */
 bool coordinator_can_ask(const struct coordinator *co, uint16_t member);
 

@@ -8,7 +8,9 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/bounds.h"
 #include "replication/requests/coordinator.h"
+#include "replication/requests/op_confirm.h"
 #include "replication/values/bytes.h"
 #include "replication/values/slot.h"
 #include "replication/values/varint.h"
@@ -111,15 +113,16 @@ static bool take_key(struct resp_slice *left, uint64_t *digest, struct row_name 
     return row->slot < SLOT_COUNT;
 }
 
-/* Takes them all, and has memory bring their rows closer. Returns how many; 0 if they cannot be understood. */
-static uint32_t take_keys(const struct core *core, struct resp_slice left,
+/* Takes them all, and has memory bring their rows closer, `whole` or only their digests. Returns
+ * how many; 0 if they cannot be understood. */
+static uint32_t take_keys(const struct core *core, struct resp_slice left, bool whole,
                           uint64_t digests[GLANCES_MAX], struct row_name rows[GLANCES_MAX]) {
     uint32_t count = 0;
     for (; left.len > 0; count++)
         if (count == GLANCES_MAX || !take_key(&left, &digests[count], &rows[count]))
             return 0;
     if (core->view.prefetch != NULL)
-        core->view.prefetch(core->view.arg, rows, count);
+        core->view.prefetch(core->view.arg, rows, count, whole);
     return count;
 }
 
@@ -135,7 +138,7 @@ static uint16_t choose(const struct compares *compares, uint16_t partition, uint
     const struct coordinator *co = compares->co;
     const struct compare *newest = compares->items[compares->newest];
     uint16_t homes[PREFLIST_MAX_N], best = MEMBER_NONE;
-    uint32_t least = UINT32_MAX;
+    uint32_t quickest = UINT32_MAX;
     uint64_t timeout_us = (uint64_t)co->core->conf.request_timeout_ms * 1000;
     size_t count = placement_homes(co->placement, partition, homes);
     for (size_t i = 0; i < count; i++) {
@@ -145,9 +148,9 @@ static uint16_t choose(const struct compares *compares, uint16_t partition, uint
         uint32_t slowness = peers_slowness(co->peers, homes[i]);
         uint64_t p99 = latency_p99_us(peers_latency(co->peers, homes[i]), timeout_us / 10);
         *patience_us = 2 * p99 < *patience_us ? 2 * p99 : *patience_us;
-        if (slowness < least ||
-            (slowness == least && newest != NULL && !newest->asked && newest->member == homes[i])) {
-            least = slowness;
+        if (slowness < quickest || (slowness == quickest && newest != NULL && !newest->asked &&
+                                    newest->member == homes[i])) {
+            quickest = slowness;
             best = homes[i];
         }
     }
@@ -262,10 +265,17 @@ void op_compare_show(struct coordinator *co, uint64_t tag, struct resp_slice key
 
 /* Tells the turns whether their bit is set in `same`. */
 static void end_turns(struct coordinator *co, struct client_glances *turns, const uint8_t *same) {
-    for (uint32_t i = 0; i < turns->count; i++) {
-        struct request *request = coordinator_find(co, turns->items[i].tag);
-        if (request != NULL && co->rows[request->kind].compared != NULL)
-            co->rows[request->kind].compared(co, request, is_same(same, i));
+    for (uint32_t first = 0; first < turns->count; first += RMW_LISTED) {
+        uint64_t ids[RMW_LISTED];
+        const uint32_t count = (uint32_t)least(RMW_LISTED, turns->count - first);
+        for (uint32_t i = 0; i < count; i++)
+            ids[i] = turns->items[first + i].tag;
+        op_confirm_expect(co, ids, count);
+        for (uint32_t i = 0; i < count; i++) {
+            struct request *request = coordinator_find(co, ids[i]);
+            if (request != NULL && co->rows[request->kind].compared != NULL)
+                co->rows[request->kind].compared(co, request, is_same(same, first + i));
+        }
     }
     turns->count = 0;
 }
@@ -354,7 +364,7 @@ static void look(struct compares *compares, struct compare *compare) {
     struct row_name rows[GLANCES_MAX];
     uint64_t digests[GLANCES_MAX], digest;
     uint32_t count =
-        take_keys(co->core, (struct resp_slice){compare->keys, compare->len}, digests, rows);
+        take_keys(co->core, (struct resp_slice){compare->keys, compare->len}, true, digests, rows);
     assert(count == reads->count);
     compares->reads -= count;
     reads->count = 0;
@@ -467,7 +477,7 @@ enum rd_err op_compare_asked(struct compares *compares, uint16_t member,
     struct wire_msg answer = {.kind = WIRE_COMPARE_ANSWER};
     struct row_name rows[GLANCES_MAX];
     uint64_t digests[GLANCES_MAX];
-    uint32_t count = take_keys(co->core, msg->compare.keys, digests, rows);
+    uint32_t count = take_keys(co->core, msg->compare.keys, false, digests, rows);
     if (count == 0)
         return RD_EPROTO;
     bool can_tell = placement_is_known(co->placement);

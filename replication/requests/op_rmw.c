@@ -201,9 +201,11 @@ static bool unlink_from(struct request **first, const struct request *request) {
 void op_rmw_wake(struct coordinator *co, const struct request *head) {
     const struct elements *elements = &head->rmw->elements;
     const struct resp_slice key = {head->key->bytes, head->key->len};
-    if (!awaited_any(&co->awaited) || !head->rmw->collects || elements_count(elements) == 0)
+    const bool wakes = head->rmw->wakes;
+    if (!awaited_any(&co->awaited) || !head->rmw->collects ||
+        (!wakes && elements_count(elements) == 0))
         return;
-    if (elements->kind == KIND_LIST || elements->kind == KIND_ZSET)
+    if (wakes || elements->kind == KIND_LIST || elements->kind == KIND_ZSET)
         awaited_wake(&co->awaited, key);
     else if (elements->kind == KIND_STREAM && stream_has_grown(elements))
         awaited_wake_all(&co->awaited, key);

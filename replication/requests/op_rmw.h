@@ -79,6 +79,7 @@ struct rmw {
     bool
         collects; /* if this round writes elements, and no string; also with `adopts`: it stays beside whatever there is */
     struct blob *shown;         /* a reference: the string that was computed from; or NULL */
+    bool wakes;                 /* see op_rmw_sent: `elements` were what some clients wait for */
     bool counter;               /* `basis` has the parts or floors of a string (counter.h) */
     bool heard_all;             /* every home has answered the last reading, */
     bool agreed;                /* and with the same */
@@ -259,6 +260,10 @@ enum rd_err op_rmw_fill_place(struct coordinator *co, struct request *head, stru
 /* All has been computed: what the place holds becomes the order of `head`. Takes over `place->value`. Error: of the elements, which are not to be used then. */
 enum rd_err op_rmw_take_place(const struct coordinator *co, struct request *head,
                               struct rmw_place *place);
+
+/* The round of a turn that is no leg has been sent. Elements are written once, so what they were
+ * computed from is freed now, while the processor's cache has it. */
+void op_rmw_sent(struct rmw *rmw);
 
 /* True if what is written changes or replaces a string that is a counter. */
 static inline bool op_rmw_counts(const struct rmw *rmw) {

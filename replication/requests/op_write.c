@@ -440,10 +440,13 @@ static void write_round(struct coordinator *co, struct request *request,
     if (err == RD_OK)
         err = past != NULL ? store_on_past(co, request, past)
                            : op_write_store(co, request, entry, &next);
-    if (err == RD_OK)
-        op_write_send(co, request);
-    else
+    if (err != RD_OK) {
         refuse(co, request, err);
+        return;
+    }
+    op_write_send(co, request);
+    if (computes(request))
+        op_rmw_sent(request->rmw);
 }
 
 void op_write_start(struct coordinator *co, struct request *request) {

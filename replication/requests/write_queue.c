@@ -7,6 +7,7 @@
 #include "replication/replica/new_object.h"
 #include "replication/requests/coordinator.h"
 #include "replication/requests/write_begin.h"
+#include "replication/values/bundle.h"
 #include "replication/values/delta.h"
 #include "replication/values/slot.h"
 
@@ -37,7 +38,7 @@ static struct resp_slice name_of(const struct blob *key) {
 /* Memory may bring these rows while the first of them is worked on. */
 static void expect_rows(const struct core *core, const struct row_name *rows, uint32_t count) {
     if (core->view.prefetch != NULL && count > 1)
-        core->view.prefetch(core->view.arg, rows, count);
+        core->view.prefetch(core->view.arg, rows, count, true);
 }
 
 /* ---- clients --------------------------------------------------------------------------------- */
@@ -178,6 +179,22 @@ void write_queue_refuse(const struct write_queue *queue, const struct asker *ask
     peers_say(queue->co->peers, asker->member, &msg);
 }
 
+/* Makes the object of a write that has only its delta. Errors: RD_ENOMEM, RD_EAGAIN. */
+static enum rd_err patch(struct coordinator *co, struct arrived_write *write) {
+    struct object old;
+    if (!replica_at_hand(co->replica, name_of(write->key), &old))
+        return RD_EAGAIN;
+    enum rd_err err = bundle_patch(&old, name_of(write->row), &write->sent);
+    object_free(&old);
+    if (err != RD_OK)
+        return err == RD_ENOMEM ? err : RD_EAGAIN;
+    blob_unref(write->row);
+    write->row = blob_ref(write->sent.bundle->row);
+    /* the sender has all of the object to deal with, and is as slow for it */
+    coordinator_carries(co, write->asker.member, object_bytes(&write->sent));
+    return RD_OK;
+}
+
 static void run_peers(struct write_queue *queue) {
     struct row_name rows[WRITE_QUEUE_MAX];
     uint32_t count = queue->arrived_count;
@@ -187,13 +204,26 @@ static void run_peers(struct write_queue *queue) {
     queue->arrived_count = 0;
     for (uint32_t i = 0; i < count; i++) {
         struct arrived_write *write = &queue->arrived[i];
-        enum rd_err err = replica_take(queue->co->replica, write->key, write->slot, &write->sent,
-                                       write->row, &write->asker);
+        enum rd_err err = write->is_delta ? patch(queue->co, write) : RD_OK;
+        if (err == RD_OK)
+            err = replica_take(queue->co->replica, write->key, write->slot, &write->sent,
+                               write->row, &write->asker);
         blob_unref(write->key);
         blob_unref(write->row);
         if (err != RD_OK)
             write_queue_refuse(queue, &write->asker, err);
     }
+}
+
+/* The next of `arrived` has its key and its object. */
+static void line_up(struct write_queue *queue, const struct asker *asker, bool is_delta) {
+    const struct core *core = queue->co->core;
+    struct arrived_write *write = &queue->arrived[queue->arrived_count];
+    write->slot = slot_of_key(core->conf.partitioner, write->key->bytes, write->key->len);
+    write->asker = *asker;
+    write->is_delta = is_delta;
+    if (++queue->arrived_count == WRITE_QUEUE_MAX || core->view.prefetch == NULL)
+        run_peers(queue);
 }
 
 enum rd_err write_queue_add_peer(struct write_queue *queue, struct resp_slice key,
@@ -213,11 +243,25 @@ enum rd_err write_queue_add_peer(struct write_queue *queue, struct resp_slice ke
         object_free(sent);
         return err;
     }
-    write->slot = slot_of_key(core->conf.partitioner, key.data, key.len);
-    write->asker = *asker;
     write->sent = *sent;
-    if (++queue->arrived_count == WRITE_QUEUE_MAX || core->view.prefetch == NULL)
-        run_peers(queue);
+    line_up(queue, asker, false);
+    return RD_OK;
+}
+
+enum rd_err write_queue_add_delta(struct write_queue *queue, struct resp_slice key,
+                                  struct resp_slice delta, const struct asker *asker) {
+    struct arrived_write *write = &queue->arrived[queue->arrived_count];
+    assert(queue->arrived_count < WRITE_QUEUE_MAX);
+    enum rd_err err = blob_new(key.data, key.len, &write->key);
+    if (err != RD_OK)
+        return err;
+    err = blob_new(delta.data, delta.len, &write->row);
+    if (err != RD_OK) {
+        blob_unref(write->key);
+        return err;
+    }
+    write->sent = (struct object){0};
+    line_up(queue, asker, true);
     return RD_OK;
 }
 

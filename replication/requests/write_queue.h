@@ -47,6 +47,7 @@ struct arrived_write {
     struct asker asker;
     struct blob *key, *row; /* references; `row`: the object as it was sent */
     struct object sent;     /* the same; owned */
+    bool is_delta;          /* `row` says what has changed in a collection; `sent` is empty */
     uint16_t slot;
 };
 
@@ -73,6 +74,11 @@ void write_queue_add(struct write_queue *queue, const struct client_request *cli
 enum rd_err write_queue_add_peer(struct write_queue *queue, struct resp_slice key,
                                  struct resp_slice row, struct object *sent,
                                  const struct asker *asker);
+
+/* The same for a write that says what has changed in a collection (bundle_delta). If that does not
+ * fit the copy that this node has by then, the peer is asked for the whole object. */
+enum rd_err write_queue_add_delta(struct write_queue *queue, struct resp_slice key,
+                                  struct resp_slice delta, const struct asker *asker);
 
 /* Carries out what clients have written, or all. To be called before anything else is done that
  * could see a difference. */

@@ -2,13 +2,12 @@
 #include <assert.h>
 #include <string.h>
 
-#include "base/bounds.h"
+#include "base/touch.h"
 #include "replication/values/key_order.h"
 #include "store/blocks_engine.h"
 #include "store/store.h"
 
 #define READ_BYTES ((size_t)1000)
-#define LINE_BYTES 64
 #define FETCHED_BYTES 4096
 #define MISSES_WORTH_IT 2 /* since the last rows were prefetched */
 
@@ -196,33 +195,25 @@ static void expect_blocks(struct store_blocks *engine, const struct store_key *r
     }
 }
 
-/* Reads a byte of each line. Of so many prefetch instructions a processor drops most. */
-static void touch(const volatile uint8_t *bytes, size_t len) {
-    for (size_t at = 0; at < len; at += LINE_BYTES) {
-        (void)bytes[at];
-    }
-    (void)bytes[len - 1];
-}
-
 /* Whoever looks into a collection waits for its head, its index, and each element of a binary
  * search, one after the other. It takes less time to fetch a small one whole. */
 static void fetch_values(struct store_blocks *engine, const struct store_key *rows,
-                         const uint64_t *places, size_t count) {
+                         const uint64_t *places, size_t count, bool whole) {
     const struct blob *values[STORE_PREFETCHED];
     for (size_t i = 0; i < count; i++) {
         const struct mem_row *row = engine_find(engine, &rows[i], places[i]);
         values[i] = row != NULL ? row->value : cache_look(&engine->cache, &rows[i], places[i]);
         __builtin_prefetch(values[i]);
     }
-    for (size_t i = 0; i < count; i++) {
-        if (values[i] != NULL && values[i]->len <= FETCHED_BYTES && values[i]->len > 0) {
+    for (size_t i = 0; whole && i < count; i++) {
+        if (values[i] != NULL && values[i]->len <= FETCHED_BYTES) {
             touch(values[i]->bytes, values[i]->len);
         }
     }
 }
 
 /* Finding a row waits for memory twice, for its bucket and for the row; of many in a row each is asked for while the others are on their way. */
-void engine_prefetch(struct store *store, const struct store_key *rows, size_t count) {
+void engine_prefetch(struct store *store, const struct store_key *rows, size_t count, bool whole) {
     struct store_blocks *engine = (struct store_blocks *)store;
     const struct memtable *active = &engine->sides[engine->active].mem;
     const struct memtable *frozen = engine->frozen ? &engine->sides[1 - engine->active].mem : NULL;
@@ -248,7 +239,7 @@ void engine_prefetch(struct store *store, const struct store_key *rows, size_t c
         cache_fetch_row(&engine->cache, places[i]);
     }
     if (engine->shares) {
-        fetch_values(engine, rows, places, count);
+        fetch_values(engine, rows, places, count, whole);
     }
     if (count > 1) {
         expect_blocks(engine, rows, places, count);

@@ -163,7 +163,9 @@ static bool sqlite_peek(struct store *store, const struct store_key *at, const s
     return true;
 }
 
-static void sqlite_prefetch(struct store *store, const struct store_key *rows, size_t count) {
+static void sqlite_prefetch(struct store *store, const struct store_key *rows, size_t count,
+                            bool whole) {
+    (void)whole;
     const struct cache *cache = &((struct store_sqlite *)store)->cache;
     uint64_t places[STORE_PREFETCHED];
     for (size_t i = 0; i < count; i++) {
