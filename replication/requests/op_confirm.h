@@ -19,8 +19,6 @@
 #define RD_REPLICATION_REQUESTS_OP_CONFIRM_H
 
 #include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
 
 struct compares;
 struct coordinator;
@@ -28,10 +26,6 @@ struct request;
 
 /* Goes on with the turns in rmw_table.listed, and empties the list. May end them. */
 void op_confirm_run(struct compares *compares);
-
-/* Answers for these requests, at most RMW_LISTED, are about to be given to op_confirm_answer: has
- * memory bring what they need. Changes nothing. */
-void op_confirm_expect(struct coordinator *co, const uint64_t *ids, size_t count);
 
 /* One home replica has confirmed the copy, or has not. */
 void op_confirm_answer(struct coordinator *co, struct request *head, bool same);

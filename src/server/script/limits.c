@@ -10,11 +10,27 @@
 #include "server/script/script_private.h"
 
 #define LOOK_BYTES (UINT64_C(4) << 20)
+#define GUESSED_US 1000
+
+static uint64_t read_us(clockid_t clock) {
+    struct timespec now;
+    clock_gettime(clock, &now);
+    return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
+}
 
 uint64_t script_cpu_us(void) {
-    struct timespec now;
-    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now);
-    return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
+    return read_us(CLOCK_THREAD_CPUTIME_ID);
+}
+
+uint64_t script_engine_cpu_us(struct script_engine *engine) {
+    const uint64_t now_us = read_us(CLOCK_MONOTONIC);
+    if (now_us - engine->read_mono_us > GUESSED_US) {
+        engine->read_cpu_us = script_cpu_us();
+        engine->read_mono_us = now_us;
+    }
+    const uint64_t guess_us = engine->read_cpu_us + (now_us - engine->read_mono_us);
+    engine->told_cpu_us = guess_us > engine->told_cpu_us ? guess_us : engine->told_cpu_us;
+    return engine->told_cpu_us;
 }
 
 struct script_engine *script_engine_of(lua_State *lua) {
@@ -99,7 +115,7 @@ void *script_allocate(void *arg, void *old, size_t old_bytes, size_t bytes) {
     if (bytes > old_bytes && !may_grow(engine, bytes - old_bytes)) {
         return NULL;
     }
-    void *new = realloc(old, bytes);
+    void *new = old == NULL ? malloc(bytes) : realloc(old, bytes);
     if (new == NULL && bytes > old_bytes) {
         if (engine->run != NULL && engine->run->stop == STOP_NOT) {
             engine->run->stop = STOP_HOST;

@@ -25,17 +25,28 @@ static int refuse_change(lua_State *lua) {
     return luaL_error(lua, READ_ONLY);
 }
 
-void script_push_guard(lua_State *lua) {
-    lua_newtable(lua);
+/* Replaces the table on top by the metatable of a guard for it. */
+static void make_guard_rules(lua_State *lua) {
     lua_createtable(lua, 0, 3);
-    lua_pushvalue(lua, -3);
+    lua_insert(lua, -2);
     lua_setfield(lua, -2, "__index");
-    lua_pushcfunction(lua, refuse_change);
+    lua_rawgeti(lua, LUA_REGISTRYINDEX, script_engine_of(lua)->refusal);
     lua_setfield(lua, -2, "__newindex");
     lua_pushboolean(lua, 0);
     lua_setfield(lua, -2, "__metatable");
+}
+
+/* Replaces the metatable on top by an empty table that has it. That table is new each time, since
+ * table.insert can write to it. */
+static void make_guard(lua_State *lua) {
+    lua_newtable(lua);
+    lua_insert(lua, -2);
     lua_setmetatable(lua, -2);
-    lua_remove(lua, -2);
+}
+
+void script_push_guard(lua_State *lua) {
+    make_guard_rules(lua);
+    make_guard(lua);
 }
 
 /* True if the table at `index` is such a one. */
@@ -401,6 +412,10 @@ static void renew_json(lua_State *lua) {
     lua_getfield(lua, LUA_ENVIRONINDEX, "cjson");
     lua_getfield(lua, -1, "new");
     lua_call(lua, 0, 1);
+    lua_rawgeti(lua, LUA_REGISTRYINDEX, script_engine_of(lua)->guards);
+    lua_pushnil(lua);
+    lua_setfield(lua, -2, "cjson");
+    lua_pop(lua, 1);
     lua_setfield(lua, LUA_ENVIRONINDEX, "cjson");
     lua_pop(lua, 1);
     script_engine_of(lua)->json_changed = false;
@@ -409,6 +424,24 @@ static void renew_json(lua_State *lua) {
 int script_no_such_global(lua_State *lua) {
     return luaL_error(lua, "Script attempted to access nonexistent global variable '%s'",
                       lua_isstring(lua, 2) ? lua_tostring(lua, 2) : luaL_typename(lua, 2));
+}
+
+/* Replaces the library on top, whose name is at 2, by a guard. */
+static void guard_library(lua_State *lua) {
+    lua_rawgeti(lua, LUA_REGISTRYINDEX, script_engine_of(lua)->guards);
+    lua_pushvalue(lua, 2);
+    lua_rawget(lua, -2);
+    if (lua_isnil(lua, -1)) {
+        lua_pop(lua, 1);
+        lua_pushvalue(lua, -2);
+        make_guard_rules(lua);
+        lua_pushvalue(lua, 2);
+        lua_pushvalue(lua, -2);
+        lua_rawset(lua, -4);
+    }
+    lua_replace(lua, -3);
+    lua_pop(lua, 1);
+    make_guard(lua);
 }
 
 /* __index of the table of what there is: (table, name). */
@@ -420,12 +453,24 @@ static int find_global(lua_State *lua) {
         return script_no_such_global(lua);
     }
     if (lua_istable(lua, -1)) {
-        script_push_guard(lua);
+        guard_library(lua);
     }
     lua_pushvalue(lua, 2);
     lua_pushvalue(lua, -2);
     lua_rawset(lua, 1);
     return 1;
+}
+
+void script_prepare_globals(lua_State *lua) {
+    struct script_engine *engine = script_engine_of(lua);
+    lua_pushcfunction(lua, refuse_change);
+    engine->refusal = luaL_ref(lua, LUA_REGISTRYINDEX);
+    lua_newtable(lua);
+    engine->guards = luaL_ref(lua, LUA_REGISTRYINDEX);
+    lua_createtable(lua, 0, 1);
+    lua_pushcfunction(lua, find_global);
+    lua_setfield(lua, -2, "__index");
+    engine->finder = luaL_ref(lua, LUA_REGISTRYINDEX);
 }
 
 void script_push_list(lua_State *lua, const struct resp_slice *items, size_t count) {
@@ -440,16 +485,14 @@ void script_push_globals(lua_State *lua, const struct script_order *order) {
     if (script_engine_of(lua)->json_changed) {
         renew_json(lua);
     }
-    lua_createtable(lua, 0, 16);    /* what there is */
+    lua_createtable(lua, 0, 8);     /* what there is */
     if (order->function.len == 0) { /* a function gets them as arguments */
         script_push_list(lua, order->keys, order->key_count);
         lua_setfield(lua, -2, "KEYS");
         script_push_list(lua, order->args, order->arg_count);
         lua_setfield(lua, -2, "ARGV");
     }
-    lua_createtable(lua, 0, 1);
-    lua_pushcfunction(lua, find_global);
-    lua_setfield(lua, -2, "__index");
+    lua_rawgeti(lua, LUA_REGISTRYINDEX, script_engine_of(lua)->finder);
     lua_setmetatable(lua, -2);
     lua_pushvalue(lua, -1);
     script_push_guard(lua);

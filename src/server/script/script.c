@@ -31,6 +31,7 @@ static int set_up(lua_State *lua) {
     engine->globals = luaL_ref(lua, LUA_REGISTRYINDEX);
     lua_newtable(lua);
     engine->functions = luaL_ref(lua, LUA_REGISTRYINDEX);
+    script_prepare_globals(lua);
     return 0;
 }
 
@@ -315,7 +316,8 @@ static enum rd_err carry_out(struct script_engine *engine, const struct script_o
     size_t len = buf_len(reply);
     struct script_run run = {.order = order,
                              .host = host,
-                             .deadline_us = script_cpu_us() + order->most_cpu - order->used_cpu,
+                             .deadline_us =
+                                 script_engine_cpu_us(engine) + order->most_cpu - order->used_cpu,
                              .random = order->seed,
                              .proto = 2,
                              .reply = reply,

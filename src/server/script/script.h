@@ -80,6 +80,10 @@ void script_engine_free(struct script_engine *engine);
 /* Processor time of this thread, in microseconds. */
 uint64_t script_cpu_us(void);
 
+/* The same without a system call for each script, but up to a millisecond too much. It never goes
+ * back. */
+uint64_t script_engine_cpu_us(struct script_engine *engine);
+
 /* Runs a script and appends its reply. Errors, nothing appended: RD_ENOMEM, and the host's own. */
 enum rd_err script_run(struct script_engine *engine, const struct script_order *order,
                        const struct script_host *host, struct buf *reply, enum script_end *end);

@@ -29,12 +29,17 @@ struct script_run {
 struct script_engine {
     lua_State *lua;         /* owned; NULL until a script runs */
     int globals, functions; /* places in its registry: the state's globals, and compiled scripts */
+    int guards;             /* likewise: the metatables of the guards of libraries, by name */
+    int finder;             /* and that of a run's table of what there is */
+    int refusal;            /* and the function that refuses a change */
     struct script_run *run; /* NULL: none */
-    uint64_t bytes;         /* that Lua has */
-    uint64_t grown;         /* by so many bytes since the clock was looked at */
-    uint32_t compiled;      /* scripts that are kept as functions */
-    uint64_t secret;        /* of the hashes by which they are found */
-    bool json_changed;      /* a script has changed the settings of cjson */
+    uint64_t read_cpu_us, read_mono_us; /* when the processor time was last asked for */
+    uint64_t told_cpu_us;               /* what script_engine_cpu_us has last returned */
+    uint64_t bytes;                     /* that Lua has */
+    uint64_t grown;                     /* by so many bytes since the clock was looked at */
+    uint32_t compiled;                  /* scripts that are kept as functions */
+    uint64_t secret;                    /* of the hashes by which they are found */
+    bool json_changed;                  /* a script has changed the settings of cjson */
 };
 
 /* What a state keeps between scripts at most. */
@@ -71,6 +76,9 @@ void script_open_libraries(lua_State *lua);
 
 /* Pushes the table of globals for one run. Raises errors. */
 void script_push_globals(lua_State *lua, const struct script_order *order);
+
+/* Once for a state: makes what the globals of all runs share. No script can get hold of it. */
+void script_prepare_globals(lua_State *lua);
 
 /* Replaces the table on top by an empty one through which it is seen, and cannot be changed. */
 void script_push_guard(lua_State *lua);

@@ -238,7 +238,8 @@ static enum rd_err run_all(struct run *run) {
         return buf_printf(run->reply, run->proto == 2 ? "*-1\r\n" : "_\r\n");
     }
     if (err == RD_OK) {
-        err = buf_printf(run->reply, "*%llu\r\n", (unsigned long long)count);
+        err = count == 1 ? buf_append(run->reply, "*1\r\n", 4) /* one script, mostly */
+                         : buf_printf(run->reply, "*%llu\r\n", (unsigned long long)count);
     }
     for (uint64_t i = 0; i < count && err == RD_OK; i++) {
         struct resp_slice *argv;

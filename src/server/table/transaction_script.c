@@ -428,7 +428,7 @@ enum rd_err scripted_run(struct run *run, const struct command *row, const struc
     if (keys == NULL) {
         return RD_ENOMEM;
     }
-    uint64_t begun_us = script_cpu_us();
+    uint64_t begun_us = script_engine_cpu_us(run->tools->engine);
     uint32_t database = scripted->database;
     order.keys = keys;
     order.key_count = key_count;
@@ -437,7 +437,7 @@ enum rd_err scripted_run(struct run *run, const struct command *row, const struc
     const struct script_host host = {run, call, knows, write_log, allows};
     enum script_end end = SCRIPT_ENDED;
     err = script_run(run->tools->engine, &order, &host, run->reply, &end);
-    scripted->cpu_us += script_cpu_us() - begun_us;
+    scripted->cpu_us += script_engine_cpu_us(run->tools->engine) - begun_us;
     scripted->database = database; /* its own SELECT holds no longer */
     free(keys);
     if (err == RD_OK && end != SCRIPT_ENDED) {
