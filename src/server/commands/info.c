@@ -14,7 +14,7 @@
 static enum rd_err info_commandstats(struct server *server, struct buf *out) {
     const struct command_table *commands = server->clients->commands;
     enum rd_err err = RD_OK;
-    for (size_t i = 0; i < command_total(commands) && err == RD_OK; i++) {
+    for (size_t i = 0, total = command_total(commands); i < total && err == RD_OK; i++) {
         const struct command_stats *stats = &server->clients->command_stats[i];
         if (stats->calls > 0 || stats->rejected > 0) {
             err = buf_printf(out,
