@@ -129,6 +129,7 @@ static bool is_open(const struct rig *rig) {
 
 static void rig_start(struct rig *rig, const char *dir, size_t count) {
     uint16_t ports[NODES_MAX];
+    CALLGRIND_STOP_INSTRUMENTATION;
     *rig = (struct rig){.count = count};
     if (mkdir(dir, 0700) != 0) {
         die("cannot make a folder");
@@ -155,6 +156,7 @@ static void rig_start(struct rig *rig, const char *dir, size_t count) {
 }
 
 static void rig_stop(struct rig *rig) {
+    CALLGRIND_STOP_INSTRUMENTATION;
     close(rig->fd);
     for (size_t i = 0; i < rig->count; i++) {
         server_free(&rig->servers[i]);
@@ -248,7 +250,6 @@ static void dump(const char *name, unsigned operations) {
     char text[64];
     snprintf(text, sizeof text, "%s %u", name, operations);
     CALLGRIND_DUMP_STATS_AT(text);
-    CALLGRIND_STOP_INSTRUMENTATION;
 }
 
 /* Once uncounted, since first times differ, then counted. */
@@ -265,8 +266,10 @@ static void measure(struct rig *rig, const char *name, const char *command, unsi
     free(requests.bytes);
 }
 
-/* Sends the command for each key and element. What `measure` sends comes last. */
+/* Sends the command for each key and element. What `measure` sends comes last. Valgrind translates
+ * all code anew when counting stops or starts, so all fills come before all measures. */
 static void fill(struct rig *rig, const char *command) {
+    CALLGRIND_STOP_INSTRUMENTATION;
     for (unsigned first = 1; first <= ELEMENTS; first++) {
         struct requests requests;
         make_requests(&requests, command, first);
@@ -288,10 +291,12 @@ static void measure_types(struct rig *rig, const char *prefix) {
         {"rpop", "RPOP list:#", false},         {"script", "EVAL " SCRIPT " 1 hash:# %", false},
     };
     for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
-        char name[32];
         if (paths[i].fills) {
             fill(rig, paths[i].command);
         }
+    }
+    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
+        char name[32];
         snprintf(name, sizeof name, "%s%s_16", prefix, paths[i].name);
         measure(rig, name, paths[i].command, DEPTH);
     }
@@ -328,6 +333,8 @@ static void measure_pages(struct rig *rig) {
                  {"three_rpush_paged", "RPUSH large-list &"}};
     for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
         fill(rig, paths[i].command);
+    }
+    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
         measure(rig, paths[i].name, paths[i].command, 1);
     }
 }
