@@ -10,7 +10,6 @@
 
 #include "base/bounds.h"
 #include "replication/requests/coordinator.h"
-#include "replication/requests/op_confirm.h"
 #include "replication/values/bytes.h"
 #include "replication/values/slot.h"
 #include "replication/values/varint.h"
@@ -263,6 +262,28 @@ void op_compare_show(struct coordinator *co, uint64_t tag, struct resp_slice key
     blob_unref(name);
 }
 
+/* Has memory bring what the turns need that are about to hear their last answer. */
+static void expect_turns(const struct coordinator *co, const uint64_t *ids, size_t count) {
+    const struct store_view *view = &co->core->view;
+    const struct request *heads[RMW_LISTED];
+    struct row_name rows[RMW_LISTED];
+    size_t ready = 0;
+    assert(count <= RMW_LISTED);
+    if (view->prefetch == NULL || count < 2)
+        return;
+    count = coordinator_expect(co, ids, count, heads);
+    for (size_t i = 0; i < count; i++) {
+        const struct request *head = heads[i];
+        if (head->kind != REQUEST_CONFIRM || head->rmw->unconfirmed > 1)
+            continue;
+        __builtin_prefetch(head->rmw->key);
+        __builtin_prefetch(head->order.rmw);
+        rows[ready++] = (struct row_name){head->hash_slot, {head->key->bytes, head->key->len}};
+    }
+    if (ready > 0)
+        view->prefetch(view->arg, rows, ready, true);
+}
+
 /* Tells the turns whether their bit is set in `same`. */
 static void end_turns(struct coordinator *co, struct client_glances *turns, const uint8_t *same) {
     for (uint32_t first = 0; first < turns->count; first += RMW_LISTED) {
@@ -270,7 +291,7 @@ static void end_turns(struct coordinator *co, struct client_glances *turns, cons
         const uint32_t count = (uint32_t)least(RMW_LISTED, turns->count - first);
         for (uint32_t i = 0; i < count; i++)
             ids[i] = turns->items[first + i].tag;
-        op_confirm_expect(co, ids, count);
+        expect_turns(co, ids, count);
         for (uint32_t i = 0; i < count; i++) {
             struct request *request = coordinator_find(co, ids[i]);
             if (request != NULL && co->rows[request->kind].compared != NULL)

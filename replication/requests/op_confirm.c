@@ -67,27 +67,6 @@ void op_confirm_run(struct compares *compares) {
             op_rmw_confirmed(co, heads[i]);
 }
 
-void op_confirm_expect(struct coordinator *co, const uint64_t *ids, size_t count) {
-    const struct store_view *view = &co->core->view;
-    const struct request *heads[RMW_LISTED];
-    struct row_name rows[RMW_LISTED];
-    size_t ready = 0;
-    assert(count <= RMW_LISTED);
-    if (view->prefetch == NULL || count < 2)
-        return;
-    count = coordinator_expect(co, ids, count, heads);
-    for (size_t i = 0; i < count; i++) {
-        const struct request *head = heads[i];
-        if (head->kind != REQUEST_CONFIRM || head->rmw->unconfirmed > 1)
-            continue;
-        __builtin_prefetch(head->rmw->key);
-        __builtin_prefetch(head->order.rmw);
-        rows[ready++] = (struct row_name){head->hash_slot, {head->key->bytes, head->key->len}};
-    }
-    if (ready > 0)
-        view->prefetch(view->arg, rows, ready, true);
-}
-
 void op_confirm_answer(struct coordinator *co, struct request *head, bool same) {
     assert(head->kind == REQUEST_CONFIRM && head->rmw->unconfirmed > 0);
     if (!same)

@@ -5,16 +5,6 @@
 
 #include <assert.h>
 
-size_t varint_write(uint8_t *at, uint64_t value) {
-    size_t n = 0;
-    while (value >= 0x80) {
-        at[n++] = (uint8_t)(value | 0x80);
-        value >>= 7;
-    }
-    at[n++] = (uint8_t)value;
-    return n;
-}
-
 enum rd_err varint_put(struct buf *out, uint64_t value) {
     uint8_t *at;
     enum rd_err err = buf_reserve(out, VARINT_MAX_BYTES, &at);

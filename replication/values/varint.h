@@ -15,7 +15,14 @@ enum rd_err varint_put(struct buf *out, uint64_t value);
 
 /* Writes `value` at `at`, which has room for VARINT_MAX_BYTES, and returns how many bytes it
  * took. */
-size_t varint_write(uint8_t *at, uint64_t value);
+static inline size_t varint_write(uint8_t *at, uint64_t value) {
+    size_t len = 0;
+    for (; value >= 0x80; value >>= 7) {
+        at[len++] = (uint8_t)(value | 0x80);
+    }
+    at[len] = (uint8_t)value;
+    return len + 1;
+}
 
 /* varint_get for all values. */
 enum rd_err varint_get_long(const uint8_t *bytes, size_t len, size_t *at, uint64_t *out);

@@ -133,6 +133,45 @@ static void walk_strings(struct walk *walk, const struct blob *old, const struct
     }
 }
 
+static bool are_equal(struct resp_slice a, struct resp_slice b) {
+    return a.len == b.len && memcmp(a.data, b.data, a.len) == 0;
+}
+
+/* Most writes put one element, which is then the newest, or take one from an end. If this is such a
+ * write, fills `out` with what bundle_diff_next would take much longer to find. */
+static bool guess(const struct bundle *old, const struct bundle *now,
+                  struct bundle_difference out[2]) {
+    const uint32_t adds = now->count >= old->count, drops = old->count + adds - now->count;
+    uint32_t at = now->newest_at;
+    if (drops > 1) { /* or it has wrapped around */
+        return false;
+    }
+    if (!adds) {
+        at = are_equal(bundle_run(old, 0, 1), bundle_run(now, 0, 1)) ? now->count : 0;
+    }
+    const struct resp_slice before = bundle_run(now, 0, at);
+    const struct resp_slice behind = bundle_run(now, at + adds, now->count);
+    out[0] = (struct bundle_difference){.same = at,
+                                        .same_bytes = before.len,
+                                        .dropped_bytes = bundle_run(old, at, at + drops).len,
+                                        .added_bytes = bundle_run(now, at, at + adds).len};
+    out[1] = (struct bundle_difference){.same = now->count - at - adds, .same_bytes = behind.len};
+    return are_equal(before, bundle_run(old, 0, at)) &&
+           are_equal(behind, bundle_run(old, at + drops, old->count));
+}
+
+static void pass(struct walk *walk, struct walk *index, const struct bundle_difference *found) {
+    keep(walk, found->same_bytes);
+    if (found->same > 0) {
+        shift(index, found->same);
+    }
+    if (found->dropped_bytes + found->added_bytes > 0) {
+        replace(walk, found->dropped_bytes, found->added_bytes);
+        replace(index, found->dropped_bytes > 0 ? NUMBER_BYTES : 0,
+                found->added_bytes > 0 ? NUMBER_BYTES : 0);
+    }
+}
+
 /* Goes through the elements, and at the same time through the indexes. Stops behind these. */
 static void walk_bundles(struct walk *walk, const struct bundle *old, const struct bundle *now) {
     /* The steps of the index wait behind the room of the others, which is as long again. */
@@ -140,17 +179,15 @@ static void walk_bundles(struct walk *walk, const struct bundle *old, const stru
     struct walk index = {walk->old + old->index_at, walk->now + now->index_at, index_steps,
                          index_steps + (walk->end - walk->to), false};
     struct bundle_diff diff = {.old = old, .now = now};
-    struct bundle_difference found;
+    struct bundle_difference found[2];
+    const bool guessed = guess(old, now, found);
     replace(walk, old->elements_at, now->elements_at);
-    for (bool more = true; more && !walk->failed;) {
-        more = bundle_diff_next(&diff, &found);
-        keep(walk, found.same_bytes);
-        replace(walk, found.dropped_bytes, found.added_bytes);
-        if (found.same > 0) {
-            shift(&index, found.same);
-        }
-        replace(&index, found.dropped_bytes > 0 ? NUMBER_BYTES : 0,
-                found.added_bytes > 0 ? NUMBER_BYTES : 0);
+    for (size_t i = 0; guessed && i < 2; i++) {
+        pass(walk, &index, &found[i]);
+    }
+    for (bool more = !guessed; more && !walk->failed;) {
+        more = bundle_diff_next(&diff, found);
+        pass(walk, &index, found);
     }
     walk->failed = walk->failed || index.failed || walk->old != old->row->bytes + old->index_at ||
                    walk->now != now->row->bytes + now->index_at;

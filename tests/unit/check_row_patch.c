@@ -122,6 +122,46 @@ START_TEST(a_small_change_is_a_short_patch) {
 }
 END_TEST
 
+/* Puts a field with a value of `len` bytes, or with 0 removes it, and maybe sets an expiry. */
+static void edit_field(struct key *key, unsigned field, size_t len, uint64_t expires_ms) {
+    static const uint8_t value[64] = {1};
+    const struct dot dot = {key->last.actor, key->last.counter + 1};
+    const struct resp_slice name = {(const uint8_t *)&field, sizeof field};
+    struct elements elements;
+    struct dot last;
+    MUST(collection_read(&key->object, object_winner(&key->object, 0), 0, 1, &elements) == RD_OK);
+    elements.kind = KIND_HASH;
+    MUST(len > 0 ? elements_put(&elements, name, (struct resp_slice){value, len}, 0) == RD_OK
+                 : elements_remove(&elements, name));
+    const struct collection_change change = {.elements = &elements, .expires_ms = expires_ms};
+    MUST(collection_write(&key->object, &change, &dot, dot.counter, 0, &last) == RD_OK);
+    key->last.counter += 2;
+    elements_free(&elements);
+}
+
+/* The first, a middle or the last of a few fields is written, removed, and added again. */
+START_TEST(one_element_of_a_small_collection_is_a_short_patch) {
+    static const unsigned fields[] = {0, 9, 19};
+    static const size_t lens[] = {50, 60, 0, 40};
+    struct key key = {.last.actor.incarnation = 7};
+    for (unsigned field = 0; field < 20; field++) {
+        edit_field(&key, field, 50, 0);
+    }
+    for (size_t i = 0; i < sizeof lens / sizeof lens[0]; i++) {
+        struct blob *old = blob_ref(key.object.bundle->row), *made;
+        edit_field(&key, fields[_i / 2], lens[i], _i % 2 == 0 ? 0 : 1000 + i);
+        struct blob *patch = row_patch_make(old, key.object.bundle->row);
+        MUST(patch != NULL && patch->len < 200);
+        MUST(row_patch_apply(old, bytes_of(patch), &made) == RD_OK);
+        MUST(resp_slice_compare(bytes_of(made), bytes_of(key.object.bundle->row)) == 0);
+        blob_unref(made);
+        blob_unref(patch);
+        blob_unref(old);
+    }
+    free_key(&key);
+}
+END_TEST
+
 START_TEST(another_value_has_no_patch) {
     struct key one = new_key(_i / SORTS, 1), other = new_key(_i % SORTS, 2);
     ck_assert_ptr_null(row_patch_make(one.row, other.row));
@@ -291,6 +331,7 @@ int main(void) {
     TCase *tc = tcase_create("row_patch");
     tcase_set_timeout(tc, 120);
     tcase_add_loop_test(tc, a_small_change_is_a_short_patch, 0, SORTS);
+    tcase_add_loop_test(tc, one_element_of_a_small_collection_is_a_short_patch, 0, 6);
     tcase_add_loop_test(tc, another_value_has_no_patch, 0, SORTS * SORTS);
     tcase_add_loop_test(tc, a_damaged_patch_is_refused_or_stays_in_bounds, 0, LARGE_STRING);
     tcase_add_loop_test(tc, a_start_applies_the_patches, 0, 2 * SORTS);

@@ -5,6 +5,8 @@
 #include <string.h>
 
 #include "replication/node_private.h"
+#include "replication/values/bundle.h"
+#include "replication/values/collection.h"
 #include "tests/lib/node_rig_words.h"
 #include "tests/lib/run.h"
 #include "tests/unit/object_text.h"
@@ -169,6 +171,57 @@ START_TEST(what_peers_write_waits_too) {
 }
 END_TEST
 
+/* Sets the first `count` fields of a hash, as peer 1 would. */
+static void set_fields(struct object *hash, unsigned count, uint64_t counter) {
+    static const uint8_t names[] = "abcdefghijklmnopqrstuvwxyz";
+    const struct dot dot = {{.incarnation = 77}, counter};
+    struct elements elements;
+    struct dot last;
+    ck_assert_int_eq(collection_read(hash, object_winner(hash, 0), 0, 1, &elements), RD_OK);
+    elements.kind = KIND_HASH;
+    for (unsigned i = 0; i < count; i++)
+        (void)elements_put(&elements, (struct resp_slice){names + i, 1}, rig_slice("a value"), 0);
+    const struct collection_change change = {.elements = &elements};
+    ck_assert_int_eq(collection_write(hash, &change, &dot, counter, 0, &last), RD_OK);
+    elements_free(&elements);
+}
+
+static void peer_sends(uint64_t id, const struct blob *bytes, size_t missing) {
+    struct wire_msg msg = {.kind = WIRE_WRITE};
+    ck_assert(bytes != NULL);
+    msg.write.id = id;
+    msg.write.round = 1;
+    msg.write.key = rig_slice(key);
+    msg.write.object = (struct resp_slice){bytes->bytes, bytes->len - missing};
+    rig_say(&rig, 1, &msg);
+}
+
+/* Each builds on the one that waits before it. One that is cut short is asked for whole. */
+START_TEST(deltas_wait_too) {
+    struct object hash = {0};
+    begin(3, 2);
+    set_fields(&hash, 26, 1);
+    peer_sends(1, hash.bundle->row, 0);
+    for (uint64_t id = 2; id <= 3; id++) {
+        set_fields(&hash, 1, 100 * id);
+        peer_sends(id, hash.bundle->delta, 0);
+    }
+    const uint64_t sum = bundle_sum(hash.bundle);
+    set_fields(&hash, 1, 400);
+    peer_sends(4, hash.bundle->delta, 1);
+    ck_assert_uint_eq(rig.node->writes.arrived_count, 4);
+    rig_turn_end(&rig);
+    struct wire_msg refusal = rig_take(&rig, 1, WIRE_WRITE_ANSWER);
+    ck_assert(refusal.write_answer.id == 4 && refusal.write_answer.err == RD_EAGAIN);
+    rig_committed(&rig, RD_OK);
+    ck_assert_uint_eq(rig_take(&rig, 1, WIRE_STORED).stored.acks.len, (size_t)3 * 9);
+    object_free(&hash);
+    hash = rig_object(&rig, key);
+    ck_assert_uint_eq(bundle_sum(hash.bundle), sum);
+    object_free(&hash);
+}
+END_TEST
+
 START_TEST(a_peer_hears_of_a_refusal_if_it_wants_an_answer) {
     begin(3, 2);
     struct asker asker = {.kind = ASKER_PEER, .member = 1, .id = 7, .round = 2};
@@ -194,6 +247,7 @@ int main(void) {
     tcase_add_test(tcase, a_deletion_finds_what_came_before_it);
     tcase_add_test(tcase, a_disk_that_hangs_is_not_waited_for);
     tcase_add_test(tcase, what_peers_write_waits_too);
+    tcase_add_test(tcase, deltas_wait_too);
     tcase_add_test(tcase, a_peer_hears_of_a_refusal_if_it_wants_an_answer);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
