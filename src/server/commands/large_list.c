@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/bounds.h"
 #include "replication/values/anchors.h"
 #include "replication/values/bundle.h"
 #include "replication/values/large.h"
@@ -18,10 +19,12 @@
 
 #define MOST_REPLY_BYTES ((size_t)512 << 20)
 
-/* A reply that is longer than the first gets room for the second at once. malloc maps so much on
- * its own, and from then on it grows without being copied, which would hold up other clients. */
-#define SHORT_REPLY_BYTES ((size_t)1 << 20)
-#define LONG_REPLY_BYTES ((size_t)32 << 20)
+/* A longer reply gets room for all that it is likely to need, so that it is not copied again, which
+ * would hold up other clients. */
+#define SHORT_REPLY_BYTES ((size_t)256 << 10)
+
+/* Kept free behind it, for the same reason: the replies to the next commands go there. */
+#define SPARE_BYTES ((size_t)256 << 10)
 
 struct listing {
     command_fn *in_one_step;
@@ -59,12 +62,31 @@ static void write_element(void *arg, const struct element *element) {
     listing->count++;
 }
 
+/* Pages come in the order of their hashes, so `next` says how far the walk is. Not by
+ * buf_make_room: that asks for huge pages, and to clear one takes some milliseconds. Without so much
+ * memory the reply grows as any other. */
+static void make_long_room(struct listing *listing, struct page_id next) {
+    struct buf *reply = &listing->reply;
+    if (reply->tail < SHORT_REPLY_BYTES || reply->cap - reply->tail > SPARE_BYTES ||
+        next.first == 0)
+        return;
+    const uint64_t of_pages = reply->tail * (least(page_width(0) / next.first, UINT16_MAX) + 1);
+    const uint64_t likely = least(2 * (of_pages + object_bytes(&listing->head)), MOST_REPLY_BYTES);
+    const size_t cap = (size_t)likely + SPARE_BYTES;
+    uint8_t *room = cap > reply->cap ? realloc(reply->base, cap) : NULL;
+    if (room != NULL) {
+        reply->base = room;
+        reply->cap = cap;
+    }
+}
+
 /* The connection takes the memory over, and all of it counts towards maxmemory-clients. */
 static void give_back_spare_room(struct buf *reply) {
-    uint8_t *fitted = realloc(reply->base, reply->tail);
+    const size_t cap = least(reply->cap, reply->tail + SPARE_BYTES);
+    uint8_t *fitted = realloc(reply->base, cap);
     if (fitted != NULL) {
         reply->base = fitted;
-        reply->cap = reply->tail;
+        reply->cap = cap;
     }
 }
 
@@ -152,8 +174,8 @@ static enum call_progress step(struct call *call) {
     if (buf_len(&listing->reply) > MOST_REPLY_BYTES)
         return call_fail(call, RD_ETOOLARGE,
                          "the reply would be more than 512 MB: read the key with SSCAN or HSCAN");
-    if (buf_len(&listing->reply) > SHORT_REPLY_BYTES && listing->reply.cap < LONG_REPLY_BYTES)
-        (void)buf_make_room(&listing->reply, LONG_REPLY_BYTES);
+    if (next == LARGE_WALK_NEEDS_PAGE)
+        make_long_room(listing, page);
     if (next == LARGE_WALK_GOES_ON)
         return pause_for_others(call);
     if (next == LARGE_WALK_NEEDS_PAGE)
