@@ -24,8 +24,10 @@ void show_bytes(struct buf *out, const void *bytes, size_t len) {
             add(out, &p[i], 1);
         } else if (p[i] == '\r' || p[i] == '\n') {
             add_text(out, p[i] == '\r' ? "\\r" : "\\n");
-        } else if (buf_printf(out, "\\x%02x", p[i]) != RD_OK) {
-            abort();
+        } else { /* without printf: replies may have megabytes */
+            static const char digits[] = "0123456789abcdef";
+            const char escaped[] = {'\\', 'x', digits[p[i] >> 4], digits[p[i] & 15]};
+            add(out, escaped, sizeof escaped);
         }
     }
 }

@@ -123,6 +123,7 @@ static enum rd_err serve(const struct journal_conf *conf, struct journal *journa
                          char *reason) {
     enum rd_err err = make_room(journal, 16 * BLOCK_BYTES);
     if (err == RD_OK) {
+        journal->blank = journal->size == 0;
         /* Zeros are no records. Where there is no space the file grows as it is written. */
         journal->size = disk_write_zeros(journal->fd, journal->size, conf->bytes);
         journal->least = block_end(conf->bytes < sizeof zeros ? sizeof zeros : conf->bytes);
@@ -321,6 +322,7 @@ static void appended(struct journal *journal, uint64_t end, uint64_t sum, bool f
 /* Where a record of `len` bytes goes; without its checksum. */
 static inline struct journal_write place(struct journal *journal, size_t len, bool full) {
     bool within = !full && journal->in_block;
+    journal->blank = false;
     uint64_t at = within ? (journal->end + 7) / 8 * 8 : block_end(journal->end);
     uint64_t end = at + HEAD_BYTES + len;
     if (full) {
@@ -579,6 +581,9 @@ enum rd_err journal_next(struct journal_reader *reader, struct journal_record *o
     struct journal *journal = reader->journal;
     struct journal_record record;
     uint64_t at = reader->at;
+    if (journal->blank) {
+        return RD_ENOTFOUND;
+    }
     enum rd_err err = record_at(reader, at, true, &record);
     if (err == RD_ENOTFOUND && at % BLOCK_BYTES != 0) { /* invariant 2 */
         at = block_end(at);

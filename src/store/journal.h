@@ -36,6 +36,7 @@ struct journal {
     uint64_t before; /* its checksum */
     uint64_t
         tried; /* where the last synced record begins, also if it failed or does not count; 0: there is none */
+    bool blank;    /* this process has made the file, and has written no record to it */
     bool empty;    /* nothing was appended since it was emptied */
     bool in_block; /* the next record may begin in the block in which the last one ends */
     bool unsynced; /* something was appended without being synced since the last journal_sync */
