@@ -16,7 +16,7 @@
 
 static uint64_t measure(struct vitals *vitals, struct store_stats *store) {
     store_stats(driver_store(vitals->server->driver), store);
-    uint64_t used = allocator_bytes() + store->memtable_bytes; /* these are not the allocator's */
+    uint64_t used = allocator_bytes() + store->memtable_bytes - store->shared_bytes;
     if (used > vitals->peak_bytes) {
         vitals->peak_bytes = used;
         vitals->peak_wall_us = clock_now().wall_us;

@@ -106,10 +106,12 @@ void engine_let_go(struct store_blocks *engine) {
     }
 }
 
-/* Shared values are not copied into a memtable. If they are most of what it holds, memory that is
- * brought for the next one would not be used. */
-static bool needs_chunks(const struct memtable *mem) {
-    return mem->shared_bytes <= mem->used_bytes / 2;
+/* Memory that is brought for the next memtable would not be used if most of this one are shared
+ * values, or if it is the journal that fills, with a few rows that are written again and again. */
+static bool needs_chunks(struct store_blocks *engine) {
+    const struct memtable *mem = &engine_active(engine)->mem;
+    return mem->shared_bytes <= mem->used_bytes / 2 &&
+           mem->used_bytes >= engine->memtable_limit / 8;
 }
 
 void engine_settle(struct store_blocks *engine) {
@@ -118,7 +120,7 @@ void engine_settle(struct store_blocks *engine) {
         engine_let_go(engine);
     }
     if (!engine->frozen && !engine->prepared && full >= PREPARED && full < 1 &&
-        merger_state(engine->merger) == MERGE_IDLE && needs_chunks(&engine_active(engine)->mem) &&
+        merger_state(engine->merger) == MERGE_IDLE && needs_chunks(engine) &&
         memtable_is_short(&engine_other(engine)->mem)) {
         engine->prepared = true;
         engine->frozen_memory = engine->memtable_limit;
@@ -155,7 +157,9 @@ static void let_go_gradually(struct store_blocks *engine) {
 void engine_tidy(struct store_blocks *engine) {
     uint64_t idle = idle_us(engine, timing_now_us());
     shared_values_release(&engine->spent, RELEASES_AT_ONCE);
-    if (idle <= IDLE_US) {
+    /* Few writes may take hours to move the rows that repay a loan. */
+    bool owes = engine->loan.frozen_bytes > 0 && merger_state(engine->merger) == MERGE_DONE;
+    if (idle <= IDLE_US && !owes) {
         return;
     }
     if (!engine->frozen) {

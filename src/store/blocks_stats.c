@@ -27,6 +27,8 @@ void engine_stats(const struct store *store, struct store_stats *out) {
                           (merger_state(engine->merger) == MERGE_IDLE
                                ? memtable_memory(&engine->sides[1 - engine->active].mem)
                                : engine->frozen_memory);
+    out->shared_bytes = active->mem.shared_bytes +
+                        (engine->frozen ? engine->sides[1 - engine->active].mem.shared_bytes : 0);
     out->row_bytes += active->mem.used_bytes +
                       (engine->frozen ? engine->sides[1 - engine->active].mem.used_bytes : 0);
     out->memtable_rows = active->mem.count + (engine->frozen ? engine->frozen_rows : 0);

@@ -493,7 +493,8 @@ static void blocks_close(struct store *store) {
         close(store->wake_fd);
     }
     cache_free(&engine->cache);
-    if (engine->merger != NULL) { /* what cannot be merged is safe in the journals */
+    engine->loan = (struct loan){0}; /* repaid, it would make a cache again */
+    if (engine->merger != NULL) {    /* what cannot be merged is safe in the journals */
         engine_note_error(engine, merge_all(engine));
         engine_shrink_at_close(engine);
     }

@@ -102,6 +102,7 @@ struct store_stats {
     /* Of the engine; 0 where it has no such thing. */
     uint64_t journal_bytes;  /* written since they were empty, both together */
     uint64_t memtable_bytes; /* all memory of both */
+    uint64_t shared_bytes;   /* of these, so many are the allocator's */
     uint64_t memtable_rows;
     uint64_t cache_bytes; /* all memory of the object cache */
     uint64_t cache_hits, cache_misses;

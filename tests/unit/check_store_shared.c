@@ -174,12 +174,31 @@ START_TEST(readers_get_the_room_back) {
         (void)read_strings(world);
     }
     ck_assert_uint_eq(stats_of(world).merges, 1);
-    MUST(rig_merge(&world->rig) == RD_OK);
     uint64_t missed = STRINGS;
     for (int i = 0; i < 50 && missed > STRINGS / 20; i++) {
+        store_key(world, 0); /* the node is not idle */
         missed = read_strings(world);
     }
     ck_assert_uint_le(missed, STRINGS / 20);
+    free_world(world);
+}
+END_TEST
+
+/* The memtable that has borrowed is frozen, and the other one has a row. */
+START_TEST(a_close_does_not_fill_the_cache_again) {
+    struct world *world = new_world(MEMTABLE_BYTES);
+    start(world);
+    unsigned key = 0;
+    for (; key < KEYS && stats_of(world).cache_bytes == 0; key++) { /* until rows are moved */
+        change(world, key, 0, FIELDS, FIELDS);
+        store_key(world, key);
+    }
+    ck_assert_uint_gt(key, MEMTABLE_BYTES / 2000);
+    ck_assert_uint_lt(key, KEYS);
+    store_close(&world->rig.store);
+    while (key-- > 0) {
+        MUST(world->objects[key].bundle->row->refs == 1);
+    }
     free_world(world);
 }
 END_TEST
@@ -238,6 +257,7 @@ int main(void) {
     tcase_add_test(tc, collections_that_fit_into_the_cache_are_not_merged_for_room);
     tcase_add_test(tc, a_small_cache_lends_little);
     tcase_add_test(tc, readers_get_the_room_back);
+    tcase_add_test(tc, a_close_does_not_fill_the_cache_again);
     tcase_add_loop_test(tc, each_read_finds_the_last_write_also_after_a_kill, 0, 3);
     suite_add_tcase(suite, tc);
     return test_run(suite);
