@@ -1,0 +1,58 @@
+"""Part beyond: requests per second with far more data than cache, uniform keys, beside the peers."""
+from typing import NamedTuple
+
+from disk import CACHE_MB, KEY_BYTES
+from kinds import ELEMENTS, KINDS, NUMBER, VALUE, filling
+from measure import Table, alternate, load
+from servers import Bench, Group, is_kvrocks, settle
+from speed import asker, fastest
+
+Options = dict[str, object]
+SHORT_BYTES, LONG_BYTES = 200, 10_000
+
+
+class Shape(NamedTuple):
+    """One kind of data: the bytes of a key, and the options of bench/load that fill, read and write it."""
+    key_bytes: int
+    fills: Options
+    tests: dict[str, Options]
+
+
+def strings(value_bytes: int) -> Shape:
+    size: Options = {"value_bytes": value_bytes}
+    return Shape(KEY_BYTES + value_bytes, size, {"GET": {**size, "reads": 1}, "SET": size})
+
+
+def hashes() -> Shape:
+    kind = KINDS["hash"]
+    return Shape(KEY_BYTES + ELEMENTS * (len(NUMBER) + len(VALUE)), {"command": filling(kind)},
+                 {name.upper(): {"command": kind.commands[name], "elements": ELEMENTS} for name in ("hget", "hset")})
+
+
+SHAPES = {"short": strings(SHORT_BYTES), "long": strings(LONG_BYTES), "hashes": hashes()}
+
+
+def peers(bench: Bench) -> list[Group]:
+    """Kvrocks gets as much cache as the node. Other peers have all data in memory."""
+    cache = ["--rocksdb.block_cache_size", str(CACHE_MB)]
+    return [bench.redis("everysec", peer=peer + cache if is_kvrocks(peer) else peer) for peer in bench.options.peers]
+
+
+def beyond(bench: Bench, table: Table) -> None:
+    o = bench.options
+    for name in o.shapes:
+        shape = SHAPES[name]
+        keys = o.disk_keys * (KEY_BYTES + SHORT_BYTES) // shape.key_bytes
+        table.heading("beyond", f"{name}: {keys} keys of {shape.key_bytes} bytes, {CACHE_MB} MB of cache, everysec")
+        ours, others = bench.node("everysec", "--cache-size", f"{CACHE_MB}mb"), peers(bench)
+        for group in [ours, *others]:
+            load(bench, group.addresses(), keys=keys, fill=True, requests=0, **shape.fills)
+            settle(group, looks=10)
+        for test, options in shape.tests.items():
+            for pipeline in o.pipelines:
+                peer, theirs = fastest({group.name: asker(bench, group, keys=keys, pipeline=pipeline, **options) for group in others})
+                results = alternate(o.rounds, asker(bench, ours, keys=keys, pipeline=pipeline, **options), theirs)
+                table.compare(f"{name} {test} P{pipeline}", results, note=peer)
+        for group in [ours, *others]:
+            group.servers[0].kill()  # nobody needs what a clean stop would write
+        bench.drop(ours, *others)
