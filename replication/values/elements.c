@@ -188,11 +188,16 @@ static uint32_t block_at(const struct element_index *index, uint32_t number) {
     return from;
 }
 
-static inline struct element *item_at(struct elements *elements, const struct element_index *index,
+static inline struct element *item_at(struct elements *elements, struct element_index *index,
                                       uint32_t number) {
     assert(number < index->count);
-    uint32_t block = block_at(index, number);
-    return &items_of(elements, index, block)[number - index->blocks[block].start];
+    if (index->near >= index->block_count ||
+        number - index->blocks[index->near].start >= block_len(index, index->near)) { /* or wraps */
+        index->near = block_at(index, number);
+    }
+    const struct element_block *block = &index->blocks[index->near];
+    struct element *items = block->items;
+    return &(items != NULL ? items : items_of(elements, index, index->near))[number - block->start];
 }
 
 /* Puts a new block, with room for `room` elements, behind `block` others. */
@@ -359,7 +364,7 @@ bool elements_have_ranks(const struct elements *elements, struct ranks *out) {
 }
 
 const struct element *elements_taken_at(const struct elements *elements, uint32_t index) {
-    return item_at(reading(elements), &elements->living, index);
+    return item_at(reading(elements), &reading(elements)->living, index);
 }
 
 /* Not inlined, so that elements without a source pay nothing for it. */
@@ -373,7 +378,7 @@ at_with_source(const struct elements *elements, uint32_t index) {
 }
 
 const struct element *elements_at(const struct elements *elements, uint32_t index) {
-    return elements->source == NULL ? item_at(reading(elements), &elements->living, index)
+    return elements->source == NULL ? item_at(reading(elements), &reading(elements)->living, index)
                                     : at_with_source(elements, index);
 }
 
@@ -382,7 +387,7 @@ const struct element *elements_any(const struct elements *elements, uint32_t ind
         return elements_have_range(elements, index, 1) ? elements_at(elements, index) : &unknown;
     }
     if (elements->source == NULL || index < elements->living.count) {
-        return item_at(reading(elements), &elements->living, index);
+        return item_at(reading(elements), &reading(elements)->living, index);
     }
     const struct element *picked =
         elements->source->pick(elements->source, index - elements->living.count);
@@ -609,7 +614,7 @@ uint32_t elements_change_count(const struct elements *elements) {
 }
 
 const struct element *elements_change_at(const struct elements *elements, uint32_t index) {
-    return item_at(reading(elements), &elements->changes, index);
+    return item_at(reading(elements), &reading(elements)->changes, index);
 }
 
 uint32_t elements_change_place(const struct elements *elements, const struct element *change,

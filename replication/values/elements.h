@@ -96,6 +96,7 @@ struct elements_source {
 struct element_index {
     struct element_block *blocks;
     uint32_t block_count, block_cap, count;
+    uint32_t near; /* a guess: the block of the next element that is asked for by its number */
 };
 
 struct elements {

@@ -9,6 +9,7 @@
 
 #define READ_BYTES ((size_t)1000)
 #define FETCHED_BYTES 4096
+#define INDEX_BYTES 1024  /* of a longer value only its end, where a collection has its index */
 #define MISSES_WORTH_IT 2 /* since the last rows were prefetched */
 
 static_assert(STORE_PREFETCHED <= BLOCK_BATCH_MAX, "blocks are read together");
@@ -206,8 +207,9 @@ static void fetch_values(struct store_blocks *engine, const struct store_key *ro
         __builtin_prefetch(values[i]);
     }
     for (size_t i = 0; whole && i < count; i++) {
-        if (values[i] != NULL && values[i]->len <= FETCHED_BYTES) {
-            touch(values[i]->bytes, values[i]->len);
+        if (values[i] != NULL) {
+            const size_t len = values[i]->len, last = len <= FETCHED_BYTES ? len : INDEX_BYTES;
+            touch(values[i]->bytes + len - last, last);
         }
     }
 }
