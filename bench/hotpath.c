@@ -273,7 +273,7 @@ static void fill(struct rig *rig, const char *command) {
     for (unsigned first = 1; first <= ELEMENTS; first++) {
         struct requests requests;
         make_requests(&requests, command, first);
-        repeat(rig, &requests, DEPTH);
+        repeat(rig, &requests, KEYS);
         free(requests.bytes);
     }
 }
