@@ -16,6 +16,7 @@
 
 static uint64_t measure(struct vitals *vitals, struct store_stats *store) {
     store_stats(driver_store(vitals->server->driver), store);
+    /* Memtables map their own memory, except for shared values. */
     uint64_t used = allocator_bytes() + store->memtable_bytes - store->shared_bytes;
     if (used > vitals->peak_bytes) {
         vitals->peak_bytes = used;

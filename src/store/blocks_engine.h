@@ -149,7 +149,7 @@ enum rd_err engine_scan_due(struct store *store, uint64_t before_ms, const struc
 void engine_let_go(struct store_blocks *engine);
 void engine_settle(
     struct store_blocks *engine); /* also has memory brought for the next memtable, in time */
-void engine_tidy(struct store_blocks *engine); /* when nobody writes */
+void engine_tidy(struct store_blocks *engine); /* when nobody writes, or a loan is to be repaid */
 
 /* Brings a snapshot a step further, between two commits. True: this is its moment, and the caller
  * has to freeze the active memtable; the other side is empty. */

@@ -5,8 +5,8 @@
  * Collections that fit into both together are then not merged for lack of room, and their journal
  * gets patches, where it would get each of them whole after each merge.
  *
- * 1. Only shared collections are paid for in this way. They go to the cache without being copied when
- *    the memtable is frozen, and so give the room back.
+ * 1. Only shared collections are paid for in this way. They go to the cache without being copied
+ *    when the memtable is frozen, and so give the room back.
  * 2. Nothing is pushed out for a loan, and the cache keeps a quarter of its size. If readers need
  *    more than is left, the memtable is merged.
  * 3. Nothing is lent while the other memtable is frozen: rows that both have are there twice. */

@@ -98,6 +98,7 @@ void engine_let_go(struct store_blocks *engine) {
         shared_values_free(&engine->spent);
         memtable_let_go(&engine_other(engine)->mem, &engine->spent);
         shared_values_release(&engine->spent, RELEASES_AT_ONCE);
+        engine->frozen_memory -= engine_other(engine)->mem.shared_bytes;
         engine->frozen = false;
         engine->settled++;
         table_adopt(&engine->reader, &engine->writer);
@@ -106,8 +107,8 @@ void engine_let_go(struct store_blocks *engine) {
     }
 }
 
-/* Memory that is brought for the next memtable would not be used if most of this one are shared
- * values, or if it is the journal that fills, with a few rows that are written again and again. */
+/* Memory for the next memtable would go unused if this one holds mostly shared values, or if a few
+ * rows, written again and again, fill the journal. */
 static bool needs_chunks(struct store_blocks *engine) {
     const struct memtable *mem = &engine_active(engine)->mem;
     return mem->shared_bytes <= mem->used_bytes / 2 &&

@@ -62,18 +62,17 @@ static void write_element(void *arg, const struct element *element) {
     listing->count++;
 }
 
-/* Pages come in the order of their hashes, so `next` says how far the walk is. Not by
- * buf_make_room: that asks for huge pages, and to clear one takes some milliseconds. Without so much
- * memory the reply grows as any other. */
+/* Pages come in the order of their hashes, so `next` says how far the walk is; the head comes last.
+ * This uses realloc, since buf_make_room asks for huge pages, each of which takes milliseconds to
+ * clear. If it fails, the reply grows as usual. */
 static void make_long_room(struct listing *listing, struct page_id next) {
     struct buf *reply = &listing->reply;
-    if (reply->tail < SHORT_REPLY_BYTES || reply->cap - reply->tail > SPARE_BYTES ||
-        next.first == 0)
+    const uint64_t times = next.first == 0 ? 0 : least(page_width(0) / next.first, UINT16_MAX);
+    const uint64_t likely = reply->tail * (times + 1) + object_bytes(&listing->head);
+    if (likely < SHORT_REPLY_BYTES || least(likely, MOST_REPLY_BYTES) < reply->cap)
         return;
-    const uint64_t of_pages = reply->tail * (least(page_width(0) / next.first, UINT16_MAX) + 1);
-    const uint64_t likely = least(2 * (of_pages + object_bytes(&listing->head)), MOST_REPLY_BYTES);
-    const size_t cap = (size_t)likely + SPARE_BYTES;
-    uint8_t *room = cap > reply->cap ? realloc(reply->base, cap) : NULL;
+    const size_t cap = (size_t)least(2 * likely, MOST_REPLY_BYTES) + SPARE_BYTES;
+    uint8_t *room = realloc(reply->base, cap);
     if (room != NULL) {
         reply->base = room;
         reply->cap = cap;
