@@ -5,7 +5,7 @@ from disk import CACHE_MB, KEY_BYTES
 from kinds import ELEMENTS, KINDS, NUMBER, VALUE, filling
 from measure import Table, alternate, load
 from servers import Bench, Group, is_kvrocks, settle
-from speed import asker, fastest
+from speed import Measure, asker, fastest
 
 Options = dict[str, object]
 SHORT_BYTES, LONG_BYTES = 200, 10_000
@@ -38,6 +38,18 @@ def peers(bench: Bench) -> list[Group]:
     return [bench.redis("everysec", peer=peer + cache if is_kvrocks(peer) else peer) for peer in bench.options.peers]
 
 
+def rested(bench: Bench, group: Group, options: Options) -> Measure:
+    """Lets the server finish the merges that a round has begun: else it would owe them in its next one."""
+    measure = asker(bench, group, **options)
+
+    def once() -> dict[str, float]:
+        result: dict[str, float] = measure()
+        settle(group, looks=1, every_s=0.1, busy_s=0.03)
+        return result
+
+    return once
+
+
 def beyond(bench: Bench, table: Table) -> None:
     o = bench.options
     for name in o.shapes:
@@ -50,8 +62,9 @@ def beyond(bench: Bench, table: Table) -> None:
             settle(group, looks=10)
         for test, options in shape.tests.items():
             for pipeline in o.pipelines:
-                peer, theirs = fastest({group.name: asker(bench, group, keys=keys, pipeline=pipeline, **options) for group in others})
-                results = alternate(o.rounds, asker(bench, ours, keys=keys, pipeline=pipeline, **options), theirs)
+                asked = {"keys": keys, "pipeline": pipeline, **options}
+                peer, theirs = fastest({group.name: rested(bench, group, asked) for group in others})
+                results = alternate(o.rounds, rested(bench, ours, asked), theirs)
                 table.compare(f"{name} {test} P{pipeline}", results, note=peer)
         for group in [ours, *others]:
             group.servers[0].kill()  # nobody needs what a clean stop would write
