@@ -26,6 +26,9 @@
 /* Kept free behind it, for the same reason: the replies to the next commands go there. */
 #define SPARE_BYTES ((size_t)256 << 10)
 
+/* The progress of a walk is counted in so many parts. */
+#define SHARES UINT64_C(65536)
+
 struct listing {
     command_fn *in_one_step;
     struct object head;
@@ -67,8 +70,9 @@ static void write_element(void *arg, const struct element *element) {
  * clear. If it fails, the reply grows as usual. */
 static void make_long_room(struct listing *listing, struct page_id next) {
     struct buf *reply = &listing->reply;
-    const uint64_t times = next.first == 0 ? 0 : least(page_width(0) / next.first, UINT16_MAX);
-    const uint64_t likely = reply->tail * (times + 1) + object_bytes(&listing->head);
+    const uint64_t done = next.first / (page_width(0) / SHARES);
+    const uint64_t likely =
+        reply->tail * SHARES / (done > 0 ? done : SHARES) + object_bytes(&listing->head);
     if (likely < SHORT_REPLY_BYTES || least(likely, MOST_REPLY_BYTES) < reply->cap)
         return;
     const size_t cap = (size_t)least(2 * likely, MOST_REPLY_BYTES) + SPARE_BYTES;
