@@ -137,7 +137,7 @@ static enum rd_err read_sent(struct node *node, uint16_t member, const struct wi
     return err;
 }
 
-/* Makes the object of a WRITE at once, and has it stored. Errors as read_sent, and RD_EOVERLOADED. */
+/* Makes the object of a WRITE at once, and has it stored. Errors as read_sent; RD_EOVERLOADED. */
 static enum rd_err take_object(struct node *node, const struct wire_msg *msg,
                                const struct asker *asker, const struct hint_owed *owed) {
     struct object sent;

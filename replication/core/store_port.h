@@ -34,9 +34,8 @@ struct scanned_row {
 struct peeked_row {
     struct resp_slice
         bytes; /* borrowed until the store is asked anything else or changed; no data: there is no row */
-    struct blob
-        *large;      /* that has them, if they are many: who keeps it need not copy; NULL: copy */
-    uint64_t digest; /* as the put said */
+    struct blob *large; /* that has them, if the store shares it: it may be kept; NULL: copy */
+    uint64_t digest;    /* as the put said */
 };
 
 /* Where an object's row is. */
@@ -64,8 +63,8 @@ struct store_view {
     unsigned leaves_per_slot;
     /* True if it can be told without waiting what the object row of `key` holds; false: it has to be read (EFF_STORE_GET). */
     bool (*peek)(void *arg, uint16_t slot, struct resp_slice key, struct peeked_row *out);
-    /* So many rows, at most ROWS_PREFETCHED, are going to be peeked at: memory brings them closer, all at once. NULL: it does not.
-     * `whole`: their values are going to be read, and not only their digests. */
+    /* So many rows, at most ROWS_PREFETCHED, are going to be peeked at: memory brings them closer,
+     * all at once. NULL: it does not. `whole`: their values are read, not only their digests. */
     void (*prefetch)(void *arg, const struct row_name *rows, size_t count, bool whole);
 };
 

@@ -4,7 +4,7 @@
  * collection copies all of it, to find one element perhaps. Few are asked for again and again:
  * those are kept here, and found by the checksum of their row, which says that it is the same.
  *
- * Smaller rows are copied as quickly; larger ones the store lends for longer (peeked_row.large). */
+ * Smaller rows are copied as quickly; those that the store shares need no copy (peeked_row). */
 #ifndef RD_REPLICATION_REPLICA_RECENT_H
 #define RD_REPLICATION_REPLICA_RECENT_H
 

@@ -204,7 +204,7 @@ static void run_peers(struct write_queue *queue) {
     queue->arrived_count = 0;
     for (uint32_t i = 0; i < count; i++) {
         struct arrived_write *write = &queue->arrived[i];
-        enum rd_err err = write->is_delta ? patch(queue->co, write) : RD_OK;
+        enum rd_err err = bundle_is_delta(name_of(write->row)) ? patch(queue->co, write) : RD_OK;
         if (err == RD_OK)
             err = replica_take(queue->co->replica, write->key, write->slot, &write->sent,
                                write->row, &write->asker);
@@ -216,12 +216,11 @@ static void run_peers(struct write_queue *queue) {
 }
 
 /* The next of `arrived` has its key and its object. */
-static void line_up(struct write_queue *queue, const struct asker *asker, bool is_delta) {
+static void line_up(struct write_queue *queue, const struct asker *asker) {
     const struct core *core = queue->co->core;
     struct arrived_write *write = &queue->arrived[queue->arrived_count];
     write->slot = slot_of_key(core->conf.partitioner, write->key->bytes, write->key->len);
     write->asker = *asker;
-    write->is_delta = is_delta;
     if (++queue->arrived_count == WRITE_QUEUE_MAX || core->view.prefetch == NULL)
         run_peers(queue);
 }
@@ -244,7 +243,7 @@ enum rd_err write_queue_add_peer(struct write_queue *queue, struct resp_slice ke
         return err;
     }
     write->sent = *sent;
-    line_up(queue, asker, false);
+    line_up(queue, asker);
     return RD_OK;
 }
 
@@ -261,7 +260,7 @@ enum rd_err write_queue_add_delta(struct write_queue *queue, struct resp_slice k
         return err;
     }
     write->sent = (struct object){0};
-    line_up(queue, asker, true);
+    line_up(queue, asker);
     return RD_OK;
 }
 

@@ -46,8 +46,7 @@ struct waiting_write {
 struct arrived_write {
     struct asker asker;
     struct blob *key, *row; /* references; `row`: the object as it was sent */
-    struct object sent;     /* the same; owned */
-    bool is_delta;          /* `row` says what has changed in a collection; `sent` is empty */
+    struct object sent;     /* the same; owned. Empty while `row` is a bundle_delta */
     uint16_t slot;
 };
 

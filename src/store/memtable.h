@@ -1,8 +1,9 @@
 /* A memtable: the newest rows, in memory, until a merge has brought them to the main table.
  *
  * Rows are found by a hash table, listed in order by space and slot, and by due time, so that a point read is O(1), and the next row of a
- * scan O(log rows). Bytes lie in an arena that is forgotten as a whole; shared values (shared_values.h) stay where they are. An erased row stays as a row without a
- * value: it hides what older tables hold.
+ * scan O(log rows). Bytes lie in an arena that is forgotten as a whole; shared values
+ * (shared_values.h) stay where they are. An erased row stays as a row without a value: it hides
+ * what older tables hold.
  */
 #ifndef RD_STORE_MEMTABLE_H
 #define RD_STORE_MEMTABLE_H

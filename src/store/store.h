@@ -61,8 +61,9 @@ bool store_peek(struct store *store, const struct store_key *at, const struct bl
 /* The most rows that are prefetched at once. */
 #define STORE_PREFETCHED 64
 
-/* So many rows, at most STORE_PREFETCHED, are going to be looked at, one after the other: brings what memory has of them closer, all at once. Changes nothing.
- * `whole`: their values are going to be read, and not only their digests. */
+/* So many rows, at most STORE_PREFETCHED, are going to be looked at, one after the other: brings
+ * what memory has of them closer, all at once. Changes nothing. `whole`: their values are going to
+ * be read, and not only their digests. */
 void store_prefetch(struct store *store, const struct store_key *rows, size_t count, bool whole);
 
 /* Adds one row to the open batch; a later put of the same row in the batch replaces an earlier one. Error: RD_ENOMEM (the
