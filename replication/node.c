@@ -301,7 +301,7 @@ static void settle(struct node *node) {
             node_on_replica_answer(node, &answer);
     } while ((op_rmw_is_over(&node->co.rmw) && op_rmw_settle(&node->co)) ||
              (node->scan_jobs.answer_count > 0 && node_give_scans(node)) || tell_lost(node) ||
-             wake_forwards(node));
+             wake_forwards(node) || node->co.rmw.listed_count == RMW_LISTED);
     if (node->acks.count > 0)
         acks_send(&node->acks, &node->peers);
 }

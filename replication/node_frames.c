@@ -86,6 +86,9 @@ static void on_read(struct node *node, uint16_t member, const struct wire_msg *m
     bool exchange = question_origin(msg->read.id) == QUESTION_EXCHANGE;
     if (exchange)
         asker.partition = node_conf_partition(&node->core.conf, msg->read.key);
+    if (msg->read.turn != 0)
+        op_conditional_note_turn(&node->co, member,
+                                 node_conf_partition(&node->core.conf, msg->read.key));
     if (msg->read.turn != 0 && op_rmw_defers(&node->co, msg->read.key, &asker))
         return;
     if (answer_at_once(node, &asker, msg->read.key) ||

@@ -11,6 +11,7 @@
 #include "replication/node_private.h"
 #include "replication/requests/together.h"
 #include "replication/values/bundle.h"
+#include "replication/values/bytes.h"
 #include "replication/values/delta.h"
 
 void node_answer_write(struct node *node, const struct asker *asker, enum rd_err err,
@@ -114,6 +115,13 @@ static enum rd_err read_head(struct node *node, uint16_t member, const struct wi
     assert(msg->kind == WIRE_WRITE);
     if (hint_unpack(msg->write.targets.data, msg->write.targets.len, owed) != RD_OK)
         return RD_EPROTO;
+    if (msg->write.condition.len > 0) {
+        if (msg->write.condition.len != WIRE_CONDITION_BYTES || owed->count > 0 ||
+            !node_is_counted(asker->id))
+            return RD_EPROTO;
+        asker->conditional = true;
+        asker->digest = bytes_get_u64(msg->write.condition.data);
+    }
     if (node->birth.state != BIRTH_BORN)
         return RD_ECLUSTERDOWN;
     if (has_moved(node, msg)) {
@@ -161,13 +169,15 @@ static enum rd_err take_object(struct node *node, const struct wire_msg *msg,
 enum rd_err node_on_write(struct node *node, uint16_t member, const struct wire_msg *msg) {
     struct asker asker;
     struct hint_owed owed;
+    if (msg->write.condition.len > 0 && !forwarded_first(&node->forwarded, member, msg->write.id))
+        return RD_OK;
     enum rd_err err = read_head(node, member, msg, &asker, &owed);
     if (err == RD_OK && owed.count == 0 && bundle_is_delta(msg->write.object))
         err = write_queue_add_delta(&node->writes, msg->write.key, msg->write.object, &asker);
     else if (err == RD_OK)
         err = take_object(node, msg, &asker, &owed);
     if (err != RD_OK && err != RD_EPROTO)
-        write_queue_refuse(&node->writes, &asker, err);
+        write_queue_refuse(&node->writes, &asker, asker.conditional ? RD_EAGAIN : err);
     return err == RD_EPROTO ? err : RD_OK;
 }
 
@@ -249,6 +259,8 @@ static enum rd_err read_all(struct node *node, uint16_t member, const struct wir
     for (size_t i = 0; i < writes->count && err != RD_EPROTO; i++) {
         struct together_write *write = &writes->items[i];
         enum rd_err one = read_head(node, member, &list[i], &write->asker, &write->owed);
+        if (write->asker.conditional)
+            one = RD_EPROTO;
         if (one == RD_OK)
             one = read_sent(node, member, &list[i], &write->sent);
         bool hint = write->owed.count > 0 && keeps_hint(node, &list[i]);

@@ -15,8 +15,8 @@
 
 static const char usage[] =
     "usage: redynamo-sim fuzz --seeds A:B [--jobs J] [--twice] [--trace]\n"
-    "                         [--beyond | --tight | --together | --reaping | --members | "
-    "--counting]\n"
+    "                         [--beyond | --tight | --together | --reaping | --members |\n"
+    "                          --counting | --conditional]\n"
     "       redynamo-sim scenario NAME|all|list\n"
     "       redynamo-sim experiment NAME|all|list [--seed S] [--seeds K] [--out DIR]\n"
     "       redynamo-sim --help | --version\n";
@@ -56,14 +56,15 @@ static bool seeds(const char *text, uint64_t *first, uint64_t *last) {
 
 /* The option that chooses a mode, with a space before it; empty for PLAN_AS_DRAWN. */
 static const char *mode_option(enum plan_mode mode) {
-    static const char *const options[] = {"",           " --beyond",  " --tight",   " --together",
-                                          " --reaping", " --members", " --counting"};
+    static const char *const options[] = {
+        "",           " --beyond",  " --tight",    " --together",
+        " --reaping", " --members", " --counting", " --conditional"};
     return options[mode];
 }
 
 /* The mode that the option chooses; PLAN_AS_DRAWN: none. */
 static enum plan_mode mode_of(const char *option) {
-    enum plan_mode mode = PLAN_COUNTING;
+    enum plan_mode mode = PLAN_CONDITIONAL;
     while (mode != PLAN_AS_DRAWN && strcmp(option, mode_option(mode) + 1) != 0) {
         mode--;
     }

@@ -32,7 +32,8 @@
     X(ELEMENT_TAKEN_ALONG, "a change of a collection takes its oldest element with it")            \
     X(REMOVALS_FORGOTTEN, "the vector of a changed collection is made anew of what is left")       \
     X(FLOORS_FORGOTTEN, "who deletes a counter does not note how much of it was there")            \
-    X(OTHER_PARTS_DROPPED, "an increment replaces what other nodes have counted")
+    X(OTHER_PARTS_DROPPED, "an increment replaces what other nodes have counted")                  \
+    X(LOST_TURN_NOT_BURNT, "dots of a conditional write without an answer are given out again")
 
 #define PLANTED_ENUM(name, text) PLANTED_##name,
 enum planted_bug { PLANTED_BUGS(PLANTED_ENUM) PLANTED_COUNT };

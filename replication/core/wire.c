@@ -93,7 +93,7 @@ static const struct form forms[WIRE_KINDS] = {
                            BYTES(read_answer.object)}},
     [WIRE_WRITE] = {NAME("WRITE"),
                     {NUM(write.id), NUM(write.round), BYTES(write.key), BYTES(write.object),
-                     BYTES(write.targets), NUM(write.must)}},
+                     BYTES(write.targets), NUM(write.must), BYTES_SINCE(14, write.condition)}},
     [WIRE_WRITE_ANSWER] = {NAME("WRITE-ANSWER"),
                            {NUM(write_answer.id), NUM(write_answer.round), NUM(write_answer.err),
                             NUM(write_answer.uncovered), BYTES(write_answer.object),

@@ -128,6 +128,8 @@ struct wire_hello {
 #define WIRE_FORWARD_STAND_IN 16u /* to a node that is no home: none could take it */
 #define WIRE_FORWARD_ADOPT 32u    /* with RMW: value is an adoption_order */
 
+#define WIRE_CONDITION_BYTES 8 /* of a WRITE that has one */
+
 /* SCAN flags. */
 #define WIRE_SCAN_BEHIND_KEY 1u
 #define WIRE_SCAN_TOMBSTONES 2u
@@ -229,6 +231,8 @@ struct wire_msg {
             struct resp_slice targets; /* packed ids, sorted: kept as a hint for these; empty: the
                                         * receiver's own copy */
             uint64_t must; /* 1: an acknowledgement is to rest on the hint: it is kept for good */
+            struct resp_slice condition; /* from 14 on: the digest of the only copy that takes it
+                                          * (op_conditional.h); empty: any does */
         } write;
         struct {
             uint64_t id;

@@ -15,9 +15,11 @@ replication_replica_libreplica_a_SOURCES = \
 	replication/replica/recent.h \
 	replication/replica/replica.c \
 	replication/replica/replica.h \
+	replication/replica/replica_check.c \
 	replication/replica/replica_hint.c \
 	replication/replica/replica_private.h \
 	replication/replica/replica_put.c \
+	replication/replica/replica_reserve.c \
 	replication/replica/replica_shrink.c \
 	replication/replica/replica_store.c \
 	replication/replica/scan_jobs.c \

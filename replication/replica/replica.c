@@ -148,6 +148,7 @@ static void entry_free(struct replica *replica, struct replica_entry *entry) {
     replica_detach(replica, entry);
     if (!entry->loaded)
         DL_DELETE2(replica->loading, entry, prev_loading, next_loading);
+    *entry->tail = entry->blocked;
     while (entry->first != NULL) {
         struct waiter *waiter = entry->first;
         entry->first = waiter->next;
@@ -393,11 +394,6 @@ void replica_mark_dirty(struct replica *replica, struct replica_entry *entry) {
     replica_mark_changed(replica, entry, object_digest(&entry->held));
 }
 
-/* True if all of `held` is in the store. */
-static bool is_durable(const struct replica_entry *entry) {
-    return !entry->dirty && entry->last_batch == 0;
-}
-
 /* In last-write-wins mode replicas keep only the newest of concurrent siblings. */
 static void settle(struct replica *replica, struct object *object) {
     if (replica->core->conf.conflict_resolution == CONFLICT_LAST_WRITE_WINS ||
@@ -497,14 +493,18 @@ static bool serve(struct replica *replica, struct replica_entry *entry, struct w
         return true;
     if (waiter->step == REPLICA_READ) {
         *err = entry->load_err == RD_ECORRUPT ? RD_ECORRUPT : absent ? RD_ENOTFOUND : RD_OK;
-        return is_durable(entry);
+        return replica_is_durable(entry);
     }
-    return is_durable(entry);
+    return replica_is_durable(entry);
 }
 
 /* Takes a new waiter in: serves it now if the entry is loaded, else lets it wait. */
 void replica_admit(struct replica *replica, struct replica_entry *entry, struct waiter *waiter) {
     enum rd_err err;
+    if (entry->reserved && waiter->step != REPLICA_READ) {
+        LL_PREPEND(entry->blocked, waiter);
+        return;
+    }
     if (entry->loaded && serve(replica, entry, waiter, &err)) {
         replica_answer(replica, entry, waiter, err);
         return;
@@ -518,7 +518,8 @@ void replica_admit(struct replica *replica, struct replica_entry *entry, struct 
  * the next commit after all. */
 static bool must_wait_again(struct replica *replica, const struct replica_answer *taken) {
     struct replica_entry *entry = taken->entry;
-    if (taken->step != REPLICA_READ || entry->detached || (entry->loaded && is_durable(entry)))
+    if (taken->step != REPLICA_READ || entry->detached ||
+        (entry->loaded && replica_is_durable(entry)))
         return false;
     struct waiter *waiter = replica_waiter(replica, REPLICA_READ, &taken->asker);
     if (waiter != NULL)
@@ -689,7 +690,7 @@ static enum rd_err replace(struct replica *replica, struct replica_entry *entry,
     bool lost = entry->load_err == RD_ECORRUPT && !object_is_empty(next);
     bool same = object_equal(next, &entry->held) && !lost;
 #ifdef RD_PLANTED_BUGS
-    if (is_durable(entry) && !same) {
+    if (replica_is_durable(entry) && !same) {
         object_free(&entry->durable);
         entry->durable = entry->held;
         entry->held = (struct object){0};
@@ -767,34 +768,4 @@ enum rd_err replica_merge_loaded(struct replica *replica, struct replica_entry *
     waiter->loaded = true;
     replica_admit(replica, entry, waiter);
     return RD_OK;
-}
-
-static void check_entry(const struct replica *replica, const struct replica_entry *entry) {
-    assert(entry->loaded || (!entry->dirty && object_is_empty(&entry->held)));
-    object_check(&entry->held);
-    assert(!entry->loaded || entry->packed || entry->digest == object_digest(&entry->held));
-    assert(entry->packed ? entry->row != NULL && object_is_empty(&entry->held)
-                         : entry->row == NULL || entry->dirty);
-    assert((entry->hint != NULL) == (replica->ledger != NULL));
-    if (entry->hint != NULL)
-        hint_check(&entry->hint->owed);
-    if (entry->loaded && is_durable(entry))
-        assert(entry->first == NULL);
-    assert(entry->first != NULL || entry->pins > 0 || entry->dirty || entry->last_batch != 0 ||
-           !entry->loaded);
-}
-
-void replica_check(const struct replica *replica) {
-    uint64_t count = 0, born = 0, counted = 0;
-    for (uint32_t i = 0; i < replica->bucket_count; i++) {
-        counted += replica->births[i];
-        for (const struct replica_entry *entry = replica->buckets[i]; entry != NULL;
-             entry = entry->next_in_bucket) {
-            assert((entry->hash & (replica->bucket_count - 1)) == i);
-            check_entry(replica, entry);
-            born += entry->born;
-            count++;
-        }
-    }
-    assert(count == replica->entry_count && born == counted);
 }

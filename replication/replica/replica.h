@@ -54,9 +54,10 @@ struct asker {
         uint16_t partition; /* a peer's exchange that reads: of the key */
         uint32_t part;      /* ASKER_REAP: its place among those that are under way */
     };
-    uint64_t digest; /* ASKER_PEER that reads: of what it holds already; 0: unknown */
-    bool repair;     /* a merge by anti-entropy: counted if it changes the copy */
-    uint64_t epoch;  /* ASKER_PEER that writes: birth->epoch when the frame came */
+    uint64_t digest;  /* ASKER_PEER that reads: of what it holds already; 0: unknown */
+    bool conditional; /* ASKER_PEER that writes: only if the copy has `digest` (0: there is none) */
+    bool repair;      /* a merge by anti-entropy: counted if it changes the copy */
+    uint64_t epoch;   /* ASKER_PEER that writes: birth->epoch when the frame came */
 };
 
 enum replica_step {
@@ -156,6 +157,20 @@ enum rd_err replica_merge(struct replica *replica, struct blob *key, struct obje
  * as replica_load, and nothing changed. */
 enum rd_err replica_replace(struct replica *replica, struct replica_entry *entry,
                             struct object *next, struct blob *row, const struct asker *asker);
+
+/* The digest of the key's newest object, durable or not; 0: there is none. False: memory does not
+ * have it, or it is damaged or reserved. */
+bool replica_newest_digest(const struct replica *replica, const struct row_name *name,
+                           uint64_t *out);
+
+/* Keeps the object of an entry as it is, from the step in which its REPLICA_LOADED is taken: all
+ * but readers wait, and the entry lives on. False: somebody else is about to change it. */
+bool replica_reserve(struct replica_entry *entry);
+
+/* Ends that, and the entry may be gone. The second one first does as replica_replace. */
+void replica_release(struct replica *replica, struct replica_entry *entry);
+enum rd_err replica_redeem(struct replica *replica, struct replica_entry *entry,
+                           struct object *next, struct blob *row, const struct asker *asker);
 
 /* What a write goes on from that replaces all that a copy holds. */
 struct replica_past {

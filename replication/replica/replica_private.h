@@ -50,6 +50,8 @@ struct replica_entry {
     uint16_t slot;
     bool loaded, dirty;
     bool bound;     /* dirty, and changed together with others (replica_bind) */
+    bool reserved;  /* replica_reserve, */
+    bool failed;    /* and a commit of it has failed since */
     bool detached;  /* no longer in the hash: only answers name it */
     bool crowded;   /* the store had no row, and too many others at its place */
     bool born;      /* it is counted among the births: */
@@ -74,6 +76,7 @@ struct replica_entry {
     enum kind anchored;     /* of the row: the kind of its pages, */
     uint64_t oldest_anchor; /* and anchors_oldest; 0: it has none */
     struct waiter *first, **tail;
+    struct waiter *blocked; /* list, the newest first: they wait for it not to be reserved */
     struct replica_entry *next_dirty;
     struct entry_hint *hint;           /* owned; NULL among the node's own copies */
     struct replica_entry *prev, *next; /* of the committing list, while last_batch is not 0 */
@@ -81,6 +84,11 @@ struct replica_entry {
     struct object durable; /* what `held` was when it was last all in the store */
 #endif
 };
+
+/* True if all of `held` is in the store. */
+static inline bool replica_is_durable(const struct replica_entry *entry) {
+    return !entry->dirty && entry->last_batch == 0;
+}
 
 /* ---- replica.c ----------------------------------------------------------------------------------- */
 

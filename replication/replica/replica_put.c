@@ -40,7 +40,8 @@ static bool past_of_row(const struct replica *replica, struct resp_slice key, ui
 /* The same of a key that is. */
 static bool past_of_entry(struct replica_entry *entry, struct replica_past *out) {
     const struct object *held = &entry->held;
-    if (!entry->loaded || entry->load_err == RD_ECORRUPT || replica_unpack(entry) != RD_OK ||
+    if (!entry->loaded || entry->reserved || entry->load_err == RD_ECORRUPT ||
+        replica_unpack(entry) != RD_OK ||
         !object_is_plain(held)) /* the parts of counters leave floors */
         return false;
     out->object.deleted_stamp = held->deleted_stamp;
@@ -84,7 +85,7 @@ bool replica_past_whole(struct replica *replica, struct resp_slice key, uint16_t
     *out = (struct replica_past){.slot = slot};
     out->entry = replica_find(replica, key, &out->hash);
     if (out->entry != NULL)
-        return out->entry->loaded && !may_be_refused(replica, key, out) &&
+        return out->entry->loaded && !out->entry->reserved && !may_be_refused(replica, key, out) &&
                copy_of_entry(out->entry, &out->object);
     if (!replica_peek(replica, &(struct row_name){slot, key}, &row))
         return false;

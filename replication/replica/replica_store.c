@@ -244,6 +244,7 @@ static void fail_entry(struct replica *replica, struct replica_entry *entry, enu
     burn_dots(replica->core, entry);
     replica->core->tombstones.known = false;
     entry->dirty = entry->packed = entry->bound = false;
+    entry->failed = true;
     entry->last_batch = entry->stored = entry->mirroring = 0;
     blob_unref(entry->row);
     entry->row = NULL;

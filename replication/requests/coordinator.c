@@ -33,6 +33,7 @@ enum rd_err coordinator_init(struct coordinator *co, const struct cluster *clust
                                .mirror = copies->mirror,
                                .birth = cluster->birth,
                                .scan_jobs = copies->scan_jobs,
+                               .rmw.secret = core->conf.hash_secret + 5,
                                .slot_count = count,
                                .free_count = count};
     awaited_init(&co->awaited, core, cluster->peers);
@@ -65,7 +66,8 @@ void write_order_free(struct write_order *order) {
 static void request_free(struct coordinator *co, struct request *request) {
     if (co->rows[request->kind].release != NULL)
         co->rows[request->kind].release(request);
-    op_rmw_release(co, request);
+    if (request->rmw != NULL)
+        co->rows[REQUEST_RMW].freed(co, request);
     write_order_free(&request->order);
     blob_unref(request->key);
     pool_give(&co->spare, request);
@@ -77,7 +79,7 @@ void coordinator_free(struct coordinator *co) {
     for (uint32_t i = 0; co->slots != NULL && i < co->slot_count; i++)
         if (co->slots[i] != NULL)
             request_free(co, co->slots[i]);
-    op_rmw_table_free(co);
+    rmw_table_free(&co->rmw);
     awaited_free(&co->awaited);
     free(co->slots);
     free(co->generations);
@@ -378,7 +380,7 @@ void coordinator_say_stored(struct coordinator *co, struct request *request) {
 void coordinator_reply(struct coordinator *co, struct request *request,
                        struct client_reply *reply) {
     if (request->rmw != NULL)
-        op_rmw_ended(co, request, reply);
+        co->rows[REQUEST_RMW].ended(co, request, reply);
     /* Before it lingers: then it could be closed to make room for its successor. */
     bool goes_on = reply != NULL && reply->err == RD_ELOADING &&
                    request->from.kind == FROM_CLIENT &&

@@ -34,8 +34,9 @@ enum request_kind {
     REQUEST_READ,
     REQUEST_WRITE,
     REQUEST_RMW, /* waits for its turn or shares one; whose turn it is, is a READ and then a WRITE */
-    REQUEST_CONFIRM, /* has a turn, and asks whether the other homes hold the same */
-    REQUEST_MULTI,   /* a transaction: each of its keys has a REQUEST_RMW of its own */
+    REQUEST_CONFIRM,     /* has a turn, and asks whether the other homes hold the same */
+    REQUEST_CONDITIONAL, /* has a turn, and has sent a write that they take only if they do */
+    REQUEST_MULTI,       /* a transaction: each of its keys has a REQUEST_RMW of its own */
     REQUEST_FORWARD,
     REQUEST_REPORT,
     REQUEST_COUNT,
@@ -120,6 +121,9 @@ struct request_row {
     void (*review)(struct coordinator *, struct request *); /* nor this */
     /* RESTING: goes on for one that has ended with RD_ELOADING. False: that is its answer */
     bool (*takes_over)(struct coordinator *, const struct request *);
+    /* RMW, for a request of any kind that takes turns: it is being answered; it is freed */
+    void (*ended)(struct coordinator *, struct request *, const struct client_reply *);
+    void (*freed)(struct coordinator *, struct request *);
     void (*hedge)(struct coordinator *, struct request *);
     void (*expired)(struct coordinator *, struct request *);
     void (*make_way)(struct coordinator *, struct request *); /* NULL: it is just closed */

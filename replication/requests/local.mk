@@ -12,6 +12,8 @@ replication_requests_librequests_a_SOURCES = \
 	replication/requests/op_alone.h \
 	replication/requests/op_compare.c \
 	replication/requests/op_compare.h \
+	replication/requests/op_conditional.c \
+	replication/requests/op_conditional.h \
 	replication/requests/op_confirm.c \
 	replication/requests/op_confirm.h \
 	replication/requests/op_count.c \
@@ -32,6 +34,7 @@ replication_requests_librequests_a_SOURCES = \
 	replication/requests/op_rmw.h \
 	replication/requests/op_rmw_place.c \
 	replication/requests/op_rmw_rounds.c \
+	replication/requests/op_rmw_steps.c \
 	replication/requests/op_scan.c \
 	replication/requests/op_scan.h \
 	replication/requests/op_scan_wave.c \
@@ -44,6 +47,8 @@ replication_requests_librequests_a_SOURCES = \
 	replication/requests/op_write_targets.h \
 	replication/requests/requests.c \
 	replication/requests/requests.h \
+	replication/requests/rmw_table.c \
+	replication/requests/rmw_table.h \
 	replication/requests/syncs.c \
 	replication/requests/syncs.h \
 	replication/requests/together.c \

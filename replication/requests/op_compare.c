@@ -501,6 +501,9 @@ enum rd_err op_compare_asked(struct compares *compares, uint16_t member,
     uint32_t count = take_keys(co->core, msg->compare.keys, false, digests, rows);
     if (count == 0)
         return RD_EPROTO;
+    for (uint32_t i = 0; msg->compare.turns != 0 && i < count; i++)
+        op_conditional_note_turn(co, member,
+                                 slot_partition(rows[i].slot, co->core->conf.partitions));
     bool can_tell = placement_is_known(co->placement);
     for (uint32_t i = 0; can_tell && i < count; i++)
         if (has_same(co, &rows[i], digests[i]) &&

@@ -28,10 +28,13 @@ static bool ask(struct compares *compares, struct request *head, const struct ro
     size_t count = coordinator_homes(co, head, homes);
     if (!coordinator_is_home(co, head->partition) || !all_can_confirm(co, homes, count))
         return false;
-    if (count == 1)
+    if (count == 1) {
+        rmw->answered = false;
         return true;
+    }
     if (!replica_peek(co->replica, name, &row))
         return false;
+    rmw->answered &= rmw->digest == row.digest;
     rmw->digest = row.digest;
     for (size_t i = 0; i < count; i++) {
         if (homes[i] == MEMBER_SELF)
@@ -59,9 +62,11 @@ void op_confirm_run(struct compares *compares) {
     }
     co->rmw.listed_count = 0;
     if (view->prefetch != NULL && count > 1)
-        view->prefetch(view->arg, rows, count, false);
+        view->prefetch(view->arg, rows, count, true);
     for (uint32_t i = 0; i < count; i++)
-        if (!ask(compares, heads[i], &rows[i]))
+        if (!heads[i]->rmw->tried && op_conditional_may_try(co, heads[i]))
+            op_rmw_try_unasked(co, heads[i]);
+        else if (!ask(compares, heads[i], &rows[i]))
             op_rmw_read_homes(co, heads[i]);
         else if (heads[i]->rmw->unconfirmed == 0)
             op_rmw_confirmed(co, heads[i]);

@@ -8,8 +8,8 @@
  * READING is an op_read of all homes in reach, WRITING an op_write whose context is what was read. One turn at a time per key: requests that come
  * meanwhile wait, and the next turn takes all of them, reads once, computes one after the other, writes once. Such a batch shares its fate.
  *
- * Where the key has had no turn just before, READING is mostly left out: the other homes only
- * confirm the own copy (op_confirm.h).
+ * READING is mostly left out: the write is a conditional one (op_conditional.h), or the other homes
+ * only confirm the own copy (op_confirm.h).
  *
  * A DEL takes a turn too, though it is a plain write with nothing to compute: beside an EXPIRE that has read the value and writes it anew it would be
  * acknowledged, and the key be there again. Those that wait together share a turn of their own.
@@ -42,10 +42,11 @@
 #ifndef RD_REPLICATION_REQUESTS_OP_RMW_H
 #define RD_REPLICATION_REQUESTS_OP_RMW_H
 
-#include "base/pool.h"
 #include "replication/core/client_op.h"
 #include "replication/replica/replica.h"
+#include "replication/requests/op_conditional.h"
 #include "replication/requests/op_large.h"
+#include "replication/requests/rmw_table.h"
 #include "replication/values/collection.h"
 #include "replication/values/object.h"
 #include "replication/values/preflist.h"
@@ -56,12 +57,9 @@ struct request;
 struct rmw_place;
 struct write_order;
 
-#define RMW_ROUNDS 2     /* a turn writes so often at most */
-#define RMW_LOOKS 4      /* and then looks so often whether that has been replaced */
-#define RMW_BATCH 256    /* requests in one turn */
-#define RMW_BUCKETS 4096 /* a power of two; max_requests bounds the keys in them */
-#define RMW_LISTED 16    /* turns that wait for each other's rows to come from memory */
-#define RMW_DEFERRED 32  /* peers' reads that wait for the end of a turn */
+#define RMW_ROUNDS 2  /* a turn writes so often at most */
+#define RMW_LOOKS 4   /* and then looks so often whether that has been replaced */
+#define RMW_BATCH 256 /* requests in one turn */
 
 /* One request of this kind. Owned by it. */
 struct rmw {
@@ -86,6 +84,10 @@ struct rmw {
     bool confirmed;             /* they were not read: all have confirmed the own copy, */
     uint64_t digest;            /* which had this digest */
     uint32_t unconfirmed;       /* so many have yet to */
+    bool unasked;               /* nobody has been asked: what is written is conditional */
+    bool tried;                 /* that has come to nothing, */
+    bool answered;              /* but for the replies, which hold if `digest` is confirmed */
+    bool follows;               /* a turn of the key has ended just before */
     struct version met;         /* what stood beside a round's write */
     struct dot own[RMW_ROUNDS]; /* dots written in this turn; zeroed: it was a deletion */
     uint32_t rounds;            /* writes so far */
@@ -104,37 +106,8 @@ struct rmw {
     bool writes;       /* of a leg: it is written in this round */
     uint8_t sweeps;    /* of a parent: it sweeps the pages of this kind (op_large.h); or 0 */
     uint32_t missing;  /* a bit for each home that has not answered the last reading */
+    struct conditional conditional;
     struct large_turn large;
-};
-
-/* A key that has a turn, or whose turn has just ended. */
-struct rmw_key {
-    struct rmw_key *next_in_bucket;
-    struct rmw_key *prev, *next; /* of all */
-    uint64_t hash;
-    uint32_t stand_ins;    /* of the turn that has ended, as in struct client_reply */
-    struct blob *key;      /* owned reference */
-    struct request *head;  /* whose request the turn is; NULL: it has ended */
-    struct request *batch; /* list: those that share it */
-    struct request *waiting, *last_waiting;
-    enum rd_err err; /* how it ended */
-    char *text;      /* owned: what the batch is told of an error; NULL: no more than `err` says */
-    struct rmw_key *next_over;
-    bool at_home; /* this node is a home of the key; else it stands in for one */
-    uint32_t deferred_count;
-    struct asker *deferred; /* owned, room for RMW_DEFERRED; NULL until it is needed */
-};
-
-/* Part of the coordinator. Zeroed: no key has a turn. */
-struct rmw_table {
-    struct rmw_key *keys;        /* list, owned */
-    struct rmw_key **buckets;    /* owned: RMW_BUCKETS chains of them; NULL before the first */
-    struct rmw_key *over;        /* list: turns that have ended and not been cleared up */
-    struct multi *multis;        /* list: transactions that can go on */
-    uint64_t computed;           /* so many places have been filled */
-    uint64_t listed[RMW_LISTED]; /* ids of the heads that wait for op_confirm_run */
-    uint32_t listed_count;
-    struct pool spare_rmws, spare_keys;
 };
 
 /* True if there is something for op_rmw_settle to do. */
@@ -151,11 +124,27 @@ enum rd_err op_rmw_make(struct coordinator *co, struct request *request);
 /* Starts it at this node, a home: in a turn of its own, or waiting for one. May end it at once. */
 void op_rmw_start(struct coordinator *co, struct request *request);
 
+/* Begins the turn that `head` has got. `fresh`: no turn of the key has just ended. */
+void op_rmw_begin(struct coordinator *co, struct request *head, bool fresh);
+
+/* Ends a turn in which nothing has been written: whose it was, and who shared it, are the first of
+ * those that wait. */
+void op_rmw_give_up_turn(struct coordinator *co, struct request *head);
+
+/* Ends a request whose turn went well. */
+void op_rmw_finish(struct coordinator *co, struct request *request);
+
 /* The homes have been read. */
 void op_rmw_read(struct coordinator *co, struct request *request, struct object *merged);
 
 /* All other homes have confirmed the own copy. */
 void op_rmw_confirmed(struct coordinator *co, struct request *head);
+
+/* Computes from the own copy, for a conditional write. May end the request. */
+void op_rmw_try_unasked(struct coordinator *co, struct request *head);
+
+/* No conditional write comes of that: the other homes are asked. May end the request. */
+void op_rmw_ask_after_all(struct coordinator *co, struct request *head);
 
 /* The own copy is at hand: computes, and fills the order. Returns whether it is to be written; else the request has ended or reads again. */
 bool op_rmw_prepare(struct coordinator *co, struct request *request,
@@ -177,9 +166,8 @@ void op_rmw_expired(struct coordinator *co, struct request *request);
 void op_rmw_ended(struct coordinator *co, struct request *request,
                   const struct client_reply *reply);
 
-/* For the coordinator: frees what the request owns; frees the table. */
+/* For the coordinator: frees request->rmw. */
 void op_rmw_release(struct coordinator *co, struct request *request);
-void op_rmw_table_free(struct coordinator *co);
 
 /* A peer reads `key` for a turn of its own. Returns true if the answer has to wait; then it comes by the replica when this node's turn has
  * ended. */

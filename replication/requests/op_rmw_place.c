@@ -54,6 +54,7 @@ enum rd_err op_rmw_fill_place(struct coordinator *co, struct request *head, stru
     rmw->change = (struct collection_change){
         .elements = &rmw->elements,
         .agreed = rmw->confirmed || (rmw->agreed && object_equal(&rmw->basis, &head->write.seen)),
+        .may_ask = rmw->unasked,
         .alone = co->members->count == 1};
     rmw->counter = counter_is_string(&rmw->basis);
     blob_unref(rmw->shown);

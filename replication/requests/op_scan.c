@@ -24,12 +24,6 @@ static uint64_t cursor_of(const struct scan_position *at) {
     return (uint64_t)at->slot << SCAN_PLACE_BITS | place;
 }
 
-void scan_memory_free(struct scan_memory *memory) {
-    for (uint32_t i = 0; i < SCAN_REMEMBERED; i++)
-        blob_unref(memory->places[i].key);
-    *memory = (struct scan_memory){0};
-}
-
 static void remember(struct scan_memory *memory, uint64_t cursor, struct blob *key) {
     if (key->len > SCAN_REMEMBERED_BYTES)
         return;

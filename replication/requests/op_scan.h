@@ -88,7 +88,11 @@ struct scan_memory {
 };
 
 /* Frees what is remembered. */
-void scan_memory_free(struct scan_memory *memory);
+static inline void scan_memory_free(struct scan_memory *memory) {
+    for (uint32_t i = 0; i < SCAN_REMEMBERED; i++)
+        blob_unref(memory->places[i].key);
+    *memory = (struct scan_memory){0};
+}
 
 /* Starts. May end the request at once. */
 void op_scan_start(struct coordinator *co, struct request *request,

@@ -437,6 +437,13 @@ static void write_round(struct coordinator *co, struct request *request,
     struct object next = {0};
     enum rd_err err =
         past != NULL ? plan_on_past(co, request, past) : op_write_plan(co, request, entry, &next);
+    if (computes(request) && request->rmw->unasked) {
+        if (err == RD_OK && op_conditional_send(co, request, entry, &next))
+            op_rmw_sent(request->rmw);
+        else
+            op_rmw_ask_after_all(co, request);
+        return;
+    }
     if (err == RD_OK)
         err = past != NULL ? store_on_past(co, request, past)
                            : op_write_store(co, request, entry, &next);
@@ -495,7 +502,7 @@ static void close_if_complete(struct coordinator *co, struct request *request) {
 
 void op_write_reply(struct coordinator *co, struct request *request) {
     struct op_write *op = &request->write;
-    assert(op->state == WRITE_WRITING && op->stored);
+    assert(op->state == WRITE_WRITING && (op->stored || op->taken));
     uint32_t stand_ins = quorum_stand_ins(&op->quorum);
     co->core->stats.stand_ins += stand_ins;
     if (request->rmw == NULL && request->from.kind != FROM_PEER && !request->order.with_context &&
@@ -541,7 +548,7 @@ static void go_on(struct coordinator *co, struct request *request) {
         return;
     if (verdict == QUORUM_LOST) {
         fail_unknown(co, request);
-    } else if (op->stored) {
+    } else if (op->stored || op->taken) {
         if (computes(request) && !op_rmw_written(co, request))
             return;
         if (computes(request) || !is_blind(request) || op_write_is_covered(request) ||
@@ -594,14 +601,14 @@ void op_write_answer(struct coordinator *co, struct request *request,
     enum rd_err err = answer->err;
     if (err == RD_EAGAIN && write_targets_send_whole(co, request, target))
         return;
-    if (answer->member == MEMBER_SELF && err != RD_OK) {
+    if (answer->member == MEMBER_SELF && err != RD_OK && !op->taken) {
         /* a node that cannot keep its own dot must not vouch for the write */
         coordinator_fail(co, request, err,
                          "the coordinator could not store it (%s); other replicas may have it",
                          rd_err_text(err));
         return;
     }
-    op->stored = op->stored || answer->member == MEMBER_SELF;
+    op->stored = op->stored || (answer->member == MEMBER_SELF && err == RD_OK);
     if (err == RD_OK && is_blind(request) && may_be_older(request, target) && !request->replied &&
         answer->uncovered > 0 && answer->object != NULL)
         err = note_uncovered(co, request, answer);
@@ -691,5 +698,5 @@ void op_write_check(const struct request *request) {
     assert(op->listed == 0 || op->listed >= op->to.home_count);
     assert(!op->stored || op->round > 0);
     assert(!op->existed || request->order.value == NULL); /* only a deletion asks for that */
-    assert(!request->replied || (op->state == WRITE_WRITING && op->stored));
+    assert(!request->replied || (op->state == WRITE_WRITING && (op->stored || op->taken)));
 }

@@ -59,6 +59,7 @@ struct op_write {
     uint16_t listed;     /* of the partition's list of members so many were asked then; 0: homes */
     bool asked_again;    /* the homes have been, behind all others */
     bool stored;         /* the node's own copy is durable in this round */
+    bool taken;          /* it was conditional, and is decided: any W replicas will do */
     bool sent;           /* something left this node: the outcome may be unknown */
     bool existed;
     struct dot dot;       /* issued in the last round, unless the order is a deletion */

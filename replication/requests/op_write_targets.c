@@ -242,9 +242,16 @@ static void make_room(struct coordinator *co, struct request *request) {
             to->all[i].answered = true;
 }
 
-/* All homes are sent one frame, so all that have a link must be able to read it. */
+static bool was_conditional(const struct request *request) {
+    return request->rmw != NULL && request->rmw->unasked;
+}
+
+/* All homes are sent one frame, so all that have a link must be able to read it. Who has refused a
+ * conditional write hardly has the object before. */
 static bool may_send_delta(const struct coordinator *co, const struct request *request) {
     const struct write_targets *to = &request->write.to;
+    if (was_conditional(request))
+        return false;
     for (uint8_t i = 0; i < to->home_count; i++) {
         uint16_t home = to->all[i].member;
         uint64_t protocol = home == MEMBER_SELF ? 0 : peers_protocol(co->peers, home);
@@ -265,10 +272,12 @@ void write_targets_send(struct coordinator *co, struct request *request) {
     for (uint8_t i = 0; i < to->home_count; i++) {
         struct write_target *home = &to->all[i];
         bool self = home->member == MEMBER_SELF;
-        if (!self && made && frame == NULL)
-            made = make_frame(request, &nothing, delta, &frame) == RD_OK;
-        home->asked = self || (made && send(co, request, home->member, frame));
-        home->asked_us = co->core->now.mono_us;
+        if (!home->asked) { /* else it was sent a conditional write */
+            if (!self && made && frame == NULL)
+                made = make_frame(request, &nothing, delta, &frame) == RD_OK;
+            home->asked = self || (made && send(co, request, home->member, frame));
+            home->asked_us = co->core->now.mono_us;
+        }
         if (home->asked && (!home->filling || co->core->conf.sloppy_quorum))
             expect(request, home, !home->filling);
         request->write.sent |= home->asked && !self;
@@ -314,7 +323,8 @@ static void send_all_whole(struct coordinator *co, uint64_t together, uint16_t m
 bool write_targets_send_whole(struct coordinator *co, struct request *request,
                               struct write_target *target) {
     if (request->rmw == NULL || request->rmw->together == 0)
-        return request->write.delta != NULL && send_whole(co, request, target);
+        return (request->write.delta != NULL || was_conditional(request)) &&
+               send_whole(co, request, target);
     if (!target->whole && target < request->write.to.all + request->write.to.home_count)
         send_all_whole(co, request->rmw->together, target->member);
     return target->whole;

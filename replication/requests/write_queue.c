@@ -195,6 +195,20 @@ static enum rd_err patch(struct coordinator *co, struct arrived_write *write) {
     return RD_OK;
 }
 
+/* Has the write stored, and takes its object over. Errors: RD_ENOMEM, RD_EAGAIN. */
+static enum rd_err take(struct coordinator *co, struct arrived_write *write,
+                        const struct row_name *name) {
+    const struct asker *asker = &write->asker;
+    if (asker->conditional && !op_conditional_holds(co, asker->member, name, asker->digest)) {
+        object_free(&write->sent);
+        return RD_EAGAIN;
+    }
+    enum rd_err err = bundle_is_delta(name_of(write->row)) ? patch(co, write) : RD_OK;
+    if (err != RD_OK)
+        return err;
+    return replica_take(co->replica, write->key, write->slot, &write->sent, write->row, asker);
+}
+
 static void run_peers(struct write_queue *queue) {
     struct row_name rows[WRITE_QUEUE_MAX];
     uint32_t count = queue->arrived_count;
@@ -204,10 +218,7 @@ static void run_peers(struct write_queue *queue) {
     queue->arrived_count = 0;
     for (uint32_t i = 0; i < count; i++) {
         struct arrived_write *write = &queue->arrived[i];
-        enum rd_err err = bundle_is_delta(name_of(write->row)) ? patch(queue->co, write) : RD_OK;
-        if (err == RD_OK)
-            err = replica_take(queue->co->replica, write->key, write->slot, &write->sent,
-                               write->row, &write->asker);
+        enum rd_err err = take(queue->co, write, &rows[i]);
         blob_unref(write->key);
         blob_unref(write->row);
         if (err != RD_OK)

@@ -66,8 +66,8 @@ static void drop(struct ledger *ledger, const struct term *term) {
 }
 
 /* Marks the old floors whose parts somebody may go on with. Says whether all are marked. */
-static bool mark_open(struct ledger *ledger, bool agreed) {
-    bool crowded = agreed && ledger->old.count > COUNTING_FLOORS, all = true;
+static bool mark_open(struct ledger *ledger, bool crowded) {
+    bool all = true;
     for (uint32_t i = 0; i < ledger->old.count; i++) {
         struct floor *floor = &ledger->old.items[i];
         floor->needed = !crowded && !is_own(ledger, &floor->actor) &&
@@ -308,6 +308,13 @@ static void drop_all(struct planner *planner, const struct term *terms, uint32_t
     }
 }
 
+/* To be asked where the object would shrink if all homes had it. */
+static bool is_agreed(struct planner *planner) {
+    if (planner->change->may_ask)
+        note(&planner->ledger, RD_EAGAIN);
+    return planner->change->agreed;
+}
+
 /* Plans an increment of the name whose old siblings are `terms`. */
 static void plan_increment(struct planner *planner, uint32_t index, const struct term *terms,
                            uint32_t count) {
@@ -317,7 +324,7 @@ static void plan_increment(struct planner *planner, uint32_t index, const struct
     bool goes_on = increment->from == INCREMENT_FROM_READ && !elements->replaced;
     const struct survey survey = survey_of(planner, terms, goes_on ? count : 0);
     const struct counter *was = &survey.counter;
-    bool gathers = planner->change->agreed && was->parts + (survey.own == NULL) > COUNTING_PARTS;
+    bool gathers = was->parts + (survey.own == NULL) > COUNTING_PARTS && is_agreed(planner);
     bool revives = was->parts == 0 && !was->has_base && was->overruled.data != NULL;
     bool based = gathers || revives || increment->from == INCREMENT_FROM_WRITTEN;
     struct counter counter = {.floors = &planner->ledger.old, .score = planner->score};
@@ -407,7 +414,7 @@ static void plan_floors(struct planner *planner) {
     struct counting *out = planner->out;
     bool expires = change->expires_ms != change->was_ms && change->expires_ms != 0 &&
                    ledger->object->count <= COUNTING_EXPIRE_SIBLINGS;
-    bool doubts = !mark_open(ledger, change->agreed);
+    bool doubts = !mark_open(ledger, ledger->old.count > COUNTING_FLOORS && is_agreed(planner));
     struct term term;
     struct part part;
     for (uint32_t i = 0; (expires || doubts) && i < ledger->object->count; i++) {

@@ -11,6 +11,8 @@
 
 /* Rare branches that many seeds together must reach. X(name, text) */
 #define FUZZ_SOMETIMES(X)                                                                          \
+    X(CONDITIONAL, "a turn sent a conditional write")                                              \
+    X(CONDITION_REFUSED, "all other homes refused one")                                            \
     X(SECOND_ROUND, "a plain SET wrote a second time")                                             \
     X(STAND_IN, "a fallback's acknowledgement counted")                                            \
     X(HINT_KEPT, "a hint was kept")                                                                \

@@ -316,6 +316,29 @@ static void count_much(struct plan *plan) {
     plan->fault_weights[FAULT_KILL] += 5;
 }
 
+/* Many read-modify-writes on rows in memory, with enough time between two faults for them to become
+ * conditional writes. In the plans that are not `together` links break and frames go astray. */
+static void write_conditionally(struct plan *plan, bool together) {
+    struct node_conf *node = &plan->world.node;
+    plan->world.nodes = plan->seed % 3 == 0 ? 5 : 3;
+    plan->world.resident = true;
+    plan->world.mixed = false;
+    plan->level_from = plan->late = 0;
+    plan->members_us = 0;
+    plan->night = NIGHT_NONE;
+    node->n = 3;
+    node->r = node->w = 2;
+    node->conflict_resolution = CONFLICT_SIBLINGS;
+    node->hinted_handoff = plan->seed % 5 < 2; /* without hints a home stays behind */
+    plan->attack_us = 20000000;
+    plan->think_us = plan->attack_us * plan->clients / plan->ops;
+    plan->fault_mean_us = 3000000;
+    plan->fault_length_us = 300000;
+    plan->request_weights[REQUEST_APPEND] += together ? 0 : 60;
+    plan->fault_weights[FAULT_ONE_WAY] += together ? 0 : 10;
+    plan->world.network.drop_ppm += together ? 0 : 5000;
+}
+
 void plan_draw(struct plan *plan, uint64_t seed, enum plan_mode mode) {
     struct prng prng;
     prng_seed(&prng, seed);
@@ -328,7 +351,8 @@ void plan_draw(struct plan *plan, uint64_t seed, enum plan_mode mode) {
     draw_hints(plan, &prng, mode);
     draw_repair(plan, &prng);
     draw_night(plan, &prng);
-    bool together = (prng_chance(&prng, 1, 8) && !plan->beyond) || mode == PLAN_TOGETHER;
+    bool together = (prng_chance(&prng, 1, 8) && !plan->beyond) || mode == PLAN_TOGETHER ||
+                    (mode == PLAN_CONDITIONAL && seed % 2 == 0);
     draw_scans(plan, &prng);
     if (together) {
         keep_together(plan, &prng);
@@ -346,6 +370,9 @@ void plan_draw(struct plan *plan, uint64_t seed, enum plan_mode mode) {
     draw_edits(plan, seed);
     if (mode == PLAN_COUNTING) {
         count_much(plan);
+    }
+    if (mode == PLAN_CONDITIONAL) {
+        write_conditionally(plan, together);
     }
 }
 

@@ -146,6 +146,17 @@ void scenario_own_copy_left_open(struct cluster *c);
 void scenario_attempt_leaks_by_repair(struct cluster *c);
 void scenario_silence_taken_for_no(struct cluster *c);
 void scenario_older_nodes_confirm_nothing(struct cluster *c);
+void scenario_turn_in_one_trip(struct cluster *c);
+void scenario_hint_of_an_attempt(struct cluster *c);
+void scenario_first_yes_decides(struct cluster *c);
+void scenario_lost_yes_is_unknown(struct cluster *c);
+void scenario_dot_of_a_lost_turn(struct cluster *c);
+void scenario_write_beside_an_attempt(struct cluster *c);
+void scenario_attempt_overtakes_a_turn(struct cluster *c);
+void scenario_attempt_meets_a_partition(struct cluster *c);
+void scenario_half_withdrawn(struct cluster *c);
+void scenario_yes_forgotten(struct cluster *c);
+void scenario_nothing_to_write(struct cluster *c);
 
 /* scenario_multi.c: transactions over several keys. */
 void scenario_transaction_cut_off(struct cluster *c);

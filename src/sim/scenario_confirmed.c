@@ -12,6 +12,7 @@ static struct cluster *begin_with(char key[32], const char *first, uint64_t n3_s
     struct world_conf conf;
     cluster_conf(&conf, 5);
     conf.memory = conf.resident = true;
+    conf.node.r = 3; /* so that no write is a conditional one */
     struct cluster *c = cluster_make(&conf);
     world_node_conf(cluster_world(c), 2)->protocol = n3_speaks;
     cluster_form(c);

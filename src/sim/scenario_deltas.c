@@ -18,7 +18,7 @@ static struct cluster *begin(uint64_t protocol, char key[32]) {
     struct world_conf conf;
     cluster_conf(&conf, 3);
     conf.node.anti_entropy = conf.node.read_repair = conf.node.hinted_handoff = false;
-    conf.memory = true;
+    conf.memory = conf.resident = true;
     struct cluster *c = cluster_make(&conf);
     world_node_conf(cluster_world(c), 2)->protocol = protocol;
     cluster_form(c);
@@ -61,12 +61,12 @@ void scenario_long_string_changes_a_little(struct cluster *c) {
     char key[32];
     assert(c == NULL);
     c = begin(DELTA_PROTOCOL, key);
-    cluster_expect_true(c, copies_for_two(c, key) == 2, "one change each has come as a delta");
+    cluster_expect_true(c, copies_for_two(c, key) == 0, "the changes have come as deltas");
     expect_end(c, key, "ab");
     cluster_lose(c, 1, 3, WIRE_WRITE, 1);
-    (void)copies_for_two(c, key);
+    cluster_expect_true(c, copies_for_two(c, key) == 1, "n3 is sent all of it once");
     expect_end(c, key, "abab");
-    cluster_expect_true(c, copies_for_two(c, key) == 2, "n3 has caught up");
+    cluster_expect_true(c, copies_for_two(c, key) == 0, "n3 has caught up");
     expect_end(c, key, "ababab");
     cluster_stop(&c);
 }
@@ -80,6 +80,6 @@ void scenario_old_release_gets_no_delta(struct cluster *c) {
     expect_end(c, key, "ab");
     cluster_crash(c, 3);
     cluster_elapse_ms(c, 20);
-    cluster_expect_true(c, copies_for_two(c, key) == 1, "without n3 deltas are sent");
+    cluster_expect_true(c, copies_for_two(c, key) == 0, "without n3 deltas are sent");
     cluster_stop(&c);
 }

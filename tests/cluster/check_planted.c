@@ -16,7 +16,7 @@ enum { MOST_SEEDS = 100 };
 static const uint64_t tried_first[PLANTED_COUNT] = {
     [PLANTED_REUSED_DOT_AFTER_RESTART] = 4, [PLANTED_HINT_DROPPED_AT_CAP] = 7,
     [PLANTED_DOTS_NOT_BURNT] = 23,          [PLANTED_EARLY_REAP] = 1,
-    [PLANTED_FLOORS_FORGOTTEN] = 29,
+    [PLANTED_FLOORS_FORGOTTEN] = 29,        [PLANTED_LOST_TURN_NOT_BURNT] = 11,
 };
 
 static const char *const names[] = {
@@ -36,6 +36,8 @@ static enum plan_mode mode_for(int bug) {
     case PLANTED_FLOORS_FORGOTTEN:
     case PLANTED_OTHER_PARTS_DROPPED:
         return PLAN_COUNTING;
+    case PLANTED_LOST_TURN_NOT_BURNT:
+        return PLAN_CONDITIONAL;
     default:
         return PLAN_AS_DRAWN;
     }

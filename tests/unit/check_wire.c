@@ -38,7 +38,7 @@ static const struct {
     [WIRE_TRANSFER] = {"TRANSFER", "nnbb"},
     [WIRE_READ] = {"READ", "nbnnn"},
     [WIRE_READ_ANSWER] = {"READ-ANSWER", "nnnb"},
-    [WIRE_WRITE] = {"WRITE", "nnbbbn"},
+    [WIRE_WRITE] = {"WRITE", "nnbbbnb"},
     [WIRE_WRITE_ANSWER] = {"WRITE-ANSWER", "nnnnbb"},
     [WIRE_TOGETHER] = {"TOGETHER", "b"},
     [WIRE_STORED] = {"STORED", "b"},

@@ -1,0 +1,69 @@
+/* A turn (op_rmw.h) in one round trip: the key's first home replica computes from its own copy, and
+ * sends the result as a conditional write. Another home replica takes that only if it holds the
+ * same object that the result was computed from. Else it refuses, and stores nothing.
+ *
+ *   [compute] --> OUT --one home replica has stored it--> an ordinary write (op_write.h)
+ *       |          |--all have refused: it is nowhere--> the turn reads them, and computes again
+ *       |          |--none refuses, none answers, there is a fallback replica--> an ordinary write
+ *       |          +--anything else--> -UNKNOWN
+ *       +--nothing to write--> the other home replicas confirm the own copy (op_confirm.h)
+ *
+ * The replica that takes it and this node are a read quorum. So it needs R <= 2, and a W with which
+ * every write is on one of any two home replicas.
+ *
+ * While the write is out, the own copy is reserved (replica_reserve) and the write is in no hint: a
+ * refused one must not spread. Its dot is used again if all have refused. If one may have taken it
+ * unheard, this node takes a new incarnation. A replica ignores a second copy of the frame, which
+ * it might answer differently.
+ *
+ * A turn that another node takes for the key reads the home replicas, and then writes without a
+ * condition. So a node that was read for such a turn, or has one itself, neither sends nor takes
+ * conditional writes for one request-timeout. Nor does one that has just restarted, and may have
+ * forgotten.
+ */
+#ifndef RD_REPLICATION_REQUESTS_OP_CONDITIONAL_H
+#define RD_REPLICATION_REQUESTS_OP_CONDITIONAL_H
+
+#include "replication/replica/replica.h"
+
+struct coordinator;
+struct request;
+struct write_answer;
+
+/* Part of a turn. Zeroed: no conditional write is out. */
+struct conditional {
+    struct replica_entry *entry; /* the own copy, reserved */
+    struct object next;          /* owned: what it is to become */
+    uint64_t incarnation;        /* of the dots in that */
+    uint8_t refused, failed;     /* so many homes have said no, or will not say anything */
+};
+
+/* ---- the first home replica ------------------------------------------------------------------ */
+
+/* True if the turn of `head` may compute from the own copy without asking anybody. */
+bool op_conditional_may_try(const struct coordinator *co, const struct request *head);
+
+/* Sends the round that was planned on `entry`, whose object is `next` (taken over, zeroed). False:
+ * it cannot be, and nothing has left this node. */
+bool op_conditional_send(struct coordinator *co, struct request *head, struct replica_entry *entry,
+                         struct object *next);
+
+/* The events of a REQUEST_CONDITIONAL, as in struct request_row. Each may end the request. */
+void op_conditional_answer(struct coordinator *co, struct request *head,
+                           const struct write_answer *answer);
+void op_conditional_lost(struct coordinator *co, struct request *head, uint16_t member);
+void op_conditional_review(struct coordinator *co, struct request *head);
+void op_conditional_expired(struct coordinator *co, struct request *head);
+void op_conditional_check(const struct request *head);
+
+/* ---- any home replica ------------------------------------------------------------------------ */
+
+/* `member`, which may be this node, reads a key of `partition` for a turn. */
+void op_conditional_note_turn(struct coordinator *co, uint16_t member, uint16_t partition);
+
+/* True if this node takes `member`'s conditional write that goes on from the object with `digest`
+ * (0: from none). */
+bool op_conditional_holds(struct coordinator *co, uint16_t member, const struct row_name *name,
+                          uint64_t digest);
+
+#endif

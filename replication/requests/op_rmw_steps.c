@@ -1,0 +1,360 @@
+/* The steps of one turn: asking the homes, computing, writing. See op_rmw.h for the states. */
+#include <assert.h>
+#include <string.h>
+
+#include "replication/requests/coordinator.h"
+#include "replication/requests/op_rmw.h"
+#include "replication/values/adoption.h"
+
+/* ---- beginning ------------------------------------------------------------------------------------ */
+
+/* Reads the homes: at the beginning of a turn, and after a round that met something unknown. */
+void op_rmw_read_homes(struct coordinator *co, struct request *head) {
+    head->kind = REQUEST_READ;
+    head->rmw->confirmed = head->rmw->unasked = false;
+    memset(&head->write, 0, sizeof(head->write));
+    memset(&head->read, 0, sizeof(head->read));
+    op_read_start(co, head, head->order.r != 0 ? head->order.r : co->core->conf.r, false);
+}
+
+/* Leaves the turn to op_confirm_run, or reads the homes. Just after another turn a replica is
+ * likely to be storing yet, and would not confirm. */
+static void list_or_read(struct coordinator *co, struct request *head) {
+    if (head->rmw->follows || co->rmw.listed_count == RMW_LISTED) {
+        op_rmw_read_homes(co, head);
+        return;
+    }
+    head->kind = REQUEST_CONFIRM;
+    co->rmw.listed[co->rmw.listed_count++] = request_id(head);
+}
+
+void op_rmw_begin(struct coordinator *co, struct request *head, bool fresh) {
+    head->rmw->follows = !fresh;
+    op_conditional_note_turn(co, MEMBER_SELF, head->partition);
+    if (head->rmw->multi != NULL) {
+        op_multi_arrived(co, head);
+    } else if (head->order.rmw == NULL) {
+        head->kind = REQUEST_WRITE;
+        memset(&head->write, 0, sizeof(head->write));
+        op_write_start(co, head);
+    } else if (head->order.adopts || !head->rmw->key->at_home || co->core->view.peek == NULL) {
+        op_rmw_read_homes(co, head);
+    } else if (!fresh && op_conditional_may_try(co, head)) {
+        op_rmw_try_unasked(co, head);
+    } else {
+        list_or_read(co, head);
+    }
+}
+
+/* ---- computing ------------------------------------------------------------------------------------- */
+
+/* The request's client waits for elements, and has got some or not. */
+static void note_waiter(struct coordinator *co, const struct request *request, bool got) {
+    const struct requester *from = &request->from;
+    uint64_t waits_us = got ? request->order.behind_us : request->order.waits_us;
+    if (waits_us > 0 && from->kind != FROM_REQUEST)
+        awaited_add(&co->awaited, (struct resp_slice){request->key->bytes, request->key->len},
+                    from->member, waits_us - 1);
+}
+
+/* Runs one request's computation on what the one before it has left. */
+static void compute_one(struct coordinator *co, struct request *request, struct rmw_place *place) {
+    struct core *core = co->core;
+    struct rmw *rmw = request->rmw;
+    struct rmw_output out = {0};
+    const struct rmw_input in = {.order = request->order.rmw,
+                                 .now_ms = core->now.wall_us / 1000,
+                                 .value = place->value,
+                                 .elements = place->elements,
+                                 .expires_ms = place->expires_ms,
+                                 .written_ms = place->written_ms,
+                                 .version = place->version};
+    rmw->err = core->rmw(core->rmw_arg, &in, &out);
+    if (rmw->err == RD_OK && out.change == RMW_SET && out.value->len > core->conf.max_object_bytes)
+        rmw->err = RD_ETOOLARGE;
+    buf_free(&rmw->reply);
+    rmw->reply = out.reply;
+    note_waiter(co, request, rmw->err == RD_OK && out.change != RMW_KEEP);
+    if (rmw->err != RD_OK || out.change == RMW_KEEP) {
+        blob_unref(out.value);
+        return;
+    }
+    assert((out.change == RMW_SET) == (out.value != NULL));
+    rmw_place_change(place, &out, in.now_ms);
+}
+
+void op_rmw_compute_all(struct coordinator *co, struct request *first, const struct rmw_key *key,
+                        struct rmw_place *place) {
+    compute_one(co, first, place);
+    for (struct request *at = key != NULL ? key->batch : NULL; at != NULL; at = at->rmw->next)
+        compute_one(co, at, place);
+}
+
+bool op_rmw_decide(const struct coordinator *co, struct request *head, const struct object *view,
+                   bool changed) {
+    struct rmw *rmw = head->rmw;
+    if (rmw->rounds == 0)
+        return rmw->collects || (changed && (head->order.value != NULL || view->count > 0));
+    const struct sibling *winner = object_winner(&rmw->basis, co->core->now.wall_us / 1000);
+    rmw->undoes = !changed && winner != NULL && object_has_dot(view, &winner->dot);
+    if (!rmw->undoes)
+        return true; /* what the first round wrote must go */
+    blob_unref(
+        head->order.value); /* written anew it would outlive those who replace or delete it now */
+    head->order.value = NULL;
+    return rmw->own[0].counter > 0;
+}
+
+/* Decides what becomes of an old disk's object, where the replicas have `view`. `*writes`: it is to
+ * be merged. Error: RD_ENOMEM. */
+static enum rd_err judge_adoption(struct coordinator *co, struct request *head,
+                                  const struct object *view, bool *writes) {
+    struct rmw *rmw = head->rmw;
+    const struct blob *packed = head->order.rmw;
+    struct adoption_order order;
+    rmw->err = adoption_unpack((struct resp_slice){packed->bytes, packed->len}, &order);
+    if (rmw->err != RD_OK)
+        return rmw->err == RD_ENOMEM ? RD_ENOMEM : RD_OK;
+    bool remembers = certificate_awaits(&co->birth->certificate, &order.from);
+    uint8_t answer = (uint8_t)adoption_judge(view, &order, remembers);
+    object_free(&rmw->adopted);
+    rmw->adopted = order.object;
+    op_large_adopts(co, head);
+    *writes = rmw->adopts = rmw->collects = answer == ADOPTION_TAKEN;
+    buf_reset(&rmw->reply, 0);
+    return buf_append(&rmw->reply, &answer, 1);
+}
+
+enum rd_err op_rmw_compute(struct coordinator *co, struct request *head, const struct object *view,
+                           bool *writes) {
+    struct rmw_place place;
+    if (head->order.adopts)
+        return judge_adoption(co, head, view, writes);
+    bool first = head->rmw->rounds == 0;
+    if (first && !object_is_plain(&head->rmw->basis) && op_large_is_there(co, head))
+        return RD_EAGAIN;
+    enum rd_err err = op_rmw_fill_place(co, head, &place);
+    if (err != RD_OK)
+        return err;
+    op_rmw_compute_all(co, head, head->rmw->key, &place);
+    if (first && place.value == NULL && op_large_is_needed(co, head))
+        return RD_EAGAIN;
+    err = op_rmw_take_place(co, head, &place);
+    *writes = err == RD_OK && op_rmw_decide(co, head, view, place.changed);
+    return err;
+}
+
+static void fail_memory(struct coordinator *co, struct request *head) {
+    if (op_rmw_is_out(head))
+        coordinator_fail(co, head, RD_EUNKNOWN, "out of memory; the write may have happened");
+    else
+        coordinator_fail(co, head, RD_ENOMEM, "out of memory; nothing was written");
+}
+
+/* ---- the rounds ------------------------------------------------------------------------------------ */
+
+/* What the homes have said is what the write has seen. */
+static void begin_write(struct request *head) {
+    struct rmw *rmw = head->rmw;
+    head->kind = REQUEST_WRITE;
+    memset(&head->write, 0, offsetof(struct op_write, to.all));
+    head->write.round = rmw->round;
+    head->write.sent = op_rmw_is_out(head);
+    head->write.seen = rmw->read;
+    rmw->read = (struct object){0};
+}
+
+static void note_homes(struct request *head) {
+    struct rmw *rmw = head->rmw;
+    const struct op_read *read = &head->read;
+    rmw->heard_all = rmw->agreed = true;
+    rmw->missing = 0;
+    for (uint8_t i = 0; i < read->home_count; i++) {
+        const struct read_home *home = &read->homes[i];
+        if (!home->answered || !home->good || home->filling) {
+            rmw->heard_all = false;
+            rmw->missing |= UINT32_C(1) << home->member % 32;
+        }
+        rmw->agreed &= rmw->heard_all && home->digest == read->homes[0].digest;
+    }
+}
+
+void op_rmw_read(struct coordinator *co, struct request *head, struct object *merged) {
+    struct rmw *rmw = head->rmw;
+    assert(rmw != NULL && head->kind == REQUEST_READ);
+    note_homes(head);
+    enum rd_err err = object_merge(&rmw->read, merged, NULL);
+    object_free(merged);
+    if (err != RD_OK) {
+        fail_memory(co, head);
+        return;
+    }
+    if (rmw->multi == NULL) {
+        begin_write(head);
+        op_write_start(co, head);
+        return;
+    }
+    head->kind = REQUEST_RMW;
+    op_multi_arrived(co, head);
+}
+
+void op_rmw_confirmed(struct coordinator *co, struct request *head) {
+    if (head->rmw->answered) {
+        op_rmw_finish(co, head);
+        return;
+    }
+    head->rmw->confirmed = head->rmw->heard_all = head->rmw->agreed = true;
+    begin_write(head);
+    op_write_start(co, head);
+}
+
+void op_rmw_try_unasked(struct coordinator *co, struct request *head) {
+    head->rmw->unasked = head->rmw->heard_all = true;
+    begin_write(head);
+    op_write_start(co, head);
+}
+
+void op_rmw_ask_after_all(struct coordinator *co, struct request *head) {
+    op_write_release(head);
+    head->rmw->unasked = false;
+    head->rmw->tried = true;
+    list_or_read(co, head);
+}
+
+void op_rmw_open_write(struct coordinator *co, struct request *head) {
+    begin_write(head);
+    (void)op_write_open(co, head);
+}
+
+void op_rmw_keep_seen(struct request *head) {
+    object_free(&head->rmw->read);
+    head->rmw->read = head->write.seen;
+    head->write.seen = (struct object){0};
+    op_write_release(head);
+}
+
+/* What was written twice still stands beside something else. */
+static void look_again(struct coordinator *co, struct request *head) {
+    if (++head->rmw->looks > RMW_LOOKS) {
+        coordinator_fail(co, head, RD_EUNKNOWN,
+                         "other writes kept coming in between: yours is a sibling of theirs, and "
+                         "later commands may or may not start from it");
+        return;
+    }
+    op_rmw_keep_seen(head);
+    op_rmw_read_homes(co, head);
+}
+
+enum level op_rmw_level(const struct request *request) {
+    const struct blob *key = request->key;
+    const struct rmw *rmw = request->rmw;
+    bool plain = rmw->adopts ? object_is_plain(&rmw->adopted) : !rmw->collects;
+    return plain ? level_of_key((struct resp_slice){key->bytes, key->len}) : LEVEL_ELEMENTS;
+}
+
+/* What is written comes to every node and every disk in the end: ends the request if not all can read
+ * it. */
+static bool may_collect(struct coordinator *co, struct request *head) {
+    char why[BIRTH_WHY_BYTES];
+    if (birth_use_level(co->birth, op_rmw_level(head), why))
+        return true;
+    coordinator_fail(co, head, RD_EOLDNODES, "%s; nothing was written", why);
+    return false;
+}
+
+/* The answer would rest on something that is not known to be on the replicas' disks. */
+static void read_again(struct coordinator *co, struct request *head) {
+    op_write_release(head);
+    op_rmw_read_homes(co, head);
+}
+
+/* There is nothing to write, if the other homes have the same copy. */
+static void have_confirmed(struct coordinator *co, struct request *head) {
+    head->rmw->answered = true;
+    op_rmw_ask_after_all(co, head);
+}
+
+/* As op_rmw_prepare; `view` is all that is known of the key. */
+static bool prepare_on(struct coordinator *co, struct request *head, const struct object *view) {
+    struct rmw *rmw = head->rmw;
+    bool changes = false;
+    enum rd_err err;
+    if (op_rmw_has_taken_effect(co, rmw, view))
+        op_rmw_finish(co, head);
+    else if (op_rmw_may_have_taken_effect(co, rmw, view))
+        coordinator_fail(
+            co, head, RD_EUNKNOWN,
+            "another write came in between: later commands may or may not start from yours");
+    else if (rmw->rounds == RMW_ROUNDS)
+        look_again(co, head);
+    else if ((err = op_rmw_widen_basis(rmw, view)) != RD_OK ||
+             (err = op_rmw_compute(co, head, view, &changes)) != RD_OK)
+        (err == RD_EAGAIN ? op_multi_take_over : fail_memory)(co, head);
+    else if (changes)
+        return may_collect(co, head);
+    else if (rmw->unasked)
+        have_confirmed(co, head);
+    else if (rmw->confirmed || object_equal(view, &head->write.seen))
+        op_rmw_finish(co, head);
+    else
+        read_again(co, head);
+    return false;
+}
+
+bool op_rmw_prepare(struct coordinator *co, struct request *head,
+                    const struct replica_entry *entry) {
+    struct rmw *rmw = head->rmw;
+    struct object view = {0};
+    bool writes = false;
+    assert(rmw->key != NULL && rmw->key->head == head);
+    if (rmw->unasked)
+        rmw->digest = replica_digest(entry);
+    if (!rmw->key->at_home && rmw->rounds == 0 && op_rmw_home_is_back(co, head))
+        op_rmw_give_up_turn(co, head);
+    else if (rmw->unasked ||
+             (rmw->confirmed && replica_is_stored(entry) &&
+              (head->write.to.home_count == 1 || replica_digest(entry) == rmw->digest)))
+        writes = prepare_on(co, head, replica_held(entry));
+    else if (rmw->confirmed)
+        read_again(co, head);
+    else if (object_copy(replica_held(entry), &view) == RD_OK &&
+             object_merge(&view, &head->write.seen, NULL) == RD_OK)
+        writes = prepare_on(co, head, &view);
+    else
+        fail_memory(co, head);
+    object_free(&view);
+    return writes;
+}
+
+bool op_rmw_note_round(struct request *head) {
+    struct rmw *rmw = head->rmw;
+    const struct op_write *op = &head->write;
+    uint32_t stand_ins = quorum_stand_ins(&op->quorum);
+    assert(rmw->rounds < RMW_ROUNDS);
+    rmw->stand_ins = stand_ins > rmw->stand_ins ? stand_ins : rmw->stand_ins;
+    bool has_dot = head->order.value != NULL || rmw->collects;
+    rmw->own[rmw->rounds++] = has_dot ? op->dot : (struct dot){0};
+    rmw->round = op->round;
+    return rmw->undoes || rmw->collects || rmw->counter || op_write_is_covered(head);
+}
+
+enum rd_err op_rmw_note_met(struct request *head) {
+    return version_join(&head->rmw->met, &head->write.met.version);
+}
+
+bool op_rmw_written(struct coordinator *co, struct request *head) {
+    if (head->rmw->multi != NULL) {
+        op_multi_arrived(co, head);
+        return false;
+    }
+    if (op_rmw_note_round(head))
+        return true;
+    co->core->stats.second_rounds++;
+    if (op_rmw_note_met(head) != RD_OK) {
+        fail_memory(co, head);
+        return false;
+    }
+    op_rmw_keep_seen(head);
+    op_rmw_read_homes(co, head);
+    return false;
+}

@@ -1,0 +1,236 @@
+/* Scenarios: turns that send a conditional write (replication/requests/op_conditional.h). Most are
+ * named after what goes wrong with a simpler rule. All rows are in memory, and the key's homes are
+ * n1, n2 and n3. */
+#include "sim/scenario.h"
+#include "sim/scenario_shown.h"
+
+static struct node_stats stats_of(struct cluster *c) {
+    struct node_stats stats;
+    world_stats(cluster_world(c), &stats);
+    return stats;
+}
+
+/* n1 writes conditionally only to peers that have just answered something. */
+static void hear_homes(struct cluster *c, const char *key) {
+    cluster_await(c, cluster_get_r_later(c, 1, key, 3));
+    cluster_elapse_ms(c, 10);
+}
+
+/* A cluster of `nodes` in which the key holds "0". */
+static struct cluster *begin(unsigned nodes, char key[32]) {
+    struct world_conf conf;
+    cluster_conf(&conf, nodes);
+    conf.memory = conf.resident = true;
+    struct cluster *c = cluster_make(&conf);
+    cluster_form(c);
+    shown_begin(c, key);
+    cluster_set(c, 1, key, "0");
+    hear_homes(c, key);
+    return c;
+}
+
+static void expect_counts(struct cluster *c, uint64_t sent, uint64_t refused) {
+    const struct node_stats stats = stats_of(c);
+    cluster_expect_true(c, stats.conditional_writes == sent, "so many writes were conditional");
+    cluster_expect_true(c, stats.conditional_refusals == refused, "so many were refused by all");
+}
+
+static void end(struct cluster *c, const char *key, const char *values) {
+    cluster_heal_all(c);
+    cluster_elapse_ms(c, 3000);
+    cluster_repair(c);
+    cluster_expect_everywhere(c, key, values);
+    cluster_expect_true(c, stats_of(c).dot_clashes == 0, "no dot has two values");
+    cluster_stop(&c);
+}
+
+static void keep_answers(struct cluster *c) {
+    cluster_keep(c, 2, 1, WIRE_WRITE_ANSWER, 1);
+    cluster_keep(c, 3, 1, WIRE_WRITE_ANSWER, 1);
+}
+
+/* Only n2 and n3 get this SET. */
+static void set_behind_n1(struct cluster *c, const char *key, const char *value) {
+    cluster_lose(c, 2, 1, WIRE_WRITE, 1);
+    cluster_set(c, 2, key, value);
+    cluster_elapse_ms(c, 10);
+}
+
+void scenario_turn_in_one_trip(struct cluster *c) {
+    char key[32];
+    c = begin(5, key);
+    for (unsigned node = 2; node <= 3; node++) {
+        cluster_keep(c, 1, node, WIRE_READ, 1);
+        cluster_keep(c, 1, node, WIRE_COMPARE, 1);
+    }
+    struct op *first = cluster_append_later(c, 1, key, "a");
+    struct op *second = cluster_append_later(c, 1, key, "b");
+    shown_expect_reply(c, first, "0a");
+    shown_expect_reply(c, second, "0ab");
+    cluster_expect_true(c, cluster_release(c) == 0, "nobody has been asked before the writes");
+    expect_counts(c, 2, 0);
+    end(c, key, "0ab");
+}
+
+/* n1 computes from an old copy. That result is on no disk at any time. */
+void scenario_hint_of_an_attempt(struct cluster *c) {
+    char key[32];
+    c = begin(5, key);
+    set_behind_n1(c, key, "x");
+    cluster_keep(c, 3, 1, WIRE_WRITE_ANSWER, 1);
+    struct op *append = cluster_append_later(c, 1, key, "a");
+    cluster_elapse_ms(c, 20);
+    cluster_expect_stored(c, 1, key, "{0}");
+    cluster_expect_stored(c, 2, key, "{x}");
+    cluster_expect_true(c, stats_of(c).hints_kept == 0, "nobody keeps it as a hint");
+    cluster_release(c);
+    shown_expect_reply(c, append, "xa");
+    expect_counts(c, 1, 1);
+    end(c, key, "xa");
+}
+
+/* n3 has missed a write, and refuses. It gets the new object all the same. */
+void scenario_first_yes_decides(struct cluster *c) {
+    char key[32];
+    c = begin(5, key);
+    for (unsigned late = 0; late < 2; late++) {
+        cluster_lose(c, 1, 3, WIRE_WRITE, 1);
+        cluster_set(c, 1, key, "x");
+        cluster_keep(c, 3, 1, WIRE_WRITE_ANSWER, late);
+        shown_expect_reply(c, cluster_append_later(c, 1, key, "a"), "xa");
+        cluster_release(c);
+        cluster_elapse_ms(c, 20);
+        cluster_expect_stored(c, 3, key, "{xa}");
+    }
+    cluster_expect_true(c, stats_of(c).hints_kept == 0, "without a hint");
+    expect_counts(c, 2, 0);
+    end(c, key, "xa");
+}
+
+/* n2 takes the write, but n1 never hears of it, and n3 refuses. */
+static void lose_the_yes(struct cluster *c, const char *key) {
+    cluster_lose(c, 1, 3, WIRE_WRITE, 1);
+    cluster_set(c, 1, key, "x");
+    cluster_keep(c, 2, 1, WIRE_WRITE_ANSWER, 1);
+    struct op *append = cluster_append_later(c, 1, key, "a");
+    cluster_elapse_ms(c, 20);
+    cluster_cut(c, 1, 2);
+    cluster_expect_outcome(c, append, RD_EUNKNOWN);
+    expect_counts(c, 1, 0);
+}
+
+void scenario_lost_yes_is_unknown(struct cluster *c) {
+    char key[32];
+    c = begin(3, key);
+    lose_the_yes(c, key);
+    end(c, key, "xa");
+}
+
+/* The next write of n1 must not have the dot of what n2 has. */
+void scenario_dot_of_a_lost_turn(struct cluster *c) {
+    char key[32];
+    c = begin(3, key);
+    lose_the_yes(c, key);
+    cluster_cut(c, 2, 3);
+    cluster_dynset(c, 1, key, "y", NULL);
+    end(c, key, "y xa");
+}
+
+/* While the write is out, n1 is asked for a write of its own, and n2 sends one that has replaced
+ * it. Both wait. */
+void scenario_write_beside_an_attempt(struct cluster *c) {
+    char key[32];
+    c = begin(5, key);
+    keep_answers(c);
+    struct op *append = cluster_append_later(c, 1, key, "a");
+    cluster_elapse_ms(c, 20);
+    cluster_set(c, 2, key, "x");
+    struct op *beside = cluster_dynset_later(c, 1, key, "y", NULL);
+    cluster_elapse_ms(c, 20);
+    cluster_expect_true(c, cluster_await(c, cluster_get_r_later(c, 1, key, 1))->err == RD_OK,
+                        "a read does not wait");
+    cluster_expect_stored(c, 1, key, "{0}");
+    cluster_expect_true(c, cluster_release(c) == 2, "both have taken it");
+    shown_expect_reply(c, append, "0a");
+    cluster_expect_outcome(c, beside, RD_OK);
+    cluster_expect_true(c, stats_of(c).fresh_incarnations == 0, "n1 has forgotten nothing");
+    end(c, key, "y x");
+}
+
+/* n4 has lost sight of n1, so its pop goes to n2, which has read n1 and n3 and not written yet. */
+void scenario_attempt_overtakes_a_turn(struct cluster *c) {
+    char key[32];
+    c = begin(5, key);
+    cluster_del(c, 1, key);
+    cluster_append(c, 1, key, "*4>a >b >c");
+    cluster_cut(c, 4, 1);
+    hear_homes(c, key);
+    cluster_keep(c, 3, 2, WIRE_COMPARE_ANSWER, 1);
+    struct op *slow = cluster_append_later(c, 4, key, "*4!");
+    cluster_elapse_ms(c, 20);
+    cluster_keep(c, 1, 2, WIRE_WRITE, 1);
+    struct op *quick = cluster_append_later(c, 1, key, "*4!");
+    cluster_elapse_ms(c, 20);
+    cluster_expect_true(c, cluster_release(c) > 0, "n2 has a turn");
+    cluster_elapse_ms(c, 20);
+    cluster_release(c);
+    cluster_expect_outcome(c, slow, RD_OK);
+    cluster_expect_outcome(c, quick, RD_OK);
+    cluster_expect_true(c, slow->result->bytes[0] != quick->result->bytes[0],
+                        "each is popped once");
+    cluster_stop(&c);
+}
+
+/* n1 is cut off from both other homes just as it writes. Fallback replicas take the write. */
+void scenario_attempt_meets_a_partition(struct cluster *c) {
+    char key[32];
+    for (unsigned breaks = 0; breaks < 2; breaks++) {
+        c = begin(5, key);
+        cluster_silence(c, 1, 2);
+        cluster_silence(c, 1, 3);
+        struct op *append = cluster_append_later(c, 1, key, "a");
+        cluster_elapse_ms(c, 20);
+        for (unsigned node = 2; breaks && node <= 3; node++)
+            cluster_cut(c, 1, node);
+        shown_expect_reply(c, append, "0a");
+        expect_counts(c, 1, 0);
+        end(c, key, "0a");
+    }
+}
+
+/* n1 has missed a SET, and hears nothing after it has written. Without fallback replicas its result
+ * must not come to lie beside that SET. */
+void scenario_half_withdrawn(struct cluster *c) {
+    char key[32];
+    c = begin(3, key);
+    set_behind_n1(c, key, "x");
+    cluster_silence(c, 2, 1);
+    cluster_silence(c, 3, 1);
+    cluster_expect_outcome(c, cluster_append_later(c, 1, key, "a"), RD_EUNKNOWN);
+    expect_counts(c, 1, 0);
+    end(c, key, "x");
+}
+
+/* Every frame comes twice. The second copy finds the write taken, or the replica no longer busy. */
+void scenario_yes_forgotten(struct cluster *c) {
+    char key[32];
+    c = begin(5, key);
+    world_network_conf(cluster_world(c))->duplicate_ppm = 1000000;
+    world_disk_conf(cluster_world(c))->commit_min_us = 20000;
+    shown_expect_reply(c, cluster_append_later(c, 1, key, "a"), "0a");
+    expect_counts(c, 1, 0);
+    end(c, key, "0a");
+}
+
+/* By its own copy n1 has nothing to do. It has that confirmed, and computes again if it is not. */
+void scenario_nothing_to_write(struct cluster *c) {
+    char key[32];
+    c = begin(5, key);
+    shown_expect_reply(c, cluster_append_later(c, 1, key, "?x"), "0");
+    cluster_lose(c, 2, 1, WIRE_WRITE, 1);
+    cluster_dynset(c, 2, key, NULL, cluster_get(c, 2, key));
+    cluster_elapse_ms(c, 10);
+    shown_expect_reply(c, cluster_append_later(c, 1, key, "?x"), "1");
+    expect_counts(c, 0, 0);
+    end(c, key, "x");
+}
