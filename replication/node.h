@@ -271,6 +271,9 @@ void node_set_anti_entropy(struct node *node, bool on, uint32_t interval_ms);
 /* Switches the trace on or off (node_conf.trace). */
 void node_set_trace(struct node *node, bool on);
 
+/* Says whether each commit waits for the disk from now on. */
+void node_set_commits_sync(struct node *node, bool on);
+
 /* Changes how long a deletion is remembered at least. */
 void node_set_tombstone_grace(struct node *node, uint64_t grace_ms);
 

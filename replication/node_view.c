@@ -319,6 +319,10 @@ void node_set_anti_entropy(struct node *node, bool on, uint32_t interval_ms) {
     node->core.conf.anti_entropy_interval_ms = interval_ms;
 }
 
+void node_set_commits_sync(struct node *node, bool on) {
+    node->core.conf.commits_sync = on;
+}
+
 void node_set_trace(struct node *node, bool on) {
     node->core.conf.trace = on;
 }

@@ -60,7 +60,8 @@ bool node_refuse_unaware(struct node *node, struct link *link, const struct wire
         node->birth.certificate.successors.count == 0)
         return false;
     birth_tell_over(&node->birth, link, true);
-    write_queue_refuse(&node->writes, &asker, RD_EREFUSED);
+    write_queue_refuse(&node->writes, &asker,
+                       msg->write.condition.len > 0 ? RD_EAGAIN : RD_EREFUSED);
     return true;
 }
 

@@ -11,6 +11,7 @@ struct node_stats {
     uint64_t read_repairs, sibling_reads, quorum_failures_read, quorum_failures_write;
     uint64_t requests_forwarded, late_answers, second_rounds, fresh_incarnations, dot_clashes;
     uint64_t conditional_writes, conditional_refusals; /* sent; refused by all other homes */
+    uint64_t proposals, proposals_refused;
     uint64_t frames_refused, links_refused, store_errors, corrupt_rows;
     uint64_t links_silent; /* given up because nothing was heard over them */
     uint64_t hints_kept;   /* writes that were merged into hints of this node */

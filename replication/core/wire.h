@@ -275,6 +275,7 @@ struct wire_msg {
             struct resp_slice text, context;
             uint64_t stand_ins;      /* fallbacks among the acknowledgements that counted */
             struct resp_slice reply; /* of a read-modify-write */
+            uint64_t incarnation;    /* from 14 on: the speaker's, for proposals (op_propose.h) */
         } forward_answer;
         struct {
             uint64_t id;

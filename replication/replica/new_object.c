@@ -1,6 +1,8 @@
 /* Making new objects. See new_object.h. */
 #include "replication/replica/new_object.h"
 
+#include <assert.h>
+
 #include "replication/replica/replica.h"
 #include "replication/values/bundle.h"
 #include "replication/values/counting.h"
@@ -64,6 +66,11 @@ static enum rd_err remove_seen(const struct change *change, uint64_t stamp, stru
 
 static struct dot next_dot(struct core *core, const struct change *change,
                            const struct object *object, const struct context *context) {
+    if (change->issuer != 0) {
+        const struct version_entry *entry = version_newest_epoch(&object->version, change->issuer);
+        assert(entry != NULL);
+        return (struct dot){entry->actor, entry->counter + 1};
+    }
     return change->hint != NULL ? fallback_dot(core, change->hint, object, context)
                                 : actors_next(&core->actors, &core->prng, &object->version);
 }

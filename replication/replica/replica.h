@@ -158,10 +158,8 @@ enum rd_err replica_merge(struct replica *replica, struct blob *key, struct obje
 enum rd_err replica_replace(struct replica *replica, struct replica_entry *entry,
                             struct object *next, struct blob *row, const struct asker *asker);
 
-/* The digest of the key's newest object, durable or not; 0: there is none. False: memory does not
- * have it, or it is damaged or reserved. */
-bool replica_newest_digest(const struct replica *replica, const struct row_name *name,
-                           uint64_t *out);
+/* True if replica_load would not have to read the disk. */
+bool replica_has_at_hand(const struct replica *replica, const struct row_name *name);
 
 /* Keeps the object of an entry as it is, from the step in which its REPLICA_LOADED is taken: all
  * but readers wait, and the entry lives on. False: somebody else is about to change it. */
@@ -178,7 +176,7 @@ struct replica_past {
     uint64_t stamp;              /* the newest one of all */
     struct replica_entry *entry; /* the key's, if it is in flight */
     uint64_t hash;               /* of the key */
-    uint64_t digest;             /* of its row; 0: there is none */
+    uint64_t digest;             /* of its row, or of that entry's object; 0: there is none */
     uint16_t slot;
 };
 
@@ -195,6 +193,13 @@ bool replica_past_whole(struct replica *replica, struct resp_slice key, uint16_t
 /* As replica_put after replica_past_whole, whose object was `old`. The new one may be the same. */
 enum rd_err replica_put_whole(struct replica *replica, struct blob *key, struct replica_past *past,
                               const struct object *old, const struct asker *asker);
+
+/* After replica_past_whole, within the same step: takes a peer's write of `sent`, which was made of
+ * past->object. Both are taken over, also on error. `row` is the encoding of `sent`; a reference is
+ * taken. Answers as replica_merge. Errors: RD_ENOMEM; RD_EAGAIN: the write is conditional, and
+ * would have to be merged. */
+enum rd_err replica_succeed(struct replica *replica, struct blob *key, struct replica_past *past,
+                            struct object *sent, struct blob *row, const struct asker *asker);
 
 /* Makes `*out` (overwritten) the newest object of `key`, durable or not, if it is at hand. False: it
  * is not, or there is none. */

@@ -84,6 +84,7 @@ bool replica_past_whole(struct replica *replica, struct resp_slice key, uint16_t
     struct peeked_row row;
     *out = (struct replica_past){.slot = slot};
     out->entry = replica_find(replica, key, &out->hash);
+    out->digest = out->entry != NULL ? out->entry->digest : 0;
     if (out->entry != NULL)
         return out->entry->loaded && !out->entry->reserved && !may_be_refused(replica, key, out) &&
                copy_of_entry(out->entry, &out->object);
@@ -151,11 +152,12 @@ enum rd_err replica_put(struct replica *replica, struct blob *key, struct replic
     return err;
 }
 
-enum rd_err replica_put_whole(struct replica *replica, struct blob *key, struct replica_past *past,
-                              const struct object *old, const struct asker *asker) {
+static enum rd_err put_whole(struct replica *replica, struct blob *key, struct replica_past *past,
+                             const struct object *old, struct blob *row,
+                             const struct asker *asker) {
     bool packs = object_has_value(&past->object) && (past->digest == 0 || object_has_value(old));
     if (past->entry != NULL || packs)
-        return replica_put(replica, key, past, NULL, asker);
+        return replica_put(replica, key, past, row, asker);
     /* A tombstone comes or goes, which only an entry that holds its object keeps count of. */
     struct object held = {0};
     if (object_copy(old, &held) == RD_OK)
@@ -167,8 +169,42 @@ enum rd_err replica_put_whole(struct replica *replica, struct blob *key, struct 
     }
     past->entry->held = held;
     replica_loaded(replica, past->entry, past->digest == 0 ? RD_ENOTFOUND : RD_OK, past->digest);
-    enum rd_err err = replica_put(replica, key, past, NULL, asker);
+    enum rd_err err = replica_put(replica, key, past, row, asker);
     replica_free_if_idle(replica, past->entry);
+    return err;
+}
+
+enum rd_err replica_put_whole(struct replica *replica, struct blob *key, struct replica_past *past,
+                              const struct object *old, const struct asker *asker) {
+    return put_whole(replica, key, past, old, NULL, asker);
+}
+
+/* True if `sent`, which was made of `old`, can take its place. A proposal has this node's next dots
+ * (op_propose.h); in any other write they mean that it has forgotten something. */
+static bool may_succeed(const struct core *core, struct resp_slice key, const struct object *old,
+                        const struct object *sent, const struct asker *asker) {
+    if (!version_descends(&sent->version, &old->version) || asker->repair ||
+        anchors_are_involved(key, old) || anchors_are_involved(key, sent)) /* describe_collection */
+        return false;
+    return asker->conditional || (core->conf.conflict_resolution == CONFLICT_SIBLINGS &&
+                                  !actors_forgot(&core->actors, &old->version, &sent->version));
+}
+
+enum rd_err replica_succeed(struct replica *replica, struct blob *key, struct replica_past *past,
+                            struct object *sent, struct blob *row, const struct asker *asker) {
+    struct core *core = replica->core;
+    struct object old = past->object;
+    enum rd_err err = RD_EAGAIN;
+    past->object = *sent;
+    *sent = (struct object){0};
+    if (may_succeed(core, (struct resp_slice){key->bytes, key->len}, &old, &past->object, asker)) {
+        hlc_seen(&core->hlc, object_newest_stamp(&past->object));
+        err = put_whole(replica, key, past, &old, row, asker);
+    } else if (!asker->conditional) {
+        err = replica_merge(replica, key, &past->object, asker);
+    }
+    object_free(&past->object);
+    object_free(&old);
     return err;
 }
 

@@ -6,20 +6,14 @@
 
 #include "replication/replica/replica_private.h"
 
-bool replica_newest_digest(const struct replica *replica, const struct row_name *name,
-                           uint64_t *out) {
+bool replica_has_at_hand(const struct replica *replica, const struct row_name *name) {
     const struct store_view *view = &replica->core->view;
     struct peeked_row row;
     uint64_t hash;
     const struct replica_entry *entry = replica_find(replica, name->key, &hash);
-    if (entry != NULL) {
-        *out = entry->digest;
-        return entry->loaded && !entry->reserved && entry->load_err != RD_ECORRUPT;
-    }
-    if (view->peek == NULL || !view->peek(view->arg, name->slot, name->key, &row))
-        return false;
-    *out = row.bytes.data == NULL ? 0 : row.digest;
-    return row.bytes.data == NULL || row.digest != 0;
+    if (entry != NULL)
+        return entry->loaded;
+    return view->peek != NULL && view->peek(view->arg, name->slot, name->key, &row);
 }
 
 bool replica_reserve(struct replica_entry *entry) {

@@ -340,6 +340,9 @@ static void answer_peer(struct coordinator *co, const struct requester *from,
         msg.forward_answer.text =
             (struct resp_slice){(const uint8_t *)reply->text, strlen(reply->text)};
         msg.forward_answer.context = resp_slice_of(&reply->context);
+        if (buf_len(&reply->reply) > 0 &&
+            peers_protocol(co->peers, from->member) >= CONDITIONS_SINCE)
+            msg.forward_answer.incarnation = co->core->actors.incarnation;
     }
     peers_say(co->peers, from->member, &msg);
 }

@@ -21,6 +21,7 @@
 #include "replication/requests/op_count.h"
 #include "replication/requests/op_forward.h"
 #include "replication/requests/op_multi.h"
+#include "replication/requests/op_propose.h"
 #include "replication/requests/op_read.h"
 #include "replication/requests/op_report.h"
 #include "replication/requests/op_rmw.h"
@@ -37,6 +38,7 @@ enum request_kind {
     REQUEST_CONFIRM,     /* has a turn, and asks whether the other homes hold the same */
     REQUEST_CONDITIONAL, /* has a turn, and has sent a write that they take only if they do */
     REQUEST_MULTI,       /* a transaction: each of its keys has a REQUEST_RMW of its own */
+    REQUEST_PROPOSAL,    /* has been computed here, and sent to the first home */
     REQUEST_FORWARD,
     REQUEST_REPORT,
     REQUEST_COUNT,
@@ -159,6 +161,7 @@ struct coordinator {
     bool sweeping;     /* a request of op_large_tick is under way */
     struct pool spare; /* requests that have ended */
     struct syncs syncs;
+    struct refusals refusals;
 };
 
 /* Reserves the table of core->conf.max_requests. `rows`: requests_rows(). Error: RD_ENOMEM. */

@@ -21,11 +21,6 @@ struct held_reply {
     struct buf reply;
 };
 
-bool op_alone_takes(const struct coordinator *co, const struct client_request *client) {
-    return client->op == CLIENT_RMW && co->members->count == 1 && client->others.len == 0 &&
-           client->waits_us == 0 && client->behind_us == 0;
-}
-
 static void let_go(struct held_replies *held, struct held_reply *one) {
     assert(held->list != NULL);
     DL_DELETE(held->list, one);

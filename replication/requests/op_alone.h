@@ -23,10 +23,7 @@ struct held_replies {
     struct pool spare;
 };
 
-/* True if the client's request is of that kind, and the cluster has one node. */
-bool op_alone_takes(const struct coordinator *co, const struct client_request *client);
-
-/* Carries out such a request about `key`, which is of `slot`, and came at `since_us`. It is
+/* Carries out a read-modify-write of `key`, which is of `slot`, and came at `since_us`. It is
  * answered in this step, or by op_alone_stored. False: nothing was done, and it needs a turn. */
 bool op_alone_run(struct coordinator *co, struct held_replies *held,
                   const struct client_request *client, struct blob *key, uint16_t slot,

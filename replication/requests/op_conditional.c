@@ -9,9 +9,6 @@
 #include "replication/requests/coordinator.h"
 #include "replication/values/bytes.h"
 
-/* Older nodes would pass over the condition. */
-#define CONDITIONS_SINCE 14
-
 /* The sender and the replica that takes its write. */
 #define HOMES_HEARD 2
 
@@ -48,13 +45,22 @@ static bool is_calm(const struct coordinator *co, uint16_t partition) {
            mirror_from(co->mirror, partition) == MEMBER_NONE;
 }
 
-bool op_conditional_holds(struct coordinator *co, uint16_t member, const struct row_name *name,
-                          uint64_t digest) {
+/* As with a forwarded write, a node that was suspended cannot tell how old a proposal is. Clients
+ * that wait for the key are woken by turns. */
+static bool takes_proposal(struct coordinator *co, uint16_t member, struct resp_slice key) {
+    return peers_is_proven(co->peers, member) && !awaited_has(&co->awaited, key);
+}
+
+bool op_conditional_holds(struct coordinator *co, const struct asker *asker,
+                          const struct row_name *name, uint64_t digest) {
     const uint16_t partition = slot_partition(name->slot, co->core->conf.partitions);
-    uint64_t own;
-    return is_calm(co, partition) && member == first_home(co, partition) &&
-           !op_rmw_has_turn(co, name->key) && replica_newest_digest(co->replica, name, &own) &&
-           own == digest;
+    const uint16_t first = first_home(co, partition);
+    if (!is_calm(co, partition) || op_rmw_has_turn(co, name->key))
+        return false;
+    if (first != MEMBER_SELF)
+        return asker->member == first && asker->digest == digest;
+    return asker->digest == (digest ^ co->core->actors.incarnation) &&
+           takes_proposal(co, asker->member, name->key);
 }
 
 /* ---- sending --------------------------------------------------------------------------------- */
@@ -75,32 +81,36 @@ static bool quorums_fit(const struct coordinator *co, const struct write_order *
            (order->r != 0 ? order->r : conf->r) <= HOMES_HEARD;
 }
 
-bool op_conditional_may_try(const struct coordinator *co, const struct request *head) {
-    const struct row_name name = {head->hash_slot, {head->key->bytes, head->key->len}};
+uint16_t op_conditional_first_home(const struct coordinator *co, const struct request *request) {
     uint16_t homes[PREFLIST_MAX_N];
-    const size_t count = coordinator_homes(co, head, homes);
-    uint64_t digest;
-    if (!quorums_fit(co, &head->order, count) || homes[0] != MEMBER_SELF ||
-        !is_calm(co, head->partition))
-        return false;
-    for (size_t i = 1; i < count; i++)
-        if (!will_answer(co, homes[i]))
-            return false;
-    /* What is not in this node's memory is hardly in theirs, and they would refuse. */
-    return replica_newest_digest(co->replica, &name, &digest);
+    const size_t count = coordinator_homes(co, request, homes);
+    if (!quorums_fit(co, &request->order, count) || !is_calm(co, request->partition))
+        return MEMBER_NONE;
+    for (size_t i = 0; i < count; i++)
+        if (homes[i] != MEMBER_SELF && !will_answer(co, homes[i]))
+            return MEMBER_NONE;
+    return homes[0];
 }
 
-static enum rd_err make_frame(const struct request *head, uint64_t digest, struct blob **out) {
-    const struct op_write *op = &head->write;
+bool op_conditional_may_try(const struct coordinator *co, const struct request *head) {
+    const struct row_name name = {head->hash_slot, {head->key->bytes, head->key->len}};
+    /* What is not in this node's memory is hardly in theirs, and they would refuse. */
+    return op_conditional_first_home(co, head) == MEMBER_SELF &&
+           replica_has_at_hand(co->replica, &name);
+}
+
+enum rd_err op_conditional_frame(const struct request *request, uint64_t condition,
+                                 struct blob **out) {
+    const struct op_write *op = &request->write;
     struct blob *object = op->delta != NULL ? op->delta : op->encoded;
     struct wire_msg msg = {.kind = WIRE_WRITE};
-    uint8_t condition[WIRE_CONDITION_BYTES];
-    bytes_put_u64(condition, digest);
-    msg.write.id = request_id(head);
+    uint8_t bytes[WIRE_CONDITION_BYTES];
+    bytes_put_u64(bytes, condition);
+    msg.write.id = request_id(request);
     msg.write.round = op->round;
-    msg.write.key = (struct resp_slice){head->key->bytes, head->key->len};
+    msg.write.key = (struct resp_slice){request->key->bytes, request->key->len};
     msg.write.object = (struct resp_slice){object->bytes, object->len};
-    msg.write.condition = (struct resp_slice){condition, sizeof(condition)};
+    msg.write.condition = (struct resp_slice){bytes, sizeof(bytes)};
     return wire_encode_around(&msg, object, out);
 }
 
@@ -116,7 +126,8 @@ bool op_conditional_send(struct coordinator *co, struct request *head, struct re
     struct write_targets *to = &head->write.to;
     struct blob *frame = NULL;
     assert(head->kind == REQUEST_WRITE && head->write.round == 1 && !head->write.sent);
-    if (!all_are_planned(to) || make_frame(head, replica_digest(entry), &frame) != RD_OK ||
+    if (!all_are_planned(to) ||
+        op_conditional_frame(head, replica_digest(entry), &frame) != RD_OK ||
         !replica_reserve(entry)) {
         blob_unref(frame);
         object_free(next);

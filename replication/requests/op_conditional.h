@@ -30,12 +30,16 @@ struct coordinator;
 struct request;
 struct write_answer;
 
-/* Part of a turn. Zeroed: no conditional write is out. */
+/* Nodes of an older protocol would pass over the condition. */
+#define CONDITIONS_SINCE 14
+
+/* Part of a turn, or of a proposal (op_propose.h). Zeroed: no conditional write is out. */
 struct conditional {
     struct replica_entry *entry; /* the own copy, reserved */
     struct object next;          /* owned: what it is to become */
     uint64_t incarnation;        /* of the dots in that */
     uint8_t refused, failed;     /* so many homes have said no, or will not say anything */
+    uint64_t link, turn; /* of a proposal, which has only these and `next`: as in op_forward */
 };
 
 /* ---- the first home replica ------------------------------------------------------------------ */
@@ -61,9 +65,17 @@ void op_conditional_check(const struct request *head);
 /* `member`, which may be this node, reads a key of `partition` for a turn. */
 void op_conditional_note_turn(struct coordinator *co, uint16_t member, uint16_t partition);
 
-/* True if this node takes `member`'s conditional write that goes on from the object with `digest`
- * (0: from none). */
-bool op_conditional_holds(struct coordinator *co, uint16_t member, const struct row_name *name,
-                          uint64_t digest);
+/* The first home replica of the request's key, if this node is a home replica and may send a
+ * conditional write for the request. Else MEMBER_NONE. */
+uint16_t op_conditional_first_home(const struct coordinator *co, const struct request *request);
+
+/* The frame of the request's round, with that condition. Errors: as wire_encode. */
+enum rd_err op_conditional_frame(const struct request *request, uint64_t condition,
+                                 struct blob **out);
+
+/* True if this node, whose copy has `digest` (0: it has none), takes the write of `asker`. Its
+ * condition is that digest; of a proposal, the digest XOR this node's incarnation. */
+bool op_conditional_holds(struct coordinator *co, const struct asker *asker,
+                          const struct row_name *name, uint64_t digest);
 
 #endif

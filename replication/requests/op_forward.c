@@ -250,6 +250,8 @@ void op_forward_answer(struct coordinator *co, struct request *request, uint16_t
     if (request->forward.checking || member != request->forward.member)
         return;
     peers_served(co->peers, member);
+    if (msg->forward_answer.incarnation != 0)
+        co->peers->peers[member].incarnation = msg->forward_answer.incarnation;
     if (!msg->forward_answer.handled &&
         ((msg->forward_answer.err == RD_EAGAIN && try_again(co, request)) || try_next(co, request)))
         return;

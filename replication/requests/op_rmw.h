@@ -94,6 +94,7 @@ struct rmw {
     uint32_t stand_ins;         /* fallbacks that counted in one of them, at most */
     uint32_t looks;
     uint64_t writer; /* new_object_writer, once the own copy is at hand */
+    uint64_t issuer; /* of a proposal: the incarnation whose dots it has; else 0 */
     bool
         undoes; /* this round only takes back what the first one wrote: there is nothing to do after all */
     uint64_t round;  /* the number of the last, on the wire */

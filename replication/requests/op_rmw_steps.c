@@ -39,7 +39,8 @@ void op_rmw_begin(struct coordinator *co, struct request *head, bool fresh) {
         op_write_start(co, head);
     } else if (head->order.adopts || !head->rmw->key->at_home || co->core->view.peek == NULL) {
         op_rmw_read_homes(co, head);
-    } else if (!fresh && op_conditional_may_try(co, head)) {
+    } else if ((!fresh || head->from.kind == FROM_CLIENT) && op_conditional_may_try(co, head)) {
+        /* memory has brought its row already */
         op_rmw_try_unasked(co, head);
     } else {
         list_or_read(co, head);
@@ -335,7 +336,8 @@ bool op_rmw_note_round(struct request *head) {
     bool has_dot = head->order.value != NULL || rmw->collects;
     rmw->own[rmw->rounds++] = has_dot ? op->dot : (struct dot){0};
     rmw->round = op->round;
-    return rmw->undoes || rmw->collects || rmw->counter || op_write_is_covered(head);
+    return rmw->undoes || rmw->collects || rmw->counter || rmw->issuer != 0 ||
+           op_write_is_covered(head);
 }
 
 enum rd_err op_rmw_note_met(struct request *head) {

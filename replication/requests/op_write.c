@@ -229,6 +229,7 @@ static enum rd_err make_next(struct coordinator *co, struct request *request,
                             .newest_stamp = newest,
                             .hint = op->standing_in ? entry : NULL,
                             .computed = rmw != NULL,
+                            .issuer = rmw != NULL ? rmw->issuer : 0,
                             .again = op->round > 1};
     if (rmw != NULL && rmw->undoes) {
         undone.dot = rmw->own[0];
@@ -410,9 +411,8 @@ static bool knows_past(const struct coordinator *co, const struct request *reque
     return replaces_all && replica_past(co->replica, key, request->hash_slot, past);
 }
 
-/* As op_write_plan, of a copy that was not loaded: past->object becomes the new object. */
-static enum rd_err plan_on_past(struct coordinator *co, struct request *request,
-                                struct replica_past *past) {
+enum rd_err op_write_plan_on(struct coordinator *co, struct request *request,
+                             struct replica_past *past) {
     open_round(co, request);
     enum rd_err err = make_next(co, request, NULL, past->stamp, &past->object);
     if (err == RD_OK)
@@ -435,8 +435,8 @@ static enum rd_err store_on_past(struct coordinator *co, struct request *request
 static void write_round(struct coordinator *co, struct request *request,
                         struct replica_entry *entry, struct replica_past *past) {
     struct object next = {0};
-    enum rd_err err =
-        past != NULL ? plan_on_past(co, request, past) : op_write_plan(co, request, entry, &next);
+    enum rd_err err = past != NULL ? op_write_plan_on(co, request, past)
+                                   : op_write_plan(co, request, entry, &next);
     if (computes(request) && request->rmw->unasked) {
         if (err == RD_OK && op_conditional_send(co, request, entry, &next))
             op_rmw_sent(request->rmw);

@@ -85,6 +85,10 @@ bool op_write_open(struct coordinator *co, struct request *request);
 enum rd_err op_write_plan(struct coordinator *co, struct request *request,
                           struct replica_entry *entry, struct object *next);
 
+/* The same of a copy that was not loaded: past->object becomes the new one, or is freed. */
+enum rd_err op_write_plan_on(struct coordinator *co, struct request *request,
+                             struct replica_past *past);
+
 /* Makes `next` (taken over, zeroed, also on error) the node's own copy: that of a home, or a hint. Errors, nothing changed: RD_ENOMEM, RD_EOVERLOADED,
  * RD_ETOOBIG. */
 enum rd_err op_write_store(struct coordinator *co, struct request *request,

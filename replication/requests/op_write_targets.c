@@ -243,7 +243,7 @@ static void make_room(struct coordinator *co, struct request *request) {
 }
 
 static bool was_conditional(const struct request *request) {
-    return request->rmw != NULL && request->rmw->unasked;
+    return request->rmw != NULL && request->rmw->unasked && request->rmw->issuer == 0;
 }
 
 /* All homes are sent one frame, so all that have a link must be able to read it. Who has refused a

@@ -100,7 +100,7 @@ static bool may_have_level(const struct coordinator *co, const struct write_orde
 }
 
 /* True if this node is to coordinate the write: it is a home whose disk takes writes. Else the
- * write has been forwarded, or refused. */
+ * write has been proposed, forwarded, or refused. */
 static bool stays_here(struct coordinator *co, struct request *request) {
     char why[BIRTH_WHY_BYTES];
     assert(co->birth->state == BIRTH_BORN && request->kind == REQUEST_PARKED);
@@ -113,6 +113,8 @@ static bool stays_here(struct coordinator *co, struct request *request) {
         request->kind = REQUEST_WRITE;
         return true;
     }
+    if (home && op_propose_start(co, request))
+        return false;
     request->kind = REQUEST_FORWARD;
     op_forward_start(co, request);
     return false;

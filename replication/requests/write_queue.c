@@ -48,16 +48,17 @@ static bool is_alone(const struct coordinator *co, size_t homes) {
     return homes == 1 && (co->core->conf.n == 1 || co->members->count == 1);
 }
 
-/* Lets a plain SET, or a request for op_alone_run, wait if this node is a home of its key. False:
- * it is not to wait. */
+/* Lets a plain SET, or a read-modify-write of one key, wait if this node is a home of its key.
+ * False: it is not to wait. */
 static bool let_wait(struct write_queue *queue, const struct client_request *client) {
     const struct coordinator *co = queue->co;
     const struct core *core = co->core;
     bool plain = client->op == CLIENT_WRITE && client->value != NULL && !client->with_context &&
                  client->level == LEVEL_FIRST;
-    if (!(plain || op_alone_takes(co, client)) ||
-        level_of_key((struct resp_slice){client->key, client->key_len}) >
-            co->birth->certificate.level)
+    bool computed = client->op == CLIENT_RMW && client->others.len == 0 && client->waits_us == 0 &&
+                    client->behind_us == 0;
+    if (!(plain || computed) || level_of_key((struct resp_slice){client->key, client->key_len}) >
+                                    co->birth->certificate.level)
         return false;
     struct waiting_write *write = &queue->waiting[queue->waiting_count];
     write->slot = slot_of_key(core->conf.partitioner, client->key, client->key_len);
@@ -126,7 +127,8 @@ static bool run_alone(struct write_queue *queue, const struct waiting_write *wri
                       const struct client_request *client) {
     if (write->op == CLIENT_WRITE)
         return put_alone(queue->co, write);
-    return op_alone_run(queue->co, &queue->held, client, write->key, write->slot, write->since_us);
+    return queue->co->members->count == 1 &&
+           op_alone_run(queue->co, &queue->held, client, write->key, write->slot, write->since_us);
 }
 
 void write_queue_run_clients(struct write_queue *queue) {
@@ -180,12 +182,9 @@ void write_queue_refuse(const struct write_queue *queue, const struct asker *ask
 }
 
 /* Makes the object of a write that has only its delta. Errors: RD_ENOMEM, RD_EAGAIN. */
-static enum rd_err patch(struct coordinator *co, struct arrived_write *write) {
-    struct object old;
-    if (!replica_at_hand(co->replica, name_of(write->key), &old))
-        return RD_EAGAIN;
-    enum rd_err err = bundle_patch(&old, name_of(write->row), &write->sent);
-    object_free(&old);
+static enum rd_err patch(struct coordinator *co, const struct object *old,
+                         struct arrived_write *write) {
+    enum rd_err err = bundle_patch(old, name_of(write->row), &write->sent);
     if (err != RD_OK)
         return err == RD_ENOMEM ? err : RD_EAGAIN;
     blob_unref(write->row);
@@ -195,18 +194,25 @@ static enum rd_err patch(struct coordinator *co, struct arrived_write *write) {
     return RD_OK;
 }
 
-/* Has the write stored, and takes its object over. Errors: RD_ENOMEM, RD_EAGAIN. */
+/* Has the write stored. Errors: RD_ENOMEM, RD_EAGAIN. */
 static enum rd_err take(struct coordinator *co, struct arrived_write *write,
                         const struct row_name *name) {
     const struct asker *asker = &write->asker;
-    if (asker->conditional && !op_conditional_holds(co, asker->member, name, asker->digest)) {
-        object_free(&write->sent);
+    const bool is_delta = bundle_is_delta(name_of(write->row));
+    struct replica_past past;
+    if (!is_delta && !asker->conditional)
+        return replica_take(co->replica, write->key, write->slot, &write->sent, write->row, asker);
+    if (!replica_past_whole(co->replica, name->key, name->slot, &past))
         return RD_EAGAIN;
-    }
-    enum rd_err err = bundle_is_delta(name_of(write->row)) ? patch(co, write) : RD_OK;
-    if (err != RD_OK)
-        return err;
-    return replica_take(co->replica, write->key, write->slot, &write->sent, write->row, asker);
+    enum rd_err err = RD_OK;
+    if (asker->conditional && !op_conditional_holds(co, asker, name, past.digest))
+        err = RD_EAGAIN;
+    else if (is_delta)
+        err = patch(co, &past.object, write);
+    if (err == RD_OK)
+        return replica_succeed(co->replica, write->key, &past, &write->sent, write->row, asker);
+    object_free(&past.object);
+    return err;
 }
 
 static void run_peers(struct write_queue *queue) {
@@ -221,8 +227,10 @@ static void run_peers(struct write_queue *queue) {
         enum rd_err err = take(queue->co, write, &rows[i]);
         blob_unref(write->key);
         blob_unref(write->row);
-        if (err != RD_OK)
-            write_queue_refuse(queue, &write->asker, err);
+        if (err == RD_OK)
+            continue;
+        object_free(&write->sent);
+        write_queue_refuse(queue, &write->asker, err);
     }
 }
 

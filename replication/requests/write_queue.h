@@ -17,8 +17,8 @@
  *
  * A write that has nobody to wait for but this node's disk makes no request. It is the same write
  * with those steps left out that are about others: the new object is made by new_object_make, as in
- * op_write.c, and takes the place of the old one. In a cluster of one node read-modify-writes wait
- * here too, and go the same way (op_alone.h).
+ * op_write.c, and takes the place of the old one. Read-modify-writes of one key wait here too.
+ * In a cluster of one node they go the same way (op_alone.h).
  */
 #ifndef RD_REPLICATION_REQUESTS_WRITE_QUEUE_H
 #define RD_REPLICATION_REQUESTS_WRITE_QUEUE_H

@@ -13,6 +13,8 @@
 #define FUZZ_SOMETIMES(X)                                                                          \
     X(CONDITIONAL, "a turn sent a conditional write")                                              \
     X(CONDITION_REFUSED, "all other homes refused one")                                            \
+    X(PROPOSAL, "a later home proposed a write")                                                   \
+    X(PROPOSAL_REFUSED, "the first home refused one")                                              \
     X(SECOND_ROUND, "a plain SET wrote a second time")                                             \
     X(STAND_IN, "a fallback's acknowledgement counted")                                            \
     X(HINT_KEPT, "a hint was kept")                                                                \

@@ -121,6 +121,8 @@ void machine_add_stats(struct node_stats *sum, const struct node *node) {
     sum->requests_forwarded += one.requests_forwarded;
     sum->late_answers += one.late_answers;
     sum->second_rounds += one.second_rounds;
+    sum->proposals += one.proposals;
+    sum->proposals_refused += one.proposals_refused;
     sum->conditional_writes += one.conditional_writes;
     sum->conditional_refusals += one.conditional_refusals;
     sum->fresh_incarnations += one.fresh_incarnations;

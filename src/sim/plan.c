@@ -30,6 +30,7 @@ static void draw_cluster(struct plan *plan, struct prng *prng) {
     world->turn_us = prng_below(prng, 300);
     world->memory = true;
     world->resident = world->turn_us % 2 == 0;
+    world->node.commits_sync = world->turn_us % 5 == 0;
     struct node_conf *node = &world->node;
     node->partitions = pick(prng, partitions, sizeof partitions / sizeof *partitions);
     node->partitioner = prng_chance(prng, 1, 4) ? PARTITIONER_MD5 : PARTITIONER_CRC16;

@@ -157,6 +157,13 @@ void scenario_attempt_meets_a_partition(struct cluster *c);
 void scenario_half_withdrawn(struct cluster *c);
 void scenario_yes_forgotten(struct cluster *c);
 void scenario_nothing_to_write(struct cluster *c);
+void scenario_proposal_saves_the_hop(struct cluster *c);
+void scenario_proposals_at_once(struct cluster *c);
+void scenario_proposal_from_an_old_copy(struct cluster *c);
+void scenario_proposal_of_a_burnt_dot(struct cluster *c);
+void scenario_proposal_without_an_answer(struct cluster *c);
+void scenario_proposal_held_through_a_suspension(struct cluster *c);
+void scenario_proposal_wakes_nobody(struct cluster *c);
 
 /* scenario_multi.c: transactions over several keys. */
 void scenario_transaction_cut_off(struct cluster *c);

@@ -1,6 +1,9 @@
 /* Scenarios: turns that send a conditional write (replication/requests/op_conditional.h). Most are
  * named after what goes wrong with a simpler rule. All rows are in memory, and the key's homes are
  * n1, n2 and n3. */
+#include <string.h>
+
+#include "sim/mem.h"
 #include "sim/scenario.h"
 #include "sim/scenario_shown.h"
 
@@ -233,4 +236,147 @@ void scenario_nothing_to_write(struct cluster *c) {
     shown_expect_reply(c, cluster_append_later(c, 1, key, "?x"), "1");
     expect_counts(c, 0, 0);
     end(c, key, "x");
+}
+
+/* ---- proposals (replication/requests/op_propose.h) ------------------------------------------- */
+
+/* n2 and n3 each hear from n1 and from the other, and learn the incarnation of n1. */
+static void introduce(struct cluster *c, const char *key) {
+    for (unsigned node = 2; node <= 3; node++) {
+        cluster_append(c, node, key, "?x");
+        cluster_await(c, cluster_get_r_later(c, node, key, 3));
+    }
+    hear_homes(c, key);
+}
+
+static void expect_proposals(struct cluster *c, uint64_t sent, uint64_t refused) {
+    const struct node_stats stats = stats_of(c);
+    cluster_expect_true(c, stats.proposals == sent, "so many writes were proposed");
+    cluster_expect_true(c, stats.proposals_refused == refused, "so many were refused");
+}
+
+void scenario_proposal_saves_the_hop(struct cluster *c) {
+    char key[32];
+    c = begin(5, key);
+    introduce(c, key);
+    const uint64_t forwarded = stats_of(c).requests_forwarded;
+    shown_expect_reply(c, cluster_append_later(c, 2, key, "a"), "0a");
+    cluster_elapse_ms(c, 10);
+    shown_expect_reply(c, cluster_append_later(c, 3, key, "b"), "0ab");
+    cluster_elapse_ms(c, 10);
+    shown_expect_reply(c, cluster_append_later(c, 1, key, "c"), "0abc");
+    expect_proposals(c, 2, 0);
+    cluster_expect_true(c, stats_of(c).requests_forwarded == forwarded, "none was forwarded");
+    cluster_expect_true(c, cluster_get(c, 2, key)->object.version.count == 1, "one actor wrote");
+    cluster_expect_true(c, stats_of(c).fresh_incarnations == 0, "n1 has forgotten nothing");
+    end(c, key, "0abc");
+}
+
+/* All three homes are asked at the same moment, and the later ones compute the same dot. */
+void scenario_proposals_at_once(struct cluster *c) {
+    char key[32];
+    for (unsigned first = 1; first <= 2; first++) {
+        struct op *ops[4];
+        size_t lengths = 0;
+        c = begin(5, key);
+        introduce(c, key);
+        for (unsigned node = first; node <= 3; node++)
+            ops[node] = cluster_append_later(c, node, key, "+");
+        for (unsigned node = first; node <= 3; node++) {
+            cluster_expect_outcome(c, ops[node], RD_OK);
+            lengths += ops[node]->result->len;
+        }
+        cluster_expect_true(c, lengths == (first == 1 ? 9 : 5), "each goes on from another");
+        expect_proposals(c, 2, first == 1 ? 2 : 1);
+        end(c, key, first == 1 ? "0+++" : "0++");
+    }
+}
+
+/* n3 has missed a write. Its next command on the key is not proposed at all. */
+void scenario_proposal_from_an_old_copy(struct cluster *c) {
+    char key[32];
+    c = begin(5, key);
+    introduce(c, key);
+    cluster_lose(c, 1, 3, WIRE_WRITE, 1);
+    cluster_set(c, 1, key, "x");
+    shown_expect_reply(c, cluster_append_later(c, 3, key, "a"), "xa");
+    cluster_elapse_ms(c, 10);
+    shown_expect_reply(c, cluster_append_later(c, 3, key, "b"), "xab");
+    expect_proposals(c, 1, 1);
+    end(c, key, "xab");
+}
+
+/* n1 has given its next dot to a write that only n2 has. n3 has the same copy as n1, and does not
+ * know that the dot is burnt. */
+void scenario_proposal_of_a_burnt_dot(struct cluster *c) {
+    char key[32];
+    c = begin(3, key);
+    introduce(c, key);
+    cluster_lose(c, 1, 3, WIRE_WRITE, 1);
+    cluster_lose(c, 2, 1, WIRE_WRITE_ANSWER, 1);
+    cluster_expect_outcome(c, cluster_append_later(c, 1, key, "a"), RD_EUNKNOWN);
+    cluster_elapse_ms(c, 10);
+    for (unsigned node = 1; node <= 2; node++) { /* so that n3 has just heard both */
+        char other[32];
+        cluster_key_at(c, (const unsigned[]){3, node}, 2, other);
+        cluster_await(c, cluster_get_r_later(c, 3, other, 3));
+    }
+    shown_expect_reply(c, cluster_append_later(c, 3, key, "b"), "0ab");
+    expect_proposals(c, 1, 1);
+    end(c, key, "0ab");
+}
+
+/* n1 takes it, and n2 never hears so. */
+void scenario_proposal_without_an_answer(struct cluster *c) {
+    char key[32];
+    for (unsigned breaks = 0; breaks < 2; breaks++) {
+        c = begin(5, key);
+        introduce(c, key);
+        cluster_lose(c, 1, 2, WIRE_WRITE_ANSWER, 1);
+        struct op *append = cluster_append_later(c, 2, key, "a");
+        cluster_elapse_ms(c, 20);
+        if (breaks)
+            cluster_cut(c, 1, 2);
+        cluster_expect_outcome(c, append, RD_EUNKNOWN);
+        expect_proposals(c, 1, 0);
+        end(c, key, "0a");
+    }
+}
+
+/* The proposal lies in the socket of a suspended n1 for longer than its client waits. */
+void scenario_proposal_held_through_a_suspension(struct cluster *c) {
+    char key[32];
+    c = begin(3, key);
+    introduce(c, key);
+    world_pause(cluster_world(c), 0);
+    cluster_expect_outcome(c, cluster_append_later(c, 2, key, "a"), RD_EUNKNOWN);
+    cluster_elapse_ms(c, 3000);
+    world_resume(cluster_world(c), 0);
+    expect_proposals(c, 1, 0);
+    end(c, key, "0");
+}
+
+/* Only a turn tells those who wait for a list that it has elements. */
+void scenario_proposal_wakes_nobody(struct cluster *c) {
+    char key[32];
+    c = begin(5, key);
+    introduce(c, key);
+    cluster_del(c, 1, key);
+    cluster_append(c, 1, key, "*4>a");
+    cluster_append(c, 1, key, "*4!");
+    cluster_elapse_ms(c, 10);
+    struct op pop = {.kind = CLIENT_RMW,
+                     .node = 3,
+                     .key = mem_blob(key, strlen(key)),
+                     .value = mem_blob("*4!", 3),
+                     .waits_us = 1,
+                     .level = LEVEL_ELEMENTS};
+    cluster_expect_outcome(c, cluster_ask(c, &pop), RD_OK);
+    blob_unref(pop.key);
+    blob_unref(pop.value);
+    cluster_append(c, 2, key, "*4>b");
+    cluster_elapse_ms(c, 10);
+    expect_proposals(c, 1, 1);
+    cluster_expect_true(c, world_filled(cluster_world(c), 3) == 1, "n4 has been told");
+    cluster_stop(&c);
 }

@@ -56,7 +56,12 @@ static bool take_quorums(struct server *server, char reason[CONFIG_REASON_BYTES]
 }
 
 static bool take_fsync(struct server *server, char reason[CONFIG_REASON_BYTES]) {
-    return is_fine(store_set_fsync(server->store, setup_fsync(server->config)), reason);
+    const enum store_fsync fsync = setup_fsync(server->config);
+    if (!is_fine(store_set_fsync(server->store, fsync), reason)) {
+        return false;
+    }
+    node_set_commits_sync(driver_node(server->driver), fsync == STORE_FSYNC_ALWAYS);
+    return true;
 }
 
 static void take_anti_entropy(struct server *server) {
