@@ -198,15 +198,35 @@ static enum rd_err on_write_answer(struct node *node, uint16_t member, const str
     return err == RD_EPROTO ? err : RD_OK;
 }
 
+enum { TOGETHER = 16 }; /* so many acknowledgements wait for memory at once */
+
+/* Conditional writes are stored here when they are acknowledged: has memory bring their rows. */
+static void expect_rows(const struct node *node, const struct request **requests, size_t count) {
+    const struct store_view *view = &node->core.view;
+    struct row_name rows[TOGETHER];
+    size_t found = 0;
+    for (size_t i = 0; i < count; i++) {
+        const struct request *at = requests[i];
+        if (at->kind != REQUEST_CONDITIONAL && at->kind != REQUEST_PROPOSAL)
+            continue;
+        __builtin_prefetch(at->write.encoded);
+        __builtin_prefetch(at->write.delta);
+        __builtin_prefetch(at->rmw->conditional.next.bundle);
+        __builtin_prefetch(at->rmw->conditional.next.version.entries);
+        rows[found++] = (struct row_name){at->hash_slot, {at->key->bytes, at->key->len}};
+    }
+    if (found > 1 && view->prefetch != NULL)
+        view->prefetch(view->arg, rows, found, false);
+}
+
 static enum rd_err on_stored(struct node *node, uint16_t member, struct resp_slice acks) {
-    enum { TOGETHER = 16 };
     uint64_t ids[TOGETHER], rounds[TOGETHER];
     const struct request *requests[TOGETHER];
     size_t at = 0;
     for (size_t count = TOGETHER; count == TOGETHER;) {
         for (count = 0; count < TOGETHER && acks_next(acks, &at, &ids[count], &rounds[count]);)
             count++;
-        (void)coordinator_expect(&node->co, ids, count, requests);
+        expect_rows(node, requests, coordinator_expect(&node->co, ids, count, requests));
         for (size_t i = 0; i < count; i++)
             route_write_answer(node, ids[i],
                                &(struct write_answer){.member = member, .round = rounds[i]});

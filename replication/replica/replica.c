@@ -162,6 +162,7 @@ static void entry_free(struct replica *replica, struct replica_entry *entry) {
 #endif
     blob_unref(entry->key);
     blob_unref(entry->row);
+    blob_unref(entry->delta);
     free(entry->hint);
     pool_give(&replica->spare_entries, entry);
 }

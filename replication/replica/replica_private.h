@@ -66,7 +66,8 @@ struct replica_entry {
     uint64_t mirroring;  /* to whom it was sent up to this one; 0: to nobody */
     uint32_t pins;       /* answers that name it */
     struct object held;
-    struct blob *row; /* of a dirty one: the encoding of `held`; NULL: not at hand */
+    struct blob *row;   /* of a dirty one: the encoding of `held`; NULL: not at hand */
+    struct blob *delta; /* of a dirty, packed one: that of its bundle (bundle.h); or NULL */
     bool packed; /* `held` is empty, and what it should be only in `row`: an object with a value */
     uint64_t packed_due_ms; /* shrink_due_ms of that */
     uint64_t digest;        /* of `held` */

@@ -7,6 +7,7 @@
 
 #include "replication/replica/replica_private.h"
 #include "replication/values/anchors.h"
+#include "replication/values/bundle.h"
 #include "replication/values/page.h"
 
 /* Takes all who wait off the entry; those that are to wait on are appended again. */
@@ -163,6 +164,16 @@ static void describe_collection(struct replica *replica, struct replica_entry *e
     entry->oldest_anchor = oldest;
 }
 
+/* The last change of the entry's collection, a new reference; or NULL. */
+static struct blob *take_delta(struct replica_entry *entry) {
+    struct blob *delta = entry->delta;
+    entry->delta = NULL;
+    if (entry->packed)
+        return delta;
+    blob_unref(delta);
+    return entry->held.bundle != NULL ? blob_ref(entry->held.bundle->delta) : NULL;
+}
+
 /* What the store is to know of the row beside its bytes. */
 static void describe_row(struct replica *replica, struct replica_entry *entry, uint64_t due,
                          struct effect *effect) {
@@ -171,6 +182,7 @@ static void describe_row(struct replica *replica, struct replica_entry *entry, u
     effect->store_put.old_digest = entry->stored_digest;
     effect->store_put.new_digest = entry->digest;
     effect->store_put.due_ms = due;
+    effect->store_put.delta = take_delta(entry);
     effect->store_put.was_live = entry->stored_live;
     effect->store_put.is_live = entry->packed || object_has_value(&entry->held);
     if (entry->oldest_anchor != 0 || !object_is_plain(&entry->held))

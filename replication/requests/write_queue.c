@@ -187,7 +187,7 @@ static enum rd_err patch(struct coordinator *co, const struct object *old,
     enum rd_err err = bundle_patch(old, name_of(write->row), &write->sent);
     if (err != RD_OK)
         return err == RD_ENOMEM ? err : RD_EAGAIN;
-    blob_unref(write->row);
+    write->sent.bundle->delta = write->row; /* for the journal */
     write->row = blob_ref(write->sent.bundle->row);
     /* the sender has all of the object to deal with, and is as slow for it */
     coordinator_carries(co, write->asker.member, object_bytes(&write->sent));

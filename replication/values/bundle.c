@@ -349,7 +349,6 @@ bool bundle_outline(const struct blob *row, struct bundle *out) {
         return false;
     out->row = (struct blob *)row;
     out->count = (uint32_t)head.count;
-    out->newest_at = (uint32_t)head.newest_at;
     out->elements_at = at;
     out->index_at = end - (size_t)head.count * OFFSET_BYTES;
     return true;

@@ -58,7 +58,7 @@ static inline bool bundle_is_alive(const struct bundle *bundle, uint64_t wall_ms
  * RD_EPROTO, RD_ETOOBIG, RD_ENOMEM. */
 enum rd_err bundle_open(struct blob *row, struct object *out);
 
-/* For those who only compare bytes: fills `*out` with `newest_at`, and with what bundle_name,
+/* For those who only compare bytes: fills `*out` with what bundle_name,
  * bundle_run and bundle_diff_next need. It borrows the row, and is not freed. False: the row is no
  * bundle. */
 bool bundle_outline(const struct blob *row, struct bundle *out);
@@ -155,6 +155,12 @@ bool bundle_is_delta(struct resp_slice bytes);
 /* Makes `*out` (overwritten) of `old` what `delta` says. Errors: RD_EAGAIN (it is about another
  * object: all of it is needed), RD_EPROTO, RD_ENOMEM, RD_ETOOBIG. */
 enum rd_err bundle_patch(const struct object *old, struct resp_slice delta, struct object *out);
+
+/* The same of rows, for a delta that is known to be sound. `*out` is a new reference. */
+enum rd_err bundle_patch_row(const struct blob *old, struct resp_slice delta, struct blob **out);
+
+/* True if that delta is the one between these two rows of any objects, by their checksums. */
+bool bundle_delta_leads(const struct blob *delta, const struct blob *from, const struct blob *to);
 
 /* ---- bundle_diff.c --------------------------------------------------------------------------- */
 

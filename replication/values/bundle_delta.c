@@ -15,11 +15,22 @@
 #include "replication/values/bytes.h"
 #include "replication/values/varint.h"
 
-#define HEAD_MOST (1 + 16 + VARINT_MAX_BYTES)
+#define SUM_BYTES 8
+#define SUMS_END (1 + 2 * SUM_BYTES)
+#define HEAD_MOST (SUMS_END + VARINT_MAX_BYTES)
 #define PIECE_MOST (3 * VARINT_MAX_BYTES)
 
 bool bundle_is_delta(struct resp_slice bytes) {
     return bytes.len > 0 && bytes.data[0] == BUNDLE_DELTA_FORMAT;
+}
+
+static bool ends_with(const struct blob *row, const uint8_t *sum) {
+    return row->len > SUM_BYTES && memcmp(row->bytes + row->len - SUM_BYTES, sum, SUM_BYTES) == 0;
+}
+
+bool bundle_delta_leads(const struct blob *delta, const struct blob *from, const struct blob *to) {
+    assert(delta->len > SUMS_END);
+    return ends_with(from, delta->bytes + 1) && ends_with(to, delta->bytes + 1 + SUM_BYTES);
 }
 
 /* ---- making one ------------------------------------------------------------------------------ */
@@ -176,13 +187,35 @@ static bool are_sound(const struct object *old, const struct object *new,
     return true;
 }
 
-/* Opens the new row, if it is what the sender has. */
-static enum rd_err open_new(const struct object *old, const struct bundle_pen *pen, uint64_t sum,
+/* Makes pen->row, which the caller owns, and sets `*pieces`. Errors: as bundle_patch. */
+static enum rd_err make_row(const struct bundle *old, struct resp_slice delta,
+                            struct bundle_pen *pen, struct resp_slice *pieces) {
+    size_t at = SUMS_END;
+    uint64_t head, bytes, count;
+    if (delta.len < at || !bundle_is_delta(delta) ||
+        varint_get(delta.data, delta.len, &at, &head) != RD_OK || head > delta.len - at)
+        return RD_EPROTO;
+    if (old == NULL || bytes_get_u64(delta.data + 1) != bundle_sum(old))
+        return RD_EAGAIN;
+    *pieces = (struct resp_slice){delta.data + at + head, delta.len - at - (size_t)head};
+    if (measure(old, *pieces, &bytes, &count) != RD_OK)
+        return RD_EPROTO;
+    enum rd_err err = pen_open(pen, (size_t)head, bytes, count);
+    if (err != RD_OK)
+        return err;
+    memcpy(pen->row->bytes, delta.data + at, (size_t)head);
+    pen_begin(pen, (size_t)head);
+    write_all(pen, old, *pieces);
+    if (ends_with(pen_end(pen), delta.data + 1 + SUM_BYTES))
+        return RD_OK;
+    blob_unref(pen->row);
+    return RD_EAGAIN;
+}
+
+static enum rd_err open_new(const struct object *old, const struct bundle_pen *pen,
                             struct resp_slice pieces, struct object *out) {
     struct blob *row = pen->row;
     struct object new;
-    if (bytes_get_u64(row->bytes + row->len - 8) != sum)
-        return RD_EAGAIN;
     enum rd_err err = bundle_open(row, &new);
     if (err != RD_OK)
         return err;
@@ -199,25 +232,22 @@ static enum rd_err open_new(const struct object *old, const struct bundle_pen *p
 
 enum rd_err bundle_patch(const struct object *old, struct resp_slice delta, struct object *out) {
     struct bundle_pen pen;
-    size_t at = 17;
-    uint64_t head, bytes, count;
-    if (delta.len < at || !bundle_is_delta(delta) ||
-        varint_get(delta.data, delta.len, &at, &head) != RD_OK || head > delta.len - at)
-        return RD_EPROTO;
-    if (old->bundle == NULL || bytes_get_u64(delta.data + 1) != bundle_sum(old->bundle))
-        return RD_EAGAIN;
-    const uint8_t *pieces_at = delta.data + at + head;
-    struct resp_slice pieces = {pieces_at, (size_t)(delta.data + delta.len - pieces_at)};
-    if (measure(old->bundle, pieces, &bytes, &count) != RD_OK)
-        return RD_EPROTO;
-    enum rd_err err = pen_open(&pen, (size_t)head, bytes, count);
+    struct resp_slice pieces;
+    enum rd_err err = make_row(old->bundle, delta, &pen, &pieces);
     if (err != RD_OK)
         return err;
-    memcpy(pen.row->bytes, delta.data + at, (size_t)head);
-    pen_begin(&pen, (size_t)head);
-    write_all(&pen, old->bundle, pieces);
-    (void)pen_end(&pen);
-    err = open_new(old, &pen, bytes_get_u64(delta.data + 9), pieces, out);
+    err = open_new(old, &pen, pieces, out);
     blob_unref(pen.row);
+    return err;
+}
+
+enum rd_err bundle_patch_row(const struct blob *old, struct resp_slice delta, struct blob **out) {
+    struct bundle outline;
+    struct bundle_pen pen;
+    struct resp_slice pieces;
+    enum rd_err err =
+        make_row(bundle_outline(old, &outline) ? &outline : NULL, delta, &pen, &pieces);
+    if (err == RD_OK)
+        *out = pen.row;
     return err;
 }

@@ -461,7 +461,7 @@ bool bundle_takes(const struct object *object, const struct collection_change *c
 /* Notes how the new bundle comes from the old one, if that is worth it and there is memory. */
 static void note_delta(const struct plan *plan, struct bundle *next) {
     const struct bundle *base = plan->base;
-    if (base == NULL || next->row->len < SHORTEST_WITH_DELTA || plan->change->alone)
+    if (base == NULL || next->row->len < SHORTEST_WITH_DELTA)
         return;
     next->forerunner = bundle_sum(base);
     struct bundle_edit few[FEW_EDITS];

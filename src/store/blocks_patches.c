@@ -18,8 +18,11 @@ void engine_find_patches(struct store_blocks *engine, const struct batch *batch)
             continue;
         }
         const struct mem_row *old = memtable_find(mem, &row->at, batch_place(row));
-        if (old != NULL && old->value != NULL) {
-            row->patch = row_patch_make(old->value, now);
+        if (old == NULL || old->value == NULL) {
+            continue;
         }
+        row->patch = row->delta != NULL && bundle_delta_leads(row->delta, old->value, now)
+                         ? blob_ref(row->delta)
+                         : row_patch_make(old->value, now);
     }
 }

@@ -57,7 +57,7 @@ static enum rd_err apply_row(const struct replay *replay, const struct record_ro
 }
 
 /* Makes put->whole, a new reference, if the record has a patch, or a value that is not copied. */
-static enum rd_err make_whole(const struct memtable *mem, struct mem_put *put) {
+static enum rd_err make_whole(const struct memtable *mem, struct mem_put *put, bool is_delta) {
     if (!put->patched) {
         return shared_bytes_pay(put->value, put->value_len)
                    ? blob_new(put->value, put->value_len, &put->whole)
@@ -67,13 +67,15 @@ static enum rd_err make_whole(const struct memtable *mem, struct mem_put *put) {
     if (old == NULL || old->value == NULL) {
         return RD_ECORRUPT;
     }
-    return row_patch_apply(old->value, (struct resp_slice){put->value, put->value_len},
-                           &put->whole);
+    const struct resp_slice patch = {put->value, put->value_len};
+    enum rd_err err = is_delta ? bundle_patch_row(old->value, patch, &put->whole)
+                               : row_patch_apply(old->value, patch, &put->whole);
+    return err == RD_OK || err == RD_ENOMEM ? err : RD_ECORRUPT;
 }
 
 static enum rd_err replay_row(const struct replay *replay, struct record_row *row) {
     struct mem_put *put = &row->put;
-    enum rd_err err = make_whole(replay->mem, put);
+    enum rd_err err = make_whole(replay->mem, put, row->is_delta);
     if (put->whole != NULL) {
         put->value = put->whole->bytes;
         put->value_len = put->whole->len;

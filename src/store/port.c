@@ -22,6 +22,7 @@ void port_get(struct store *store, const struct effect *effect) {
 enum rd_err port_put(struct store *store, const struct effect *effect) {
     const struct store_put row = {.at = key_of(&effect->store_put.at),
                                   .value = effect->store_put.value,
+                                  .delta = effect->store_put.delta,
                                   .old_digest = effect->store_put.old_digest,
                                   .new_digest = effect->store_put.new_digest,
                                   .due_ms = effect->store_put.due_ms,

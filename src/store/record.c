@@ -1,8 +1,9 @@
 /* One commit as the journal keeps it; see record.h. Numbers of 8 bytes, big-endian:
  *
- *   row: head: flags (8 bits), slot (16), length of the key or LONG (8), length of the value (32)
+ *   row: head: flags (8 bits), IS_DELTA and slot (16), length of the key or LONG (8), length of the value (32)
  *        if LONG: length of the key; if HAS_SUB: length of the sub; objects only: old digest, new digest; if HAS_DUE: due time
- *        key, sub, value; if IS_PATCH in place of the value its patch (row_patch.h)
+ *        key, sub, value; if IS_PATCH in place of the value its patch (row_patch.h),
+ *        or if IS_DELTA too its bundle_delta
  */
 #include "store/record.h"
 
@@ -23,6 +24,9 @@ enum {
     IS_PATCH = 128,
 };
 
+#define IS_DELTA 0x8000u
+
+static_assert(SLOT_COUNT <= IS_DELTA, "slots leave that bit");
 static_assert(STORE_SPACES <= SPACE + 1, "a space has two bits");
 
 struct mem_put record_put(const struct batch_row *row) {
@@ -79,7 +83,8 @@ static inline uint8_t *put_head(uint8_t *to, const struct batch_row *row) {
                      (at->sub_len > 0 ? HAS_SUB : 0) | (row->now.due_ms != 0 ? HAS_DUE : 0) |
                      (row->patch != NULL ? IS_PATCH : 0);
     uint64_t key_len = at->key_len < LONG ? at->key_len : LONG;
-    to = put_number(to, (uint64_t)flags << 56 | (uint64_t)at->slot << 40 | key_len << 32 |
+    uint64_t slot = at->slot | (row->patch != NULL && row->patch == row->delta ? IS_DELTA : 0);
+    to = put_number(to, (uint64_t)flags << 56 | slot << 40 | key_len << 32 |
                             (value == NULL ? 0 : value->len));
     if (key_len == LONG) {
         to = put_number(to, at->key_len);
@@ -166,7 +171,8 @@ static const uint8_t *get_row(const uint8_t *at, const uint8_t *end, struct reco
     uint64_t old_digest = get_number(&at, end, object);
     uint64_t digest = get_number(&at, end, object);
     uint64_t due_ms = get_number(&at, end, (flags & HAS_DUE) != 0);
-    uint16_t slot = (uint16_t)(head >> 40);
+    bool is_delta = (flags & IS_PATCH) != 0 && (head >> 40 & IS_DELTA) != 0;
+    uint16_t slot = (uint16_t)(head >> 40 ^ (is_delta ? IS_DELTA : 0));
     if (at == NULL || slot >= SLOT_COUNT || key_len > STORE_MAX_KEY_BYTES ||
         sub_len > STORE_MAX_KEY_BYTES || (uint64_t)(end - at) < key_len + sub_len + value_len) {
         return NULL;
@@ -186,6 +192,7 @@ static const uint8_t *get_row(const uint8_t *at, const uint8_t *end, struct reco
                 .digest = digest,
                 .due_ms = due_ms},
         .old_digest = old_digest,
+        .is_delta = is_delta,
         .was_live = (flags & WAS_LIVE) != 0,
     };
     return at + key_len + sub_len + value_len;

@@ -133,33 +133,6 @@ static void walk_strings(struct walk *walk, const struct blob *old, const struct
     }
 }
 
-static bool are_equal(struct resp_slice a, struct resp_slice b) {
-    return a.len == b.len && memcmp(a.data, b.data, a.len) == 0;
-}
-
-/* Most writes put one element, which is then the newest, or take one from an end. If this is such a
- * write, fills `out` with what bundle_diff_next would take much longer to find. */
-static bool guess(const struct bundle *old, const struct bundle *now,
-                  struct bundle_difference out[2]) {
-    const uint32_t adds = now->count >= old->count, drops = old->count + adds - now->count;
-    uint32_t at = now->newest_at;
-    if (drops > 1) { /* or it has wrapped around */
-        return false;
-    }
-    if (!adds) {
-        at = are_equal(bundle_run(old, 0, 1), bundle_run(now, 0, 1)) ? now->count : 0;
-    }
-    const struct resp_slice before = bundle_run(now, 0, at);
-    const struct resp_slice behind = bundle_run(now, at + adds, now->count);
-    out[0] = (struct bundle_difference){.same = at,
-                                        .same_bytes = before.len,
-                                        .dropped_bytes = bundle_run(old, at, at + drops).len,
-                                        .added_bytes = bundle_run(now, at, at + adds).len};
-    out[1] = (struct bundle_difference){.same = now->count - at - adds, .same_bytes = behind.len};
-    return are_equal(before, bundle_run(old, 0, at)) &&
-           are_equal(behind, bundle_run(old, at + drops, old->count));
-}
-
 static void pass(struct walk *walk, struct walk *index, const struct bundle_difference *found) {
     keep(walk, found->same_bytes);
     if (found->same > 0) {
@@ -179,15 +152,11 @@ static void walk_bundles(struct walk *walk, const struct bundle *old, const stru
     struct walk index = {walk->old + old->index_at, walk->now + now->index_at, index_steps,
                          index_steps + (walk->end - walk->to), false};
     struct bundle_diff diff = {.old = old, .now = now};
-    struct bundle_difference found[2];
-    const bool guessed = guess(old, now, found);
+    struct bundle_difference found;
     replace(walk, old->elements_at, now->elements_at);
-    for (size_t i = 0; guessed && i < 2; i++) {
-        pass(walk, &index, &found[i]);
-    }
-    for (bool more = !guessed; more && !walk->failed;) {
-        more = bundle_diff_next(&diff, found);
-        pass(walk, &index, found);
+    for (bool more = true; more && !walk->failed;) {
+        more = bundle_diff_next(&diff, &found);
+        pass(walk, &index, &found);
     }
     walk->failed = walk->failed || index.failed || walk->old != old->row->bytes + old->index_at ||
                    walk->now != now->row->bytes + now->index_at;

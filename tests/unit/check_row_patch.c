@@ -162,6 +162,25 @@ START_TEST(one_element_of_a_small_collection_is_a_short_patch) {
 }
 END_TEST
 
+/* The journal relies on this without comparing the rows. */
+START_TEST(a_delta_makes_the_very_row) {
+    struct key key = new_key(HASH, 5);
+    for (int i = 0; i < 10 * WRITES; i++) {
+        struct blob *old = blob_ref(key.row), *made;
+        write_key(&key);
+        const struct blob *delta = key.object.bundle->delta;
+        MUST(delta != NULL && bundle_delta_leads(delta, old, key.row));
+        MUST(!bundle_delta_leads(delta, key.row, key.row) && !bundle_delta_leads(delta, old, old));
+        MUST(bundle_patch_row(old, bytes_of(delta), &made) == RD_OK);
+        MUST(resp_slice_compare(bytes_of(made), bytes_of(key.row)) == 0);
+        MUST(bundle_patch_row(made, bytes_of(delta), &made) == RD_EAGAIN);
+        blob_unref(made);
+        blob_unref(old);
+    }
+    free_key(&key);
+}
+END_TEST
+
 START_TEST(another_value_has_no_patch) {
     struct key one = new_key(_i / SORTS, 1), other = new_key(_i % SORTS, 2);
     ck_assert_ptr_null(row_patch_make(one.row, other.row));
@@ -202,7 +221,9 @@ static struct store_key address(void) {
 }
 
 static enum rd_err store_version(struct rig *rig, const struct key *key) {
-    const struct store_put put = {.at = address(), .value = key->row};
+    const struct bundle *bundle = key->object.bundle; /* some come with their delta */
+    struct blob *delta = bundle != NULL && key->last.counter % 3 != 0 ? bundle->delta : NULL;
+    const struct store_put put = {.at = address(), .value = key->row, .delta = delta};
     MUST(store_put(rig->store, &put) == RD_OK);
     return rig_commit(rig);
 }
@@ -212,7 +233,7 @@ static uint64_t store_versions(struct rig *rig, struct key *key, bool merges) {
     struct store_stats stats;
     for (int i = 0; i < WRITES; i++) {
         write_key(key);
-        MUST(store_version(rig, key) == RD_OK);
+        MUST(i % 10 == 4 || store_version(rig, key) == RD_OK); /* the next delta fits nothing */
         MUST(!merges || i != WRITES / 2 || rig_merge(rig) == RD_OK);
     }
     store_stats(rig->store, &stats);
@@ -297,7 +318,7 @@ START_TEST(a_folder_that_the_first_release_opens_has_no_patches) {
     struct rig rig = {.fsync = STORE_FSYNC_NO};
     struct key key = new_key(STRING, 5);
     rig_open(&rig, RIG_BLOCKS);
-    ck_assert_uint_gt(store_versions(&rig, &key, false), (uint64_t)WRITES * 15000);
+    ck_assert_uint_gt(store_versions(&rig, &key, false), (uint64_t)WRITES * 14000);
     rig_close(&rig);
     free_key(&key);
 }
@@ -332,6 +353,7 @@ int main(void) {
     tcase_set_timeout(tc, 120);
     tcase_add_loop_test(tc, a_small_change_is_a_short_patch, 0, SORTS);
     tcase_add_loop_test(tc, one_element_of_a_small_collection_is_a_short_patch, 0, 6);
+    tcase_add_test(tc, a_delta_makes_the_very_row);
     tcase_add_loop_test(tc, another_value_has_no_patch, 0, SORTS * SORTS);
     tcase_add_loop_test(tc, a_damaged_patch_is_refused_or_stays_in_bounds, 0, LARGE_STRING);
     tcase_add_loop_test(tc, a_start_applies_the_patches, 0, 2 * SORTS);
