@@ -53,6 +53,12 @@ bool node_is_counted(uint64_t id) {
     return question_origin(id) == QUESTION_REQUEST;
 }
 
+/* True of the second copy of a conditional write, which must not get another answer. */
+static bool is_repeated(struct node *node, uint16_t member, const struct wire_msg *msg) {
+    return msg->write.condition.len > 0 &&
+           !forwarded_first(&node->forwarded, member, msg->write.id);
+}
+
 bool node_refuse_unaware(struct node *node, struct link *link, const struct wire_msg *msg) {
     struct asker asker = {
         .kind = ASKER_PEER, .member = link->member, .id = msg->write.id, .round = msg->write.round};
@@ -60,8 +66,9 @@ bool node_refuse_unaware(struct node *node, struct link *link, const struct wire
         node->birth.certificate.successors.count == 0)
         return false;
     birth_tell_over(&node->birth, link, true);
-    write_queue_refuse(&node->writes, &asker,
-                       msg->write.condition.len > 0 ? RD_EAGAIN : RD_EREFUSED);
+    if (!is_repeated(node, link->member, msg))
+        write_queue_refuse(&node->writes, &asker,
+                           msg->write.condition.len > 0 ? RD_EAGAIN : RD_EREFUSED);
     return true;
 }
 
@@ -170,8 +177,10 @@ static enum rd_err take_object(struct node *node, const struct wire_msg *msg,
 enum rd_err node_on_write(struct node *node, uint16_t member, const struct wire_msg *msg) {
     struct asker asker;
     struct hint_owed owed;
-    if (msg->write.condition.len > 0 && !forwarded_first(&node->forwarded, member, msg->write.id))
+    if (is_repeated(node, member, msg))
         return RD_OK;
+    if (question_origin(msg->write.id) == QUESTION_HINT)
+        op_conditional_note_hint(&node->co);
     enum rd_err err = read_head(node, member, msg, &asker, &owed);
     if (err == RD_OK && owed.count == 0 && bundle_is_delta(msg->write.object))
         err = write_queue_add_delta(&node->writes, msg->write.key, msg->write.object, &asker);

@@ -86,7 +86,11 @@ void watch_init(struct watch *watch, uint64_t now_us) {
                             .probe_us = now_us};
 }
 
-static void believe(struct watch *watch) {
+static void believe(const struct failure *failure, struct watch *watch) {
+    if (watch->state != WATCH_UP) {
+        watch->up_us = failure->step_us;
+        watch->times_up++;
+    }
     watch->state = WATCH_UP;
     watch->doubt_us = watch->suspect_us = watch->hold_us = 0;
     watch->missed = watch->probes = 0;
@@ -126,7 +130,7 @@ void watch_linked(struct failure *failure, struct watch *watch, uint64_t began_u
     watch_heard(failure, watch);
     prove(failure, watch, began_us);
     watch->served_us = failure->step_us;
-    believe(watch);
+    believe(failure, watch);
 }
 
 void watch_lost(const struct failure *failure, struct watch *watch) {
@@ -184,7 +188,7 @@ void watch_answered(struct failure *failure, struct watch *watch, uint64_t asked
     if (!prompt || watch->hold_us > now)
         return;
     uint32_t missed = watch->missed;
-    believe(watch);
+    believe(failure, watch);
     watch->missed = missed; /* who answers probes need not serve */
 }
 

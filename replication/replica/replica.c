@@ -139,12 +139,21 @@ void replica_detach(struct replica *replica, struct replica_entry *entry) {
     *at = entry->next_in_bucket;
     replica->entry_count--;
     entry->detached = true;
+    if (entry->reserved)
+        LL_PREPEND2(replica->stranded, entry, next_in_bucket);
     if (entry->born)
         --*births_at(replica, entry->place);
     entry->born = false;
 }
 
+void replica_unreserve(struct replica *replica, struct replica_entry *entry) {
+    if (entry->reserved && entry->detached)
+        LL_DELETE2(replica->stranded, entry, next_in_bucket);
+    entry->reserved = false;
+}
+
 static void entry_free(struct replica *replica, struct replica_entry *entry) {
+    replica_unreserve(replica, entry);
     replica_detach(replica, entry);
     if (!entry->loaded)
         DL_DELETE2(replica->loading, entry, prev_loading, next_loading);
@@ -203,6 +212,8 @@ void replica_free(struct replica *replica) {
     for (uint32_t i = 0; i < replica->bucket_count; i++)
         while (replica->buckets[i] != NULL)
             entry_free(replica, replica->buckets[i]);
+    while (replica->stranded != NULL)
+        entry_free(replica, replica->stranded);
     free(replica->buckets);
     free(replica->births);
     free(replica->answers);

@@ -98,6 +98,7 @@ struct replica {
     struct replica_entry *loading;    /* list, in the order in which the store was asked */
     struct replica_entry *dirty;      /* list */
     struct replica_entry *committing; /* list: rows in batches that are not done */
+    struct replica_entry *stranded;   /* list by next_in_bucket: reserved, and in no bucket */
     struct replica_answer *answers;   /* queue, owned */
     size_t answer_head, answer_count, answer_cap;
     struct version taken_met;    /* and its vector */

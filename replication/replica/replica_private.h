@@ -134,6 +134,9 @@ void replica_ask_store(struct replica *replica, struct replica_entry *entry);
 /* Takes the entry out of the hash, so that the next one who wants the key begins anew. */
 void replica_detach(struct replica *replica, struct replica_entry *entry);
 
+/* The entry is not reserved any more, if it was. Those who wait for that are not told. */
+void replica_unreserve(struct replica *replica, struct replica_entry *entry);
+
 /* Frees the entry if nobody has any business with it. */
 void replica_free_if_idle(struct replica *replica, struct replica_entry *entry);
 

@@ -48,14 +48,14 @@ static void admit_blocked(struct replica *replica, struct replica_entry *entry) 
 
 void replica_release(struct replica *replica, struct replica_entry *entry) {
     assert(entry->reserved);
-    entry->reserved = false;
+    replica_unreserve(replica, entry);
     admit_blocked(replica, entry);
 }
 
 enum rd_err replica_redeem(struct replica *replica, struct replica_entry *entry,
                            struct object *next, struct blob *row, const struct asker *asker) {
     assert(entry->reserved);
-    entry->reserved = false;
+    replica_unreserve(replica, entry);
     watched_touch(&replica->core->watched, entry->key);
     enum rd_err err = entry->failed ? replica_merge(replica, entry->key, next, asker)
                                     : replica_replace(replica, entry, next, row, asker);

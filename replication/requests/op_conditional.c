@@ -12,6 +12,9 @@
 /* The sender and the replica that takes its write. */
 #define HOMES_HEARD 2
 
+/* Hints begin to arrive within this time after a member is back. */
+#define HINTS_BEGIN_US 3000000
+
 static uint64_t timeout_us(const struct coordinator *co) {
     return (uint64_t)co->core->conf.request_timeout_ms * 1000;
 }
@@ -28,6 +31,10 @@ static uint16_t first_home(const struct coordinator *co, uint16_t partition) {
 void op_conditional_note_turn(struct coordinator *co, uint16_t member, uint16_t partition) {
     if (member != first_home(co, partition))
         co->rmw.contested_us = co->core->now.mono_us + timeout_us(co);
+}
+
+void op_conditional_note_hint(struct coordinator *co) {
+    co->rmw.contested_us = co->core->now.mono_us + timeout_us(co);
 }
 
 static bool may_be_contested(const struct coordinator *co) {
@@ -65,6 +72,12 @@ bool op_conditional_holds(struct coordinator *co, const struct asker *asker,
 
 /* ---- sending --------------------------------------------------------------------------------- */
 
+static bool is_just_back(const struct coordinator *co, uint16_t member) {
+    const struct watch *watch = &co->peers->peers[member].watch;
+    const bool has_just_met = watch->times_up == 1 && co->core->generation == 1;
+    return !has_just_met && co->core->now.mono_us - watch->up_us < HINTS_BEGIN_US;
+}
+
 /* A write that nobody answers has an unknown outcome, so it goes only to those who have just
  * answered something. */
 static bool will_answer(const struct coordinator *co, uint16_t member) {
@@ -87,7 +100,7 @@ uint16_t op_conditional_first_home(const struct coordinator *co, const struct re
     if (!quorums_fit(co, &request->order, count) || !is_calm(co, request->partition))
         return MEMBER_NONE;
     for (size_t i = 0; i < count; i++)
-        if (homes[i] != MEMBER_SELF && !will_answer(co, homes[i]))
+        if (homes[i] != MEMBER_SELF && (!will_answer(co, homes[i]) || is_just_back(co, homes[i])))
             return MEMBER_NONE;
     return homes[0];
 }
@@ -200,8 +213,8 @@ static bool make_ordinary(struct coordinator *co, struct request *head) {
     return true;
 }
 
-/* With nobody contradicting, a turn that reads would go on from the own copy too, as long as
- * fallback replicas make up its quorum. */
+/* With nobody contradicting, the own copy is as good as what a turn could read now. Fallback
+ * replicas hardly have hints for this node: none has come lately. */
 static bool may_go_on_unheard(const struct coordinator *co, const struct request *head) {
     uint16_t fallback;
     return head->rmw->conditional.refused == 0 &&

@@ -20,6 +20,10 @@
  * condition. So a node that was read for such a turn, or has one itself, neither sends nor takes
  * conditional writes for one request-timeout. Nor does one that has just restarted, and may have
  * forgotten.
+ *
+ * What one home replica has acknowledged together with a fallback replica, the other two lack until
+ * its hint arrives. A turn that reads all homes finds it. So there are no conditional writes for
+ * some seconds after a home replica is back, nor while hints arrive.
  */
 #ifndef RD_REPLICATION_REQUESTS_OP_CONDITIONAL_H
 #define RD_REPLICATION_REQUESTS_OP_CONDITIONAL_H
@@ -64,6 +68,9 @@ void op_conditional_check(const struct request *head);
 
 /* `member`, which may be this node, reads a key of `partition` for a turn. */
 void op_conditional_note_turn(struct coordinator *co, uint16_t member, uint16_t partition);
+
+/* A hint is delivered to this node. */
+void op_conditional_note_hint(struct coordinator *co);
 
 /* The first home replica of the request's key, if this node is a home replica and may send a
  * conditional write for the request. Else MEMBER_NONE. */

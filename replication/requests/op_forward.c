@@ -77,6 +77,8 @@ static bool is_for_here(const struct coordinator *co, const struct request *requ
 }
 
 static void begin_here(struct coordinator *co, struct request *request) {
+    if (request->forward.tried_count > 0) /* they would ignore a conditional write of that name */
+        coordinator_rename(co, request);
     memset(&request->forward, 0, sizeof(request->forward));
     op_rmw_start(co, request);
 }

@@ -492,9 +492,12 @@ void op_write_loaded(struct coordinator *co, struct request *request, enum rd_er
 
 /* ---- acknowledgements ------------------------------------------------------------------------ */
 
-/* Ends an answered write once nobody who was asked is missing. */
+/* Ends an answered write once nobody who was asked is missing. Who is may need a hint, or refuse a
+ * conditional write or a delta, and need all of the object. */
 static void close_if_complete(struct coordinator *co, struct request *request) {
-    if (co->core->conf.hinted_handoff && !write_targets_complete(request))
+    const struct op_write *op = &request->write;
+    bool waits = co->core->conf.hinted_handoff || op->taken || op->delta != NULL;
+    if (waits && !write_targets_complete(request))
         return;
     write_targets_finish(co, request, false);
     coordinator_close(co, request);

@@ -227,6 +227,8 @@ static const struct scenario scenarios[] = {
     {"half_withdrawn", "without them it is not stored", 0, scenario_half_withdrawn},
     {"yes_forgotten", "a conditional write that comes twice is answered once", 0,
      scenario_yes_forgotten},
+    {"two_agree_after_a_partition", "until hints have arrived a turn reads all homes", 0,
+     scenario_two_agree_after_a_partition},
     {"nothing_to_write", "a reply from the own copy alone waits for the other homes to confirm it",
      0, scenario_nothing_to_write},
     {"proposal_saves_the_hop", "a later home computes for the first one, under that one's dots", 0,

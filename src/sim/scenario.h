@@ -156,6 +156,7 @@ void scenario_attempt_overtakes_a_turn(struct cluster *c);
 void scenario_attempt_meets_a_partition(struct cluster *c);
 void scenario_half_withdrawn(struct cluster *c);
 void scenario_yes_forgotten(struct cluster *c);
+void scenario_two_agree_after_a_partition(struct cluster *c);
 void scenario_nothing_to_write(struct cluster *c);
 void scenario_proposal_saves_the_hop(struct cluster *c);
 void scenario_proposals_at_once(struct cluster *c);

@@ -92,22 +92,22 @@ void scenario_hint_of_an_attempt(struct cluster *c) {
     end(c, key, "xa");
 }
 
-/* n3 has missed a write, and refuses. It gets the new object all the same. */
+/* n3 has missed a write, and refuses. It gets the new object all the same, without a hint. */
 void scenario_first_yes_decides(struct cluster *c) {
     char key[32];
     c = begin(5, key);
+    node_set_handoff(world_node(cluster_world(c), 0), true, false, UINT64_MAX, 0);
     for (unsigned late = 0; late < 2; late++) {
         cluster_lose(c, 1, 3, WIRE_WRITE, 1);
         cluster_set(c, 1, key, "x");
         cluster_keep(c, 3, 1, WIRE_WRITE_ANSWER, late);
-        shown_expect_reply(c, cluster_append_later(c, 1, key, "a"), "xa");
+        cluster_append(c, 1, key, late ? "b" : "a");
         cluster_release(c);
         cluster_elapse_ms(c, 20);
-        cluster_expect_stored(c, 3, key, "{xa}");
+        cluster_expect_stored(c, 3, key, late ? "{xb}" : "{xa}");
     }
-    cluster_expect_true(c, stats_of(c).hints_kept == 0, "without a hint");
     expect_counts(c, 2, 0);
-    end(c, key, "xa");
+    end(c, key, "xb");
 }
 
 /* n2 takes the write, but n1 never hears of it, and n3 refuses. */
@@ -223,6 +223,37 @@ void scenario_yes_forgotten(struct cluster *c) {
     shown_expect_reply(c, cluster_append_later(c, 1, key, "a"), "0a");
     expect_counts(c, 1, 0);
     end(c, key, "0a");
+}
+
+/* n3 and a fallback replica have acknowledged a pop that n1 and n2 do not know of. Its hints are
+ * late, first for a moment, and then behind others that do arrive. */
+void scenario_two_agree_after_a_partition(struct cluster *c) {
+    char key[32], other[32];
+    for (unsigned late_s = 0; late_s <= 4; late_s += 4) {
+        c = begin(5, key);
+        cluster_key_at(c, (const unsigned[]){2, 1, 3}, 3, other);
+        cluster_del(c, 1, key);
+        cluster_append(c, 1, key, "*4>a >b");
+        for (unsigned home = 1; home <= 2; home++)
+            for (unsigned node = 3; node <= 5; node++) {
+                cluster_cut(c, home, node);
+                cluster_lose(c, node, home, WIRE_WRITE, UINT32_MAX);
+            }
+        cluster_elapse_ms(c, 10);
+        const struct op *pop = cluster_append(c, 3, key, "*4!");
+        cluster_heal_all(c);
+        cluster_await_up(c, 1);
+        for (unsigned i = 0; i < 2 * late_s; i++) { /* n2 keeps a hint for n1, and delivers it */
+            cluster_lose(c, 2, 1, WIRE_WRITE, 1);
+            cluster_set(c, 2, other, "x");
+            cluster_elapse_ms(c, 500);
+        }
+        hear_homes(c, other);
+        cluster_expect_true(
+            c, cluster_append(c, 1, key, "*4!")->result->bytes[0] != pop->result->bytes[0],
+            "each is popped once");
+        cluster_stop(&c);
+    }
 }
 
 /* By its own copy n1 has nothing to do. It has that confirmed, and computes again if it is not. */
