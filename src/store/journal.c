@@ -119,13 +119,22 @@ static enum rd_err read_title(struct journal *journal, bool *fresh, char *reason
     return RD_OK;
 }
 
+/* Zeros are no records. Room that is only reserved reads as zeros too, but the first sync of each
+ * of its blocks is slower. Where there is no space the file grows as it is written. */
+static void preallocate(const struct journal_conf *conf, struct journal *journal) {
+    const uint64_t bytes = block_end(conf->bytes);
+    if (!conf->syncs && journal->size < bytes && fallocate(journal->fd, 0, 0, (off_t)bytes) == 0) {
+        journal->size = bytes;
+    }
+    journal->size = disk_write_zeros(journal->fd, journal->size, conf->bytes);
+}
+
 static enum rd_err serve(const struct journal_conf *conf, struct journal *journal, bool fresh,
                          char *reason) {
     enum rd_err err = make_room(journal, 16 * BLOCK_BYTES);
     if (err == RD_OK) {
         journal->blank = journal->size == 0;
-        /* Zeros are no records. Where there is no space the file grows as it is written. */
-        journal->size = disk_write_zeros(journal->fd, journal->size, conf->bytes);
+        preallocate(conf, journal);
         journal->least = block_end(conf->bytes < sizeof zeros ? sizeof zeros : conf->bytes);
         err = fresh ? write_title(journal, conf->dir) : RD_OK;
     }

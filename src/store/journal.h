@@ -46,6 +46,7 @@ struct journal_conf {
     const char *dir;
     unsigned index; /* 0 or 1 */
     uint64_t bytes; /* preallocate so much */
+    bool syncs;     /* each record will be synced */
     bool inspect;   /* change nothing */
 };
 

@@ -550,6 +550,7 @@ static enum rd_err open_journal(struct store_blocks *engine, const struct store_
         .dir = conf->dir,
         .index = i,
         .bytes = conf->journal_bytes == 0 ? JOURNAL_BYTES : conf->journal_bytes,
+        .syncs = conf->fsync == STORE_FSYNC_ALWAYS,
     };
     return journal_open(&journal, &engine->sides[i].journal, reason);
 }

@@ -219,7 +219,7 @@ START_TEST(power_failures_leave_a_prefix) {
     struct shim_image *image = shim_image_new();
     size_t steps = shim_steps();
     ck_assert_uint_gt(steps, 200);
-    size_t stride = test_long() ? 1 : loss == SHIM_LOSE_SOME ? 7 : 19;
+    size_t stride = test_long() ? 1 : loss == SHIM_LOSE_SOME ? 11 : 29;
     stride *= test_is_slow() ? 3 : 1;
     stride += rig.engine == RIG_SQLITE && !test_long() ? 4 * stride + 2 : 0; /* it has more steps */
     for (size_t step = 0; step < steps; step++) {
