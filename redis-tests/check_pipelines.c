@@ -320,6 +320,81 @@ START_TEST(a_pipeline_lists_one_set_with_pages_at_a_time) {
 }
 END_TEST
 
+static void load_script(struct raw *raw, const char *text, char name[41]) {
+    struct buf command = {0};
+    ck_assert_int_eq(buf_printf(&command, "SCRIPT LOAD \"%s\"\r\n", text), RD_OK);
+    send_times(raw, &command, 1);
+    buf_free(&command);
+    const char *reply = raw_reply(raw);
+    const size_t len = strspn(reply + strcspn(reply, "0123456789abcdef"), "0123456789abcdef");
+    ck_assert_msg(len == 40, "%s", reply);
+    snprintf(name, 41, "%s", reply + strcspn(reply, "0123456789abcdef"));
+}
+
+static void expect_number(struct raw *raw, unsigned number) {
+    char text[16];
+    snprintf(text, sizeof text, ":%u", number);
+    raw_expect(raw, text);
+}
+
+/* Each script names another key of its slot, and counts under one that it does not name. */
+START_TEST(scripts_keep_their_order_within_a_slot) {
+    enum { SLOTS = 8, ROUNDS = 60, PLAIN_EACH = 7 };
+    struct cluster *three = cluster_start(3, "");
+    struct buf all = {0};
+    struct raw raw;
+    char name[41];
+    raw_open(&raw, three->nodes[0].port);
+    load_script(&raw, "return redis.call('INCR', ARGV[1])", name);
+    for (unsigned i = 0; i < SLOTS * ROUNDS; i++) {
+        const unsigned slot = i % SLOTS;
+        ck_assert_int_eq(
+            i % PLAIN_EACH == 0 && i < SLOTS * ROUNDS / 2
+                ? buf_printf(&all, "INCR {%u}n\r\n", slot)
+                : buf_printf(&all, "EVALSHA %s 1 {%u}%u {%u}n\r\n", name, slot, i, slot),
+            RD_OK);
+    }
+    send_times(&raw, &all, 1);
+    for (unsigned i = 0; i < SLOTS * ROUNDS; i++) {
+        expect_number(&raw, i / SLOTS + 1);
+    }
+    buf_free(&all);
+    raw_close(&raw);
+    cluster_free(&three);
+}
+END_TEST
+
+/* The command is named in the text, or in an argument. */
+START_TEST(scripts_publish_in_their_order) {
+    enum { MESSAGES = 200 };
+    struct cluster *three = cluster_start(3, "");
+    struct buf all = {0};
+    struct raw raw, listener;
+    char name[41], text[64];
+    raw_open(&raw, three->nodes[0].port);
+    raw_open(&listener, three->nodes[0].port);
+    raw_command(&listener, "SUBSCRIBE c");
+    (void)raw_reply(&listener);
+    snprintf(text, sizeof text, "redis.call(%s,'c',KEYS[1]) return 1",
+             _i ? "ARGV[1]" : "'Publish'");
+    load_script(&raw, text, name);
+    for (unsigned i = 0; i < MESSAGES; i++) {
+        ck_assert_int_eq(
+            buf_printf(&all, "EVALSHA %s 1 <%u> %s\r\n", name, i, _i ? "PUBLISH" : "x"), RD_OK);
+    }
+    send_times(&raw, &all, 1);
+    for (unsigned i = 0; i < MESSAGES; i++) {
+        snprintf(text, sizeof text, "<%u>", i);
+        expect_number(&raw, 1);
+        ck_assert_ptr_nonnull(strstr(raw_reply(&listener), text));
+    }
+    buf_free(&all);
+    raw_close(&raw);
+    raw_close(&listener);
+    cluster_free(&three);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("pipelines");
     TCase *tcase = run_group(suite, start, stop), *own = run_group(suite, NULL, NULL);
@@ -332,5 +407,7 @@ int main(void) {
     tcase_add_test(own, counts_see_what_stands_before_them);
     tcase_add_test(own, a_set_with_pages_is_listed_as_of_one_moment);
     tcase_add_test(own, a_pipeline_lists_one_set_with_pages_at_a_time);
+    tcase_add_test(own, scripts_keep_their_order_within_a_slot);
+    tcase_add_loop_test(own, scripts_publish_in_their_order, 0, 2);
     return run_tests(suite);
 }

@@ -109,6 +109,7 @@ struct client {
     size_t expected_bytes; /* of a command and its reply, by the last ones */
     bool reads_put_off;    /* some of them have reads to be made again */
     struct call *alone;    /* nothing is parsed before it has finished */
+    bool by_slot;          /* the unfinished calls have claimed slots, not keys (COMMAND_BY_SLOT) */
     struct call *barrier;  /* waits for all before it; nothing is parsed meanwhile */
 
     /* Output. */

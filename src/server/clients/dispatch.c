@@ -13,6 +13,7 @@
 
 #include "base/hash.h"
 #include "replication/values/database.h"
+#include "replication/values/slot.h"
 #include "server/clients/access.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
@@ -139,6 +140,15 @@ static void queue(struct call *call) {
 #define FEW_KEYS                                                                                   \
     16 /* more may be one key many times, whose claims would be compared with each other */
 
+/* Added to the seed, the number of a connection would give short keys of two of them one hash, and
+ * one of them may wait for long. */
+static struct lane_claim claim_of(struct call *call, const void *name, size_t len) {
+    return (struct lane_claim){.hash = hash_xxh64(name, len, call->clients->lanes.seed) ^
+                                       call->client->id * UINT64_C(0x9e3779b97f4a7c15),
+                               .owner = call,
+                               .exclusive = command_writes(call->row)};
+}
+
 /* Claims the call's keys. Error: RD_ENOMEM, nothing claimed. */
 static enum rd_err claim_keys(struct call *call, const struct command_keys *keys) {
     if (keys->count == 0) {
@@ -151,22 +161,43 @@ static enum rd_err claim_keys(struct call *call, const struct command_keys *keys
             return RD_ENOMEM;
         }
     }
-    /* Added to the seed, the number would give short keys of two connections one hash, and one of
-     * them may wait for long. */
-    uint64_t own = call->client->id * UINT64_C(0x9e3779b97f4a7c15);
     for (size_t i = 0; i < keys->count; i++) {
         const struct resp_slice *key = &call->argv[command_key(keys, i)];
-        claims[i] = (struct lane_claim){
-            .hash = hash_xxh64(key->data, key->len, call->clients->lanes.seed) ^ own,
-            .owner = call,
-            .exclusive = command_writes(call->row),
-        };
+        claims[i] = claim_of(call, key->data, key->len);
     }
     size_t count = keys->count > FEW_KEYS ? lanes_unique(claims, keys->count) : keys->count;
     call->claims = claims;
     call->claim_count = count;
     call->waiting = lanes_enter(&call->clients->lanes, claims, count);
     return RD_OK;
+}
+
+/* True if the script may run beside the connection's other scripts. One that publishes may not,
+ * since messages come in the order of their publisher's commands. */
+static bool goes_by_slot(const struct call *call, const struct command_keys *keys) {
+    const struct client *client = call->client;
+    if ((call->row->flags & COMMAND_BY_SLOT) == 0 || keys->count == 0 ||
+        (client->first_call != call && !client->by_slot) ||
+        !shelf_has_quiet(&call->clients->server->shelf, call->argv[1])) {
+        return false;
+    }
+    for (size_t i = 2; i < call->argc; i++) {
+        if (call->argv[i].len <= strlen("spublish") && shelf_names_publish(call->argv[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void claim_slot(struct call *call, const struct command_keys *keys) {
+    const struct resp_slice *key = &call->argv[command_key(keys, 0)];
+    const uint16_t slot = slot_of_key((enum partitioner)call->clients->server->config->partitioner,
+                                      key->data, key->len);
+    call->one_claim = claim_of(call, &slot, sizeof slot);
+    call->claims = &call->one_claim;
+    call->claim_count = 1;
+    call->waiting = lanes_enter(&call->clients->lanes, call->claims, 1);
+    call->client->by_slot = true;
 }
 
 static void note_write(struct call *call, const struct command_keys *keys) {
@@ -227,6 +258,21 @@ static void take_turns(struct call *call) {
     }
 }
 
+/* Says for which earlier calls this one waits. Error: RD_ENOMEM, nothing claimed. */
+static enum rd_err line_up(struct call *call, const struct command_keys *keys) {
+    struct client *client = call->client;
+    client->by_slot &= client->first_call != call;
+    if (goes_by_slot(call, keys)) {
+        claim_slot(call, keys);
+        return RD_OK;
+    }
+    enum rd_err err = claim_keys(call, keys);
+    if (err == RD_OK && (is_whole(call->row) || (client->by_slot && keys->count > 0))) {
+        take_turns(call);
+    }
+    return err;
+}
+
 void dispatch(struct client *client, const struct resp_slice *argv, size_t argc) {
     if (is_http_request(client, &argv[0])) {
         return;
@@ -257,15 +303,12 @@ void dispatch(struct client *client, const struct resp_slice *argv, size_t argc)
         queue(call);
         return;
     }
-    if (claim_keys(call, &keys) != RD_OK) {
+    if (line_up(call, &keys) != RD_OK) {
         call_fail(call, RD_ENOMEM, NULL);
         call_refused(call);
         return;
     }
     note_write(call, &keys);
-    if (is_whole(call->row)) {
-        take_turns(call);
-    }
     if (call->waiting == 0) {
         call_run(call);
         return;

@@ -5,6 +5,7 @@
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <uthash.h>
 
 struct shelf_item {
@@ -12,6 +13,7 @@ struct shelf_item {
     char name[SCRIPT_SHA_HEX];
     struct blob *body; /* owned reference */
     uint64_t stored_ms;
+    bool names_publish;
 };
 
 static void drop(struct shelf *shelf, struct shelf_item *item) {
@@ -47,6 +49,18 @@ const struct blob *shelf_find(struct shelf *shelf, struct resp_slice name) {
     return item->body;
 }
 
+bool shelf_names_publish(struct resp_slice text) {
+    static const char word[] = "publish";
+    const size_t len = sizeof word - 1;
+    for (size_t i = 0; i + len <= text.len; i++) {
+        if ((text.data[i] | 0x20) == 'p' &&
+            strncasecmp((const char *)text.data + i, word, len) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 enum rd_err shelf_put(struct shelf *shelf, const char name[SCRIPT_SHA_HEX + 1],
                       struct resp_slice body) {
     if (shelf_find(shelf, (struct resp_slice){(const uint8_t *)name, SCRIPT_SHA_HEX}) != NULL) {
@@ -58,6 +72,7 @@ enum rd_err shelf_put(struct shelf *shelf, const char name[SCRIPT_SHA_HEX + 1],
         return RD_ENOMEM;
     }
     memcpy(item->name, name, sizeof item->name);
+    item->names_publish = shelf_names_publish(body);
     add_last(shelf, item);
     shelf->bytes += body.len;
     while (shelf->bytes > SHELF_MOST_BYTES && shelf->items != item) {
@@ -66,10 +81,16 @@ enum rd_err shelf_put(struct shelf *shelf, const char name[SCRIPT_SHA_HEX + 1],
     return RD_OK;
 }
 
-static struct shelf_item *find(struct shelf *shelf, const char name[SCRIPT_SHA_HEX + 1]) {
+static struct shelf_item *find(struct shelf *shelf, const char name[SCRIPT_SHA_HEX]) {
     struct shelf_item *item;
     HASH_FIND(hh, shelf->items, name, SCRIPT_SHA_HEX, item);
     return item;
+}
+
+bool shelf_has_quiet(struct shelf *shelf, struct resp_slice name) {
+    const struct shelf_item *item =
+        name.len == SCRIPT_SHA_HEX ? find(shelf, (const char *)name.data) : NULL;
+    return item != NULL && !item->names_publish;
 }
 
 uint64_t shelf_stored_ms(struct shelf *shelf, const char name[SCRIPT_SHA_HEX + 1]) {

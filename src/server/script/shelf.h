@@ -25,6 +25,12 @@ enum rd_err shelf_put(struct shelf *shelf, const char name[SCRIPT_SHA_HEX + 1],
 /* The text of the script of that name, in any case, or NULL. Borrowed until the next call. */
 const struct blob *shelf_find(struct shelf *shelf, struct resp_slice name);
 
+/* True if there is a script of that name, in lower case, whose text does not name PUBLISH. */
+bool shelf_has_quiet(struct shelf *shelf, struct resp_slice name);
+
+/* True if these bytes have the word "publish" in them, in any case. */
+bool shelf_names_publish(struct resp_slice text);
+
 /* When a script was last stored for other nodes (script_texts.h), in wall ms; 0: never. Both do
  * nothing if there is no such script. */
 uint64_t shelf_stored_ms(struct shelf *shelf, const char name[SCRIPT_SHA_HEX + 1]);

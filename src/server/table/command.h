@@ -69,6 +69,10 @@ typedef enum call_progress command_fn(struct call *call);
 /* Ours: its keys are the first half of what stands behind the word STREAMS. */
 #define COMMAND_STREAMS (1u << 24)
 
+/* Ours: it runs the script that its first argument names. Though it is whole, those that follow
+ * each other may wait only for the ones of their slot, beyond which a script has no keys. */
+#define COMMAND_BY_SLOT (1u << 25)
+
 /* Access categories that do not follow from the flags. */
 #define COMMAND_ACL_KEYSPACE (1u << 0)
 #define COMMAND_ACL_STRING (1u << 1)
