@@ -22,6 +22,7 @@ class Kind(NamedTuple):
     fills: str  # the command that makes a key,
     element: str  # and its arguments for each element
     commands: dict[str, str]
+    names: int = ELEMENTS  # its commands draw from so many elements
 
 
 KINDS = {
@@ -29,6 +30,7 @@ KINDS = {
     "hash": Kind("HSET", f"{NUMBER} {VALUE}", {"hset": f"HSET {NUMBER} {VALUE}", "hget": f"HGET {NUMBER}"}),
     "sums": Kind("HSET", f"{NUMBER} 1", {"hincrby": f"HINCRBY {NUMBER} 1"}),
     "set": Kind("SADD", MEMBER, {"sadd": f"SADD {MEMBER}"}),
+    "growing": Kind("SADD", MEMBER, {"sadd_new": f"SADD {MEMBER}"}, names=10**9),
     "zset": Kind("ZADD", f"{NUMBER} {MEMBER}", {"zadd": f"ZADD {NUMBER} {MEMBER}", "zrange": "ZRANGE 0 9"}),
     "list": Kind("LPUSH", VALUE, {"lpush": f"LPUSH {VALUE}", "rpop": "RPOP"}),
     "script": Kind("HSET", f"{NUMBER} {VALUE}", {"script": f"EVALSHA {SCRIPT_SHA} 1 __key__ {NUMBER} {VALUE}"}),
@@ -77,5 +79,5 @@ def types(bench: Bench, table: Table) -> None:
                         ask(server, "SCRIPT", "LOAD", SCRIPT)
                 fill(bench, group, command=filling(kind), **keys)
             for test in tests:
-                compare(bench, table, ours, peers, test, command=kind.commands[test], elements=ELEMENTS, **keys)
+                compare(bench, table, ours, peers, test, command=kind.commands[test], elements=kind.names, **keys)
             bench.drop(ours, *peers)

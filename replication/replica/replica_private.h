@@ -154,6 +154,12 @@ void replica_mark_changed(struct replica *replica, struct replica_entry *entry, 
 /* Sees to it that `held` is what the entry holds. Error: RD_ENOMEM. */
 enum rd_err replica_unpack(struct replica_entry *entry);
 
+/* ---- replica_store.c ------------------------------------------------------------------------- */
+
+/* As replica_peek, of a key that is known not to be in flight. */
+bool replica_peek_row(const struct replica *replica, const struct row_name *name,
+                      struct peeked_row *out);
+
 /* ---- replica_shrink.c ---------------------------------------------------------------------------- */
 
 /* Forgets what `waiter` wants forgotten. Errors: as shrink_apply; RD_EREFUSED too if the copy is not what it was. */

@@ -88,7 +88,7 @@ bool replica_past_whole(struct replica *replica, struct resp_slice key, uint16_t
     if (out->entry != NULL)
         return out->entry->loaded && !out->entry->reserved && !may_be_refused(replica, key, out) &&
                copy_of_entry(out->entry, &out->object);
-    if (!replica_peek(replica, &(struct row_name){slot, key}, &row))
+    if (!replica_peek_row(replica, &(struct row_name){slot, key}, &row))
         return false;
     out->digest = row.digest;
     return row.digest == 0 ? !may_be_refused(replica, key, out)
@@ -236,7 +236,7 @@ static bool follows_row(struct replica *replica, struct resp_slice key, uint16_t
     if (sent->count == 1 && object_is_plain(sent)) {
         good = past_of_row(replica, key, slot, &past) && follows(core, sent, &past.object);
     } else if (anchors_are_involved(key, sent) || /* see describe_collection */
-               !replica_peek(replica, &(struct row_name){slot, key}, &row) || row.digest == 0) {
+               !replica_peek_row(replica, &(struct row_name){slot, key}, &row) || row.digest == 0) {
         return false;
     } else if (sent->bundle != NULL) {
         past.digest = row.digest;

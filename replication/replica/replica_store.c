@@ -106,9 +106,13 @@ void replica_got(struct replica *replica, uint64_t token, enum rd_err err, struc
 
 bool replica_peek(const struct replica *replica, const struct row_name *name,
                   struct peeked_row *out) {
+    return !replica_in_flight(replica, name->key) && replica_peek_row(replica, name, out);
+}
+
+bool replica_peek_row(const struct replica *replica, const struct row_name *name,
+                      struct peeked_row *out) {
     const struct store_view *view = &replica->core->view;
-    if (view->peek == NULL || replica_in_flight(replica, name->key) ||
-        !view->peek(view->arg, name->slot, name->key, out))
+    if (view->peek == NULL || !view->peek(view->arg, name->slot, name->key, out))
         return false;
     if (out->bytes.data == NULL)
         out->digest = 0;
