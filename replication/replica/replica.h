@@ -108,6 +108,7 @@ struct replica {
     uint64_t next_token;            /* of store reads */
     uint64_t lost[REPLICA_LOST];    /* hashes of keys whose row is known to be damaged */
     uint64_t entry_count;
+    bool any_lost;         /* else `lost` is not looked at, which would wait for memory */
     uint64_t packed_bytes; /* see node_unstored_bytes */
     struct pool spare_entries, spare_waiters;
     struct recent recent;

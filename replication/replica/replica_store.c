@@ -61,6 +61,7 @@ static void lost_row(struct replica *replica, const struct replica_entry *entry)
     if (*place == entry->hash)
         return;
     *place = entry->hash;
+    replica->any_lost = true;
     if (entry->hint != NULL) {
         replica_hint_lost(replica);
         return;
@@ -218,9 +219,8 @@ static enum rd_err flush_entry(struct replica *replica, struct replica_entry *en
     *bytes += entry->key->len + (value == NULL ? 0 : value->len);
     if (value != NULL)
         cargo_add(&replica->core->cargo, replica->core->now.mono_us, value->len);
-    uint64_t *lost = lost_place(replica, entry);
-    if (*lost == entry->hash)
-        *lost = 0;
+    if (replica->any_lost && *lost_place(replica, entry) == entry->hash)
+        *lost_place(replica, entry) = 0;
     entry->stored_digest = effect->store_put.new_digest;
     entry->stored_live = effect->store_put.is_live;
     if (entry->last_batch == 0)

@@ -12,7 +12,8 @@ struct rmw_key *rmw_table_find(const struct rmw_table *table, struct resp_slice 
     if (table->keys == NULL)
         return NULL;
     uint64_t hash = hash_xxh64(name.data, name.len, table->secret);
-    struct rmw_key *key = table->buckets[hash % RMW_BUCKETS];
+    struct rmw_key *key =
+        table->in_group[hash % RMW_GROUPS] == 0 ? NULL : table->buckets[hash % RMW_BUCKETS];
     while (key != NULL && (key->hash != hash || key->key->len != name.len ||
                            (name.len > 0 && memcmp(key->key->bytes, name.data, name.len) != 0)))
         key = key->next_in_bucket;
@@ -30,12 +31,14 @@ struct rmw_key *rmw_table_add(struct rmw_table *table, struct blob *name) {
                             .hash = hash_xxh64(name->bytes, name->len, table->secret)};
     LL_PREPEND2(table->buckets[key->hash % RMW_BUCKETS], key, next_in_bucket);
     DL_APPEND(table->keys, key);
+    table->in_group[key->hash % RMW_GROUPS]++;
     return key;
 }
 
 void rmw_table_remove(struct rmw_table *table, struct rmw_key *key) {
     LL_DELETE2(table->buckets[key->hash % RMW_BUCKETS], key, next_in_bucket);
     DL_DELETE(table->keys, key);
+    table->in_group[key->hash % RMW_GROUPS]--;
     free(key->deferred);
     free(key->text);
     blob_unref(key->key);

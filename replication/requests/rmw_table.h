@@ -11,8 +11,9 @@ struct multi;
 struct request;
 
 #define RMW_BUCKETS 4096 /* a power of two; max_requests bounds the keys in them */
-#define RMW_LISTED 16    /* turns that wait for each other's rows to come from memory */
-#define RMW_DEFERRED 32  /* peers' reads that wait for the end of a turn */
+#define RMW_GROUPS 128
+#define RMW_LISTED 16   /* turns that wait for each other's rows to come from memory */
+#define RMW_DEFERRED 32 /* peers' reads that wait for the end of a turn */
 
 /* A key that has a turn, or whose turn has just ended. */
 struct rmw_key {
@@ -34,14 +35,15 @@ struct rmw_key {
 
 /* Part of the coordinator. Zeroed but for `secret`: no key has a turn. */
 struct rmw_table {
-    struct rmw_key *keys;        /* list, owned */
-    struct rmw_key **buckets;    /* owned: RMW_BUCKETS chains of them; NULL before the first */
-    struct rmw_key *over;        /* list: turns that have ended and not been cleared up */
-    struct multi *multis;        /* list: transactions that can go on */
-    uint64_t secret;             /* of the keys' hash: clients choose them */
-    uint64_t computed;           /* so many places have been filled */
-    uint64_t contested_us;       /* no conditional writes until then: see op_conditional.h */
-    uint64_t listed[RMW_LISTED]; /* ids of the heads that wait for op_confirm_run */
+    struct rmw_key *keys;          /* list, owned */
+    struct rmw_key **buckets;      /* owned: RMW_BUCKETS chains of them; NULL before the first */
+    uint32_t in_group[RMW_GROUPS]; /* so many keys, by hash: mostly spares a look at the buckets */
+    struct rmw_key *over;          /* list: turns that have ended and not been cleared up */
+    struct multi *multis;          /* list: transactions that can go on */
+    uint64_t secret;               /* of the keys' hash: clients choose them */
+    uint64_t computed;             /* so many places have been filled */
+    uint64_t contested_us;         /* no conditional writes until then: see op_conditional.h */
+    uint64_t listed[RMW_LISTED];   /* ids of the heads that wait for op_confirm_run */
     uint32_t listed_count;
     struct pool spare_rmws, spare_keys;
 };
