@@ -150,6 +150,11 @@ tests_unit_check_op_compare_SOURCES = tests/unit/check_op_compare.c $(NODE_RIG) 
 tests_unit_check_op_compare_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 tests_unit_check_op_compare_LDFLAGS = $(OOM_LDFLAGS)
 
+check_PROGRAMS += tests/unit/check_op_conditional
+tests_unit_check_op_conditional_SOURCES = tests/unit/check_op_conditional.c $(NODE_RIG) $(NODE_RIG_OOM)
+tests_unit_check_op_conditional_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+tests_unit_check_op_conditional_LDFLAGS = $(OOM_LDFLAGS)
+
 check_PROGRAMS += tests/unit/check_node_glance
 tests_unit_check_node_glance_SOURCES = tests/unit/check_node_glance.c $(NODE_RIG)
 tests_unit_check_node_glance_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "replication/reap/reap_pack.h"
+#include "replication/values/bytes.h"
 #include "tests/lib/node_rig.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -85,6 +86,15 @@ static struct resp_slice take_key(struct input *input) {
     return rig_slice(keys[take(input) % 3]);
 }
 
+/* By the id of a WRITE: none, or one that holds for a key without a row, at a later home or at the
+ * first one, or one that is too short. */
+static struct resp_slice take_condition(const struct rig *rig, const struct wire_msg *msg,
+                                        uint8_t room[WIRE_CONDITION_BYTES]) {
+    const uint64_t id = msg->write.id;
+    bytes_put_u64(room, id % 2 == 0 ? 0 : rig->node->core.actors.incarnation);
+    return (struct resp_slice){room, id < 192 ? 0 : WIRE_CONDITION_BYTES - (id == 255)};
+}
+
 /* What replicas and coordinators say to each other. */
 static void replica_frame(struct rig *rig, struct input *input, uint64_t link) {
     static const enum wire_kind kinds[] = {WIRE_READ,         WIRE_READ_ANSWER, WIRE_WRITE,
@@ -92,6 +102,7 @@ static void replica_frame(struct rig *rig, struct input *input, uint64_t link) {
                                            WIRE_STORED};
     struct wire_msg msg = {.kind = kinds[take(input) % 7]};
     struct buf object = {0}, met = {0};
+    uint8_t condition[WIRE_CONDITION_BYTES];
     switch (msg.kind) {
     case WIRE_READ:
         msg.read.id = take(input);
@@ -111,6 +122,7 @@ static void replica_frame(struct rig *rig, struct input *input, uint64_t link) {
         msg.write.key = take_key(input);
         make_object(input, &object);
         msg.write.object = resp_slice_of(&object);
+        msg.write.condition = take_condition(rig, &msg, condition);
         break;
     case WIRE_STORED:
         msg.stored.acks = take_bytes(input, take(input) % 32);
@@ -467,6 +479,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     node_set_rmw(rig.node, compute, NULL);
     if ((how & 2) != 0)
         rig_show_rows(&rig);
+    if ((how & 4) != 0)
+        rig.node->core.generation = 1; /* a first start: writes may be conditional at once */
     while (input.at < input.end) {
         act(&rig, &input);
         drop_replies(&rig);
