@@ -395,6 +395,35 @@ START_TEST(scripts_publish_in_their_order) {
 }
 END_TEST
 
+START_TEST(scripts_that_wait_get_the_new_rights) {
+    struct cluster *one = cluster_start(1, "");
+    struct buf all = {0};
+    struct client admin;
+    struct raw raw;
+    char name[41];
+    client_open(&admin, one->nodes[0].port);
+    expect(&admin, "+OK", "ACL SETUSER app on >secret allkeys allchannels allcommands");
+    raw_open(&raw, one->nodes[0].port);
+    raw_command(&raw, "AUTH app secret");
+    raw_expect(&raw, "+OK");
+    load_script(&raw, "return redis.call('INCR', KEYS[1])", name);
+    expect(&admin, "+OK", "CLIENT PAUSE 100000 WRITE");
+    ck_assert_int_eq(buf_printf(&all, "PING\r\nEVALSHA %s 1 a\r\nEVALSHA %s 1 b\r\n", name, name),
+                     RD_OK);
+    send_times(&raw, &all, 1);
+    raw_expect(&raw, "+PONG");
+    expect(&admin, "+OK", "ACL SETUSER app -incr");
+    expect(&admin, "+OK", "CLIENT UNPAUSE");
+    ck_assert_int_eq(raw_reply(&raw)[0], '-');
+    ck_assert_int_eq(raw_reply(&raw)[0], '-');
+    expect(&admin, ":0", "EXISTS a b");
+    buf_free(&all);
+    raw_close(&raw);
+    client_close(&admin);
+    cluster_free(&one);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("pipelines");
     TCase *tcase = run_group(suite, start, stop), *own = run_group(suite, NULL, NULL);
@@ -409,5 +438,6 @@ int main(void) {
     tcase_add_test(own, a_pipeline_lists_one_set_with_pages_at_a_time);
     tcase_add_test(own, scripts_keep_their_order_within_a_slot);
     tcase_add_loop_test(own, scripts_publish_in_their_order, 0, 2);
+    tcase_add_test(own, scripts_that_wait_get_the_new_rights);
     return run_tests(suite);
 }

@@ -9,11 +9,15 @@
 #include <string.h>
 
 #include "replication/requests/coordinator.h"
+#include "replication/values/bundle.h"
 
 /* Each write copies its key. From this size on it is better that writes share a turn. */
 #define SHARED_BYTES 16384
 
 #define REFUSED_US 100000
+
+/* The clocks of two nodes differ by so much at most (node_time.h). */
+#define SKEW_MS 2000
 
 static uint64_t *refused_until_us(struct coordinator *co, const struct request *request) {
     return &co->refusals.until_us[request->hash_slot & (REFUSALS_KEPT - 1)];
@@ -45,6 +49,19 @@ static bool is_continued(const struct object *object, uint64_t issuer) {
     return entry != NULL && entry->counter < VERSION_MAX_COUNTER / 2;
 }
 
+/* True if the first home replica's clock may say otherwise of an expiry than this node's. One clock
+ * is to decide, or a lock could be taken here that is still held there. */
+static bool depends_on_clock(const struct coordinator *co, const struct object *object) {
+    const uint64_t soon_ms = co->core->now.wall_us / 1000 + SKEW_MS;
+    if (object->bundle != NULL)
+        return !bundle_is_alive(object->bundle, soon_ms);
+    for (uint32_t i = 0; i < object->count; i++)
+        if (expiry_passed(object->siblings[i].expires_ms, soon_ms) ||
+            expiry_passed(object->siblings[i].key_expires_ms, soon_ms))
+            return true;
+    return false;
+}
+
 /* Computes the round, whose object is past->object then. False: nothing is to be proposed. */
 static bool compute(struct coordinator *co, struct request *request, struct replica_past *past) {
     struct rmw *rmw = request->rmw;
@@ -60,7 +77,7 @@ static bool compute(struct coordinator *co, struct request *request, struct repl
     if (request->order.w > request->write.to.home_count)
         request->order.w = request->write.to.home_count;
     return op_write_plan_on(co, request, past) == RD_OK &&
-           request->write.encoded->len < SHARED_BYTES;
+           request->write.encoded->len < SHARED_BYTES && !depends_on_clock(co, &past->object);
 }
 
 static bool send(struct coordinator *co, struct request *request, uint64_t digest) {
@@ -94,7 +111,8 @@ bool op_propose_start(struct coordinator *co, struct request *request) {
     struct replica_past past;
     if (issuer == 0 || !replica_past_whole(co->replica, key, request->hash_slot, &past))
         return false;
-    if (!is_continued(&past.object, issuer) || object_bytes(&past.object) >= SHARED_BYTES) {
+    if (!is_continued(&past.object, issuer) || object_bytes(&past.object) >= SHARED_BYTES ||
+        depends_on_clock(co, &past.object)) {
         object_free(&past.object);
         return false;
     }

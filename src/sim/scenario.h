@@ -164,6 +164,7 @@ void scenario_proposal_from_an_old_copy(struct cluster *c);
 void scenario_proposal_of_a_burnt_dot(struct cluster *c);
 void scenario_proposal_without_an_answer(struct cluster *c);
 void scenario_proposal_held_through_a_suspension(struct cluster *c);
+void scenario_proposal_by_another_clock(struct cluster *c);
 void scenario_proposal_wakes_nobody(struct cluster *c);
 
 /* scenario_multi.c: transactions over several keys. */

@@ -387,6 +387,24 @@ void scenario_proposal_held_through_a_suspension(struct cluster *c) {
     end(c, key, "0");
 }
 
+/* By the clock of n2 a lock has expired that n1 still sees. */
+void scenario_proposal_by_another_clock(struct cluster *c) {
+    char key[32];
+    c = begin(5, key);
+    cluster_skew_ms(c, 2, 800);
+    introduce(c, key);
+    struct op lock = {.kind = CLIENT_WRITE,
+                      .key = mem_blob(key, strlen(key)),
+                      .value = mem_blob("x", 1),
+                      .expires_ms = shown_wall_ms(c) + 500};
+    cluster_expect_outcome(c, cluster_ask(c, &lock), RD_OK);
+    blob_unref(lock.key);
+    blob_unref(lock.value);
+    cluster_elapse_ms(c, 10);
+    shown_expect_reply(c, cluster_append_later(c, 2, key, "?y"), "0");
+    cluster_stop(&c);
+}
+
 /* Only a turn tells those who wait for a list that it has elements. */
 void scenario_proposal_wakes_nobody(struct cluster *c) {
     char key[32];

@@ -147,6 +147,14 @@ static void check_waiting(struct client *client) {
     }
 }
 
+/* Scripts that have been taken from a pipeline, and wait, are to run with the new rights. */
+static void restrict_scripts(struct client *client) {
+    for (struct call *call = client->first_call; client->by_slot && call != NULL;
+         call = call->next) {
+        call->account = call->account != NULL ? call->account : client->account;
+    }
+}
+
 /* `missed`: the change was made before this node started, so the connection may have logged in as
  * it should not have. */
 static void revisit(struct client *client, bool missed) {
@@ -160,6 +168,7 @@ static void revisit(struct client *client, bool missed) {
         close_connection(client);
     } else {
         check_waiting(client);
+        restrict_scripts(client);
     }
 }
 
