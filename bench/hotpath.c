@@ -90,6 +90,8 @@ static struct server *start(const char *dir, size_t number, size_t count, const 
                        "appendfsync everysec\nreplication-factor %zu\nread-quorum %d\n"
                        "write-quorum %d\nrequest-timeout 20000\nanti-entropy no\n"
                        "max-inline-elements 1000\n"
+                       /* a peer that seemed slow would get no conditional writes for a while */
+                       "failure-timeout 60000\n"
                        /* on a busy machine all would be slow, and what the log costs be counted */
                        "slowlog-log-slower-than 1000000000\n",
                        client_port, ports[number], dir, number, dir, count, count > 1 ? 2 : 1,
