@@ -136,7 +136,7 @@ void op_rmw_give_up_turn(struct coordinator *co, struct request *head);
 void op_rmw_finish(struct coordinator *co, struct request *request);
 
 /* The homes have been read. */
-void op_rmw_read(struct coordinator *co, struct request *request, struct object *merged);
+void op_rmw_read(struct coordinator *co, struct request *head, struct object *merged);
 
 /* All other homes have confirmed the own copy. */
 void op_rmw_confirmed(struct coordinator *co, struct request *head);
@@ -148,11 +148,11 @@ void op_rmw_try_unasked(struct coordinator *co, struct request *head);
 void op_rmw_ask_after_all(struct coordinator *co, struct request *head);
 
 /* The own copy is at hand: computes, and fills the order. Returns whether it is to be written; else the request has ended or reads again. */
-bool op_rmw_prepare(struct coordinator *co, struct request *request,
+bool op_rmw_prepare(struct coordinator *co, struct request *head,
                     const struct replica_entry *entry);
 
 /* A round has been acknowledged. Returns whether the request is to be answered now; else it reads again, or waits for other legs. */
-bool op_rmw_written(struct coordinator *co, struct request *request);
+bool op_rmw_written(struct coordinator *co, struct request *head);
 
 /* The answer to a request whose turn went well; NULL: no memory for one. */
 struct client_reply *op_rmw_reply(struct coordinator *co, struct request *request);

@@ -6,7 +6,7 @@
 #include "replication/requests/op_rmw.h"
 #include "replication/values/adoption.h"
 
-/* ---- beginning ------------------------------------------------------------------------------------ */
+/* ---- beginning ------------------------------------------------------------------------------- */
 
 /* Reads the homes: at the beginning of a turn, and after a round that met something unknown. */
 void op_rmw_read_homes(struct coordinator *co, struct request *head) {
@@ -47,7 +47,7 @@ void op_rmw_begin(struct coordinator *co, struct request *head, bool fresh) {
     }
 }
 
-/* ---- computing ------------------------------------------------------------------------------------- */
+/* ---- computing ------------------------------------------------------------------------------- */
 
 /* The request's client waits for elements, and has got some or not. */
 static void note_waiter(struct coordinator *co, const struct request *request, bool got) {
@@ -152,7 +152,7 @@ static void fail_memory(struct coordinator *co, struct request *head) {
         coordinator_fail(co, head, RD_ENOMEM, "out of memory; nothing was written");
 }
 
-/* ---- the rounds ------------------------------------------------------------------------------------ */
+/* ---- the rounds ------------------------------------------------------------------------------ */
 
 /* What the homes have said is what the write has seen. */
 static void begin_write(struct request *head) {
@@ -253,8 +253,8 @@ enum level op_rmw_level(const struct request *request) {
     return plain ? level_of_key((struct resp_slice){key->bytes, key->len}) : LEVEL_ELEMENTS;
 }
 
-/* What is written comes to every node and every disk in the end: ends the request if not all can read
- * it. */
+/* What is written comes to every node and every disk in the end: ends the request if not all can
+ * read it. */
 static bool may_collect(struct coordinator *co, struct request *head) {
     char why[BIRTH_WHY_BYTES];
     if (birth_use_level(co->birth, op_rmw_level(head), why))
@@ -269,10 +269,17 @@ static void read_again(struct coordinator *co, struct request *head) {
     op_rmw_read_homes(co, head);
 }
 
-/* There is nothing to write, if the other homes have the same copy. */
-static void have_confirmed(struct coordinator *co, struct request *head) {
-    head->rmw->answered = true;
-    op_rmw_ask_after_all(co, head);
+/* There is nothing to write, if the other homes have `view` too. */
+static void write_nothing(struct coordinator *co, struct request *head, const struct object *view) {
+    struct rmw *rmw = head->rmw;
+    if (rmw->unasked) {
+        rmw->answered = true;
+        op_rmw_ask_after_all(co, head);
+    } else if (rmw->confirmed || object_equal(view, &head->write.seen)) {
+        op_rmw_finish(co, head);
+    } else {
+        read_again(co, head);
+    }
 }
 
 /* As op_rmw_prepare; `view` is all that is known of the key. */
@@ -293,12 +300,8 @@ static bool prepare_on(struct coordinator *co, struct request *head, const struc
         (err == RD_EAGAIN ? op_multi_take_over : fail_memory)(co, head);
     else if (changes)
         return may_collect(co, head);
-    else if (rmw->unasked)
-        have_confirmed(co, head);
-    else if (rmw->confirmed || object_equal(view, &head->write.seen))
-        op_rmw_finish(co, head);
     else
-        read_again(co, head);
+        write_nothing(co, head, view);
     return false;
 }
 

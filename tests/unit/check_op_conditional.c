@@ -16,8 +16,7 @@ static char key[32]; /* this node is its first home */
 static enum rd_err compute(void *arg, const struct rmw_input *in, struct rmw_output *out) {
     (void)arg;
     out->change = RMW_SET;
-    out->value = blob_ref((struct blob *)(uintptr_t)in->order);
-    return RD_OK;
+    return blob_new(in->order->bytes, in->order->len, &out->value);
 }
 
 /* A plain SET that both peers acknowledge, and that is not on the own disk yet. */
