@@ -194,7 +194,8 @@ bool replica_past_whole(struct replica *replica, struct resp_slice key, uint16_t
 
 /* As replica_put after replica_past_whole, whose object was `old`. The new one may be the same. */
 enum rd_err replica_put_whole(struct replica *replica, struct blob *key, struct replica_past *past,
-                              const struct object *old, const struct asker *asker);
+                              const struct object *old, struct blob *row,
+                              const struct asker *asker);
 
 /* After replica_past_whole, within the same step: takes a peer's write of `sent`, which was made of
  * past->object. Both are taken over, also on error. `row` is the encoding of `sent`; a reference is

@@ -154,9 +154,9 @@ enum rd_err replica_put(struct replica *replica, struct blob *key, struct replic
     return err;
 }
 
-static enum rd_err put_whole(struct replica *replica, struct blob *key, struct replica_past *past,
-                             const struct object *old, struct blob *row,
-                             const struct asker *asker) {
+enum rd_err replica_put_whole(struct replica *replica, struct blob *key, struct replica_past *past,
+                              const struct object *old, struct blob *row,
+                              const struct asker *asker) {
     bool packs = object_has_value(&past->object) && (past->digest == 0 || object_has_value(old));
     if (past->entry != NULL || packs)
         return replica_put(replica, key, past, row, asker);
@@ -174,11 +174,6 @@ static enum rd_err put_whole(struct replica *replica, struct blob *key, struct r
     enum rd_err err = replica_put(replica, key, past, row, asker);
     replica_free_if_idle(replica, past->entry);
     return err;
-}
-
-enum rd_err replica_put_whole(struct replica *replica, struct blob *key, struct replica_past *past,
-                              const struct object *old, const struct asker *asker) {
-    return put_whole(replica, key, past, old, NULL, asker);
 }
 
 /* True if `sent`, which was made of `old`, can take its place. A proposal has this node's next dots
@@ -201,7 +196,7 @@ enum rd_err replica_succeed(struct replica *replica, struct blob *key, struct re
     *sent = (struct object){0};
     if (may_succeed(core, (struct resp_slice){key->bytes, key->len}, &old, &past->object, asker)) {
         hlc_seen(&core->hlc, object_newest_stamp(&past->object));
-        err = put_whole(replica, key, past, &old, row, asker);
+        err = replica_put_whole(replica, key, past, &old, row, asker);
     } else if (!asker->conditional) {
         err = replica_merge(replica, key, &past->object, asker);
     }

@@ -64,7 +64,7 @@ static bool store(struct coordinator *co, struct held_replies *held, struct requ
     const struct asker asker = {
         .kind = ASKER_COMPUTED, .member = MEMBER_SELF, .held = one, .since_us = head->started_us};
     if (one == NULL ||
-        replica_put_whole(co->replica, head->key, past, &head->rmw->basis, &asker) != RD_OK) {
+        replica_put_whole(co->replica, head->key, past, &head->rmw->basis, NULL, &asker) != RD_OK) {
         pool_give(&held->spare, one);
         return false;
     }

@@ -7,7 +7,6 @@
 #include <assert.h>
 
 #include "replication/requests/coordinator.h"
-#include "replication/values/bytes.h"
 
 /* The sender and the replica that takes its write. */
 #define HOMES_HEARD 2
@@ -112,21 +111,6 @@ bool op_conditional_may_try(const struct coordinator *co, const struct request *
            replica_has_at_hand(co->replica, &name);
 }
 
-enum rd_err op_conditional_frame(const struct request *request, uint64_t condition,
-                                 struct blob **out) {
-    const struct op_write *op = &request->write;
-    struct blob *object = op->delta != NULL ? op->delta : op->encoded;
-    struct wire_msg msg = {.kind = WIRE_WRITE};
-    uint8_t bytes[WIRE_CONDITION_BYTES];
-    bytes_put_u64(bytes, condition);
-    msg.write.id = request_id(request);
-    msg.write.round = op->round;
-    msg.write.key = (struct resp_slice){request->key->bytes, request->key->len};
-    msg.write.object = (struct resp_slice){object->bytes, object->len};
-    msg.write.condition = (struct resp_slice){bytes, sizeof(bytes)};
-    return wire_encode_around(&msg, object, out);
-}
-
 static bool all_are_planned(const struct write_targets *to) {
     for (uint8_t i = 0; i < to->home_count; i++)
         if (to->all[i].missed)
@@ -140,7 +124,7 @@ bool op_conditional_send(struct coordinator *co, struct request *head, struct re
     struct blob *frame = NULL;
     assert(head->kind == REQUEST_WRITE && head->write.round == 1 && !head->write.sent);
     if (!all_are_planned(to) ||
-        op_conditional_frame(head, replica_digest(entry), &frame) != RD_OK ||
+        write_targets_conditional_frame(head, replica_digest(entry), &frame) != RD_OK ||
         !replica_reserve(entry)) {
         blob_unref(frame);
         object_free(next);

@@ -76,10 +76,6 @@ void op_conditional_note_hint(struct coordinator *co);
  * conditional write for the request. Else MEMBER_NONE. */
 uint16_t op_conditional_first_home(const struct coordinator *co, const struct request *request);
 
-/* The frame of the request's round, with that condition. Errors: as wire_encode. */
-enum rd_err op_conditional_frame(const struct request *request, uint64_t condition,
-                                 struct blob **out);
-
 /* True if this node, whose copy has `digest` (0: it has none), takes the write of `asker`. Its
  * condition is that digest; of a proposal, the digest XOR this node's incarnation. */
 bool op_conditional_holds(struct coordinator *co, const struct asker *asker,

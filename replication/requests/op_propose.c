@@ -83,7 +83,7 @@ static bool compute(struct coordinator *co, struct request *request, struct repl
 static bool send(struct coordinator *co, struct request *request, uint64_t digest) {
     struct write_target *home = first_home(request);
     struct blob *frame;
-    if (op_conditional_frame(request, digest ^ request->rmw->issuer, &frame) != RD_OK)
+    if (write_targets_conditional_frame(request, digest ^ request->rmw->issuer, &frame) != RD_OK)
         return false;
     home->asked = peers_send(co->peers, home->member, frame);
     home->asked_us = co->core->now.mono_us;

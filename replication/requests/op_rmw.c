@@ -377,7 +377,7 @@ bool op_rmw_defers(struct coordinator *co, struct resp_slice bytes, const struct
     return true;
 }
 
-/* ---- invariants ----------------------------------------------------------------------------------- */
+/* ---- invariants ------------------------------------------------------------------------------ */
 
 /* Requests that share a turn, or wait for one. Returns the last. */
 static const struct request *check_line(const struct rmw_key *key, const struct request *at) {

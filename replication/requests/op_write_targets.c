@@ -8,6 +8,7 @@
 
 #include "replication/requests/coordinator.h"
 #include "replication/requests/together.h"
+#include "replication/values/bytes.h"
 #include "replication/values/delta.h"
 
 static uint32_t bit(uint8_t home) {
@@ -139,9 +140,9 @@ void write_targets_own(struct coordinator *co, const struct request *request,
 /* ---- sending ------------------------------------------------------------------------------------- */
 
 /* `delta`: with what has changed since the object before, if that is known, and not all there
- * is. */
+ * is. `condition`: WIRE_CONDITION_BYTES, or NULL for an ordinary write. */
 static enum rd_err make_frame(const struct request *request, const struct hint_owed *owed,
-                              bool delta, struct blob **out) {
+                              bool delta, const uint8_t *condition, struct blob **out) {
     const struct op_write *op = &request->write;
     struct blob *object = delta && op->delta != NULL ? op->delta : op->encoded;
     struct wire_msg msg = {.kind = WIRE_WRITE};
@@ -152,7 +153,17 @@ static enum rd_err make_frame(const struct request *request, const struct hint_o
     msg.write.object = (struct resp_slice){object->bytes, object->len};
     msg.write.targets =
         (struct resp_slice){(const uint8_t *)owed->targets, owed->count * sizeof(owed->targets[0])};
+    if (condition != NULL)
+        msg.write.condition = (struct resp_slice){condition, WIRE_CONDITION_BYTES};
     return wire_encode_around(&msg, object, out);
+}
+
+enum rd_err write_targets_conditional_frame(const struct request *request, uint64_t condition,
+                                            struct blob **out) {
+    static const struct hint_owed nothing;
+    uint8_t bytes[WIRE_CONDITION_BYTES];
+    bytes_put_u64(bytes, condition);
+    return make_frame(request, &nothing, true, bytes, out);
 }
 
 static bool send(struct coordinator *co, const struct request *request, uint16_t member,
@@ -185,7 +196,7 @@ static bool ask_fallback(struct coordinator *co, struct request *request,
         expect(request, target, false);
         return true;
     }
-    if (make_frame(request, &owed, false, &frame) != RD_OK)
+    if (make_frame(request, &owed, false, NULL, &frame) != RD_OK)
         return false;
     target->asked = send(co, request, target->member, frame);
     blob_unref(frame);
@@ -274,7 +285,7 @@ void write_targets_send(struct coordinator *co, struct request *request) {
         bool self = home->member == MEMBER_SELF;
         if (!home->asked) { /* else it was sent a conditional write */
             if (!self && made && frame == NULL)
-                made = make_frame(request, &nothing, delta, &frame) == RD_OK;
+                made = make_frame(request, &nothing, delta, NULL, &frame) == RD_OK;
             home->asked = self || (made && send(co, request, home->member, frame));
             home->asked_us = co->core->now.mono_us;
         }
@@ -298,7 +309,7 @@ static bool send_whole(struct coordinator *co, struct request *request,
                        struct write_target *target) {
     static const struct hint_owed nothing;
     struct blob *frame;
-    if (target->whole || make_frame(request, &nothing, false, &frame) != RD_OK)
+    if (target->whole || make_frame(request, &nothing, false, NULL, &frame) != RD_OK)
         return false;
     target->whole = send(co, request, target->member, frame);
     blob_unref(frame);

@@ -67,6 +67,11 @@ uint32_t write_targets_good_homes(const struct request *request);
  * on this node. */
 void write_targets_send(struct coordinator *co, struct request *request);
 
+/* The frame of the round for a home that takes it only on that condition (op_conditional.h). The
+ * caller owns `*out`. Errors: as wire_encode. */
+enum rd_err write_targets_conditional_frame(const struct request *request, uint64_t condition,
+                                            struct blob **out);
+
 /* A home does not have the object before: sends it all of the new one, and in a transaction all of
  * the other new ones. False: that was no delta, or it cannot be sent. */
 bool write_targets_send_whole(struct coordinator *co, struct request *request,

@@ -58,9 +58,8 @@ static inline bool bundle_is_alive(const struct bundle *bundle, uint64_t wall_ms
  * RD_EPROTO, RD_ETOOBIG, RD_ENOMEM. */
 enum rd_err bundle_open(struct blob *row, struct object *out);
 
-/* For those who only compare bytes: fills `*out` with what bundle_name,
- * bundle_run and bundle_diff_next need. It borrows the row, and is not freed. False: the row is no
- * bundle. */
+/* For those who only compare bytes: fills `*out` with what bundle_name, bundle_run and
+ * bundle_diff_next need. It borrows the row, and is not freed. False: the row is no bundle. */
 bool bundle_outline(const struct blob *row, struct bundle *out);
 
 /* Gives up one reference; the last one frees. */

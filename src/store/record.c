@@ -1,6 +1,7 @@
 /* One commit as the journal keeps it; see record.h. Numbers of 8 bytes, big-endian:
  *
- *   row: head: flags (8 bits), IS_DELTA and slot (16), length of the key or LONG (8), length of the value (32)
+ *   row: head: flags (8 bits), IS_DELTA and slot (16), length of the key or LONG (8),
+ *              length of the value (32)
  *        if LONG: length of the key; if HAS_SUB: length of the sub; objects only: old digest, new digest; if HAS_DUE: due time
  *        key, sub, value; if IS_PATCH in place of the value its patch (row_patch.h),
  *        or if IS_DELTA too its bundle_delta
