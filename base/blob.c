@@ -2,8 +2,8 @@
  *
  * 1. refs >= 1 as long as anyone can reach the blob. 2. bytes[0..len) never change once shared.
  * 3. A blob with room begins with a `struct room`, and only parts of it are handed out. All that
- * any of them has lies in room->from..room->to; what is outside nobody has seen, so blob_wrap may
- * write there. 4. The whole of a part is no part itself.
+ * any of them has lies in room->from..room->to; what is outside nobody has seen, so blob_wrap and
+ * blob_grow may write there. 4. The whole of a part is no part itself.
  */
 #include "base/blob.h"
 
@@ -80,20 +80,33 @@ void blob_free_part(struct blob *blob) {
     free(blob);
 }
 
+size_t blob_whole_len(const struct blob *part) {
+    assert(blob_is_part(part));
+    return ((const struct part *)part)->whole->len;
+}
+
 /* ---- room ------------------------------------------------------------------------------------ */
 
-enum rd_err blob_alloc_roomy(size_t len, struct blob **out) {
+static enum rd_err alloc_with_room(size_t before, size_t len, size_t behind, struct blob **out) {
     struct blob *whole;
-    size_t from = sizeof(struct room) + ROOM_BEFORE;
-    if (len > BLOB_MAX_BYTES - from - ROOM_BEHIND) {
+    size_t from = sizeof(struct room) + before;
+    if (behind > BLOB_MAX_BYTES - from || len > BLOB_MAX_BYTES - from - behind) {
         return RD_ETOOBIG;
     }
-    enum rd_err err = blob_alloc(from + len + ROOM_BEHIND, &whole);
+    enum rd_err err = blob_alloc(from + len + behind, &whole);
     if (err != RD_OK) {
         return err;
     }
     *(struct room *)(void *)whole->bytes = (struct room){(uint32_t)from, (uint32_t)(from + len)};
     return make_part(whole, whole->bytes + from, len, true, out);
+}
+
+enum rd_err blob_alloc_roomy(size_t len, struct blob **out) {
+    return alloc_with_room(ROOM_BEFORE, len, ROOM_BEHIND, out);
+}
+
+enum rd_err blob_alloc_growing(size_t len, size_t room, struct blob **out) {
+    return alloc_with_room(0, len, room, out);
 }
 
 static void put(uint8_t *to, const void *bytes, size_t len) {
@@ -141,4 +154,28 @@ enum rd_err blob_wrap(struct blob *inner, const void *before, size_t before_len,
     put(wrapped->bytes + before_len + inner->len, behind, behind_len);
     *out = wrapped;
     return RD_OK;
+}
+
+enum rd_err blob_grow(const struct blob *front, size_t more, size_t room, struct blob **out) {
+    struct room *behind = room_around(front, 0, more);
+    if (more > BLOB_MAX_BYTES - front->len) {
+        return RD_ETOOBIG;
+    }
+    const size_t len = front->len + more;
+    enum rd_err err = behind == NULL ? blob_alloc_growing(len, room, out)
+                                     : make_part(blob_ref(((const struct part *)front)->whole),
+                                                 front->bytes, len, true, out);
+    if (err == RD_OK && behind == NULL) {
+        put((*out)->bytes, front->bytes, front->len);
+    } else if (err == RD_OK) {
+        behind->to += (uint32_t)more;
+    }
+    return err;
+}
+
+void blob_settle(struct blob *blob, size_t len) {
+    struct room *room = room_around(blob, 0, 0);
+    assert(room != NULL && len <= blob->len);
+    room->to -= (uint32_t)(blob->len - len);
+    blob_shorten(blob, len);
 }

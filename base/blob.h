@@ -8,6 +8,7 @@
  *     blob_part   some bytes of a blob as one of their own
  *     blob_wrap   a blob with other bytes before and behind it; these are written around it where
  *                 it was made with room for that (blob_alloc_roomy)
+ *     blob_grow   a blob with more bytes behind it, in the same way (blob_alloc_growing)
  */
 #ifndef RD_BASE_BLOB_H
 #define RD_BASE_BLOB_H
@@ -51,11 +52,22 @@ enum rd_err blob_part(struct blob *whole, size_t from, size_t len, struct blob *
 enum rd_err blob_wrap(struct blob *inner, const void *before, size_t before_len, const void *behind,
                       size_t behind_len, struct blob **out);
 
+/* Like blob_alloc, with `room` bytes behind, which blob_grow can use. */
+enum rd_err blob_alloc_growing(size_t len, size_t room, struct blob **out);
+
+/* The bytes of `front`, which stays as it is, and `more` for the caller to fill. If there is no
+ * room behind them, or others have taken it, they are copied to where there is `room` besides.
+ * Errors: RD_ENOMEM, RD_ETOOBIG. */
+enum rd_err blob_grow(const struct blob *front, size_t more, size_t room, struct blob **out);
+
 /* Says that only the first `len` bytes are used, before anyone else sees the blob. */
 static inline void blob_shorten(struct blob *blob, size_t len) {
     assert(blob->refs == 1 && len <= blob->len);
     blob->len = (uint32_t)len;
 }
+
+/* The same of a blob from blob_alloc_growing or blob_grow: the rest becomes room again. */
+void blob_settle(struct blob *blob, size_t len);
 
 /* Takes one more reference and returns `blob`; NULL is passed through. */
 static inline struct blob *blob_ref(struct blob *blob) {
@@ -70,6 +82,9 @@ static inline struct blob *blob_ref(struct blob *blob) {
 static inline bool blob_is_part(const struct blob *blob) {
     return blob->bytes != (const uint8_t *)(blob + 1);
 }
+
+/* How many bytes a part keeps in memory: those of the blob that it is inside. */
+size_t blob_whole_len(const struct blob *part);
 
 /* For blob_unref. */
 void blob_free_part(struct blob *blob);

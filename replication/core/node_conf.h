@@ -60,7 +60,8 @@ struct node_conf {
     uint32_t inline_elements; /* a collection with more gets pages (values/large.h); 0: never */
     uint64_t ranking_bytes;   /* for the order of sorted sets that have pages (values/ranking.h) */
     uint64_t max_object_bytes;
-    uint32_t max_requests; /* in flight; above it clients get RD_EOVERLOADED */
+    uint32_t more_layer_room; /* for the simulator: see struct layering (values/bundle_layers.h) */
+    uint32_t max_requests;    /* in flight; above it clients get RD_EOVERLOADED */
     bool read_repair;
     bool sloppy_quorum;      /* acknowledgements of fallbacks may count */
     bool hinted_handoff;     /* what homes miss is kept for them */

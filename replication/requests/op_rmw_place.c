@@ -55,13 +55,14 @@ enum rd_err op_rmw_fill_place(struct coordinator *co, struct request *head, stru
         .elements = &rmw->elements,
         .agreed = rmw->confirmed || (rmw->agreed && object_equal(&rmw->basis, &head->write.seen)),
         .may_ask = rmw->unasked,
-        .alone = co->members->count == 1};
+        .alone = co->members->count == 1,
+        .layering = {co->core->conf.max_object_bytes, co->core->conf.more_layer_room}};
     rmw->counter = counter_is_string(&rmw->basis);
     blob_unref(rmw->shown);
     rmw->shown = NULL;
     if (winner == NULL)
         return RD_OK;
-    out->written_ms = hlc_wall_ms(winner->stamp);
+    out->written_ms = collection_written_ms(&rmw->basis, winner);
     if (winner->kind == KIND_STRING)
         return fill_string(rmw, now_ms, out);
     out->version = collection_version(&rmw->basis, winner);

@@ -13,6 +13,7 @@
  *     its expiry, that of the key when it was written
  *   where each element begins behind the first one, 4 bytes little-endian
  *   XXH3 of all before it, 8 bytes big-endian
+ * That is a plain row. Layers may follow (bundle_layers.c).
  *
  * A dot is the index of its actor in the vector, and its counter; a stamp 8 bytes big-endian. */
 #include "replication/values/bundle.h"
@@ -22,6 +23,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/bounds.h"
 #include "base/hash.h"
 #include "replication/values/bytes.h"
 #include "replication/values/hlc.h"
@@ -52,9 +54,24 @@ static inline struct resp_slice take_slice(const uint8_t **at) {
     return slice;
 }
 
+static inline const uint8_t *start_in_base(const struct bundle *bundle, uint32_t index) {
+    const uint8_t *row = bundle->row->bytes;
+    return row + bundle->elements_at +
+           bytes_get_le32(row + bundle->index_at + (size_t)index * OFFSET_BYTES);
+}
+
+/* Not inlined, so that plain rows pay nothing for it. */
+__attribute__((noinline)) static const uint8_t *start_in_layers(const struct bundle *bundle,
+                                                                uint32_t index) {
+    const struct piece_of_row piece = bundle_piece(bundle, index);
+    return piece.len > 0 ? bundle->row->bytes + piece.from
+                         : start_in_base(bundle, piece.from + (index - piece.first));
+}
+
 static inline const uint8_t *element_start(const struct bundle *bundle, uint32_t index) {
     assert(index < bundle->count);
-    return bundle->row->bytes + bundle->elements_at + bundle_offset(bundle, index);
+    return bundle_is_layered(bundle) ? start_in_layers(bundle, index)
+                                     : start_in_base(bundle, index);
 }
 
 void bundle_pair(const struct bundle *bundle, uint32_t index, struct bundle_element *out) {
@@ -97,6 +114,15 @@ uint32_t bundle_index(const struct bundle *bundle, struct resp_slice name, bool 
     return from;
 }
 
+uint64_t bundle_bytes(const struct bundle *bundle, uint32_t first, uint32_t last) {
+    uint64_t bytes = 0;
+    for (uint32_t end; first < last; first = end) {
+        end = (uint32_t)least(bundle_piece(bundle, first).end, last);
+        bytes += bundle_run(bundle, first, end).len;
+    }
+    return bytes;
+}
+
 struct sibling bundle_sibling(const struct bundle *bundle, const struct version *version,
                               const struct bundle_element *element) {
     return (struct sibling){.dot = {version->entries[element->actor].actor, element->counter},
@@ -111,11 +137,29 @@ uint64_t bundle_sum(const struct bundle *bundle) {
     return bytes_get_u64(bundle->row->bytes + bundle->row->len - CHECKSUM_BYTES);
 }
 
+/* Finds the head of any row: it lies at `*at` and ends before `*end`. False: that is no bundle. */
+static inline bool find_head(struct resp_slice row, struct layers *layers, size_t *at,
+                             size_t *end) {
+    layers->piece_count = 0;
+    *at = 0;
+    *end = row.len - CHECKSUM_BYTES;
+    if (row.len <= CHECKSUM_BYTES || row.data[0] != BUNDLE_FORMAT)
+        return false;
+    if (!layers_are_in(row.data, row.len))
+        return true;
+    if (!layers_read(row.data, row.len, layers))
+        return false;
+    *at = layers->head_at;
+    *end = layers->pieces_at;
+    return row.data[*at] == BUNDLE_FORMAT;
+}
+
 bool bundle_follows(const struct bundle *bundle, struct resp_slice row, struct version *version) {
-    size_t taken;
-    return bundle->forerunner != 0 && row.len > CHECKSUM_BYTES && row.data[0] == BUNDLE_FORMAT &&
+    struct layers layers;
+    size_t at, end, taken;
+    return bundle->forerunner != 0 && find_head(row, &layers, &at, &end) &&
            bytes_get_u64(row.data + row.len - CHECKSUM_BYTES) == bundle->forerunner &&
-           version_decode(row.data + 1, row.len - 1, version, &taken) == RD_OK;
+           version_decode(row.data + at + 1, end - at - 1, version, &taken) == RD_OK;
 }
 
 uint64_t sibling_digest(const struct sibling *sibling) {
@@ -200,116 +244,10 @@ __attribute__((always_inline)) static inline enum rd_err read_head(const uint8_t
     if (out->count > OBJECT_MAX_ELEMENTS)
         return RD_ETOOBIG;
     bool good = out->kind != KIND_STRING && out->kind != KIND_TTL && out->kind < KIND_COUNT &&
-                out->doubles < out->count && out->count <= (len - *at) / OFFSET_BYTES &&
-                out->ttl_count <= BUNDLE_MOST_TTLS && out->own <= out->count &&
-                out->newest_at < out->count && out->deleted_stamp <= HLC_MAX_STAMP;
+                out->doubles < out->count && out->ttl_count <= BUNDLE_MOST_TTLS &&
+                out->own <= out->count && out->newest_at < out->count &&
+                out->deleted_stamp <= HLC_MAX_STAMP;
     return good ? RD_OK : RD_EPROTO;
-}
-
-enum rd_err bundle_read(const struct bundle *bundle, const struct version *version,
-                        uint32_t *offset, struct bundle_element *out) {
-    const uint8_t *bytes = bundle->row->bytes;
-    size_t at = bundle->elements_at + *offset, end = bundle->index_at;
-    struct resp_slice *const slices[] = {&out->name, &out->value};
-    struct sibling name;
-    for (int i = 0; i < 2; i++) {
-        uint64_t len;
-        if (at >= end || varint_get(bytes, end, &at, &len) != RD_OK)
-            return RD_EPROTO;
-        if (slices[i] == &out->value) {
-            out->part = len % 2 != 0;
-            len /= 2;
-        }
-        if (len > end - at)
-            return RD_EPROTO;
-        *slices[i] = (struct resp_slice){bytes + at, (size_t)len};
-        at += (size_t)len;
-    }
-    size_t dot = at;
-    uint64_t actor;
-    if (read_name(bytes, end, &at, version, &name) != RD_OK ||
-        varint_get(bytes, end, &at, &out->expires_ms) != RD_OK ||
-        varint_get(bytes, end, &at, &out->key_expires_ms) != RD_OK ||
-        varint_get(bytes, end, &dot, &actor) != RD_OK)
-        return RD_EPROTO;
-    out->actor = (uint32_t)actor;
-    out->counter = name.dot.counter;
-    out->stamp = name.stamp;
-    *offset = (uint32_t)(at - bundle->elements_at);
-    return RD_OK;
-}
-
-/* Reads what is behind the head, at `at`. */
-static enum rd_err read_rest(struct bundle *bundle, uint32_t ttl_count, size_t at, size_t end,
-                             const struct version *version) {
-    const uint8_t *bytes = bundle->row->bytes;
-    struct bundle_element newest;
-    for (uint32_t i = 0; i < ttl_count; i++) {
-        enum rd_err err = read_ttl(bytes, end, &at, version, &bundle->ttls[i]);
-        if (err != RD_OK)
-            return err;
-        bundle->ttl_count++;
-    }
-    bundle->index_at = end - (size_t)bundle->count * OFFSET_BYTES;
-    bundle->elements_at = at;
-    if (at >= bundle->index_at)
-        return RD_EPROTO;
-    uint32_t offset = bundle_offset(bundle, bundle->newest_at);
-    if (offset >= bundle->index_at - at || bundle_read(bundle, version, &offset, &newest) != RD_OK)
-        return RD_EPROTO;
-    bundle->newest = bundle_sibling(bundle, version, &newest);
-    return RD_OK;
-}
-
-/* Makes the bundle of a row whose head has been read. */
-static enum rd_err make(struct blob *row, const struct head *head, size_t at, size_t end,
-                        const struct version *version, struct bundle **out) {
-    struct bundle *bundle =
-        malloc(sizeof(*bundle) + (size_t)head->ttl_count * sizeof(bundle->ttls[0]));
-    if (bundle == NULL)
-        return RD_ENOMEM;
-    bundle->refs = 1;
-    bundle->forerunner = bundle->ttl_count = 0;
-    bundle->delta = NULL;
-    bundle->count = (uint32_t)head->count;
-    bundle->names = (uint32_t)(head->count - head->doubles);
-    bundle->own = (uint32_t)head->own;
-    bundle->newest_at = (uint32_t)head->newest_at;
-    bundle->kind = head->kind;
-    bundle->row = blob_ref(row);
-    bundle->first_ms = head->first_ms;
-    bundle->last_ms = head->last_ms;
-    bundle->digest = head->digest;
-    enum rd_err err = read_rest(bundle, (uint32_t)head->ttl_count, at, end, version);
-    if (err != RD_OK)
-        bundle_unref(bundle);
-    else
-        *out = bundle;
-    return err;
-}
-
-enum rd_err bundle_open(struct blob *row, struct object *out) {
-    struct object object = {0};
-    struct head head;
-    size_t taken;
-    if (row->len < 1 + CHECKSUM_BYTES || row->bytes[0] != BUNDLE_FORMAT)
-        return RD_EPROTO;
-    size_t end = row->len - CHECKSUM_BYTES, at = 1;
-    enum rd_err err = version_decode(row->bytes + at, end - at, &object.version, &taken);
-    if (err != RD_OK)
-        return err;
-    at += taken;
-    err = read_head(row->bytes, end, &at, &head);
-    if (err == RD_OK)
-        err = make(row, &head, at, end, &object.version, &object.bundle);
-    if (err != RD_OK) {
-        version_free(&object.version);
-        return err;
-    }
-    object.deleted_stamp = head.deleted_stamp;
-    object.count = object.bundle->count + object.bundle->ttl_count;
-    *out = object;
-    return RD_OK;
 }
 
 /* Moves *at behind a varint that says how many bytes follow, and behind those. */
@@ -332,24 +270,171 @@ static bool pass(const uint8_t *bytes, size_t len, size_t *at, unsigned before, 
     return behind == 0;
 }
 
-bool bundle_outline(const struct blob *row, struct bundle *out) {
-    const uint8_t *bytes = row->bytes;
-    const size_t end = row->len - CHECKSUM_BYTES;
-    size_t at = 1;
+/* Moves *at from the format byte behind the EXPIREs, and reads only the numbers in between. */
+static bool pass_head(const uint8_t *bytes, size_t end, size_t *at, struct head *out) {
     uint64_t actors;
-    struct head head;
-    bool good = row->len > CHECKSUM_BYTES && bytes[0] == BUNDLE_FORMAT &&
-                varint_get(bytes, end, &at, &actors) == RD_OK;
+    ++*at;
+    bool good = varint_get(bytes, end, at, &actors) == RD_OK;
     for (; good && actors > 0; actors--)
-        good = pass(bytes, end, &at, 0, 2);
-    good = good && read_head(bytes, end, &at, &head) == RD_OK;
-    for (; good && head.ttl_count > 0; head.ttl_count--)
-        good = pass(bytes, end, &at, 2, 1) && pass_slice(bytes, end, &at);
-    if (!good || head.count * OFFSET_BYTES >= end - at)
+        good = pass(bytes, end, at, 0, 2);
+    good = good && read_head(bytes, end, at, out) == RD_OK;
+    for (uint64_t i = 0; good && i < out->ttl_count; i++)
+        good = pass(bytes, end, at, 2, 1) && pass_slice(bytes, end, at);
+    return good;
+}
+
+/* Notes where the `count` elements of the base lie. With their index they take `at` to `end`. */
+static inline bool place_base(struct bundle *bundle, uint64_t count, size_t at, size_t end) {
+    bundle->base_count = (uint32_t)count;
+    bundle->elements_at = at;
+    bundle->index_at = end - (size_t)count * OFFSET_BYTES;
+    return count * OFFSET_BYTES < end - at;
+}
+
+static bool place_under_layers(struct bundle *bundle, size_t head_end) {
+    const size_t end = bundle->layers.base_len - CHECKSUM_BYTES;
+    struct head base;
+    size_t at = 0;
+    if (!pass_head(bundle->row->bytes, end, &at, &base))
+        return false;
+    bundle->layers.head_end = (uint32_t)head_end;
+    return place_base(bundle, base.count, at, end);
+}
+
+/* Notes where the elements lie, given the end of the head. False: there is no room for them. */
+static inline bool place_elements(struct bundle *bundle, size_t head_end) {
+    return bundle_is_layered(bundle)
+               ? place_under_layers(bundle, head_end)
+               : place_base(bundle, bundle->count, head_end, bundle->row->len - CHECKSUM_BYTES);
+}
+
+bool bundle_outline(const struct blob *row, struct bundle *out) {
+    struct head head;
+    size_t at, end;
+    if (!find_head((struct resp_slice){row->bytes, row->len}, &out->layers, &at, &end) ||
+        !pass_head(row->bytes, end, &at, &head))
         return false;
     out->row = (struct blob *)row;
     out->count = (uint32_t)head.count;
-    out->elements_at = at;
-    out->index_at = end - (size_t)head.count * OFFSET_BYTES;
-    return true;
+    return place_elements(out, at);
+}
+
+/* Finds the bytes of an element, `*at` to `*end`, without belief in the pieces and the index. */
+static inline bool find_element(const struct bundle *bundle, uint32_t index, size_t *at,
+                                size_t *end) {
+    const struct piece_of_row piece = bundle_piece(bundle, index);
+    const uint64_t in_base = (uint64_t)piece.from + (index - piece.first);
+    if (index < piece.first || index >= piece.end)
+        return false;
+    if (piece.len > 0) {
+        *at = piece.from;
+        *end = *at + piece.len;
+        return piece.end - piece.first == 1 && *end <= bundle->layers.pieces_at;
+    }
+    if (in_base >= bundle->base_count)
+        return false;
+    *at = bundle->elements_at + bundle_offset(bundle, (uint32_t)in_base);
+    *end = bundle->elements_at + bundle_offset(bundle, (uint32_t)in_base + 1);
+    return *end <= bundle->index_at;
+}
+
+enum rd_err bundle_read(const struct bundle *bundle, const struct version *version, uint32_t index,
+                        struct bundle_element *out) {
+    const uint8_t *bytes = bundle->row->bytes;
+    struct resp_slice *const slices[] = {&out->name, &out->value};
+    struct sibling name;
+    size_t at, end;
+    if (!find_element(bundle, index, &at, &end))
+        return RD_EPROTO;
+    for (int i = 0; i < 2; i++) {
+        uint64_t len;
+        if (at >= end || varint_get(bytes, end, &at, &len) != RD_OK)
+            return RD_EPROTO;
+        if (slices[i] == &out->value) {
+            out->part = len % 2 != 0;
+            len /= 2;
+        }
+        if (len > end - at)
+            return RD_EPROTO;
+        *slices[i] = (struct resp_slice){bytes + at, (size_t)len};
+        at += (size_t)len;
+    }
+    size_t dot = at;
+    uint64_t actor;
+    if (read_name(bytes, end, &at, version, &name) != RD_OK ||
+        varint_get(bytes, end, &at, &out->expires_ms) != RD_OK ||
+        varint_get(bytes, end, &at, &out->key_expires_ms) != RD_OK || at != end ||
+        varint_get(bytes, end, &dot, &actor) != RD_OK)
+        return RD_EPROTO;
+    out->actor = (uint32_t)actor;
+    out->counter = name.dot.counter;
+    out->stamp = name.stamp;
+    return RD_OK;
+}
+
+/* Reads what is behind the numbers of the head, at `at`. */
+static enum rd_err read_rest(struct bundle *bundle, uint32_t ttl_count, size_t at, size_t end,
+                             const struct version *version) {
+    struct bundle_element newest;
+    for (uint32_t i = 0; i < ttl_count; i++) {
+        enum rd_err err = read_ttl(bundle->row->bytes, end, &at, version, &bundle->ttls[i]);
+        if (err != RD_OK)
+            return err;
+        bundle->ttl_count++;
+    }
+    if (!place_elements(bundle, at) ||
+        bundle_read(bundle, version, bundle->newest_at, &newest) != RD_OK)
+        return RD_EPROTO;
+    bundle->newest = bundle_sibling(bundle, version, &newest);
+    return RD_OK;
+}
+
+/* The bundle of a row whose head begins with these numbers. NULL: out of memory. */
+static struct bundle *make(struct blob *row, const struct head *head, const struct layers *layers) {
+    struct bundle *bundle =
+        malloc(sizeof(*bundle) + (size_t)head->ttl_count * sizeof(bundle->ttls[0]));
+    if (bundle == NULL)
+        return NULL;
+    bundle->refs = 1;
+    bundle->forerunner = bundle->ttl_count = 0;
+    bundle->delta = NULL;
+    bundle->count = (uint32_t)head->count;
+    bundle->names = (uint32_t)(head->count - head->doubles);
+    bundle->own = (uint32_t)head->own;
+    bundle->newest_at = (uint32_t)head->newest_at;
+    bundle->kind = head->kind;
+    bundle->row = blob_ref(row);
+    bundle->layers = *layers;
+    bundle->first_ms = head->first_ms;
+    bundle->last_ms = head->last_ms;
+    bundle->digest = head->digest;
+    return bundle;
+}
+
+enum rd_err bundle_open(struct blob *row, struct object *out) {
+    struct object object = {0};
+    struct layers layers = {0};
+    struct head head;
+    size_t at, end, taken;
+    if (!find_head((struct resp_slice){row->bytes, row->len}, &layers, &at, &end))
+        return RD_EPROTO;
+    at++;
+    enum rd_err err = version_decode(row->bytes + at, end - at, &object.version, &taken);
+    if (err != RD_OK)
+        return err;
+    at += taken;
+    err = read_head(row->bytes, end, &at, &head);
+    if (err == RD_OK && (object.bundle = make(row, &head, &layers)) == NULL)
+        err = RD_ENOMEM;
+    if (err == RD_OK)
+        err = read_rest(object.bundle, (uint32_t)head.ttl_count, at, end, &object.version);
+    if (err != RD_OK) {
+        bundle_unref(object.bundle);
+        version_free(&object.version);
+        return err;
+    }
+    object.deleted_stamp = head.deleted_stamp;
+    object.count = object.bundle->count + object.bundle->ttl_count;
+    *out = object;
+    return RD_OK;
 }

@@ -6,16 +6,19 @@
  * asks for siblings one by one has them taken apart first (object_spread); what only looks goes
  * over them with object_next.
  *
- * A bundle never changes: a write makes a new one (bundle_write), in which what stays is copied in
- * long runs. Copies of an object share it. */
+ * A bundle never changes: a write makes a new one (bundle_write). Of a short one what stays is
+ * copied in long runs; a long one gets a layer (bundle_layers.h). Copies of an object share it. */
 #ifndef RD_REPLICATION_VALUES_BUNDLE_H
 #define RD_REPLICATION_VALUES_BUNDLE_H
 
+#include "replication/values/bundle_layers.h"
 #include "replication/values/object.h"
 
-/* The first byte of its encoding, and that of what has changed in it. */
+/* The first byte of its encoding, and that of what has changed in it: where that makes a plain row,
+ * and where it makes a layer. */
 #define BUNDLE_FORMAT 4
 #define BUNDLE_DELTA_FORMAT 5
+#define BUNDLE_LAYER_DELTA_FORMAT 6
 
 /* So many EXPIREs that did not know each other, at most; with more there is no bundle. */
 #define BUNDLE_MOST_TTLS 8
@@ -28,11 +31,13 @@ struct bundle {
     uint32_t newest_at;           /* the place of `newest` */
     uint8_t kind;                 /* of all elements */
     struct blob *row;             /* a reference: the encoding of the whole object */
-    size_t elements_at, index_at; /* in the row */
+    uint32_t base_count;          /* the elements in the plain row that this begins with, */
+    size_t elements_at, index_at; /* and where they and their index lie */
+    struct layers layers;         /* what follows that */
     uint64_t first_ms;            /* until then all are alive; 0: for ever */
     uint64_t last_ms;             /* until then one of them is; 0: for ever */
     uint64_t digest;              /* sibling_digest of all, added up */
-    struct sibling newest;        /* of the elements; without its value */
+    struct sibling newest;        /* of the elements (but see bundle_layers.h); no value */
     uint64_t forerunner; /* bundle_sum of the one that this was written on, by somebody who saw
                             * all of that; 0: unknown */
     struct blob *delta;  /* a reference: bundle_delta from there to here; or NULL */
@@ -62,6 +67,12 @@ enum rd_err bundle_open(struct blob *row, struct object *out);
  * bundle_diff_next need. It borrows the row, and is not freed. False: the row is no bundle. */
 bool bundle_outline(const struct blob *row, struct bundle *out);
 
+/* Makes such an outline that of the plain row under the layers. */
+static inline void bundle_outline_base(struct bundle *outline) {
+    outline->count = outline->base_count;
+    outline->layers.piece_count = 0;
+}
+
 /* Gives up one reference; the last one frees. */
 void bundle_unref(struct bundle *bundle);
 
@@ -77,28 +88,64 @@ struct resp_slice bundle_name(const struct bundle *bundle, uint32_t index);
 /* The place of the first element whose name is not below `name`; `*found`: it has that name. */
 uint32_t bundle_index(const struct bundle *bundle, struct resp_slice name, bool *found);
 
-/* The bytes of the elements first..last-1, and where each begins in those of all. */
-static inline uint32_t bundle_offset(const struct bundle *bundle, uint32_t index) {
-    if (index == bundle->count)
-        return (uint32_t)(bundle->index_at - bundle->elements_at);
-    const uint8_t *at = bundle->row->bytes + bundle->index_at + (size_t)index * sizeof(uint32_t);
-    return at[0] | (uint32_t)at[1] << 8 | (uint32_t)at[2] << 16 | (uint32_t)at[3] << 24;
+/* True if the row has layers. */
+static inline bool bundle_is_layered(const struct bundle *bundle) {
+    return bundle->layers.piece_count > 0;
 }
+
+/* The piece of the row that has the element at `index`. Without layers all are one piece. */
+static inline struct piece_of_row bundle_piece(const struct bundle *bundle, uint32_t index) {
+    return bundle_is_layered(bundle)
+               ? layers_find(bundle->row->bytes, &bundle->layers, bundle->count, index)
+               : (struct piece_of_row){.end = bundle->count};
+}
+
+/* Where element `index` of the base begins in the bytes of all of those, or where these end. */
+static inline uint32_t bundle_offset(const struct bundle *bundle, uint32_t index) {
+    if (index == bundle->base_count)
+        return (uint32_t)(bundle->index_at - bundle->elements_at);
+    return bytes_get_le32(bundle->row->bytes + bundle->index_at + (size_t)index * sizeof(uint32_t));
+}
+
+/* The bytes of the elements first..last-1: one at least, and all of one piece. */
 static inline struct resp_slice bundle_run(const struct bundle *bundle, uint32_t first,
                                            uint32_t last) {
-    assert(first <= last && last <= bundle->count);
-    uint32_t from = bundle_offset(bundle, first), to = bundle_offset(bundle, last);
+    const struct piece_of_row piece = bundle_piece(bundle, first);
+    assert(first < last && last <= piece.end);
+    if (piece.len > 0)
+        return (struct resp_slice){bundle->row->bytes + piece.from, piece.len};
+    const uint32_t from = bundle_offset(bundle, piece.from + (first - piece.first));
+    const uint32_t to = bundle_offset(bundle, piece.from + (last - piece.first));
     return (struct resp_slice){bundle->row->bytes + bundle->elements_at + from, to - from};
+}
+
+/* How many bytes the elements first..last-1 take, and how many all do. */
+uint64_t bundle_bytes(const struct bundle *bundle, uint32_t first, uint32_t last);
+static inline uint32_t bundle_all_bytes(const struct bundle *bundle) {
+    return bundle_is_layered(bundle) ? bundle->layers.element_bytes
+                                     : (uint32_t)(bundle->index_at - bundle->elements_at);
+}
+
+/* What a plain row has before the elements. */
+static inline struct resp_slice bundle_head(const struct bundle *bundle) {
+    const struct layers *layers = &bundle->layers;
+    return bundle_is_layered(bundle) ? (struct resp_slice){bundle->row->bytes + layers->head_at,
+                                                           layers->head_end - layers->head_at}
+                                     : (struct resp_slice){bundle->row->bytes, bundle->elements_at};
+}
+
+/* The length of a plain row with a head of `head` bytes, and `count` elements that take `bytes`. */
+static inline uint64_t bundle_plain_len(size_t head, uint64_t bytes, uint64_t count) {
+    return head + bytes + count * sizeof(uint32_t) + sizeof(uint64_t);
 }
 
 /* The sibling of an element, without its value. `version`: the object's vector. */
 struct sibling bundle_sibling(const struct bundle *bundle, const struct version *version,
                               const struct bundle_element *element);
 
-/* Reads the element that begins at *offset, without belief, and moves *offset behind it. Error:
- * RD_EPROTO. */
-enum rd_err bundle_read(const struct bundle *bundle, const struct version *version,
-                        uint32_t *offset, struct bundle_element *out);
+/* As bundle_at, without belief in the row. Error: RD_EPROTO. */
+enum rd_err bundle_read(const struct bundle *bundle, const struct version *version, uint32_t index,
+                        struct bundle_element *out);
 
 /* The checksum at the end of its row: names it. */
 uint64_t bundle_sum(const struct bundle *bundle);

@@ -2,10 +2,10 @@
  * See bundle.h.
  *
  * Encoding, integers as varints unless said otherwise:
- *   format byte 5
+ *   format byte 5; 6 if the new row is the old one and one more layer
  *   checksums of the old row and of the new one, 8 bytes each, as they stand at their ends
  *   length of the new head (all before the elements), the head
- *   pieces, up to the end: how many old elements stay; twice the number of those that go then, and
+ *   steps, up to the end: how many old elements stay; twice the number of those that go then, and
  *   one more if a new one comes here; of that one the length, and what it is
  * What is left of the old elements stays. */
 #include <assert.h>
@@ -18,10 +18,11 @@
 #define SUM_BYTES 8
 #define SUMS_END (1 + 2 * SUM_BYTES)
 #define HEAD_MOST (SUMS_END + VARINT_MAX_BYTES)
-#define PIECE_MOST (3 * VARINT_MAX_BYTES)
+#define STEP_MOST (3 * VARINT_MAX_BYTES)
 
 bool bundle_is_delta(struct resp_slice bytes) {
-    return bytes.len > 0 && bytes.data[0] == BUNDLE_DELTA_FORMAT;
+    return bytes.len > 0 &&
+           (bytes.data[0] == BUNDLE_DELTA_FORMAT || bytes.data[0] == BUNDLE_LAYER_DELTA_FORMAT);
 }
 
 static bool ends_with(const struct blob *row, const uint8_t *sum) {
@@ -36,11 +37,11 @@ bool bundle_delta_leads(const struct blob *delta, const struct blob *from, const
 /* ---- making one ------------------------------------------------------------------------------ */
 
 static size_t delta_room(const struct bundle *to, const struct bundle_edit *edits, size_t count) {
-    size_t room = HEAD_MOST + to->elements_at;
+    size_t room = HEAD_MOST + bundle_head(to).len;
     uint32_t shift = 0; /* wraps around, and back */
     for (size_t i = 0; i < count; i++) {
         uint32_t at = edits[i].at + shift;
-        room += PIECE_MOST + (edits[i].puts ? bundle_run(to, at, at + 1).len : 0);
+        room += STEP_MOST + (edits[i].puts ? bundle_run(to, at, at + 1).len : 0);
         shift += (uint32_t)edits[i].puts - edits[i].drops;
     }
     return room;
@@ -58,13 +59,14 @@ enum rd_err bundle_delta(const struct bundle *from, const struct bundle *to,
     if (err != RD_OK)
         return err;
     uint8_t *at = delta->bytes;
-    at[n++] = BUNDLE_DELTA_FORMAT;
+    const struct resp_slice head = bundle_head(to);
+    at[n++] = bundle_is_layered(to) ? BUNDLE_LAYER_DELTA_FORMAT : BUNDLE_DELTA_FORMAT;
     bytes_put_u64(at + n, bundle_sum(from));
     bytes_put_u64(at + n + 8, bundle_sum(to));
     n += 16;
-    n += varint_write(at + n, to->elements_at);
-    memcpy(at + n, to->row->bytes, to->elements_at);
-    n += to->elements_at;
+    n += varint_write(at + n, head.len);
+    memcpy(at + n, head.data, head.len);
+    n += head.len;
     for (size_t i = 0; i < count; i++) {
         const struct bundle_edit *edit = &edits[i];
         assert(edit->at >= behind && edit->at + edit->drops <= from->count);
@@ -87,17 +89,17 @@ enum rd_err bundle_delta(const struct bundle *from, const struct bundle *to,
 
 /* ---- applying it ----------------------------------------------------------------------------- */
 
-struct piece {
+struct step {
     uint64_t stay, drops;
     bool puts;
     struct resp_slice element;
 };
 
-/* Takes the next piece off `left`. Error: RD_EPROTO. */
-static enum rd_err take_piece(struct resp_slice *left, struct piece *out) {
+/* Takes the next step off `left`. Error: RD_EPROTO. */
+static enum rd_err take_step(struct resp_slice *left, struct step *out) {
     size_t at = 0;
     uint64_t len = 0, change;
-    *out = (struct piece){.stay = 0};
+    *out = (struct step){.stay = 0};
     if (varint_get(left->data, left->len, &at, &out->stay) != RD_OK ||
         varint_get(left->data, left->len, &at, &change) != RD_OK)
         return RD_EPROTO;
@@ -112,59 +114,53 @@ static enum rd_err take_piece(struct resp_slice *left, struct piece *out) {
     return RD_OK;
 }
 
-/* Adds up what the new elements take. Error: RD_EPROTO. */
-static enum rd_err measure(const struct bundle *old, struct resp_slice left, uint64_t *bytes,
-                           uint64_t *count) {
+/* Fills in what the new elements take. Error: RD_EPROTO. */
+static enum rd_err measure(struct resp_slice left, struct pen_order *order) {
+    const struct bundle *old = order->old;
     uint64_t from = 0;
-    *bytes = bundle_offset(old, old->count);
-    *count = old->count;
-    while (left.len > 0) {
-        struct piece piece;
-        if (take_piece(&left, &piece) != RD_OK || piece.stay > old->count - from ||
-            piece.drops > old->count - from - piece.stay)
+    order->bytes = bundle_all_bytes(old);
+    order->count = old->count;
+    for (; left.len > 0; order->edits++) {
+        struct step step;
+        if (take_step(&left, &step) != RD_OK || step.stay > old->count - from ||
+            step.drops > old->count - from - step.stay)
             return RD_EPROTO;
-        from += piece.stay;
-        *bytes -= bundle_run(old, (uint32_t)from, (uint32_t)(from + piece.drops)).len;
-        from += piece.drops;
-        *bytes += piece.element.len;
-        *count += (uint64_t)piece.puts - piece.drops;
+        from += step.stay;
+        order->bytes -= bundle_bytes(old, (uint32_t)from, (uint32_t)(from + step.drops));
+        from += step.drops;
+        order->new_bytes += step.element.len;
+        order->count += (uint64_t)step.puts - step.drops;
     }
+    order->bytes += order->new_bytes;
     return RD_OK;
 }
 
-/* Writes the elements; `pieces` have been measured. */
-static void write_all(struct bundle_pen *pen, const struct bundle *old, struct resp_slice pieces) {
+/* Writes the elements; `steps` have been measured. */
+static void write_all(struct bundle_pen *pen, struct resp_slice steps) {
     uint32_t from = 0;
-    struct piece piece;
-    while (pieces.len > 0 && take_piece(&pieces, &piece) == RD_OK) {
-        pen_run(pen, old, from, from + (uint32_t)piece.stay);
-        from += (uint32_t)(piece.stay + piece.drops);
-        if (piece.puts) {
-            memcpy(pen_next(pen), piece.element.data, piece.element.len);
-            pen_wrote(pen, piece.element.len);
+    struct step step;
+    while (steps.len > 0 && take_step(&steps, &step) == RD_OK) {
+        pen_run(pen, from, from + (uint32_t)step.stay);
+        from += (uint32_t)(step.stay + step.drops);
+        if (step.puts) {
+            memcpy(pen_next(pen), step.element.data, step.element.len);
+            pen_wrote(pen, step.element.len);
         }
     }
-    assert(pieces.len == 0 && from <= old->count);
-    pen_run(pen, old, from, old->count);
+    assert(steps.len == 0 && from <= pen->old->count);
+    pen_run(pen, from, pen->old->count);
 }
 
 /* Looks at the element at `index`, which has come from outside, and at its neighbours' names. */
 static bool is_sound(const struct object *object, uint32_t index) {
     const struct bundle *bundle = object->bundle;
-    uint32_t offset = bundle_offset(bundle, index);
     struct bundle_element element, other;
-    if (bundle_read(bundle, &object->version, &offset, &element) != RD_OK ||
-        offset != bundle_offset(bundle, index + 1))
+    if (bundle_read(bundle, &object->version, index, &element) != RD_OK ||
+        (index > 0 && resp_slice_compare(bundle_name(bundle, index - 1), element.name) >= 0))
         return false;
-    if (index > 0) {
-        bundle_at(bundle, index - 1, &other);
-        if (resp_slice_compare(other.name, element.name) >= 0)
-            return false;
-    }
     if (index + 1 == bundle->count)
         return true;
-    offset = bundle_offset(bundle, index + 1);
-    if (bundle_read(bundle, &object->version, &offset, &other) != RD_OK)
+    if (bundle_read(bundle, &object->version, index + 1, &other) != RD_OK)
         return false;
     int order = resp_slice_compare(element.name, other.name);
     return order < 0 || (order == 0 && element.stamp > other.stamp); /* as the parts of a counter */
@@ -172,40 +168,40 @@ static bool is_sound(const struct object *object, uint32_t index) {
 
 /* True if what has come from outside is sound: the rest is as it was, under actors that are where
  * they were. */
-static bool are_sound(const struct object *old, const struct object *new,
-                      struct resp_slice pieces) {
+static bool are_sound(const struct object *old, const struct object *new, struct resp_slice steps) {
     uint32_t index = 0;
-    struct piece piece;
+    struct step step;
     if (old->version.count != new->version.count || old->bundle->kind != new->bundle->kind ||
         !version_descends(&new->version, &old->version))
         return false;
-    while (pieces.len > 0 && take_piece(&pieces, &piece) == RD_OK) {
-        index += (uint32_t)piece.stay;
-        if (piece.puts && !is_sound(new, index++))
+    while (steps.len > 0 && take_step(&steps, &step) == RD_OK) {
+        index += (uint32_t)step.stay;
+        if (step.puts && !is_sound(new, index++))
             return false;
     }
     return true;
 }
 
-/* Makes pen->row, which the caller owns, and sets `*pieces`. Errors: as bundle_patch. */
+/* Makes pen->row, which the caller owns, and sets `*steps`. Errors: as bundle_patch. */
 static enum rd_err make_row(const struct bundle *old, struct resp_slice delta,
-                            struct bundle_pen *pen, struct resp_slice *pieces) {
+                            struct bundle_pen *pen, struct resp_slice *steps) {
     size_t at = SUMS_END;
-    uint64_t head, bytes, count;
+    uint64_t head;
     if (delta.len < at || !bundle_is_delta(delta) ||
         varint_get(delta.data, delta.len, &at, &head) != RD_OK || head > delta.len - at)
         return RD_EPROTO;
     if (old == NULL || bytes_get_u64(delta.data + 1) != bundle_sum(old))
         return RD_EAGAIN;
-    *pieces = (struct resp_slice){delta.data + at + head, delta.len - at - (size_t)head};
-    if (measure(old, *pieces, &bytes, &count) != RD_OK)
+    *steps = (struct resp_slice){delta.data + at + head, delta.len - at - (size_t)head};
+    struct pen_order order = {.old = old, .head = (size_t)head};
+    if (measure(*steps, &order) != RD_OK)
         return RD_EPROTO;
-    enum rd_err err = pen_open(pen, (size_t)head, bytes, count);
+    enum rd_err err = pen_open(pen, &order, delta.data[0] == BUNDLE_LAYER_DELTA_FORMAT);
     if (err != RD_OK)
         return err;
-    memcpy(pen->row->bytes, delta.data + at, (size_t)head);
+    memcpy(pen->head, delta.data + at, (size_t)head);
     pen_begin(pen, (size_t)head);
-    write_all(pen, old, *pieces);
+    write_all(pen, *steps);
     if (ends_with(pen_end(pen), delta.data + 1 + SUM_BYTES))
         return RD_OK;
     blob_unref(pen->row);
@@ -213,14 +209,15 @@ static enum rd_err make_row(const struct bundle *old, struct resp_slice delta,
 }
 
 static enum rd_err open_new(const struct object *old, const struct bundle_pen *pen,
-                            struct resp_slice pieces, struct object *out) {
+                            struct resp_slice steps, struct object *out) {
     struct blob *row = pen->row;
     struct object new;
     enum rd_err err = bundle_open(row, &new);
     if (err != RD_OK)
         return err;
-    if (new.bundle->count != pen->count || row->bytes + new.bundle->elements_at != pen->elements ||
-        !are_sound(old, &new, pieces)) {
+    const struct resp_slice head = bundle_head(new.bundle);
+    if (new.bundle->count != pen->count || head.data + head.len != pen->elements ||
+        !are_sound(old, &new, steps)) {
         version_free(&new.version);
         bundle_unref(new.bundle);
         return RD_EPROTO;
@@ -232,11 +229,11 @@ static enum rd_err open_new(const struct object *old, const struct bundle_pen *p
 
 enum rd_err bundle_patch(const struct object *old, struct resp_slice delta, struct object *out) {
     struct bundle_pen pen;
-    struct resp_slice pieces;
-    enum rd_err err = make_row(old->bundle, delta, &pen, &pieces);
+    struct resp_slice steps;
+    enum rd_err err = make_row(old->bundle, delta, &pen, &steps);
     if (err != RD_OK)
         return err;
-    err = open_new(old, &pen, pieces, out);
+    err = open_new(old, &pen, steps, out);
     blob_unref(pen.row);
     return err;
 }
@@ -244,9 +241,9 @@ enum rd_err bundle_patch(const struct object *old, struct resp_slice delta, stru
 enum rd_err bundle_patch_row(const struct blob *old, struct resp_slice delta, struct blob **out) {
     struct bundle outline;
     struct bundle_pen pen;
-    struct resp_slice pieces;
+    struct resp_slice steps;
     enum rd_err err =
-        make_row(bundle_outline(old, &outline) ? &outline : NULL, delta, &pen, &pieces);
+        make_row(bundle_outline(old, &outline) ? &outline : NULL, delta, &pen, &steps);
     if (err == RD_OK)
         *out = pen.row;
     return err;

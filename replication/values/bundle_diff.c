@@ -1,19 +1,20 @@
 /* Where two bundles differ. See bundle.h.
  *
  * An element says by itself where it ends, so runs of equal bytes are runs of equal elements, and
- * those that have stayed are passed without being read. */
+ * those that have stayed are passed without being read. Where one row has grown from the other
+ * they are the same memory, and are not even compared. */
 #include "base/bounds.h"
 #include "replication/values/bundle.h"
 #include "replication/values/bytes.h"
 
-/* How many of the next elements are the same in both. */
-static uint32_t count_same(const struct bundle_diff *diff) {
-    const struct resp_slice old = bundle_run(diff->old, diff->old_at, diff->old->count);
-    const struct resp_slice now = bundle_run(diff->now, diff->now_at, diff->now->count);
-    const size_t len = bytes_common_len(old.data, now.data, least(old.len, now.len));
-    uint32_t low = 0;
-    uint32_t high =
-        (uint32_t)least(diff->old->count - diff->old_at, diff->now->count - diff->now_at);
+/* How many of the next `count` elements, which are of one piece in each, are the same in both. */
+static uint32_t count_same(const struct bundle_diff *diff, uint32_t count) {
+    const struct resp_slice old = bundle_run(diff->old, diff->old_at, diff->old_at + count);
+    const struct resp_slice now = bundle_run(diff->now, diff->now_at, diff->now_at + count);
+    const size_t shorter = least(old.len, now.len);
+    const size_t len =
+        old.data == now.data ? shorter : bytes_common_len(old.data, now.data, shorter);
+    uint32_t low = 0, high = count;
     if (len == old.len && len == now.len)
         return high;
     while (low < high) {
@@ -26,11 +27,26 @@ static uint32_t count_same(const struct bundle_diff *diff) {
     return low;
 }
 
+/* Passes the elements that are the same in both, and adds them to `*out`. */
+static void pass_same(struct bundle_diff *diff, struct bundle_difference *out) {
+    while (diff->old_at < diff->old->count && diff->now_at < diff->now->count) {
+        const uint32_t count =
+            (uint32_t)least(bundle_piece(diff->old, diff->old_at).end - diff->old_at,
+                            bundle_piece(diff->now, diff->now_at).end - diff->now_at);
+        const uint32_t same = count_same(diff, count);
+        out->same += same;
+        out->same_bytes += bundle_bytes(diff->old, diff->old_at, diff->old_at + same);
+        diff->old_at += same;
+        diff->now_at += same;
+        if (same < count)
+            return;
+    }
+}
+
 bool bundle_diff_next(struct bundle_diff *diff, struct bundle_difference *out) {
-    const uint32_t same = count_same(diff);
-    *out = (struct bundle_difference){
-        .same = same, .same_bytes = bundle_run(diff->old, diff->old_at, diff->old_at + same).len};
-    const uint32_t old_at = diff->old_at += same, now_at = diff->now_at += same;
+    *out = (struct bundle_difference){0};
+    pass_same(diff, out);
+    const uint32_t old_at = diff->old_at, now_at = diff->now_at;
     bool drops = old_at < diff->old->count, adds = now_at < diff->now->count;
     if (drops && adds) {
         int order =
@@ -42,7 +58,7 @@ bool bundle_diff_next(struct bundle_diff *diff, struct bundle_difference *out) {
         out->name = drops ? bundle_name(diff->old, old_at) : bundle_name(diff->now, now_at);
     diff->old_at += drops;
     diff->now_at += adds;
-    out->dropped_bytes = bundle_run(diff->old, old_at, diff->old_at).len;
-    out->added_bytes = bundle_run(diff->now, now_at, diff->now_at).len;
+    out->dropped_bytes = bundle_bytes(diff->old, old_at, diff->old_at);
+    out->added_bytes = bundle_bytes(diff->now, now_at, diff->now_at);
     return drops || adds;
 }

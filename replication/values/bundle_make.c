@@ -1,10 +1,9 @@
 /* Bundles that are made: of siblings, and of another bundle with some changes.
  * See bundle.h, and bundle.c for the encoding.
  *
- * What stays of an old bundle is copied in runs between the changes, so that a write costs little
- * more than to copy its bytes. What the head says of all elements is known from the old head; only
- * where elements have expiries that differ all are looked at, and where the newest one has gone
- * their stamps. */
+ * What stays of an old bundle is copied in runs between the changes, or stays under a layer. What
+ * the head says of all elements is known from the old head. Only where elements have expiries that
+ * differ all are looked at, and for a plain row their stamps, where the newest one has gone. */
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
@@ -72,18 +71,20 @@ static size_t write_ttls(uint8_t *at, const struct version *version, const struc
     return n;
 }
 
-/* Begins a row whose elements take `bytes`: writes all that stands before them. Errors: RD_ENOMEM,
- * RD_ETOOBIG. */
-static enum rd_err start(struct bundle_pen *pen, const struct version *version,
-                         uint64_t deleted_stamp, uint8_t kind, const struct head *head,
-                         const struct lifetimes *ttls, uint64_t bytes) {
-    size_t room = HEAD_BYTES + version_write_max(version), n = 0;
+/* At least as many bytes as write_head takes. */
+static size_t head_room(const struct version *version, const struct lifetimes *ttls) {
+    size_t room = HEAD_BYTES + version_write_max(version);
     for (uint32_t i = 0; i < ttls->count; i++)
         room += DOT_MAX_BYTES + 8 + (size_t)2 * VARINT_MAX_BYTES + ttls->ttls[i]->value->len;
-    enum rd_err err = pen_open(pen, room, bytes, head->count);
-    if (err != RD_OK)
-        return err;
-    uint8_t *at = pen->row->bytes;
+    return room;
+}
+
+/* Writes all that stands before the elements. */
+static void write_head(struct bundle_pen *pen, const struct version *version,
+                       uint64_t deleted_stamp, uint8_t kind, const struct head *head,
+                       const struct lifetimes *ttls) {
+    uint8_t *at = pen->head;
+    size_t n = 0;
     at[n++] = BUNDLE_FORMAT;
     n += version_write(version, at + n);
     n += varint_write(at + n, deleted_stamp);
@@ -97,9 +98,7 @@ static enum rd_err start(struct bundle_pen *pen, const struct version *version,
     bytes_put_u64(at + n, head->digest);
     n += 8;
     n += write_ttls(at + n, version, ttls);
-    assert(n <= room);
     pen_begin(pen, n);
-    return RD_OK;
 }
 
 static void write_line(struct bundle_pen *pen, const struct line *line) {
@@ -181,8 +180,12 @@ enum rd_err bundle_encode(const struct object *object, struct blob **out) {
         bytes += line_bytes(&sorted[i].line);
     }
     tally_ttls(&tally.head, &ttls);
-    enum rd_err err = start(&pen, &object->version, object->deleted_stamp, tally.newest.kind,
-                            &tally.head, &ttls, bytes);
+    const struct pen_order order = {
+        .head = head_room(&object->version, &ttls), .bytes = bytes, .count = count};
+    enum rd_err err = pen_open(&pen, &order, false);
+    if (err == RD_OK)
+        write_head(&pen, &object->version, object->deleted_stamp, tally.newest.kind, &tally.head,
+                   &ttls);
     for (uint32_t i = 0; i < count && err == RD_OK; i++)
         write_line(&pen, &sorted[i].line);
     if (err == RD_OK)
@@ -217,6 +220,7 @@ struct plan {
     struct lifetimes ttls;  /* the new ones */
     struct sibling ttl;     /* one that this change adds; else without a value */
     struct head head;
+    bool appends;       /* the new row is the old one and a layer */
     size_t elements_at; /* in the new row */
 };
 
@@ -338,7 +342,7 @@ static void tally_all(struct plan *plan) {
     plan->head = tally.head;
 }
 
-/* The old place of the newest element that stays. */
+/* The old place of the newest element that stays. A layer may name any in its stead. */
 static uint32_t newest_kept(const struct plan *plan) {
     const struct bundle *base = plan->base;
     struct sibling newest = {.stamp = 0};
@@ -346,6 +350,8 @@ static uint32_t newest_kept(const struct plan *plan) {
     uint32_t place = UINT32_MAX;
     for (uint32_t i = 0, at = 0; i <= plan->edit_count; i++) {
         for (; at < (i < plan->edit_count ? plan->edits[i].at : base->count); at++) {
+            if (plan->appends)
+                return at;
             bundle_at(base, at, &old);
             if (old.stamp < newest.stamp)
                 continue;
@@ -375,8 +381,9 @@ static bool tally_changes(struct plan *plan) {
         return false;
     head.first_ms = head.last_ms = expires ? change->expires_ms : base->last_ms;
     head.digest = base->digest;
+    const bool is_unknown = plan->drops_newest || (bundle_is_layered(base) && !plan->appends);
     const uint32_t newest_at =
-        plan->drops_newest && plan->put_count == 0 ? newest_kept(plan) : base->newest_at;
+        is_unknown && plan->put_count == 0 ? newest_kept(plan) : base->newest_at;
     for (uint32_t i = 0; i < plan->edit_count; i++) {
         const struct edit *edit = &plan->edits[i];
         head.names -= edit->drops + edit->keeps > 0;
@@ -405,36 +412,48 @@ static bool tally_changes(struct plan *plan) {
     return true;
 }
 
-/* Writes the row. Errors: RD_ENOMEM, RD_ETOOBIG. */
-static enum rd_err write_plan(struct plan *plan, uint64_t deleted_stamp, struct blob **out) {
+static struct pen_order order_of(const struct plan *plan) {
     const struct bundle *base = plan->base;
-    struct bundle_pen pen;
-    uint64_t bytes = base == NULL ? 0 : bundle_offset(base, base->count);
-    uint32_t from = 0;
+    struct pen_order order = {.old = base,
+                              .head = head_room(&plan->version, &plan->ttls),
+                              .bytes = base == NULL ? 0 : bundle_all_bytes(base),
+                              .count = plan->kept + plan->put_count,
+                              .edits = plan->edit_count};
     for (uint32_t i = 0; i < plan->edit_count; i++) {
         const struct edit *edit = &plan->edits[i];
         struct line line = line_of(plan, edit);
         if (edit->drops > 0)
-            bytes -= bundle_run(base, edit->at, edit->at + edit->drops).len;
+            order.bytes -= bundle_bytes(base, edit->at, edit->at + edit->drops);
         if (!edit->element->removed)
-            bytes += line_bytes(&line);
+            order.new_bytes += line_bytes(&line);
     }
-    enum rd_err err = start(&pen, &plan->version, deleted_stamp,
-                            (uint8_t)plan->change->elements->kind, &plan->head, &plan->ttls, bytes);
+    order.bytes += order.new_bytes;
+    return order;
+}
+
+/* Writes the row. Errors: RD_ENOMEM, RD_ETOOBIG. */
+static enum rd_err write_plan(struct plan *plan, uint64_t deleted_stamp, struct blob **out) {
+    const struct pen_order order = order_of(plan);
+    struct bundle_pen pen;
+    uint32_t from = 0;
+    plan->appends = pen_should_append(&order, &plan->change->layering);
+    if (!tally_changes(plan))
+        tally_all(plan);
+    enum rd_err err = pen_open(&pen, &order, plan->appends);
     if (err != RD_OK)
         return err;
+    write_head(&pen, &plan->version, deleted_stamp, (uint8_t)plan->change->elements->kind,
+               &plan->head, &plan->ttls);
     for (uint32_t i = 0; i < plan->edit_count; i++) {
         const struct edit *edit = &plan->edits[i];
         struct line line = line_of(plan, edit);
-        if (base != NULL)
-            pen_run(&pen, base, from, edit->at);
+        pen_run(&pen, from, edit->at);
         from = edit->at + edit->drops;
         if (!edit->element->removed)
             write_line(&pen, &line);
     }
-    if (base != NULL)
-        pen_run(&pen, base, from, base->count);
-    plan->elements_at = (size_t)(pen.elements - pen.row->bytes);
+    pen_run(&pen, from, plan->base == NULL ? 0 : plan->base->count);
+    plan->elements_at = (size_t)(pen.elements - pen.head);
     *out = pen_end(&pen);
     return RD_OK;
 }
@@ -477,7 +496,7 @@ static void note_delta(const struct plan *plan, struct bundle *next) {
         free(edits);
 }
 
-/* As bundle_open of a row without EXPIREs, from what the plan knows. Takes its vector. */
+/* As bundle_open of a plain row without EXPIREs, from what the plan knows. Takes its vector. */
 static enum rd_err open_planned(struct plan *plan, uint64_t deleted_stamp, struct blob *row,
                                 struct object *out) {
     const struct head *head = &plan->head;
@@ -492,6 +511,7 @@ static enum rd_err open_planned(struct plan *plan, uint64_t deleted_stamp, struc
                               .newest_at = head->newest_at,
                               .kind = (uint8_t)plan->change->elements->kind,
                               .row = blob_ref(row),
+                              .base_count = head->count,
                               .elements_at = plan->elements_at,
                               .index_at = row->len - 8 - head->count * sizeof(uint32_t),
                               .first_ms = head->first_ms,
@@ -511,8 +531,9 @@ static enum rd_err open_planned(struct plan *plan, uint64_t deleted_stamp, struc
 static enum rd_err adopt(struct object *object, struct plan *plan, uint64_t deleted_stamp,
                          struct blob *row) {
     struct object next;
-    enum rd_err err = plan->ttls.count == 0 ? open_planned(plan, deleted_stamp, row, &next)
-                                            : bundle_open(row, &next);
+    const bool is_simple = plan->ttls.count == 0 && !plan->appends;
+    enum rd_err err =
+        is_simple ? open_planned(plan, deleted_stamp, row, &next) : bundle_open(row, &next);
     if (err != RD_OK)
         return err;
     note_delta(plan, next.bundle);
@@ -557,8 +578,6 @@ enum rd_err bundle_write(struct object *object, const struct collection_change *
         empty(object);
         object->deleted_stamp = deleted_stamp;
     } else if (err == RD_OK) {
-        if (!tally_changes(&plan))
-            tally_all(&plan);
         err = write_plan(&plan, deleted_stamp, &row);
         if (err == RD_OK)
             err = adopt(object, &plan, deleted_stamp, row);

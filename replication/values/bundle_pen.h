@@ -1,32 +1,48 @@
-/* Writes the row of a bundle: the head first, then its elements, by name, while their index grows
- * behind them. The encoding is in bundle.c. */
+/* Writes the row of a bundle, or one more layer of it: the head first, then the elements, by name,
+ * while their index or their pieces grow behind them. The encodings are in bundle.c and
+ * bundle_layers.c. */
 #ifndef RD_REPLICATION_VALUES_BUNDLE_PEN_H
 #define RD_REPLICATION_VALUES_BUNDLE_PEN_H
 
 #include "replication/values/bundle.h"
 
-struct bundle_pen {
-    struct blob *row;
-    uint8_t *elements, *index;
-    uint32_t total;        /* bytes of all elements */
-    uint32_t bytes, count; /* of those written so far */
+/* What is to be written. */
+struct pen_order {
+    const struct bundle *old; /* borrowed: all that pen_run takes is of this one; or NULL */
+    size_t head;              /* at most */
+    uint64_t bytes, count;    /* of all elements */
+    uint64_t new_bytes;       /* of those that are not old */
+    uint64_t edits;           /* at so many places old ones go, or a new one comes */
 };
 
-/* Makes room for a head of at most `head` bytes, to be written at pen->row->bytes, and `count`
- * elements that take `bytes`. Errors: RD_ENOMEM, RD_ETOOBIG. */
-enum rd_err pen_open(struct bundle_pen *pen, size_t head, uint64_t bytes, uint64_t count);
+struct bundle_pen {
+    struct blob *row;
+    const struct bundle *old;
+    uint8_t *head, *elements, *index;
+    uint32_t total;        /* bytes of the elements that are written or copied */
+    uint32_t bytes, count; /* of those so far; `count` with those that stay under a layer */
+    bool appends;          /* it writes a layer, */
+    struct layers layers;  /* this one */
+};
+
+/* True if that is better written as a layer. */
+bool pen_should_append(const struct pen_order *order, const struct layering *layering);
+
+/* Makes room for a plain row, or if `appends` for a layer on the old one. The head is to be written
+ * at pen->head. Errors: RD_ENOMEM, RD_ETOOBIG. */
+enum rd_err pen_open(struct bundle_pen *pen, const struct pen_order *order, bool appends);
 
 /* The head is written, and took `head` bytes. */
 void pen_begin(struct bundle_pen *pen, size_t head);
 
 /* Where the next element goes; pen_wrote says how many bytes it took. */
-uint8_t *pen_next(struct bundle_pen *pen);
-static inline void pen_wrote(struct bundle_pen *pen, size_t bytes) {
-    pen->bytes += (uint32_t)bytes;
+static inline uint8_t *pen_next(const struct bundle_pen *pen) {
+    return pen->elements + pen->bytes;
 }
+void pen_wrote(struct bundle_pen *pen, size_t bytes);
 
-/* Copies the elements first..last-1 of another bundle. */
-void pen_run(struct bundle_pen *pen, const struct bundle *from, uint32_t first, uint32_t last);
+/* The old elements first..last-1 come next. */
+void pen_run(struct bundle_pen *pen, uint32_t first, uint32_t last);
 
 /* Returns the row, whose elements are all written. The caller owns the reference. */
 struct blob *pen_end(struct bundle_pen *pen);

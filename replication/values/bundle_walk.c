@@ -36,15 +36,33 @@ static enum rd_err check_ttls(const struct bundle *bundle, struct met *met) {
     return RD_OK;
 }
 
+/* True if the pieces are in order, so that each element is in one, and if the base is sound also
+ * where it is not used any more: rows are compared by their bases. */
+static bool are_layers_sound(const struct object *object) {
+    const struct bundle *bundle = object->bundle;
+    struct bundle base = *bundle;
+    struct bundle_element element;
+    bool good = true;
+    for (uint32_t i = 0; good && i < bundle->layers.piece_count; i++) {
+        const struct piece_of_row piece =
+            layers_piece(bundle->row->bytes, &bundle->layers, bundle->count, i);
+        good = piece.first < piece.end && (i > 0 || piece.first == 0);
+    }
+    bundle_outline_base(&base);
+    for (uint32_t i = 0; good && i < base.count; i++)
+        good = bundle_read(&base, &object->version, i, &element) == RD_OK;
+    return good;
+}
+
 static enum rd_err check_elements(const struct object *object, const struct lifetimes *ttls,
                                   struct met *met, struct tally *tally) {
     const struct bundle *bundle = object->bundle;
     struct bundle_element element;
     struct sibling before = {.stamp = 0};
-    uint32_t offset = 0;
+    if (bundle_offset(bundle, 0) != 0 || (bundle_is_layered(bundle) && !are_layers_sound(object)))
+        return RD_EPROTO;
     for (uint32_t i = 0; i < bundle->count; i++) {
-        if (bundle_offset(bundle, i) != offset ||
-            bundle_read(bundle, &object->version, &offset, &element) != RD_OK)
+        if (bundle_read(bundle, &object->version, i, &element) != RD_OK)
             return RD_EPROTO;
         struct sibling sibling = bundle_sibling(bundle, &object->version, &element);
         int order = i == 0 ? -1 : resp_slice_compare(tally->name, element.name);
@@ -54,7 +72,7 @@ static enum rd_err check_elements(const struct object *object, const struct life
         tally_element(tally, ttls, element.name, &sibling);
         before = sibling;
     }
-    return offset == bundle_offset(bundle, bundle->count) ? RD_OK : RD_EPROTO;
+    return bundle_bytes(bundle, 0, bundle->count) == bundle_all_bytes(bundle) ? RD_OK : RD_EPROTO;
 }
 
 enum rd_err bundle_check(const struct object *object) {
@@ -75,9 +93,13 @@ enum rd_err bundle_check(const struct object *object) {
         return err;
     tally_ttls(&tally.head, &ttls);
     const struct head *head = &tally.head;
+    const bool any_will_do = bundle_is_layered(bundle) && head->own == 0 &&
+                             head->first_ms == head->last_ms &&
+                             tally.newest.stamp < object->deleted_stamp;
     return head->names == bundle->names && head->own == bundle->own &&
-                   head->newest_at == bundle->newest_at && head->first_ms == bundle->first_ms &&
-                   head->last_ms == bundle->last_ms && head->digest == bundle->digest
+                   (head->newest_at == bundle->newest_at || any_will_do) &&
+                   head->first_ms == bundle->first_ms && head->last_ms == bundle->last_ms &&
+                   head->digest == bundle->digest
                ? RD_OK
                : RD_EPROTO;
 }

@@ -20,6 +20,18 @@ static inline uint64_t bytes_get_u64(const uint8_t *at) {
     return be64toh(big);
 }
 
+/* The same of 4 bytes, little-endian: what indexes are made of. */
+static inline void bytes_put_le32(uint8_t *at, uint32_t value) {
+    uint32_t little = htole32(value);
+    memcpy(at, &little, sizeof little);
+}
+
+static inline uint32_t bytes_get_le32(const uint8_t *at) {
+    uint32_t little;
+    memcpy(&little, at, sizeof little);
+    return le32toh(little);
+}
+
 /* How many bytes are the same at the beginning of both, `len` at most. */
 static inline size_t bytes_common_len(const uint8_t *a, const uint8_t *b, size_t len) {
     size_t at = 0;

@@ -84,6 +84,11 @@ uint64_t collection_version(const struct object *object, const struct sibling *w
                                                           : object_digest(object);
 }
 
+uint64_t collection_written_ms(const struct object *object, const struct sibling *winner) {
+    const bool has_lost_some = winner->kind != KIND_STRING && winner->stamp < object->deleted_stamp;
+    return hlc_wall_ms(has_lost_some ? object->deleted_stamp : winner->stamp);
+}
+
 /* ---- writing --------------------------------------------------------------------------------- */
 
 /* The new list of siblings while it is made: an EXPIRE, if there is a new one; what has been put,

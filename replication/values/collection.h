@@ -15,6 +15,7 @@
 #ifndef RD_REPLICATION_VALUES_COLLECTION_H
 #define RD_REPLICATION_VALUES_COLLECTION_H
 
+#include "replication/values/bundle_layers.h"
 #include "replication/values/elements.h"
 #include "replication/values/object.h"
 
@@ -29,6 +30,7 @@ struct collection_change {
     bool agreed;         /* all homes are known to have just the object that is changed */
     bool may_ask;        /* that can be found out: RD_EAGAIN where the object would shrink by it */
     bool alone; /* there is no other node: an incremented element is written like any other */
+    struct layering layering;
     const struct anchors *anchors; /* of a page, borrowed: the parts of counters that these do not
                                       hold stay (large.h); NULL: none do */
 };
@@ -43,6 +45,9 @@ enum rd_err collection_read(const struct object *object, const struct sibling *w
  * a string its dot, of a collection or a counter the whole object. `winner`: object_winner.
  * Never 0. */
 uint64_t collection_version(const struct object *object, const struct sibling *winner);
+
+/* When what a reader sees was last written, in wall time. `winner`: object_winner. */
+uint64_t collection_written_ms(const struct object *object, const struct sibling *winner);
 
 /* The sibling that the change makes of an element that it puts, but for its value. */
 static inline struct sibling collection_sibling(const struct collection_change *change,

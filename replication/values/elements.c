@@ -4,7 +4,8 @@
  *
  * Where the elements lie in a bundle each block is read from it when somebody looks there first:
  * one of ten thousand elements costs a block, and their number nothing. Where names have several
- * siblings, as counters do, all names are looked at once, to find where the blocks begin.
+ * siblings, as counters do, a block is taken to be as long as its siblings are many, until its
+ * names are counted: when it is read, or when somebody goes by numbers.
  *
  * Invariants: 1. No block is empty. 2. A block without `items` has not been read: it is as in the
  * bundle. 3. A change names what `living` has, unless it is marked as removed.
@@ -21,13 +22,16 @@
 #define BLOCK 512u
 #define SMALLEST 8u
 #define READ_AT_ONCE 64u
-#define FEW_NAMES 256u /* of so few, no more are read at once than the smallest block takes */
+#define FEW_NAMES 256u    /* of so few, no more are read at once than the smallest block takes */
+#define MANY_NAMES 16384u /* of more, it takes longer to list the blocks than to read longer ones */
+#define MOST_READ_AT_ONCE 255u
 
 struct element_block {
     struct element *items;
     uint32_t start; /* how many elements are before this block */
     uint32_t cap;   /* room in `items` */
     uint32_t from;  /* the place of its first element in the bundle, until it has been read */
+    bool uncounted; /* it may have fewer elements than it seems */
 };
 
 /* Where an element is, or would be. */
@@ -80,14 +84,57 @@ static struct resp_slice add_up(struct elements *elements, uint32_t first, uint3
     return value.len > 0 ? value : counter.shown; /* no memory: a score keeps its length */
 }
 
+/* How many names the `len` siblings of an uncounted block have. */
+static uint32_t count_names(struct elements *elements, struct element_block *block, uint32_t len) {
+    struct element_index *living = &elements->living;
+    struct resp_slice last = bundle_name(elements->bundle, block->from);
+    uint32_t doubles = 0;
+    for (uint32_t i = 1; i < len; i++) {
+        const struct resp_slice name = bundle_name(elements->bundle, block->from + i);
+        doubles += resp_slice_compare(last, name) == 0;
+        last = name;
+    }
+    if (doubles > living->surplus) { /* a peer's change has told of more names than there are */
+        fail(elements, RD_EPROTO);
+        doubles = living->surplus;
+    }
+    living->surplus -= doubles;
+    living->uncounted--;
+    block->uncounted = false;
+    return len - doubles;
+}
+
+/* Counts the names of the blocks first..end-1, and moves the numbers of all behind them. */
+static void count_blocks(struct elements *elements, uint32_t first, uint32_t end) {
+    struct element_index *living = &elements->living;
+    uint32_t fewer = 0;
+    for (uint32_t i = first; i < living->block_count; i++) {
+        struct element_block *block = &living->blocks[i];
+        const uint32_t len = block_len(living, i);
+        block->start -= fewer;
+        fewer += i < end && block->uncounted ? len - count_names(elements, block, len) : 0;
+    }
+    living->count -= fewer;
+}
+
+/* To be called before elements are found by their numbers. */
+static inline void count_all(struct elements *elements) {
+    if (elements->living.uncounted > 0) {
+        count_blocks(elements, 0, elements->living.block_count);
+    }
+}
+
 /* The elements of a block, which is read if it has not been. Without memory they are empty, and
  * elements_error says so. */
 static struct element *items_of(struct elements *elements, const struct element_index *index,
                                 uint32_t number) {
-    static const struct element nothing[READ_AT_ONCE];
+    static const struct element nothing[MOST_READ_AT_ONCE];
     struct element_block *block = &index->blocks[number];
     if (block->items != NULL) {
         return block->items;
+    }
+    if (block->uncounted) {
+        count_blocks(elements, number, number + 1);
     }
     uint32_t len = block_len(index, number), cap = SMALLEST;
     while (cap <= len) {
@@ -111,7 +158,7 @@ static struct element *items_of(struct elements *elements, const struct element_
         if (element.part || behind > at + 1) {
             items[i].value = add_up(elements, at, behind);
         }
-        at = behind;
+        at = behind < bundle->count ? behind : at; /* see count_names */
     }
     block->items = items;
     block->cap = cap;
@@ -330,7 +377,9 @@ static struct elements *reading(const struct elements *elements) {
 }
 
 uint32_t elements_count(const struct elements *elements) {
-    return elements->living.count + (elements->source != NULL ? elements->source->count : 0);
+    const struct element_index *living = &elements->living;
+    return living->count - living->surplus +
+           (elements->source != NULL ? elements->source->count : 0);
 }
 
 /* What stands for an element that is not at hand. */
@@ -363,8 +412,13 @@ bool elements_have_ranks(const struct elements *elements, struct ranks *out) {
     return source->rank(source, out) || fail(reading(elements), RD_EAGAIN) == RD_OK;
 }
 
-const struct element *elements_taken_at(const struct elements *elements, uint32_t index) {
+static inline const struct element *living_at(const struct elements *elements, uint32_t index) {
+    count_all(reading(elements));
     return item_at(reading(elements), &reading(elements)->living, index);
+}
+
+const struct element *elements_taken_at(const struct elements *elements, uint32_t index) {
+    return living_at(elements, index);
 }
 
 /* Not inlined, so that elements without a source pay nothing for it. */
@@ -378,8 +432,7 @@ at_with_source(const struct elements *elements, uint32_t index) {
 }
 
 const struct element *elements_at(const struct elements *elements, uint32_t index) {
-    return elements->source == NULL ? item_at(reading(elements), &reading(elements)->living, index)
-                                    : at_with_source(elements, index);
+    return elements->source == NULL ? living_at(elements, index) : at_with_source(elements, index);
 }
 
 const struct element *elements_any(const struct elements *elements, uint32_t index) {
@@ -387,7 +440,7 @@ const struct element *elements_any(const struct elements *elements, uint32_t ind
         return elements_have_range(elements, index, 1) ? elements_at(elements, index) : &unknown;
     }
     if (elements->source == NULL || index < elements->living.count) {
-        return item_at(reading(elements), &reading(elements)->living, index);
+        return living_at(elements, index);
     }
     const struct element *picked =
         elements->source->pick(elements->source, index - elements->living.count);
@@ -413,11 +466,24 @@ const struct element *elements_find(const struct elements *elements, struct resp
     return items != NULL ? &items[place.at] : NULL; /* none, too, if the block could not be read */
 }
 
+static uint32_t number_of(const struct element_index *index, struct place place) {
+    return index->block_count == 0 ? 0 : index->blocks[place.block].start + place.at;
+}
+
 uint32_t elements_index(const struct elements *elements, struct resp_slice name) {
-    struct place place = locate(reading(elements), &elements->living, name);
-    return elements->living.block_count == 0
-               ? 0
-               : elements->living.blocks[place.block].start + place.at;
+    count_all(reading(elements));
+    return number_of(&elements->living, locate(reading(elements), &elements->living, name));
+}
+
+uint32_t elements_between(const struct elements *elements, struct resp_slice from,
+                          struct resp_slice to) {
+    const struct element_index *living = &elements->living;
+    const struct place first = locate(reading(elements), living, from);
+    const struct place end = locate(reading(elements), living, to);
+    if (living->uncounted > 0) {
+        count_blocks(reading(elements), first.block, end.block);
+    }
+    return number_of(living, end) - number_of(living, first);
 }
 
 /* Puts `element` into an index, in place of that of its name if there is one. */
@@ -520,34 +586,43 @@ enum rd_err elements_add(struct elements *elements, struct resp_slice name, stru
     return err == RD_OK ? RD_OK : fail(elements, err);
 }
 
+/* Has each block begin with the first sibling of a name, and leaves the counting for later. */
+static void cut_at_names(struct element_index *living, const struct bundle *bundle, uint32_t each) {
+    for (uint32_t at = 0; at < bundle->count; living->block_count++) {
+        living->blocks[living->block_count] =
+            (struct element_block){.start = at, .from = at, .uncounted = true};
+        at = each < bundle->count - at ? behind_name(bundle, at + each - 1) : bundle->count;
+    }
+    living->uncounted = living->block_count;
+    living->surplus = bundle->count - bundle->names;
+}
+
 enum rd_err elements_borrow(struct elements *elements, struct bundle *bundle, bool all) {
     struct element_index *living = &elements->living;
-    assert(elements->bundle == NULL && living->count == 0);
+    assert(elements->bundle == NULL && living->count == 0 && living->block_count == 0);
     elements->bundle = bundle;
     bundle->refs++;
     if (!all) {
         return RD_OK;
     }
-    uint32_t each = bundle->names <= FEW_NAMES ? SMALLEST - 1 : READ_AT_ONCE;
-    uint32_t blocks = (bundle->names + each - 1) / each;
+    const uint32_t each = bundle->names <= FEW_NAMES    ? SMALLEST - 1
+                          : bundle->names <= MANY_NAMES ? READ_AT_ONCE
+                                                        : MOST_READ_AT_ONCE;
+    const uint32_t blocks = (bundle->count + each - 1) / each;
     living->blocks = malloc(blocks * sizeof *living->blocks);
     if (living->blocks == NULL) {
         return fail(elements, RD_ENOMEM);
     }
+    living->block_cap = blocks;
+    living->count = bundle->count;
+    if (bundle->names < bundle->count) {
+        cut_at_names(living, bundle, each);
+        return RD_OK;
+    }
     for (uint32_t i = 0; i < blocks; i++) {
         living->blocks[i] = (struct element_block){.start = i * each, .from = i * each};
     }
-    for (uint32_t i = 0, at = 0; bundle->names < bundle->count && i < bundle->names; i++) {
-        if (at == bundle->count) { /* a peer's change has told of more names than there are */
-            return fail(elements, RD_EPROTO);
-        }
-        if (i % each == 0) {
-            living->blocks[i / each].from = at;
-        }
-        at = behind_name(bundle, at);
-    }
-    living->block_count = living->block_cap = blocks;
-    living->count = bundle->names;
+    living->block_count = blocks;
     return RD_OK;
 }
 
@@ -565,6 +640,9 @@ enum rd_err elements_fork(const struct elements *from, struct elements *to) {
     }
     if (from->bundle != NULL) {
         (void)elements_borrow(to, from->bundle, false);
+    }
+    if (from->floors != NULL) { /* all blocks are read below, which must not move the numbers */
+        count_all(reading(from));
     }
     to->living = *old;
     to->living.blocks = blocks;

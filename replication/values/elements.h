@@ -96,6 +96,7 @@ struct elements_source {
 struct element_index {
     struct element_block *blocks;
     uint32_t block_count, block_cap, count;
+    uint32_t uncounted, surplus; /* so many blocks make `count` too high, by so much together */
     uint32_t near; /* a guess: the block of the next element that is asked for by its number */
 };
 
@@ -151,6 +152,11 @@ const struct element *elements_find(const struct elements *elements, struct resp
 /* The index of the first element whose name is not below `name`; elements_count if there is
  * none. */
 uint32_t elements_index(const struct elements *elements, struct resp_slice name);
+
+/* The difference of elements_index of `to` and of `from`, which is not above it. Looks only at the
+ * elements in between. */
+uint32_t elements_between(const struct elements *elements, struct resp_slice from,
+                          struct resp_slice to);
 
 /* Adds an element, or writes the one of that name anew: also where it is the same as before,
  * since a write that meets a concurrent removal is to win. Borrows the bytes until

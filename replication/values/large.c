@@ -139,6 +139,7 @@ void large_free(struct large *large) {
     for (struct twig *at = large->twigs; at != NULL; at = at->next) {
         summary_free(&at->stored);
         summary_free(&at->found);
+        summary_free(&at->own_part);
         free(at->names);
     }
     free(large->head.names);
@@ -158,9 +159,9 @@ void large_free(struct large *large) {
 static uint32_t count_head(const struct elements *elements) {
     uint8_t name[RESERVED_BYTES + 1];
     reserved_begin(RESERVED_NOTHING, name);
-    return elements_count(elements) -
-           (elements_index(elements, (struct resp_slice){name, sizeof name}) -
-            elements_index(elements, (struct resp_slice){name, RESERVED_BYTES}));
+    return elements_count(elements) - elements_between(elements,
+                                                       (struct resp_slice){name, RESERVED_BYTES},
+                                                       (struct resp_slice){name, sizeof name});
 }
 
 /* Gives the view all elements. */

@@ -139,7 +139,7 @@ static void follow(struct large *large, struct twig *twig, struct ranking_page *
         large_note(large, RD_ENOMEM);
         return;
     }
-    if (page->count != twig->own || page->own_digest != twig->own_digest)
+    if (page->count != twig->own || page->own_digest != twig->own_part.digest)
         fill_page(large, twig, page);
     for (unsigned i = 0; i < PAGE_FAN; i++)
         follow(large, twig->children[i], page->children[i], budget);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/bounds.h"
 #include "replication/values/bundle.h"
 #include "replication/values/list_pages.h"
 
@@ -224,10 +225,10 @@ static void count_name(struct large *large, struct twig *twig, const struct term
         const struct sibling *at = &terms[i].sibling;
         const struct span span = {at->dot.actor.incarnation, at->stamp, at->stamp, alive};
         if (terms[i].alive == alive)
-            large_note(large, summary_cover(&twig->found, &span));
+            large_note(large, summary_cover(&twig->own_part, &span));
     }
-    twig->own += alive;
-    twig->found.digest += alive ? digest_of(large, twig, terms, count) : 0;
+    twig->own_part.count += alive;
+    twig->own_part.digest += alive ? digest_of(large, twig, terms, count) : 0;
 }
 
 /* Notes an old sibling of a name that is changed, if it may stay: an increment leaves living ones,
@@ -238,11 +239,11 @@ static void count_if_left(struct large *large, struct twig *twig, const struct e
     const struct span span = {at->dot.actor.incarnation, at->stamp, at->stamp, term->alive};
     bool spared = change->removed && at->part && large_doubted_anchors(large) != NULL;
     if (term->alive ? change->increment != NULL : spared)
-        large_note(large, summary_cover(&twig->found, &span));
+        large_note(large, summary_cover(&twig->own_part, &span));
 }
 
-/* Counts the elements of the page itself. */
-static void count_own(struct large *large, struct twig *twig) {
+/* Counts the old elements of any page, but for those that are changed. */
+static void count_terms(struct large *large, struct twig *twig) {
     const struct elements *elements = twig->elements;
     uint32_t count, change = 0, changes = elements_change_count(elements);
     struct term *terms = page_terms(large, twig, &count);
@@ -261,6 +262,71 @@ static void count_own(struct large *large, struct twig *twig) {
             count_if_left(large, twig, met, &terms[k]);
     }
     free(terms);
+}
+
+static struct term term_of(const struct large *large, const struct twig *twig, uint32_t index) {
+    struct term term;
+    (void)term_at(twig->object, &twig->lifetimes, index, large->setup.wall_ms, &term);
+    term.alive = anchors_hold(&large->anchors, &term.sibling);
+    return term;
+}
+
+/* Counts the elements first..end-1 of a bundle that has each name once. Most are alive, and of the
+ * same writer as the one before: these only widen a span. */
+static void count_run(struct large *large, struct twig *twig, uint32_t first, uint32_t end) {
+    struct span span = {.alive = false};
+    uint64_t since = UINT64_MAX;
+    uint32_t actor = UINT32_MAX;
+    for (uint32_t i = first; i < end; i++) {
+        struct bundle_element at;
+        bundle_at(twig->object->bundle, i, &at);
+        if (at.name.len > 0 && at.name.data[0] == RESERVED_FIRST_BYTE && reserved_is(at.name))
+            continue;
+        if (at.actor == actor && at.stamp >= since && !at.part) {
+            const struct term term = {.name = at.name, .value = at.value};
+            span.oldest = least(span.oldest, at.stamp);
+            span.newest = most(span.newest, at.stamp);
+            twig->own_part.count++;
+            twig->own_part.digest += digest_of(large, twig, &term, 1);
+            continue;
+        }
+        const struct term term = term_of(large, twig, i);
+        count_name(large, twig, &term, 1);
+        large_note(large, span.alive ? summary_cover(&twig->own_part, &span) : RD_OK);
+        span = (struct span){term.sibling.dot.actor.incarnation, at.stamp, at.stamp, term.alive};
+        actor = term.alive ? at.actor : UINT32_MAX;
+        since = anchors_since(&large->anchors, span.writer);
+    }
+    large_note(large, span.alive ? summary_cover(&twig->own_part, &span) : RD_OK);
+}
+
+/* As count_terms, of such a bundle. */
+static void count_bundle(struct large *large, struct twig *twig) {
+    const struct bundle *bundle = twig->object->bundle;
+    uint32_t from = 0;
+    for (uint32_t i = 0; i < elements_change_count(twig->elements); i++) {
+        const struct element *change = elements_change_at(twig->elements, i);
+        bool found;
+        const uint32_t at = elements_change_place(twig->elements, change, bundle, &found);
+        count_run(large, twig, from, at);
+        from = at + found;
+        if (found) {
+            const struct term old = term_of(large, twig, at);
+            count_if_left(large, twig, change, &old);
+        }
+    }
+    count_run(large, twig, from, bundle->count);
+}
+
+/* Counts the elements of the page itself. */
+static void count_own(struct large *large, struct twig *twig) {
+    const struct bundle *bundle = twig->object->bundle;
+    const struct elements *elements = twig->elements;
+    const uint32_t changes = elements_change_count(elements);
+    if (bundle != NULL && bundle->names == bundle->count)
+        count_bundle(large, twig);
+    else
+        count_terms(large, twig);
     for (uint32_t i = 0; i < changes; i++) {
         const struct element *put = elements_change_at(elements, i);
         struct term term = {.name = put->name, .value = put->value, .alive = true};
@@ -287,15 +353,18 @@ static void add_child(struct large *large, struct summary *to, const struct summ
     }
 }
 
-/* Makes `found` of a page that has been read from its own elements and `found` of its children. */
-static void sum_up(struct large *large, struct twig *twig) {
-    summary_free(&twig->found);
+/* Makes `found` of a page that has been read from its own elements and `found` of its children.
+ * `recounts`: its own ones may have changed since it was last called. */
+static void sum_up(struct large *large, struct twig *twig, bool recounts) {
     assert(twig->object != NULL && twig->elements != NULL);
+    if (recounts) {
+        summary_free(&twig->own_part);
+        count_own(large, twig);
+    }
+    summary_free(&twig->found);
+    add_child(large, &twig->found, &twig->own_part, false);
     twig->found.height = 1;
-    twig->own = 0;
-    count_own(large, twig);
-    twig->found.count = twig->own;
-    twig->own_digest = twig->found.digest;
+    twig->own = (uint32_t)twig->own_part.count;
     for (unsigned i = 0; i < PAGE_FAN; i++)
         if (twig->children[i] != NULL)
             add_child(large, &twig->found, &twig->children[i]->found, false);
@@ -315,7 +384,7 @@ void twig_count(struct large *large, struct twig *twig) {
     for (unsigned i = 0; i < PAGE_FAN; i++)
         twig_count(large, twig->children[i]);
     bool unsure = twig->found.unsure;
-    sum_up(large, twig);
+    sum_up(large, twig, elements_change_count(twig->elements) > 0);
     twig->found.unsure |= unsure;
 }
 
@@ -369,7 +438,7 @@ static void survey(struct large *large, struct twig *twig, uint32_t *budget) {
         for (unsigned i = 0; i < PAGE_FAN; i++)
             if (twig->children[i] != NULL)
                 survey(large, twig->children[i], budget);
-        sum_up(large, twig);
+        sum_up(large, twig, true);
         compare(large, twig);
     }
     twig->left = twig->found.count;

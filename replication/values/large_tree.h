@@ -17,12 +17,12 @@ struct twig {
     struct lifetimes lifetimes;
     bool wanted; /* its key is among the wanted ones */
 
-    struct summary stored; /* as its parent has it */
-    uint32_t versions;     /* so many concurrent ones there are */
-    struct summary found;  /* of itself and all below, as far as they have been read */
-    uint32_t own;          /* living elements in this object */
-    uint64_t own_digest;   /* their part of found.digest */
-    bool edited;           /* its elements have been changed */
+    struct summary stored;   /* as its parent has it */
+    uint32_t versions;       /* so many concurrent ones there are */
+    struct summary found;    /* of itself and all below, as far as they have been read */
+    struct summary own_part; /* of that, what is in this object */
+    uint32_t own;            /* living elements in this object, with those that are being added */
+    bool edited;             /* its elements have been changed */
 
     uint64_t left;            /* of found.count, those that the view has not taken */
     struct resp_slice *names; /* its own ones of those, or NULL: see twig_list */

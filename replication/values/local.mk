@@ -10,6 +10,7 @@ replication_values_libvalues_a_SOURCES = \
 	replication/values/bundle.h \
 	replication/values/bundle_delta.c replication/values/bundle_diff.c \
 	replication/values/delta.c replication/values/delta.h \
+	replication/values/bundle_layers.c replication/values/bundle_layers.h \
 	replication/values/bundle_make.c \
 	replication/values/bundle_merge.c \
 	replication/values/amount.c \

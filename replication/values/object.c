@@ -699,8 +699,10 @@ uint64_t object_newest_stamp(const struct object *object) {
 uint64_t object_bytes(const struct object *object) {
     uint64_t bytes =
         sizeof *object + (uint64_t)object->version.count * sizeof *object->version.entries;
-    if (object->bundle != NULL) {
-        return bytes + object->bundle->row->len;
+    const struct bundle *bundle = object->bundle;
+    if (bundle != NULL) { /* the same with and without layers */
+        return bytes +
+               bundle_plain_len(bundle_head(bundle).len, bundle_all_bytes(bundle), bundle->count);
     }
     for (uint32_t i = 0; i < object->count; i++) {
         const struct sibling *sibling = &object->siblings[i];

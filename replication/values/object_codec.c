@@ -13,8 +13,8 @@
  *     length of the value, the value; in formats 2 and 3 the length is one more, and 0 says that this is a husk
  *   XXH3 of all before it, 8 bytes big-endian
  *
- * Equal objects give equal bytes, and the decoder takes nothing else, so bytes can be compared
- * instead of objects. The checksum finds accidents on disk or wire; it is no defence against
+ * Equal objects give equal bytes, and the decoder takes nothing else; only a long bundle may also
+ * be written in layers (bundle_layers.h). The checksum finds accidents on disk or wire; it is no defence against
  * forgers.
  */
 #include "replication/values/object.h"
@@ -445,7 +445,12 @@ static enum rd_err read_siblings(const uint8_t *bytes, size_t len, size_t at, st
     return refuse_double_dots(object);
 }
 
+static bool is_bundle(const uint8_t *bytes, size_t len) {
+    return len >= MIN_OBJECT_BYTES && bytes[0] == BUNDLE_FORMAT;
+}
+
 static bool is_whole(const uint8_t *bytes, size_t len) {
+    len = is_bundle(bytes, len) ? layers_verify(bytes, len) : len;
     return len >= MIN_OBJECT_BYTES && bytes_get_u64(bytes + len - CHECKSUM_BYTES) ==
                                           hash_xxh64(bytes, len - CHECKSUM_BYTES, 0);
 }
@@ -470,10 +475,6 @@ static enum rd_err decode(const void *bytes, size_t len, bool bare, struct blob 
     }
     *out = object;
     return RD_OK;
-}
-
-static bool is_bundle(const uint8_t *bytes, size_t len) {
-    return len >= MIN_OBJECT_BYTES && bytes[0] == BUNDLE_FORMAT;
 }
 
 /* `known_whole`: what the encoder wrote is believed. */

@@ -295,6 +295,9 @@ static void draw_edits(struct plan *plan, uint64_t seed) {
     if (prng_chance(&prng, 1, 2) && plan->request_weights[REQUEST_EDIT] > 0) {
         plan->world.node.inline_elements = 1u << prng_below(&prng, 6);
     }
+    if (prng_chance(&prng, 1, 2)) { /* its collections are too short to get layers otherwise */
+        plan->world.node.more_layer_room = 512u << prng_below(&prng, 3);
+    }
 }
 
 /* Mostly counters, on all sides of partitions, and nothing that excuses a wrong sum. */

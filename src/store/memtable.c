@@ -426,9 +426,11 @@ struct mem_row *memtable_put(struct memtable *mem, const struct mem_put *put) {
     if (row == NULL) {
         row = insert(mem, &put->at, place);
     }
+    const bool has_grown =
+        row->shares && row->value->bytes == put->value; /* so it will at a start */
+    mem->patched_bytes += put->patched && !has_grown ? put->value_len : 0;
     set_value(mem, row, put);
     set_due(mem, row, put->due_ms);
-    mem->patched_bytes += put->patched ? put->value_len : 0;
     row->live = put->live;
     row->digest = put->digest;
     return row;

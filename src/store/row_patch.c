@@ -12,7 +12,6 @@
 #include "store/row_patch.h"
 
 #include <assert.h>
-#include <endian.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -28,12 +27,6 @@
 #define USUAL_BYTES ((size_t)4096) /* nearly all patches are shorter */
 
 enum kind_of_step { KEEP, DROP, ADD, SHIFT, KINDS_OF_STEPS };
-
-static uint32_t number_at(const uint8_t *at) {
-    uint32_t number;
-    memcpy(&number, at, sizeof number);
-    return le32toh(number);
-}
 
 /* ---- making one ------------------------------------------------------------------------------ */
 
@@ -83,10 +76,10 @@ static void replace(struct walk *walk, size_t old_len, size_t new_len) {
 /* Passes `count` numbers, all of which should have grown by as much as the first one. */
 static void shift(struct walk *walk, size_t count) {
     const size_t len = count * NUMBER_BYTES;
-    const uint32_t more = number_at(walk->now) - number_at(walk->old);
+    const uint32_t more = bytes_get_le32(walk->now) - bytes_get_le32(walk->old);
     uint32_t differs = 0;
     for (size_t at = 0; at < len; at += NUMBER_BYTES) {
-        differs |= number_at(walk->now + at) ^ (number_at(walk->old + at) + more);
+        differs |= bytes_get_le32(walk->now + at) ^ (bytes_get_le32(walk->old + at) + more);
     }
     note(walk, SHIFT, len);
     note_number(walk, more);
@@ -165,9 +158,14 @@ static void walk_bundles(struct walk *walk, const struct bundle *old, const stru
     walk->now = index.now;
 }
 
+/* Stops where the layers begin that the two do not share. */
 static void walk_collections(struct walk *walk, const struct blob *old, const struct blob *now) {
     struct bundle before, after;
-    if (bundle_outline(old, &before) && bundle_outline(now, &after)) {
+    if (old->bytes == now->bytes && old->len <= now->len) {
+        keep(walk, old->len);
+    } else if (bundle_outline(old, &before) && bundle_outline(now, &after)) {
+        bundle_outline_base(&before);
+        bundle_outline_base(&after);
         walk_bundles(walk, &before, &after);
     } else {
         walk->failed = true;
@@ -256,15 +254,25 @@ static bool measure(const struct blob *old, struct resp_slice patch, size_t *new
 
 static void write_shifted(uint8_t *to, const uint8_t *from, const struct step *step) {
     for (size_t at = 0; at < step->len; at += NUMBER_BYTES) {
-        const uint32_t number = htole32(number_at(from + at) + (uint32_t)step->more);
-        memcpy(to + at, &number, sizeof number);
+        bytes_put_le32(to + at, bytes_get_le32(from + at) + (uint32_t)step->more);
     }
 }
 
+/* Makes room for the new value. One that only has more layers grows where the old one is. */
+static enum rd_err begin_value(const struct blob *old, struct resp_slice patch, struct blob **out) {
+    size_t len, at = CHECKSUM_BYTES;
+    struct step first;
+    if (!measure(old, patch, &len)) {
+        return RD_ECORRUPT;
+    }
+    const bool grows = read_step(patch, &at, &first) && first.kind == KEEP && first.len == old->len;
+    return grows ? blob_grow(old, len - old->len, layers_room(old->len), out)
+                 : blob_alloc(len, out);
+}
+
 enum rd_err row_patch_apply(const struct blob *old, struct resp_slice patch, struct blob **out) {
-    size_t len;
     struct step step;
-    enum rd_err err = measure(old, patch, &len) ? blob_alloc(len, out) : RD_ECORRUPT;
+    enum rd_err err = begin_value(old, patch, out);
     if (err != RD_OK) {
         return err;
     }
@@ -273,7 +281,7 @@ enum rd_err row_patch_apply(const struct blob *old, struct resp_slice patch, str
     for (size_t at = CHECKSUM_BYTES; at < patch.len && read_step(patch, &at, &step);) {
         if (step.kind == SHIFT) {
             write_shifted(to, from, &step);
-        } else if (step.kind != DROP) {
+        } else if (step.kind == ADD || (step.kind == KEEP && to != from)) {
             memcpy(to, step.kind == ADD ? step.added : from, step.len);
         }
         from += step.kind == ADD ? 0 : step.len;

@@ -25,10 +25,15 @@ static inline bool shared_bytes_pay(const uint8_t *bytes, size_t len) {
     return len >= SHARED_COLLECTION_BYTES && (bytes[0] == BUNDLE_FORMAT || len >= SHARED_ANY_BYTES);
 }
 
-/* The same of a blob. A short part of another blob is copied: it would keep all of that. */
+/* True of a blob that is no part of a much longer one. A row's room for layers does not count. */
+static inline bool shared_value_is_snug(const struct blob *value) {
+    return !blob_is_part(value) || blob_whole_len(value) <= (size_t)value->len + value->len / 4;
+}
+
+/* As shared_bytes_pay. A short part of a long blob is copied: it would keep all of that. */
 static inline bool shared_value_pays(const struct blob *value) {
     return shared_bytes_pay(value->bytes, value->len) &&
-           (!blob_is_part(value) || value->len >= SHARED_ANY_BYTES);
+           (value->len >= SHARED_ANY_BYTES || shared_value_is_snug(value));
 }
 
 /* What the allocator takes for `bytes` > 16: it has four sizes between two powers of two. */
@@ -40,7 +45,10 @@ static inline uint64_t allocated_bytes(uint64_t bytes) {
 /* About the memory that a shared value takes. Of a long one only the pages count that it uses. */
 static inline uint64_t shared_value_bytes(const struct blob *value) {
     const uint64_t spare = 128; /* the blob itself, and what its writer has left unused */
-    return value->len >= SHARED_ANY_BYTES ? value->len : allocated_bytes(value->len + spare);
+    if (value->len >= SHARED_ANY_BYTES) {
+        return value->len;
+    }
+    return allocated_bytes((blob_is_part(value) ? blob_whole_len(value) : value->len) + spare);
 }
 
 /* Makes room for `more` items. Error: RD_ENOMEM, nothing changed. */

@@ -25,6 +25,7 @@ struct site {
     struct object object;
     uint64_t actor;
     uint64_t now_ms; /* also the stamps */
+    struct layering layering;
 };
 
 static struct resp_slice slice(const char *text, size_t len) {
@@ -61,6 +62,7 @@ static enum rd_err try_write(struct site *site, enum kind kind, const char *text
     uint64_t was_ms = winner == NULL ? 0 : lifetime_of_key(&site->object, site->now_ms);
     struct collection_change change = {.elements = &elements,
                                        .was_ms = was_ms,
+                                       .layering = site->layering,
                                        .expires_ms =
                                            expires_ms == UINT64_MAX ? was_ms : expires_ms};
     enum rd_err err = collection_read(&site->object, winner, site->now_ms, 7, &elements);
@@ -88,6 +90,15 @@ static void must_have_same_bytes(const struct object *a, const struct object *b)
     buf_free(&two);
 }
 
+/* As must_have_same_bytes, but for layers. */
+static void must_be_the_same(const struct object *a, const struct object *b) {
+    struct object spread;
+    bool is_layered = a->bundle != NULL && bundle_is_layered(a->bundle);
+    MUST(object_digest(a) == object_digest(b) && object_copy_spread(a, &spread) == RD_OK);
+    must_have_same_bytes(is_layered ? &spread : a, b);
+    object_free(&spread);
+}
+
 /* Who has the object before is told what has changed, and then has the same. Who has another one
  * says so. */
 static void must_follow(const struct object *before, const struct object *after) {
@@ -113,12 +124,13 @@ static void must_follow(const struct object *before, const struct object *after)
 static void write_at(struct site *site, enum kind kind, const char *text, uint64_t expires_ms) {
     struct site apart = *site;
     struct object before;
+    apart.layering = (struct layering){0};
     MUST(object_copy(&site->object, &before) == RD_OK);
     MUST(object_copy_spread(&site->object, &apart.object) == RD_OK);
     MUST(try_write(site, kind, text, expires_ms) == RD_OK);
     MUST(try_write(&apart, kind, text, expires_ms) == RD_OK);
     object_check(&site->object);
-    must_have_same_bytes(&site->object, &apart.object);
+    must_be_the_same(&site->object, &apart.object);
     must_follow(&before, &site->object);
     object_free(&before);
     object_free(&apart.object);
@@ -156,11 +168,13 @@ static void merge(struct site *into, const struct site *from) {
     struct object_merge_result found = {0}, wanted = {0};
     MUST(object_copy_spread(&into->object, &a) == RD_OK);
     MUST(object_copy_spread(&from->object, &b) == RD_OK);
+    const bool were_equal = object_equal(&a, &b); /* then only layers may be taken over */
     MUST(object_merge(&into->object, &from->object, &found) == RD_OK);
     MUST(object_merge(&a, &b, &wanted) == RD_OK);
-    MUST(found.changed == wanted.changed && found.from_behind == wanted.from_behind);
+    MUST((found.changed == wanted.changed || were_equal) &&
+         found.from_behind == wanted.from_behind);
     object_check(&into->object);
-    must_have_same_bytes(&into->object, &a);
+    must_be_the_same(&into->object, &a);
     object_free(&a);
     object_free(&b);
     if (into->now_ms < from->now_ms)
@@ -207,6 +221,11 @@ static void must_show(const struct site *site, const char *wanted) {
 static void end(struct site *a, struct site *b) {
     object_free(&a->object);
     object_free(&b->object);
+}
+
+/* For every second run of a test: even short collections get layers. */
+static struct layering layering_of(int run) {
+    return (struct layering){.most_bytes = run % 2 == 0 ? 0 : UINT64_MAX, .more_room = 2000};
 }
 
 /* ---- what users see -------------------------------------------------------------------------- */
@@ -474,7 +493,7 @@ END_TEST
 
 /* A delta that says something else than what was done is refused, whatever it is. */
 START_TEST(damaged_deltas_are_refused) {
-    struct site a = {.actor = 1};
+    struct site a = {.actor = 1, .layering = layering_of(_i)};
     struct object before, made;
     struct prng prng;
     char text[100 * 8], *at = text;
@@ -556,7 +575,8 @@ START_TEST(nothing_is_lost_and_nothing_returns) {
     struct life life = {.count = 0};
     prng_seed(&life.prng, (uint64_t)_i);
     for (size_t i = 0; i < SITES; i++)
-        life.sites[i] = (struct site){.actor = i + 1, .now_ms = prng_below(&life.prng, 50)};
+        life.sites[i] = (struct site){
+            .actor = i + 1, .now_ms = prng_below(&life.prng, 50), .layering = layering_of(_i)};
     for (int step = 0; step < 120; step++) {
         struct site *into = &life.sites[prng_below(&life.prng, SITES)];
         const struct site *from = &life.sites[prng_below(&life.prng, SITES)];
@@ -648,7 +668,8 @@ END_TEST
 
 /* Writes many at once, then some here and there: what stays is copied in runs. */
 START_TEST(of_many_some_are_changed) {
-    struct site a = {.actor = 1}, b = {.actor = 2};
+    struct site a = {.actor = 1, .layering = layering_of(_i)};
+    struct site b = {.actor = 2, .layering = layering_of(_i)};
     struct prng prng;
     char text[MANY * 16], *at = text;
     prng_seed(&prng, (uint64_t)_i);
@@ -672,6 +693,71 @@ START_TEST(of_many_some_are_changed) {
             meet(&a, &b);
     }
     end(&a, &b);
+}
+END_TEST
+
+static void must_be_alike(const struct element *a, const struct element *b) {
+    MUST((a == NULL) == (b == NULL));
+    MUST(a == NULL || (resp_slice_compare(a->name, b->name) == 0 &&
+                       resp_slice_compare(a->value, b->value) == 0));
+}
+
+/* Does the same to both, by name, and at last by number. */
+static void must_behave_alike(struct elements *a, struct elements *b, struct prng *prng) {
+    for (uint64_t steps = prng_below(prng, 12); steps > 0; steps--) {
+        char text[16];
+        const int len = snprintf(text, sizeof text, "n%04d", (int)prng_below(prng, MANY + 9));
+        const struct resp_slice name = elements_keep(a, text, (size_t)len), end = slice("n07", 3);
+        must_be_alike(elements_find(a, name), elements_find(b, name));
+        if (prng_chance(prng, 1, 3))
+            MUST(elements_remove(a, name) == elements_remove(b, name));
+        else if (prng_chance(prng, 1, 2))
+            MUST(elements_put(a, name, name, 0) == RD_OK &&
+                 elements_put(b, name, name, 0) == RD_OK);
+        else if (resp_slice_compare(name, end) < 0)
+            MUST(elements_between(a, name, end) ==
+                 elements_index(b, end) - elements_index(b, name));
+        MUST(elements_count(a) == elements_count(b));
+    }
+    if (prng_chance(prng, 1, 2))
+        MUST(elements_index(a, slice("n05", 3)) == elements_index(b, slice("n05", 3)));
+    for (uint32_t i = elements_count(a); i > 0; i--)
+        must_be_alike(elements_at(a, i - 1), elements_at(b, i - 1));
+    MUST(elements_error(a) == RD_OK);
+}
+
+/* Their blocks are counted only when they are needed. */
+START_TEST(names_with_several_siblings_count_once) {
+    struct site all = {.actor = 9};
+    struct prng prng;
+    struct object spread;
+    prng_seed(&prng, (uint64_t)_i);
+    for (uint64_t actor = 1; actor <= 3; actor++) {
+        struct site one = {.actor = actor, .now_ms = actor};
+        char text[MANY * 16], *at = text;
+        for (int i = 0; i < MANY; i++)
+            if (i == 0 || prng_chance(&prng, 1, actor))
+                at += snprintf(at, 16, "%sn%04d=%d", i > 0 ? " " : "", i, (int)actor);
+        write_hash(&one, text);
+        merge(&all, &one);
+        object_free(&one.object);
+    }
+    write_hash(&all, "n0000=9"); /* makes one piece of them */
+    MUST(all.object.bundle->names == MANY && all.object.count > MANY);
+    MUST(object_copy_spread(&all.object, &spread) == RD_OK);
+    for (int round = 0; round < 20; round++) {
+        struct elements lazy, fork, eager;
+        MUST(collection_read(&all.object, object_winner(&all.object, 0), 0, 1, &lazy) == RD_OK);
+        MUST(collection_read(&spread, object_winner(&spread, 0), 0, 1, &eager) == RD_OK);
+        MUST(elements_find(&lazy, slice("n0300", 5)) != NULL && lazy.living.uncounted > 0);
+        MUST(elements_fork(&lazy, &fork) == RD_OK);
+        must_behave_alike(round % 2 == 0 ? &lazy : &fork, &eager, &prng);
+        elements_free(&fork);
+        elements_free(&lazy);
+        elements_free(&eager);
+    }
+    object_free(&spread);
+    object_free(&all.object);
 }
 END_TEST
 
@@ -700,6 +786,7 @@ int main(void) {
     tcase_add_loop_test(tcase, without_memory_nothing_changes, 0, 2);
     tcase_add_loop_test(tcase, without_memory_nothing_is_merged, 0, 2);
     tcase_add_loop_test(tcase, of_many_some_are_changed, 0, test_share(20));
+    tcase_add_loop_test(tcase, names_with_several_siblings_count_once, 0, 2);
     tcase_add_loop_test(tcase, nothing_is_lost_and_nothing_returns, 0, test_share(200));
     suite_add_tcase(suite, tcase);
     return test_run(suite);

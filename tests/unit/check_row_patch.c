@@ -17,7 +17,7 @@
 #include "tests/unit/must.h"
 
 enum { NAMES = 600, WRITES = 200, LARGE_BYTES = 600000 };
-enum sort { HASH, STRING, LARGE_STRING, SORTS };
+enum sort { HASH, LAYERED_HASH, STRING, LARGE_STRING, SORTS };
 
 /* A key that is written again and again, the same way for the same seed. */
 struct key {
@@ -48,7 +48,8 @@ static void write_fields(struct key *key, unsigned count) {
             (void)elements_remove(&elements, name);
         }
     }
-    const struct collection_change change = {.elements = &elements};
+    const struct collection_change change = {
+        .elements = &elements, .layering.most_bytes = key->sort == LAYERED_HASH ? UINT64_MAX : 0};
     MUST(collection_write(&key->object, &change, &dot, stamp, 0, &last) == RD_OK);
     key->last = last;
     elements_free(&elements);
@@ -75,7 +76,7 @@ static void write_string(struct key *key) {
 }
 
 static void write_key(struct key *key) {
-    if (key->sort == HASH) {
+    if (key->sort <= LAYERED_HASH) {
         write_fields(key, key->row == NULL ? 2 * NAMES : 1 + (unsigned)prng_below(&key->prng, 5));
     } else {
         write_string(key);
@@ -110,7 +111,7 @@ START_TEST(a_small_change_is_a_short_patch) {
         struct blob *old = blob_ref(key.row), *made;
         write_key(&key);
         struct blob *patch = row_patch_make(old, key.row);
-        MUST(patch != NULL && patch->len < 700);
+        MUST(patch != NULL && patch->len < (key.sort == LAYERED_HASH ? 3000 : 700));
         MUST(row_patch_apply(old, bytes_of(patch), &made) == RD_OK);
         MUST(resp_slice_compare(bytes_of(made), bytes_of(key.row)) == 0);
         MUST(row_patch_apply(made, bytes_of(patch), &made) == RD_ECORRUPT);
@@ -164,7 +165,7 @@ END_TEST
 
 /* The journal relies on this without comparing the rows. */
 START_TEST(a_delta_makes_the_very_row) {
-    struct key key = new_key(HASH, 5);
+    struct key key = new_key(_i, 5);
     for (int i = 0; i < 10 * WRITES; i++) {
         struct blob *old = blob_ref(key.row), *made;
         write_key(&key);
@@ -347,19 +348,37 @@ START_TEST(patches_fill_a_journal_by_the_size_of_their_rows) {
 }
 END_TEST
 
+/* A start appends them where the row lies, so they cost it only their own bytes. */
+START_TEST(layers_fill_a_journal_by_their_own_size) {
+    char reason[STORE_REASON_BYTES];
+    struct rig rig = {.engine = RIG_BLOCKS, .fsync = STORE_FSYNC_NO, .memtable_bytes = 1 << 17};
+    struct key key = new_key(LAYERED_HASH, 6);
+    struct store_stats stats;
+    rig_make_dir(&rig);
+    ck_assert_msg(rig_start(&rig, reason) == RD_OK, "%s", reason);
+    store_set_level(rig.store, 1);
+    (void)store_versions(&rig, &key, false);
+    store_stats(rig.store, &stats);
+    ck_assert_uint_eq(stats.merges, 0);
+    rig_close(&rig);
+    free_key(&key);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("row_patch");
     TCase *tc = tcase_create("row_patch");
     tcase_set_timeout(tc, 120);
     tcase_add_loop_test(tc, a_small_change_is_a_short_patch, 0, SORTS);
     tcase_add_loop_test(tc, one_element_of_a_small_collection_is_a_short_patch, 0, 6);
-    tcase_add_test(tc, a_delta_makes_the_very_row);
+    tcase_add_loop_test(tc, a_delta_makes_the_very_row, HASH, STRING);
     tcase_add_loop_test(tc, another_value_has_no_patch, 0, SORTS * SORTS);
     tcase_add_loop_test(tc, a_damaged_patch_is_refused_or_stays_in_bounds, 0, LARGE_STRING);
     tcase_add_loop_test(tc, a_start_applies_the_patches, 0, 2 * SORTS);
     tcase_add_test(tc, the_patch_of_a_failed_commit_does_not_count_behind_a_merge);
     tcase_add_test(tc, a_folder_that_the_first_release_opens_has_no_patches);
     tcase_add_test(tc, patches_fill_a_journal_by_the_size_of_their_rows);
+    tcase_add_test(tc, layers_fill_a_journal_by_their_own_size);
     suite_add_tcase(suite, tc);
     return test_run(suite);
 }

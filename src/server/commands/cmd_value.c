@@ -128,7 +128,7 @@ static enum call_progress read_reply(struct call *call, uint32_t part, struct cl
         bool string = winner->kind == KIND_STRING;
         op.value = string ? winner->value : NULL;
         op.expires_ms = string ? winner->expires_ms : lifetime_of_key(&reply->object, op.now_ms);
-        op.written_ms = hlc_wall_ms(winner->stamp);
+        op.written_ms = collection_written_ms(&reply->object, winner);
     }
     if (call->observation.begun && call->clients->tracking != NULL) {
         tracking_field_expires(
