@@ -147,9 +147,15 @@ static enum rd_err read_head(struct node *node, uint16_t member, const struct wi
 static enum rd_err read_sent(struct node *node, uint16_t member, const struct wire_msg *msg,
                              struct object *sent) {
     enum rd_err err = read_object(node, msg, sent);
-    /* the sender of a delta has all of the object to deal with, and is as slow for it */
-    bool patched = err == RD_OK && delta_is(msg->write.object);
-    coordinator_carries(&node->co, member, patched ? object_bytes(sent) : msg->write.object.len);
+    const struct resp_slice bytes = msg->write.object;
+    uint64_t cargo = bytes.len;
+    if (err == RD_OK && bundle_is_delta(bytes)) { /* its sender is as slow for it as this node */
+        (void)blob_new(bytes.data, bytes.len, &sent->bundle->delta); /* for the journal */
+        cargo = core_cargo_of(&node->core, sent->bundle->row, bytes.len);
+    } else if (err == RD_OK && delta_is(bytes)) {
+        cargo = object_bytes(sent);
+    }
+    coordinator_carries(&node->co, member, cargo);
     return err;
 }
 

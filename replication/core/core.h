@@ -108,4 +108,8 @@ void core_begin_incarnation(struct core *core);
  * name its next writes in a way that none of those can have. */
 void core_renew_names(struct core *core);
 
+/* What a write counts for as cargo (cargo.h), of whose `row` only `sent` bytes travel. All of it,
+ * unless it is a collection that the disks get only the change of. */
+uint64_t core_cargo_of(const struct core *core, const struct blob *row, uint64_t sent);
+
 #endif

@@ -67,6 +67,7 @@ struct node_conf {
     bool hinted_handoff;     /* what homes miss is kept for them */
     uint64_t max_hint_bytes; /* of all hints together */
     uint64_t handoff_rate;   /* bytes per second of background transfer; 0: as fast as it goes */
+    bool journals_changes;   /* of a collection the store writes only what has changed */
     bool commits_sync;       /* each one waits for the disk */
     bool anti_entropy;
     uint32_t anti_entropy_interval_ms; /* of a pair of replicas, on average */

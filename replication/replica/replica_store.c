@@ -217,8 +217,12 @@ static enum rd_err flush_entry(struct replica *replica, struct replica_entry *en
     if (entry->hint == NULL)
         describe_row(replica, entry, due, effect);
     *bytes += entry->key->len + (value == NULL ? 0 : value->len);
-    if (value != NULL)
-        cargo_add(&replica->core->cargo, replica->core->now.mono_us, value->len);
+    if (value != NULL && value->len >= CARGO_LEAST_BYTES) {
+        const struct blob *written =
+            effect->store_put.delta != NULL ? effect->store_put.delta : value;
+        cargo_add(&replica->core->cargo, replica->core->now.mono_us,
+                  core_cargo_of(replica->core, value, written->len));
+    }
     if (replica->any_lost && *lost_place(replica, entry) == entry->hash)
         *lost_place(replica, entry) = 0;
     entry->stored_digest = effect->store_put.new_digest;

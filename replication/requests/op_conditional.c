@@ -139,7 +139,8 @@ bool op_conditional_send(struct coordinator *co, struct request *head, struct re
         home->asked = peers_send(co->peers, home->member, frame);
         assert(home->asked); /* it is healthy, so it has a link */
         home->asked_us = co->core->now.mono_us;
-        coordinator_carries(co, home->member, head->write.encoded->len);
+        coordinator_carries(co, home->member,
+                            core_cargo_of(co->core, head->write.encoded, frame->len));
     }
     blob_unref(frame);
     co->core->stats.conditional_writes++;

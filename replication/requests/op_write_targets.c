@@ -170,8 +170,7 @@ static bool send(struct coordinator *co, const struct request *request, uint16_t
                  struct blob *frame) {
     if (!peers_send(co->peers, member, frame))
         return false;
-    coordinator_carries(co, member,
-                        request->write.encoded->len); /* it stores all, of a delta too */
+    coordinator_carries(co, member, core_cargo_of(co->core, request->write.encoded, frame->len));
     if (request->rmw != NULL && request->rmw->together != 0)
         together_mark(co->core->effects, request->rmw->together);
     return true;

@@ -189,8 +189,9 @@ static enum rd_err patch(struct coordinator *co, const struct object *old,
         return err == RD_ENOMEM ? err : RD_EAGAIN;
     write->sent.bundle->delta = write->row; /* for the journal */
     write->row = blob_ref(write->sent.bundle->row);
-    /* the sender has all of the object to deal with, and is as slow for it */
-    coordinator_carries(co, write->asker.member, object_bytes(&write->sent));
+    /* the sender has as much to do, and is as slow for it */
+    coordinator_carries(co, write->asker.member,
+                        core_cargo_of(co->core, write->row, write->sent.bundle->delta->len));
     return RD_OK;
 }
 

@@ -20,7 +20,7 @@ struct walk {
     const struct object *object;
     struct lifetimes lifetimes;
     uint64_t wall_ms;
-    uint32_t index;
+    uint32_t index, end;
 };
 
 /* False if it is plain to see that there is none. */
@@ -33,18 +33,25 @@ static bool may_have_one(const struct object *object) {
 }
 
 static struct walk begin_walk(const struct object *object, uint64_t wall_ms) {
-    struct walk walk = {.object = object, .lifetimes = lifetimes_of(object), .wall_ms = wall_ms};
-    uint8_t first[RESERVED_BYTES + 1];
-    bool found;
+    struct walk walk = {.object = object,
+                        .lifetimes = lifetimes_of(object),
+                        .wall_ms = wall_ms,
+                        .end = object->count};
+    uint8_t first[RESERVED_BYTES + 1], behind[RESERVED_BYTES + 1];
     reserved_begin(RESERVED_ANCHOR, first);
-    if (object->bundle != NULL)
-        walk.index = bundle_index(object->bundle, (struct resp_slice){first, sizeof first}, &found);
+    reserved_begin(RESERVED_SUMMARY, behind);
+    if (object->bundle != NULL) {
+        walk.index =
+            bundle_index_near_end(object->bundle, (struct resp_slice){first, sizeof first});
+        walk.end =
+            bundle_index_near_end(object->bundle, (struct resp_slice){behind, sizeof behind});
+    }
     return walk;
 }
 
 static bool next(struct walk *walk, struct anchor *out, enum kind *kind) {
     struct term term;
-    while (walk->index < walk->object->count) {
+    while (walk->index < walk->end) {
         if (!term_at(walk->object, &walk->lifetimes, walk->index++, walk->wall_ms, &term) ||
             !term.alive || term.name.len != NAME_BYTES || !reserved_is(term.name) ||
             term.name.data[RESERVED_BYTES] != RESERVED_ANCHOR ||
@@ -69,7 +76,7 @@ enum rd_err anchors_read(const struct object *object, enum kind kind, uint64_t w
                          struct anchors *out) {
     struct walk walk = begin_walk(object, wall_ms);
     enum kind met;
-    *out = (struct anchors){.items = malloc((object->count - walk.index + 1) * sizeof *out->items)};
+    *out = (struct anchors){.items = malloc((walk.end - walk.index + 1) * sizeof *out->items)};
     if (out->items == NULL)
         return RD_ENOMEM;
     while (next(&walk, &out->items[out->count], &met))

@@ -98,8 +98,9 @@ struct resp_slice bundle_name(const struct bundle *bundle, uint32_t index) {
     return take_slice(&at);
 }
 
-uint32_t bundle_index(const struct bundle *bundle, struct resp_slice name, bool *found) {
-    uint32_t from = 0, to = bundle->count;
+/* As bundle_index, where the result is known to be `from` to `to`. */
+static inline uint32_t search(const struct bundle *bundle, struct resp_slice name, uint32_t from,
+                              uint32_t to, bool *found) {
     *found = false;
     while (from < to) {
         uint32_t middle = from + (to - from) / 2;
@@ -112,6 +113,23 @@ uint32_t bundle_index(const struct bundle *bundle, struct resp_slice name, bool 
             to = middle;
     }
     return from;
+}
+
+uint32_t bundle_index(const struct bundle *bundle, struct resp_slice name, bool *found) {
+    return search(bundle, name, 0, bundle->count, found);
+}
+
+uint32_t bundle_index_within(const struct bundle *bundle, struct resp_slice name, uint32_t from,
+                             uint32_t to) {
+    bool found;
+    return search(bundle, name, from, to, &found);
+}
+
+uint32_t bundle_index_near_end(const struct bundle *bundle, struct resp_slice name) {
+    uint32_t to = bundle->count, step = 1;
+    for (; step <= to && resp_slice_compare(bundle_name(bundle, to - step), name) >= 0; step *= 4)
+        to -= step;
+    return bundle_index_within(bundle, name, step <= to ? to - step + 1 : 0, to);
 }
 
 uint64_t bundle_bytes(const struct bundle *bundle, uint32_t first, uint32_t last) {

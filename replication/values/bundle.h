@@ -88,6 +88,11 @@ struct resp_slice bundle_name(const struct bundle *bundle, uint32_t index);
 /* The place of the first element whose name is not below `name`; `*found`: it has that name. */
 uint32_t bundle_index(const struct bundle *bundle, struct resp_slice name, bool *found);
 
+/* The same where that place is known to be `from` to `to`, and where it is likely near the end. */
+uint32_t bundle_index_within(const struct bundle *bundle, struct resp_slice name, uint32_t from,
+                             uint32_t to);
+uint32_t bundle_index_near_end(const struct bundle *bundle, struct resp_slice name);
+
 /* True if the row has layers. */
 static inline bool bundle_is_layered(const struct bundle *bundle) {
     return bundle->layers.piece_count > 0;

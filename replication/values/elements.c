@@ -186,13 +186,9 @@ static uint32_t find_block(const struct elements *elements, const struct element
     return from;
 }
 
-static struct place locate(struct elements *elements, const struct element_index *index,
-                           struct resp_slice name) {
-    struct place place = {0};
-    if (index->block_count == 0) {
-        return place;
-    }
-    place.block = find_block(elements, index, name);
+static inline struct place locate_in(struct elements *elements, const struct element_index *index,
+                                     uint32_t block, struct resp_slice name) {
+    struct place place = {.block = block};
     const struct element *items = items_of(elements, index, place.block);
     uint32_t len = block_len(index, place.block), to = len;
     if (resp_slice_compare(items[len - 1].name, name) < 0) { /* as when they come in order */
@@ -214,6 +210,13 @@ static struct place locate(struct elements *elements, const struct element_index
         }
     }
     return place;
+}
+
+static struct place locate(struct elements *elements, const struct element_index *index,
+                           struct resp_slice name) {
+    return index->block_count == 0
+               ? (struct place){0}
+               : locate_in(elements, index, find_block(elements, index, name), name);
 }
 
 /* The block that has the element with that number. Those of a bundle are all equally long. */
@@ -466,24 +469,35 @@ const struct element *elements_find(const struct elements *elements, struct resp
     return items != NULL ? &items[place.at] : NULL; /* none, too, if the block could not be read */
 }
 
-static uint32_t number_of(const struct element_index *index, struct place place) {
-    return index->block_count == 0 ? 0 : index->blocks[place.block].start + place.at;
+/* Counts the living elements before `name`. Reads no block where the bundle can tell. */
+static uint32_t count_before(struct elements *elements, struct resp_slice name) {
+    const struct element_index *living = &elements->living;
+    if (living->block_count == 0) {
+        return 0;
+    }
+    const uint32_t number = find_block(elements, living, name);
+    const struct element_block *block = &living->blocks[number];
+    const struct bundle *bundle = elements->bundle;
+    if (block->items != NULL || bundle->names < bundle->count) {
+        return block->start + locate_in(elements, living, number, name).at;
+    }
+    const uint32_t end = block->from + block_len(living, number);
+    return block->start + bundle_index_within(bundle, name, block->from, end) - block->from;
 }
 
 uint32_t elements_index(const struct elements *elements, struct resp_slice name) {
     count_all(reading(elements));
-    return number_of(&elements->living, locate(reading(elements), &elements->living, name));
+    return count_before(reading(elements), name);
 }
 
 uint32_t elements_between(const struct elements *elements, struct resp_slice from,
                           struct resp_slice to) {
     const struct element_index *living = &elements->living;
-    const struct place first = locate(reading(elements), living, from);
-    const struct place end = locate(reading(elements), living, to);
     if (living->uncounted > 0) {
-        count_blocks(reading(elements), first.block, end.block);
+        count_blocks(reading(elements), find_block(elements, living, from),
+                     find_block(elements, living, to) + 1);
     }
-    return number_of(living, end) - number_of(living, first);
+    return count_before(reading(elements), to) - count_before(reading(elements), from);
 }
 
 /* Puts `element` into an index, in place of that of its name if there is one. */

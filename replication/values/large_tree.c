@@ -389,20 +389,22 @@ void twig_count(struct large *large, struct twig *twig) {
 }
 
 void twig_read_summaries(struct large *large, struct twig *twig) {
-    for (unsigned i = 0; i < PAGE_FAN && twig->id.depth < PAGE_MOST_DEPTH; i++) {
-        uint8_t room[RESERVED_BYTES + 2];
-        struct resp_slice name = twig_summary_name(i, room);
-        struct term term;
-        uint32_t at, end = range_of(twig->object, name, &at);
-        for (; at < end; at++) {
-            bool is_one =
-                any_term(large, twig, at, &term) && resp_slice_compare(term.name, name) == 0;
-            struct twig *child = is_one ? twig_child(large, twig, i) : NULL;
-            if (child == NULL)
-                continue;
-            large_note(large, summary_decode(term.value, &child->stored));
-            child->stored.unsure |= ++child->versions > 1;
-        }
+    const struct bundle *bundle = twig->object->bundle;
+    uint8_t room[RESERVED_BYTES + 2];
+    const struct resp_slice first = twig_summary_name(0, room);
+    struct term term;
+    if (twig->id.depth == PAGE_MOST_DEPTH)
+        return;
+    for (uint32_t at = bundle != NULL ? bundle_index_near_end(bundle, first) : 0;
+         at < twig->object->count; at++) {
+        bool is_one = any_term(large, twig, at, &term) && term.name.len == first.len &&
+                      memcmp(term.name.data, first.data, first.len - 1) == 0 &&
+                      term.name.data[first.len - 1] < PAGE_FAN;
+        struct twig *child = is_one ? twig_child(large, twig, term.name.data[first.len - 1]) : NULL;
+        if (child == NULL)
+            continue;
+        large_note(large, summary_decode(term.value, &child->stored));
+        child->stored.unsure |= ++child->versions > 1;
     }
 }
 
@@ -564,7 +566,7 @@ void twig_gather(struct large *large, const struct twig *twig, uint64_t first, u
                                         .value = term.value,
                                         .expires_ms = term.sibling.expires_ms,
                                         .removed = term.sibling.part}; /* a closer look */
-        uint64_t hash = page_hash(term.name);
+        uint64_t hash = first == 0 && last >= page_width(0) - 1 ? 0 : page_hash(term.name);
         if (hash >= first && hash <= last)
             large_note(large, buf_append(found, &element, sizeof element));
     }
@@ -574,11 +576,18 @@ static int by_element_name(const void *a, const void *b) {
     return resp_slice_compare(((const struct element *)a)->name, ((const struct element *)b)->name);
 }
 
+static bool is_sorted(const struct element *all, size_t count) {
+    bool sorted = true;
+    for (size_t i = 1; i < count && sorted; i++)
+        sorted = by_element_name(&all[i - 1], &all[i]) <= 0;
+    return sorted;
+}
+
 void large_deliver(struct large *large, struct buf *found, struct elements *into) {
     struct element *all = (struct element *)(void *)buf_data(found);
     size_t count = buf_len(found) / sizeof *all;
     struct path path;
-    if (count > 0)
+    if (!is_sorted(all, count)) /* those of one object are */
         qsort(all, count, sizeof *all, by_element_name);
     for (size_t i = 0, end; i < count; i = end) {
         struct element element = all[i];

@@ -60,6 +60,8 @@ static const struct scenario scenarios[] = {
      0, scenario_removal_in_a_page_without_its_key},
     {"paged_write_sends_little", "a write to a large set sends what it changes, in one frame", 0,
      scenario_paged_write_sends_little},
+    {"busy_collection_stretches_time", "small writes to a long collection extend no timeout", 0,
+     scenario_busy_collection_stretches_time},
     {"sweep_meets_a_new_member", "a sweep leaves the members that are added while it reads", 0,
      scenario_sweep_meets_a_new_member},
     {"forgets_that_it_was_split", "a key whose members are all in pages is not empty", 0,

@@ -485,6 +485,32 @@ void scenario_paged_write_sends_little(struct cluster *c) {
     cluster_stop(&c);
 }
 
+/* Had each write counted as a large value on its way (cargo.h), everybody would wait some seconds
+ * longer for an answer that is lost. In the second half the hash has pages. */
+void scenario_busy_collection_stretches_time(struct cluster *c) {
+    char key[32];
+    struct world_conf conf = conf_for(3);
+    conf.node.inline_elements = 60;
+    conf.node.journals_changes = conf.memory = conf.resident = true;
+    c = begin_with(&conf, key);
+    struct buf order = {0};
+    mem_printf(&order, "*1long=%0*d%c", 400000, 1, '\0');
+    cluster_append(c, 1, key, (const char *)buf_data(&order));
+    buf_free(&order);
+    cluster_elapse_ms(c, 1000);
+    for (unsigned i = 0; i < 120; i++) {
+        char text[16];
+        snprintf(text, sizeof text, "*1f%u=1", i);
+        cluster_append(c, 1, key, text);
+    }
+    cluster_lose(c, 1, 2, WIRE_TOGETHER, 1000);
+    cluster_lose(c, 1, 3, WIRE_TOGETHER, 1000);
+    const struct op *late = cluster_append_later(c, 1, key, "*1last=1");
+    cluster_elapse_ms(c, conf.node.request_timeout_ms + 200);
+    cluster_expect_true(c, late->answered, "a write fails after request-timeout");
+    cluster_stop(&c);
+}
+
 /* ---- a queue --------------------------------------------------------------------------------- */
 
 /* Pushes and pops `count` times ten elements, and returns the bytes of the list at n2. */

@@ -9,6 +9,7 @@
 #include "net/address.h"
 #include "net/tls.h"
 #include "server/config/peer_secrets.h"
+#include "store/conf.h"
 
 #define MAX_REQUESTS 65536 /* in flight in one node */
 #define OTHER_FILES 512    /* that are not clients: links to peers, the store, the log */
@@ -103,6 +104,7 @@ void setup_node_conf(const struct config *config, struct node_conf *out) {
     out->max_object_bytes = config->max_object_bytes;
     out->max_requests = MAX_REQUESTS;
     out->read_repair = config->read_repair;
+    out->journals_changes = config->storage_engine == STORE_ENGINE_BLOCKS;
     out->commits_sync = setup_fsync(config) == STORE_FSYNC_ALWAYS;
     out->anti_entropy = config->anti_entropy;
     out->anti_entropy_interval_ms = (uint32_t)config->anti_entropy_interval_ms;
