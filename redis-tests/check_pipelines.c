@@ -320,6 +320,42 @@ START_TEST(a_pipeline_lists_one_set_with_pages_at_a_time) {
 }
 END_TEST
 
+/* Replies how many steps a whole HSCAN takes, if it shows as many fields as there are. */
+#define COUNTS_STEPS                                                                               \
+    "EVAL \"local at, steps, seen = '0', 0, 0 repeat "                                             \
+    "local page = redis.call('HSCAN', KEYS[1], at) "                                               \
+    "at, steps, seen = page[1], steps + 1, seen + #page[2] / 2 until at == '0' "                   \
+    "return seen == redis.call('HLEN', KEYS[1]) and steps\" 1 h"
+
+/* HGETALL goes through it in steps, a script in one. Of the second one, a field is a counter. */
+START_TEST(a_long_hash_without_pages_is_listed_in_steps) {
+    struct cluster *three = cluster_start(3, "");
+    struct raw raw;
+    raw_open(&raw, three->nodes[0].port);
+    raw_command(&raw, "EVAL \"for i = 1, 9000 do redis.call('HSET', KEYS[1], i, i) end\" 1 h");
+    (void)raw_reply(&raw);
+    for (int round = 0; round < 2; round++) {
+        struct buf listed = {0};
+        size_t len;
+        raw_command(&raw, "HGETALL h");
+        raw_command(&raw, "EVAL \"return redis.call('HGETALL', KEYS[1])\" 1 h");
+        raw_command(&raw, "HINCRBY h 17 1");
+        expect_members(&raw, 18000);
+        const uint8_t *bytes = raw_bytes(&raw, &len);
+        ck_assert_int_eq(buf_append(&listed, bytes, len), RD_OK);
+        expect_members(&raw, 18000);
+        bytes = raw_bytes(&raw, &len);
+        ck_assert(len == buf_len(&listed) && memcmp(bytes, buf_data(&listed), len) == 0);
+        raw_expect(&raw, round == 0 ? ":18" : ":19");
+        buf_free(&listed);
+    }
+    raw_command(&raw, COUNTS_STEPS);
+    raw_expect(&raw, ":65");
+    raw_close(&raw);
+    cluster_free(&three);
+}
+END_TEST
+
 static void load_script(struct raw *raw, const char *text, char name[41]) {
     struct buf command = {0};
     ck_assert_int_eq(buf_printf(&command, "SCRIPT LOAD \"%s\"\r\n", text), RD_OK);
@@ -436,6 +472,7 @@ int main(void) {
     tcase_add_test(own, counts_see_what_stands_before_them);
     tcase_add_test(own, a_set_with_pages_is_listed_as_of_one_moment);
     tcase_add_test(own, a_pipeline_lists_one_set_with_pages_at_a_time);
+    tcase_add_test(own, a_long_hash_without_pages_is_listed_in_steps);
     tcase_add_test(own, scripts_keep_their_order_within_a_slot);
     tcase_add_loop_test(own, scripts_publish_in_their_order, 0, 2);
     tcase_add_test(own, scripts_that_wait_get_the_new_rights);

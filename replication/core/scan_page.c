@@ -64,11 +64,13 @@ static enum rd_err put(struct buf *page, struct resp_slice bytes) {
     return err == RD_OK ? buf_append(page, bytes.data, bytes.len) : err;
 }
 
-enum rd_err scan_page_add(struct buf *page, struct resp_slice key, struct resp_slice value) {
+enum rd_err scan_page_add(struct buf *page, struct resp_slice key, struct resp_slice value,
+                          bool samples) {
     struct object object;
     struct buf bytes = {0};
     size_t before = buf_len(page);
-    enum rd_err err = object_decode_bare(value.data, value.len, &object);
+    enum rd_err err =
+        (samples ? object_decode_sample : object_decode_bare)(value.data, value.len, &object);
     if (err != RD_OK)
         return err == RD_ENOMEM ? err : RD_ECORRUPT;
     err = object_encode(&object, &bytes);

@@ -52,8 +52,10 @@ struct scan_entry {
     struct resp_slice key, object; /* borrowed from the page */
 };
 
-/* Appends `key` with the object stored as `value`, stripped. Errors: RD_ENOMEM, RD_ECORRUPT (it is no object); nothing was added. */
-enum rd_err scan_page_add(struct buf *page, struct resp_slice key, struct resp_slice value);
+/* Appends `key` with the object stored as `value`, stripped; `samples`: as by object_decode_sample.
+ * Errors: RD_ENOMEM, RD_ECORRUPT (it is no object); nothing was added. */
+enum rd_err scan_page_add(struct buf *page, struct resp_slice key, struct resp_slice value,
+                          bool samples);
 
 /* Takes the entry at *at and moves *at behind it. Error: RD_EPROTO (the end of the page is *at = page.len, to be asked before). */
 enum rd_err scan_page_next(struct resp_slice page, size_t *at, struct scan_entry *out);

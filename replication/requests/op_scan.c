@@ -10,6 +10,7 @@
 
 #include "replication/requests/coordinator.h"
 #include "replication/requests/op_scan_wave.h"
+#include "replication/values/bundle.h"
 #include "replication/values/key_order.h"
 #include "replication/values/page.h"
 
@@ -251,11 +252,18 @@ static bool is_disputed(const struct coordinator *co, const struct op_scan *op, 
     return false;
 }
 
-/* Merges all copies of the key into `merged`. `*held`: one of them has a value, be it replaced. */
+/* What is seen of the copies of a key while they are merged. */
+struct listed {
+    bool held;      /* one of them has a value, be it replaced */
+    bool differ;    /* in their bytes */
+    unsigned kinds; /* a bit for the kind of each sibling */
+};
+
+/* Merges all copies of the key into `merged`. */
 static enum rd_err merge_copies(struct op_scan *op, uint16_t slot, struct resp_slice key,
-                                struct object *merged, bool *held) {
+                                struct object *merged, struct listed *out) {
+    struct resp_slice last = {0};
     enum rd_err err = RD_OK;
-    *held = false;
     for (uint32_t i = 0; i < op->source_count && err == RD_OK; i++) {
         struct object copy;
         if (!lists(&op->sources[i], slot, key))
@@ -264,11 +272,23 @@ static enum rd_err merge_copies(struct op_scan *op, uint16_t slot, struct resp_s
         err = object_decode(bytes.data, bytes.len, &copy);
         if (err != RD_OK)
             return err == RD_ENOMEM ? err : RD_OK; /* checked by its sender: nothing to go by */
-        *held |= copy.count > 0;
+        out->held |= copy.count > 0;
+        out->differ |= last.data != NULL && resp_slice_compare(last, bytes) != 0;
+        last = bytes;
+        out->kinds |= copy.bundle != NULL ? 1u << copy.bundle->kind : 0;
+        for (uint32_t k = 0; copy.bundle == NULL && k < copy.count; k++)
+            out->kinds |= 1u << copy.siblings[k].kind;
         err = object_merge(merged, &copy, NULL);
         object_free(&copy);
     }
     return err;
+}
+
+/* True if the elements that samples leave out may keep the key alive, or give it another type. */
+static bool needs_all_elements(const struct listed *listed, const struct sibling *winner) {
+    const unsigned kinds = listed->kinds & ~(1u << KIND_TTL);
+    return listed->differ && (kinds & ~(1u << KIND_STRING)) != 0 &&
+           (winner == NULL || kinds != 1u << winner->kind);
 }
 
 static bool is_wanted(const struct op_scan *op, struct resp_slice key) {
@@ -292,17 +312,18 @@ static enum rd_err take_key(struct coordinator *co, struct request *request, uin
     struct op_scan *op = &request->scan;
     struct object merged = {0};
     uint16_t before = op->at.slot;
-    bool held;
-    enum rd_err err = merge_copies(op, slot, key, &merged, &held);
+    struct listed listed = {0};
+    enum rd_err err = merge_copies(op, slot, key, &merged, &listed);
     const struct sibling *winner =
         err == RD_OK ? object_winner(&merged, co->core->now.wall_us / 1000) : NULL;
     bool live = winner != NULL;
-    *disputed = live && !op->flush && !op->tombstones && is_disputed(co, op, slot, key);
+    *disputed = !op->flush && !op->tombstones &&
+                ((live && is_disputed(co, op, slot, key)) || needs_all_elements(&listed, winner));
     if (err == RD_OK && !*disputed)
         err = scan_position_key(&op->at, slot, key);
     if (err == RD_OK && !*disputed) {
         op->in_slot = slot == before ? op->in_slot + 1 : 1;
-        if (op->flush && held) { /* that it is deleted may not have come to its homes */
+        if (op->flush && listed.held) { /* that it is deleted may not have come to its homes */
             err = op_flush_add(co, request, op->at.key, &merged, live);
             op->key_count += err == RD_OK;
         } else if (live && !op->flush) {

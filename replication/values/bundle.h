@@ -175,6 +175,9 @@ enum rd_err bundle_encode(const struct object *object, struct blob **out);
 /* Looks at all that bundle_open has believed. Errors: RD_EPROTO, RD_ENOMEM. */
 enum rd_err bundle_check(const struct object *object);
 
+/* As object_spread of an object with a bundle, but keeps only `wanted` elements from `first` on. */
+enum rd_err bundle_spread_some(struct object *object, uint32_t first, uint32_t wanted);
+
 /* True if bundle_write can make the change (collection.h): all that there is stays or is said
  * to go by its name. */
 bool bundle_takes(const struct object *object, const struct collection_change *change,

@@ -110,14 +110,14 @@ static int by_order(const void *a, const void *b) {
     return sibling_compare(a, b);
 }
 
-enum rd_err bundle_spread(struct object *object) {
+enum rd_err bundle_spread_some(struct object *object, uint32_t first, uint32_t wanted) {
     struct bundle *bundle = object->bundle;
-    struct sibling *siblings = malloc(object->count * sizeof(*siblings));
+    struct sibling *siblings = malloc(((size_t)wanted + bundle->ttl_count) * sizeof(*siblings));
     enum rd_err err = siblings == NULL ? RD_ENOMEM : RD_OK;
     uint32_t count = 0;
-    for (; count < bundle->count && err == RD_OK; count++) {
+    for (; count < wanted && err == RD_OK; count++) {
         struct bundle_element element;
-        bundle_at(bundle, count, &element);
+        bundle_at(bundle, first + count, &element);
         siblings[count] = bundle_sibling(bundle, &object->version, &element);
         err = packed_new(element.name, element.value, &siblings[count].value);
         if (err != RD_OK)
@@ -137,6 +137,10 @@ enum rd_err bundle_spread(struct object *object) {
     bundle_unref(bundle);
     object->bundle = NULL;
     object->siblings = siblings;
-    object->cap = count;
+    object->count = object->cap = count;
     return RD_OK;
+}
+
+enum rd_err bundle_spread(struct object *object) {
+    return bundle_spread_some(object, 0, object->bundle->count);
 }

@@ -45,7 +45,12 @@ static bool is_own(const struct ledger *ledger, const struct actor *actor) {
 /* Reads sibling `index`, if that is a part. */
 static bool part_at(const struct ledger *ledger, uint32_t index, struct term *term,
                     struct part *part) {
-    return term_at(ledger->object, &ledger->lifetimes, index, ledger->wall_ms, term) &&
+    const struct bundle *bundle = ledger->object->bundle;
+    struct bundle_element element = {.part = true};
+    if (bundle != NULL && index < bundle->count) /* most are none, which is quickly seen */
+        bundle_pair(bundle, index, &element);
+    return element.part &&
+           term_at(ledger->object, &ledger->lifetimes, index, ledger->wall_ms, term) &&
            term->sibling.part && part_read(term->value, part);
 }
 

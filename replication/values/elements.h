@@ -91,6 +91,10 @@ struct elements_source {
     bool (*rank)(struct elements_source *source, struct ranks *out);
 };
 
+/* Each step of HSCAN and its kin looks at all elements in the object of the key. So it takes this
+ * share of them at least, whatever COUNT says. */
+#define ELEMENTS_SCAN_STEPS 64
+
 /* Elements by name, in blocks, so that one more costs little among millions. Private to
  * elements.c. */
 struct element_index {

@@ -2,6 +2,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "base/bounds.h"
 #include "replication/values/bundle.h"
 #include "replication/values/large_tree.h"
 
@@ -92,7 +93,9 @@ static void reach(struct large *large, struct twig *twig, struct stretch *stretc
 static bool scan(struct elements_source *source, uint64_t cursor, uint64_t count,
                  struct elements *into, uint64_t *last) {
     struct large *large = large_of(source);
-    struct stretch stretch = {.first = cursor, .last = page_width(0) - 1, .enough = count};
+    struct stretch stretch = {.first = cursor,
+                              .last = page_width(0) - 1,
+                              .enough = most(count, large->head.own / ELEMENTS_SCAN_STEPS)};
     struct twig *root = twig_root(large);
     if (twig_may_hold(large, root))
         reach(large, root, &stretch);

@@ -555,19 +555,28 @@ uint32_t large_look_up(struct large *large, struct resp_slice name, struct path 
     return holding.holders;
 }
 
+static bool is_within(struct resp_slice name, uint64_t first, uint64_t last) {
+    const uint64_t hash = page_hash(name);
+    return hash >= first && hash <= last;
+}
+
 void twig_gather(struct large *large, const struct twig *twig, uint64_t first, uint64_t last,
                  struct buf *found) {
     struct term term;
     assert(twig->object != NULL);
+    const struct bundle *bundle = twig->object->bundle;
+    const bool takes_all = first == 0 && last >= page_width(0) - 1;
     for (uint32_t i = 0; i < twig->object->count; i++) {
+        const bool is_bundled = bundle != NULL && i < bundle->count;
+        if (!takes_all && is_bundled && !is_within(bundle_name(bundle, i), first, last))
+            continue;
         if (!twig_term(large, twig, i, &term) || !term.alive)
             continue;
         const struct element element = {.name = term.name,
                                         .value = term.value,
                                         .expires_ms = term.sibling.expires_ms,
                                         .removed = term.sibling.part}; /* a closer look */
-        uint64_t hash = first == 0 && last >= page_width(0) - 1 ? 0 : page_hash(term.name);
-        if (hash >= first && hash <= last)
+        if (takes_all || is_bundled || is_within(term.name, first, last))
             large_note(large, buf_append(found, &element, sizeof element));
     }
 }

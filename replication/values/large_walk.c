@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "replication/values/bundle.h"
 #include "replication/values/large_tree.h"
 
 /* One step looks at so many siblings at most. */
@@ -80,6 +81,14 @@ static void visit_once(struct large_walk *walk, const struct term *term, large_v
     struct large *large = walk->large;
     if (elements_find(&large->taken, term->name) != NULL)
         return;
+    const struct bundle *head = large->head.object->bundle;
+    if (walk->path.count == 1 && head != NULL && head->names == head->count &&
+        !term->sibling.part) {
+        visit(arg, &(struct element){.name = term->name,
+                                     .value = term->value,
+                                     .expires_ms = term->sibling.expires_ms});
+        return;
+    }
     const struct holding holding = large_find(large, &walk->path, term->name);
     if (holding.holders > 1) {
         struct resp_slice name = elements_keep(&large->taken, term->name.data, term->name.len);

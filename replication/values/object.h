@@ -275,6 +275,11 @@ enum rd_err object_decode(const void *bytes, size_t len, struct object *out);
 /* The same, but all values are empty. The digest is that of the whole object. */
 enum rd_err object_decode_bare(const void *bytes, size_t len, struct object *out);
 
+/* The same, but of a collection whose elements all expire together only the newest is there. So it
+ * is alive as long as the whole, and what is alive of a merge of such objects is so in the merge of
+ * the whole ones. */
+enum rd_err object_decode_sample(const void *bytes, size_t len, struct object *out);
+
 /* As object_decode for bytes that are known to be whole, as those in this process's own memory: their checksum is not counted again. */
 enum rd_err object_decode_whole(const void *bytes, size_t len, struct object *out);
 

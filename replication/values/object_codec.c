@@ -514,8 +514,11 @@ enum rd_err object_decode(const void *bytes, size_t len, struct object *out) {
 }
 
 /* Takes name and value from each element, and makes an EXPIRE stay what it is. */
-static enum rd_err make_bare(struct object *object) {
-    enum rd_err err = object_spread(object);
+static enum rd_err make_bare(struct object *object, bool samples) {
+    const struct bundle *bundle = object->bundle;
+    const bool expire_together = bundle->own == 0 && bundle->first_ms == bundle->last_ms;
+    enum rd_err err = samples && expire_together ? bundle_spread_some(object, bundle->newest_at, 1)
+                                                 : object_spread(object);
     for (uint32_t i = 0; i < object->count && err == RD_OK; i++) {
         struct blob *value = object->siblings[i].value;
         if (object->siblings[i].kind != KIND_TTL) {
@@ -526,24 +529,34 @@ static enum rd_err make_bare(struct object *object) {
     return err;
 }
 
-enum rd_err object_decode_bare(const void *bytes, size_t len, struct object *out) {
+static enum rd_err decode_bare(const void *bytes, size_t len, bool samples, struct object *out) {
     if (!is_whole(bytes, len)) {
         return RD_ECORRUPT;
     }
     if (!is_bundle(bytes, len)) {
         return decode(bytes, len, true, NULL, out);
     }
+    struct blob row = {.refs = 1, .len = (uint32_t)len, .bytes = (uint8_t *)bytes}; /* lent */
     struct object object;
-    enum rd_err err = copy_bundle(bytes, len, true, &object); /* a scan meets many, all its own */
+    enum rd_err err = bundle_open(&row, &object); /* a scan meets many, all its own */
     if (err == RD_OK) {
-        err = make_bare(&object);
+        err = make_bare(&object, samples);
         if (err == RD_OK) {
             *out = object;
         } else {
             object_free(&object);
         }
     }
+    assert(row.refs == 1);
     return err;
+}
+
+enum rd_err object_decode_bare(const void *bytes, size_t len, struct object *out) {
+    return decode_bare(bytes, len, false, out);
+}
+
+enum rd_err object_decode_sample(const void *bytes, size_t len, struct object *out) {
+    return decode_bare(bytes, len, true, out);
 }
 
 enum rd_err object_decode_whole(const void *bytes, size_t len, struct object *out) {

@@ -38,6 +38,8 @@ static const struct scenario scenarios[] = {
      scenario_two_pops_leave_no_trace},
     {"delta_meets_an_older_copy", "who has missed a change is sent more than the next one", 5,
      scenario_delta_meets_an_older_copy},
+    {"scan_meets_other_samples", "SCAN shows a key whose listed elements were removed elsewhere", 0,
+     scenario_scan_meets_other_samples},
     {"long_string_changes_a_little", "only the bytes that have changed are sent", 0,
      scenario_long_string_changes_a_little},
     {"old_release_gets_no_delta", "a node of release 0.1.0 is sent the whole string", 0,

@@ -188,6 +188,48 @@ void scenario_delta_meets_an_older_copy(struct cluster *c) {
     shown_expect_by(c, 3, key, 1, text);
 }
 
+/* Through n1, from all replicas. `*bytes`: what has gone over the network for it. */
+static bool scan_shows_a_key(struct cluster *c, uint64_t *bytes) {
+    struct network_stats before, after;
+    const struct op order = {.kind = CLIENT_SCAN, .count = 100, .r = 3};
+    network_stats(world_network(cluster_world(c)), &before);
+    const struct op *page = cluster_await(c, cluster_ask(c, &order));
+    network_stats(world_network(cluster_world(c)), &after);
+    cluster_expect_true(c, page->err == RD_OK && page->next_cursor == 0, "one page has all keys");
+    *bytes = after.bytes - before.bytes;
+    return buf_len(&page->keys) > 0;
+}
+
+/* Replicas list only the newest element of a collection. Here n1 has removed that, and the others
+ * the one that is the newest of n1. */
+void scenario_scan_meets_other_samples(struct cluster *c) {
+    char key[32];
+    struct world_conf conf;
+    struct buf order = {0};
+    uint64_t bytes;
+    cluster_conf(&conf, 3);
+    conf.node.anti_entropy = conf.node.read_repair = conf.node.hinted_handoff = false;
+    conf.node.w = conf.node.r = 1;
+    c = cluster_make(&conf);
+    cluster_form(c);
+    shown_begin(c, key);
+    for (unsigned i = 0; i < 500; i++)
+        mem_printf(&order, "%sa%u=1", i == 0 ? "*1" : " ", i);
+    mem_append(&order, " b=1 c=1", sizeof " b=1 c=1");
+    cluster_append(c, 1, key, (const char *)buf_data(&order));
+    buf_free(&order);
+    cluster_elapse_ms(c, 20);
+    cluster_expect_true(c, scan_shows_a_key(c, &bytes) && bytes < 3000, "little is listed");
+    cluster_isolate(c, 1);
+    cluster_elapse_ms(c, 8000);
+    cluster_append(c, 1, key, "*1-c");
+    cluster_append(c, 2, key, "*1-b");
+    cluster_heal_all(c);
+    cluster_await_up(c, 1);
+    cluster_expect_true(c, scan_shows_a_key(c, &bytes) && bytes > 10000, "all is listed");
+    cluster_stop(&c);
+}
+
 /* x has expired and is still stored when the key gets a new element and a new expiry. */
 void scenario_next_expire_revives(struct cluster *c) {
     char key[32];

@@ -62,7 +62,7 @@ static void add_to_page(struct buf *page, const struct held *held) {
     struct object object = object_of(held->object);
     struct buf bytes = {0};
     ck_assert_int_eq(object_encode(&object, &bytes), RD_OK);
-    ck_assert_int_eq(scan_page_add(page, rig_slice(held->key), resp_slice_of(&bytes)), RD_OK);
+    ck_assert_int_eq(scan_page_add(page, rig_slice(held->key), resp_slice_of(&bytes), true), RD_OK);
     buf_free(&bytes);
     object_free(&object);
 }

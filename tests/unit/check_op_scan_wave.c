@@ -67,7 +67,8 @@ static void answer(unsigned peer, const struct wire_msg *order) {
         struct object object = object_of(text);
         struct buf bytes = {0};
         ck_assert_int_eq(object_encode(&object, &bytes), RD_OK);
-        ck_assert_int_eq(scan_page_add(&page, rig_slice(listed_key), resp_slice_of(&bytes)), RD_OK);
+        ck_assert_int_eq(scan_page_add(&page, rig_slice(listed_key), resp_slice_of(&bytes), true),
+                         RD_OK);
         buf_free(&bytes);
         object_free(&object);
     }

@@ -26,7 +26,7 @@ static void make_value(struct buf *out, const char *value, uint64_t counter) {
 static void add(struct buf *page, const char *key) {
     struct buf value = {0};
     make_value(&value, "some value that does not travel", 1);
-    ck_assert_int_eq(scan_page_add(page, text(key), resp_slice_of(&value)), RD_OK);
+    ck_assert_int_eq(scan_page_add(page, text(key), resp_slice_of(&value), true), RD_OK);
     buf_free(&value);
 }
 
@@ -37,8 +37,8 @@ START_TEST(an_entry_keeps_all_but_the_bytes) {
     size_t at = 0;
     make_value(&value, "some value that does not travel", 3);
     struct resp_slice bytes = resp_slice_of(&value);
-    ck_assert_int_eq(scan_page_add(&page, text("k"), bytes), RD_OK);
-    ck_assert_int_eq(scan_page_add(&page, text(""), bytes), RD_OK);
+    ck_assert_int_eq(scan_page_add(&page, text("k"), bytes, true), RD_OK);
+    ck_assert_int_eq(scan_page_add(&page, text(""), bytes, true), RD_OK);
     ck_assert_int_eq(scan_page_next(resp_slice_of(&page), &at, &entry), RD_OK);
     ck_assert_uint_eq(entry.key.len, 1);
     ck_assert_int_eq(object_decode(bytes.data, bytes.len, &sent), RD_OK);
@@ -58,7 +58,7 @@ END_TEST
 
 START_TEST(what_is_no_object_is_not_listed) {
     struct buf page = {0};
-    ck_assert_int_eq(scan_page_add(&page, text("k"), text("nonsense")), RD_ECORRUPT);
+    ck_assert_int_eq(scan_page_add(&page, text("k"), text("nonsense"), true), RD_ECORRUPT);
     ck_assert_uint_eq(buf_len(&page), 0);
 }
 END_TEST
@@ -179,7 +179,7 @@ START_TEST(without_memory_nothing_is_added) {
     size_t len = buf_len(&page);
     for (unsigned n = 1;; n++) {
         oom_fail_at(n);
-        enum rd_err err = scan_page_add(&page, text("key"), resp_slice_of(&value));
+        enum rd_err err = scan_page_add(&page, text("key"), resp_slice_of(&value), true);
         if (!oom_stop()) {
             ck_assert_int_eq(err, RD_OK);
             break;

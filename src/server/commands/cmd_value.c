@@ -108,7 +108,7 @@ static enum call_progress read_reply(struct call *call, uint32_t part, struct cl
     struct value_op op = make_op(call);
     struct elements elements;
     bool paged = anchors_are_shown(&reply->object, op.now_ms);
-    bool lists = paged && large_list_takes(call, &reply->object);
+    bool lists = large_list_takes(call, &reply->object, paged);
     if (lists && call_put_off_until_first(call, part, reply)) {
         return CALL_WAITS;
     }
@@ -135,8 +135,9 @@ static enum call_progress read_reply(struct call *call, uint32_t part, struct cl
             call->clients, call->argv[call->row->first_key],
             key_events_field_expiry(call->row, call->argv, call->argc, &elements));
     }
-    enum call_progress progress = paged ? large_list(call, &reply->object, op.now_ms, read_at_home)
-                                        : cmd_value_run(call, &op);
+    enum call_progress progress =
+        lists ? large_list(call, &reply->object, op.now_ms, paged ? read_at_home : NULL)
+              : cmd_value_run(call, &op);
     elements_free(&elements);
     return progress;
 }

@@ -17,6 +17,9 @@
 /* Left free at the beginning of the reply for its first line, which has the count. */
 #define FIRST_LINE_BYTES 32
 
+/* A collection without pages is listed at once if it has no more elements: a millisecond's work. */
+#define MOST_IN_ONE_STEP 8192
+
 #define MOST_REPLY_BYTES ((size_t)512 << 20)
 
 /* A longer reply gets room for all that it is likely to need, so that it is not copied again, which
@@ -50,8 +53,12 @@ static void free_listing(void *state) {
     free(listing);
 }
 
-bool large_list_takes(const struct call *call, const struct object *head) {
-    enum kind kind = head->bundle != NULL ? (enum kind)head->bundle->kind : KIND_STRING;
+bool large_list_takes(const struct call *call, const struct object *head, bool paged) {
+    const struct bundle *bundle = head->bundle;
+    if (bundle == NULL || (!paged && (bundle->count <= MOST_IN_ONE_STEP ||
+                                      !bundle_is_alive(bundle, call_time_ms(call)))))
+        return false;
+    const enum kind kind = (enum kind)bundle->kind;
     return (call->row->value == value_smembers && kind == KIND_SET) ||
            (call->row->value == value_hgetall && kind == KIND_HASH);
 }
@@ -183,6 +190,8 @@ static enum call_progress step(struct call *call) {
         return pause_for_others(call);
     if (next == LARGE_WALK_NEEDS_PAGE)
         return reading_ask_page(call, page);
+    if (listing->in_one_step == NULL)
+        return answer(call);
     struct client_request request = {
         .op = CLIENT_READ, .key = call->argv[1].data, .key_len = call->argv[1].len};
     call->on_reply = on_head;
@@ -220,5 +229,7 @@ enum call_progress large_list(struct call *call, const struct object *head, uint
     enum rd_err err = listing->timer == NULL ? RD_ENOMEM : object_copy(head, &listing->head);
     err = err != RD_OK ? err : buf_append(&listing->reply, room, sizeof room);
     err = err != RD_OK ? err : large_walk_new(&listing->head, wall_ms, &listing->walk);
+    if (in_one_step == NULL)
+        make_long_room(listing, (struct page_id){0});
     return err != RD_OK ? call_fail(call, err, NULL) : step(call);
 }

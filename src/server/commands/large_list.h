@@ -3,18 +3,22 @@
  * The node that was asked reads one page after the other, and serves other clients in between.
  * Every write changes the object of the key. So if that is the same afterwards, the reply is of one
  * moment. If not, the command is computed in one step after all, unless there are too many elements
- * for that: then the reply promises what a full SSCAN does, or is an error where it cannot. */
+ * for that: then the reply promises what a full SSCAN does, or is an error where it cannot.
+ *
+ * A long collection without pages is listed in such steps too. It has been read whole, so its reply
+ * is of one moment. */
 #ifndef RD_SERVER_COMMANDS_LARGE_LIST_H
 #define RD_SERVER_COMMANDS_LARGE_LIST_H
 
 #include "server/clients/call.h"
 
-/* True if the call is one of these commands, and the large collection `head` is of its type and
- * holds nothing of another. */
-bool large_list_takes(const struct call *call, const struct object *head);
+/* True if the call is one of these commands, and `head` is such a collection of its type and holds
+ * nothing of another. `paged`: it has pages. */
+bool large_list_takes(const struct call *call, const struct object *head, bool paged);
 
-/* Answers such a call, whose arguments have been kept. `in_one_step` answers it in the other way.
- * Copies `head`, which shows the collection at `wall_ms`, and uses call->state. */
+/* Answers such a call, whose arguments have been kept. `in_one_step` answers it in the other way;
+ * NULL if there are no pages. Copies `head`, which shows the collection at `wall_ms`, and uses
+ * call->state. */
 enum call_progress large_list(struct call *call, const struct object *head, uint64_t wall_ms,
                               command_fn *in_one_step);
 

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/bounds.h"
 #include "base/text.h"
 #include "replication/values/page.h"
 
@@ -340,7 +341,7 @@ static uint64_t page_end(const uint64_t *places, uint32_t total, uint64_t cursor
 static uint64_t *find_page(const struct elements *elements, const struct scan *scan,
                            uint64_t *end) {
     uint32_t total = elements_count(elements);
-    size_t count = (uint64_t)scan->count < total ? (size_t)scan->count : total;
+    size_t count = least(most((uint64_t)scan->count, total / ELEMENTS_SCAN_STEPS), total);
     uint64_t *places = calloc(total + count + 1, sizeof *places);
     if (places == NULL) {
         return NULL;
