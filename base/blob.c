@@ -87,6 +87,10 @@ size_t blob_whole_len(const struct blob *part) {
 
 /* ---- room ------------------------------------------------------------------------------------ */
 
+bool blob_has_room(const struct blob *blob) {
+    return blob_is_part(blob) && ((const struct part *)blob)->has_room;
+}
+
 static enum rd_err alloc_with_room(size_t before, size_t len, size_t behind, struct blob **out) {
     struct blob *whole;
     size_t from = sizeof(struct room) + before;
@@ -118,7 +122,7 @@ static void put(uint8_t *to, const void *bytes, size_t len) {
 /* The room around the bytes of `inner`, if it is enough and nobody has taken it; else NULL. */
 static struct room *room_around(const struct blob *inner, size_t before_len, size_t behind_len) {
     const struct part *part = (const struct part *)inner;
-    if (!blob_is_part(inner) || !part->has_room) {
+    if (!blob_has_room(inner)) {
         return NULL;
     }
     struct room *room = (struct room *)(void *)part->whole->bytes;

@@ -86,6 +86,9 @@ static inline bool blob_is_part(const struct blob *blob) {
 /* How many bytes a part keeps in memory: those of the blob that it is inside. */
 size_t blob_whole_len(const struct blob *part);
 
+/* True of a blob that was made with room, and so by this process: not read from anywhere. */
+bool blob_has_room(const struct blob *blob);
+
 /* For blob_unref. */
 void blob_free_part(struct blob *blob);
 

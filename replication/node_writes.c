@@ -180,6 +180,9 @@ static enum rd_err take_object(struct node *node, const struct wire_msg *msg,
     return err;
 }
 
+static enum rd_err take_together(struct node *node, uint16_t member, const struct wire_msg *list,
+                                 size_t count);
+
 enum rd_err node_on_write(struct node *node, uint16_t member, const struct wire_msg *msg) {
     struct asker asker;
     struct hint_owed owed;
@@ -188,6 +191,8 @@ enum rd_err node_on_write(struct node *node, uint16_t member, const struct wire_
     if (question_origin(msg->write.id) == QUESTION_HINT)
         op_conditional_note_hint(&node->co);
     enum rd_err err = read_head(node, member, msg, &asker, &owed);
+    if (err == RD_OK && owed.count > 0 && bundle_is_delta(msg->write.object))
+        return take_together(node, member, msg, 1); /* it waits for the hint that it changes */
     if (err == RD_OK && owed.count == 0 && bundle_is_delta(msg->write.object))
         err = write_queue_add_delta(&node->writes, msg->write.key, msg->write.object, &asker);
     else if (err == RD_OK)
@@ -203,6 +208,7 @@ struct together_write {
     struct asker asker;
     struct object sent;
     struct hint_owed owed;
+    struct blob *delta; /* a reference, of which `sent` is still to be made; or NULL */
 };
 
 struct together_writes {
@@ -214,8 +220,10 @@ struct together_writes {
 };
 
 static void writes_free(struct together_writes *writes) {
-    for (size_t i = 0; i < writes->count; i++)
+    for (size_t i = 0; i < writes->count; i++) {
         object_free(&writes->items[i].sent);
+        blob_unref(writes->items[i].delta);
+    }
     free(writes);
 }
 
@@ -232,6 +240,19 @@ static void refuse(struct node *node, const struct together_writes *writes, size
     assert(err != RD_OK && first <= writes->count);
     for (size_t i = first; i < writes->count; i++)
         write_queue_refuse(&node->writes, &writes->items[i].asker, err);
+}
+
+/* Makes the objects of deltas from the hints that they change. Errors: RD_ENOMEM, RD_EAGAIN. */
+static enum rd_err patch_all(struct together_writes *writes, struct replica_entry **entries) {
+    enum rd_err err = RD_OK;
+    for (size_t i = 0; i < writes->count && err == RD_OK; i++) {
+        const struct blob *delta = writes->items[i].delta;
+        if (delta != NULL)
+            err =
+                bundle_patch(replica_held(entries[i]),
+                             (struct resp_slice){delta->bytes, delta->len}, &writes->items[i].sent);
+    }
+    return err == RD_OK || err == RD_ENOMEM ? err : RD_EAGAIN;
 }
 
 static void merge_all(struct node *node, struct together_writes *writes,
@@ -262,8 +283,9 @@ void node_together_gathered(struct node *node, const struct replica_answer *answ
     if (writes == NULL)
         return;
     LL_DELETE(node->together, writes);
-    if (answer->err != RD_OK)
-        refuse(node, writes, 0, answer->err);
+    enum rd_err err = answer->err != RD_OK ? answer->err : patch_all(writes, answer->entries);
+    if (err != RD_OK)
+        refuse(node, writes, 0, err);
     else
         merge_all(node, writes, answer->entries);
     writes_free(writes);
@@ -277,9 +299,11 @@ static enum rd_err read_all(struct node *node, uint16_t member, const struct wir
         enum rd_err one = read_head(node, member, &list[i], &write->asker, &write->owed);
         if (write->asker.conditional)
             one = RD_EPROTO;
-        if (one == RD_OK)
-            one = read_sent(node, member, &list[i], &write->sent);
+        const struct resp_slice object = list[i].write.object;
         bool hint = write->owed.count > 0 && keeps_hint(node, &list[i]);
+        if (one == RD_OK)
+            one = hint && bundle_is_delta(object) ? blob_new(object.data, object.len, &write->delta)
+                                                  : read_sent(node, member, &list[i], &write->sent);
         writes->hints = i == 0 ? hint : writes->hints;
         if (one == RD_OK && hint != writes->hints)
             one = RD_EPROTO; /* all are of one slot */

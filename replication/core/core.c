@@ -3,9 +3,6 @@
 
 #include "replication/values/bundle.h"
 
-/* A row is copied in memory so many times while it would be sent or stored once. */
-#define COPIES_PER_CARGO 16
-
 void core_begin_incarnation(struct core *core) {
     actors_begin(&core->actors, &core->prng);
     core->stats.fresh_incarnations++;
@@ -21,5 +18,5 @@ void core_renew_names(struct core *core) {
 uint64_t core_cargo_of(const struct core *core, const struct blob *row, uint64_t sent) {
     if (sent >= row->len || row->bytes[0] != BUNDLE_FORMAT || !core->conf.journals_changes)
         return row->len;
-    return sent + (layers_are_in(row->bytes, row->len) ? 0 : row->len / COPIES_PER_CARGO);
+    return sent + (layers_are_in(row->bytes, row->len) ? 0 : row->len / CARGO_COPIES);
 }

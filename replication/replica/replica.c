@@ -172,6 +172,8 @@ static void entry_free(struct replica *replica, struct replica_entry *entry) {
     blob_unref(entry->key);
     blob_unref(entry->row);
     blob_unref(entry->delta);
+    if (entry->hint != NULL)
+        blob_unref(entry->hint->row);
     free(entry->hint);
     pool_give(&replica->spare_entries, entry);
 }

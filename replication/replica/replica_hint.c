@@ -145,10 +145,16 @@ void replica_hint_strike(struct replica *replica, struct replica_entry *entry,
 
 /* ---- rows ---------------------------------------------------------------------------------------- */
 
-enum rd_err replica_hint_loaded(struct replica_entry *entry, const struct blob *row) {
+static void keep_row(struct entry_hint *hint, struct blob *row) {
+    blob_unref(hint->row);
+    hint->row = row != NULL && blob_has_room(row) ? blob_ref(row) : NULL;
+}
+
+enum rd_err replica_hint_loaded(struct replica_entry *entry, struct blob *row) {
     struct entry_hint *hint = entry->hint;
-    enum rd_err err = hint_decode(row->bytes, row->len, &hint->owed, &entry->held);
+    enum rd_err err = hint_decode_blob(row, &hint->owed, &entry->held);
     if (err == RD_OK) {
+        keep_row(hint, row);
         hint->counted = hint->owed;
         hint->counted_bytes = row->len;
     }
@@ -162,15 +168,26 @@ void replica_hint_lost(struct replica *replica) {
                 "replica; check this disk");
 }
 
+/* What it counts for as cargo (cargo.h) to store that row in the place of the last one. */
+static uint64_t cargo_of(const struct replica *replica, const struct replica_entry *entry,
+                         const struct blob *row) {
+    const struct blob *old = entry->hint->row;
+    if (old == NULL || entry->held.bundle == NULL || !replica->core->conf.journals_changes)
+        return row->len;
+    return old->bytes == row->bytes ? row->len - old->len : row->len / CARGO_COPIES;
+}
+
 enum rd_err replica_hint_row(struct replica *replica, struct replica_entry *entry,
                              struct blob **out) {
     struct entry_hint *hint = entry->hint;
     struct blob *row = NULL;
     if (hint->owed.count > 0) {
-        enum rd_err err = hint_encode_blob(&hint->owed, &entry->held, &row);
+        enum rd_err err = hint_encode_blob(&hint->owed, &entry->held, hint->row, &row);
         if (err != RD_OK)
             return err;
+        cargo_add(&replica->core->cargo, replica->core->now.mono_us, cargo_of(replica, entry, row));
     }
+    keep_row(hint, row);
     uint64_t len = row == NULL ? 0 : row->len;
     hint_ledger_change(replica->ledger, entry->slot, entry->key, &hint->counted,
                        hint->counted_bytes, &hint->owed, len);
@@ -182,6 +199,7 @@ enum rd_err replica_hint_row(struct replica *replica, struct replica_entry *entr
 }
 
 void replica_hint_failed(struct replica *replica, struct replica_entry *entry) {
+    blob_unref(entry->hint->row);
     *entry->hint = (struct entry_hint){0};
     replica->ledger->wrong = true;
 }

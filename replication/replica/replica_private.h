@@ -25,6 +25,7 @@ struct entry_hint {
     struct hint_owed owed;    /* with `held` */
     struct hint_owed counted; /* of the row, as the ledger knows it */
     uint64_t counted_bytes;   /* 0: no row */
+    struct blob *row;         /* a reference to it, if it may grow (hint_encode_blob); or NULL */
 };
 
 struct waiter {
@@ -205,7 +206,7 @@ void replica_hint_strike(struct replica *replica, struct replica_entry *entry,
                          const struct waiter *waiter);
 
 /* Takes a row as the store held it into the entry. Errors: as hint_decode. */
-enum rd_err replica_hint_loaded(struct replica_entry *entry, const struct blob *row);
+enum rd_err replica_hint_loaded(struct replica_entry *entry, struct blob *row);
 
 /* Another replica has writes of this node under the entry's key that its own copy lacks.
  * A partition that comes back to a former home brings what that node has dropped on purpose. Its

@@ -217,7 +217,7 @@ static enum rd_err flush_entry(struct replica *replica, struct replica_entry *en
     if (entry->hint == NULL)
         describe_row(replica, entry, due, effect);
     *bytes += entry->key->len + (value == NULL ? 0 : value->len);
-    if (value != NULL && value->len >= CARGO_LEAST_BYTES) {
+    if (entry->hint == NULL && value != NULL && value->len >= CARGO_LEAST_BYTES) {
         const struct blob *written =
             effect->store_put.delta != NULL ? effect->store_put.delta : value;
         cargo_add(&replica->core->cargo, replica->core->now.mono_us,

@@ -8,8 +8,10 @@
 
 #include "replication/requests/coordinator.h"
 #include "replication/requests/together.h"
+#include "replication/values/bundle.h"
 #include "replication/values/bytes.h"
 #include "replication/values/delta.h"
+#include "replication/values/page.h"
 
 static uint32_t bit(uint8_t home) {
     return UINT32_C(1) << home;
@@ -184,6 +186,19 @@ static void expect(struct request *request, struct write_target *target, bool ho
     target->has_number = true;
 }
 
+static bool was_conditional(const struct request *request) {
+    return request->rmw != NULL && request->rmw->unasked && request->rmw->issuer == 0;
+}
+
+/* A fallback replica refuses the first delta of a key, which costs a round trip. That pays for a
+ * long collection, but not for its pages: there are many, and they are short. */
+static bool is_worth_a_delta(const struct request *request) {
+    const struct blob *row = request->write.encoded;
+    return row->bytes[0] == BUNDLE_FORMAT && !was_conditional(request) &&
+           (layers_room(row->len) > 0 || layers_are_in(row->bytes, row->len)) &&
+           !page_is_key((struct resp_slice){request->key->bytes, request->key->len});
+}
+
 /* Asks a fallback; says whether it could be. */
 static bool ask_fallback(struct coordinator *co, struct request *request,
                          struct write_target *target) {
@@ -195,7 +210,8 @@ static bool ask_fallback(struct coordinator *co, struct request *request,
         expect(request, target, false);
         return true;
     }
-    if (make_frame(request, &owed, false, NULL, &frame) != RD_OK)
+    if (make_frame(request, &owed, !target->whole && is_worth_a_delta(request), NULL, &frame) !=
+        RD_OK)
         return false;
     target->asked = send(co, request, target->member, frame);
     blob_unref(frame);
@@ -252,10 +268,6 @@ static void make_room(struct coordinator *co, struct request *request) {
             to->all[i].answered = true;
 }
 
-static bool was_conditional(const struct request *request) {
-    return request->rmw != NULL && request->rmw->unasked && request->rmw->issuer == 0;
-}
-
 /* All homes are sent one frame, so all that have a link must be able to read it. Who has refused a
  * conditional write hardly has the object before. */
 static bool may_send_delta(const struct coordinator *co, const struct request *request) {
@@ -306,9 +318,12 @@ void write_targets_send(struct coordinator *co, struct request *request) {
 
 static bool send_whole(struct coordinator *co, struct request *request,
                        struct write_target *target) {
-    static const struct hint_owed nothing;
+    const struct write_targets *to = &request->write.to;
+    struct hint_owed owed = {.must = target->must};
     struct blob *frame;
-    if (target->whole || make_frame(request, &nothing, false, NULL, &frame) != RD_OK)
+    if (target >= to->all + to->home_count)
+        owe(co, to, bit(target->home), &owed);
+    if (target->whole || make_frame(request, &owed, false, NULL, &frame) != RD_OK)
         return false;
     target->whole = send(co, request, target->member, frame);
     blob_unref(frame);
@@ -317,7 +332,7 @@ static bool send_whole(struct coordinator *co, struct request *request,
     return target->whole;
 }
 
-/* A home that refuses one write of a transaction refuses all, each in an answer of its own. At the
+/* A replica that refuses one write of a transaction refuses all, each in an answer of its own. At the
  * first answer all are sent again, so that they leave as one frame. */
 static void send_all_whole(struct coordinator *co, uint64_t together, uint16_t member) {
     for (struct request *leg = co->deadlines; leg != NULL; leg = leg->next) {
@@ -325,6 +340,8 @@ static void send_all_whole(struct coordinator *co, uint64_t together, uint16_t m
             leg->write.state != WRITE_WRITING)
             continue;
         struct write_target *target = write_targets_find(leg, member, leg->write.round);
+        if (target == NULL)
+            target = write_targets_find(leg, member, leg->write.round + WRITE_ROUND_MUST);
         if (target != NULL)
             (void)send_whole(co, leg, target);
     }
@@ -335,7 +352,7 @@ bool write_targets_send_whole(struct coordinator *co, struct request *request,
     if (request->rmw == NULL || request->rmw->together == 0)
         return (request->write.delta != NULL || was_conditional(request)) &&
                send_whole(co, request, target);
-    if (!target->whole && target < request->write.to.all + request->write.to.home_count)
+    if (!target->whole)
         send_all_whole(co, request->rmw->together, target->member);
     return target->whole;
 }

@@ -72,7 +72,7 @@ void write_targets_send(struct coordinator *co, struct request *request);
 enum rd_err write_targets_conditional_frame(const struct request *request, uint64_t condition,
                                             struct blob **out);
 
-/* A home does not have the object before: sends it all of the new one, and in a transaction all of
+/* A replica does not have the object before: sends it all of the new one, and in a transaction all of
  * the other new ones. False: that was no delta, or it cannot be sent. */
 bool write_targets_send_whole(struct coordinator *co, struct request *request,
                               struct write_target *target);

@@ -62,6 +62,13 @@ size_t layers_close(uint8_t *row, const struct layers *layers);
 /* The length of the row without its layers. 0: the checksum of one of them is wrong. */
 size_t layers_verify(const uint8_t *row, size_t len);
 
+/* True if a row is the row `old` and more layers, as its checksums tell. */
+static inline bool layers_lie_on(const uint8_t *row, size_t len, const uint8_t *old,
+                                 size_t old_len) {
+    return old_len > 8 && old_len < len && layers_are_in(row, len) &&
+           memcmp(row + old_len - 8, old + old_len - 8, 8) == 0;
+}
+
 /* The piece with that number, of a row that has `count` elements. */
 static inline struct piece_of_row layers_piece(const uint8_t *row, const struct layers *layers,
                                                uint32_t count, uint32_t number) {

@@ -87,12 +87,22 @@ static void join_ttls(struct pair *pair) {
     }
 }
 
+/* True if `later` was written on `earlier`, in one step or several, and is still in its layers. */
+static bool has_grown(const struct object *later, const struct object *earlier) {
+    const struct blob *row = later->bundle->row, *old = earlier->bundle->row;
+    return layers_lie_on(row->bytes, row->len, old->bytes, old->len) &&
+           later->deleted_stamp >= earlier->deleted_stamp &&
+           version_descends(&later->version, &earlier->version);
+}
+
 enum bundle_join bundle_join(const struct object *left, const struct object *right) {
     struct pair pair = {.left = left, .right = right, .join = BUNDLE_EQUAL};
     if (left->bundle == right->bundle || bundle_sum(left->bundle) == bundle_sum(right->bundle))
         return BUNDLE_EQUAL;
-    if (right->bundle->forerunner == bundle_sum(left->bundle))
+    if (right->bundle->forerunner == bundle_sum(left->bundle) || has_grown(right, left))
         return BUNDLE_RIGHT;
+    if (has_grown(left, right))
+        return BUNDLE_LEFT;
     enum version_order order = version_compare(&left->version, &right->version);
     if ((order & VERSION_LEFT_AHEAD) != 0 || left->deleted_stamp > right->deleted_stamp)
         pair.join &= BUNDLE_LEFT;

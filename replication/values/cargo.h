@@ -22,6 +22,9 @@
 #define CARGO_BYTES_PER_S (UINT64_C(10) * 1024 * 1024)
 #define CARGO_MOST_US (UINT64_C(30) * 1000000)
 
+/* A row is copied within one machine so many times while it would be sent or stored once. */
+#define CARGO_COPIES 16
+
 struct cargo {
     uint64_t until_us; /* monotonic: by then all that was added should have passed; 0: nothing */
 };

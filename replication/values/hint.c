@@ -9,6 +9,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "replication/values/bundle.h"
 #include "replication/values/varint.h"
 
 #define FORMAT 1
@@ -138,9 +139,34 @@ static enum rd_err wrap_large(const struct hint_owed *owed, const struct object 
     return err;
 }
 
-enum rd_err hint_encode_blob(const struct hint_owed *owed, const struct object *object,
+/* Makes `*out` of `head` and the row of a long collection, with room for more layers. */
+static enum rd_err join_long(struct resp_slice head, const struct blob *row, const struct blob *old,
                              struct blob **out) {
+    const size_t room = layers_room(row->len);
+    const bool grows =
+        old != NULL && old->len > head.len && memcmp(old->bytes, head.data, head.len) == 0 &&
+        layers_lie_on(row->bytes, row->len, old->bytes + head.len, old->len - head.len);
+    const size_t there = grows ? old->len - head.len : 0;
+    enum rd_err err = grows ? blob_grow(old, row->len - there, room, out)
+                            : blob_alloc_growing(head.len + row->len, room, out);
+    if (err == RD_OK && !grows)
+        memcpy((*out)->bytes, head.data, head.len);
+    if (err == RD_OK)
+        memcpy((*out)->bytes + head.len + there, row->bytes + there, row->len - there);
+    return err;
+}
+
+enum rd_err hint_encode_blob(const struct hint_owed *owed, const struct object *object,
+                             const struct blob *old, struct blob **out) {
     struct buf bytes = {0};
+    const struct bundle *bundle = object->bundle;
+    if (bundle != NULL && (bundle_is_layered(bundle) || layers_room(bundle->row->len) > 0)) {
+        enum rd_err err = encode_owed(owed, &bytes);
+        if (err == RD_OK)
+            err = join_long(resp_slice_of(&bytes), bundle->row, old, out);
+        buf_free(&bytes);
+        return err;
+    }
     if (object_bytes(object) >= BLOB_LARGE_BYTES)
         return wrap_large(owed, object, out);
     enum rd_err err = hint_encode(owed, object, &bytes);
@@ -165,27 +191,51 @@ static enum rd_err decode_own(const uint8_t *bytes, size_t len, size_t *at,
     return RD_OK;
 }
 
-enum rd_err hint_decode(const void *bytes, size_t len, struct hint_owed *owed,
-                        struct object *object) {
-    const uint8_t *from = bytes;
-    struct hint_owed read = {0};
-    size_t at = 2;
+/* Reads all but the object into a zeroed `*owed`; that begins at `*at`. */
+static enum rd_err decode_owed(const uint8_t *from, size_t len, struct hint_owed *owed,
+                               size_t *at) {
+    *at = 2;
     if (len < 2 || from[0] != FORMAT || (from[1] & ~(FLAG_MUST | FLAG_OWN)) != 0)
         return RD_EPROTO;
-    read.must = (from[1] & FLAG_MUST) != 0;
-    if (varint_get(from, len, &at, &read.born_ms) != RD_OK)
+    owed->must = (from[1] & FLAG_MUST) != 0;
+    if (varint_get(from, len, at, &owed->born_ms) != RD_OK)
         return RD_EPROTO;
-    if ((from[1] & FLAG_OWN) != 0 && decode_own(from, len, &at, &read) != RD_OK)
+    if ((from[1] & FLAG_OWN) != 0 && decode_own(from, len, at, owed) != RD_OK)
         return RD_EPROTO;
-    if (at == len)
+    if (*at == len)
         return RD_EPROTO;
-    size_t ids = (size_t)from[at++] * NODE_ID_BYTES;
-    if (len - at < ids)
+    size_t ids = (size_t)from[(*at)++] * NODE_ID_BYTES;
+    if (len - *at < ids)
         return RD_EPROTO;
-    enum rd_err err = hint_unpack(from + at, ids, &read);
+    *at += ids;
+    return hint_unpack(from + *at - ids, ids, owed);
+}
+
+enum rd_err hint_decode(const void *bytes, size_t len, struct hint_owed *owed,
+                        struct object *object) {
+    struct hint_owed read = {0};
+    size_t at;
+    enum rd_err err = decode_owed(bytes, len, &read, &at);
     if (err == RD_OK)
-        err = object_decode(from + at + ids, len - at - ids, object);
+        err = object_decode((const uint8_t *)bytes + at, len - at, object);
     if (err == RD_OK)
         *owed = read;
+    return err;
+}
+
+enum rd_err hint_decode_blob(struct blob *row, struct hint_owed *owed, struct object *object) {
+    struct hint_owed read = {0};
+    struct blob *inner = NULL;
+    size_t at;
+    if (!blob_has_room(row))
+        return hint_decode(row->bytes, row->len, owed, object);
+    enum rd_err err = decode_owed(row->bytes, row->len, &read, &at);
+    if (err == RD_OK)
+        err = blob_part(row, at, row->len - at, &inner);
+    if (err == RD_OK)
+        err = object_decode_blob(inner, true, object);
+    if (err == RD_OK)
+        *owed = read;
+    blob_unref(inner);
     return err;
 }

@@ -45,14 +45,18 @@ enum rd_err hint_unpack(const uint8_t *bytes, size_t len, struct hint_owed *owed
 /* Appends a row: a format byte, what is owed, the object's own encoding. Error: RD_ENOMEM. */
 enum rd_err hint_encode(const struct hint_owed *owed, const struct object *object, struct buf *out);
 
-/* The same, into a new blob. */
+/* The same, into a new blob. `old`: the row before, or NULL. If the object has only got more layers
+ * (bundle_layers.h), the new row is that one with them, in the same memory. */
 enum rd_err hint_encode_blob(const struct hint_owed *owed, const struct object *object,
-                             struct blob **out);
+                             const struct blob *old, struct blob **out);
 
 /* Decodes all of a row into `*owed` and `*object` (both overwritten). Only canonical bytes are
  * accepted. Errors: RD_EPROTO, RD_ECORRUPT, RD_ETOOBIG, RD_ENOMEM; then nothing is owned. */
 enum rd_err hint_decode(const void *bytes, size_t len, struct hint_owed *owed,
                         struct object *object);
+
+/* The same; but a row that hint_encode_blob has made in this process is believed, and not copied. */
+enum rd_err hint_decode_blob(struct blob *row, struct hint_owed *owed, struct object *object);
 
 /* Asserts the invariants: sorted, each once. */
 void hint_check(const struct hint_owed *owed);

@@ -64,6 +64,8 @@ static const struct scenario scenarios[] = {
      scenario_paged_write_sends_little},
     {"busy_collection_stretches_time", "small writes to a long collection extend no timeout", 0,
      scenario_busy_collection_stretches_time},
+    {"fallback_is_sent_little", "a fallback replica is sent what changes in a long collection", 0,
+     scenario_fallback_is_sent_little},
     {"sweep_meets_a_new_member", "a sweep leaves the members that are added while it reads", 0,
      scenario_sweep_meets_a_new_member},
     {"forgets_that_it_was_split", "a key whose members are all in pages is not empty", 0,

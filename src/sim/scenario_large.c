@@ -485,24 +485,69 @@ void scenario_paged_write_sends_little(struct cluster *c) {
     cluster_stop(&c);
 }
 
+#define LONG_VALUE 400000
+
+/* Begins a hash with one long field, whose other fields go to pages from the 60th on. */
+static struct cluster *begin_long(struct world_conf *conf, char key[32]) {
+    struct buf order = {0};
+    conf->node.inline_elements = 60;
+    conf->node.journals_changes = conf->memory = conf->resident = true;
+    struct cluster *c = begin_with(conf, key);
+    mem_printf(&order, "*1long=%0*d%c", LONG_VALUE, 1, '\0');
+    cluster_append(c, 1, key, (const char *)buf_data(&order));
+    buf_free(&order);
+    cluster_elapse_ms(c, 1000);
+    return c;
+}
+
+/* Adds `count` fields, one by one. Returns how often the long one has gone over the network. */
+static uint64_t add_fields(struct cluster *c, const char *key, char letter, unsigned count) {
+    struct network_stats before, after;
+    network_stats(world_network(cluster_world(c)), &before);
+    for (unsigned i = 0; i < count; i++) {
+        char order[16];
+        snprintf(order, sizeof order, "*1%c%u=1", letter, i);
+        cluster_append(c, 1, key, order);
+        cluster_elapse_ms(c, 5);
+    }
+    network_stats(world_network(cluster_world(c)), &after);
+    return (after.bytes - before.bytes) / LONG_VALUE;
+}
+
+/* n2 and n3 are offline, so the writes rest on the hints of n4 and n5. Those are sent the whole
+ * hash at first, and after they have missed a write. Later n2 has all from them. */
+void scenario_fallback_is_sent_little(struct cluster *c) {
+    char key[32];
+    struct world_conf conf = conf_for(5);
+    conf.node.anti_entropy = conf.node.read_repair = false;
+    conf.node.w = 2;
+    c = begin_long(&conf, key);
+    cluster_crash(c, 2);
+    cluster_crash(c, 3);
+    cluster_elapse_ms(c, 8000);
+    cluster_expect_true(c, add_fields(c, key, 'a', 20) == 2, "each is sent all of it once");
+    cluster_lose(c, 1, 4, WIRE_WRITE, 1);
+    cluster_expect_true(c, add_fields(c, key, 'b', 45) <= 2, "n4 alone needs all of it again");
+    cluster_lose(c, 1, 4, WIRE_TOGETHER, 1);
+    cluster_expect_true(c, add_fields(c, key, 'c', 1) == 0, "it is the same with pages");
+    cluster_lose(c, 1, 5, WIRE_TOGETHER, 1);
+    cluster_expect_true(c, add_fields(c, key, 'd', 4) <= 4, "and they catch up");
+    cluster_crash(c, 1);
+    cluster_restart(c, 2);
+    cluster_restart(c, 3);
+    cluster_await_up(c, 2);
+    cluster_elapse_ms(c, 8000);
+    ask(c, 2, key, "*1#", "71");
+    cluster_stop(&c);
+}
+
 /* Had each write counted as a large value on its way (cargo.h), everybody would wait some seconds
  * longer for an answer that is lost. In the second half the hash has pages. */
 void scenario_busy_collection_stretches_time(struct cluster *c) {
     char key[32];
     struct world_conf conf = conf_for(3);
-    conf.node.inline_elements = 60;
-    conf.node.journals_changes = conf.memory = conf.resident = true;
-    c = begin_with(&conf, key);
-    struct buf order = {0};
-    mem_printf(&order, "*1long=%0*d%c", 400000, 1, '\0');
-    cluster_append(c, 1, key, (const char *)buf_data(&order));
-    buf_free(&order);
-    cluster_elapse_ms(c, 1000);
-    for (unsigned i = 0; i < 120; i++) {
-        char text[16];
-        snprintf(text, sizeof text, "*1f%u=1", i);
-        cluster_append(c, 1, key, text);
-    }
+    c = begin_long(&conf, key);
+    (void)add_fields(c, key, 'a', 120);
     cluster_lose(c, 1, 2, WIRE_TOGETHER, 1000);
     cluster_lose(c, 1, 3, WIRE_TOGETHER, 1000);
     const struct op *late = cluster_append_later(c, 1, key, "*1last=1");

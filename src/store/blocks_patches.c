@@ -14,11 +14,12 @@ void engine_find_patches(struct store_blocks *engine, const struct batch *batch)
         struct batch_row *row = &batch->rows[i];
         const struct blob *now = row->now.value;
         assert(row->patch == NULL);
-        if (now == NULL || !row_patch_pays(now) || row->at.space != STORE_OBJECTS) {
+        if (now == NULL || !row_patch_pays(now)) {
             continue;
         }
         const struct mem_row *old = memtable_find(mem, &row->at, batch_place(row));
-        if (old == NULL || old->value == NULL) {
+        if (old == NULL || old->value == NULL ||
+            (row->at.space != STORE_OBJECTS && !row_patch_has_grown(old->value, now))) {
             continue;
         }
         row->patch = row->delta != NULL && bundle_delta_leads(row->delta, old->value, now)

@@ -158,12 +158,10 @@ static void walk_bundles(struct walk *walk, const struct bundle *old, const stru
     walk->now = index.now;
 }
 
-/* Stops where the layers begin that the two do not share. */
+/* Stops where the layers begin. */
 static void walk_collections(struct walk *walk, const struct blob *old, const struct blob *now) {
     struct bundle before, after;
-    if (old->bytes == now->bytes && old->len <= now->len) {
-        keep(walk, old->len);
-    } else if (bundle_outline(old, &before) && bundle_outline(now, &after)) {
+    if (bundle_outline(old, &before) && bundle_outline(now, &after)) {
         bundle_outline_base(&before);
         bundle_outline_base(&after);
         walk_bundles(walk, &before, &after);
@@ -179,7 +177,11 @@ static struct blob *make_in(uint8_t *room, size_t most, const struct blob *old,
     struct walk walk = {old->bytes, now->bytes, room, room + most, false};
     struct blob *patch = NULL;
     note_bytes(&walk, old_end - CHECKSUM_BYTES, CHECKSUM_BYTES);
-    (now->bytes[0] == BUNDLE_FORMAT ? walk_collections : walk_strings)(&walk, old, now);
+    if (row_patch_has_grown(old, now)) {
+        keep(&walk, old->len);
+    } else {
+        (now->bytes[0] == BUNDLE_FORMAT ? walk_collections : walk_strings)(&walk, old, now);
+    }
     assert(walk.old <= old_end && walk.now <= new_end);
     replace(&walk, (size_t)(old_end - walk.old), (size_t)(new_end - walk.now));
     if (!walk.failed) {

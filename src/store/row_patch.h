@@ -21,8 +21,13 @@ static inline bool row_patch_pays(const struct blob *value) {
            (value->bytes[0] == BUNDLE_FORMAT || value->len >= ROW_PATCH_LEAST_STRING_BYTES);
 }
 
-/* The patch from `old` to `now`, two encoded objects that are known to be whole; the caller owns
- * the reference. NULL: it would be longer than half of `now`, or memory has run out. */
+/* True if `now` is `old` with more bytes behind it, in the same memory (blob_grow). */
+static inline bool row_patch_has_grown(const struct blob *old, const struct blob *now) {
+    return old->bytes == now->bytes && old->len <= now->len;
+}
+
+/* The patch from `old` to `now`: two encoded objects that are known to be whole, or any value that
+ * has grown. The caller owns the reference. NULL: it would be longer than half of `now`, or memory has run out. */
 struct blob *row_patch_make(const struct blob *old, const struct blob *now);
 
 /* Makes `*out`, a new reference, of `old` what the patch says. Errors: RD_ECORRUPT (it is no patch,

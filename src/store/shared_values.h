@@ -36,6 +36,11 @@ static inline bool shared_value_pays(const struct blob *value) {
            (value->len >= SHARED_ANY_BYTES || shared_value_is_snug(value));
 }
 
+/* True of the hint of a long collection, which grows where it lies (hint_encode_blob). */
+static inline bool shared_hint_pays(const struct blob *value) {
+    return blob_has_room(value) && layers_room(value->len) > 0 && shared_value_is_snug(value);
+}
+
 /* What the allocator takes for `bytes` > 16: it has four sizes between two powers of two. */
 static inline uint64_t allocated_bytes(uint64_t bytes) {
     uint64_t step = (uint64_t)1 << (61 - __builtin_clzll(bytes - 1));

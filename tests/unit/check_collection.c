@@ -171,8 +171,8 @@ static void merge(struct site *into, const struct site *from) {
     const bool were_equal = object_equal(&a, &b); /* then only layers may be taken over */
     MUST(object_merge(&into->object, &from->object, &found) == RD_OK);
     MUST(object_merge(&a, &b, &wanted) == RD_OK);
-    MUST((found.changed == wanted.changed || were_equal) &&
-         found.from_behind == wanted.from_behind);
+    MUST(were_equal ||
+         (found.changed == wanted.changed && found.from_behind == wanted.from_behind));
     object_check(&into->object);
     must_be_the_same(&into->object, &a);
     object_free(&a);

@@ -10,6 +10,7 @@
 
 #include "base/prng.h"
 #include "replication/values/collection.h"
+#include "replication/values/hint.h"
 #include "store/store_blocks.h"
 #include "tests/lib/run.h"
 #include "tests/lib/shim_vfs.h"
@@ -365,6 +366,52 @@ START_TEST(layers_fill_a_journal_by_their_own_size) {
 }
 END_TEST
 
+/* Writes the key, and stores it as a hint if there is a store. `*row`: the hint, before and after. */
+static void keep_hints(struct rig *rig, struct key *key, struct blob **row) {
+    const struct hint_owed owed = {.count = 1, .born_ms = 5};
+    for (int i = 0; i < WRITES; i++) {
+        struct store_put put = {.at = rig_key(STORE_HINTS, 7, BYTES("key"), NULL, 0)};
+        write_key(key);
+        MUST(hint_encode_blob(&owed, &key->object, *row, &put.value) == RD_OK);
+        MUST(rig->store == NULL ||
+             (store_put(rig->store, &put) == RD_OK && rig_commit(rig) == RD_OK));
+        blob_unref(*row);
+        *row = put.value;
+    }
+}
+
+START_TEST(the_hint_of_a_long_collection_is_journaled_by_its_layers) {
+    char reason[STORE_REASON_BYTES];
+    struct rig rig = {.engine = RIG_BLOCKS, .fsync = STORE_FSYNC_NO};
+    struct key key = new_key(LAYERED_HASH, 8);
+    struct blob *row = NULL;
+    struct hint_owed owed;
+    struct object object;
+    struct store_stats stats;
+    int status;
+    rig_make_dir(&rig);
+    pid_t pid = fork();
+    if (pid == 0) {
+        MUST(rig_start(&rig, reason) == RD_OK);
+        store_set_level(rig.store, 1);
+        keep_hints(&rig, &key, &row);
+        store_stats(rig.store, &stats);
+        _exit(stats.journal_bytes < (uint64_t)WRITES * row->len / 4 ? 0 : 3);
+    }
+    ck_assert_int_eq(waitpid(pid, &status, 0), pid);
+    ck_assert_int_eq(status, 0);
+    keep_hints(&rig, &key, &row);
+    ck_assert_msg(rig_start(&rig, reason) == RD_OK, "%s", reason);
+    rig_expect(&rig, rig_key(STORE_HINTS, 7, BYTES("key"), NULL, 0), row->bytes, row->len);
+    MUST(hint_decode(row->bytes, row->len, &owed, &object) == RD_OK);
+    MUST(object_equal(&object, &key.object) && owed.count == 1);
+    object_free(&object);
+    rig_close(&rig);
+    blob_unref(row);
+    free_key(&key);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("row_patch");
     TCase *tc = tcase_create("row_patch");
@@ -378,6 +425,7 @@ int main(void) {
     tcase_add_test(tc, the_patch_of_a_failed_commit_does_not_count_behind_a_merge);
     tcase_add_test(tc, a_folder_that_the_first_release_opens_has_no_patches);
     tcase_add_test(tc, patches_fill_a_journal_by_the_size_of_their_rows);
+    tcase_add_test(tc, the_hint_of_a_long_collection_is_journaled_by_its_layers);
     tcase_add_test(tc, layers_fill_a_journal_by_their_own_size);
     suite_add_tcase(suite, tc);
     return test_run(suite);
