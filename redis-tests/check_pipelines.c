@@ -356,6 +356,57 @@ START_TEST(a_long_hash_without_pages_is_listed_in_steps) {
 }
 END_TEST
 
+static long long bytes_between_nodes(const struct cluster *cluster, size_t count) {
+    long long bytes = 0;
+    for (size_t i = 0; i < count; i++) {
+        bytes += node_info(&cluster->nodes[i], "peer_bytes_out");
+    }
+    return bytes;
+}
+
+/* One of four nodes is no home replica. The hash has 200 KB, and is written beside the reads. Then
+ * each node is suspended in turn, the one that computes the reads among them. */
+START_TEST(a_field_of_a_long_hash_is_read_without_sending_the_hash) {
+    enum { NODES = 4, ROUNDS = 40 };
+    struct cluster *four = cluster_start(NODES, "anti-entropy no\nrequest-timeout 400\n");
+    struct raw raws[NODES];
+    for (int i = 0; i < NODES; i++) {
+        raw_open(&raws[i], four->nodes[i].port);
+    }
+    raw_command(raws, "EVAL \"for i = 1, 2000 do "
+                      "redis.call('HSET', KEYS[1], i, string.rep('x', 80)) end\" 1 h");
+    (void)raw_reply(raws);
+    raw_command(raws, "DYNQUORUM W 3");
+    (void)raw_reply(raws);
+    raw_command(raws, "HSET h n 1");
+    raw_expect(raws, ":1");
+    const long long before = bytes_between_nodes(four, NODES);
+    for (int round = 0; round < ROUNDS; round++) {
+        for (int i = 0; i < NODES; i++) {
+            raw_command(&raws[i], i == round % NODES ? "HSET h n 1" : "HSTRLEN h 17");
+        }
+        for (int i = 0; i < NODES; i++) {
+            raw_expect(&raws[i], i == round % NODES ? ":0" : ":80");
+        }
+    }
+    ck_assert_int_lt(bytes_between_nodes(four, NODES) - before, 1000000);
+    for (int i = 0; i < NODES; i++) {
+        node_pause(&four->nodes[i]);
+        for (int other = 1; other < NODES; other++) {
+            raw_command(&raws[(i + other) % NODES], "HLEN h");
+        }
+        for (int other = 1; other < NODES; other++) {
+            raw_expect(&raws[(i + other) % NODES], ":2001");
+        }
+        node_resume(&four->nodes[i]);
+    }
+    for (int i = 0; i < NODES; i++) {
+        raw_close(&raws[i]);
+    }
+    cluster_free(&four);
+}
+END_TEST
+
 static void load_script(struct raw *raw, const char *text, char name[41]) {
     struct buf command = {0};
     ck_assert_int_eq(buf_printf(&command, "SCRIPT LOAD \"%s\"\r\n", text), RD_OK);
@@ -472,6 +523,7 @@ int main(void) {
     tcase_add_test(own, counts_see_what_stands_before_them);
     tcase_add_test(own, a_set_with_pages_is_listed_as_of_one_moment);
     tcase_add_test(own, a_pipeline_lists_one_set_with_pages_at_a_time);
+    tcase_add_test(own, a_field_of_a_long_hash_is_read_without_sending_the_hash);
     tcase_add_test(own, a_long_hash_without_pages_is_listed_in_steps);
     tcase_add_test(own, scripts_keep_their_order_within_a_slot);
     tcase_add_loop_test(own, scripts_publish_in_their_order, 0, 2);

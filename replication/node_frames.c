@@ -30,7 +30,10 @@ static void say_read_answer(struct node *node, const struct asker *asker, enum r
     msg.read_answer.id = asker->id;
     msg.read_answer.err = err;
     msg.read_answer.same = is_known(asker, err, digest);
-    if (err == RD_OK && !msg.read_answer.same)
+    const bool sends = err == RD_OK && !msg.read_answer.same;
+    if (sends && asker->brief && op_read_is_long(object))
+        msg.read_answer.err = RD_ETOOBIG;
+    else if (sends)
         msg.read_answer.object = object;
     peers_say_around(&node->peers, asker->member, &msg, large);
     if (question_origin(asker->id) == QUESTION_EXCHANGE) {
@@ -80,8 +83,11 @@ static bool refuse_read(struct node *node, const struct asker *asker, struct res
 }
 
 static void on_read(struct node *node, uint16_t member, const struct wire_msg *msg) {
-    struct asker asker = {
-        .kind = ASKER_PEER, .member = member, .id = msg->read.id, .digest = msg->read.digest};
+    struct asker asker = {.kind = ASKER_PEER,
+                          .member = member,
+                          .id = msg->read.id,
+                          .digest = msg->read.digest,
+                          .brief = msg->read.brief == 1};
     struct blob *key;
     bool exchange = question_origin(msg->read.id) == QUESTION_EXCHANGE;
     if (exchange)

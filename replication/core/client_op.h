@@ -46,6 +46,7 @@ struct client_request {
     uint32_t r, w;  /* 0: the node's own */
     bool monotonic; /* READ: repair the R replicas before replying */
     bool thorough;  /* READ: compare all homes once the reply is out */
+    bool brief;     /* READ: RD_ETOOBIG, if a long collection would have to travel (op_read.h) */
     struct blob *
         value; /* WRITE: borrowed (a reference is taken if kept); NULL: delete. RMW: the order, never NULL */
     bool
@@ -127,6 +128,7 @@ struct client_glances {
     uint32_t count, used; /* items; bytes */
     struct {
         uint64_t tag;
+        bool brief;                  /* of its request */
         struct client_glance glance; /* points into `bytes` */
     } items[GLANCES_MAX];
     uint8_t bytes[GLANCES_BYTES];

@@ -87,7 +87,7 @@ static const struct form forms[WIRE_KINDS] = {
                         BYTES(transfer.keys)}},
     [WIRE_READ] = {NAME("READ"),
                    {NUM(read.id), BYTES(read.key), NUM(read.digest), NUM(read.turn),
-                    NUM(read.fallback)}},
+                    NUM(read.fallback), NUM_SINCE(14, read.brief)}},
     [WIRE_READ_ANSWER] = {NAME("READ-ANSWER"),
                           {NUM(read_answer.id), NUM(read_answer.err), NUM(read_answer.same),
                            BYTES(read_answer.object)}},

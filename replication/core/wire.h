@@ -216,6 +216,7 @@ struct wire_msg {
                 turn; /* 1: for a read-modify-write, which wants to be the only one (op_rmw.h) */
             struct resp_slice key;
             uint64_t fallback; /* 1: wanted is what the receiver keeps for others */
+            uint64_t brief;    /* 1: in the place of a long collection RD_ETOOBIG is answered */
         } read;
         struct {
             uint64_t id;

@@ -173,10 +173,11 @@ static struct compare *open_for(struct compares *compares, uint16_t member, bool
 }
 
 /* Adds a read; `digest` means nothing until the row has been looked at. */
-static void add(struct compares *compares, struct compare *compare, uint64_t tag,
+static void add(struct compares *compares, struct compare *compare, uint64_t tag, bool brief,
                 const struct row_name *row, uint64_t digest) {
     put_key(compare, digest, row);
-    compare->reads->items[compare->reads->count++].tag = tag;
+    compare->reads->items[compare->reads->count].tag = tag;
+    compare->reads->items[compare->reads->count++].brief = brief;
     compares->reads += !compare->turns;
 }
 
@@ -211,7 +212,7 @@ bool op_compare_start(struct compares *compares, const struct client_request *cl
         member == MEMBER_NONE ? NULL : open_for(compares, member, false, row.key.len);
     if (compare == NULL)
         return false;
-    add(compares, compare, client->tag, &row, 0);
+    add(compares, compare, client->tag, client->brief, &row, 0);
     compare->patience_us = patience_us < compare->patience_us ? patience_us : compare->patience_us;
     return true;
 }
@@ -222,7 +223,7 @@ bool op_compare_turn(struct compares *compares, uint16_t member, uint64_t id,
         name->key.len > LONGEST_KEY ? NULL : open_for(compares, member, true, name->key.len);
     if (compare == NULL)
         return false;
-    add(compares, compare, id, name, digest);
+    add(compares, compare, id, false, name, digest);
     compare->patience_us = (uint64_t)compares->co->core->conf.request_timeout_ms * 1000 / 4;
     return true;
 }
@@ -230,8 +231,8 @@ bool op_compare_turn(struct compares *compares, uint16_t member, uint64_t id,
 /* ---- reads that end ------------------------------------------------------------------------------- */
 
 /* Leaves a read to op_read. Its time has begun when it was first asked about. */
-static void pass_on(struct coordinator *co, uint64_t tag, struct resp_slice key, uint64_t since_us,
-                    bool thorough) {
+static void pass_on(struct coordinator *co, uint64_t tag, bool brief, struct resp_slice key,
+                    uint64_t since_us, bool thorough) {
     const struct requester from = {.tag = tag};
     struct request *request;
     enum rd_err err = coordinator_open(co, REQUEST_READ, &from, key.data, key.len, &request);
@@ -243,6 +244,7 @@ static void pass_on(struct coordinator *co, uint64_t tag, struct resp_slice key,
     coordinator_deadline_at(co, request,
                             since_us + (uint64_t)co->core->conf.request_timeout_ms * 1000);
     request->read.ask_all = thorough;
+    request->read.brief = brief;
     op_read_start(co, request, 2, false);
 }
 
@@ -319,7 +321,7 @@ static void end_reads(struct compares *compares, struct compare *compare, const 
         (void)whole;
         bool decoded = (compare->decoded >> i & 1) != 0;
         if (!is_same(same, i))
-            pass_on(co, reads->items[i].tag, row.key, since_us, thorough);
+            pass_on(co, reads->items[i].tag, reads->items[i].brief, row.key, since_us, thorough);
         else if (decoded)
             op_compare_show(co, reads->items[i].tag, row.key, &compare->objects[i]);
         else
@@ -391,15 +393,16 @@ static void look(struct compares *compares, struct compare *compare) {
     reads->count = 0;
     compare->len = 0;
     for (uint32_t i = 0; i < count; i++) {
-        uint64_t tag = reads->items[i].tag;
+        const uint64_t tag = reads->items[i].tag;
+        const bool brief = reads->items[i].brief;
         enum copied copied = rest != NULL ? NO_ROOM : copy_row(co, &rows[i], compare, &digest);
         if (copied == COPIED)
-            add(compares, compare, tag, &rows[i], digest);
+            add(compares, compare, tag, brief, &rows[i], digest);
         else if (copied == NO_ROOM &&
                  (rest != NULL || (rest = open_new(compares, compare->member, false)) != NULL))
-            add(compares, rest, tag, &rows[i], 0);
+            add(compares, rest, tag, brief, &rows[i], 0);
         else
-            pass_on(co, tag, rows[i].key, co->core->now.mono_us, false);
+            pass_on(co, tag, brief, rows[i].key, co->core->now.mono_us, false);
     }
     if (rest != NULL)
         rest->patience_us = compare->patience_us;

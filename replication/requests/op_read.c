@@ -4,9 +4,17 @@
 #include <assert.h>
 
 #include "replication/requests/coordinator.h"
+#include "replication/values/bundle.h"
 #include "replication/values/counter.h"
 
 #define SHORTEST_HEDGE_US 1000
+
+/* To send and check a collection of this size takes about as long as a turn at another node. */
+#define LONG_BYTES 32768
+
+bool op_read_is_long(struct resp_slice row) {
+    return row.len >= LONG_BYTES && row.data[0] == BUNDLE_FORMAT;
+}
 
 void op_read_release(struct request *request) {
     object_free(&request->read.merged);
@@ -71,6 +79,8 @@ static bool ask(struct coordinator *co, struct request *request, struct read_hom
         msg.read.digest = request->read.own_digest;
         msg.read.turn = request->rmw != NULL && !request->rmw->rereads;
         msg.read.fallback = home->fallback;
+        msg.read.brief =
+            request->read.brief && peers_protocol(co->peers, home->member) >= READ_BRIEF_SINCE;
         msg.read.key = (struct resp_slice){request->key->bytes, request->key->len};
         if (!peers_say(co->peers, home->member, &msg))
             return false;
@@ -513,6 +523,10 @@ void op_read_answer(struct coordinator *co, struct request *request,
     if (home->member != MEMBER_SELF && request->rmw == NULL)
         peers_answered(co->peers, home->member, co->core->now.mono_us - home->asked_us);
     peers_served_since(co->peers, home->member, home->asked_us);
+    if (answer->err == RD_ETOOBIG && op->brief && !request->replied) {
+        coordinator_fail(co, request, RD_ETOOBIG, "the collection is too long to be sent");
+        return;
+    }
     if (answer->object != NULL && home->member != MEMBER_SELF)
         coordinator_carries(co, home->member, object_bytes(answer->object));
     bool good = take(co, op, home, answer);

@@ -17,6 +17,10 @@
  *
  * The read of a read-modify-write (op_rmw.h) asks all homes and waits for all that are healthy, until half the time is over; it
  * hands over what it has merged instead of replying.
+ *
+ * A *brief* read is of a client that needs only a little of a collection. A replica that would have
+ * to send a long one says so instead, and the read ends with RD_ETOOBIG. The client's command is
+ * then computed in a turn (op_rmw.h), at the home replica from which all writes of the key come.
  */
 #ifndef RD_REPLICATION_REQUESTS_OP_READ_H
 #define RD_REPLICATION_REQUESTS_OP_READ_H
@@ -61,7 +65,8 @@ struct op_read {
     uint8_t healthy;           /* so many of the homes, the first, were healthy */
     uint8_t wanted; /* R of the client; a node that stood still asks for more (quorum.needed) */
     bool monotonic, repairing;
-    bool own_first;      /* the own copy is being read, the others are asked behind it */
+    bool own_first; /* the own copy is being read, the others are asked behind it */
+    bool brief;
     bool ask_all;        /* this read checks all homes */
     uint64_t own_digest; /* of the own copy; 0: none, or not read yet */
     uint64_t hedge_delay_us;
@@ -73,7 +78,13 @@ struct op_read {
 /* One read in so many asks all homes. */
 #define READ_CHECKED_SHARE 64
 
-/* Starts the read for a request just opened; `request->read.ask_all` may be set. May end it at once. */
+/* Nodes of an older protocol do not know brief reads, nor collections. */
+#define READ_BRIEF_SINCE 14
+
+/* True of the row of a collection that a brief read does not want. */
+bool op_read_is_long(struct resp_slice row);
+
+/* Starts the read for a request just opened; `ask_all` and `brief` may be set. May end it at once. */
 void op_read_start(struct coordinator *co, struct request *request, uint32_t r, bool monotonic);
 
 /* The reply that shows `object` (taken over, zeroed) of `key` to a client; NULL without memory. */

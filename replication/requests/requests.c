@@ -20,6 +20,7 @@
 static void read_start(struct coordinator *co, struct request *request,
                        const struct client_request *client) {
     request->read.ask_all = client->thorough;
+    request->read.brief = client->brief && !client->monotonic;
     op_read_start(co, request, client->r != 0 ? client->r : co->core->conf.r, client->monotonic);
 }
 

@@ -36,7 +36,7 @@ static const struct {
     [WIRE_BORN] = {"BORN", "nbbnnbbnn"},
     [WIRE_LAYOUT] = {"LAYOUT", "bnn"},
     [WIRE_TRANSFER] = {"TRANSFER", "nnbb"},
-    [WIRE_READ] = {"READ", "nbnnn"},
+    [WIRE_READ] = {"READ", "nbnnnn"},
     [WIRE_READ_ANSWER] = {"READ-ANSWER", "nnnb"},
     [WIRE_WRITE] = {"WRITE", "nnbbbnb"},
     [WIRE_WRITE_ANSWER] = {"WRITE-ANSWER", "nnnnbb"},

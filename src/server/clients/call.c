@@ -598,6 +598,7 @@ static void fill_in(const struct call *call, struct client_request *request) {
     request->r = request->r != 0 ? request->r : call->r;
     request->w = request->w != 0 ? request->w : call->w;
     request->monotonic = request->monotonic || call->monotonic;
+    request->brief = call->brief;
 }
 
 bool call_glance(struct call *call, struct client_request *request, struct client_glance *out) {

@@ -46,6 +46,9 @@ struct call_steps {
     struct buf messages; /* published meanwhile for the connection: they go behind the reply */
 };
 
+/* Takes the answer to one of a call's requests. */
+typedef enum call_progress reply_fn(struct call *call, uint32_t part, struct client_reply *reply);
+
 struct call {
     struct call *next;     /* the connection's next call; or of the free list, or of the orphans */
     struct call *previous; /* of the orphans */
@@ -61,12 +64,13 @@ struct call {
     uint8_t proto;
     bool muted; /* CLIENT REPLY: the reply is thrown away */
     bool monotonic;
+    bool brief; /* its reads are (client_op.h) */
     uint32_t database;
     uint32_t r, w;                     /* 0: the node's own */
     const struct acl_account *account; /* whose rights it has; NULL: it may do everything */
 
     /* For the command's function. */
-    enum call_progress (*on_reply)(struct call *call, uint32_t part, struct client_reply *reply);
+    reply_fn *on_reply;
     enum call_progress (*on_glance)(struct call *call, const struct client_glance *glance);
     void (*show)(struct resp_writer *reply, const struct resp_slice *value);
     void *state; /* freed with the call by free_state, if that is set */

@@ -82,14 +82,14 @@ static enum call_progress submit(struct call *call, struct client_request *reque
 }
 
 /* Has a home replica compute the command. `w`: the write quorum; 0: the connection's. */
-static enum call_progress compute_at_home(struct call *call, uint32_t w) {
+static enum call_progress compute_at_home(struct call *call, uint32_t w, reply_fn *on_reply) {
     struct client_request request = {
         .op = CLIENT_RMW, .w = w, .level = command_level(call->row, call->argv, call->argc)};
     enum rd_err err = value_pack(call->argv, call->argc, call->proto, &request.value);
     if (err != RD_OK) {
         return call_fail(call, err, NULL);
     }
-    call->on_reply = change_reply;
+    call->on_reply = on_reply;
     enum call_progress progress = submit(call, &request);
     blob_unref(request.value);
     return progress;
@@ -97,11 +97,30 @@ static enum call_progress compute_at_home(struct call *call, uint32_t w) {
 
 /* The same for a command that only reads, but needs pages. */
 static enum call_progress read_at_home(struct call *call) {
-    return compute_at_home(call, 1);
+    return compute_at_home(call, 1, change_reply);
+}
+
+/* True if a client's cache may have to be told when the fields that it reads expire. */
+static bool is_tracked(const struct call *call) {
+    return call->observation.begun && call->clients->tracking != NULL;
+}
+
+static enum call_progress read_object(struct call *call, bool brief);
+
+/* That home replica may have failed, or take no turns now. Then the others are read after all. */
+static enum call_progress long_reply(struct call *call, uint32_t part, struct client_reply *reply) {
+    if (reply->err != RD_OK) {
+        return read_object(call, false);
+    }
+    reading_count(call, true);
+    return change_reply(call, part, reply);
 }
 
 static enum call_progress read_reply(struct call *call, uint32_t part, struct client_reply *reply) {
     reading_join(call, reply);
+    if (reply->err == RD_ETOOBIG && call->brief) {
+        return compute_at_home(call, 1, long_reply);
+    }
     if (reply->err != RD_OK) {
         return call_fail(call, reply->err, reply->text);
     }
@@ -130,7 +149,7 @@ static enum call_progress read_reply(struct call *call, uint32_t part, struct cl
         op.expires_ms = string ? winner->expires_ms : lifetime_of_key(&reply->object, op.now_ms);
         op.written_ms = collection_written_ms(&reply->object, winner);
     }
-    if (call->observation.begun && call->clients->tracking != NULL) {
+    if (is_tracked(call)) {
         tracking_field_expires(
             call->clients, call->argv[call->row->first_key],
             key_events_field_expiry(call->row, call->argv, call->argc, &elements));
@@ -142,6 +161,13 @@ static enum call_progress read_reply(struct call *call, uint32_t part, struct cl
     return progress;
 }
 
+static enum call_progress read_object(struct call *call, bool brief) {
+    struct client_request request = {.op = CLIENT_READ};
+    call->brief = brief;
+    call->on_reply = read_reply;
+    return submit(call, &request);
+}
+
 enum call_progress cmd_value_read(struct call *call) {
     if (!cmd_value_check(call)) {
         return CALL_DONE;
@@ -149,11 +175,9 @@ enum call_progress cmd_value_read(struct call *call) {
     if (call_keep_args(call) != RD_OK) {
         return call_fail(call, RD_ENOMEM, NULL);
     }
-    struct client_request request = {.op = CLIENT_READ};
-    call->on_reply = read_reply;
-    return submit(call, &request);
+    return read_object(call, !large_list_is_for(call) && !is_tracked(call));
 }
 
 enum call_progress cmd_value_change(struct call *call) {
-    return cmd_value_check(call) ? compute_at_home(call, 0) : CALL_DONE;
+    return cmd_value_check(call) ? compute_at_home(call, 0, change_reply) : CALL_DONE;
 }

@@ -53,6 +53,10 @@ static void free_listing(void *state) {
     free(listing);
 }
 
+bool large_list_is_for(const struct call *call) {
+    return call->row->value == value_smembers || call->row->value == value_hgetall;
+}
+
 bool large_list_takes(const struct call *call, const struct object *head, bool paged) {
     const struct bundle *bundle = head->bundle;
     if (bundle == NULL || (!paged && (bundle->count <= MOST_IN_ONE_STEP ||

@@ -12,7 +12,10 @@
 
 #include "server/clients/call.h"
 
-/* True if the call is one of these commands, and `head` is such a collection of its type and holds
+/* True if the call is one of these commands. */
+bool large_list_is_for(const struct call *call);
+
+/* True if it is, and `head` is such a collection of its type and holds
  * nothing of another. `paged`: it has pages. */
 bool large_list_takes(const struct call *call, const struct object *head, bool paged);
 
