@@ -132,6 +132,29 @@ uint32_t bundle_index_near_end(const struct bundle *bundle, struct resp_slice na
     return bundle_index_within(bundle, name, step <= to ? to - step + 1 : 0, to);
 }
 
+/* Neighbours mostly have names of one length, which differ at their ends. */
+static inline bool are_equal(struct resp_slice a, struct resp_slice b) {
+    return a.len == b.len && (a.len == 0 || (a.data[a.len - 1] == b.data[a.len - 1] &&
+                                             memcmp(a.data, b.data, a.len) == 0));
+}
+
+uint32_t bundle_doubles(const struct bundle *bundle, uint32_t first, uint32_t last) {
+    struct resp_slice before = bundle_name(bundle, first++);
+    uint32_t doubles = 0;
+    while (first < last) {
+        const struct piece_of_row piece = bundle_piece(bundle, first);
+        for (const uint64_t end = least(piece.end, last); first < end; first++) {
+            const uint8_t *at = piece.len > 0
+                                    ? bundle->row->bytes + piece.from
+                                    : start_in_base(bundle, piece.from + (first - piece.first));
+            const struct resp_slice name = take_slice(&at);
+            doubles += are_equal(before, name);
+            before = name;
+        }
+    }
+    return doubles;
+}
+
 uint64_t bundle_bytes(const struct bundle *bundle, uint32_t first, uint32_t last) {
     uint64_t bytes = 0;
     for (uint32_t end; first < last; first = end) {

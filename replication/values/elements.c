@@ -87,13 +87,7 @@ static struct resp_slice add_up(struct elements *elements, uint32_t first, uint3
 /* How many names the `len` siblings of an uncounted block have. */
 static uint32_t count_names(struct elements *elements, struct element_block *block, uint32_t len) {
     struct element_index *living = &elements->living;
-    struct resp_slice last = bundle_name(elements->bundle, block->from);
-    uint32_t doubles = 0;
-    for (uint32_t i = 1; i < len; i++) {
-        const struct resp_slice name = bundle_name(elements->bundle, block->from + i);
-        doubles += resp_slice_compare(last, name) == 0;
-        last = name;
-    }
+    uint32_t doubles = bundle_doubles(elements->bundle, block->from, block->from + len);
     if (doubles > living->surplus) { /* a peer's change has told of more names than there are */
         fail(elements, RD_EPROTO);
         doubles = living->surplus;
