@@ -109,6 +109,9 @@ void arena_reset(struct arena *arena) {
 }
 
 void arena_free(struct arena *arena) {
+    if (arena->chunks == NULL) { /* most were never used */
+        return;
+    }
     arena_reset(arena);
     free(arena->chunks);
     *arena = (struct arena){0};

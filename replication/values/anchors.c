@@ -26,8 +26,11 @@ struct walk {
 /* False if it is plain to see that there is none. */
 static bool may_have_one(const struct object *object) {
     const struct bundle *bundle = object->bundle;
+    for (uint32_t i = 0; bundle == NULL && i < object->count; i++)
+        if (page_kind_is_paged(object->siblings[i].kind))
+            return true;
     if (bundle == NULL)
-        return !object_is_plain(object);
+        return false;
     struct resp_slice last = bundle_name(bundle, bundle->count - 1);
     return last.len > 0 && last.data[0] == RESERVED_FIRST_BYTE;
 }

@@ -26,6 +26,7 @@
 #include "base/bounds.h"
 #include "base/hash.h"
 #include "replication/values/bytes.h"
+#include "replication/values/elements.h"
 #include "replication/values/hlc.h"
 #include "replication/values/varint.h"
 
@@ -74,16 +75,32 @@ static inline const uint8_t *element_start(const struct bundle *bundle, uint32_t
                                      : start_in_base(bundle, index);
 }
 
-void bundle_pair(const struct bundle *bundle, uint32_t index, struct bundle_element *out) {
-    const uint8_t *at = element_start(bundle, index);
+static inline void take_pair(const uint8_t *at, struct bundle_element *out) {
     out->name = take_slice(&at);
     uint64_t doubled = take_varint(&at);
     out->part = doubled % 2 != 0;
     out->value = (struct resp_slice){at, (size_t)(doubled / 2)};
 }
 
+void bundle_pair(const struct bundle *bundle, uint32_t index, struct bundle_element *out) {
+    take_pair(element_start(bundle, index), out);
+}
+
+uint32_t bundle_list(const struct bundle *bundle, uint32_t first, uint32_t count,
+                     struct element *out) {
+    assert(bundle->own == 0 && first + count <= bundle->count);
+    for (uint32_t i = 0; i < count; i++) {
+        struct bundle_element at;
+        take_pair(element_start(bundle, first + i), &at);
+        if (at.part)
+            return i;
+        out[i] = (struct element){.name = at.name, .value = at.value, .origin = first + i + 1};
+    }
+    return count;
+}
+
 void bundle_at(const struct bundle *bundle, uint32_t index, struct bundle_element *out) {
-    bundle_pair(bundle, index, out);
+    take_pair(element_start(bundle, index), out);
     const uint8_t *at = out->value.data + out->value.len;
     out->actor = (uint32_t)take_varint(&at);
     out->counter = take_varint(&at);
@@ -416,15 +433,21 @@ enum rd_err bundle_read(const struct bundle *bundle, const struct version *versi
 /* Reads what is behind the numbers of the head, at `at`. */
 static enum rd_err read_rest(struct bundle *bundle, uint32_t ttl_count, size_t at, size_t end,
                              const struct version *version) {
-    struct bundle_element newest;
     for (uint32_t i = 0; i < ttl_count; i++) {
         enum rd_err err = read_ttl(bundle->row->bytes, end, &at, version, &bundle->ttls[i]);
         if (err != RD_OK)
             return err;
         bundle->ttl_count++;
     }
-    if (!place_elements(bundle, at) ||
-        bundle_read(bundle, version, bundle->newest_at, &newest) != RD_OK)
+    return place_elements(bundle, at) ? RD_OK : RD_EPROTO;
+}
+
+static enum rd_err read_newest(struct bundle *bundle, const struct version *version,
+                               bool known_whole) {
+    struct bundle_element newest;
+    if (known_whole)
+        bundle_at(bundle, bundle->newest_at, &newest);
+    else if (bundle_read(bundle, version, bundle->newest_at, &newest) != RD_OK)
         return RD_EPROTO;
     bundle->newest = bundle_sibling(bundle, version, &newest);
     return RD_OK;
@@ -452,7 +475,7 @@ static struct bundle *make(struct blob *row, const struct head *head, const stru
     return bundle;
 }
 
-enum rd_err bundle_open(struct blob *row, struct object *out) {
+enum rd_err bundle_open(struct blob *row, bool known_whole, struct object *out) {
     struct object object = {0};
     struct layers layers = {0};
     struct head head;
@@ -469,6 +492,8 @@ enum rd_err bundle_open(struct blob *row, struct object *out) {
         err = RD_ENOMEM;
     if (err == RD_OK)
         err = read_rest(object.bundle, (uint32_t)head.ttl_count, at, end, &object.version);
+    if (err == RD_OK)
+        err = read_newest(object.bundle, &object.version, known_whole);
     if (err != RD_OK) {
         bundle_unref(object.bundle);
         version_free(&object.version);

@@ -23,6 +23,8 @@
 /* So many EXPIREs that did not know each other, at most; with more there is no bundle. */
 #define BUNDLE_MOST_TTLS 8
 
+struct element;
+
 struct bundle {
     uint32_t refs;
     uint32_t count;               /* elements, at least one */
@@ -59,9 +61,9 @@ static inline bool bundle_is_alive(const struct bundle *bundle, uint64_t wall_ms
 }
 
 /* Makes `*out` (overwritten) the object that `row` encodes, of which a reference is kept. The
- * elements are not looked at: they are known to be whole, or bundle_check follows. Errors:
+ * elements are not looked at: they are `known_whole`, or bundle_check follows. Errors:
  * RD_EPROTO, RD_ETOOBIG, RD_ENOMEM. */
-enum rd_err bundle_open(struct blob *row, struct object *out);
+enum rd_err bundle_open(struct blob *row, bool known_whole, struct object *out);
 
 /* For those who only compare bytes: fills `*out` with what bundle_name, bundle_run and
  * bundle_diff_next need. It borrows the row, and is not freed. False: the row is no bundle. */
@@ -81,6 +83,11 @@ void bundle_at(const struct bundle *bundle, uint32_t index, struct bundle_elemen
 
 /* Only name, value and `part` of that element; the rest of `*out` stays as it is. */
 void bundle_pair(const struct bundle *bundle, uint32_t index, struct bundle_element *out);
+
+/* Fills `out` with up to `count` elements from `first` on, as elements.c keeps them, and stops at
+ * the part of a counter. Returns how many it has filled. None may have an expiry of its own. */
+uint32_t bundle_list(const struct bundle *bundle, uint32_t first, uint32_t count,
+                     struct element *out);
 
 /* Only the name of that element. */
 struct resp_slice bundle_name(const struct bundle *bundle, uint32_t index);

@@ -151,19 +151,28 @@ static void write_all(struct bundle_pen *pen, struct resp_slice steps) {
     pen_run(pen, from, pen->old->count);
 }
 
-/* Looks at the element at `index`, which has come from outside, and at its neighbours' names. */
-static bool is_sound(const struct object *object, uint32_t index) {
+/* Looks at the element at `index`, which has come from outside, and at its neighbours' names.
+ * `next_is_old`: the one behind it has not. */
+static bool is_sound(const struct object *object, uint32_t index, bool next_is_old) {
     const struct bundle *bundle = object->bundle;
     struct bundle_element element, other;
     if (bundle_read(bundle, &object->version, index, &element) != RD_OK ||
         (index > 0 && resp_slice_compare(bundle_name(bundle, index - 1), element.name) >= 0))
         return false;
-    if (index + 1 == bundle->count)
+    if (index + 1 == bundle->count || !next_is_old)
         return true;
-    if (bundle_read(bundle, &object->version, index + 1, &other) != RD_OK)
-        return false;
+    bundle_at(bundle, index + 1, &other);
     int order = resp_slice_compare(element.name, other.name);
     return order < 0 || (order == 0 && element.stamp > other.stamp); /* as the parts of a counter */
+}
+
+/* True if these steps put a new element before they let an old one stay. */
+static bool puts_first(struct resp_slice steps) {
+    struct step step = {.puts = false};
+    while (steps.len > 0 && take_step(&steps, &step) == RD_OK && step.stay == 0)
+        if (step.puts)
+            return true;
+    return false;
 }
 
 /* True if what has come from outside is sound: the rest is as it was, under actors that are where
@@ -176,7 +185,7 @@ static bool are_sound(const struct object *old, const struct object *new, struct
         return false;
     while (steps.len > 0 && take_step(&steps, &step) == RD_OK) {
         index += (uint32_t)step.stay;
-        if (step.puts && !is_sound(new, index++))
+        if (step.puts && !is_sound(new, index++, !puts_first(steps)))
             return false;
     }
     return true;
@@ -212,7 +221,7 @@ static enum rd_err open_new(const struct object *old, const struct bundle_pen *p
                             struct resp_slice steps, struct object *out) {
     struct blob *row = pen->row;
     struct object new;
-    enum rd_err err = bundle_open(row, &new);
+    enum rd_err err = bundle_open(row, false, &new);
     if (err != RD_OK)
         return err;
     const struct resp_slice head = bundle_head(new.bundle);

@@ -533,7 +533,7 @@ static enum rd_err adopt(struct object *object, struct plan *plan, uint64_t dele
     struct object next;
     const bool is_simple = plan->ttls.count == 0 && !plan->appends;
     enum rd_err err =
-        is_simple ? open_planned(plan, deleted_stamp, row, &next) : bundle_open(row, &next);
+        is_simple ? open_planned(plan, deleted_stamp, row, &next) : bundle_open(row, true, &next);
     if (err != RD_OK)
         return err;
     note_delta(plan, next.bundle);

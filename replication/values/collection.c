@@ -249,7 +249,7 @@ static void bundle_up(struct object *object) {
     if (object->count == 0 || object->siblings[0].kind == KIND_STRING ||
         bundle_encode(object, &row) != RD_OK || row == NULL)
         return;
-    if (bundle_open(row, &bundled) == RD_OK) {
+    if (bundle_open(row, true, &bundled) == RD_OK) {
         object_free(object);
         *object = bundled;
     }

@@ -139,8 +139,10 @@ static struct element *items_of(struct elements *elements, const struct element_
         fail(elements, RD_ENOMEM);
         return (struct element *)nothing; /* nobody writes there: see elements_put */
     }
-    for (uint32_t i = 0, at = block->from; i < len; i++) {
-        const struct bundle *bundle = elements->bundle;
+    const struct bundle *bundle = elements->bundle;
+    const bool is_simple = bundle->names == bundle->count && bundle->own == 0;
+    const uint32_t listed = is_simple ? bundle_list(bundle, block->from, len, items) : 0;
+    for (uint32_t i = listed, at = block->from + listed; i < len; i++) {
         uint32_t behind = bundle->names == bundle->count ? at + 1 : behind_name(bundle, at);
         struct bundle_element element;
         element.expires_ms = 0;
@@ -339,15 +341,16 @@ static void erase(struct element_index *index, struct place place) {
     }
 }
 
-static void free_index(struct element_index *index) {
+static inline void free_index(struct element_index *index) {
+    if (index->blocks == NULL) {
+        return;
+    }
     for (uint32_t i = 0; i < index->block_count; i++) {
         if (index->blocks[i].items != NULL) { /* most have not been read */
             free(index->blocks[i].items);
         }
     }
-    if (index->blocks != NULL) {
-        free(index->blocks);
-    }
+    free(index->blocks);
     *index = (struct element_index){0};
 }
 

@@ -480,7 +480,7 @@ static enum rd_err decode(const void *bytes, size_t len, bool bare, struct blob 
 /* `known_whole`: what the encoder wrote is believed. */
 static enum rd_err open_bundle(struct blob *row, bool known_whole, struct object *out) {
     struct object object;
-    enum rd_err err = bundle_open(row, &object);
+    enum rd_err err = bundle_open(row, known_whole, &object);
     if (err == RD_OK && !known_whole) {
         err = bundle_check(&object);
         if (err != RD_OK) {
@@ -538,7 +538,7 @@ static enum rd_err decode_bare(const void *bytes, size_t len, bool samples, stru
     }
     struct blob row = {.refs = 1, .len = (uint32_t)len, .bytes = (uint8_t *)bytes}; /* lent */
     struct object object;
-    enum rd_err err = bundle_open(&row, &object); /* a scan meets many, all its own */
+    enum rd_err err = bundle_open(&row, false, &object); /* a scan meets many, all its own */
     if (err == RD_OK) {
         err = make_bare(&object, samples);
         if (err == RD_OK) {

@@ -1,8 +1,6 @@
 /* The computation of read-modify-writes: takes the command out of its order and runs it. */
 #include "server/table/value_compute.h"
 
-#include <stdlib.h>
-
 #include "server/table/command_table.h"
 #include "server/table/key_events.h"
 #include "server/values/value_kind.h"
@@ -17,21 +15,21 @@ value_fn *command_value(const struct command *row, const struct elements *elemen
 
 enum rd_err value_compute(const struct command_table *commands, uint64_t max_bytes,
                           const struct rmw_input *in, struct rmw_output *out) {
-    struct resp_slice *argv;
+    struct resp_slice *argv, room[VALUE_FEW_ARGS];
     size_t argc, at = 1;
     const struct resp_slice order = {in->order->bytes, in->order->len};
     int proto = order.len == 0 ? 0 : order.data[0] & ~KEY_EVENTS_WANTED;
     if (proto != 2 && proto != 3) {
         return RD_EREFUSED;
     }
-    enum rd_err err = value_take_args(order, &at, &argv, &argc);
+    enum rd_err err = value_take_args_in(order, &at, room, &argv, &argc);
     if (err != RD_OK) {
         return err;
     }
     const struct command *parent, *row = command_resolve(commands, argv, argc, &parent);
     if (row == NULL || row->value == NULL || row->joint != VALUE_ALONE ||
         !command_arity_ok(row, argc)) {
-        free(argv);
+        value_free_args(argv, room);
         return RD_EREFUSED;
     }
     struct value_op op = {.argv = argv,
@@ -46,7 +44,7 @@ enum rd_err value_compute(const struct command_table *commands, uint64_t max_byt
                           .written_ms = in->written_ms};
     err = value_run(command_value(row, in->elements), &op, proto, &out->reply);
     value_note_elements(&op);
-    free(argv);
+    value_free_args(argv, room);
     if (err == RD_OK) {
         out->change = op.change;
         out->value = op.next;

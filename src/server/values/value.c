@@ -213,8 +213,8 @@ enum rd_err value_add_args(struct buf *to, const struct resp_slice *argv, size_t
     return err;
 }
 
-enum rd_err value_take_args(struct resp_slice bytes, size_t *at, struct resp_slice **argv,
-                            size_t *argc) {
+enum rd_err value_take_args_in(struct resp_slice bytes, size_t *at, struct resp_slice *room,
+                               struct resp_slice **argv, size_t *argc) {
     size_t here = *at;
     if (bytes.len - here < 4) {
         return RD_EREFUSED;
@@ -224,13 +224,14 @@ enum rd_err value_take_args(struct resp_slice bytes, size_t *at, struct resp_sli
     if (count == 0 || count > MOST_ARGUMENTS || count > (bytes.len - here) / 4) {
         return RD_EREFUSED;
     }
-    struct resp_slice *args = malloc(count * sizeof *args);
+    struct resp_slice *args =
+        room != NULL && count <= VALUE_FEW_ARGS ? room : malloc(count * sizeof *args);
     if (args == NULL) {
         return RD_ENOMEM;
     }
     for (uint32_t i = 0; i < count; i++) {
         if (bytes.len - here < 4 || get_u32(bytes.data + here) > bytes.len - here - 4) {
-            free(args);
+            value_free_args(args, room);
             return RD_EREFUSED;
         }
         args[i] =
@@ -241,6 +242,11 @@ enum rd_err value_take_args(struct resp_slice bytes, size_t *at, struct resp_sli
     *argc = count;
     *at = here;
     return RD_OK;
+}
+
+enum rd_err value_take_args(struct resp_slice bytes, size_t *at, struct resp_slice **argv,
+                            size_t *argc) {
+    return value_take_args_in(bytes, at, NULL, argv, argc);
 }
 
 /* The protocol comes first. */
