@@ -86,7 +86,7 @@ static inline bool blob_is_part(const struct blob *blob) {
 /* How many bytes a part keeps in memory: those of the blob that it is inside. */
 size_t blob_whole_len(const struct blob *part);
 
-/* True of a blob that was made with room, and so by this process: not read from anywhere. */
+/* True of a blob that was made with room: blob_alloc_roomy, blob_alloc_growing, and their kin. */
 bool blob_has_room(const struct blob *blob);
 
 /* For blob_unref. */

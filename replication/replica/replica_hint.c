@@ -168,7 +168,8 @@ void replica_hint_lost(struct replica *replica) {
                 "replica; check this disk");
 }
 
-/* What it counts for as cargo (cargo.h) to store that row in the place of the last one. */
+/* What it counts for as cargo (cargo.h) to store that row in the place of the last one. A
+ * busy collection's is written whole again and again, and in full would stretch all timeouts. */
 static uint64_t cargo_of(const struct replica *replica, const struct replica_entry *entry,
                          const struct blob *row) {
     const struct blob *old = entry->hint->row;

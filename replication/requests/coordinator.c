@@ -222,7 +222,9 @@ struct request *coordinator_find(struct coordinator *co, uint64_t id) {
 }
 
 void coordinator_hedge_at(struct coordinator *co, struct request *request, uint64_t at_us) {
-    assert(request->hedge_us == 0 && at_us > 0);
+    assert(at_us > 0);
+    if (request->hedge_us != 0)
+        DL_DELETE2(co->hedges, request, hedge_prev, hedge_next);
     request->hedge_us = at_us;
     struct request *at = co->hedges == NULL ? NULL : co->hedges->hedge_prev; /* the last */
     while (at != NULL && at->hedge_us > at_us)

@@ -190,7 +190,7 @@ uint64_t request_id(const struct request *request);
 void coordinator_rename(struct coordinator *co, struct request *request);
 struct request *coordinator_find(struct coordinator *co, uint64_t id);
 
-/* Asks for a hedge at `at_us`. */
+/* Asks for a hedge at `at_us`, in the place of any other. */
 void coordinator_hedge_at(struct coordinator *co, struct request *request, uint64_t at_us);
 
 /* Moves the request's deadline. */

@@ -12,6 +12,9 @@
 /* To send and check a collection of this size takes about as long as a turn at another node. */
 #define LONG_BYTES 32768
 
+/* A collection that has not been written for so long, and a request-timeout, is not busy. */
+#define QUIET_MS 2000
+
 bool op_read_is_long(struct resp_slice row) {
     return row.len >= LONG_BYTES && row.data[0] == BUNDLE_FORMAT;
 }
@@ -67,6 +70,16 @@ static struct read_home *find_home(struct op_read *op, uint16_t member) {
     return NULL;
 }
 
+/* A read that checks all homes has a long collection sent after all, if it has not been written
+ * lately: else nothing but anti-entropy would repair it. A busy one is repaired by its writes. */
+static bool asks_briefly(const struct coordinator *co, const struct op_read *op, uint16_t member) {
+    const uint64_t written_ms = hlc_wall_ms(object_newest_stamp(&op->merged));
+    const uint64_t quiet_ms = (uint64_t)co->core->conf.request_timeout_ms + QUIET_MS;
+    const bool checks = op->ask_all && op->homes[0].member == MEMBER_SELF &&
+                        written_ms + quiet_ms < co->core->now.wall_us / 1000;
+    return !checks && peers_protocol(co->peers, member) >= READ_BRIEF_SINCE;
+}
+
 static bool ask(struct coordinator *co, struct request *request, struct read_home *home) {
     assert(!home->asked); /* once each: what else it is asked comes by op_read_again */
     if (home->member == MEMBER_SELF) {
@@ -79,8 +92,7 @@ static bool ask(struct coordinator *co, struct request *request, struct read_hom
         msg.read.digest = request->read.own_digest;
         msg.read.turn = request->rmw != NULL && !request->rmw->rereads;
         msg.read.fallback = home->fallback;
-        msg.read.brief =
-            request->read.brief && peers_protocol(co->peers, home->member) >= READ_BRIEF_SINCE;
+        msg.read.brief = request->read.brief && asks_briefly(co, &request->read, home->member);
         msg.read.key = (struct resp_slice){request->key->bytes, request->key->len};
         if (!peers_say(co->peers, home->member, &msg))
             return false;
@@ -394,6 +406,8 @@ static void finish(struct coordinator *co, struct request *request) {
     assert(!request->replied && !op->repairing);
     settle(co, op);
     if (request->rmw != NULL) {
+        if (op->merged.bundle != NULL && op->merged.bundle->row->len >= LONG_BYTES)
+            (void)repair_all(co, request); /* brief reads leave that to their turns */
         struct object merged = op->merged;
         op->merged = (struct object){0};
         op_rmw_read(co, request, &merged);

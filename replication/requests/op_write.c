@@ -551,7 +551,7 @@ static void go_on(struct coordinator *co, struct request *request) {
         return;
     if (verdict == QUORUM_LOST) {
         fail_unknown(co, request);
-    } else if (op->stored || op->taken) {
+    } else if ((op->stored || op->taken) && !write_targets_lag(co, request)) {
         if (computes(request) && !op_rmw_written(co, request))
             return;
         if (computes(request) || !is_blind(request) || op_write_is_covered(request) ||
@@ -642,6 +642,11 @@ static void stop_catching(struct coordinator *co, struct request *request) {
     }
     if (op->catching_up == 0)
         give_up_catching(co, request);
+}
+
+void op_write_hedge(struct coordinator *co, struct request *request) {
+    if (!request->replied && request->write.state == WRITE_WRITING)
+        go_on(co, request);
 }
 
 void op_write_review(struct coordinator *co, struct request *request) {

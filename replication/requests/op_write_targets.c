@@ -190,12 +190,15 @@ static bool was_conditional(const struct request *request) {
     return request->rmw != NULL && request->rmw->unasked && request->rmw->issuer == 0;
 }
 
+static bool is_long_collection(const struct blob *row) {
+    return row->bytes[0] == BUNDLE_FORMAT &&
+           (layers_room(row->len) > 0 || layers_are_in(row->bytes, row->len));
+}
+
 /* A fallback replica refuses the first delta of a key, which costs a round trip. That pays for a
  * long collection, but not for its pages: there are many, and they are short. */
 static bool is_worth_a_delta(const struct request *request) {
-    const struct blob *row = request->write.encoded;
-    return row->bytes[0] == BUNDLE_FORMAT && !was_conditional(request) &&
-           (layers_room(row->len) > 0 || layers_are_in(row->bytes, row->len)) &&
+    return is_long_collection(request->write.encoded) && !was_conditional(request) &&
            !page_is_key((struct resp_slice){request->key->bytes, request->key->len});
 }
 
@@ -329,6 +332,9 @@ static bool send_whole(struct coordinator *co, struct request *request,
     blob_unref(frame);
     if (target->whole)
         target->asked_us = co->core->now.mono_us;
+    if (is_long_collection(request->write.encoded))
+        co->rmw.catching_up_us =
+            co->core->now.mono_us + (uint64_t)co->core->conf.request_timeout_ms * 1000;
     return target->whole;
 }
 
@@ -355,6 +361,22 @@ bool write_targets_send_whole(struct coordinator *co, struct request *request,
     if (!target->whole)
         send_all_whole(co, request->rmw->together, target->member);
     return target->whole;
+}
+
+bool write_targets_lag(struct coordinator *co, struct request *request) {
+    const uint64_t until_us =
+        request->started_us + (uint64_t)co->core->conf.request_timeout_ms * 1000 / 2;
+    const struct write_targets *to = &request->write.to;
+    if (co->core->now.mono_us >= co->rmw.catching_up_us || request->write.delta == NULL ||
+        !is_long_collection(request->write.encoded) || co->core->now.mono_us >= until_us)
+        return false;
+    for (const struct write_target *at = to->all; at < to->all + to->count; at++)
+        if (at->asked && !at->answered && at->member != MEMBER_SELF &&
+            coordinator_healthy(co, at->member)) {
+            coordinator_hedge_at(co, request, until_us);
+            return true;
+        }
+    return false;
 }
 
 /* ---- answers ------------------------------------------------------------------------------------- */

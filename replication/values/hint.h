@@ -55,7 +55,9 @@ enum rd_err hint_encode_blob(const struct hint_owed *owed, const struct object *
 enum rd_err hint_decode(const void *bytes, size_t len, struct hint_owed *owed,
                         struct object *object);
 
-/* The same; but a row that hint_encode_blob has made in this process is believed, and not copied. */
+/* The same, of a row from the store. One that has room (blob_has_room) is believed, and not copied:
+ * hint_encode_blob has made it, or a start from the journal's patches. What a store reads from its
+ * table has none. */
 enum rd_err hint_decode_blob(struct blob *row, struct hint_owed *owed, struct object *object);
 
 /* Asserts the invariants: sorted, each once. */

@@ -194,6 +194,8 @@ enum rd_err large_open(struct large *large, bool all, uint64_t unique) {
     uint64_t count = large->head.left + root->left;
     large->source.count = count < INT32_MAX ? (uint32_t)count : INT32_MAX;
     large->source.first_ms = bundle != NULL && bundle->own > 0 ? bundle->first_ms : 0;
+    if (large->setup.kind == KIND_LIST)
+        large_find_head_places(large);
     if (!all && !large->setup.sweeps && large->setup.kind == KIND_LIST)
         large_take_leaves(large, root);
     return all ? fill_view(large) : large->err;

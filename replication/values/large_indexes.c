@@ -15,6 +15,28 @@ static uint32_t count_before(const struct elements *elements, uint64_t place) {
     return elements_index(elements, list_pages_bound(place, room));
 }
 
+void large_find_head_places(struct large *large) {
+    const struct elements *head = large->head.elements;
+    const uint32_t count = large->head.own;
+    large->head_places = (struct head_places){.last = UINT64_MAX, .count = count};
+    if (count == 0)
+        return;
+    const struct resp_slice first = elements_at(head, 0)->name;
+    const struct resp_slice last = elements_at(head, count - 1)->name;
+    if (position_ok(first) && position_ok(last)) {
+        large->head_places.first = list_pages_place(first);
+        large->head_places.last = list_pages_place(last);
+    }
+}
+
+/* The same of the head. The ends of a long list are mostly far from its elements. */
+static uint32_t count_in_head(const struct large *large, uint64_t place) {
+    const struct head_places *places = &large->head_places;
+    if (place <= places->first)
+        return 0;
+    return place > places->last ? places->count : count_before(large->head.elements, place);
+}
+
 static uint64_t end_of(struct page_id id) {
     return id.first + page_width(id.depth);
 }
@@ -34,8 +56,8 @@ static void keep_fitting(struct buf *found, const struct twig *leaf) {
 /* Gives the view a leaf that has been read, or holds nothing. */
 static void take_leaf(struct large *large, struct twig *leaf) {
     const struct elements *head = large->head.elements;
-    const uint32_t first = count_before(head, leaf->id.first);
-    const uint32_t of_head = count_before(head, end_of(leaf->id)) - first;
+    const uint32_t first = count_in_head(large, leaf->id.first);
+    const uint32_t of_head = count_in_head(large, end_of(leaf->id)) - first;
     const uint64_t of_page = leaf->left, all = of_head + of_page;
     struct buf found = {0};
     assert(!leaf->taken && list_pages_is_leaf(leaf->id));
@@ -92,7 +114,7 @@ struct reach {
 
 /* How many come before a place in the view and in the head; some are in both. */
 static uint64_t count_at_hand(const struct large *large, uint64_t place) {
-    return (uint64_t)count_before(&large->view, place) + count_before(large->head.elements, place);
+    return (uint64_t)count_before(&large->view, place) + count_in_head(large, place);
 }
 
 static void reach_leaf(struct large *large, struct twig *leaf, uint64_t index,

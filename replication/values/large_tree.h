@@ -53,6 +53,12 @@ struct window {
     uint32_t untaken;    /* so many elements before them are not in the view */
 };
 
+/* Of a list: the places of the first and the last of the `count` elements in its head. */
+struct head_places {
+    uint64_t first, last;
+    uint32_t count;
+};
+
 /* What the order of a sorted set is made of (ranks.h). */
 struct large_order {
     struct ranking *ranking;  /* borrowed; NULL: nobody has asked for the order */
@@ -72,6 +78,7 @@ struct large {
     struct elements doubles; /* elements that are in several objects */
     struct element picked;
     struct window window;
+    struct head_places head_places;
     uint32_t leaves; /* so many of a list have been read */
     struct large_order order;
     struct buf wanted; /* of struct resp_slice */
@@ -159,6 +166,9 @@ static inline struct holding twig_find(struct large *large, struct twig *twig,
 struct resp_slice twig_summary_name(unsigned branch, uint8_t room[RESERVED_BYTES + 2]);
 
 /* ---- large_indexes.c: lists ------------------------------------------------------------------ */
+
+/* Fills large->head_places, before anything is taken. */
+void large_find_head_places(struct large *large);
 
 /* As `take`, `reach` and `locate` of struct elements_source. */
 bool large_take_position(struct elements_source *source, struct resp_slice name);

@@ -243,7 +243,8 @@ enum rd_err object_report(const struct object *merged, const struct object *sent
 /* The highest stamp in the object (siblings and deletion); 0 if there is none. */
 uint64_t object_newest_stamp(const struct object *object);
 
-/* Bytes of all values together, and an estimate of the rest: what max-object-size bounds. */
+/* Bytes of all values together, and an estimate of the rest: what max-object-size bounds. A row
+ * with layers (bundle_layers.h) may be an eighth longer. */
 uint64_t object_bytes(const struct object *object);
 
 /* The context of a client that has just been shown the whole object. `*out` is overwritten. Error:
@@ -275,9 +276,9 @@ enum rd_err object_decode(const void *bytes, size_t len, struct object *out);
 /* The same, but all values are empty. The digest is that of the whole object. */
 enum rd_err object_decode_bare(const void *bytes, size_t len, struct object *out);
 
-/* The same, but of a collection whose elements all expire together only the newest is there. So it
- * is alive as long as the whole, and what is alive of a merge of such objects is so in the merge of
- * the whole ones. */
+/* The same, but of a collection whose elements all expire together only one is there, mostly the
+ * newest. So it lives as long as the whole object, and an element that is alive after such samples
+ * are merged is alive after the whole objects are. */
 enum rd_err object_decode_sample(const void *bytes, size_t len, struct object *out);
 
 /* As object_decode for bytes that are known to be whole, as those in this process's own memory: their checksum is not counted again. */

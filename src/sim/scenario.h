@@ -67,6 +67,8 @@ void scenario_removal_in_a_page_without_its_key(struct cluster *c);
 void scenario_paged_write_sends_little(struct cluster *c);
 void scenario_busy_collection_stretches_time(struct cluster *c);
 void scenario_fallback_is_sent_little(struct cluster *c);
+void scenario_deltas_outrun_a_whole_row(struct cluster *c);
+void scenario_brief_reads_repair(struct cluster *c);
 void scenario_sweep_meets_a_new_member(struct cluster *c);
 void scenario_forgets_that_it_was_split(struct cluster *c);
 void scenario_row_alone(struct cluster *c);

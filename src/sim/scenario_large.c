@@ -541,6 +541,70 @@ void scenario_fallback_is_sent_little(struct cluster *c) {
     cluster_stop(&c);
 }
 
+/* Three nodes without hints and anti-entropy. n3 has missed the last write of the long hash. */
+static struct cluster *begin_behind(char key[32], bool read_repair) {
+    struct world_conf conf = conf_for(3);
+    conf.node.anti_entropy = conf.node.hinted_handoff = false;
+    conf.node.read_repair = read_repair;
+    struct cluster *c = begin_long(&conf, key);
+    cluster_lose(c, 1, 3, WIRE_WRITE, 1);
+    (void)add_fields(c, key, 'a', 1);
+    return c;
+}
+
+/* n3 refuses a delta, and its answers are late. If the writes went on without it, each would be
+ * refused too, and sent whole. */
+void scenario_deltas_outrun_a_whole_row(struct cluster *c) {
+    char key[32];
+    c = begin_behind(key, false);
+    (void)add_fields(c, key, 'b', 1);
+    cluster_elapse_ms(c, 20);
+    cluster_hold(c, 3, 1);
+    struct op *next = cluster_append_later(c, 1, key, "*1c=1");
+    cluster_elapse_ms(c, 100);
+    cluster_expect_true(c, !next->answered, "the next write waits for n3");
+    cluster_elapse_ms(c, 170);
+    cluster_expect_true(c, next->answered && next->err == RD_OK, "but not for long");
+    cluster_heal_all(c);
+    cluster_elapse_ms(c, 1000);
+    cluster_hold(c, 3, 1);
+    next = cluster_append_later(c, 1, key, "*1d=1");
+    cluster_elapse_ms(c, 20);
+    cluster_expect_true(c, next->answered, "later writes do not");
+    cluster_stop(&c);
+}
+
+static const struct op *read_briefly(struct cluster *c, const char *key, uint32_t r) {
+    const struct op order = {
+        .kind = CLIENT_READ, .node = 2, .key = mem_blob(key, strlen(key)), .r = r, .brief = true};
+    const struct op *read = cluster_await(c, cluster_ask(c, &order));
+    blob_unref(order.key);
+    return read;
+}
+
+/* First the turn that a brief read leads to repairs n3. Then n3 is behind again and only reads its
+ * own copy, which is compared now and then. */
+void scenario_brief_reads_repair(struct cluster *c) {
+    char key[32];
+    c = begin_behind(key, true);
+    cluster_expect_true(c, read_briefly(c, key, 2)->err == RD_ETOOBIG, "the hash is not sent");
+    ask(c, 3, key, "*1#", "2");
+    cluster_elapse_ms(c, 20);
+    cluster_expect_true(c, read_briefly(c, key, 2)->object.count == 2, "the turn has repaired n3");
+    cluster_elapse_ms(c, 1000);
+    cluster_lose(c, 1, 3, WIRE_WRITE, 1);
+    (void)add_fields(c, key, 'b', 1);
+    cluster_elapse_ms(c, 3000);
+    unsigned reads = 0;
+    while (reads < 1000 && read_briefly(c, key, 1)->object.count < 3) {
+        cluster_elapse_ms(c, 1);
+        reads++;
+    }
+    cluster_expect_true(c, reads > 0, "n3 was behind");
+    cluster_expect_true(c, reads < 1000, "reads of one replica repair it too");
+    cluster_stop(&c);
+}
+
 /* Had each write counted as a large value on its way (cargo.h), everybody would wait some seconds
  * longer for an answer that is lost. In the second half the hash has pages. */
 void scenario_busy_collection_stretches_time(struct cluster *c) {

@@ -27,7 +27,8 @@ static inline bool row_patch_has_grown(const struct blob *old, const struct blob
 }
 
 /* The patch from `old` to `now`: two encoded objects that are known to be whole, or any value that
- * has grown. The caller owns the reference. NULL: it would be longer than half of `now`, or memory has run out. */
+ * has grown. The caller owns the reference. NULL: it would be longer than half of `now`, or memory
+ * has run out. */
 struct blob *row_patch_make(const struct blob *old, const struct blob *now);
 
 /* Makes `*out`, a new reference, of `old` what the patch says. Errors: RD_ECORRUPT (it is no patch,

@@ -636,10 +636,9 @@ static bool put_off_read(struct call *call, uint32_t part, const struct client_r
     return true;
 }
 
-/* Puts the read off if there is no room for what it has brought; else counts that. */
-static bool put_off(struct call *call, uint32_t part, const struct client_reply *reply) {
+bool call_put_off_if_large(struct call *call, uint32_t part, const struct client_reply *reply) {
     struct client *client = call->client;
-    size_t bytes = (size_t)object_bytes(&reply->object);
+    size_t bytes = (size_t)object_bytes(&reply->object) + buf_len(&reply->reply);
     if (client == NULL || reply->key == NULL || bytes < LARGE_BYTES) {
         return false;
     }
@@ -702,7 +701,7 @@ static void go_on(struct call *call, enum call_progress progress) {
 void call_answer(struct clients *clients, uint64_t tag, struct client_reply *reply) {
     uint32_t part = 0;
     struct call *call = find_asker(clients, tag, &part);
-    if (call != NULL && !put_off(call, part, reply)) {
+    if (call != NULL && !call_put_off_if_large(call, part, reply)) {
         go_on(call, call->on_reply(call, part, reply));
     }
 }

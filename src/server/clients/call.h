@@ -182,6 +182,10 @@ enum rd_err call_await(struct call *call, uint32_t part, struct client_request *
  * the read is made again when the connection has sent the replies before this one. */
 bool call_put_off_until_first(struct call *call, uint32_t part, const struct client_reply *reply);
 
+/* The same, if there is no room for what `reply` has brought; else that is counted. Both need
+ * reply->key, which only the replies of reads come with; for those this one has been asked. */
+bool call_put_off_if_large(struct call *call, uint32_t part, const struct client_reply *reply);
+
 /* ---- for dispatch.c, client.c and client_list.c ---------------------------------------------------- */
 
 /* A new call at the end of the connection's queue, not yet run; borrows the arguments. NULL: out of memory. */

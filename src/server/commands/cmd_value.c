@@ -1,6 +1,9 @@
 /* Commands whose row names a function on one value (value.h): those that read run it here, those that change send it to a home
  * of the key. */
 #include "server/commands/cmd_value.h"
+
+#include <assert.h>
+
 #include "replication/values/anchors.h"
 #include "replication/values/collection.h"
 #include "replication/values/hlc.h"
@@ -106,20 +109,43 @@ static bool is_tracked(const struct call *call) {
 }
 
 static enum call_progress read_object(struct call *call, bool brief);
+static reply_fn read_reply;
+
+/* Lets a reply be put off like that of a read. Without memory it is not. */
+static const struct client_reply *with_key(const struct call *call, struct client_reply *reply) {
+    const struct resp_slice key = call->argv[call->row->first_key];
+    assert(reply->key == NULL);
+    (void)blob_new(key.data, key.len, &reply->key);
+    return reply;
+}
 
 /* That home replica may have failed, or take no turns now. Then the others are read after all. */
 static enum call_progress long_reply(struct call *call, uint32_t part, struct client_reply *reply) {
     if (reply->err != RD_OK) {
         return read_object(call, false);
     }
+    if (call_put_off_if_large(call, part, with_key(call, reply))) {
+        call->on_reply = read_reply;
+        return CALL_WAITS;
+    }
     reading_count(call, true);
     return change_reply(call, part, reply);
+}
+
+/* The collection is too long to be sent here. A range may be long too, so a connection has one at
+ * a time computed. The turn has the connection's W, so that it can be shared with writes. */
+static enum call_progress read_long(struct call *call, uint32_t part, struct client_reply *reply) {
+    if ((call->row->flags & COMMAND_FAST) == 0 &&
+        call_put_off_until_first(call, part, with_key(call, reply))) {
+        return CALL_WAITS;
+    }
+    return compute_at_home(call, 0, long_reply);
 }
 
 static enum call_progress read_reply(struct call *call, uint32_t part, struct client_reply *reply) {
     reading_join(call, reply);
     if (reply->err == RD_ETOOBIG && call->brief) {
-        return compute_at_home(call, 1, long_reply);
+        return read_long(call, part, reply);
     }
     if (reply->err != RD_OK) {
         return call_fail(call, reply->err, reply->text);

@@ -15,8 +15,8 @@
 /* True if the call is one of these commands. */
 bool large_list_is_for(const struct call *call);
 
-/* True if it is, and `head` is such a collection of its type and holds
- * nothing of another. `paged`: it has pages. */
+/* True if the call is to be answered in steps: `head` holds only elements of the command's type,
+ * and either is `paged` or has more than 8,192. */
 bool large_list_takes(const struct call *call, const struct object *head, bool paged);
 
 /* Answers such a call, whose arguments have been kept. `in_one_step` answers it in the other way;
