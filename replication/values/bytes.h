@@ -26,6 +26,7 @@ static inline void bytes_put_le32(uint8_t *at, uint32_t value) {
     memcpy(at, &little, sizeof little);
 }
 
+/* Reads what bytes_put_le32 has written. */
 static inline uint32_t bytes_get_le32(const uint8_t *at) {
     uint32_t little;
     memcpy(&little, at, sizeof little);

@@ -557,7 +557,9 @@ static struct cluster *begin_behind(char key[32], bool read_repair) {
 void scenario_deltas_outrun_a_whole_row(struct cluster *c) {
     char key[32];
     c = begin_behind(key, false);
+    cluster_hold(c, 3, 1);
     (void)add_fields(c, key, 'b', 1);
+    cluster_heal_all(c); /* the refusal arrives after the reply */
     cluster_elapse_ms(c, 20);
     cluster_hold(c, 3, 1);
     struct op *next = cluster_append_later(c, 1, key, "*1c=1");
@@ -567,8 +569,9 @@ void scenario_deltas_outrun_a_whole_row(struct cluster *c) {
     cluster_expect_true(c, next->answered && next->err == RD_OK, "but not for long");
     cluster_heal_all(c);
     cluster_elapse_ms(c, 1000);
+    (void)add_fields(c, key, 'd', 1); /* so that the next turn need not read n3 first */
     cluster_hold(c, 3, 1);
-    next = cluster_append_later(c, 1, key, "*1d=1");
+    next = cluster_append_later(c, 1, key, "*1e=1");
     cluster_elapse_ms(c, 20);
     cluster_expect_true(c, next->answered, "later writes do not");
     cluster_stop(&c);

@@ -366,7 +366,8 @@ START_TEST(layers_fill_a_journal_by_their_own_size) {
 }
 END_TEST
 
-/* Writes the key, and stores it as a hint if there is a store. `*row`: the hint, before and after. */
+/* Writes the key, and stores it as a hint if there is a store.
+ * `*row`: the hint, before and after. */
 static void keep_hints(struct rig *rig, struct key *key, struct blob **row) {
     const struct hint_owed owed = {.count = 1, .born_ms = 5};
     for (int i = 0; i < WRITES; i++) {

@@ -117,10 +117,13 @@ uint8_t *value_put_args(uint8_t *at, const struct resp_slice *argv, size_t argc)
 enum rd_err value_take_args(struct resp_slice bytes, size_t *at, struct resp_slice **argv,
                             size_t *argc);
 
-/* The same, but few arguments are put into `room`, which has VALUE_FEW_ARGS places. */
 #define VALUE_FEW_ARGS 8
+
+/* The same, but few arguments are put into `room`, which has VALUE_FEW_ARGS places. */
 enum rd_err value_take_args_in(struct resp_slice bytes, size_t *at, struct resp_slice *room,
                                struct resp_slice **argv, size_t *argc);
+
+/* Frees the `argv` of value_take_args_in, unless it is the `room`. */
 static inline void value_free_args(struct resp_slice *argv, const struct resp_slice *room) {
     if (argv != room) {
         free(argv);
