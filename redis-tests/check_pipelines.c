@@ -389,14 +389,22 @@ START_TEST(a_field_of_a_long_hash_is_read_without_sending_the_hash) {
             raw_expect(&raws[i], i == round % NODES ? ":0" : ":80");
         }
     }
+    for (int i = 0; i < NODES * NODES; i++) {
+        raw_command(&raws[i % NODES], "EXISTS h none h");
+        raw_expect(&raws[i % NODES], ":2");
+        raw_command(&raws[i % NODES], "MGET h");
+        raw_expect(&raws[i % NODES], "[nil]");
+    }
     ck_assert_int_lt(bytes_between_nodes(four, NODES) - before, 1000000);
     for (int i = 0; i < NODES; i++) {
         node_pause(&four->nodes[i]);
         for (int other = 1; other < NODES; other++) {
             raw_command(&raws[(i + other) % NODES], "HLEN h");
+            raw_command(&raws[(i + other) % NODES], "EXISTS h");
         }
         for (int other = 1; other < NODES; other++) {
             raw_expect(&raws[(i + other) % NODES], ":2001");
+            raw_expect(&raws[(i + other) % NODES], ":1");
         }
         node_resume(&four->nodes[i]);
     }

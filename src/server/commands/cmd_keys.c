@@ -32,8 +32,10 @@ static void write_values(struct call *call, int64_t number, struct blob **values
 }
 
 enum call_progress cmd_mget(struct call *call) {
-    static const struct gather_plan plan = {
-        .request = gather_request_read, .answer = gather_note_value, .finish = write_values};
+    static const struct gather_plan plan = {.request = gather_request_read,
+                                            .answer = gather_note_value,
+                                            .finish = write_values,
+                                            .only_counts_collections = true};
     return gather(call, &plan);
 }
 
@@ -134,7 +136,9 @@ enum call_progress cmd_touch(struct call *call) {
 }
 
 enum call_progress cmd_exists(struct call *call) {
-    static const struct gather_plan plan = {
-        .request = gather_request_read, .answer = count_existing, .finish = write_number};
+    static const struct gather_plan plan = {.request = gather_request_read,
+                                            .answer = count_existing,
+                                            .finish = write_number,
+                                            .only_counts_collections = true};
     return gather(call, &plan);
 }

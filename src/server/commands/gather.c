@@ -16,6 +16,11 @@
 #include "server/config/config.h"
 #include "server/server.h"
 #include "server/table/command_table.h"
+#include "server/values/value.h"
+
+/* In the number of a part, beside the index of its key: what is asked about a long collection. */
+#define PART_TYPE (UINT32_C(1) << 29)  /* its type, at a home replica */
+#define PART_WHOLE (UINT32_C(1) << 30) /* all of it after all */
 
 struct gather_state {
     const struct gather_plan *plan;
@@ -148,20 +153,76 @@ static void weigh(struct call *call, struct gather_state *state, size_t index) {
     }
 }
 
-static enum call_progress on_reply(struct call *call, uint32_t part, struct client_reply *reply) {
-    struct gather_state *state = call->state;
+static void take_answer(struct call *call, struct gather_state *state, uint32_t index,
+                        struct client_reply *reply) {
     reading_join(call, reply);
     state->answered++;
     state->written += state->writes && (reply->err == RD_OK || reply->err == RD_EUNKNOWN);
     if (reply->err == RD_OK) {
-        state->plan->answer(call, part, reply, &state->number, state->values);
-        weigh(call, state, part);
+        state->plan->answer(call, index, reply, &state->number, state->values);
+        weigh(call, state, index);
         if (call->observation.announces) {
-            keyspace_gathered(call, *key_at(call, part), reply);
+            keyspace_gathered(call, *key_at(call, index), reply);
         }
     } else if (state->err == RD_OK) {
         state->err = reply->err;
         memcpy(state->text, reply->text, sizeof(state->text));
+    }
+}
+
+/* ---- long collections ------------------------------------------------------------------------ */
+
+static enum rd_err ask_type(struct call *call, uint32_t index) {
+    const struct resp_slice argv[] = {resp_slice_text("type"), *key_at(call, index)};
+    struct client_request request = {.op = CLIENT_RMW, .key = argv[1].data, .key_len = argv[1].len};
+    enum rd_err err = value_pack(argv, 2, 2, &request.value);
+    err = err != RD_OK ? err : call_submit(call, index | PART_TYPE, &request);
+    blob_unref(request.value);
+    return err;
+}
+
+static enum rd_err ask_whole(struct call *call, uint32_t index) {
+    const struct resp_slice *key = key_at(call, index);
+    struct client_request request = {.op = CLIENT_READ, .key = key->data, .key_len = key->len};
+    call->brief = false;
+    const enum rd_err err = call_submit(call, index | PART_WHOLE, &request);
+    call->brief = true;
+    return err;
+}
+
+/* False also where only one replica still had the collection, and where the turn has failed. */
+static bool names_collection(const struct client_reply *reply) {
+    const struct resp_slice type = resp_slice_of(&reply->reply);
+    return reply->err == RD_OK && !resp_slice_begins(type, "+none\r\n") &&
+           !resp_slice_begins(type, "+string\r\n");
+}
+
+/* Goes on with a key that a replica has found too long to send. */
+static void take_long(struct call *call, struct gather_state *state, uint32_t part,
+                      const struct client_reply *reply) {
+    enum rd_err err = RD_OK;
+    if ((part & PART_TYPE) == 0) {
+        err = ask_type(call, part);
+    } else if (!names_collection(reply)) {
+        err = ask_whole(call, part & ~PART_TYPE);
+    } else {
+        reading_count(call, true);
+        state->number++;
+        state->answered++;
+    }
+    state->answered += err != RD_OK;
+    state->err = state->err != RD_OK ? state->err : err;
+}
+
+/* ---- the course ------------------------------------------------------------------------------ */
+
+static enum call_progress on_reply(struct call *call, uint32_t part, struct client_reply *reply) {
+    struct gather_state *state = call->state;
+    const bool is_long = call->brief && reply->err == RD_ETOOBIG && (part & PART_WHOLE) == 0;
+    if (is_long || (part & PART_TYPE) != 0) {
+        take_long(call, state, part, reply);
+    } else {
+        take_answer(call, state, part & ~PART_WHOLE, reply);
     }
     send_more(call, state);
     return conclude(call, state);
@@ -178,12 +239,13 @@ enum call_progress gather(struct call *call, const struct gather_plan *plan) {
     call->state = state;
     call->free_state = free_state;
     call->on_reply = on_reply;
+    call->brief = plan->only_counts_collections;
     state->plan = plan;
     state->keys = command_keys(call->row, call->argv, call->argc);
     state->total = state->keys.count;
     state->order = malloc(state->total * sizeof(*state->order));
     state->values = calloc(state->total, sizeof(struct blob *));
-    bool keep = state->total > GATHER_WINDOW;
+    bool keep = state->total > GATHER_WINDOW || call->brief;
     if (state->order == NULL || state->values == NULL || (keep && call_keep_args(call) != RD_OK)) {
         return call_fail(call, RD_ENOMEM, NULL);
     }

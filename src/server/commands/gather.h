@@ -35,6 +35,9 @@ struct gather_plan {
         GATHER_FIRST_OF_EACH,
         GATHER_LAST_OF_EACH
     } repeated; /* what of a key that is given twice */
+    /* True if `answer` does nothing with a collection but add 1 to `*number`. Then a long one is
+     * not fetched from other nodes: a home replica tells its type, and `answer` is not called. */
+    bool only_counts_collections;
 };
 
 /* Starts; returns what a command's function returns. `plan` is static. */
