@@ -1,7 +1,7 @@
 /* bench/hotpath: whole servers in one process, driven step by step, so that callgrind can count what a request costs. bench/regress runs it.
  *
  * Each path is measured by itself: nothing is counted before it and between paths. Requests come over real connections from this very
- * thread, so that what happens in which order does not depend on time. The counts of a path are dumped under its name and number
+ * thread, and time is that of stepped_clock.h, so that what happens in which order does not depend on the machine. The counts of a path are dumped under its name and number
  * of operations ("set_1 400").
  *
  * usage: hotpath DIR     an empty folder, the current one afterwards
@@ -28,13 +28,14 @@
 
 #include "base/blob.h"
 #include "bench/replies.h"
+#include "bench/stepped_clock.h"
 #include "server/config/config.h"
 #include "server/driver.h"
 #include "server/run/server_run.h"
 #include "store/store_blocks.h"
 
-enum { NODES_MAX = 3, KEYS = 64, VALUE_BYTES = 100, ROUNDS = 4, DEPTH = 16, FIELDS = 500 };
-enum { ELEMENTS = 20 };
+enum { NODES_MAX = 3, KEYS = 64, VALUE_BYTES = 100, ROUNDS = 3, DEPTH = 16, FIELDS = 500 };
+enum { ELEMENTS = 20, TURN_US = 2 };
 
 #define SET "SET key:# @"
 #define GET "GET key:#"
@@ -46,7 +47,8 @@ enum { ELEMENTS = 20 };
 struct rig {
     struct server *servers[NODES_MAX];
     size_t count;
-    int fd; /* a client of the first */
+    int fds[NODES_MAX]; /* a client of each */
+    int fd;             /* the one that asks */
 };
 
 static void die(const char *what) {
@@ -88,12 +90,9 @@ static struct server *start(const char *dir, size_t number, size_t count, const 
     int len = snprintf(text, sizeof text,
                        "bind 127.0.0.1\nport %u\ncluster-port %u\ndir %s/%zu\nlogfile %s/log\n"
                        "appendfsync everysec\nreplication-factor %zu\nread-quorum %d\n"
-                       "write-quorum %d\nrequest-timeout 20000\nanti-entropy no\n"
-                       "max-inline-elements 1000\n"
-                       /* a peer that seemed slow would get no conditional writes for a while */
-                       "failure-timeout 60000\n"
-                       /* on a busy machine all would be slow, and what the log costs be counted */
-                       "slowlog-log-slower-than 1000000000\n",
+                       "write-quorum %d\nanti-entropy no\nmax-inline-elements 1000\n"
+                       /* else chance picks some reads that ask all replicas */
+                       "read-repair no\n",
                        client_port, ports[number], dir, number, dir, count, count > 1 ? 2 : 1,
                        count > 1 ? 2 : 1);
     for (size_t i = 0; i < count && count > 1; i++) {
@@ -112,6 +111,7 @@ static struct server *start(const char *dir, size_t number, size_t count, const 
 
 /* One turn of each server. */
 static void turn(struct rig *rig) {
+    stepped_clock_advance(TURN_US);
     for (size_t i = 0; i < rig->count; i++) {
         event_base_loop(rig->servers[i]->base, EVLOOP_ONCE | EVLOOP_NONBLOCK);
         driver_turn(rig->servers[i]->driver);
@@ -129,8 +129,17 @@ static bool is_open(const struct rig *rig) {
     return true;
 }
 
+static int connect_to(uint16_t port) {
+    struct sockaddr_in address = loopback(port);
+    int fd = socket(AF_INET, SOCK_STREAM, 0);
+    if (fd < 0 || connect(fd, (struct sockaddr *)&address, sizeof address) != 0) {
+        die("cannot connect");
+    }
+    return fd;
+}
+
 static void rig_start(struct rig *rig, const char *dir, size_t count) {
-    uint16_t ports[NODES_MAX];
+    uint16_t ports[NODES_MAX], client_ports[NODES_MAX];
     CALLGRIND_STOP_INSTRUMENTATION;
     *rig = (struct rig){.count = count};
     if (mkdir(dir, 0700) != 0) {
@@ -139,9 +148,9 @@ static void rig_start(struct rig *rig, const char *dir, size_t count) {
     for (size_t i = 0; i < count; i++) {
         ports[i] = a_port();
     }
-    uint16_t client_port = a_port();
     for (size_t i = 0; i < count; i++) {
-        rig->servers[i] = start(dir, i, count, ports, i == 0 ? client_port : a_port());
+        client_ports[i] = a_port();
+        rig->servers[i] = start(dir, i, count, ports, client_ports[i]);
     }
     for (int tries = 0; !is_open(rig); tries++) {
         if (tries == 60000) {
@@ -149,20 +158,20 @@ static void rig_start(struct rig *rig, const char *dir, size_t count) {
         }
         turn(rig);
         usleep(1000);
+        stepped_clock_advance(1000);
     }
-    struct sockaddr_in address = loopback(client_port);
-    rig->fd = socket(AF_INET, SOCK_STREAM, 0);
-    if (rig->fd < 0 || connect(rig->fd, (struct sockaddr *)&address, sizeof address) != 0) {
-        die("cannot connect");
+    for (size_t i = 0; i < count; i++) {
+        rig->fd = rig->fds[i] = connect_to(client_ports[i]);
     }
 }
 
 static void rig_stop(struct rig *rig) {
     CALLGRIND_STOP_INSTRUMENTATION;
-    close(rig->fd);
     for (size_t i = 0; i < rig->count; i++) {
+        close(rig->fds[i]);
         server_free(&rig->servers[i]);
     }
+    stepped_clock_forget_timers();
 }
 
 /* ---- requests ------------------------------------------------------------------------------------ */
@@ -254,14 +263,25 @@ static void dump(const char *name, unsigned operations) {
     CALLGRIND_DUMP_STATS_AT(text);
 }
 
-/* Once uncounted, since first times differ, then counted. */
+/* Lets what the path before has left behind expire, such as slots that are not proposed for. */
+static void rest(struct rig *rig) {
+    for (int i = 0; i < 10; i++) {
+        stepped_clock_advance(20000);
+        turn(rig);
+        turn(rig);
+    }
+}
+
+/* Once uncounted, since first times differ, then counted: through each node, since chance says which is a key's first home. */
 static void measure(struct rig *rig, const char *name, const char *command, unsigned depth) {
     struct requests requests;
     make_requests(&requests, command, 0);
     repeat(rig, &requests, depth);
+    rest(rig);
     CALLGRIND_START_INSTRUMENTATION;
     CALLGRIND_ZERO_STATS;
-    for (int round = 0; round < ROUNDS; round++) {
+    for (size_t round = 0; round < ROUNDS; round++) {
+        rig->fd = rig->fds[round % rig->count];
         repeat(rig, &requests, depth);
     }
     dump(name, ROUNDS * KEYS);
