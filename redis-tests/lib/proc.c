@@ -39,6 +39,12 @@ void proc_sleep_ms(unsigned ms) {
     }
 }
 
+/* A look is mostly an INFO of each node. Every 5 ms, that keeps a processor busy. */
+void proc_pause_in_wait(uint64_t began_ms) {
+    const uint64_t ms = 5 + (proc_now_ms() - began_ms) / 16;
+    proc_sleep_ms(ms < 50 ? (unsigned)ms : 50);
+}
+
 /* A path below the folder that the variable names. */
 static const char *under(const char *variable, const char *name, char path[PROC_PATH]) {
     const char *top = getenv(variable);

@@ -19,14 +19,14 @@
 /* Environment variable: the folder in which all folders of this test program lie. Set by run_tests. */
 #define PROC_TEMP_VARIABLE "REDYNAMO_TEST_DIR"
 
-/* Evaluates `condition` every few milliseconds until it holds; after WAIT_SECONDS the test fails. */
+/* Evaluates `condition` until it holds; after WAIT_SECONDS the test fails. */
 #define WAIT_FOR(condition)                                                                        \
     do {                                                                                           \
         uint64_t wait_began_ms = proc_now_ms();                                                    \
         while (!(condition)) {                                                                     \
             ck_assert_msg(proc_now_ms() - wait_began_ms < WAIT_SECONDS * 1000,                     \
                           "waited in vain for: %s", #condition);                                   \
-            proc_sleep_ms(5);                                                                      \
+            proc_pause_in_wait(wait_began_ms);                                                     \
         }                                                                                          \
     } while (0)
 
@@ -37,6 +37,9 @@ uint64_t proc_now_ms(void);
 uint64_t proc_wall_ms(void);
 
 void proc_sleep_ms(unsigned ms);
+
+/* Sleeps between two looks of a wait that began at `began_ms`: 5 ms at first, later up to 50. */
+void proc_pause_in_wait(uint64_t began_ms);
 
 /* The path of a program of this build, such as "src/redynamo-server"; static storage, good until the next call. */
 const char *proc_built(const char *name);
