@@ -61,12 +61,17 @@ static inline const uint8_t *start_in_base(const struct bundle *bundle, uint32_t
            bytes_get_le32(row + bundle->index_at + (size_t)index * OFFSET_BYTES);
 }
 
+static inline const uint8_t *start_in_piece(const struct bundle *bundle,
+                                            const struct piece_of_row *piece, uint32_t index) {
+    return piece->len > 0 ? bundle->row->bytes + piece->from
+                          : start_in_base(bundle, piece->from + (index - piece->first));
+}
+
 /* Not inlined, so that plain rows pay nothing for it. */
 __attribute__((noinline)) static const uint8_t *start_in_layers(const struct bundle *bundle,
                                                                 uint32_t index) {
     const struct piece_of_row piece = bundle_piece(bundle, index);
-    return piece.len > 0 ? bundle->row->bytes + piece.from
-                         : start_in_base(bundle, piece.from + (index - piece.first));
+    return start_in_piece(bundle, &piece, index);
 }
 
 static inline const uint8_t *element_start(const struct bundle *bundle, uint32_t index) {
@@ -99,8 +104,8 @@ uint32_t bundle_list(const struct bundle *bundle, uint32_t first, uint32_t count
     return count;
 }
 
-void bundle_at(const struct bundle *bundle, uint32_t index, struct bundle_element *out) {
-    take_pair(element_start(bundle, index), out);
+static inline void take_element(const uint8_t *start, struct bundle_element *out) {
+    take_pair(start, out);
     const uint8_t *at = out->value.data + out->value.len;
     out->actor = (uint32_t)take_varint(&at);
     out->counter = take_varint(&at);
@@ -108,6 +113,21 @@ void bundle_at(const struct bundle *bundle, uint32_t index, struct bundle_elemen
     at += 8;
     out->expires_ms = take_varint(&at);
     out->key_expires_ms = take_varint(&at);
+}
+
+void bundle_at(const struct bundle *bundle, uint32_t index, struct bundle_element *out) {
+    take_element(element_start(bundle, index), out);
+}
+
+void bundle_at_many(const struct bundle *bundle, uint32_t first, uint32_t count,
+                    struct bundle_element *out) {
+    const uint32_t last = first + count;
+    assert(last <= bundle->count);
+    while (first < last) {
+        const struct piece_of_row piece = bundle_piece(bundle, first);
+        for (const uint64_t end = least(piece.end, last); first < end; first++)
+            take_element(start_in_piece(bundle, &piece, first), out++);
+    }
 }
 
 struct resp_slice bundle_name(const struct bundle *bundle, uint32_t index) {
@@ -161,9 +181,7 @@ uint32_t bundle_doubles(const struct bundle *bundle, uint32_t first, uint32_t la
     while (first < last) {
         const struct piece_of_row piece = bundle_piece(bundle, first);
         for (const uint64_t end = least(piece.end, last); first < end; first++) {
-            const uint8_t *at = piece.len > 0
-                                    ? bundle->row->bytes + piece.from
-                                    : start_in_base(bundle, piece.from + (first - piece.first));
+            const uint8_t *at = start_in_piece(bundle, &piece, first);
             const struct resp_slice name = take_slice(&at);
             doubles += are_equal(before, name);
             before = name;

@@ -60,6 +60,11 @@ static inline bool bundle_is_alive(const struct bundle *bundle, uint64_t wall_ms
     return !expiry_passed(bundle->first_ms, wall_ms);
 }
 
+/* True if no element expires before another. */
+static inline bool bundle_expires_together(const struct bundle *bundle) {
+    return bundle->own == 0 && bundle->first_ms == bundle->last_ms;
+}
+
 /* Makes `*out` (overwritten) the object that `row` encodes, of which a reference is kept. The
  * elements are not looked at: they are `known_whole`, or bundle_check follows. Errors:
  * RD_EPROTO, RD_ETOOBIG, RD_ENOMEM. */
@@ -80,6 +85,10 @@ void bundle_unref(struct bundle *bundle);
 
 /* The element at that place, by name; asserts index < count. */
 void bundle_at(const struct bundle *bundle, uint32_t index, struct bundle_element *out);
+
+/* The same of `count` elements from `first` on. */
+void bundle_at_many(const struct bundle *bundle, uint32_t first, uint32_t count,
+                    struct bundle_element *out);
 
 /* Only name, value and `part` of that element; the rest of `*out` stays as it is. */
 void bundle_pair(const struct bundle *bundle, uint32_t index, struct bundle_element *out);

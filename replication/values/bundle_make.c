@@ -2,8 +2,8 @@
  * See bundle.h, and bundle.c for the encoding.
  *
  * What stays of an old bundle is copied in runs between the changes, or stays under a layer. What
- * the head says of all elements is known from the old head. Only where elements have expiries that
- * differ all are looked at, and for a plain row their stamps, where the newest one has gone. */
+ * the head says of all elements is known from the old head. All are looked at only for their times,
+ * where the one has gone that expired first or last, and for their stamps, where the newest has. */
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,7 +13,7 @@
 #include "replication/values/bytes.h"
 #include "replication/values/collection.h"
 #include "replication/values/counting.h"
-#include "replication/values/lifetime.h"
+#include "replication/values/lapse.h"
 #include "replication/values/packed.h"
 #include "replication/values/varint.h"
 
@@ -322,35 +322,27 @@ static enum rd_err name_new(struct plan *plan, const struct dot *dot, uint64_t s
     return err;
 }
 
-/* Looks at all that there is going to be. */
-static void tally_all(struct plan *plan) {
+/* Makes the head where nothing old stays. */
+static void tally_new(struct plan *plan) {
     struct tally tally = {.head.count = 0};
-    struct bundle_element old;
-    uint32_t from = 0, end = plan->base == NULL ? 0 : plan->base->count;
-    for (uint32_t i = 0; i <= plan->edit_count; i++) {
-        const struct edit *edit = i < plan->edit_count ? &plan->edits[i] : NULL;
-        for (; from < (edit == NULL ? end : edit->at); from++) {
-            bundle_at(plan->base, from, &old);
-            struct sibling sibling = bundle_sibling(plan->base, plan->old, &old);
-            tally_element(&tally, &plan->ttls, old.name, &sibling);
-        }
-        from += edit == NULL ? 0 : edit->drops;
-        if (edit != NULL && !edit->element->removed)
+    for (uint32_t i = 0; i < plan->edit_count; i++) {
+        const struct edit *edit = &plan->edits[i];
+        if (!edit->element->removed)
             tally_element(&tally, &plan->ttls, edit->element->name, &edit->sibling);
     }
     tally_ttls(&tally.head, &plan->ttls);
     plan->head = tally.head;
 }
 
-/* The old place of the newest element that stays. A layer may name any in its stead. */
-static uint32_t newest_kept(const struct plan *plan) {
+/* The old place of the newest element that stays; or of any, if that will do. */
+static uint32_t newest_kept(const struct plan *plan, bool any_will_do) {
     const struct bundle *base = plan->base;
     struct sibling newest = {.stamp = 0};
     struct bundle_element old;
     uint32_t place = UINT32_MAX;
     for (uint32_t i = 0, at = 0; i <= plan->edit_count; i++) {
         for (; at < (i < plan->edit_count ? plan->edits[i].at : base->count); at++) {
-            if (plan->appends)
+            if (any_will_do)
                 return at;
             bundle_at(base, at, &old);
             if (old.stamp < newest.stamp)
@@ -366,38 +358,94 @@ static uint32_t newest_kept(const struct plan *plan) {
     return place;
 }
 
-/* Makes the head from the old one, if that can be: there is an old one, and no element has an
- * expiry of its own. Says whether it could. */
-static bool tally_changes(struct plan *plan) {
+static struct sibling old_sibling(const struct plan *plan, uint32_t at) {
+    struct bundle_element old;
+    bundle_at(plan->base, at, &old);
+    return bundle_sibling(plan->base, plan->old, &old);
+}
+
+/* Widens `span` by the old elements that stay. `widest`: as for lapse_span_cover. */
+static void cover_kept(const struct plan *plan, struct lapse_span *span,
+                       const struct lapse_span *widest) {
+    const struct lapse_source source = {plan->base, plan->old, &plan->ttls};
+    uint32_t from = 0;
+    for (uint32_t i = 0; i < plan->edit_count; i++) {
+        lapse_span_cover(span, &source, from, plan->edits[i].at, widest);
+        from = plan->edits[i].at + plan->edits[i].drops;
+    }
+    lapse_span_cover(span, &source, from, plan->base->count, widest);
+}
+
+/* Fills in when elements expire that do not all together. The old first and last times hold,
+ * unless an element that had one of them goes, or the key gets another expiry. */
+static void tally_times(const struct plan *plan, struct head *head) {
     const struct bundle *base = plan->base;
-    const struct collection_change *change = plan->change;
+    const bool expires = plan->ttl.value != NULL;
+    struct lapse_span span = {0};
+    bool keeps_first = !expires, keeps_last = !expires;
+    head->own = base->own;
+    for (uint32_t i = 0; i < plan->edit_count; i++) {
+        const struct edit *edit = &plan->edits[i];
+        for (uint32_t at = edit->at; at < edit->at + edit->drops; at++) {
+            const struct sibling old = old_sibling(plan, at);
+            const uint64_t ms = lifetime_ms(&plan->ttls, &old);
+            head->own -= old.expires_ms != 0;
+            keeps_first &= ms != base->first_ms;
+            keeps_last &= ms != base->last_ms;
+        }
+        if (!edit->element->removed) {
+            head->own += edit->sibling.expires_ms != 0;
+            lapse_span_widen(&span, lifetime_ms(&plan->ttls, &edit->sibling));
+        }
+    }
+    if (keeps_last)
+        lapse_span_widen(&span, base->last_ms);
+    span.first_ms = lifetime_earlier(span.first_ms, keeps_first ? base->first_ms : 0);
+    struct lapse_span widest = span;
+    lapse_span_widen(&widest, base->last_ms);
+    widest.first_ms = lifetime_earlier(widest.first_ms, base->first_ms);
+    cover_kept(plan, &span, expires ? NULL : &widest);
+    head->first_ms = span.first_ms;
+    head->last_ms = span.last_ms;
+}
+
+/* True if all elements expire together, before the change and after it. */
+static bool stay_together(const struct plan *plan) {
+    bool together =
+        bundle_expires_together(plan->base) && (plan->ttl.value != NULL || plan->put_count == 0 ||
+                                                plan->change->expires_ms == plan->base->last_ms);
+    for (uint32_t i = 0; i < plan->edit_count; i++)
+        together &= plan->edits[i].sibling.expires_ms == 0;
+    return together;
+}
+
+/* Makes the head from the old one, of which something stays. */
+static void tally_changes(struct plan *plan) {
+    const struct bundle *base = plan->base;
     struct head head = {.count = plan->kept + plan->put_count,
-                        .names = (base == NULL ? 0 : base->names) + plan->put_count};
+                        .names = base->names + plan->put_count,
+                        .digest = base->digest};
     uint32_t index = 0, dropped = 0, put = 0;
-    if (base == NULL || plan->kept == 0 || base->own > 0 || base->first_ms != base->last_ms)
-        return false;
-    bool expires = plan->ttl.value != NULL;
-    if (!expires && plan->put_count > 0 && change->expires_ms != base->last_ms)
-        return false;
-    head.first_ms = head.last_ms = expires ? change->expires_ms : base->last_ms;
-    head.digest = base->digest;
+    const bool together = stay_together(plan);
+    if (together)
+        head.first_ms = head.last_ms =
+            plan->ttl.value != NULL ? plan->change->expires_ms : base->last_ms;
+    else
+        tally_times(plan, &head);
     const bool is_unknown = plan->drops_newest || (bundle_is_layered(base) && !plan->appends);
-    const uint32_t newest_at =
-        is_unknown && plan->put_count == 0 ? newest_kept(plan) : base->newest_at;
+    const uint32_t newest_at = is_unknown && plan->put_count == 0
+                                   ? newest_kept(plan, plan->appends && together)
+                                   : base->newest_at;
     for (uint32_t i = 0; i < plan->edit_count; i++) {
         const struct edit *edit = &plan->edits[i];
         head.names -= edit->drops + edit->keeps > 0;
         for (uint32_t k = 0; k < edit->drops; k++) {
-            struct bundle_element old;
-            bundle_at(base, edit->at + k, &old);
-            struct sibling sibling = bundle_sibling(base, plan->old, &old);
-            head.digest -= sibling_digest(&sibling);
+            const struct sibling old = old_sibling(plan, edit->at + k);
+            head.digest -= sibling_digest(&old);
         }
         if (!edit->element->removed) {
             index = edit->at - dropped + put++;
             head.digest += sibling_digest(&edit->sibling);
-            if (edit->sibling.expires_ms != 0)
-                return false;
         }
         dropped += edit->drops;
         if (put == 0 && edit->at < newest_at)
@@ -406,10 +454,8 @@ static bool tally_changes(struct plan *plan) {
     head.newest_at = put > 0 ? index : newest_at - index;
     for (uint32_t i = 0; i < base->ttl_count; i++)
         head.digest -= sibling_digest(&base->ttls[i]);
-    for (uint32_t i = 0; i < plan->ttls.count; i++)
-        head.digest += sibling_digest(plan->ttls.ttls[i]);
+    tally_ttls(&head, &plan->ttls);
     plan->head = head;
-    return true;
 }
 
 static struct pen_order order_of(const struct plan *plan) {
@@ -437,8 +483,10 @@ static enum rd_err write_plan(struct plan *plan, uint64_t deleted_stamp, struct 
     struct bundle_pen pen;
     uint32_t from = 0;
     plan->appends = pen_should_append(&order, &plan->change->layering);
-    if (!tally_changes(plan))
-        tally_all(plan);
+    if (plan->kept > 0)
+        tally_changes(plan);
+    else
+        tally_new(plan);
     enum rd_err err = pen_open(&pen, &order, plan->appends);
     if (err != RD_OK)
         return err;
@@ -465,14 +513,15 @@ bool bundle_takes(const struct object *object, const struct collection_change *c
     const struct bundle *base = object->bundle;
     uint32_t actor;
     bool has_floors = counting->added_count + counting->kept_count > 0; /* or other things stay */
+    const bool is_emptied = has_floors && !change->names_lapsed && elements_count(elements) == 0;
     if (elements->kind == KIND_STRING || counting->tangled ||
-        (has_floors && (elements->replaced || elements_count(elements) == 0 || base == NULL ||
+        (has_floors && (elements->replaced || is_emptied || base == NULL ||
                         base->ttl_count + 2 > BUNDLE_MOST_TTLS)))
         return false;
     if (elements->replaced || object->count == 0)
         return true;
     return base != NULL && base->kind == (uint8_t)elements->kind &&
-           bundle_is_alive(base, wall_ms) && base->newest.stamp < stamp &&
+           (bundle_is_alive(base, wall_ms) || change->names_lapsed) && base->newest.stamp < stamp &&
            (base->ttl_count == 0 || base->ttls[0].stamp < stamp) &&
            version_find(&object->version, &dot->actor, &actor);
 }
@@ -570,8 +619,8 @@ enum rd_err bundle_write(struct object *object, const struct collection_change *
     enum rd_err err = find_edits(&plan, &first, stamp);
     if (err == RD_OK)
         err = name_new(&plan, &first, stamp, last);
-    bool removes =
-        elements->replaced || plan.kept + plan.put_count == 0 || plan.edit_count > plan.put_count;
+    bool removes = elements->replaced || plan.kept + plan.put_count == 0 ||
+                   plan.edit_count > plan.put_count + change->lapsed;
     uint64_t deleted_stamp =
         removes && object->deleted_stamp < stamp ? stamp : object->deleted_stamp;
     if (err == RD_OK && plan.kept + plan.put_count == 0) {

@@ -11,7 +11,7 @@ void tally_element(struct tally *tally, const struct lifetimes *ttls, struct res
     tally->name = name;
     head->own += sibling->expires_ms != 0;
     head->digest += sibling_digest(sibling);
-    head->first_ms = earlier(head->first_ms, over_ms);
+    head->first_ms = lifetime_earlier(head->first_ms, over_ms);
     if (head->count == 0 || (head->last_ms != 0 && (over_ms == 0 || over_ms > head->last_ms)))
         head->last_ms = over_ms;
     if (head->count == 0 || sibling_compare(sibling, &tally->newest) < 0) {
@@ -25,6 +25,6 @@ void tally_ttls(struct head *head, const struct lifetimes *ttls) {
     for (uint32_t i = 0; i < ttls->count; i++) {
         head->digest += sibling_digest(ttls->ttls[i]);
         if (!sibling_is_floors(ttls->ttls[i]))
-            head->first_ms = earlier(head->first_ms, ttls->ttls[i]->key_expires_ms);
+            head->first_ms = lifetime_earlier(head->first_ms, ttls->ttls[i]->key_expires_ms);
     }
 }

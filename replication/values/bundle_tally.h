@@ -18,11 +18,6 @@ struct tally {
     struct resp_slice name; /* of the last one */
 };
 
-/* The earlier of two times, of which 0 is never. */
-static inline uint64_t earlier(uint64_t a, uint64_t b) {
-    return a == 0 || (b != 0 && b < a) ? b : a;
-}
-
 /* Counts the next element; `name` is borrowed until the one after it is counted. */
 void tally_element(struct tally *tally, const struct lifetimes *ttls, struct resp_slice name,
                    const struct sibling *sibling);

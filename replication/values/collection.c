@@ -12,7 +12,7 @@
 #include "replication/values/counter.h"
 #include "replication/values/counting.h"
 #include "replication/values/hlc.h"
-#include "replication/values/lifetime.h"
+#include "replication/values/lapse.h"
 #include "replication/values/packed.h"
 
 /* ---- reading --------------------------------------------------------------------------------- */
@@ -57,6 +57,19 @@ static enum rd_err read_all(const struct object *object, const struct floors *fl
     return err;
 }
 
+static const struct resp_slice *names_in(const struct buf *names, size_t *count) {
+    *count = buf_len(names) / sizeof(struct resp_slice);
+    return (const struct resp_slice *)(const void *)buf_data(names);
+}
+
+static enum rd_err hide(const struct buf *lapsed, struct elements *out) {
+    size_t count;
+    const struct resp_slice *names = names_in(lapsed, &count);
+    for (size_t i = 0; i < count; i++)
+        elements_hide(out, names[i]);
+    return elements_error(out);
+}
+
 enum rd_err collection_read(const struct object *object, const struct sibling *winner,
                             uint64_t wall_ms, uint64_t unique, struct elements *out) {
     enum rd_err err = RD_OK;
@@ -65,7 +78,10 @@ enum rd_err collection_read(const struct object *object, const struct sibling *w
         return RD_OK;
     struct bundle *bundle = object->bundle;
     struct floors floors;
-    bool all = bundle != NULL && bundle_is_alive(bundle, wall_ms); /* read when it is looked at */
+    struct buf lapsed = {0};
+    const bool all = /* is read when it is looked at */
+        bundle != NULL &&
+        (bundle_is_alive(bundle, wall_ms) || lapse_names(object, wall_ms, &lapsed));
     err = floors_of(object, wall_ms, &floors);
     if (err == RD_OK && bundle != NULL)
         err = elements_borrow(out, bundle, all);
@@ -73,6 +89,10 @@ enum rd_err collection_read(const struct object *object, const struct sibling *w
         err = elements_take_floors(out, &floors);
     if (err == RD_OK && !all)
         err = read_all(object, &floors, wall_ms, out);
+    if (buf_len(&lapsed) > 0) {
+        err = err == RD_OK ? hide(&lapsed, out) : err;
+        buf_free(&lapsed);
+    }
     floors_free(&floors);
     if (err != RD_OK)
         elements_free(out);
@@ -280,7 +300,7 @@ static enum rd_err write_spread(struct object *object, const struct collection_c
     if (err == RD_OK) {
         uint32_t added = draft.put_count + (draft.siblings[0].value != NULL);
         bool removes = change->elements->replaced || (added == 0 && !draft.keeps_elements) ||
-                       elements_change_count(change->elements) > draft.put_count;
+                       elements_change_count(change->elements) > draft.put_count + change->lapsed;
         *last = added == 0 ? (struct dot){0} : (struct dot){dot->actor, dot->counter + added - 1};
         adopt(object, &draft, last, stamp);
         if (removes && object->deleted_stamp < stamp)
@@ -315,11 +335,10 @@ static enum rd_err write_counted(struct object *object, const struct collection_
     return err;
 }
 
-enum rd_err collection_write(struct object *object, const struct collection_change *change,
-                             const struct dot *dot, uint64_t stamp, uint64_t wall_ms,
-                             struct dot *last) {
+static enum rd_err write_change(struct object *object, const struct collection_change *change,
+                                const struct dot *dot, uint64_t stamp, uint64_t wall_ms,
+                                struct dot *last) {
     struct counting counting;
-    assert(!version_covers(&object->version, dot) && stamp <= HLC_MAX_STAMP);
     enum rd_err err = counting_plan(object, change, dot, stamp, wall_ms, &counting);
     if (err == RD_OK && bundle_takes(object, change, &counting, dot, stamp, wall_ms))
         err = bundle_write(object, change, &counting, dot, stamp, last);
@@ -328,5 +347,44 @@ enum rd_err collection_write(struct object *object, const struct collection_chan
     else if (err == RD_OK)
         err = write_spread(object, change, &counting, dot, stamp, wall_ms, last);
     counting_free(&counting);
+    return err;
+}
+
+/* Makes `*out` the change together with removals of what has expired, which `*elements` has; free
+ * that. False: the write has to find out for itself, sibling by sibling. */
+static bool name_lapsed(const struct object *object, const struct collection_change *change,
+                        uint64_t wall_ms, struct elements *elements,
+                        struct collection_change *out) {
+    const struct elements *own = change->elements;
+    struct buf lapsed;
+    size_t count;
+    *elements = (struct elements){0};
+    if (own->replaced || object->bundle->kind != (uint8_t)own->kind ||
+        !lapse_names(object, wall_ms, &lapsed))
+        return false;
+    const struct resp_slice *names = names_in(&lapsed, &count);
+    const bool named = elements_changes_and(own, names, count, elements) == RD_OK;
+    buf_free(&lapsed);
+    *out = *change;
+    out->elements = elements;
+    out->names_lapsed = true;
+    out->lapsed = elements_change_count(elements) - elements_change_count(own);
+    return named && elements_change_count(elements) < object->bundle->names;
+}
+
+enum rd_err collection_write(struct object *object, const struct collection_change *change,
+                             const struct dot *dot, uint64_t stamp, uint64_t wall_ms,
+                             struct dot *last) {
+    assert(!version_covers(&object->version, dot) && stamp <= HLC_MAX_STAMP);
+    if (object->bundle == NULL || bundle_is_alive(object->bundle, wall_ms))
+        return write_change(object, change, dot, stamp, wall_ms, last);
+    struct bundle *old = object->bundle; /* the names borrow from it */
+    struct collection_change wider;
+    struct elements elements;
+    old->refs++;
+    const bool named = name_lapsed(object, change, wall_ms, &elements, &wider);
+    enum rd_err err = write_change(object, named ? &wider : change, dot, stamp, wall_ms, last);
+    elements_free(&elements);
+    bundle_unref(old);
     return err;
 }

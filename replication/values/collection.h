@@ -33,6 +33,9 @@ struct collection_change {
     struct layering layering;
     const struct anchors *anchors; /* of a page, borrowed: the parts of counters that these do not
                                       hold stay (large.h); NULL: none do */
+    /* Set by collection_write alone: */
+    bool names_lapsed; /* the changes name all that has expired (lapse.h), and something stays */
+    uint32_t lapsed;   /* so many of them were added for that */
 };
 
 /* Makes `*out` (overwritten) the elements that a reader sees at `wall_ms`; none, if the key holds a

@@ -679,6 +679,29 @@ enum rd_err elements_fork(const struct elements *from, struct elements *to) {
     return fail(to, from->err);
 }
 
+void elements_hide(struct elements *elements, struct resp_slice name) {
+    const struct place place = locate(elements, &elements->living, name);
+    assert(elements->changes.count == 0);
+    if (place.found && elements->err == RD_OK) {
+        erase(&elements->living, place);
+    }
+}
+
+enum rd_err elements_changes_and(const struct elements *from, const struct resp_slice *names,
+                                 size_t count, struct elements *to) {
+    const uint32_t changes = elements_change_count(from);
+    enum rd_err err = RD_OK;
+    elements_init(to, from->kind, from->unique);
+    for (size_t i = 0; i < changes + count && err == RD_OK; i++) {
+        const struct element change =
+            i < changes ? *elements_change_at(from, (uint32_t)i)
+                        : (struct element){.name = names[i - changes], .removed = true};
+        const struct place place = locate(to, &to->changes, change.name);
+        err = place.found ? RD_OK : insert(&to->changes, place, &change);
+    }
+    return err;
+}
+
 enum rd_err elements_take_floors(struct elements *elements, struct floors *floors) {
     elements->floors = arena_alloc(&elements->bytes, sizeof *floors);
     if (elements->floors == NULL) {

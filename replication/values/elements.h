@@ -206,6 +206,15 @@ enum rd_err elements_borrow(struct elements *elements, struct bundle *bundle, bo
  * What nobody has looked at is not copied. Error: RD_ENOMEM. */
 enum rd_err elements_fork(const struct elements *from, struct elements *to);
 
+/* Takes an element away as if it had never been there, so that is no change. */
+void elements_hide(struct elements *elements, struct resp_slice name);
+
+/* Makes `*to` (overwritten) only the changes of `from`, and removals of those of the `count` names
+ * that these do not mention. It borrows the bytes of both. Free it also on error. Error:
+ * RD_ENOMEM. */
+enum rd_err elements_changes_and(const struct elements *from, const struct resp_slice *names,
+                                 size_t count, struct elements *to);
+
 /* Takes the floors that go with that bundle; `*floors` is zeroed, unless the error is RD_ENOMEM. */
 enum rd_err elements_take_floors(struct elements *elements, struct floors *floors);
 

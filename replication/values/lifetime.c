@@ -34,19 +34,14 @@ static bool covers(const struct blob *vector, const struct dot *dot) {
     return false;
 }
 
-/* The earlier of two times, of which 0 is never. */
-static uint64_t earlier(uint64_t a, uint64_t b) {
-    return a == 0 || (b != 0 && b < a) ? b : a;
-}
-
 uint64_t lifetime_ms(const struct lifetimes *lifetimes, const struct sibling *sibling) {
     if (sibling->kind == KIND_TTL)
         return sibling->key_expires_ms;
     uint64_t own_ms = sibling->kind == KIND_STRING ? 0 : sibling->expires_ms;
     for (uint32_t i = 0; i < lifetimes->count; i++)
         if (covers(lifetimes->ttls[i]->value, &sibling->dot))
-            return earlier(lifetimes->ttls[i]->key_expires_ms, own_ms);
-    return earlier(sibling->key_expires_ms, sibling->expires_ms);
+            return lifetime_earlier(lifetimes->ttls[i]->key_expires_ms, own_ms);
+    return lifetime_earlier(sibling->key_expires_ms, sibling->expires_ms);
 }
 
 bool lifetime_is_over(const struct lifetimes *lifetimes, const struct sibling *sibling,
@@ -59,7 +54,8 @@ static struct sibling newest_living(const struct object *object, const struct li
                                     uint64_t wall_ms) {
     const struct bundle *bundle = object->bundle;
     struct sibling newest = {.stamp = 0};
-    if (bundle_is_alive(bundle, wall_ms))
+    if (bundle_is_alive(bundle, wall_ms) ||
+        !expiry_passed(lifetime_ms(lifetimes, &bundle->newest), wall_ms))
         return bundle->newest;
     for (uint32_t i = 0; i < bundle->count; i++) {
         struct bundle_element element;

@@ -41,6 +41,8 @@ replication_values_libvalues_a_SOURCES = \
 	replication/values/instant.h \
 	replication/values/anchors.c \
 	replication/values/anchors.h \
+	replication/values/lapse.c \
+	replication/values/lapse.h \
 	replication/values/large.c \
 	replication/values/large.h \
 	replication/values/large_indexes.c \
@@ -144,6 +146,11 @@ check_PROGRAMS += tests/unit/check_collection
 tests_unit_check_collection_SOURCES = tests/unit/check_collection.c tests/unit/must.h
 tests_unit_check_collection_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 tests_unit_check_collection_LDFLAGS = $(OOM_LDFLAGS)
+
+check_PROGRAMS += tests/unit/check_lapse
+tests_unit_check_lapse_SOURCES = tests/unit/check_lapse.c tests/unit/must.h
+tests_unit_check_lapse_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+tests_unit_check_lapse_LDFLAGS = $(OOM_LDFLAGS)
 
 check_PROGRAMS += tests/unit/check_object_codec
 tests_unit_check_object_codec_SOURCES = tests/unit/check_object_codec.c tests/unit/object_text.c tests/unit/object_text.h

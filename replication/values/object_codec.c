@@ -29,6 +29,7 @@
 #include "replication/values/bytes.h"
 #include "replication/values/floors.h"
 #include "replication/values/hlc.h"
+#include "replication/values/lapse.h"
 #include "replication/values/packed.h"
 #include "replication/values/varint.h"
 
@@ -515,10 +516,8 @@ enum rd_err object_decode(const void *bytes, size_t len, struct object *out) {
 
 /* Takes name and value from each element, and makes an EXPIRE stay what it is. */
 static enum rd_err make_bare(struct object *object, bool samples) {
-    const struct bundle *bundle = object->bundle;
-    const bool expire_together = bundle->own == 0 && bundle->first_ms == bundle->last_ms;
-    enum rd_err err = samples && expire_together ? bundle_spread_some(object, bundle->newest_at, 1)
-                                                 : object_spread(object);
+    enum rd_err err =
+        samples ? bundle_spread_some(object, lapse_survivor(object), 1) : object_spread(object);
     for (uint32_t i = 0; i < object->count && err == RD_OK; i++) {
         struct blob *value = object->siblings[i].value;
         if (object->siblings[i].kind != KIND_TTL) {
