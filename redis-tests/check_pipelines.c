@@ -364,6 +364,20 @@ static long long bytes_between_nodes(const struct cluster *cluster, size_t count
     return bytes;
 }
 
+/* The replicas still have the long hash `h`, but it is not fetched to see that it has expired. */
+static void must_miss_once_expired(const struct cluster *cluster, struct raw *raws, int count) {
+    cluster_wait(cluster);
+    raw_command(raws, "PEXPIRE h 1");
+    raw_expect(raws, ":1");
+    proc_sleep_ms(2);
+    const long long before = bytes_between_nodes(cluster, (size_t)count);
+    for (int i = 0; i < 10 * count; i++) {
+        raw_command(&raws[i % count], "EXISTS h h");
+        raw_expect(&raws[i % count], ":0");
+    }
+    ck_assert_int_lt(bytes_between_nodes(cluster, (size_t)count) - before, 2000000);
+}
+
 /* One of four nodes is no home replica. The hash has 200 KB, and is written beside the reads. Then
  * each node is suspended in turn, the one that computes the reads among them. */
 START_TEST(a_field_of_a_long_hash_is_read_without_sending_the_hash) {
@@ -408,6 +422,7 @@ START_TEST(a_field_of_a_long_hash_is_read_without_sending_the_hash) {
         }
         node_resume(&four->nodes[i]);
     }
+    must_miss_once_expired(four, raws, NODES);
     for (int i = 0; i < NODES; i++) {
         raw_close(&raws[i]);
     }

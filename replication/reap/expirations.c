@@ -7,6 +7,7 @@
 #include "replication/replica/shrink.h"
 #include "replication/values/bundle.h"
 #include "replication/values/collection.h"
+#include "replication/values/lifetime.h"
 #include "replication/values/object.h"
 #include "replication/values/slot.h"
 
@@ -122,6 +123,33 @@ static bool is_noted(const struct expirations *expirations, const struct row_nam
     return false;
 }
 
+/* Of the fields of a hash that were alive after some time: when the last has expired (0: none
+ * has), and when the next will (UINT64_MAX: never). */
+struct field_times {
+    uint64_t last_ms, next_ms;
+};
+
+static struct field_times times_of_fields(const struct object *object, const struct sibling *winner,
+                                          uint64_t since_ms, uint64_t now_ms) {
+    const struct bundle *bundle = object->bundle;
+    struct field_times times = {.next_ms = UINT64_MAX};
+    struct elements fields;
+    if (bundle != NULL && bundle->first_ms > now_ms &&
+        bundle->first_ms != lifetime_of_key(object, now_ms))
+        return (struct field_times){.next_ms = bundle->first_ms}; /* as after each write */
+    if (collection_read(object, winner, since_ms + 1, 0, &fields) != RD_OK)
+        return times;
+    for (uint32_t i = 0; i < elements_count(&fields); i++) {
+        uint64_t at_ms = elements_at(&fields, i)->expires_ms;
+        if (at_ms > now_ms)
+            times.next_ms = at_ms < times.next_ms ? at_ms : times.next_ms;
+        else
+            times.last_ms = at_ms > times.last_ms ? at_ms : times.last_ms;
+    }
+    elements_free(&fields);
+    return times;
+}
+
 /* Reports a hash of which fields have expired after `since_ms`, and notes when the next will. */
 static void look_at_fields(struct expirations *expirations, const struct row_name *row,
                            const struct object *object, uint64_t since_ms) {
@@ -129,25 +157,16 @@ static void look_at_fields(struct expirations *expirations, const struct row_nam
         (object->bundle != NULL && object->bundle->own == 0))
         return;
     const struct sibling *winner = object_winner(object, since_ms + 1);
-    uint64_t last_ms = 0, next_ms = UINT64_MAX;
-    struct elements fields;
-    if (winner == NULL || winner->kind != KIND_HASH || !is_first_home(expirations, row->slot) ||
-        collection_read(object, winner, since_ms + 1, 0, &fields) != RD_OK)
+    if (winner == NULL || winner->kind != KIND_HASH || !is_first_home(expirations, row->slot))
         return;
-    for (uint32_t i = 0; i < elements_count(&fields); i++) {
-        uint64_t at_ms = elements_at(&fields, i)->expires_ms;
-        if (at_ms > passed_ms(expirations))
-            next_ms = at_ms < next_ms ? at_ms : next_ms;
-        else
-            last_ms = at_ms > last_ms ? at_ms : last_ms;
-    }
-    elements_free(&fields);
-    if (last_ms > since_ms && object_winner(object, last_ms) != NULL &&
-        is_first_time(expirations, ~hash_key(expirations, row), last_ms))
+    const struct field_times times =
+        times_of_fields(object, winner, since_ms, passed_ms(expirations));
+    if (times.last_ms > since_ms && object_winner(object, times.last_ms) != NULL &&
+        is_first_time(expirations, ~hash_key(expirations, row), times.last_ms))
         (void)client_reply_add_key(&expirations->thinned, row->key);
-    if (next_ms != UINT64_MAX && expirations->postponed_count < MOST_FIELDS &&
-        !is_noted(expirations, row, next_ms))
-        postpone(expirations, row, next_ms);
+    if (times.next_ms != UINT64_MAX && expirations->postponed_count < MOST_FIELDS &&
+        !is_noted(expirations, row, times.next_ms))
+        postpone(expirations, row, times.next_ms);
 }
 
 /* A row that is due. An expiry at `since_ms` or before is not reported. */

@@ -21,7 +21,7 @@
  * A *brief* read is of a client that needs only a little of a collection. A replica that would have
  * to send a long one says so instead, and the read ends with RD_ETOOBIG. The client's command is
  * then computed in a turn (op_rmw.h), at the home replica from which all writes of the key come.
- * That turn repairs the replicas that are behind.
+ * Every turn that reads a long collection repairs the replicas that are behind.
  */
 #ifndef RD_REPLICATION_REQUESTS_OP_READ_H
 #define RD_REPLICATION_REQUESTS_OP_READ_H

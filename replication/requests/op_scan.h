@@ -10,7 +10,7 @@
  * objects of its replicas, merged, are live. Where a replica that was asked does not list a key, it may never have had it, or may know that it was
  * deleted: the wave is asked again from there, deleted keys too. So a scan of replicas that agree costs no tombstone.
  *
- * Of most collections only one element is listed (object_decode_sample). Where that does not tell
+ * Of a collection only one element is listed (object_decode_sample). Where that does not tell
  * whether the key is live, or of which type, the wave is asked again in the same way, for all.
  *
  * A page ends between two slots where that can be. A slot of very many keys is cut behind a key, and the cursor names that key by a hash

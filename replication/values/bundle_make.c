@@ -405,6 +405,8 @@ static void tally_times(const struct plan *plan, struct head *head) {
     lapse_span_widen(&widest, base->last_ms);
     widest.first_ms = lifetime_earlier(widest.first_ms, base->first_ms);
     cover_kept(plan, &span, expires ? NULL : &widest);
+    if (head->own > head->count) /* a peer's change has told a wrong number */
+        head->own = head->count;
     head->first_ms = span.first_ms;
     head->last_ms = span.last_ms;
 }

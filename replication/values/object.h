@@ -276,8 +276,8 @@ enum rd_err object_decode(const void *bytes, size_t len, struct object *out);
 /* The same, but all values are empty. The digest is that of the whole object. */
 enum rd_err object_decode_bare(const void *bytes, size_t len, struct object *out);
 
-/* The same, but of a collection only one element is there: one that expires last, mostly the
- * newest. So it lives as long as the whole object, and an element that is alive after such samples
+/* The same, but of a collection only one element is there: one that expires last.
+ * So it lives as long as the whole object, and an element that is alive after such samples
  * are merged is alive after the whole objects are. */
 enum rd_err object_decode_sample(const void *bytes, size_t len, struct object *out);
 

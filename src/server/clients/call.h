@@ -183,7 +183,7 @@ enum rd_err call_await(struct call *call, uint32_t part, struct client_request *
 bool call_put_off_until_first(struct call *call, uint32_t part, const struct client_reply *reply);
 
 /* The same, if there is no room for what `reply` has brought; else that is counted. Both need
- * reply->key, which only the replies of reads come with; for those this one has been asked. */
+ * reply->key, which only replies of reads have. For those it is called before on_reply. */
 bool call_put_off_if_large(struct call *call, uint32_t part, const struct client_reply *reply);
 
 /* ---- for dispatch.c, client.c and client_list.c ---------------------------------------------------- */

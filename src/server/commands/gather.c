@@ -181,46 +181,45 @@ static enum rd_err ask_type(struct call *call, uint32_t index) {
     return err;
 }
 
+/* No later read of the call is brief, since this one may be put off and made again. */
 static enum rd_err ask_whole(struct call *call, uint32_t index) {
     const struct resp_slice *key = key_at(call, index);
     struct client_request request = {.op = CLIENT_READ, .key = key->data, .key_len = key->len};
     call->brief = false;
-    const enum rd_err err = call_submit(call, index | PART_WHOLE, &request);
-    call->brief = true;
-    return err;
+    return call_submit(call, index | PART_WHOLE, &request);
 }
 
-/* False also where only one replica still had the collection, and where the turn has failed. */
-static bool names_collection(const struct client_reply *reply) {
+/* A key for which no request could be made counts as answered. */
+static void note_unasked(struct gather_state *state, enum rd_err err) {
+    state->answered += err != RD_OK;
+    state->err = state->err != RD_OK ? state->err : err;
+}
+
+/* It is a string where only one replica still had the collection. */
+static void take_type(struct call *call, struct gather_state *state, uint32_t index,
+                      struct client_reply *reply) {
     const struct resp_slice type = resp_slice_of(&reply->reply);
-    return reply->err == RD_OK && !resp_slice_begins(type, "+none\r\n") &&
-           !resp_slice_begins(type, "+string\r\n");
-}
-
-/* Goes on with a key that a replica has found too long to send. */
-static void take_long(struct call *call, struct gather_state *state, uint32_t part,
-                      const struct client_reply *reply) {
-    enum rd_err err = RD_OK;
-    if ((part & PART_TYPE) == 0) {
-        err = ask_type(call, part);
-    } else if (!names_collection(reply)) {
-        err = ask_whole(call, part & ~PART_TYPE);
+    if (reply->err != RD_OK || !resp_slice_begins(type, "+") ||
+        resp_slice_begins(type, "+string")) {
+        note_unasked(state, ask_whole(call, index));
+    } else if (resp_slice_begins(type, "+none")) {
+        take_answer(call, state, index, reply); /* which has no object, as after a miss */
     } else {
         reading_count(call, true);
         state->number++;
         state->answered++;
     }
-    state->answered += err != RD_OK;
-    state->err = state->err != RD_OK ? state->err : err;
 }
 
 /* ---- the course ------------------------------------------------------------------------------ */
 
 static enum call_progress on_reply(struct call *call, uint32_t part, struct client_reply *reply) {
     struct gather_state *state = call->state;
-    const bool is_long = call->brief && reply->err == RD_ETOOBIG && (part & PART_WHOLE) == 0;
-    if (is_long || (part & PART_TYPE) != 0) {
-        take_long(call, state, part, reply);
+    const bool was_brief = state->plan->only_counts_collections && (part & PART_WHOLE) == 0;
+    if ((part & PART_TYPE) != 0) {
+        take_type(call, state, part & ~PART_TYPE, reply);
+    } else if (was_brief && reply->err == RD_ETOOBIG) {
+        note_unasked(state, ask_type(call, part));
     } else {
         take_answer(call, state, part & ~PART_WHOLE, reply);
     }

@@ -35,8 +35,8 @@ struct gather_plan {
         GATHER_FIRST_OF_EACH,
         GATHER_LAST_OF_EACH
     } repeated; /* what of a key that is given twice */
-    /* True if `answer` does nothing with a collection but add 1 to `*number`. Then a long one is
-     * not fetched from other nodes: a home replica tells its type, and `answer` is not called. */
+    /* True if `answer` does nothing with a collection but add 1 to `*number`. Then a home
+     * replica is asked for the type of a long one, which is fetched only if that fails. */
     bool only_counts_collections;
 };
 
