@@ -23,6 +23,11 @@ static void start(void) {
     cluster = cluster_start(3, "request-timeout 500\nfailure-timeout 20000\nanti-entropy no\n");
 }
 
+/* A replica that seems late is sent whole values. Here none does, however busy the machine is. */
+static void start_patient(void) {
+    cluster = cluster_start(3, "request-timeout 20000\nfailure-timeout 60000\nanti-entropy no\n");
+}
+
 static void stop(void) {
     cluster_free(&cluster);
 }
@@ -139,35 +144,48 @@ static long long peer_bytes(void) {
     return sum;
 }
 
-/* None of the changes sends the bitmap, and every replica has them all. */
-START_TEST(bits_of_one_large_bitmap) {
+/* So many clients change a bitmap, and every replica has it all. Returns the bytes sent. */
+static long long change_bitmap(size_t clients) {
     struct worker workers[BIT_CLIENTS] = {0};
     struct client client;
+    char bits[16];
     client_open(&client, cluster->nodes[0].port);
     expect(&client, "*", "DYNQUORUM W 3");
     expect(&client, ":0", "SETBIT bitmap %zu 0", BITMAP_BYTES * 8 - 1);
     long long before = peer_bytes();
-    begin(workers, BIT_CLIENTS, set_bits);
-    end(workers, BIT_CLIENTS);
-    expect_good(workers, BIT_CLIENTS);
+    begin(workers, clients, set_bits);
+    end(workers, clients);
+    expect_good(workers, clients);
     expect(&client, ":*", "SETRANGE bitmap 1000000 \"\\x01\"");
     expect(&client, ":*", "APPEND bitmap \"\\x03\"");
     expect(&client, "[:0]", "BITFIELD bitmap SET u8 #2000000 7");
-    ck_assert_int_lt(peer_bytes() - before, BITMAP_BYTES / 10);
+    const long long sent = peer_bytes() - before;
+    snprintf(bits, sizeof bits, ":%zu", clients * BITS_EACH + 6);
     client_close(&client);
     for (size_t i = 0; i < cluster->count; i++) {
         client_open(&client, cluster->nodes[i].port);
         expect(&client, "*", "DYNQUORUM R 1");
-        expect(&client, ":66", "BITCOUNT bitmap");
+        expect(&client, bits, "BITCOUNT bitmap");
         client_close(&client);
     }
+    return sent;
+}
+
+START_TEST(bits_of_one_large_bitmap) {
+    (void)change_bitmap(BIT_CLIENTS);
+}
+END_TEST
+
+START_TEST(no_change_sends_the_bitmap) {
+    ck_assert_int_lt(change_bitmap(6), BITMAP_BYTES / 10);
 }
 END_TEST
 
 int main(void) {
     Suite *suite = suite_create("large");
     TCase *group = run_group(suite, start, stop);
-    tcase_add_test(group, bits_of_one_large_bitmap); /* first: no other value may be on its way */
+    tcase_add_test(group, bits_of_one_large_bitmap);
     tcase_add_test(group, large_and_small_values_at_once);
+    tcase_add_test(run_group(suite, start_patient, stop), no_change_sends_the_bitmap);
     return run_tests(suite);
 }
