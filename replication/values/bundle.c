@@ -190,6 +190,19 @@ uint32_t bundle_doubles(const struct bundle *bundle, uint32_t first, uint32_t la
     return doubles;
 }
 
+uint32_t bundle_next_part(const struct bundle *bundle, uint32_t first) {
+    while (first < bundle->count) {
+        const struct piece_of_row piece = bundle_piece(bundle, first);
+        for (; first < piece.end; first++) {
+            struct bundle_element element;
+            take_pair(start_in_piece(bundle, &piece, first), &element);
+            if (element.part)
+                return first;
+        }
+    }
+    return bundle->count;
+}
+
 uint64_t bundle_bytes(const struct bundle *bundle, uint32_t first, uint32_t last) {
     uint64_t bytes = 0;
     for (uint32_t end; first < last; first = end) {

@@ -112,6 +112,9 @@ uint32_t bundle_index_near_end(const struct bundle *bundle, struct resp_slice na
 /* How many of the elements first..last-1, one at least, have the name of the one before. */
 uint32_t bundle_doubles(const struct bundle *bundle, uint32_t first, uint32_t last);
 
+/* The place of the first part of a counter from `first` on; the count if there is none. */
+uint32_t bundle_next_part(const struct bundle *bundle, uint32_t first);
+
 /* True if the row has layers. */
 static inline bool bundle_is_layered(const struct bundle *bundle) {
     return bundle->layers.piece_count > 0;

@@ -42,15 +42,23 @@ static bool is_own(const struct ledger *ledger, const struct actor *actor) {
     return actor_compare(actor, &ledger->writer) == 0;
 }
 
+/* True of kinds that can be incremented. */
+static bool can_count(uint8_t kind) {
+    return kind == KIND_STRING || kind == KIND_HASH || kind == KIND_ZSET;
+}
+
+/* The first sibling from `index` on that may be a part. Most are none, which is quickly seen. */
+static uint32_t skip_to_part(const struct object *object, uint32_t index) {
+    const struct bundle *bundle = object->bundle;
+    if (bundle == NULL || index >= bundle->count)
+        return index;
+    return can_count(bundle->kind) ? bundle_next_part(bundle, index) : bundle->count;
+}
+
 /* Reads sibling `index`, if that is a part. */
 static bool part_at(const struct ledger *ledger, uint32_t index, struct term *term,
                     struct part *part) {
-    const struct bundle *bundle = ledger->object->bundle;
-    struct bundle_element element = {.part = true};
-    if (bundle != NULL && index < bundle->count) /* most are none, which is quickly seen */
-        bundle_pair(bundle, index, &element);
-    return element.part &&
-           term_at(ledger->object, &ledger->lifetimes, index, ledger->wall_ms, term) &&
+    return term_at(ledger->object, &ledger->lifetimes, index, ledger->wall_ms, term) &&
            term->sibling.part && part_read(term->value, part);
 }
 
@@ -116,7 +124,7 @@ enum rd_err counting_floors_after(const struct object *object, const struct cont
     struct term term;
     struct part part;
     (void)mark_open(&ledger, false);
-    for (uint32_t i = 0; i < object->count; i++) {
+    for (uint32_t i = 0; (i = skip_to_part(object, i)) < object->count; i++) {
         if (!part_at(&ledger, i, &term, &part))
             continue;
         if (context == NULL || context_covers(context, &term.sibling.dot))
@@ -416,13 +424,15 @@ static const struct sibling *floors_as_they_are(const struct ledger *ledger) {
 static void plan_floors(struct planner *planner) {
     const struct collection_change *change = planner->change;
     struct ledger *ledger = &planner->ledger;
+    const struct object *object = ledger->object;
     struct counting *out = planner->out;
     bool expires = change->expires_ms != change->was_ms && change->expires_ms != 0 &&
-                   ledger->object->count <= COUNTING_EXPIRE_SIBLINGS;
+                   object->count <= COUNTING_EXPIRE_SIBLINGS;
     bool doubts = !mark_open(ledger, ledger->old.count > COUNTING_FLOORS && is_agreed(planner));
     struct term term;
     struct part part;
-    for (uint32_t i = 0; (expires || doubts) && i < ledger->object->count; i++) {
+    for (uint32_t i = 0; (expires || doubts) && (i = skip_to_part(object, i)) < object->count;
+         i++) {
         if (!part_at(ledger, i, &term, &part))
             continue;
         mark_part(ledger, &part);
@@ -488,11 +498,6 @@ static enum rd_err make_room(struct planner *planner) {
         return RD_ENOMEM;
     out->added_count = 1; /* for the floors */
     return RD_OK;
-}
-
-/* True of kinds that can be incremented. */
-static bool can_count(uint8_t kind) {
-    return kind == KIND_STRING || kind == KIND_HASH || kind == KIND_ZSET;
 }
 
 /* True of most changes, and seen without a ledger: no floor is there, no expiry changes, and no

@@ -1,6 +1,7 @@
 /* Listing a large set or hash in steps. See large_list.h. */
 #include "server/commands/large_list.h"
 
+#include <assert.h>
 #include <event2/event.h>
 #include <stdlib.h>
 #include <string.h>
@@ -77,8 +78,8 @@ static void write_element(void *arg, const struct element *element) {
 }
 
 /* Pages come in the order of their hashes, so `next` says how far the walk is; the head comes last.
- * This uses realloc, since buf_make_room asks for huge pages, each of which takes milliseconds to
- * clear. If it fails, the reply grows as usual. */
+ * This uses malloc: buf_make_room asks for huge pages, each of which takes milliseconds to clear,
+ * and realloc copies the unused room too. If it fails, the reply grows as usual. */
 static void make_long_room(struct listing *listing, struct page_id next) {
     struct buf *reply = &listing->reply;
     const uint64_t done = next.first / (page_width(0) / SHARES);
@@ -87,11 +88,15 @@ static void make_long_room(struct listing *listing, struct page_id next) {
     if (likely < SHORT_REPLY_BYTES || least(likely, MOST_REPLY_BYTES) < reply->cap)
         return;
     const size_t cap = (size_t)least(2 * likely, MOST_REPLY_BYTES) + SPARE_BYTES;
-    uint8_t *room = realloc(reply->base, cap);
-    if (room != NULL) {
-        reply->base = room;
-        reply->cap = cap;
-    }
+    uint8_t *room = malloc(cap);
+    assert(reply->tail <= cap);
+    if (room == NULL)
+        return;
+    if (reply->tail > 0)
+        memcpy(room, reply->base, reply->tail);
+    free(reply->base);
+    reply->base = room;
+    reply->cap = cap;
 }
 
 /* The connection takes the memory over, and all of it counts towards maxmemory-clients. */
