@@ -11,8 +11,8 @@
 #include "replication/requests/coordinator.h"
 #include "replication/values/bundle.h"
 
-/* Each write copies its collection. From this size on it is cheaper to take a turn, in which all
- * commands that wait for the key share one copy. */
+/* From this size on it is cheaper to take a turn, in which all commands that wait for the key
+ * share one write. */
 #define SHARED_BYTES 32768
 
 struct held_reply {

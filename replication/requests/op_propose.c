@@ -11,7 +11,7 @@
 #include "replication/requests/coordinator.h"
 #include "replication/values/bundle.h"
 
-/* Each write copies its key. From this size on it is better that writes share a turn. */
+/* From this size on a write costs so much that it is better to share a turn with others. */
 #define SHARED_BYTES 16384
 
 #define REFUSED_US 100000

@@ -224,8 +224,8 @@ static const struct config_directive directives[] = {
      100000, NULL, NULL,
      "A hash, set, sorted set or list keeps so many elements in the object of its key, and\n"
      "further ones in pages; fewer, if they fill half of max-object-size. A lower number\n"
-     "makes writes to large keys faster, but a key with pages has weaker promises during\n"
-     "a partition: see doc/types.md."},
+     "makes large keys quicker to repair and to move, but a key with pages is slower, and has\n"
+     "weaker promises during a partition: see doc/types.md."},
     {"max-order-memory", CONFIG_BYTES, CONFIG_AT_START, AT(max_order_bytes), "1gb", 1 * MB,
      1024 * GB, NULL, NULL,
      "Memory for the order of sorted sets that have pages: about 100 bytes a member, and\n"
