@@ -140,7 +140,8 @@ START_TEST(a_sample_lives_as_long_as_the_hash) {
 END_TEST
 
 START_TEST(without_memory_nothing_changes) {
-    const struct command command = {.actor = 1, .now_ms = 10002, .count = 1, .edits = {{PUT, 50}}};
+    const struct command command = {
+        .actor = 1, .now_ms = 10002, .count = 1, .edits = {{PUT, 50, 0}}};
     struct object hash = new_hash(40), wanted;
     MUST(object_copy(&hash, &wanted) == RD_OK && try_run(&wanted, &command, true) == RD_OK);
     bool failed = true;
@@ -203,8 +204,9 @@ static bool must_write_alike(struct object *object, const struct command *comman
 
 /* Else the other actor's increment would count again with its next one. */
 START_TEST(a_floor_stays_when_the_last_field_has_lapsed) {
-    const struct command count = {.actor = 2, .now_ms = 2, .count = 1, .edits = {{INCREMENT, 1}}};
-    const struct command remove = {.actor = 1, .now_ms = 60, .count = 1, .edits = {{REMOVE, 1}}};
+    const struct command count = {
+        .actor = 2, .now_ms = 2, .count = 1, .edits = {{INCREMENT, 1, 0}}};
+    const struct command remove = {.actor = 1, .now_ms = 60, .count = 1, .edits = {{REMOVE, 1, 0}}};
     struct object hash = {0};
     put(&hash, 1, 2, 50);
     (void)must_write_alike(&hash, &count, false);
