@@ -1,4 +1,5 @@
 /* Promises 4 and 5: no false siblings, and what was deleted does not come back. */
+#include "base/bounds.h"
 #include "sim/judge.h"
 #include "sim/workload.h"
 
@@ -68,7 +69,8 @@ static void check_read(struct judge *judge, const struct judged_key *key, const 
                        (int)key->key->len, (const char *)key->key->bytes, read->object.count,
                        judge->nodes, judge->plan->world.node.max_siblings);
     }
-    if (read->object.version.count > key->write_count) {
+    /* A second round has a dot of its own, and a new actor if its node has just found damage. */
+    if (read->object.version.count > key->write_count + least(judge->renames, key->write_count)) {
         judge_violated(judge, "grown: %.*s has %u clock entries after %zu writes",
                        (int)key->key->len, (const char *)key->key->bytes,
                        read->object.version.count, key->write_count);

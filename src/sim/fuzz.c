@@ -519,6 +519,7 @@ static void judge_reaped(struct run *run) {
 
 static void judge_all(struct run *run) {
     struct judge judge;
+    struct node_stats nodes;
     if (run->plan.world.node.anti_entropy && fine(run)) {
         check_antientropy(run->world, &run->plan, &run->violation);
     }
@@ -527,6 +528,8 @@ static void judge_all(struct run *run) {
                                              .nodes = world_nodes(run->world),
                                              .history = world_history(run->world),
                                              .losses = faults_losses(run->faults)});
+    world_stats(run->world, &nodes);
+    judge.renames = nodes.fresh_incarnations;
     judge_sums(run);
     judge_feed(run);
     judge_bags(run);

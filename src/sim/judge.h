@@ -81,6 +81,7 @@ struct judge {
     const struct op **flushes; /* owned: pages of FLUSH that may have deleted something */
     size_t flush_count, flush_cap;
     struct buf violation; /* empty: none; else the first, as text */
+    uint64_t renames;     /* incarnations that running nodes have begun; 0 unless it is set */
 };
 
 /* Works the history out. What is asked later does not count. Free with judge_free. */
@@ -134,8 +135,8 @@ void check_acknowledged(struct judge *judge, const struct judged_key *key, const
 void check_quorum(struct judge *judge, const struct judged_key *key);
 
 /* check_siblings.c, promises 4 and 5: no read shows a value that had surely been replaced or
- * deleted before, nor one that nobody wrote; vectors hold no more entries than there were writes.
- */
+ * deleted before, nor one that nobody wrote; vectors hold no more entries than there were writes,
+ * and one for each write whose node may have begun a new incarnation between its rounds. */
 void check_siblings(struct judge *judge, const struct judged_key *key, const struct op *last);
 
 /* check_sums.c: judges the sum under `key`, of which `last` is a read of all replicas after all has healed, by the first `ops` requests of the history: nothing
