@@ -225,9 +225,15 @@ static void start(struct rig *rig, size_t count) {
     start_with(rig, count, 0);
 }
 
+/* A pass may leave reads of the driver's links in the volley, which the others would fire. */
+static void stop_one(struct rig *rig, size_t i) {
+    volley_fire(rig->volley);
+    driver_free(&rig->drivers[i]);
+}
+
 static void stop(struct rig *rig) {
     for (size_t i = 0; i < NODES; i++) {
-        driver_free(&rig->drivers[i]);
+        stop_one(rig, i);
         ck_assert_ptr_null(rig->drivers[i]);
     }
     log_free(&rig->log);
@@ -348,7 +354,7 @@ START_TEST(many_writes_are_committed_before_the_turn_ends) {
     struct store *store;
     struct rig rig;
     start(&rig, 1);
-    driver_free(&rig.drivers[0]);
+    stop_one(&rig, 0);
     ck_assert_msg(store_open(&conf, &store, reason) == RD_OK, "%s", reason);
     ck_assert_msg(start_node(&rig, 0, 1, store, reason) == RD_OK, "%s", reason);
     while (!stats_of(&rig, 0).open) {
@@ -415,7 +421,7 @@ START_TEST(a_restart_keeps_identity_and_data) {
     run_until_replies(&rig, 1);
     struct node_id self = node_self(driver_node(rig.drivers[0]));
     ck_assert_int_eq(store_mem_snapshot(rig.stores[0], &image), RD_OK);
-    driver_free(&rig.drivers[0]);
+    stop_one(&rig, 0);
     ck_assert_int_eq(store_mem_new(&store), RD_OK);
     ck_assert_int_eq(store_mem_restore(store, image), RD_OK);
     store_mem_image_free(&image);
@@ -443,7 +449,7 @@ START_TEST(damaged_rows_are_refused) {
     submit_set(rig.drivers[0], 1, "k", "v");
     run_until_replies(&rig, 1);
     ck_assert_int_eq(store_mem_snapshot(rig.stores[0], &image), RD_OK);
-    driver_free(&rig.drivers[0]);
+    stop_one(&rig, 0);
     ck_assert_int_eq(store_mem_new(&store), RD_OK);
     ck_assert_int_eq(store_mem_restore(store, image), RD_OK);
     store_mem_image_free(&image);
@@ -511,7 +517,7 @@ START_TEST(a_node_goes_and_comes_back) {
         pass(&rig);
     }
     ck_assert_int_eq(store_mem_snapshot(rig.stores[2], &image), RD_OK);
-    driver_free(&rig.drivers[2]);
+    stop_one(&rig, 2);
     for (size_t i = 0; i < 2; i++) {
         for (unsigned n = 0; n < MAX_PASSES && stats_of(&rig, i).members_up > 2; n++) {
             pass(&rig);
@@ -573,7 +579,7 @@ START_TEST(what_is_forwarded_late_is_forwarded_once) {
         }
     }
     ck_assert_uint_ne(taker, 0);
-    driver_free(&rig.drivers[taker]);
+    stop_one(&rig, taker);
     event_base_loop(rig.base, EVLOOP_ONCE | EVLOOP_NONBLOCK);
     run_until_replies(&rig, 3);
     ck_assert_int_eq(rig.errs[1], RD_EUNKNOWN);
