@@ -144,40 +144,38 @@ static long long peer_bytes(void) {
     return sum;
 }
 
-/* So many clients change a bitmap, and every replica has it all. Returns the bytes sent. */
-static long long change_bitmap(size_t clients) {
+/* Many clients change a bitmap, and every replica has it all. Returns the bytes sent. */
+static long long change_bitmap(void) {
     struct worker workers[BIT_CLIENTS] = {0};
     struct client client;
-    char bits[16];
     client_open(&client, cluster->nodes[0].port);
     expect(&client, "*", "DYNQUORUM W 3");
     expect(&client, ":0", "SETBIT bitmap %zu 0", BITMAP_BYTES * 8 - 1);
     long long before = peer_bytes();
-    begin(workers, clients, set_bits);
-    end(workers, clients);
-    expect_good(workers, clients);
+    begin(workers, BIT_CLIENTS, set_bits);
+    end(workers, BIT_CLIENTS);
+    expect_good(workers, BIT_CLIENTS);
     expect(&client, ":*", "SETRANGE bitmap 1000000 \"\\x01\"");
     expect(&client, ":*", "APPEND bitmap \"\\x03\"");
     expect(&client, "[:0]", "BITFIELD bitmap SET u8 #2000000 7");
     const long long sent = peer_bytes() - before;
-    snprintf(bits, sizeof bits, ":%zu", clients * BITS_EACH + 6);
     client_close(&client);
     for (size_t i = 0; i < cluster->count; i++) {
         client_open(&client, cluster->nodes[i].port);
         expect(&client, "*", "DYNQUORUM R 1");
-        expect(&client, bits, "BITCOUNT bitmap");
+        expect(&client, ":66", "BITCOUNT bitmap");
         client_close(&client);
     }
     return sent;
 }
 
 START_TEST(bits_of_one_large_bitmap) {
-    (void)change_bitmap(BIT_CLIENTS);
+    (void)change_bitmap();
 }
 END_TEST
 
 START_TEST(no_change_sends_the_bitmap) {
-    ck_assert_int_lt(change_bitmap(6), BITMAP_BYTES / 10);
+    ck_assert_int_lt(change_bitmap(), BITMAP_BYTES / 10);
 }
 END_TEST
 
