@@ -1,7 +1,8 @@
 /* bench/hotpath: whole servers in one process, driven step by step, so that callgrind can count what a request costs. bench/regress runs it.
  *
  * Each path is measured by itself: nothing is counted before it and between paths. Requests come over real connections from this very
- * thread, and time is that of stepped_clock.h, so that what happens in which order does not depend on the machine. The counts of a path are dumped under its name and number
+ * thread, and time is that of stepped_clock.h, so that what happens in which order does not depend
+ * on the machine. The counts of a path are dumped under its name and number
  * of operations ("set_1 400").
  *
  * usage: hotpath DIR     an empty folder, the current one afterwards
@@ -272,7 +273,8 @@ static void rest(struct rig *rig) {
     }
 }
 
-/* Once uncounted, since first times differ, then counted: through each node, since chance says which is a key's first home. */
+/* Once uncounted, since first times differ, then counted: through each node, since chance says
+ * which is a key's first home. */
 static void measure(struct rig *rig, const char *name, const char *command, unsigned depth) {
     struct requests requests;
     make_requests(&requests, command, 0);

@@ -26,10 +26,6 @@ uint32_t shrink_idle_entries(const struct object *object) {
     return idle;
 }
 
-static uint64_t earlier(uint64_t a, uint64_t b) {
-    return a == 0 || (b != 0 && b < a) ? b : a;
-}
-
 static uint64_t stamp_ms(uint64_t stamp) {
     uint64_t ms = hlc_wall_ms(stamp);
     return ms == 0 ? 1 : ms;
@@ -60,7 +56,7 @@ static uint64_t next_expiry_ms(const struct object *object) {
         return object->siblings[0].expires_ms;
     for (uint32_t i = 0; i < object->count; i++)
         if (object->siblings[i].value != NULL)
-            next = earlier(next, object->siblings[i].expires_ms);
+            next = lifetime_earlier(next, object->siblings[i].expires_ms);
     return next != 0 ? next : last_expiry_ms(object);
 }
 
@@ -86,7 +82,7 @@ uint64_t shrink_due_ms(const struct object *object, uint32_t n, uint64_t grace_m
     if (idle > SHRINK_CROWD * n)
         return 1;
     uint64_t crowd = past_ms(stamp_ms(object_newest_stamp(object)), wall_ms);
-    return expiry > crowd && expiry - crowd <= grace_ms ? expiry : earlier(expiry, crowd);
+    return expiry > crowd && expiry - crowd <= grace_ms ? expiry : lifetime_earlier(expiry, crowd);
 }
 
 static enum rd_err add(struct version *to, const struct version_entry *entry) {

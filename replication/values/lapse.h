@@ -18,8 +18,7 @@ struct lapse_span {
 
 /* Makes the span include an element that expires at `ms`. */
 static inline void lapse_span_widen(struct lapse_span *span, uint64_t ms) {
-    if (span->first_ms == 0 || (ms != 0 && ms < span->first_ms))
-        span->first_ms = ms;
+    span->first_ms = lifetime_earlier(span->first_ms, ms);
     if (!span->any || (span->last_ms != 0 && (ms == 0 || ms > span->last_ms)))
         span->last_ms = ms;
     span->any = true;

@@ -84,8 +84,9 @@ struct driver_stats {
  * Free with driver_free. */
 enum rd_err driver_new(const struct driver_conf *conf, struct driver **out, char reason[256]);
 
-/* Closes links and store cleanly, frees and nulls; requests in flight are forgotten. Nothing is called back.
- * If the volley is to be fired again, it must be empty now: it may hold reads of these links. */
+/* Closes links and store cleanly, frees and nulls; requests in flight are forgotten. Nothing is
+ * called back. If the volley is to be fired again, it must be empty now: it may hold reads of these
+ * links. */
 void driver_free(struct driver **driver);
 
 /* Steps one client request; exactly one on_reply with its tag follows in a later driver_settle or driver_turn. What it borrows may
