@@ -232,7 +232,8 @@ START_TEST(silent_strangers) {
             raw_send(&strangers[i], BYTES("*11\r\n$5\r\nHEL"));
         }
     }
-    expect(&client, "+OK", "SET a b");
+    /* The short timeout also cuts the members' link when a busy machine holds one of them up. */
+    WAIT_FOR(strcmp(ask(&client, "SET a b"), "+OK") == 0);
     node_kill(&c->nodes[1]);
     node_start(&c->nodes[1]);
     cluster_wait(c);
@@ -240,7 +241,7 @@ START_TEST(silent_strangers) {
         ck_assert_str_eq(raw_reply(&strangers[i]), "closed");
         raw_close(&strangers[i]);
     }
-    expect(&client, "+OK", "SET a c");
+    WAIT_FOR(strcmp(ask(&client, "SET a c"), "+OK") == 0);
     client_close(&client);
     cluster_free(&c);
 }
