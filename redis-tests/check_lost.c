@@ -46,7 +46,7 @@ START_TEST(what_has_a_replica_stays) {
     int kept = 0;
     client_open(&client, c->nodes[0].port);
     for (int i = 0; i < KEYS; i++) {
-        expect(&client, "+OK", "SET key%d old", i);
+        expect_soon(&client, "+OK", "SET key%d old", i);
     }
     for (int i = 0; i < 2; i++) {
         name_node(&c->nodes[2 + i], ids[i]);
@@ -127,7 +127,7 @@ START_TEST(what_was_lost_can_be_adopted) {
     char ids[2][16];
     client_open(&client, c->nodes[0].port);
     for (int i = 0; i < KEYS; i++) {
-        expect(&client, "+OK", "SET key%d old", i);
+        expect_soon(&client, "+OK", "SET key%d old", i);
     }
     for (int i = 0; i < 2; i++) {
         name_node(&c->nodes[2 + i], ids[i]);

@@ -494,7 +494,7 @@ START_TEST(a_dead_node_is_removed_under_load) {
     expect(&client, "-ERR syntax error", "DYNCLUSTER REMOVE %s NOW", id);
     expect(&client, "-ERR node * is still connected*", "DYNCLUSTER REMOVE %s FORCE", id);
     node_kill(dead);
-    WAIT_FOR(strcmp(ask(&client, "DYNCLUSTER REMOVE %s", id), "+OK") == 0); /* it is down */
+    expect_soon(&client, "+OK", "DYNCLUSTER REMOVE %s", id); /* it is down */
     expect(&client, "+OK", "DYNCLUSTER REMOVE %s", id);
     WAIT_FOR(is_settled(c, 3));
     load_wait(&load, c, 50);

@@ -232,8 +232,7 @@ START_TEST(silent_strangers) {
             raw_send(&strangers[i], BYTES("*11\r\n$5\r\nHEL"));
         }
     }
-    /* The short timeout also cuts the members' link when a busy machine holds one of them up. */
-    WAIT_FOR(strcmp(ask(&client, "SET a b"), "+OK") == 0);
+    expect_soon(&client, "+OK", "SET a b");
     node_kill(&c->nodes[1]);
     node_start(&c->nodes[1]);
     cluster_wait(c);
@@ -241,7 +240,7 @@ START_TEST(silent_strangers) {
         ck_assert_str_eq(raw_reply(&strangers[i]), "closed");
         raw_close(&strangers[i]);
     }
-    WAIT_FOR(strcmp(ask(&client, "SET a c"), "+OK") == 0);
+    expect_soon(&client, "+OK", "SET a c");
     client_close(&client);
     cluster_free(&c);
 }

@@ -382,7 +382,7 @@ static void must_miss_once_expired(const struct cluster *cluster, struct raw *ra
  * each node is suspended in turn, the one that computes the reads among them. */
 START_TEST(a_field_of_a_long_hash_is_read_without_sending_the_hash) {
     enum { NODES = 4, ROUNDS = 40 };
-    struct cluster *four = cluster_start(NODES, "anti-entropy no\nrequest-timeout 400\n");
+    struct cluster *four = cluster_start(NODES, "anti-entropy no\nrequest-timeout 2000\n");
     struct raw raws[NODES];
     for (int i = 0; i < NODES; i++) {
         raw_open(&raws[i], four->nodes[i].port);

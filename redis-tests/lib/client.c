@@ -112,6 +112,21 @@ void client_expect(struct client *client, const char *file, int line, const char
     compare(file, line, show_text(&client->line), got, pattern);
 }
 
+void client_expect_soon(struct client *client, const char *file, int line, const char *pattern,
+                        const char *format, ...) {
+    const uint64_t began_ms = proc_now_ms();
+    va_list args;
+    va_start(args, format);
+    print(&client->line, format, args);
+    va_end(args);
+    const char *got = send_line(client);
+    while (!show_matches(pattern, got) && proc_now_ms() - began_ms < WAIT_SECONDS * 1000) {
+        proc_pause_in_wait(began_ms);
+        got = send_line(client);
+    }
+    compare(file, line, show_text(&client->line), got, pattern);
+}
+
 long long client_info(struct client *client, const char *field) {
     long long value = -1;
     redisReply *reply = redisCommand(client->redis, "INFO everything");

@@ -44,6 +44,13 @@ redisReply *client_call(struct client *client, int argc, const char **argv, cons
 void client_expect(struct client *client, const char *file, int line, const char *pattern,
                    const char *format, ...) __attribute__((format(printf, 5, 6)));
 
+/* Sends the command again and again until the reply matches, for WAIT_SECONDS at most. For nodes
+ * with short timeouts, which rightly refuse a command when a busy machine holds one of them up. */
+#define expect_soon(client, pattern, ...)                                                          \
+    client_expect_soon(client, __FILE__, __LINE__, pattern, __VA_ARGS__)
+void client_expect_soon(struct client *client, const char *file, int line, const char *pattern,
+                        const char *format, ...) __attribute__((format(printf, 5, 6)));
+
 /* A number of INFO; -1 if it does not answer or has no such field. */
 long long client_info(struct client *client, const char *field);
 

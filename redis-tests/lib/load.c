@@ -132,6 +132,31 @@ static redisReply *next_reply(redisContext *redis, int port) {
     return reply;
 }
 
+/* Nodes with short timeouts rightly refuse a read when a busy machine holds two of them up. That
+ * says nothing about the key, so the read is repeated. */
+static bool is_refusal(const redisReply *reply) {
+    return reply->type == REDIS_REPLY_ERROR && strncmp(reply->str, "NOQUORUM", 8) == 0;
+}
+
+/* Sends `count` GETs in one go: of the writer's keys from `first` on, or with -1 of its register.
+ * Returns false, and no replies, if one was refused. Else the caller frees them. */
+static bool try_reading(const struct writer *writer, redisContext *redis, int port, int first,
+                        int count, redisReply **replies) {
+    bool refused = false;
+    for (int i = 0; i < count; i++) {
+        redisAppendCommand(redis, first < 0 ? "GET %d.register" : "GET %d.%d", writer->number,
+                           first + i);
+    }
+    for (int i = 0; i < count; i++) {
+        replies[i] = next_reply(redis, port);
+        refused |= is_refusal(replies[i]);
+    }
+    for (int i = 0; refused && i < count; i++) {
+        freeReplyObject(replies[i]);
+    }
+    return !refused;
+}
+
 /* Whether the reply to a GET of key `number` fits to what the writer was told. */
 static bool fits(enum outcome outcome, const redisReply *reply, int number) {
     bool there = reply->type == REDIS_REPLY_STRING && strtol(reply->str, NULL, 10) == number;
@@ -145,11 +170,10 @@ static bool fits(enum outcome outcome, const redisReply *reply, int number) {
 static int count_wrong(const struct writer *writer, redisContext *redis, int port, int first,
                        int end) {
     int wrong = 0;
+    redisReply *replies[VERIFY_BATCH];
+    WAIT_FOR(try_reading(writer, redis, port, first, end - first, replies));
     for (int i = first; i < end; i++) {
-        redisAppendCommand(redis, "GET %d.%d", writer->number, i);
-    }
-    for (int i = first; i < end; i++) {
-        redisReply *reply = next_reply(redis, port);
+        redisReply *reply = replies[i - first];
         if (!fits(writer->state[i], reply, i)) {
             wrong++;
             printf("port %d: %d.%d was %s and is %s\n", port, writer->number, i,
@@ -164,8 +188,8 @@ static int count_wrong(const struct writer *writer, redisContext *redis, int por
 }
 
 static int verify_register(const struct writer *writer, redisContext *redis, int port) {
-    redisReply *reply = redisCommand(redis, "GET %d.register", writer->number);
-    ck_assert_ptr_nonnull(reply);
+    redisReply *reply;
+    WAIT_FOR(try_reading(writer, redis, port, -1, 1, &reply));
     long value = reply->type == REDIS_REPLY_STRING ? strtol(reply->str, NULL, 10) : 0;
     bool good = reply->type != REDIS_REPLY_ERROR && value >= writer->last_register &&
                 value <= writer->max_register;
