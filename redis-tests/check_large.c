@@ -9,6 +9,7 @@
 #include "redis-tests/lib/client.h"
 #include "redis-tests/lib/cluster.h"
 #include "redis-tests/lib/run.h"
+#include "tests/lib/run.h"
 
 #define LARGE_BYTES ((size_t)10 << 20)
 #define LARGE_CLIENTS 4
@@ -16,6 +17,7 @@
 #define BITMAP_BYTES ((size_t)6 << 20)
 #define BIT_CLIENTS 30
 #define BITS_EACH 2
+#define BURST_CLIENTS 40 /* they ask for twice what a link takes */
 
 static struct cluster *cluster;
 
@@ -179,11 +181,50 @@ START_TEST(no_change_sends_the_bitmap) {
 }
 END_TEST
 
+/* The node is suspended while the reads come, so that it passes them all on at once. */
+static void read_all_at_once(struct node *node) {
+    struct client readers[BURST_CLIENTS];
+    for (size_t i = 0; i < BURST_CLIENTS; i++) {
+        client_open(&readers[i], node->port);
+        expect(&readers[i], "+PONG", "PING");
+    }
+    node_pause(node);
+    for (size_t i = 0; i < BURST_CLIENTS; i++) {
+        int sent = 0;
+        redisAppendCommand(readers[i].redis, "GETRANGE large -1 -1");
+        ck_assert(redisBufferWrite(readers[i].redis, &sent) == REDIS_OK && sent);
+    }
+    node_resume(node);
+    for (size_t i = 0; i < BURST_CLIENTS; i++) {
+        redisReply *reply = NULL;
+        ck_assert_int_eq(redisGetReply(readers[i].redis, (void **)&reply), REDIS_OK);
+        ck_assert_str_eq(reply->str, "x");
+        freeReplyObject(reply);
+        client_close(&readers[i]);
+    }
+}
+
+/* One of the two nodes has the key, and its link has no room for all answers to the other. */
+START_TEST(more_reads_than_a_link_has_room_for) {
+    struct cluster *two = cluster_start(2, "replication-factor 1\nread-quorum 1\nwrite-quorum 1\n");
+    struct client client;
+    client_open(&client, two->nodes[0].port);
+    expect(&client, ":*", "SETRANGE large %zu x", LARGE_BYTES);
+    client_close(&client);
+    read_all_at_once(&two->nodes[0]);
+    read_all_at_once(&two->nodes[1]);
+    cluster_free(&two);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("large");
     TCase *group = run_group(suite, start, stop);
     tcase_add_test(group, bits_of_one_large_bitmap);
     tcase_add_test(group, large_and_small_values_at_once);
     tcase_add_test(run_group(suite, start_patient, stop), no_change_sends_the_bitmap);
+    if (!test_is_slow()) {
+        tcase_add_test(run_group(suite, NULL, NULL), more_reads_than_a_link_has_room_for);
+    }
     return run_tests(suite);
 }

@@ -371,15 +371,32 @@ bool wire_offers_pieces(const struct resp_slice *argv, size_t argc) {
            msg.hello.newest >= WIRE_PIECES_SINCE;
 }
 
-/* The kind of an encoded frame. */
+/* The argument at `index` of an encoded frame, where those before it are names or numbers. Empty if
+ * there is none. */
+static struct resp_slice word_of_frame(const struct blob *frame, size_t index) {
+    const uint8_t *at = frame->bytes, *end = at + frame->len;
+    for (size_t lines = 2 * index + 2; lines > 0 && at != NULL; lines--) { /* "*3", "$5" */
+        at = memchr(at, '\n', (size_t)(end - at));
+        at = at != NULL ? at + 1 : NULL;
+    }
+    const uint8_t *behind = at != NULL ? memchr(at, '\r', (size_t)(end - at)) : NULL;
+    return (struct resp_slice){at, behind != NULL ? (size_t)(behind - at) : 0};
+}
+
 static size_t kind_of_frame(const struct blob *frame) {
-    const uint8_t *end = frame->bytes + frame->len;
-    const uint8_t *name = memchr(frame->bytes, '\n', frame->len); /* behind "*3", and then "$5" */
-    if (name != NULL)
-        name = memchr(name + 1, '\n', (size_t)(end - name - 1));
-    const uint8_t *behind = name == NULL ? NULL : memchr(name + 1, '\r', (size_t)(end - name - 1));
-    return behind == NULL ? WIRE_KINDS
-                          : kind_of((struct resp_slice){name + 1, (size_t)(behind - name - 1)});
+    const struct resp_slice name = word_of_frame(frame, 0);
+    return name.len > 0 ? kind_of(name) : WIRE_KINDS;
+}
+
+enum rd_err wire_ask_again(const struct blob *frame, struct blob **out) {
+    struct wire_msg msg = {.kind = WIRE_READ_ANSWER};
+    if (kind_of_frame(frame) != WIRE_READ_ANSWER)
+        return RD_ENOTFOUND;
+    const struct resp_slice id = word_of_frame(frame, 1);
+    if (text_u64((const char *)id.data, id.len, &msg.read_answer.id) != RD_OK)
+        return RD_ENOTFOUND;
+    msg.read_answer.err = RD_EOVERLOADED;
+    return wire_encode(&msg, out);
 }
 
 bool wire_may_be_overtaken(const struct blob *frame) {

@@ -220,7 +220,7 @@ struct wire_msg {
         } read;
         struct {
             uint64_t id;
-            uint64_t err;  /* enum rd_err; RD_OK or RD_ENOTFOUND are good answers */
+            uint64_t err;  /* RD_OK or RD_ENOTFOUND are good answers; RD_EOVERLOADED: ask again */
             uint64_t same; /* 1: the object has the digest that was asked with, and is not sent */
             struct resp_slice object; /* empty unless RD_OK and not the same */
         } read_answer;
@@ -412,6 +412,10 @@ bool wire_offers_pieces(const struct resp_slice *argv, size_t argc);
 /* True of a frame that carries values: what is sent later may be dealt with before it, as on a network that lets frames overtake each other. Of all others the
  * order counts: news of members and places come before answers that rest on them. */
 bool wire_may_be_overtaken(const struct blob *frame);
+
+/* For a READ-ANSWER that a link has no room for: makes the short answer that has the reader ask
+ * again. `*out` is a new reference. Errors: RD_ENOTFOUND (it is another frame), RD_ENOMEM. */
+enum rd_err wire_ask_again(const struct blob *frame, struct blob **out);
 
 /* True of a fence, which says that all that was sent before it has come (reap.h): it overtakes
  * nothing. */

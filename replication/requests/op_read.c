@@ -80,23 +80,28 @@ static bool asks_briefly(const struct coordinator *co, const struct op_read *op,
     return !checks && peers_protocol(co->peers, member) >= READ_BRIEF_SINCE;
 }
 
+static bool ask_peer(struct coordinator *co, struct request *request, struct read_home *home) {
+    struct wire_msg msg = {.kind = WIRE_READ};
+    msg.read.id = request_id(request);
+    msg.read.digest = request->read.own_digest;
+    msg.read.turn = request->rmw != NULL && !request->rmw->rereads;
+    msg.read.fallback = home->fallback;
+    msg.read.brief = request->read.brief && asks_briefly(co, &request->read, home->member);
+    msg.read.key = (struct resp_slice){request->key->bytes, request->key->len};
+    if (!peers_say(co->peers, home->member, &msg))
+        return false;
+    home->asked_digest = msg.read.digest;
+    return true;
+}
+
 static bool ask(struct coordinator *co, struct request *request, struct read_home *home) {
     assert(!home->asked); /* once each: what else it is asked comes by op_read_again */
     if (home->member == MEMBER_SELF) {
         struct asker asker = request_asker(request, 0);
         if (replica_read(home->fallback ? co->hints : co->replica, request->key, &asker) != RD_OK)
             return false;
-    } else {
-        struct wire_msg msg = {.kind = WIRE_READ};
-        msg.read.id = request_id(request);
-        msg.read.digest = request->read.own_digest;
-        msg.read.turn = request->rmw != NULL && !request->rmw->rereads;
-        msg.read.fallback = home->fallback;
-        msg.read.brief = request->read.brief && asks_briefly(co, &request->read, home->member);
-        msg.read.key = (struct resp_slice){request->key->bytes, request->key->len};
-        if (!peers_say(co->peers, home->member, &msg))
-            return false;
-        home->asked_digest = msg.read.digest;
+    } else if (!ask_peer(co, request, home)) {
+        return false;
     }
     home->asked = true;
     home->asked_us = co->core->now.mono_us;
@@ -541,6 +546,10 @@ void op_read_answer(struct coordinator *co, struct request *request,
         coordinator_fail(co, request, RD_ETOOBIG, "the collection is too long to be sent");
         return;
     }
+    /* This has come behind the values that left no room for the object, so there is room now. */
+    if (answer->err == RD_EOVERLOADED && home->member != MEMBER_SELF && !request->replied &&
+        ask_peer(co, request, home))
+        return;
     if (answer->object != NULL && home->member != MEMBER_SELF)
         coordinator_carries(co, home->member, object_bytes(answer->object));
     bool good = take(co, op, home, answer);

@@ -15,6 +15,7 @@
 #include "net/link.h"
 #include "net/listener.h"
 #include "net/tls.h"
+#include "replication/core/wire.h"
 #include "server/clock.h"
 #include "server/unreached.h"
 
@@ -351,12 +352,27 @@ void links_dial(struct links *links, uint64_t dial, const struct node_address *t
     DL_APPEND(links->dials, dialled);
 }
 
+/* In the place of a read's answer that has no room: has the reader ask again when all that is
+ * queued has passed. Errors as link_send; RD_EOVERLOADED: it is another frame. */
+static enum rd_err put_off(struct entry *e, const struct blob *frame) {
+    struct blob *notice = NULL;
+    if (wire_ask_again(frame, &notice) != RD_OK) {
+        return RD_EOVERLOADED;
+    }
+    enum rd_err err = link_send_by(e->link, notice, LINK_BEHIND);
+    blob_unref(notice);
+    return err;
+}
+
 void links_send(struct links *links, uint64_t link, struct blob *frame) {
     struct entry *e = find(links, link);
     if (e == NULL) {
         return;
     }
     enum rd_err err = link_send(e->link, frame);
+    if (err == RD_EOVERLOADED) {
+        err = put_off(e, frame);
+    }
     if (err == RD_ETOOBIG) {
         drop(e, "the peer does not read its data");
     } else if (err == RD_ENOMEM) {

@@ -129,6 +129,19 @@ START_TEST(a_failed_replica_is_replaced_by_the_next) {
 }
 END_TEST
 
+START_TEST(a_replica_whose_link_was_full_is_asked_again) {
+    struct wire_msg read;
+    uint64_t tag = begin(2, false);
+    const unsigned peer = asked_peer(&read);
+    for (int i = 0; i < 3; i++) {
+        rig_fail_read(&rig, peer, &read, RD_EOVERLOADED);
+        ck_assert_uint_eq(asked_peer(&read), peer);
+    }
+    rig_answer_read(&rig, peer, &read, "A1 | A1@5=a");
+    rig_expect_object(&rig, tag, "A1 | A1=a");
+}
+END_TEST
+
 START_TEST(a_lost_replica_is_replaced_by_the_next) {
     struct wire_msg read;
     uint64_t tag = begin(2, false);
@@ -654,6 +667,7 @@ static Suite *make_suite(void) {
     tcase_add_test(tcase, nobody_counts_twice);
     tcase_add_test(tcase, unreachable_replicas_are_said_at_once);
     tcase_add_test(tcase, a_failed_replica_is_replaced_by_the_next);
+    tcase_add_test(tcase, a_replica_whose_link_was_full_is_asked_again);
     tcase_add_test(tcase, a_lost_replica_is_replaced_by_the_next);
     tcase_add_test(tcase, a_slow_own_copy_loses_no_quorum);
     tcase_add_test(tcase, a_failing_disk_is_replaced_by_peers);

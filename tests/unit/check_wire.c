@@ -176,6 +176,26 @@ START_TEST(who_may_pass_whom) {
 }
 END_TEST
 
+START_TEST(only_a_reader_is_told_to_ask_again) {
+    struct wire_msg msg = {.kind = (enum wire_kind)_i}, told = {.kind = WIRE_READ_ANSWER};
+    struct blob *frame, *wanted, *got = NULL;
+    if (_i == WIRE_READ_ANSWER) {
+        msg.read_answer.id = UINT64_MAX;
+        msg.read_answer.object = (struct resp_slice){(const uint8_t *)"\r\n$1\r\n", 6};
+    }
+    told.read_answer.id = UINT64_MAX;
+    told.read_answer.err = RD_EOVERLOADED;
+    ck_assert_int_eq(wire_encode(&msg, &frame), RD_OK);
+    ck_assert_int_eq(wire_encode(&told, &wanted), RD_OK);
+    ck_assert_int_eq(wire_ask_again(frame, &got), _i == WIRE_READ_ANSWER ? RD_OK : RD_ENOTFOUND);
+    ck_assert(got == NULL ||
+              (got->len == wanted->len && memcmp(got->bytes, wanted->bytes, got->len) == 0));
+    blob_unref(frame);
+    blob_unref(wanted);
+    blob_unref(got);
+}
+END_TEST
+
 START_TEST(fields_at_the_end_that_say_nothing_are_left_out) {
     struct prng prng;
     uint8_t pool[256] = {0};
@@ -302,6 +322,7 @@ static Suite *make_suite(void) {
     tcase_add_loop_test(tcase, every_kind_goes_there_and_back, 0, WIRE_KINDS);
     tcase_add_test(tcase, a_large_value_is_wrapped);
     tcase_add_loop_test(tcase, who_may_pass_whom, 0, WIRE_KINDS);
+    tcase_add_loop_test(tcase, only_a_reader_is_told_to_ask_again, 0, WIRE_KINDS);
     tcase_add_loop_test(tcase, fields_at_the_end_that_say_nothing_are_left_out, 0, WIRE_KINDS);
     tcase_add_loop_test(tcase, a_field_too_few_is_refused_and_more_are_passed_over, 0, WIRE_KINDS);
     tcase_add_loop_test(tcase, what_is_no_number_is_refused, 0, WIRE_KINDS);
