@@ -523,7 +523,7 @@ bool bundle_takes(const struct object *object, const struct collection_change *c
     if (elements->replaced || object->count == 0)
         return true;
     return base != NULL && base->kind == (uint8_t)elements->kind &&
-           (bundle_is_alive(base, wall_ms) || change->names_lapsed) && base->newest.stamp < stamp &&
+           lapse_leaves_none(base, change, wall_ms) && base->newest.stamp < stamp &&
            (base->ttl_count == 0 || base->ttls[0].stamp < stamp) &&
            version_find(&object->version, &dot->actor, &actor);
 }

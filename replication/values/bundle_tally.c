@@ -2,18 +2,19 @@
 #include "replication/values/bundle_tally.h"
 
 #include "replication/values/floors.h"
+#include "replication/values/lapse.h"
 
 void tally_element(struct tally *tally, const struct lifetimes *ttls, struct resp_slice name,
                    const struct sibling *sibling) {
     struct head *head = &tally->head;
-    uint64_t over_ms = lifetime_ms(ttls, sibling);
+    struct lapse_span span = {head->first_ms, head->last_ms, head->count > 0};
     head->names += head->count == 0 || resp_slice_compare(tally->name, name) != 0;
     tally->name = name;
     head->own += sibling->expires_ms != 0;
     head->digest += sibling_digest(sibling);
-    head->first_ms = lifetime_earlier(head->first_ms, over_ms);
-    if (head->count == 0 || (head->last_ms != 0 && (over_ms == 0 || over_ms > head->last_ms)))
-        head->last_ms = over_ms;
+    lapse_span_widen(&span, lifetime_ms(ttls, sibling));
+    head->first_ms = span.first_ms;
+    head->last_ms = span.last_ms;
     if (head->count == 0 || sibling_compare(sibling, &tally->newest) < 0) {
         tally->newest = *sibling;
         head->newest_at = head->count;

@@ -6,6 +6,7 @@
 #include "replication/values/anchors.h"
 #include "replication/values/bundle.h"
 #include "replication/values/counter.h"
+#include "replication/values/lapse.h"
 #include "replication/values/packed.h"
 
 /* ---- floors ---------------------------------------------------------------------------------- */
@@ -230,7 +231,7 @@ static enum rd_err gather(struct planner *planner) {
     const struct elements *elements = planner->change->elements;
     const struct bundle *bundle = object->bundle;
     if (bundle == NULL || elements->replaced || bundle->kind != (uint8_t)elements->kind ||
-        !(bundle_is_alive(bundle, planner->ledger.wall_ms) || planner->change->names_lapsed))
+        !lapse_leaves_none(bundle, planner->change, planner->ledger.wall_ms))
         return terms_of(object, planner->ledger.wall_ms, &planner->terms, &planner->term_count);
     enum rd_err err = RD_OK;
     for (uint32_t i = 0, cap = 0; i < elements_change_count(elements) && err == RD_OK; i++)
@@ -507,8 +508,7 @@ static bool meets_no_counter(const struct bundle *bundle, const struct collectio
     const struct elements *elements = change->elements;
     if (bundle == NULL || bundle->ttl_count > 0 || bundle->names < bundle->count ||
         bundle->kind != (uint8_t)elements->kind || elements->replaced ||
-        change->expires_ms != change->was_ms ||
-        !(bundle_is_alive(bundle, wall_ms) || change->names_lapsed))
+        change->expires_ms != change->was_ms || !lapse_leaves_none(bundle, change, wall_ms))
         return false;
     for (uint32_t i = 0; can_count(bundle->kind) && i < elements_change_count(elements); i++) {
         const struct element *element = elements_change_at(elements, i);

@@ -8,6 +8,7 @@
 
 #include "base/buf.h"
 #include "replication/values/bundle.h"
+#include "replication/values/collection.h"
 #include "replication/values/lifetime.h"
 
 /* When the first and the last of some elements expire; 0: never. Zeroed: there are none yet. */
@@ -35,6 +36,12 @@ struct lapse_source {
  * NULL. */
 void lapse_span_cover(struct lapse_span *span, const struct lapse_source *source, uint32_t first,
                       uint32_t end, const struct lapse_span *widest);
+
+/* True if no element that has expired at `wall_ms` would outlast the change. */
+static inline bool lapse_leaves_none(const struct bundle *bundle,
+                                     const struct collection_change *change, uint64_t wall_ms) {
+    return bundle_is_alive(bundle, wall_ms) || change->names_lapsed;
+}
 
 /* The place of an element that expires last, in the bundle of `object`. */
 uint32_t lapse_survivor(const struct object *object);
