@@ -1,4 +1,5 @@
 """Part beyond: requests per second with far more data than cache, uniform keys, beside the peers."""
+import time
 from typing import NamedTuple
 
 from disk import CACHE_MB, KEY_BYTES
@@ -50,6 +51,15 @@ def rested(bench: Bench, group: Group, options: Options) -> Measure:
     return once
 
 
+def fill(bench: Bench, group: Group, keys: int, shape: Shape) -> float:
+    """Writes each key once. Returns the keys per second: unlike a short round, that waits for merges."""
+    start = time.monotonic()
+    load(bench, group.addresses(), keys=keys, fill=True, requests=0, **shape.fills)
+    seconds = time.monotonic() - start
+    settle(group, looks=10)
+    return keys / seconds
+
+
 def beyond(bench: Bench, table: Table) -> None:
     o = bench.options
     for name in o.shapes:
@@ -57,9 +67,8 @@ def beyond(bench: Bench, table: Table) -> None:
         keys = o.disk_keys * (KEY_BYTES + SHORT_BYTES) // shape.key_bytes
         table.heading("beyond", f"{name}: {keys} keys of {shape.key_bytes} bytes, {CACHE_MB} MB of cache, everysec")
         ours, others = bench.node("everysec", "--cache-size", f"{CACHE_MB}mb"), peers(bench)
-        for group in [ours, *others]:
-            load(bench, group.addresses(), keys=keys, fill=True, requests=0, **shape.fills)
-            settle(group, looks=10)
+        own, *rates = (fill(bench, group, keys, shape) for group in [ours, *others])
+        table.add(f"{name} filling", own, max(rates), [own / max(rates)], None)
         for test, options in shape.tests.items():
             for pipeline in o.pipelines:
                 asked = {"keys": keys, "pipeline": pipeline, **options}
