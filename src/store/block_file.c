@@ -326,9 +326,24 @@ void block_writer_give_back(struct block_writer *writer, const struct block_map 
     }
 }
 
+static uint64_t row_bytes_of(const struct block_map *maps, size_t count) {
+    uint64_t bytes = 0;
+    for (const struct block_map *map = maps; map < maps + count; map++) {
+        for (size_t i = 0; i < map->count; i++) {
+            for (uint32_t n = 0; n < map->lists[i]->count; n++) {
+                bytes += map->lists[i]->refs[n].bytes;
+            }
+        }
+    }
+    return bytes;
+}
+
 void block_writer_shrink(struct block_writer *writer, const struct block_map *maps, size_t count,
                          struct block_shrinking *state) {
     struct stat file;
+    if (state->next == 0) {
+        state->row_bytes = row_bytes_of(maps, count);
+    }
     bool is_worth_it = keep_only(writer, maps, count, &state->used_bytes) == RD_OK &&
                        fstat(writer->fd, &file) == 0 &&
                        taken_bytes(&file) > state->used_bytes + state->used_bytes / NEGLIGIBLE;

@@ -108,6 +108,7 @@ struct block_shrinking {
     bool done;
     size_t next;         /* the unit at which it goes on */
     uint64_t used_bytes; /* the room that the blocks take */
+    uint64_t row_bytes;  /* and what is in them */
 };
 
 /* As block_writer_give_back, but keeps no room for the next merge. To be called with the same maps

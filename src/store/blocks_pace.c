@@ -15,6 +15,7 @@
 #define IDLE_US 2000000       /* or nothing was committed for so long */
 #define TRIM_US 30000000      /* and for so long: memory and disk space go back to the system */
 #define TABLE_PER_JOURNAL 32  /* see has_journal_to_cut */
+#define LOOSE_SHARE 4         /* see is_loose */
 #define IDLE_MOVES 8192       /* buckets, each time that somebody looks whether nobody commits */
 #define MOVE_STEP 8           /* buckets */
 #define RELEASES_AT_ONCE 1024 /* shared values */
@@ -206,6 +207,15 @@ static bool has_journal_to_cut(struct store_blocks *engine) {
            journal->size > engine->writer.shrinking.used_bytes / TABLE_PER_JOURNAL;
 }
 
+/* Merges that touch few blocks leave half of each empty, and half of many pages. Rows of some sizes
+ * cannot be packed any better, so packing may write no more than merges have since the last one. */
+static bool is_loose(const struct store_blocks *engine) {
+    const struct block_shrinking *table = &engine->writer.shrinking;
+    return table->used_bytes > table->row_bytes + table->row_bytes / LOOSE_SHARE &&
+           table->used_bytes > engine->memtable_limit &&
+           engine->writer.unpacked_bytes >= table->used_bytes;
+}
+
 /* Packing writes the table a second time before the first one is freed. */
 static bool has_room_to_pack(const struct store_blocks *engine) {
     struct statvfs disk;
@@ -223,6 +233,10 @@ static bool may_shrink(struct store_blocks *engine) {
 bool engine_shrink(struct store_blocks *engine) {
     if (idle_us(engine, timing_now_us()) <= TRIM_US || !may_shrink(engine)) {
         return false;
+    }
+    if (is_loose(engine) && has_room_to_pack(engine)) { /* before holes are made in vain */
+        merger_pack(engine->merger);
+        return true;
     }
     if (!engine->writer.shrinking.done) {
         engine->frozen_memory = memtable_memory(&engine_other(engine)->mem);

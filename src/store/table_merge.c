@@ -337,20 +337,25 @@ static enum rd_err pass_all(struct merging *m) {
     return err;
 }
 
+/* True while rows from memory are left, or blocks to be packed. */
+static bool has_more(const struct merging *m) {
+    return m->next < m->end || (m->at.list < m->old->count && atomic_load(m->packs));
+}
+
 /* Where most blocks change the new ones are filled to the brim, whatever the old ones were: halves, as blocks are when they have grown, would be a third more to read and write the next time. Elsewhere only a block that has become small takes in the next one, if that is none of a single long row. */
 static bool goes_on(const struct merging *m) {
     const struct block_ref *next = block_map_at(m->old, m->at);
     if (m->len == 0 || next == NULL || next->bytes > BLOCK_LONG_BYTES) {
         return false;
     }
-    return m->len < SMALL_BYTES || (m->dense && m->next < m->end);
+    return m->len < SMALL_BYTES || (m->dense && has_more(m));
 }
 
 static enum rd_err merge_space(struct merging *m, const struct mem_sorted *all,
                                struct merge_progress *progress) {
     enum rd_err err = RD_OK;
-    while (err == RD_OK && m->next < m->end) {
-        err = pass(m, m->next->place);
+    while (err == RD_OK && has_more(m)) {
+        err = m->next < m->end ? pass(m, m->next->place) : RD_OK;
         do {
             err = err == RD_OK ? merge_block(m) : err;
             atomic_store_explicit(&progress->done, (uint64_t)(m->next - all), memory_order_relaxed);
@@ -425,6 +430,7 @@ enum rd_err table_merge_rows(struct table_writer *writer, const struct mem_sorte
     if (is_still_full(writer)) {
         return RD_EFULL;
     }
+    const bool packs = atomic_load(&progress->packs);
     enum rd_err err = begin(writer);
     size_t next = 0;
     for (int i = 0; i < STORE_SPACES && err == RD_OK; i++) {
@@ -467,6 +473,7 @@ enum rd_err table_merge_rows(struct table_writer *writer, const struct mem_sorte
         qsort(writer->due, writer->due_count, sizeof *writer->due, due_order);
     }
     table_snapshot_take(&writer->snapshot, writer->next, writer->blocks.fd, writer->spare_bytes);
+    writer->unpacked_bytes = packs ? 0 : writer->unpacked_bytes + writer->blocks.wrote;
     writer->written = true;
     return RD_OK;
 }

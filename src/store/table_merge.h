@@ -38,6 +38,7 @@ struct table_writer {
     struct table_snapshot snapshot;   /* whose blocks are kept, too */
     uint64_t spare_bytes;             /* see block_writer_give_back */
     struct block_shrinking shrinking; /* since the last merge */
+    uint64_t unpacked_bytes;          /* merges have written since the start, or the last packing */
     bool written;                     /* the first step is done */
     uint64_t last_id;                 /* of the lists of both */
     struct due_change *due;           /* owned: what changes in the catalogue beside the maps */

@@ -131,6 +131,42 @@ START_TEST(half_empty_blocks_are_packed) {
 }
 END_TEST
 
+static uint64_t merges(void) {
+    struct merger_stats stats;
+    merger_stats(((struct store_blocks *)rig.store)->merger, &stats);
+    return stats.merges;
+}
+
+/* The same with no row in memory and no journal to cut, as beside a large table. Rows of more than
+ * half a block (_i is 1) stay as loose as they were, and that is tried once. */
+START_TEST(a_loose_table_is_packed_once) {
+    enum { KEYS = 4000, APART = 28 };
+    static const char value[1100];
+    const size_t len = _i == 0 ? 230 : sizeof value;
+    rig = (struct rig){.engine = RIG_BLOCKS, .memtable_bytes = 400000};
+    rig_make_dir(&rig);
+    ck_assert_int_eq(rig_start(&rig, reason), RD_OK);
+    for (unsigned round = 0; round < APART; round++) {
+        put_some(round, APART, KEYS, value, len);
+        ck_assert_int_eq(store_blocks_merge(rig.store), RD_OK);
+    }
+    const uint64_t before = merges();
+    const struct store_blocks *engine = (struct store_blocks *)rig.store;
+    for (unsigned waited = 0, rested = 0; waited < 20000 && rested < 20; waited++) {
+        ((struct store_blocks *)rig.store)->last_commit_us = 1; /* long ago */
+        store_tidy(rig.store);
+        rested += merger_state(engine->merger) == MERGE_IDLE && engine->writer.shrinking.done;
+        usleep(1000);
+    }
+    ck_assert_uint_eq(merges(), before + 1);
+    ck_assert_int_le(blocks_taken(), _i == 0 ? KEYS * len / 512 * 4 / 3 : KEYS * BLOCK_BYTES / 500);
+    store_close(&rig.store);
+    ck_assert_int_eq(rig_start(&rig, reason), RD_OK);
+    expect_all(KEYS, value, len);
+    rig_close(&rig);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("store_room");
     TCase *tcase = tcase_create("store_room");
@@ -138,6 +174,7 @@ int main(void) {
     tcase_add_test(tcase, it_goes_back_when_nobody_writes);
     tcase_add_loop_test(tcase, spare_room_and_journals_go_back, 0, 2);
     tcase_add_test(tcase, half_empty_blocks_are_packed);
+    tcase_add_loop_test(tcase, a_loose_table_is_packed_once, 0, 2);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }
