@@ -158,6 +158,7 @@ void node_free(struct node **node) {
     sweeps_free(&at->core.sweeps);
     score_orders_free(&at->core.score_orders);
     rankings_trim(&at->core.rankings, 0);
+    page_counts_free(&at->core.page_counts);
     expirations_free(&at->expirations);
     notices_free(&at->notices);
     leftovers_free(&at->leftovers);

@@ -18,6 +18,7 @@
 #include "replication/values/hlc.h"
 #include "replication/values/instant.h"
 #include "replication/values/node_id.h"
+#include "replication/values/page_counts.h"
 #include "replication/values/ranking.h"
 #include "replication/values/score_order.h"
 
@@ -61,6 +62,7 @@ struct core {
     struct sweeps sweeps;
     struct score_orders score_orders;
     struct rankings rankings;
+    struct page_counts page_counts;
 };
 
 /* How long an answer to what was asked at `since_us` may take: request-timeout, and what large

@@ -82,6 +82,7 @@ static enum rd_err open_one(struct coordinator *co, struct large_attempt *attemp
                                 .agreed = rmw->change.agreed,
                                 .alone = rmw->change.alone,
                                 .sweeps = attempt->sweeps != 0,
+                                .counts = &co->core->page_counts,
                                 .rankings = &co->core->rankings,
                                 .ranking_bytes = core->conf.ranking_bytes};
     if (attempt->sweeps != 0) { /* no single clock decides that something goes for good */

@@ -32,7 +32,11 @@ static bool may_have_one(const struct object *object) {
     if (bundle == NULL)
         return false;
     struct resp_slice last = bundle_name(bundle, bundle->count - 1);
-    return last.len > 0 && last.data[0] == RESERVED_FIRST_BYTE;
+    if (last.len == 0 || last.data[0] != RESERVED_FIRST_BYTE)
+        return false;
+    const bool is_page = last.len > RESERVED_BYTES && reserved_is(last) &&
+                         last.data[RESERVED_BYTES] == RESERVED_SUMMARY;
+    return !is_page;
 }
 
 static struct walk begin_walk(const struct object *object, uint64_t wall_ms) {

@@ -128,6 +128,7 @@ enum rd_err large_new(const struct large_setup *setup, struct large **out) {
         large->source.locate = large_locate;
     }
     large->setup = *setup;
+    large->key_hash = page_hash(setup->key);
     large->head.object = setup->head;
     large->head.elements = setup->elements;
     large->head.lifetimes = lifetimes_of(setup->head);

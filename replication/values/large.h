@@ -47,6 +47,7 @@
 
 struct anchors;
 struct large;
+struct page_counts;
 struct rankings;
 
 /* All borrowed until large_free. */
@@ -65,6 +66,7 @@ struct large_setup {
     bool agreed;      /* all of them have just this head */
     bool alone;       /* the cluster has one node: increments are stored as numbers, not parts */
     bool sweeps;      /* large_sweep will be called in the place of a command */
+    struct page_counts *counts; /* NULL: each page is counted anew */
     struct rankings *rankings;
     uint64_t ranking_bytes; /* no ranking may take more */
 };

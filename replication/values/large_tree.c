@@ -7,11 +7,15 @@
 #include <string.h>
 
 #include "base/bounds.h"
+#include "base/hash.h"
 #include "replication/values/bundle.h"
 #include "replication/values/list_pages.h"
+#include "replication/values/page_counts.h"
 
 /* One command reads so many pages at most only because their summaries are in doubt. */
 #define MOST_RECOUNTED 256
+
+#define READ_AT_ONCE 32 /* elements of a bundle */
 
 void large_note(struct large *large, enum rd_err err) {
     if (large->err == RD_OK)
@@ -277,9 +281,11 @@ static void count_run(struct large *large, struct twig *twig, uint32_t first, ui
     struct span span = {.alive = false};
     uint64_t since = UINT64_MAX;
     uint32_t actor = UINT32_MAX;
+    struct bundle_element some[READ_AT_ONCE];
     for (uint32_t i = first; i < end; i++) {
-        struct bundle_element at;
-        bundle_at(twig->object->bundle, i, &at);
+        if ((i - first) % READ_AT_ONCE == 0)
+            bundle_at_many(twig->object->bundle, i, (uint32_t)least(READ_AT_ONCE, end - i), some);
+        const struct bundle_element at = some[(i - first) % READ_AT_ONCE];
         if (at.name.len > 0 && at.name.data[0] == RESERVED_FIRST_BYTE && reserved_is(at.name))
             continue;
         if (at.actor == actor && at.stamp >= since && !at.part) {
@@ -337,6 +343,29 @@ static void count_own(struct large *large, struct twig *twig) {
     }
 }
 
+/* As count_own, but what has been counted before is looked up. Floors change what counters show,
+ * and the name knows nothing of them. */
+static void recall_own(struct large *large, struct twig *twig) {
+    const struct large_setup *setup = &large->setup;
+    const struct bundle *bundle = twig->object->bundle;
+    if (setup->counts == NULL || bundle == NULL || bundle->ttl_count > 0 ||
+        elements_change_count(twig->elements) > 0) {
+        count_own(large, twig);
+        return;
+    }
+    const uint64_t words[] = {twig->id.kind, twig->id.depth, twig->id.first,
+                              bundle->digest - twig->summary_digests};
+    const uint64_t name = hash_xxh64(words, sizeof words, large->key_hash);
+    enum rd_err err = page_counts_find(setup->counts, name, &large->anchors, &twig->own_part);
+    if (err != RD_ENOTFOUND) {
+        large_note(large, err);
+        return;
+    }
+    count_own(large, twig);
+    if (large->err == RD_OK)
+        page_counts_keep(setup->counts, name, &twig->own_part);
+}
+
 /* Adds the summary of a child to that of its parent. `dead`: nothing of it is alive any more. */
 static void add_child(struct large *large, struct summary *to, const struct summary *child,
                       bool dead) {
@@ -359,7 +388,7 @@ static void sum_up(struct large *large, struct twig *twig, bool recounts) {
     assert(twig->object != NULL && twig->elements != NULL);
     if (recounts) {
         summary_free(&twig->own_part);
-        count_own(large, twig);
+        recall_own(large, twig);
     }
     summary_free(&twig->found);
     add_child(large, &twig->found, &twig->own_part, false);
@@ -393,6 +422,7 @@ void twig_read_summaries(struct large *large, struct twig *twig) {
     uint8_t room[RESERVED_BYTES + 2];
     const struct resp_slice first = twig_summary_name(0, room);
     struct term term;
+    twig->summary_digests = 0;
     if (twig->id.depth == PAGE_MOST_DEPTH)
         return;
     for (uint32_t at = bundle != NULL ? bundle_index_near_end(bundle, first) : 0;
@@ -403,6 +433,7 @@ void twig_read_summaries(struct large *large, struct twig *twig) {
         struct twig *child = is_one ? twig_child(large, twig, term.name.data[first.len - 1]) : NULL;
         if (child == NULL)
             continue;
+        twig->summary_digests += sibling_digest(&term.sibling);
         large_note(large, summary_decode(term.value, &child->stored));
         child->stored.unsure |= ++child->versions > 1;
     }
@@ -560,12 +591,34 @@ static bool is_within(struct resp_slice name, uint64_t first, uint64_t last) {
     return hash >= first && hash <= last;
 }
 
+/* True of a page that has been counted and is not changed, has no summaries, and has each name once
+ * and alive. */
+static bool is_all_alive(const struct large *large, const struct twig *twig) {
+    const struct bundle *bundle = twig->object->bundle;
+    return twig != &large->head && bundle != NULL && bundle->kind == large->setup.kind &&
+           bundle->own == 0 && !twig->edited && twig->own_part.count == bundle->count;
+}
+
+/* Appends all elements of such a page. False: it has a counter, and nothing was appended. */
+static bool gather_all(struct large *large, const struct bundle *bundle, struct buf *found) {
+    const size_t bytes = bundle->count * sizeof(struct element);
+    uint8_t *room;
+    large_note(large, buf_reserve(found, bytes, &room));
+    if (large->err != RD_OK ||
+        bundle_list(bundle, 0, bundle->count, (struct element *)(void *)room) < bundle->count)
+        return false;
+    buf_commit(found, bytes);
+    return true;
+}
+
 void twig_gather(struct large *large, const struct twig *twig, uint64_t first, uint64_t last,
                  struct buf *found) {
     struct term term;
     assert(twig->object != NULL);
     const struct bundle *bundle = twig->object->bundle;
     const bool takes_all = first == 0 && last >= page_width(0) - 1;
+    if (takes_all && is_all_alive(large, twig) && gather_all(large, bundle, found))
+        return;
     for (uint32_t i = 0; i < twig->object->count; i++) {
         const bool is_bundled = bundle != NULL && i < bundle->count;
         if (!takes_all && is_bundled && !is_within(bundle_name(bundle, i), first, last))

@@ -17,12 +17,13 @@ struct twig {
     struct lifetimes lifetimes;
     bool wanted; /* its key is among the wanted ones */
 
-    struct summary stored;   /* as its parent has it */
-    uint32_t versions;       /* so many concurrent ones there are */
-    struct summary found;    /* of itself and all below, as far as they have been read */
-    struct summary own_part; /* of that, what is in this object */
-    uint32_t own;            /* living elements in this object, with those that are being added */
-    bool edited;             /* its elements have been changed */
+    struct summary stored;    /* as its parent has it */
+    uint32_t versions;        /* so many concurrent ones there are */
+    struct summary found;     /* of itself and all below, as far as they have been read */
+    struct summary own_part;  /* of that, what is in this object */
+    uint32_t own;             /* living elements in this object, with those that are being added */
+    uint64_t summary_digests; /* sibling_digest of the summaries in it, added up */
+    bool edited;              /* its elements have been changed */
 
     uint64_t left;            /* of found.count, those that the view has not taken */
     struct resp_slice *names; /* its own ones of those, or NULL: see twig_list */
@@ -71,6 +72,7 @@ struct large_order {
 struct large {
     struct elements_source source; /* first: the view's */
     struct large_setup setup;
+    uint64_t key_hash;
     struct anchors anchors;
     struct twig head, *roots[KIND_LIST + 1], *twigs; /* roots: by kind */
     struct elements view;

@@ -62,6 +62,8 @@ replication_values_libvalues_a_SOURCES = \
 	replication/values/ranks.h \
 	replication/values/page.c \
 	replication/values/page.h \
+	replication/values/page_counts.c \
+	replication/values/page_counts.h \
 	replication/values/summary.c \
 	replication/values/summary.h \
 	replication/values/key_order.c \

@@ -78,6 +78,8 @@ static const struct scenario scenarios[] = {
      scenario_row_alone},
     {"del_takes_the_pages_it_saw", "DEL of a large set takes what it has seen, and no more", 0,
      scenario_del_takes_the_pages_it_saw},
+    {"counted_pages_die", "what a node has counted in pages is forgotten with their key", 0,
+     scenario_counted_pages_die},
     {"pages_expire_with_their_key", "EXPIRE and PERSIST of a large set take what they have seen", 0,
      scenario_pages_expire_with_their_key},
     {"deleted_pages_leave_nothing", "the pages of a deleted set are removed, also after restarts",

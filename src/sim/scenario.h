@@ -73,6 +73,7 @@ void scenario_sweep_meets_a_new_member(struct cluster *c);
 void scenario_forgets_that_it_was_split(struct cluster *c);
 void scenario_row_alone(struct cluster *c);
 void scenario_del_takes_the_pages_it_saw(struct cluster *c);
+void scenario_counted_pages_die(struct cluster *c);
 void scenario_pages_expire_with_their_key(struct cluster *c);
 void scenario_deleted_pages_leave_nothing(struct cluster *c);
 void scenario_queue_leaves_nothing(struct cluster *c);

@@ -397,6 +397,18 @@ void scenario_del_takes_the_pages_it_saw(struct cluster *c) {
     cluster_stop(&c);
 }
 
+/* Pages that were counted lately are unchanged by DEL, and are used again before any sweep. */
+void scenario_counted_pages_die(struct cluster *c) {
+    char key[32];
+    c = begin(3, key);
+    edit_many(c, 1, key, "", 'a', 12);
+    expect_members(c, key, "a10,a11,a12,a13,a14,a15,a16,a17,a18,a19,a20,a21,");
+    cluster_del(c, 1, key);
+    edit_many(c, 1, key, "", 'b', 12);
+    expect_members(c, key, "b10,b11,b12,b13,b14,b15,b16,b17,b18,b19,b20,b21,");
+    cluster_stop(&c);
+}
+
 /* An EXPIRE takes the members in pages that it has seen; a PERSIST saves them. */
 void scenario_pages_expire_with_their_key(struct cluster *c) {
     char key[32];
