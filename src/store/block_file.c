@@ -124,6 +124,10 @@ enum rd_err block_read_near(int fd, const struct block_ref *ref, enum store_spac
     return block_open(ref, space, window->room.bytes + from, out);
 }
 
+void block_expect(int fd, const struct block_ref *ref) {
+    (void)posix_fadvise(fd, (off_t)ref->unit * BLOCK_BYTES, ref->bytes, POSIX_FADV_WILLNEED);
+}
+
 /* ---- the units that are free ----------------------------------------------------------------------- */
 
 static uint32_t units_of(size_t bytes) {

@@ -59,6 +59,9 @@ struct block_window {
 enum rd_err block_read_near(int fd, const struct block_ref *ref, enum store_space space,
                             size_t ahead, struct block_window *window, struct block_reader *out);
 
+/* Has the system begin to bring a block from the disk, and does not wait for it. */
+void block_expect(int fd, const struct block_ref *ref);
+
 /* Opens the file of `dir`, also to `write` it; with `make` it is made if it is not there. Errors: as disk_errno. */
 enum rd_err block_file_open(const char *dir, bool write, bool make, int *fd);
 

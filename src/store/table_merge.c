@@ -21,6 +21,8 @@
 #define FETCH_AHEAD 8
 #define NEAR_BLOCKS 16
 #define WINDOW_BYTES ((size_t)128 << 10)
+#define DISK_US 30          /* a block that takes longer to read has come from the disk */
+#define EXPECTED_BLOCKS 256 /* so many are then asked for at once */
 #define PATIENCE_US 20000000
 #define MUCH_BYTES ((uint64_t)16 << 20)
 #define FULL_US 10000000
@@ -48,6 +50,7 @@ struct merging {
     struct out_row *marks; /* owned */
     size_t count, marks_cap;
     struct block_window window; /* where the old block was read */
+    uint64_t expected;          /* the first place of the last block that was asked for ahead */
 };
 
 /* ---- new blocks ------------------------------------------------------------------------------------ */
@@ -253,6 +256,35 @@ static size_t ahead(struct merging *m) {
     return changes_most(m) && units <= 2 * NEAR_BLOCKS ? WINDOW_BYTES : 0;
 }
 
+/* Asks the disk for the short blocks that are needed next. */
+static void expect_more(struct merging *m) {
+    struct block_position at = m->at;
+    for (ptrdiff_t i = 0; i < EXPECTED_BLOCKS && (m->dense || i < m->end - m->next); i++) {
+        at = m->dense ? block_map_next(m->old, at) : block_map_seek(m->old, m->next[i].place);
+        const struct block_ref *ref = block_map_at(m->old, at);
+        if (ref == NULL) {
+            return;
+        }
+        if (ref->first > m->expected && ref->bytes <= BLOCK_LONG_BYTES) {
+            block_expect(m->writer->blocks.fd, ref);
+            m->expected = ref->first;
+        }
+    }
+}
+
+/* Reads the next old block. Scattered ones that the system does not have in memory would come from
+ * the disk one by one, and it brings many at once several times as fast. */
+static enum rd_err read_old(struct merging *m, const struct block_ref *ref,
+                            struct block_reader *out) {
+    const size_t more = ahead(m);
+    const uint64_t began_us = more == 0 ? timing_now_us() : 0;
+    enum rd_err err = block_read_near(m->writer->blocks.fd, ref, m->space, more, &m->window, out);
+    if (more == 0 && timing_now_us() - began_us > DISK_US) {
+        expect_more(m);
+    }
+    return err;
+}
+
 /* All rows of a long block share a place. Without a new one there it stays, whatever is put behind it: it may have many MB, which else each merge would read and write again. */
 static bool stays(const struct merging *m, const struct block_ref *ref) {
     return ref != NULL && ref->bytes > BLOCK_LONG_BYTES && m->len == 0 &&
@@ -266,9 +298,7 @@ static enum rd_err merge_block(struct merging *m) {
     uint64_t end = UINT64_MAX; /* the last place that belongs here */
     enum rd_err err = RD_OK;
     if (ref != NULL) {
-        err = stays(m, ref) ? block_map_add(m->new, ref)
-                            : block_read_near(m->writer->blocks.fd, ref, m->space, ahead(m),
-                                              &m->window, &block);
+        err = stays(m, ref) ? block_map_add(m->new, ref) : read_old(m, ref, &block);
         if (err == RD_ECORRUPT || (err == RD_EIO && is_hopeless(m->writer))) {
             note_lost(m, m->at);
             block = (struct block_reader){.space = m->space};

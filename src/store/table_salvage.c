@@ -194,8 +194,7 @@ static enum rd_err copy_block(struct salvage *salvage, enum store_space space,
 /* They may lie anywhere, and the disk brings many at once as fast as one. */
 static void expect_list(const struct salvage *salvage, const struct block_list *list) {
     for (uint32_t i = 0; i < list->count; i++) {
-        (void)posix_fadvise(salvage->fd, (off_t)list->refs[i].unit * BLOCK_BYTES,
-                            list->refs[i].bytes, POSIX_FADV_WILLNEED);
+        block_expect(salvage->fd, &list->refs[i]);
     }
 }
 
