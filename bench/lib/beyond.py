@@ -52,7 +52,7 @@ def rested(bench: Bench, group: Group, options: Options) -> Measure:
 
 
 def fill(bench: Bench, group: Group, keys: int, shape: Shape) -> float:
-    """Writes each key once. Returns the keys per second: unlike a short round, that waits for merges."""
+    """Writes each key once, which waits for merges. Returns the keys per second."""
     start = time.monotonic()
     load(bench, group.addresses(), keys=keys, fill=True, requests=0, **shape.fills)
     seconds = time.monotonic() - start
