@@ -602,7 +602,7 @@ static bool is_all_alive(const struct large *large, const struct twig *twig) {
 /* Appends all elements of such a page. False: it has a counter, and nothing was appended. */
 static bool gather_all(struct large *large, const struct bundle *bundle, struct buf *found) {
     const size_t bytes = bundle->count * sizeof(struct element);
-    uint8_t *room;
+    uint8_t *room = NULL;
     large_note(large, buf_reserve(found, bytes, &room));
     if (large->err != RD_OK ||
         bundle_list(bundle, 0, bundle->count, (struct element *)(void *)room) < bundle->count)
