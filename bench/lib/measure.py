@@ -36,7 +36,7 @@ def load(bench, addresses, **options):
     result = {name: float(value) for name, value in said.items()}
     result["buckets"] = [tuple(map(int, part.split(":"))) for part in buckets.split(",") if part]
     answered = result["ops"] + result["errors"] + result["filled"]
-    if result["errors"] > 0.001 * answered:
+    if result["errors"] > (0 if options.get("fill") else 0.001 * answered):  # keys are missing then
         print(f"  {result['errors']:.0f} errors: {run.stderr.strip()}", flush=True)
     return result
 
