@@ -1,5 +1,4 @@
 """Part beyond: requests per second with far more data than cache, uniform keys, beside the peers."""
-import time
 from typing import NamedTuple
 
 from disk import CACHE_MB, KEY_BYTES
@@ -53,11 +52,9 @@ def rested(bench: Bench, group: Group, options: Options) -> Measure:
 
 def fill(bench: Bench, group: Group, keys: int, shape: Shape) -> float:
     """Writes each key once, which waits for merges. Returns the keys per second."""
-    start = time.monotonic()
-    load(bench, group.addresses(), keys=keys, fill=True, requests=0, **shape.fills)
-    seconds = time.monotonic() - start
+    said: dict[str, float] = load(bench, group.addresses(), keys=keys, fill=True, requests=0, **shape.fills)
     settle(group, looks=10)
-    return keys / seconds
+    return said["filled"] / said["fill_seconds"]
 
 
 def beyond(bench: Bench, table: Table) -> None:
