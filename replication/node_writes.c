@@ -208,13 +208,15 @@ struct together_write {
     struct asker asker;
     struct object sent;
     struct hint_owed owed;
-    struct blob *delta; /* a reference, of which `sent` is still to be made; or NULL */
+    struct blob *delta;  /* a reference, of which `sent` is still to be made; or NULL */
+    bool only_condition; /* it has no object, and gets no answer */
 };
 
 struct together_writes {
     struct together_writes *next;
     uint64_t name;
-    bool hints; /* they are kept for others */
+    bool hints;       /* they are kept for others */
+    bool conditional; /* all are */
     size_t count;
     struct together_write items[];
 };
@@ -239,20 +241,50 @@ static void refuse(struct node *node, const struct together_writes *writes, size
                    enum rd_err err) {
     assert(err != RD_OK && first <= writes->count);
     for (size_t i = first; i < writes->count; i++)
-        write_queue_refuse(&node->writes, &writes->items[i].asker, err);
+        if (!writes->items[i].only_condition)
+            write_queue_refuse(&node->writes, &writes->items[i].asker, err);
 }
 
-/* Makes the objects of deltas from the hints that they change. Errors: RD_ENOMEM, RD_EAGAIN. */
-static enum rd_err patch_all(struct together_writes *writes, struct replica_entry **entries) {
+/* Nothing of them has been stored. Conditional ones get one answer for all. */
+static void refuse_all(struct node *node, const struct together_writes *writes, enum rd_err err) {
+    size_t first = 0;
+    while (first < writes->count && writes->items[first].only_condition)
+        first++;
+    if (!writes->conditional)
+        refuse(node, writes, 0, err);
+    else if (first < writes->count)
+        write_queue_refuse(&node->writes, &writes->items[first].asker, RD_EAGAIN);
+}
+
+/* Errors: RD_ENOMEM, RD_EAGAIN. */
+static enum rd_err patch(struct node *node, const struct together_writes *writes,
+                         struct together_write *write, const struct replica_entry *entry) {
+    struct blob *delta = write->delta;
+    enum rd_err err = bundle_patch(replica_held(entry),
+                                   (struct resp_slice){delta->bytes, delta->len}, &write->sent);
+    if (err != RD_OK || writes->hints)
+        return err == RD_OK || err == RD_ENOMEM ? err : RD_EAGAIN;
+    write->sent.bundle->delta = blob_ref(delta); /* for the journal */
+    coordinator_carries(&node->co, write->asker.member,
+                        core_cargo_of(&node->core, write->sent.bundle->row, delta->len));
+    return RD_OK;
+}
+
+/* Checks the conditions, and makes the objects of deltas from the copies that they change. Errors:
+ * RD_ENOMEM, RD_EAGAIN. */
+static enum rd_err prepare_all(struct node *node, struct together_writes *writes,
+                               struct replica_entry **entries) {
     enum rd_err err = RD_OK;
     for (size_t i = 0; i < writes->count && err == RD_OK; i++) {
-        const struct blob *delta = writes->items[i].delta;
-        if (delta != NULL)
-            err =
-                bundle_patch(replica_held(entries[i]),
-                             (struct resp_slice){delta->bytes, delta->len}, &writes->items[i].sent);
+        struct together_write *write = &writes->items[i];
+        const struct row_name name = replica_name(entries[i]);
+        if (writes->conditional &&
+            !op_conditional_holds(&node->co, &write->asker, &name, replica_digest(entries[i])))
+            err = RD_EAGAIN;
+        else if (write->delta != NULL)
+            err = patch(node, writes, write, entries[i]);
     }
-    return err == RD_OK || err == RD_ENOMEM ? err : RD_EAGAIN;
+    return err;
 }
 
 static void merge_all(struct node *node, struct together_writes *writes,
@@ -262,6 +294,8 @@ static void merge_all(struct node *node, struct together_writes *writes,
     size_t i = 0;
     for (; i < writes->count && err == RD_OK; i++) {
         struct together_write *write = &writes->items[i];
+        if (write->only_condition)
+            continue;
         err = replica_merge_loaded(to, entries[i], &write->sent,
                                    writes->hints ? &write->owed : NULL, &write->asker);
         node->core.stats.hints_kept += writes->hints && err == RD_OK;
@@ -283,9 +317,10 @@ void node_together_gathered(struct node *node, const struct replica_answer *answ
     if (writes == NULL)
         return;
     LL_DELETE(node->together, writes);
-    enum rd_err err = answer->err != RD_OK ? answer->err : patch_all(writes, answer->entries);
+    enum rd_err err =
+        answer->err != RD_OK ? answer->err : prepare_all(node, writes, answer->entries);
     if (err != RD_OK)
-        refuse(node, writes, 0, err);
+        refuse_all(node, writes, err);
     else
         merge_all(node, writes, answer->entries);
     writes_free(writes);
@@ -297,13 +332,15 @@ static enum rd_err read_all(struct node *node, uint16_t member, const struct wir
     for (size_t i = 0; i < writes->count && err != RD_EPROTO; i++) {
         struct together_write *write = &writes->items[i];
         enum rd_err one = read_head(node, member, &list[i], &write->asker, &write->owed);
-        if (write->asker.conditional)
-            one = RD_EPROTO;
         const struct resp_slice object = list[i].write.object;
         bool hint = write->owed.count > 0 && keeps_hint(node, &list[i]);
-        if (one == RD_OK)
-            one = hint && bundle_is_delta(object) ? blob_new(object.data, object.len, &write->delta)
-                                                  : read_sent(node, member, &list[i], &write->sent);
+        write->only_condition = write->asker.conditional && object.len == 0;
+        if (write->asker.conditional != writes->conditional)
+            one = RD_EPROTO;
+        if (one == RD_OK && bundle_is_delta(object))
+            one = blob_new(object.data, object.len, &write->delta);
+        else if (one == RD_OK && !write->only_condition)
+            one = read_sent(node, member, &list[i], &write->sent);
         writes->hints = i == 0 ? hint : writes->hints;
         if (one == RD_OK && hint != writes->hints)
             one = RD_EPROTO; /* all are of one slot */
@@ -324,6 +361,7 @@ static enum rd_err take_together(struct node *node, uint16_t member, const struc
     if (err == RD_OK) {
         writes->name = asker.id;
         writes->count = count;
+        writes->conditional = list[0].write.condition.len > 0;
         err = read_all(node, member, list, writes, keys);
     }
     if (err == RD_OK) {
@@ -340,10 +378,19 @@ static enum rd_err take_together(struct node *node, uint16_t member, const struc
         return RD_OK;
     if (writes != NULL) {
         if (err != RD_EPROTO)
-            refuse(node, writes, 0, err);
+            refuse_all(node, writes, err);
         writes_free(writes);
     }
     return err == RD_EPROTO ? err : RD_OK;
+}
+
+/* Of conditional writes the first one with an object stands for all. */
+static bool ignores_or_refuses(struct node *node, struct link *link, const struct wire_msg *list,
+                               size_t count) {
+    const struct wire_msg *first = list;
+    while (first < list + count - 1 && first->write.object.len == 0)
+        first++;
+    return node_refuse_unaware(node, link, first) || is_repeated(node, link->member, first);
 }
 
 enum rd_err node_on_together(struct node *node, struct link *link, const struct wire_msg *msg) {
@@ -353,8 +400,11 @@ enum rd_err node_on_together(struct node *node, struct link *link, const struct 
     enum rd_err err = together_split(msg->together.frames, &list, &count);
     if (err != RD_OK)
         return err;
-    for (size_t i = 0; i < count; i++)
-        refused |= node_refuse_unaware(node, link, &list[i]);
+    if (list[0].write.condition.len > 0)
+        refused = ignores_or_refuses(node, link, list, count);
+    else
+        for (size_t i = 0; i < count; i++)
+            refused |= node_refuse_unaware(node, link, &list[i]);
     if (!refused)
         err = take_together(node, link->member, list, count);
     free(list);

@@ -47,6 +47,7 @@ struct client_request {
     bool monotonic; /* READ: repair the R replicas before replying */
     bool thorough;  /* READ: compare all homes once the reply is out */
     bool brief;     /* READ: RD_ETOOBIG, if a long collection would have to travel (op_read.h) */
+    bool unpaged;   /* READ: may be RD_EAGAIN, at once, if the own copy has pages (large.h) */
     struct blob *
         value; /* WRITE: borrowed (a reference is taken if kept); NULL: delete. RMW: the order, never NULL */
     bool
@@ -121,14 +122,19 @@ struct client_glance {
     struct resp_slice value; /* the newest one */
 };
 
+/* What is kept of the request of such a read. */
+struct glance_asker {
+    uint64_t tag;
+    bool brief, unpaged;
+};
+
 /* Reads that are answered together (EFF_GLANCES). */
 #define GLANCES_MAX 64
 #define GLANCES_BYTES 16384
 struct client_glances {
     uint32_t count, used; /* items; bytes */
     struct {
-        uint64_t tag;
-        bool brief;                  /* of its request */
+        struct glance_asker asker;
         struct client_glance glance; /* points into `bytes` */
     } items[GLANCES_MAX];
     uint8_t bytes[GLANCES_BYTES];

@@ -201,8 +201,14 @@ struct replica_gather {
 
 static void gather_free(struct replica *replica, struct replica_gather *gather) {
     DL_DELETE(replica->gathers, gather);
-    for (size_t i = 0; i < gather->count; i++)
-        unpin(replica, gather->entries[i]);
+    for (size_t i = 0; i < gather->count; i++) {
+        struct replica_entry *entry = gather->entries[i];
+        if (entry->changing == gather) {
+            entry->changing = NULL;
+            replica_admit_all(replica, entry, &entry->readers);
+        }
+        unpin(replica, entry);
+    }
     free(gather);
 }
 
@@ -228,6 +234,10 @@ void replica_free(struct replica *replica) {
 const struct object *replica_held(const struct replica_entry *entry) {
     assert(entry->loaded && !entry->packed);
     return &entry->held;
+}
+
+struct row_name replica_name(const struct replica_entry *entry) {
+    return (struct row_name){entry->slot, text_of(entry)};
 }
 
 uint64_t replica_digest(const struct replica_entry *entry) {
@@ -408,8 +418,7 @@ void replica_mark_dirty(struct replica *replica, struct replica_entry *entry) {
     replica_mark_changed(replica, entry, object_digest(&entry->held));
 }
 
-/* In last-write-wins mode replicas keep only the newest of concurrent siblings. */
-static void settle(struct replica *replica, struct object *object) {
+void replica_settle(struct replica *replica, struct object *object) {
     if (replica->core->conf.conflict_resolution == CONFLICT_LAST_WRITE_WINS ||
         RD_PLANTED(replica->core, LWW_BY_WALL_CLOCK))
         object_keep_newest(object);
@@ -450,7 +459,7 @@ static enum rd_err merge_sent(struct replica *replica, struct replica_entry *ent
     err = object_report(&entry->held, &waiter->sent,
                         core->conf.conflict_resolution == CONFLICT_SIBLINGS, &waiter->uncovered,
                         &waiter->met);
-    settle(replica, &entry->held);
+    replica_settle(replica, &entry->held);
     if (core->conf.conflict_resolution == CONFLICT_LAST_WRITE_WINS &&
         !counter_is_string(&entry->held) && /* parts stay beside the winner */
         has_won(&entry->held, &waiter->sent))
@@ -519,6 +528,10 @@ void replica_admit(struct replica *replica, struct replica_entry *entry, struct 
         LL_PREPEND(entry->blocked, waiter);
         return;
     }
+    if (entry->changing != NULL && waiter->step == REPLICA_READ) {
+        LL_PREPEND(entry->readers, waiter);
+        return;
+    }
     if (entry->loaded && serve(replica, entry, waiter, &err)) {
         replica_answer(replica, entry, waiter, err);
         return;
@@ -526,6 +539,23 @@ void replica_admit(struct replica *replica, struct replica_entry *entry, struct 
     if (entry->loaded && !entry->dirty)
         waiter->batch = entry->last_batch; /* it rests on what is being committed already */
     replica_append(entry, waiter);
+}
+
+void replica_admit_all(struct replica *replica, struct replica_entry *entry, struct waiter **list) {
+    struct waiter *reversed = NULL;
+    while (*list != NULL) {
+        struct waiter *waiter = *list;
+        *list = waiter->next;
+        LL_PREPEND(reversed, waiter);
+    }
+    while (reversed != NULL) {
+        struct waiter *waiter = reversed;
+        reversed = waiter->next;
+        if (entry->detached) /* its row could not be read again after a failed commit */
+            replica_answer(replica, entry, waiter, RD_EIO);
+        else
+            replica_admit(replica, entry, waiter);
+    }
 }
 
 /* A read's answer was queued, and before it was taken somebody changed the object: it waits for
@@ -571,6 +601,8 @@ enum rd_err replica_gather(struct replica *replica, struct blob *const *keys, si
         watched_touch(&replica->core->watched, keys[i]);
         gather->entries[i]->pins++;
         gather->count++;
+        if (asker->kind == ASKER_TOGETHER && gather->entries[i]->readers == NULL)
+            gather->entries[i]->changing = gather; /* no reader waits for a later one */
     }
     for (size_t i = 0; waiters != NULL; i++) {
         struct waiter *waiter = waiters;
@@ -607,10 +639,18 @@ static bool gather_is_whole(struct replica *replica, struct replica_gather *gath
     return gather->missing == 0;
 }
 
+/* The deltas of a transaction fit only after those of the one before, which may wait for a page. */
+static bool is_behind_another(const struct replica *replica, const struct replica_gather *gather) {
+    const struct replica_gather *at = replica->gathers;
+    while (at->entries[0] != gather->entries[0])
+        at = at->next;
+    return at != gather;
+}
+
 static bool next_gather(struct replica *replica, struct replica_answer *out) {
     struct replica_gather *gather, *next;
     DL_FOREACH_SAFE(replica->gathers, gather, next) {
-        if (!gather_is_whole(replica, gather))
+        if (!gather_is_whole(replica, gather) || is_behind_another(replica, gather))
             continue;
         replica->taken_gather = gather;
         *out = (struct replica_answer){.asker = gather->asker,
@@ -685,72 +725,6 @@ enum rd_err replica_merge(struct replica *replica, struct blob *key, struct obje
     waiter->has_sent = true;
     *sent = (struct object){0};
     return replica_ask(replica, key, waiter);
-}
-
-/* Makes `next` the newest object; `owed`: what is owed with it has changed too. */
-static enum rd_err replace(struct replica *replica, struct replica_entry *entry,
-                           struct object *next, struct blob *row, bool owed,
-                           const struct asker *asker) {
-    assert(version_descends(&next->version, &entry->held.version) ||
-           RD_PLANTED(replica->core, DOT_TWICE_IN_FLIGHT) ||
-           RD_PLANTED(replica->core, REMOVALS_FORGOTTEN));
-    struct waiter *waiter = replica_waiter(replica, REPLICA_STORED, asker);
-    if (waiter == NULL) {
-        object_free(next);
-        return RD_ENOMEM;
-    }
-    uint32_t siblings = next->count;
-    settle(replica, next);
-    bool lost = entry->load_err == RD_ECORRUPT && !object_is_empty(next);
-    bool same = object_equal(next, &entry->held) && !lost;
-#ifdef RD_PLANTED_BUGS
-    if (replica_is_durable(entry) && !same) {
-        object_free(&entry->durable);
-        entry->durable = entry->held;
-        entry->held = (struct object){0};
-    }
-#endif
-    if (same) {
-        object_free(next); /* it may have husks where the row has values */
-    } else {
-        object_free(&entry->held);
-        entry->held = *next;
-        *next = (struct object){0};
-    }
-    waiter->loaded = true;
-    if (!same || owed) {
-        entry->load_err = RD_OK;
-        replica_mark_dirty(replica, entry);
-        if (row != NULL && entry->held.count == siblings)
-            entry->row = blob_ref(row);
-    }
-    replica_admit(replica, entry, waiter);
-    return RD_OK;
-}
-
-enum rd_err replica_replace(struct replica *replica, struct replica_entry *entry,
-                            struct object *next, struct blob *row, const struct asker *asker) {
-    assert(entry->loaded && entry->hint == NULL);
-    return replace(replica, entry, next, row, false, asker);
-}
-
-enum rd_err replica_replace_owing(struct replica *replica, struct replica_entry *entry,
-                                  struct object *next, const struct hint_owed *owed,
-                                  const struct asker *asker) {
-    struct waiter_hint hint = {.owed = *owed};
-    struct waiter brought = {.sent = *next, .hint = &hint};
-    assert(entry->loaded && entry->hint != NULL);
-    enum rd_err err = replica_hint_admit(replica, entry, &brought);
-    if (err != RD_OK) {
-        object_free(next);
-        return err;
-    }
-    struct hint_owed before = entry->hint->owed;
-    bool changed = replica_hint_join(replica, entry, &brought);
-    err = replace(replica, entry, next, NULL, changed, asker);
-    if (err != RD_OK)
-        entry->hint->owed = before;
-    return err;
 }
 
 enum rd_err replica_merge_loaded(struct replica *replica, struct replica_entry *entry,

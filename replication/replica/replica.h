@@ -139,7 +139,11 @@ bool replica_peek(const struct replica *replica, const struct row_name *name,
 enum rd_err replica_load(struct replica *replica, struct blob *key, const struct asker *asker);
 
 /* Asks for the newest objects of `count` keys, none of them twice, to be changed in the very step in which the answer is taken: so they are stored
- * together or not at all. Errors: RD_ENOMEM: no answer will come. */
+ * together or not at all. Errors: RD_ENOMEM: no answer will come.
+ *
+ * Those who name the same key first are answered in the order in which they have asked. A read of
+ * one of the keys waits for a peer's gather: else the reader would take this replica to be behind,
+ * and send it the whole object. */
 enum rd_err replica_gather(struct replica *replica, struct blob *const *keys, size_t count,
                            const struct asker *asker);
 
@@ -164,14 +168,18 @@ enum rd_err replica_replace(struct replica *replica, struct replica_entry *entry
 /* True if replica_load would not have to read the disk. */
 bool replica_has_at_hand(const struct replica *replica, const struct row_name *name);
 
-/* Keeps the object of an entry as it is, from the step in which its REPLICA_LOADED is taken: all
- * but readers wait, and the entry lives on. False: somebody else is about to change it. */
-bool replica_reserve(struct replica_entry *entry);
+/* Keeps the object of an entry as it is, from the step in which its REPLICA_LOADED or
+ * REPLICA_GATHERED is taken: all but readers wait, and the entry lives on. That cannot be if
+ * somebody else is about to change it. */
+bool replica_can_reserve(const struct replica_entry *entry);
+void replica_reserve(struct replica_entry *entry);
 
-/* Ends that, and the entry may be gone. The second one first does as replica_replace. */
+/* Ends that, and the entry may be gone. The second one first does as replica_replace, and as
+ * replica_bind if it `binds`. */
 void replica_release(struct replica *replica, struct replica_entry *entry);
 enum rd_err replica_redeem(struct replica *replica, struct replica_entry *entry,
-                           struct object *next, struct blob *row, const struct asker *asker);
+                           struct object *next, struct blob *row, const struct asker *asker,
+                           bool binds);
 
 /* What a write goes on from that replaces all that a copy holds. */
 struct replica_past {
@@ -270,7 +278,10 @@ const struct object *replica_held(const struct replica_entry *entry);
 /* True if the object of a loaded entry is on disk, and was not damaged there. */
 bool replica_is_stored(const struct replica_entry *entry);
 
-/* Its digest. */
+/* The slot and key of an entry. Borrowed. */
+struct row_name replica_name(const struct replica_entry *entry);
+
+/* The digest of a loaded one. */
 uint64_t replica_digest(const struct replica_entry *entry);
 
 /* True if there is no copy in a loaded entry, and none should be made: as many others as may share its place do (KEY_PLACE_MOST), in the store or

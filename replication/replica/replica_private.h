@@ -79,6 +79,8 @@ struct replica_entry {
     uint64_t oldest_anchor; /* and anchors_oldest; 0: it has none */
     struct waiter *first, **tail;
     struct waiter *blocked; /* list, the newest first: they wait for it not to be reserved */
+    struct replica_gather *changing; /* a peer's write that is about to change it, or NULL; */
+    struct waiter *readers;          /* list, the newest first: they wait for that */
     struct replica_entry *next_dirty;
     struct entry_hint *hint;           /* owned; NULL among the node's own copies */
     struct replica_entry *prev, *next; /* of the committing list, while last_batch is not 0 */
@@ -100,6 +102,12 @@ void replica_answer(struct replica *replica, struct replica_entry *entry, struct
 
 /* Takes a new waiter in: serves it now if the entry is loaded, else lets it wait. */
 void replica_admit(struct replica *replica, struct replica_entry *entry, struct waiter *waiter);
+
+/* The same for a list whose newest is the first, in the order in which they came. Empties it. */
+void replica_admit_all(struct replica *replica, struct replica_entry *entry, struct waiter **list);
+
+/* In last-write-wins mode replicas keep only the newest of concurrent siblings. */
+void replica_settle(struct replica *replica, struct object *object);
 
 /* Lets a waiter wait, behind the others. */
 void replica_append(struct replica_entry *entry, struct waiter *waiter);

@@ -26,6 +26,8 @@ replication_requests_librequests_a_SOURCES = \
 	replication/requests/op_large.h \
 	replication/requests/op_multi.c \
 	replication/requests/op_multi.h \
+	replication/requests/op_multi_private.h \
+	replication/requests/op_multi_step.c \
 	replication/requests/op_propose.c \
 	replication/requests/op_propose.h \
 	replication/requests/op_read.c \

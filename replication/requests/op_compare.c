@@ -10,6 +10,7 @@
 
 #include "base/bounds.h"
 #include "replication/requests/coordinator.h"
+#include "replication/values/anchors.h"
 #include "replication/values/bytes.h"
 #include "replication/values/slot.h"
 #include "replication/values/varint.h"
@@ -173,11 +174,10 @@ static struct compare *open_for(struct compares *compares, uint16_t member, bool
 }
 
 /* Adds a read; `digest` means nothing until the row has been looked at. */
-static void add(struct compares *compares, struct compare *compare, uint64_t tag, bool brief,
+static void add(struct compares *compares, struct compare *compare, struct glance_asker asker,
                 const struct row_name *row, uint64_t digest) {
     put_key(compare, digest, row);
-    compare->reads->items[compare->reads->count].tag = tag;
-    compare->reads->items[compare->reads->count++].brief = brief;
+    compare->reads->items[compare->reads->count++].asker = asker;
     compares->reads += !compare->turns;
 }
 
@@ -212,7 +212,8 @@ bool op_compare_start(struct compares *compares, const struct client_request *cl
         member == MEMBER_NONE ? NULL : open_for(compares, member, false, row.key.len);
     if (compare == NULL)
         return false;
-    add(compares, compare, client->tag, client->brief, &row, 0);
+    add(compares, compare, (struct glance_asker){client->tag, client->brief, client->unpaged}, &row,
+        0);
     compare->patience_us = patience_us < compare->patience_us ? patience_us : compare->patience_us;
     return true;
 }
@@ -223,7 +224,7 @@ bool op_compare_turn(struct compares *compares, uint16_t member, uint64_t id,
         name->key.len > LONGEST_KEY ? NULL : open_for(compares, member, true, name->key.len);
     if (compare == NULL)
         return false;
-    add(compares, compare, id, false, name, digest);
+    add(compares, compare, (struct glance_asker){.tag = id}, name, digest);
     compare->patience_us = (uint64_t)compares->co->core->conf.request_timeout_ms * 1000 / 4;
     return true;
 }
@@ -231,9 +232,9 @@ bool op_compare_turn(struct compares *compares, uint16_t member, uint64_t id,
 /* ---- reads that end ------------------------------------------------------------------------------- */
 
 /* Leaves a read to op_read. Its time has begun when it was first asked about. */
-static void pass_on(struct coordinator *co, uint64_t tag, bool brief, struct resp_slice key,
+static void pass_on(struct coordinator *co, struct glance_asker asker, struct resp_slice key,
                     uint64_t since_us, bool thorough) {
-    const struct requester from = {.tag = tag};
+    const struct requester from = {.tag = asker.tag};
     struct request *request;
     enum rd_err err = coordinator_open(co, REQUEST_READ, &from, key.data, key.len, &request);
     if (err != RD_OK) {
@@ -244,7 +245,7 @@ static void pass_on(struct coordinator *co, uint64_t tag, bool brief, struct res
     coordinator_deadline_at(co, request,
                             since_us + (uint64_t)co->core->conf.request_timeout_ms * 1000);
     request->read.ask_all = thorough;
-    request->read.brief = brief;
+    request->read.brief = asker.brief;
     op_read_start(co, request, 2, false);
 }
 
@@ -292,7 +293,7 @@ static void end_turns(struct coordinator *co, struct client_glances *turns, cons
         uint64_t ids[RMW_LISTED];
         const uint32_t count = (uint32_t)least(RMW_LISTED, turns->count - first);
         for (uint32_t i = 0; i < count; i++)
-            ids[i] = turns->items[first + i].tag;
+            ids[i] = turns->items[first + i].asker.tag;
         expect_turns(co, ids, count);
         for (uint32_t i = 0; i < count; i++) {
             struct request *request = coordinator_find(co, ids[i]);
@@ -321,9 +322,9 @@ static void end_reads(struct compares *compares, struct compare *compare, const 
         (void)whole;
         bool decoded = (compare->decoded >> i & 1) != 0;
         if (!is_same(same, i))
-            pass_on(co, reads->items[i].tag, reads->items[i].brief, row.key, since_us, thorough);
+            pass_on(co, reads->items[i].asker, row.key, since_us, thorough);
         else if (decoded)
-            op_compare_show(co, reads->items[i].tag, row.key, &compare->objects[i]);
+            op_compare_show(co, reads->items[i].asker.tag, row.key, &compare->objects[i]);
         else
             reads->items[reads->count++] = reads->items[i];
         if (decoded)
@@ -343,11 +344,11 @@ static void end(struct compares *compares, struct compare *compare, const uint8_
 
 static const uint8_t nothing[GLANCES_MAX / 8];
 
-enum copied { COPIED, NO_ROOM, NOT_PLAIN };
+enum copied { COPIED, NO_ROOM, NOT_PLAIN, PAGED };
 
 /* Keeps what memory has of a row for the compare's next read; `*digest`: 0 if there is none. */
 static enum copied copy_row(struct coordinator *co, const struct row_name *name,
-                            struct compare *compare, uint64_t *digest) {
+                            struct compare *compare, bool unpaged, uint64_t *digest) {
     const struct core *core = co->core;
     struct client_glances *reads = compare->reads;
     struct client_glance *out = &reads->items[reads->count].glance;
@@ -360,8 +361,13 @@ static enum copied copy_row(struct coordinator *co, const struct row_name *name,
     if (row.bytes.data == NULL)
         return COPIED;
     if (object_glance(row.bytes.data, row.bytes.len, core->now.wall_us / 1000, &seen) != RD_OK) {
-        if (recent_open(&co->replica->recent, &row, &compare->objects[reads->count]) != RD_OK)
+        struct object *object = &compare->objects[reads->count];
+        if (recent_open(&co->replica->recent, &row, object) != RD_OK)
             return NOT_PLAIN;
+        if (unpaged && anchors_are_shown(object, core->now.wall_us / 1000)) {
+            object_free(object);
+            return PAGED;
+        }
         compare->decoded |= UINT64_C(1) << reads->count;
         return COPIED;
     }
@@ -393,16 +399,19 @@ static void look(struct compares *compares, struct compare *compare) {
     reads->count = 0;
     compare->len = 0;
     for (uint32_t i = 0; i < count; i++) {
-        const uint64_t tag = reads->items[i].tag;
-        const bool brief = reads->items[i].brief;
-        enum copied copied = rest != NULL ? NO_ROOM : copy_row(co, &rows[i], compare, &digest);
+        const struct glance_asker asker = reads->items[i].asker;
+        enum copied copied =
+            rest != NULL ? NO_ROOM : copy_row(co, &rows[i], compare, asker.unpaged, &digest);
         if (copied == COPIED)
-            add(compares, compare, tag, brief, &rows[i], digest);
+            add(compares, compare, asker, &rows[i], digest);
+        else if (copied == PAGED)
+            coordinator_turn_away(co, &(struct requester){.tag = asker.tag}, RD_EAGAIN,
+                                  "the collection has pages");
         else if (copied == NO_ROOM &&
                  (rest != NULL || (rest = open_new(compares, compare->member, false)) != NULL))
-            add(compares, rest, tag, brief, &rows[i], 0);
+            add(compares, rest, asker, &rows[i], 0);
         else
-            pass_on(co, tag, brief, rows[i].key, co->core->now.mono_us, false);
+            pass_on(co, asker, rows[i].key, co->core->now.mono_us, false);
     }
     if (rest != NULL)
         rest->patience_us = compare->patience_us;

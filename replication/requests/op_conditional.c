@@ -7,6 +7,7 @@
 #include <assert.h>
 
 #include "replication/requests/coordinator.h"
+#include "replication/requests/together.h"
 
 /* The sender and the replica that takes its write. */
 #define HOMES_HEARD 2
@@ -118,29 +119,74 @@ static bool all_are_planned(const struct write_targets *to) {
     return to->home_count > 1 && to->all[0].member == MEMBER_SELF;
 }
 
-bool op_conditional_send(struct coordinator *co, struct request *head, struct replica_entry *entry,
-                         struct object *next) {
-    struct write_targets *to = &head->write.to;
-    struct blob *frame = NULL;
-    assert(head->kind == REQUEST_WRITE && head->write.round == 1 && !head->write.sent);
-    if (!all_are_planned(to) ||
-        write_targets_conditional_frame(head, replica_digest(entry), &frame) != RD_OK ||
-        !replica_reserve(entry)) {
+static bool is_written(const struct request *leg) {
+    assert(leg->kind == REQUEST_WRITE && leg->write.round <= 1 && !leg->write.sent);
+    return leg->write.round == 1;
+}
+
+/* Errors: as wire_encode. */
+static enum rd_err make_frame(struct request *const *legs, struct replica_entry *const *entries,
+                              size_t count, struct blob **out) {
+    struct buf frames = {0};
+    enum rd_err err = RD_OK;
+    if (count == 1)
+        return write_targets_conditional_frame(legs[0], replica_digest(entries[0]), out);
+    for (size_t i = 0; i < count && err == RD_OK; i++) {
+        struct blob *frame = NULL;
+        err = write_targets_conditional_frame(legs[i], replica_digest(entries[i]), &frame);
+        if (err == RD_OK)
+            err = buf_append(&frames, frame->bytes, frame->len);
         blob_unref(frame);
-        object_free(next);
-        return false;
     }
-    head->kind = REQUEST_CONDITIONAL;
-    head->rmw->conditional = (struct conditional){
-        .entry = entry, .next = *next, .incarnation = co->core->actors.incarnation};
+    if (err == RD_OK)
+        err = together_frame(resp_slice_of(&frames), out);
+    buf_free(&frames);
+    return err;
+}
+
+/* Makes a leg one that is out, behind `last` in the ring; NULL: it is the first. */
+static void put_out(struct coordinator *co, struct request *leg, struct request *last,
+                    struct replica_entry *entry, struct object *next) {
+    struct write_targets *to = &leg->write.to;
+    const struct blob *sent = leg->write.delta != NULL ? leg->write.delta : leg->write.encoded;
+    replica_reserve(entry);
+    leg->kind = REQUEST_CONDITIONAL;
+    leg->rmw->conditional =
+        (struct conditional){.entry = entry,
+                             .next_leg = last != NULL ? last->rmw->conditional.next_leg : leg,
+                             .next = *next,
+                             .incarnation = co->core->actors.incarnation};
     *next = (struct object){0};
-    for (uint8_t i = 1; i < to->home_count; i++) {
-        struct write_target *home = &to->all[i];
-        home->asked = peers_send(co->peers, home->member, frame);
-        assert(home->asked); /* it is healthy, so it has a link */
+    if (last != NULL)
+        last->rmw->conditional.next_leg = leg;
+    for (struct write_target *home = to->all + 1; home < to->all + to->home_count; home++) {
+        home->asked = home->conditional = true;
         home->asked_us = co->core->now.mono_us;
         coordinator_carries(co, home->member,
-                            core_cargo_of(co->core, head->write.encoded, frame->len));
+                            core_cargo_of(co->core, leg->write.encoded, sent->len));
+    }
+}
+
+bool op_conditional_send(struct coordinator *co, struct request *const *legs,
+                         struct replica_entry *const *entries, struct object *next, size_t count) {
+    struct request *last = NULL;
+    struct blob *frame = NULL;
+    for (size_t i = 0; i < count; i++)
+        if (is_written(legs[i]) &&
+            (!all_are_planned(&legs[i]->write.to) || !replica_can_reserve(entries[i])))
+            return false;
+    if (make_frame(legs, entries, count, &frame) != RD_OK)
+        return false;
+    for (size_t i = 0; i < count; i++)
+        if (is_written(legs[i])) {
+            put_out(co, legs[i], last, entries[i], &next[i]);
+            last = legs[i];
+        }
+    assert(last != NULL);
+    for (uint8_t i = 1; i < last->write.to.home_count; i++) {
+        const bool sent = peers_send(co->peers, last->write.to.all[i].member, frame);
+        assert(sent); /* it is healthy, so it has a link */
+        (void)sent;
     }
     blob_unref(frame);
     co->core->stats.conditional_writes++;
@@ -149,12 +195,22 @@ bool op_conditional_send(struct coordinator *co, struct request *head, struct re
 
 /* ---- how it ends ----------------------------------------------------------------------------- */
 
-/* Leaves the own copy as it is. */
+/* For a walk around the ring that has begun at `head`: the leg behind `leg`, or NULL. */
+static struct request *next_leg(const struct request *head, const struct request *leg) {
+    struct request *next = leg->rmw->conditional.next_leg;
+    return next == head ? NULL : next;
+}
+
+/* Leaves the own copies as they are. No answer is awaited any more. */
 static void withdraw(struct coordinator *co, struct request *head) {
-    struct conditional *conditional = &head->rmw->conditional;
-    replica_release(co->replica, conditional->entry);
-    object_free(&conditional->next);
-    *conditional = (struct conditional){0};
+    for (struct request *leg = head; leg != NULL; leg = next_leg(head, leg)) {
+        struct conditional *conditional = &leg->rmw->conditional;
+        replica_release(co->replica, conditional->entry);
+        conditional->entry = NULL;
+        object_free(&conditional->next);
+        for (uint8_t i = 0; i < leg->write.to.count; i++)
+            leg->write.to.all[i].asked = false;
+    }
 }
 
 /* A replica may have the dots of the write, which the own copy will never get. */
@@ -163,10 +219,15 @@ static void burn_dots(struct coordinator *co, uint64_t incarnation) {
         core_begin_incarnation(co->core);
 }
 
-static void fail_unknown(struct coordinator *co, struct request *head) {
+void op_conditional_ended(struct coordinator *co, struct request *head) {
+    if (head->rmw->conditional.entry == NULL)
+        return;
     burn_dots(co, head->rmw->conditional.incarnation);
     withdraw(co, head);
     co->core->stats.quorum_failures_write++;
+}
+
+static void fail_unknown(struct coordinator *co, struct request *head) {
     coordinator_fail(co, head, RD_EUNKNOWN,
                      "no other replica has acknowledged it, and not all have refused it: the "
                      "write may have happened");
@@ -175,26 +236,44 @@ static void fail_unknown(struct coordinator *co, struct request *head) {
 static void read_instead(struct coordinator *co, struct request *head) {
     withdraw(co, head);
     co->core->stats.conditional_refusals++;
-    coordinator_rename(co, head); /* the next write has the same round */
-    op_write_release(head);
-    op_rmw_read_homes(co, head);
+    for (struct request *leg = head; leg != NULL; leg = next_leg(head, leg))
+        coordinator_rename(co, leg); /* the next write has the same round */
+    if (head->rmw->multi != NULL) {
+        op_multi_refused(co, head->rmw->multi);
+    } else if (head->rmw->together != 0) {
+        fail_unknown(co, head); /* its transaction has said so already */
+    } else {
+        op_write_release(head);
+        op_rmw_read_homes(co, head);
+    }
 }
 
-/* Stores it here, and goes on as an ordinary write. False: the request has ended. */
-static bool make_ordinary(struct coordinator *co, struct request *head) {
-    struct conditional *conditional = &head->rmw->conditional;
-    const struct asker asker = request_asker(head, head->write.round);
-    enum rd_err err = replica_redeem(co->replica, conditional->entry, &conditional->next,
-                                     head->write.encoded, &asker);
+/* Error: RD_ENOMEM. */
+static enum rd_err store_here(struct coordinator *co, struct request *leg, bool taken) {
+    struct conditional *conditional = &leg->rmw->conditional;
+    struct replica_entry *entry = conditional->entry;
+    const struct asker asker = request_asker(leg, leg->write.round);
     conditional->entry = NULL;
-    head->kind = REQUEST_WRITE;
-    head->write.sent = true;
-    if (err != RD_OK) {
-        burn_dots(co, conditional->incarnation);
+    leg->kind = REQUEST_WRITE;
+    leg->write.sent = true;
+    leg->write.taken = taken;
+    return replica_redeem(co->replica, entry, &conditional->next, leg->write.encoded, &asker,
+                          conditional->next_leg != leg);
+}
+
+/* Stores it here, and goes on as an ordinary write. `taken`: another home has stored it. False: the
+ * request has ended. */
+static bool make_ordinary(struct coordinator *co, struct request *head, bool taken) {
+    bool stored = true;
+    for (struct request *leg = head; leg != NULL; leg = next_leg(head, leg))
+        stored &= store_here(co, leg, taken) == RD_OK;
+    if (!stored) {
+        burn_dots(co, head->rmw->conditional.incarnation);
         coordinator_fail(co, head, RD_EUNKNOWN, "out of memory; the write may have happened");
         return false;
     }
-    op_write_send(co, head);
+    for (struct request *leg = head; leg != NULL; leg = next_leg(head, leg))
+        op_write_send(co, leg);
     return true;
 }
 
@@ -207,7 +286,7 @@ static bool may_go_on_unheard(const struct coordinator *co, const struct request
 }
 
 static void go_on_unheard(struct coordinator *co, struct request *head) {
-    if (make_ordinary(co, head))
+    if (make_ordinary(co, head, false))
         op_write_review(co, head);
 }
 
@@ -216,9 +295,13 @@ static void count_out(struct coordinator *co, struct request *head, struct write
                       bool refused) {
     struct conditional *conditional = &head->rmw->conditional;
     const uint8_t others = head->write.to.home_count - 1;
-    home->asked = false;
-    conditional->refused += refused;
-    conditional->failed += !refused;
+    const ptrdiff_t place = home - head->write.to.all;
+    for (struct request *leg = head; leg != NULL; leg = next_leg(head, leg)) {
+        assert(leg->write.to.all[place].member == home->member);
+        leg->write.to.all[place].asked = leg->write.to.all[place].conditional = false;
+        leg->rmw->conditional.refused += refused;
+        leg->rmw->conditional.failed += !refused;
+    }
     if (conditional->refused + conditional->failed < others)
         return;
     if (conditional->failed == 0)
@@ -237,8 +320,7 @@ void op_conditional_answer(struct coordinator *co, struct request *head,
     } else if (answer->err != RD_OK) {
         peers_served_since(co->peers, home->member, home->asked_us);
         count_out(co, head, home, answer->err == RD_EAGAIN);
-    } else if (make_ordinary(co, head)) {
-        head->write.taken = true;
+    } else if (make_ordinary(co, head, true)) {
         op_write_answer(co, head, answer);
     }
 }
@@ -255,7 +337,7 @@ void op_conditional_review(struct coordinator *co, struct request *head) {
         if (to->all[i].asked &&
             !coordinator_holds_up(co, head, to->all[i].member, true, to->all[i].asked_us))
             return;
-    if (may_go_on_unheard(co, head))
+    if (head->rmw->conditional.entry != NULL && may_go_on_unheard(co, head))
         go_on_unheard(co, head);
 }
 
@@ -272,6 +354,11 @@ void op_conditional_check(const struct request *head) {
     uint8_t awaited = 0;
     for (uint8_t i = 0; i < to->count; i++)
         awaited += to->all[i].asked;
-    assert(conditional->entry != NULL && !head->replied && to->count == to->home_count);
+    assert(!head->replied && to->count == to->home_count);
+    if (conditional->entry == NULL) { /* another leg has ended, and so has their transaction */
+        assert(awaited == 0 && head->rmw->together != 0 && head->rmw->multi == NULL);
+        return;
+    }
+    assert(conditional->next_leg->kind == REQUEST_CONDITIONAL);
     assert(awaited > 0 && awaited + conditional->refused + conditional->failed == to->count - 1);
 }

@@ -11,6 +11,10 @@
  * The replica that takes it and this node are a read quorum. So it needs R <= 2, and a W with which
  * every write is on one of any two home replicas.
  *
+ * A write to a collection with pages (op_large.h) is one frame, TOGETHER, with a condition for
+ * each object. Pages that it has only looked at are named too, with nothing to store. A replica
+ * takes all of it, or refuses it with one answer. What one leg hears holds for all.
+ *
  * While the write is out, the own copy is reserved (replica_reserve) and the write is in no hint: a
  * refused one must not spread. Its dot is used again if all have refused. If one may have taken it
  * unheard, this node takes a new incarnation. A replica ignores a second copy of the frame, which
@@ -39,7 +43,8 @@ struct write_answer;
 
 /* Part of a turn, or of a proposal (op_propose.h). Zeroed: no conditional write is out. */
 struct conditional {
-    struct replica_entry *entry; /* the own copy, reserved */
+    struct replica_entry *entry; /* the own copy, reserved; NULL: it has been withdrawn */
+    struct request *next_leg;    /* a ring of all that are written by one frame */
     struct object next;          /* owned: what it is to become */
     uint64_t incarnation;        /* of the dots in that */
     uint8_t refused, failed;     /* so many homes have said no, or will not say anything */
@@ -51,10 +56,15 @@ struct conditional {
 /* True if the turn of `head` may compute from the own copy without asking anybody. */
 bool op_conditional_may_try(const struct coordinator *co, const struct request *head);
 
-/* Sends the round that was planned on `entry`, whose object is `next` (taken over, zeroed). False:
- * it cannot be, and nothing has left this node. */
-bool op_conditional_send(struct coordinator *co, struct request *head, struct replica_entry *entry,
-                         struct object *next);
+/* Sends the rounds that were planned for `count` requests: one turn, or the legs of a transaction.
+ * `entries` are their own copies, and `next` their new objects, which are taken over and zeroed. A
+ * leg without a round only adds its condition. False: it cannot be; nothing has left this node, and
+ * nothing was taken over. */
+bool op_conditional_send(struct coordinator *co, struct request *const *legs,
+                         struct replica_entry *const *entries, struct object *next, size_t count);
+
+/* A REQUEST_CONDITIONAL is being answered with an error: what is out is given up. */
+void op_conditional_ended(struct coordinator *co, struct request *head);
 
 /* The events of a REQUEST_CONDITIONAL, as in struct request_row. Each may end the request. */
 void op_conditional_answer(struct coordinator *co, struct request *head,

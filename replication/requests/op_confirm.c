@@ -46,6 +46,28 @@ static bool ask(struct compares *compares, struct request *head, const struct ro
     return true;
 }
 
+/* Has the copy confirmed, or the homes read. May end the request. */
+static void confirm(struct compares *compares, struct request *head, const struct row_name *name) {
+    if (!ask(compares, head, name))
+        op_rmw_read_homes(compares->co, head);
+    else if (head->rmw->unconfirmed == 0)
+        op_rmw_confirmed(compares->co, head);
+}
+
+static struct row_name row_of(const struct request *request) {
+    return (struct row_name){request->hash_slot, {request->key->bytes, request->key->len}};
+}
+
+static void confirm_legs(struct compares *compares, const struct multi *multi) {
+    size_t count;
+    struct request *const *legs = op_multi_legs(multi, &count);
+    for (size_t i = 0; i < count; i++)
+        if (legs[i] != NULL && legs[i]->kind == REQUEST_CONFIRM) {
+            const struct row_name name = row_of(legs[i]);
+            confirm(compares, legs[i], &name);
+        }
+}
+
 void op_confirm_run(struct compares *compares) {
     struct coordinator *co = compares->co;
     const struct store_view *view = &co->core->view;
@@ -55,10 +77,12 @@ void op_confirm_run(struct compares *compares) {
     assert(co->rmw.listed_count <= RMW_LISTED);
     for (uint32_t i = 0; i < co->rmw.listed_count; i++) {
         struct request *head = coordinator_find(co, co->rmw.listed[i]);
+        if (head != NULL && head->kind == REQUEST_MULTI)
+            confirm_legs(compares, head->rmw->multi);
         if (head == NULL || head->kind != REQUEST_CONFIRM)
             continue;
         heads[count] = head;
-        rows[count++] = (struct row_name){head->hash_slot, {head->key->bytes, head->key->len}};
+        rows[count++] = row_of(head);
     }
     co->rmw.listed_count = 0;
     if (view->prefetch != NULL && count > 1)
@@ -66,10 +90,8 @@ void op_confirm_run(struct compares *compares) {
     for (uint32_t i = 0; i < count; i++)
         if (!heads[i]->rmw->tried && op_conditional_may_try(co, heads[i]))
             op_rmw_try_unasked(co, heads[i]);
-        else if (!ask(compares, heads[i], &rows[i]))
-            op_rmw_read_homes(co, heads[i]);
-        else if (heads[i]->rmw->unconfirmed == 0)
-            op_rmw_confirmed(co, heads[i]);
+        else
+            confirm(compares, heads[i], &rows[i]);
 }
 
 void op_confirm_answer(struct coordinator *co, struct request *head, bool same) {

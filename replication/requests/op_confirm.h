@@ -11,6 +11,8 @@
  * this object is on my disk, and I have no turn for the key. A node that is the key's only home
  * replica has nobody to ask, and computes at once.
  *
+ * A transaction (op_multi.h) is listed once, and each of its legs is confirmed or reads on its own.
+ *
  * Nothing has been computed or written until all have confirmed. So whatever else happens (a "no",
  * a late answer, a broken link, a peer's turn, new home replicas, an own copy that has changed)
  * needs no rule of its own: the turn reads the replicas, as if it had just begun.

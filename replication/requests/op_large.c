@@ -67,7 +67,7 @@ static enum rd_err open_one(struct coordinator *co, struct large_attempt *attemp
     const struct core *core = co->core;
     struct request *leg = attempt->legs[i];
     struct rmw *rmw = leg->rmw;
-    bool unsure = attempt->torn || awaits_parts(core);
+    bool unsure = attempt->torn || attempt->unasked || awaits_parts(core);
     struct large_setup setup = {.key = key_of(leg),
                                 .head = &rmw->basis,
                                 .elements = &rmw->elements,
@@ -79,6 +79,7 @@ static enum rd_err open_one(struct coordinator *co, struct large_attempt *attemp
                                 .writer = core->actors.incarnation,
                                 .since = attempt->stamp + 1,
                                 .missing = unsure ? UINT32_MAX : rmw->missing,
+                                .unasked = attempt->unasked,
                                 .agreed = rmw->change.agreed,
                                 .alone = rmw->change.alone,
                                 .sweeps = attempt->sweeps != 0,
@@ -97,8 +98,8 @@ static enum rd_err open_one(struct coordinator *co, struct large_attempt *attemp
         struct rmw *page = attempt->legs[k]->rmw;
         struct resp_slice owner;
         struct page_id id;
-        page->change.agreed =
-            false; /* counters keep their parts: each has the stamp of its anchor */
+        /* counters keep their parts: each has the stamp of its anchor */
+        page->change.agreed = page->change.may_ask = false;
         if (!page_parse(key_of(attempt->legs[k]), &owner, &id) ||
             resp_slice_compare(owner, setup.key) != 0)
             continue;
@@ -203,6 +204,12 @@ static enum rd_err apply(struct coordinator *co, struct large_attempt *attempt, 
     return err;
 }
 
+static void note_needs(struct large_attempt *attempt) {
+    for (size_t i = 0; attempt->unasked && i < attempt->named; i++)
+        attempt->needs_homes |=
+            large_at(attempt, i) == NULL || large_needs_all_homes(large_at(attempt, i));
+}
+
 enum rd_err op_large_close(struct coordinator *co, struct large_attempt *attempt, enum rd_err err) {
     const enum rd_err own = judge_rankings(co, attempt);
     if (own != RD_OK)
@@ -210,10 +217,12 @@ enum rd_err op_large_close(struct coordinator *co, struct large_attempt *attempt
     for (size_t i = 0; i < attempt->named; i++)
         learn(co, attempt, i);
     enum rd_err noted = note_wanted(attempt);
+    note_needs(attempt);
     if (attempt->again)
         return noted;
     for (size_t i = 0; i < attempt->named && err == RD_OK; i++)
         err = large_at(attempt, i) != NULL ? apply(co, attempt, i) : RD_OK;
+    note_needs(attempt);
     for (size_t i = attempt->named; i < attempt->count; i++)
         attempt->places[i].changed = elements_change_count(attempt->places[i].elements) > 0;
     return err != RD_OK ? err : note_wanted(attempt);

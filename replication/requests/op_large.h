@@ -10,6 +10,9 @@
  * the homes together had when that reading began. Mostly the own copies are current, and then one
  * reading is enough: which pages are needed is first guessed from the own head and root.
  *
+ * A conditional write (op_conditional.h) hears one other home. So it is computed as if all were
+ * missing, which is always safe, and given up where that would leave something in doubt.
+ *
  * This is one attempt to compute it. Nothing of it outlives the step. */
 #ifndef RD_REPLICATION_REQUESTS_OP_LARGE_H
 #define RD_REPLICATION_REQUESTS_OP_LARGE_H
@@ -33,11 +36,13 @@ struct large_attempt {
     struct request *const *legs; /* borrowed: the keys that were named, then pages */
     struct rmw_place *places;    /* borrowed: one for each, from op_rmw_fill_place */
     size_t named, count;
-    uint64_t stamp;  /* the newest of all that was read */
-    uint8_t sweeps;  /* the kind whose dead elements are removed in the place of a command; or 0 */
-    bool torn;       /* the objects kept changing while they were read */
-    bool again;      /* it has to be computed again: at once, or when these have been read: */
-    struct buf keys; /* of pages, as client_reply_add_key packs them */
+    uint64_t stamp;   /* the newest of all that was read */
+    uint8_t sweeps;   /* the kind whose dead elements are removed in the place of a command; or 0 */
+    bool torn;        /* the objects kept changing while they were read */
+    bool unasked;     /* they are the own copies, and no other home has been asked */
+    bool needs_homes; /* the result is worth less without all homes (large_needs_all_homes) */
+    bool again;       /* it has to be computed again: at once, or when these have been read: */
+    struct buf keys;  /* of pages, as client_reply_add_key packs them */
     size_t key_count;
     bool descends;         /* these will name more pages, which the own copies can tell */
     struct large **larges; /* private: for each named key, or NULL; NULL: none is large */

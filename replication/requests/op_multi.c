@@ -9,39 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replication/replica/new_object.h"
-#include "replication/requests/coordinator.h"
+#include "replication/requests/op_multi_private.h"
 #include "replication/values/varint.h"
-
-/* Commands that share a turn read so many pages together at most. */
-#define MOST_SHARED_PAGES 1024
-
-/* Head and pages are read so often at most in order to have them as of one moment. */
-#define MOST_READINGS 3
-
-enum multi_state { MULTI_TURNS, MULTI_READING, MULTI_GATHERING, MULTI_WRITING };
-
-struct multi {
-    struct request *parent;
-    struct multi *next_due;
-    enum multi_state state;
-    bool due;       /* it is in the list of those that op_multi_settle looks at */
-    bool out;       /* something was written */
-    uint32_t here;  /* so many legs have come to the end of the state */
-    uint32_t looks; /* after the last round */
-    uint32_t round; /* so many times it was written */
-    uint64_t stamp; /* see op_multi_stamp */
-    struct buf reply;
-    enum rd_err err; /* of a leg that has ended */
-    char text[sizeof(((struct client_reply *)0)->text)];
-    bool single;           /* the order is about one key: see op_multi_take_over */
-    size_t named, count;   /* legs: of the keys of the order; and with pages (op_large.h) */
-    bool is_large;         /* a key has pages, or is to get some */
-    bool guesses;          /* the own copies tell the pages, before the homes are read */
-    uint32_t readings;     /* since pages were last added */
-    uint64_t digest;       /* of all that was known before the last one */
-    struct request **legs; /* owned array, in the order of the keys; NULL: it has ended */
-};
 
 bool op_multi_is_out(const struct multi *multi) {
     return multi->out;
@@ -51,8 +20,9 @@ uint64_t op_multi_stamp(const struct multi *multi) {
     return multi->stamp;
 }
 
-static bool has_pages(const struct multi *multi) {
-    return multi->count > multi->named;
+struct request *const *op_multi_legs(const struct multi *multi, size_t *count) {
+    *count = multi->count;
+    return multi->legs;
 }
 
 static void multi_free(struct multi *multi) {
@@ -87,7 +57,7 @@ static void take_off(struct coordinator *co, struct multi *multi) {
     multi->due = false;
 }
 
-static void fail(struct coordinator *co, struct multi *multi, enum rd_err err, const char *text) {
+void multi_fail(struct coordinator *co, struct multi *multi, enum rd_err err, const char *text) {
     char why[sizeof(multi->text)];
     if (multi->out && err != RD_EUNKNOWN) {
         err = RD_EUNKNOWN;
@@ -104,16 +74,14 @@ static void fail(struct coordinator *co, struct multi *multi, enum rd_err err, c
     coordinator_fail(co, multi->parent, err, "%s", why);
 }
 
-/* Nothing was written by this round. */
-static void fail_clean(struct coordinator *co, struct multi *multi, enum rd_err err) {
+void multi_fail_clean(struct coordinator *co, struct multi *multi, enum rd_err err) {
     char text[sizeof(multi->text)];
     const char *why = multi->is_large ? op_large_explain(&err) : NULL;
     snprintf(text, sizeof(text), "%s; nothing was written", why != NULL ? why : rd_err_text(err));
-    fail(co, multi, err, text);
+    multi_fail(co, multi, err, text);
 }
 
-/* Nothing was written, and a home is back: the transaction is computed there. */
-static void hand_over(struct coordinator *co, struct multi *multi) {
+void multi_hand_over(struct coordinator *co, struct multi *multi) {
     struct request *parent = multi->parent;
     take_off(co, multi);
     for (size_t i = 0; i < multi->count; i++) {
@@ -125,15 +93,7 @@ static void hand_over(struct coordinator *co, struct multi *multi) {
     op_rmw_hand_over(co, parent);
 }
 
-/* Others have written in between: what was written stands beside theirs. */
-static void fail_unsure(struct coordinator *co, struct multi *multi) {
-    fail(co, multi, RD_EUNKNOWN,
-         "other writes came in between: yours is a sibling of theirs, and later commands may or "
-         "may not start from it");
-}
-
-/* Answers, and lets the legs go. Those that were written in the last round wait for late answers. */
-static void succeed(struct coordinator *co, struct multi *multi) {
+void multi_succeed(struct coordinator *co, struct multi *multi) {
     struct client_reply *reply =
         multi->single ? op_rmw_reply(co, multi->parent) : coordinator_reply_new(co, RD_OK);
     uint32_t stand_ins = 0;
@@ -207,7 +167,7 @@ void op_multi_lost(struct coordinator *co, struct request *leg, const struct cli
     make_due(co, multi);
 }
 
-static void enter(struct multi *multi, enum multi_state state) {
+void multi_enter(struct multi *multi, enum multi_state state) {
     multi->state = state;
     multi->here = state == MULTI_TURNS ? (uint32_t)multi->count : 0; /* pages are to come */
     for (size_t i = 0; i < multi->count; i++)
@@ -215,17 +175,59 @@ static void enter(struct multi *multi, enum multi_state state) {
             multi->legs[i]->rmw->here = i < multi->here;
 }
 
+/* True if a replica is likely to be storing a write of the turn before. */
+static bool follows_a_write(const struct multi *multi) {
+    bool follows = false;
+    for (size_t i = 0; i < multi->named; i++)
+        follows |= multi->legs[i]->rmw->follows;
+    return follows;
+}
+
+/* The first time the other homes only have to confirm the own copies: op_confirm_run asks them. */
 static void read_all(struct coordinator *co, struct multi *multi) {
-    enter(multi, MULTI_READING);
+    const bool confirms = !multi->has_asked && !follows_a_write(multi) &&
+                          co->core->view.peek != NULL && co->rmw.listed_count < RMW_LISTED;
+    multi->has_asked = true;
+    multi->unasked = false;
+    multi_enter(multi, MULTI_READING);
+    if (confirms)
+        co->rmw.listed[co->rmw.listed_count++] = request_id(multi->parent);
     for (size_t i = 0; i < multi->count && multi->err == RD_OK; i++) {
-        multi->legs[i]->rmw->rereads = has_pages(multi);
-        op_rmw_read_homes(co, multi->legs[i]);
+        struct request *leg = multi->legs[i];
+        leg->rmw->rereads = multi_has_pages(multi);
+        leg->rmw->unasked = false;
+        if (confirms)
+            leg->kind = REQUEST_CONFIRM;
+        else
+            op_rmw_read_homes(co, leg);
     }
+}
+
+void multi_read_again(struct coordinator *co, struct multi *multi) {
+    for (size_t i = 0; i < multi->count; i++)
+        op_rmw_keep_seen(multi->legs[i]);
+    read_all(co, multi);
+}
+
+void op_multi_refused(struct coordinator *co, struct multi *multi) {
+    assert(multi->round == 1 && multi->err == RD_OK);
+    multi->out = false;
+    multi->round = 0;
+    multi->has_asked = true; /* they would not confirm either */
+    multi_read_again(co, multi);
+}
+
+/* True if the reply has been computed already, from copies that all homes have confirmed since. */
+static bool is_answered(const struct multi *multi) {
+    bool answered = multi->state == MULTI_READING;
+    for (size_t i = 0; i < multi->count && answered; i++)
+        answered = multi->legs[i]->rmw->confirmed && multi->legs[i]->rmw->answered;
+    return answered;
 }
 
 bool op_multi_gives_way(struct coordinator *co, struct request *leg) {
     struct multi *multi = leg->rmw->multi;
-    if (multi->out || multi->state > MULTI_READING || has_pages(multi))
+    if (multi->out || multi->state > MULTI_READING || multi_has_pages(multi))
         return false;
     if (multi->state == MULTI_READING && leg->rmw->here) {
         leg->rmw->here = false;
@@ -239,7 +241,7 @@ bool op_multi_gives_way(struct coordinator *co, struct request *leg) {
 static void gather(struct coordinator *co, struct multi *multi) {
     struct blob *keys[RMW_MOST_KEYS];
     struct asker asker = request_asker(multi->parent, 0);
-    enter(multi, MULTI_GATHERING);
+    multi_enter(multi, MULTI_GATHERING);
     for (size_t i = 0; i < multi->count && multi->err == RD_OK; i++) {
         keys[i] = multi->legs[i]->key;
         op_rmw_open_write(co, multi->legs[i]);
@@ -248,7 +250,7 @@ static void gather(struct coordinator *co, struct multi *multi) {
         return;
     struct replica *own = multi->legs[0]->write.standing_in ? co->hints : co->replica;
     if (replica_gather(own, keys, multi->count, &asker) != RD_OK)
-        fail_clean(co, multi, RD_ENOMEM);
+        multi_fail_clean(co, multi, RD_ENOMEM);
 }
 
 /* ---- starting ------------------------------------------------------------------------------------ */
@@ -321,7 +323,7 @@ static struct multi *open_multi(struct coordinator *co, struct request *parent) 
     enum rd_err err = open_legs(co, multi, &key, &parent->order.others);
     multi->named = multi->count;
     if (err != RD_OK)
-        fail_clean(co, multi, err);
+        multi_fail_clean(co, multi, err);
     return err == RD_OK ? multi : NULL;
 }
 
@@ -331,12 +333,11 @@ void op_multi_start(struct coordinator *co, struct request *parent) {
         op_rmw_start(co, multi->legs[i]);
 }
 
-/* Adds a leg for each of these pages, and lines them up. */
-static void add_pages(struct coordinator *co, struct multi *multi, const struct buf *keys) {
+void multi_add_pages(struct coordinator *co, struct multi *multi, const struct buf *keys) {
     size_t first = multi->count;
     enum rd_err err = open_legs(co, multi, NULL, keys);
     if (err != RD_OK) {
-        fail_clean(co, multi, err);
+        multi_fail_clean(co, multi, err);
         return;
     }
     for (size_t i = first; i < multi->count; i++)
@@ -357,356 +358,20 @@ void op_multi_take_over(struct coordinator *co, struct request *head) {
     head->rmw->key = NULL;
     key->head = multi->legs[0];
     key->head->rmw->key = key;
+    key->head->rmw->follows = head->rmw->follows;
     op_multi_arrived(co, key->head);
     op_large_root(co, head, &root);
     if (buf_len(&root) > 0) {
         take_off(co, multi);
         multi->guesses = true;
-        add_pages(co, multi, &root);
+        /* Only reads repair a replica that is behind: it would get the whole head each time. */
+        multi->unasked = head->rmw->unasked && co->core->now.mono_us >= co->rmw.catching_up_us;
+        multi_add_pages(co, multi, &root);
     }
     buf_free(&root);
 }
 
-/* ---- computing ----------------------------------------------------------------------------------- */
-
-/* What one step works with: a place for each key. Nothing of it outlives the step. */
-struct work {
-    struct object *views; /* all that is known */
-    struct object *next;  /* what is written */
-    struct rmw_place *places;
-    size_t count;
-    bool torn; /* see large_attempt */
-    struct large_attempt large;
-};
-
-static struct work *work_new(size_t count) {
-    struct work *work =
-        calloc(1, sizeof(*work) + count * (2 * sizeof(struct object) + sizeof(struct rmw_place)));
-    if (work == NULL)
-        return NULL;
-    work->count = count;
-    work->views = (struct object *)(work + 1);
-    work->next = work->views + count;
-    work->places = (struct rmw_place *)(work->next + count);
-    return work;
-}
-
-static void work_free(struct work *work) {
-    for (size_t i = 0; work != NULL && i < work->count; i++) {
-        object_free(&work->views[i]);
-        object_free(&work->next[i]);
-        blob_unref(work->places[i].value);
-    }
-    if (work != NULL)
-        op_large_free(&work->large);
-    free(work);
-}
-
-static enum rd_err see(const struct core *core, struct multi *multi, struct replica_entry **entries,
-                       struct work *work) {
-    enum rd_err err = RD_OK;
-    for (size_t i = 0; i < multi->count && err == RD_OK; i++) {
-        struct request *leg = multi->legs[i];
-        leg->rmw->writer = new_object_writer(core, leg->write.standing_in ? entries[i] : NULL);
-        err = object_copy(replica_held(entries[i]), &work->views[i]);
-        if (err == RD_OK)
-            err = object_merge(&work->views[i], &multi->legs[i]->write.seen, NULL);
-    }
-    return err;
-}
-
-enum standing {
-    STANDS_ALONE, /* nothing is beside what was written, or all of it has been replaced by those who saw it */
-    STANDS_BESIDE,  /* something is, and it can be computed again */
-    STANDS_SETTLED, /* something is, and it cannot: a part of the transaction has taken effect */
-    STANDS_UNSURE   /* it may have taken effect or not */
-};
-
-/* How what earlier rounds have written stands. */
-static enum standing look(const struct coordinator *co, const struct multi *multi,
-                          const struct work *work) {
-    bool alone = true, effect = multi->round == RMW_ROUNDS;
-    for (size_t i = 0; i < multi->count; i++) {
-        const struct rmw *rmw = multi->legs[i]->rmw;
-        const struct object *view = &work->views[i];
-        if (op_rmw_may_have_taken_effect(co, rmw, view))
-            return STANDS_UNSURE;
-        /* An increment cannot be taken back: what stands beside other legs stays a sibling. */
-        if (rmw->rounds > 0 && op_rmw_counts(rmw))
-            return STANDS_ALONE;
-        bool replaced = op_rmw_has_taken_effect(co, rmw, view);
-        effect |= replaced;
-        alone &= replaced || rmw->rounds == 0 || rmw->undoes || op_rmw_stands_alone(rmw, view);
-    }
-    return alone ? STANDS_ALONE : effect ? STANDS_SETTLED : STANDS_BESIDE;
-}
-
-/* Runs the order on the places of its keys. */
-static enum rd_err run_order(struct coordinator *co, struct multi *multi, struct work *work) {
-    struct core *core = co->core;
-    struct rmw_output out = {0};
-    const struct rmw_input in = {.order = multi->parent->order.rmw,
-                                 .now_ms = core->now.wall_us / 1000,
-                                 .places = work->places,
-                                 .place_count = multi->named};
-    if (multi->parent->rmw->sweeps != 0)
-        return RD_OK;
-    if (multi->single) {
-        const struct elements_source *source =
-            work->places->elements->source; /* a command may clear it */
-        op_rmw_compute_all(co, multi->parent, multi->legs[0]->rmw->key, work->places);
-        if (source != NULL && source->spoiled)
-            work->large.again = op_rmw_unshare(multi->legs[0]->rmw->key);
-        return RD_OK;
-    }
-    enum rd_err err = core->rmw(core->rmw_arg, &in, &out);
-    buf_free(&multi->reply);
-    multi->reply = out.reply;
-    return err;
-}
-
-/* One attempt to compute the transaction from what the keys held without it. */
-static enum rd_err attempt(struct coordinator *co, struct multi *multi, struct work *work) {
-    struct large_attempt *large = &work->large;
-    for (size_t i = 0; i < multi->count; i++) {
-        blob_unref(work->places[i].value);
-        enum rd_err err = op_rmw_fill_place(co, multi->legs[i], &work->places[i]);
-        if (err != RD_OK)
-            return err;
-        uint64_t newest = object_newest_stamp(&work->views[i]);
-        multi->stamp = newest > multi->stamp ? newest : multi->stamp;
-    }
-    op_large_free(large);
-    *large = (struct large_attempt){.legs = multi->legs,
-                                    .places = work->places,
-                                    .named = multi->named,
-                                    .count = multi->count,
-                                    .stamp = multi->stamp,
-                                    .sweeps = multi->parent->rmw->sweeps,
-                                    .torn = work->torn};
-    enum rd_err err = op_large_open(co, large);
-    multi->is_large |= large->larges != NULL;
-    if (err == RD_OK && !large->again)
-        err = op_large_close(co, large, run_order(co, multi, work));
-    size_t most = multi->legs[0]->rmw->key->batch != NULL ? MOST_SHARED_PAGES : RMW_MOST_KEYS;
-    return err == RD_OK && multi->count + large->key_count > most ? RD_ETOOLARGE : err;
-}
-
-/* Attempts until there is a result, or pages have to be read. Where one of those who share the turn
- * is too much, the first goes on alone. */
-static enum rd_err attempt_all(struct coordinator *co, struct multi *multi, struct work *work) {
-    struct rmw *first = multi->legs[0]->rmw;
-    for (;;) {
-        enum rd_err err = attempt(co, multi, work);
-        if (err != RD_OK && err != RD_ELOADING && op_rmw_unshare(first->key))
-            first->large.all = false;
-        else if (err != RD_OK || !work->large.again || work->large.key_count > 0)
-            return err;
-    }
-}
-
-/* Computes the transaction. Returns whether anything is to be written; *err: why not. */
-static bool compute(struct coordinator *co, struct multi *multi, struct work *work,
-                    enum rd_err *err) {
-    struct core *core = co->core;
-    char why[BIRTH_WHY_BYTES];
-    bool writes = false;
-    *err = attempt_all(co, multi, work);
-    if (work->large.again)
-        return false;
-    for (size_t i = 0; i < multi->count && *err == RD_OK; i++) {
-        struct rmw_place *place = &work->places[i];
-        struct request *leg = multi->legs[i];
-        if (place->value != NULL && place->value->len > core->conf.max_object_bytes)
-            *err = RD_ETOOLARGE;
-        else
-            *err = op_rmw_take_place(co, leg, place);
-        if ((leg->rmw->collects || place->changed) &&
-            !birth_use_level(co->birth, op_rmw_level(leg), why))
-            *err = RD_EOLDNODES;
-        leg->rmw->writes = op_rmw_decide(co, leg, &work->views[i], place->changed);
-        writes |= leg->rmw->writes;
-    }
-    return writes;
-}
-
-/* ---- writing ------------------------------------------------------------------------------------- */
-
-/* Makes all objects that are to be written. Nothing has been changed yet. */
-static enum rd_err plan(struct coordinator *co, struct multi *multi, struct replica_entry **entries,
-                        struct work *work) {
-    uint64_t bytes = 0;
-    enum rd_err err = RD_OK;
-    for (size_t i = 0; i < multi->count && err == RD_OK; i++) {
-        struct request *leg = multi->legs[i];
-        if (!leg->rmw->writes)
-            continue;
-        err = op_write_plan(co, leg, entries[i], &work->next[i]);
-        if (err == RD_OK)
-            bytes += leg->write.encoded->len;
-        if (bytes > co->core->conf.max_object_bytes)
-            err = RD_ETOOLARGE; /* they are to travel in one frame */
-    }
-    return err;
-}
-
-/* Makes them the node's own copies, all or none, in one commit. */
-static enum rd_err store(struct coordinator *co, struct multi *multi,
-                         struct replica_entry **entries, struct work *work) {
-    enum rd_err err = RD_OK;
-    size_t i = 0;
-    for (; i < multi->count && err == RD_OK; i++)
-        if (multi->legs[i]->rmw->writes)
-            err = op_write_store(co, multi->legs[i], entries[i], &work->next[i]);
-    struct replica *own = multi->legs[0]->write.standing_in ? co->hints : co->replica;
-    for (i = err != RD_OK ? i - 1 : 0; i > 0; i--) /* without the one that has failed */
-        if (multi->legs[i - 1]->rmw->writes)
-            replica_take_back(own, entries[i - 1], err);
-    if (err == RD_OK)
-        replica_bind(own, entries, multi->count);
-    return err;
-}
-
-static void write_all(struct coordinator *co, struct multi *multi, struct replica_entry **entries,
-                      struct work *work) {
-    uint64_t writer = co->core->actors.incarnation;
-    enum rd_err err = plan(co, multi, entries, work);
-    if (err == RD_OK && has_pages(multi) && writer != co->core->actors.incarnation) {
-        fail(co, multi, RD_ENOQUORUM, /* the elements would not be those of their anchor */
-             "this replica has found that its disk lacks writes; nothing was written, try again");
-        return;
-    }
-    if (err == RD_OK)
-        err = store(co, multi, entries, work);
-    if (err != RD_OK) {
-        fail_clean(co, multi, err);
-        return;
-    }
-    multi->out = true;
-    multi->round++;
-    enter(multi, MULTI_WRITING);
-    for (size_t i = 0; i < multi->count; i++)
-        if (multi->legs[i]->rmw->writes)
-            op_write_send(co, multi->legs[i]);
-        else
-            op_multi_arrived(co, multi->legs[i]);
-}
-
-/* True if the replicas hold all that is known here, durably: else the answer would show a write that is not on disk yet. */
-static bool is_durable(const struct multi *multi, const struct work *work) {
-    for (size_t i = 0; i < multi->count; i++)
-        if (!object_equal(&work->views[i], &multi->legs[i]->write.seen))
-            return false;
-    return true;
-}
-
-/* Reads the homes once more, and keeps what is known. */
-static void read_again(struct coordinator *co, struct multi *multi) {
-    for (size_t i = 0; i < multi->count; i++)
-        op_rmw_keep_seen(multi->legs[i]);
-    read_all(co, multi);
-}
-
-/* Keeps what is known, and reads the pages that are wanted besides. */
-static void read_pages(struct coordinator *co, struct multi *multi,
-                       const struct large_attempt *large) {
-    multi->guesses = large->descends && !multi->out;
-    for (size_t i = 0; i < multi->count; i++) {
-        op_rmw_keep_seen(multi->legs[i]);
-        multi->legs[i]->kind = REQUEST_RMW;
-    }
-    multi->readings = 0;
-    enter(multi, MULTI_TURNS);
-    add_pages(co, multi, &large->keys);
-}
-
-/* Notes what is known now. Returns whether that is more than at the last call. */
-static bool note_known(struct multi *multi, const struct work *work) {
-    uint64_t before = multi->digest;
-    multi->digest = 0;
-    for (size_t i = 0; i < multi->count; i++)
-        multi->digest = multi->digest * 31 + object_digest(&work->views[i]) + 1;
-    return multi->digest != before;
-}
-
-/* Computes from the own copies, only to see which pages that takes, and reads them all. */
-static void guess_pages(struct coordinator *co, struct multi *multi, struct work *work) {
-    multi->guesses = false;
-    if (attempt_all(co, multi, work) == RD_OK && work->large.again)
-        read_pages(co, multi, &work->large);
-    else
-        read_again(co, multi);
-}
-
-/* Computes, and writes or answers, unless more has to be read. */
-static void conclude(struct coordinator *co, struct multi *multi, struct replica_entry **entries,
-                     struct work *work) {
-    enum rd_err err;
-    bool writes = compute(co, multi, work, &err);
-    if (err != RD_OK) {
-        fail_clean(co, multi, err);
-    } else if (work->large.again) {
-        read_pages(co, multi, &work->large);
-    } else if (writes) {
-        write_all(co, multi, entries, work);
-    } else if (is_durable(multi, work)) {
-        succeed(co, multi);
-    } else {
-        read_again(co, multi);
-    }
-}
-
-static void go_on(struct coordinator *co, struct multi *multi, struct replica_entry **entries,
-                  struct work *work) {
-    enum rd_err err = see(co->core, multi, entries, work);
-    enum standing standing = err == RD_OK && multi->out ? look(co, multi, work) : STANDS_BESIDE;
-    if (err == RD_OK && standing == STANDS_ALONE && multi->out) {
-        succeed(co, multi);
-        return;
-    }
-    if (standing == STANDS_UNSURE || (standing == STANDS_SETTLED && ++multi->looks > RMW_LOOKS)) {
-        fail_unsure(co, multi);
-        return;
-    }
-    work->torn = has_pages(multi) && note_known(multi, work) && !multi->guesses;
-    if (standing == STANDS_SETTLED || (work->torn && multi->readings++ < MOST_READINGS)) {
-        read_again(co, multi);
-        return;
-    }
-    for (size_t i = 0; i < multi->count && err == RD_OK; i++)
-        err = op_rmw_widen_basis(multi->legs[i]->rmw, &work->views[i]);
-    if (err != RD_OK)
-        fail_clean(co, multi, RD_ENOMEM);
-    else if (multi->guesses)
-        guess_pages(co, multi, work);
-    else
-        conclude(co, multi, entries, work);
-}
-
-void op_multi_gathered(struct coordinator *co, struct request *parent, enum rd_err err,
-                       struct replica_entry **entries) {
-    struct multi *multi = parent->rmw->multi;
-    if (multi->err != RD_OK)
-        return; /* op_multi_settle ends it */
-    assert(multi->state == MULTI_GATHERING);
-    if (parent->rmw->sweeps != 0 && multi->legs[0]->write.standing_in) {
-        fail_clean(co, multi, RD_EREFUSED); /* the key has moved, and its new home sweeps it */
-        return;
-    }
-    if (!multi->out && multi->legs[0]->write.standing_in && op_rmw_home_is_back(co, parent)) {
-        hand_over(co, multi);
-        return;
-    }
-    struct work *work = err == RD_OK ? work_new(multi->count) : NULL;
-    if (err != RD_OK) {
-        fail_clean(co, multi, err);
-    } else if (work == NULL) {
-        fail_clean(co, multi, RD_ENOMEM);
-    } else {
-        go_on(co, multi, entries, work);
-    }
-    work_free(work);
-}
+/* ---- going on -------------------------------------------------------------------------------- */
 
 /* All writes have been acknowledged. */
 static void judge(struct coordinator *co, struct multi *multi) {
@@ -716,16 +381,16 @@ static void judge(struct coordinator *co, struct multi *multi) {
         if (multi->legs[i]->rmw->writes)
             covered &= op_rmw_note_round(multi->legs[i]);
     if (covered) {
-        succeed(co, multi);
+        multi_succeed(co, multi);
         return;
     }
     co->core->stats.second_rounds++;
     for (size_t i = 0; i < multi->count; i++)
         if (multi->legs[i]->rmw->writes && op_rmw_note_met(multi->legs[i]) != RD_OK) {
-            fail_clean(co, multi, RD_ENOMEM);
+            multi_fail_clean(co, multi, RD_ENOMEM);
             return;
         }
-    read_again(co, multi);
+    multi_read_again(co, multi);
 }
 
 bool op_multi_settle(struct coordinator *co) {
@@ -734,9 +399,11 @@ bool op_multi_settle(struct coordinator *co) {
         struct multi *multi = co->rmw.multis;
         take_off(co, multi);
         if (multi->err != RD_OK)
-            fail(co, multi, multi->err, multi->text);
-        else if (multi->state == MULTI_TURNS && !has_pages(multi))
+            multi_fail(co, multi, multi->err, multi->text);
+        else if (multi->state == MULTI_TURNS && !multi_has_pages(multi))
             read_all(co, multi);
+        else if (is_answered(multi))
+            multi_succeed(co, multi);
         else if (multi->state <= MULTI_READING)
             gather(co, multi);
         else

@@ -9,6 +9,10 @@
  * legs wait for each other at the end of each state. All line up for their turns in one step, so of two transactions one comes first
  * everywhere, and no two wait for each other.
  *
+ * READING mostly only has the own copies confirmed (op_confirm.h). A command on one collection with
+ * pages leaves even that out, and writes conditionally (op_conditional.h). One on several keys does
+ * not: two homes that agree may both have half of a transaction whose rest only the third one has.
+ *
  * All or nothing: the own copies are gathered, so that all objects are changed in one step and stored in one commit; what leaves for a node
  * goes as one frame, TOGETHER, and is merged there in the same way. Whoever misses that is repaired key by key: by hints, reads or
  * exchanges.
@@ -47,12 +51,18 @@ void op_multi_lost(struct coordinator *co, struct request *leg, const struct cli
  * has written nothing, and will ask it again. */
 bool op_multi_gives_way(struct coordinator *co, struct request *leg);
 
+/* All other homes have refused its conditional write, which has been withdrawn: they are read. */
+void op_multi_refused(struct coordinator *co, struct multi *multi);
+
 /* The own copies are at hand. */
 void op_multi_gathered(struct coordinator *co, struct request *parent, enum rd_err err,
                        struct replica_entry **entries);
 
 /* True if something of the leg's transaction has been written. */
 bool op_multi_is_out(const struct multi *multi);
+
+/* Its `*count` legs, borrowed; NULL: that one has ended. */
+struct request *const *op_multi_legs(const struct multi *multi, size_t *count);
 
 /* A stamp behind which all its writes come. */
 uint64_t op_multi_stamp(const struct multi *multi);

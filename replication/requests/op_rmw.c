@@ -134,6 +134,8 @@ void op_rmw_wake(struct coordinator *co, const struct request *head) {
 void op_rmw_ended(struct coordinator *co, struct request *request,
                   const struct client_reply *reply) {
     struct rmw_key *key = request->rmw->key;
+    if (request->kind == REQUEST_CONDITIONAL)
+        op_conditional_ended(co, request);
     if (request->rmw->multi != NULL && request->kind != REQUEST_MULTI)
         op_multi_lost(co, request, reply);
     else if (request->rmw->sweeps != 0)
@@ -152,6 +154,7 @@ void op_rmw_ended(struct coordinator *co, struct request *request,
     }
     op_rmw_wake(co, request);
     key->head = NULL;
+    key->wrote = request->rmw->rounds > 0 || request->order.rmw == NULL;
     key->err = request->rmw->well ? RD_OK : reply == NULL ? RD_EUNKNOWN : reply->err;
     key->stand_ins = reply == NULL ? 0 : reply->stand_ins;
     free(key->text);
@@ -357,7 +360,8 @@ bool op_rmw_defers(struct coordinator *co, struct resp_slice bytes, const struct
     struct rmw_key *key = find_key(co, bytes.data, bytes.len);
     if (key == NULL || key->head == NULL)
         return false;
-    if (key->head->kind == REQUEST_CONFIRM && stands_before(co, key->head, asker->member)) {
+    if (key->head->kind == REQUEST_CONFIRM && !key->head->rmw->rereads &&
+        stands_before(co, key->head, asker->member)) {
         op_rmw_read_homes(co, key->head); /* that waits for the asker's turn */
         return false;
     }

@@ -87,7 +87,7 @@ struct rmw {
     bool unasked;               /* nobody has been asked: what is written is conditional */
     bool tried;                 /* that has come to nothing, */
     bool answered;              /* but for the replies, which hold if `digest` is confirmed */
-    bool follows;               /* a turn of the key has ended just before */
+    bool follows;               /* a turn has written the key just before */
     struct version met;         /* what stood beside a round's write */
     struct dot own[RMW_ROUNDS]; /* dots written in this turn; zeroed: it was a deletion */
     uint32_t rounds;            /* writes so far */
@@ -140,6 +140,9 @@ void op_rmw_read(struct coordinator *co, struct request *head, struct object *me
 
 /* All other homes have confirmed the own copy. */
 void op_rmw_confirmed(struct coordinator *co, struct request *head);
+
+/* True if that copy, which is at hand now, has not changed since, and is on disk. */
+bool op_rmw_is_still_confirmed(const struct request *head, const struct replica_entry *entry);
 
 /* Computes from the own copy, for a conditional write. May end the request. */
 void op_rmw_try_unasked(struct coordinator *co, struct request *head);

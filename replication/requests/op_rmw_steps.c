@@ -17,8 +17,8 @@ void op_rmw_read_homes(struct coordinator *co, struct request *head) {
     op_read_start(co, head, head->order.r != 0 ? head->order.r : co->core->conf.r, false);
 }
 
-/* Leaves the turn to op_confirm_run, or reads the homes. Just after another turn a replica is
- * likely to be storing yet, and would not confirm. */
+/* Leaves the turn to op_confirm_run, or reads the homes. Just after a write a replica is likely
+ * to be storing yet, and would not confirm. */
 static void list_or_read(struct coordinator *co, struct request *head) {
     if (head->rmw->follows || co->rmw.listed_count == RMW_LISTED) {
         op_rmw_read_homes(co, head);
@@ -29,7 +29,7 @@ static void list_or_read(struct coordinator *co, struct request *head) {
 }
 
 void op_rmw_begin(struct coordinator *co, struct request *head, bool fresh) {
-    head->rmw->follows = !fresh;
+    head->rmw->follows = !fresh && head->rmw->key->wrote;
     op_conditional_note_turn(co, MEMBER_SELF, head->partition);
     if (head->rmw->multi != NULL) {
         op_multi_arrived(co, head);
@@ -200,13 +200,23 @@ void op_rmw_read(struct coordinator *co, struct request *head, struct object *me
 }
 
 void op_rmw_confirmed(struct coordinator *co, struct request *head) {
-    if (head->rmw->answered) {
+    struct rmw *rmw = head->rmw;
+    rmw->confirmed = rmw->heard_all = rmw->agreed = true;
+    if (rmw->multi != NULL) {
+        head->kind = REQUEST_RMW;
+        op_multi_arrived(co, head);
+    } else if (rmw->answered) {
         op_rmw_finish(co, head);
-        return;
+    } else {
+        begin_write(head);
+        op_write_start(co, head);
     }
-    head->rmw->confirmed = head->rmw->heard_all = head->rmw->agreed = true;
-    begin_write(head);
-    op_write_start(co, head);
+}
+
+bool op_rmw_is_still_confirmed(const struct request *head, const struct replica_entry *entry) {
+    assert(head->kind == REQUEST_WRITE && head->rmw->confirmed);
+    return replica_is_stored(entry) &&
+           (head->write.to.home_count == 1 || replica_digest(entry) == head->rmw->digest);
 }
 
 void op_rmw_try_unasked(struct coordinator *co, struct request *head) {
@@ -315,9 +325,7 @@ bool op_rmw_prepare(struct coordinator *co, struct request *head,
         rmw->digest = replica_digest(entry);
     if (!rmw->key->at_home && rmw->rounds == 0 && op_rmw_home_is_back(co, head))
         op_rmw_give_up_turn(co, head);
-    else if (rmw->unasked ||
-             (rmw->confirmed && replica_is_stored(entry) &&
-              (head->write.to.home_count == 1 || replica_digest(entry) == rmw->digest)))
+    else if (rmw->unasked || (rmw->confirmed && op_rmw_is_still_confirmed(head, entry)))
         writes = prepare_on(co, head, replica_held(entry));
     else if (rmw->confirmed)
         read_again(co, head);

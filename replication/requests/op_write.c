@@ -438,10 +438,11 @@ static void write_round(struct coordinator *co, struct request *request,
     enum rd_err err = past != NULL ? op_write_plan_on(co, request, past)
                                    : op_write_plan(co, request, entry, &next);
     if (computes(request) && request->rmw->unasked) {
-        if (err == RD_OK && op_conditional_send(co, request, entry, &next))
+        if (err == RD_OK && op_conditional_send(co, &request, &entry, &next, 1))
             op_rmw_sent(request->rmw);
         else
             op_rmw_ask_after_all(co, request);
+        object_free(&next);
         return;
     }
     if (err == RD_OK)
@@ -602,7 +603,7 @@ void op_write_answer(struct coordinator *co, struct request *request,
     }
     peers_served_since(co->peers, answer->member, target->asked_us);
     enum rd_err err = answer->err;
-    if (err == RD_EAGAIN && write_targets_send_whole(co, request, target))
+    if (err == RD_EAGAIN && write_targets_send_again(co, request, target))
         return;
     if (answer->member == MEMBER_SELF && err != RD_OK && !op->taken) {
         /* a node that cannot keep its own dot must not vouch for the write */

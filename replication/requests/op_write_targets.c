@@ -152,7 +152,8 @@ static enum rd_err make_frame(const struct request *request, const struct hint_o
     msg.write.round = op->round + (owed->must ? WRITE_ROUND_MUST : 0);
     msg.write.must = owed->must;
     msg.write.key = (struct resp_slice){request->key->bytes, request->key->len};
-    msg.write.object = (struct resp_slice){object->bytes, object->len};
+    if (object != NULL)
+        msg.write.object = (struct resp_slice){object->bytes, object->len};
     msg.write.targets =
         (struct resp_slice){(const uint8_t *)owed->targets, owed->count * sizeof(owed->targets[0])};
     if (condition != NULL)
@@ -271,11 +272,16 @@ static void make_room(struct coordinator *co, struct request *request) {
             to->all[i].answered = true;
 }
 
-/* All homes are sent one frame, so all that have a link must be able to read it. Who has refused a
- * conditional write hardly has the object before. */
+/* Who has refused a conditional write hardly has the object before. But it may have had another
+ * reason, and that is worth a try where the whole would be long. */
+static bool retries_delta(const struct request *request) {
+    return request->rmw->together != 0 || is_long_collection(request->write.encoded);
+}
+
+/* All homes are sent one frame, so all that have a link must be able to read it. */
 static bool may_send_delta(const struct coordinator *co, const struct request *request) {
     const struct write_targets *to = &request->write.to;
-    if (was_conditional(request))
+    if (was_conditional(request) && !retries_delta(request))
         return false;
     for (uint8_t i = 0; i < to->home_count; i++) {
         uint16_t home = to->all[i].member;
@@ -319,28 +325,32 @@ void write_targets_send(struct coordinator *co, struct request *request) {
     make_room(co, request);
 }
 
-static bool send_whole(struct coordinator *co, struct request *request,
+static bool send_again(struct coordinator *co, struct request *request,
                        struct write_target *target) {
     const struct write_targets *to = &request->write.to;
     struct hint_owed owed = {.must = target->must};
     struct blob *frame;
     if (target >= to->all + to->home_count)
         owe(co, to, bit(target->home), &owed);
-    if (target->whole || make_frame(request, &owed, false, NULL, &frame) != RD_OK)
+    const bool delta = target->conditional && retries_delta(request);
+    if (target->whole || make_frame(request, &owed, delta, NULL, &frame) != RD_OK)
         return false;
-    target->whole = send(co, request, target->member, frame);
+    const bool sent = send(co, request, target->member, frame);
     blob_unref(frame);
-    if (target->whole)
+    target->conditional = false;
+    target->whole = sent && !delta;
+    if (sent)
         target->asked_us = co->core->now.mono_us;
-    if (is_long_collection(request->write.encoded))
+    if (!delta && is_long_collection(request->write.encoded))
         co->rmw.catching_up_us =
             co->core->now.mono_us + (uint64_t)co->core->conf.request_timeout_ms * 1000;
-    return target->whole;
+    return sent;
 }
 
-/* A replica that refuses one write of a transaction refuses all, each in an answer of its own. At the
- * first answer all are sent again, so that they leave as one frame. */
-static void send_all_whole(struct coordinator *co, uint64_t together, uint16_t member) {
+/* A replica that refuses one write of a transaction refuses all. At the first answer all are sent
+ * again, so that they leave as one frame. */
+static bool send_all_again(struct coordinator *co, uint64_t together, uint16_t member) {
+    bool sent = false;
     for (struct request *leg = co->deadlines; leg != NULL; leg = leg->next) {
         if (leg->kind != REQUEST_WRITE || leg->rmw == NULL || leg->rmw->together != together ||
             leg->write.state != WRITE_WRITING)
@@ -349,18 +359,17 @@ static void send_all_whole(struct coordinator *co, uint64_t together, uint16_t m
         if (target == NULL)
             target = write_targets_find(leg, member, leg->write.round + WRITE_ROUND_MUST);
         if (target != NULL)
-            (void)send_whole(co, leg, target);
+            sent |= send_again(co, leg, target);
     }
+    return sent;
 }
 
-bool write_targets_send_whole(struct coordinator *co, struct request *request,
+bool write_targets_send_again(struct coordinator *co, struct request *request,
                               struct write_target *target) {
     if (request->rmw == NULL || request->rmw->together == 0)
         return (request->write.delta != NULL || was_conditional(request)) &&
-               send_whole(co, request, target);
-    if (!target->whole)
-        send_all_whole(co, request->rmw->together, target->member);
-    return target->whole;
+               send_again(co, request, target);
+    return target->whole || send_all_again(co, request->rmw->together, target->member);
 }
 
 bool write_targets_lag(struct coordinator *co, struct request *request) {

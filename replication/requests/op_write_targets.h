@@ -34,10 +34,11 @@ struct write_target {
     bool good; /* it has the object, durably */
     bool
         missed; /* a home: not healthy when asked, or lost since, or silent, or it refused; a fallback: silent */
-    bool must;    /* a fallback: asked as one that is to count */
-    bool filling; /* a home that counts as a fallback does, until it has been filled */
-    uint8_t home; /* a fallback: the place of the home that it stands for */
-    bool whole;   /* it was sent the whole object after what had changed */
+    bool must;        /* a fallback: asked as one that is to count */
+    bool filling;     /* a home that counts as a fallback does, until it has been filled */
+    uint8_t home;     /* a fallback: the place of the home that it stands for */
+    bool whole;       /* it was sent the whole object after what had changed */
+    bool conditional; /* it was sent a conditional write, and has not refused that */
     bool has_number;
     uint32_t number; /* in the quorum */
     uint64_t asked_us;
@@ -67,14 +68,15 @@ uint32_t write_targets_good_homes(const struct request *request);
  * on this node. */
 void write_targets_send(struct coordinator *co, struct request *request);
 
-/* The frame of the round for a home that takes it only on that condition (op_conditional.h). The
- * caller owns `*out`. Errors: as wire_encode. */
+/* The frame of the round for a home that takes it only on that condition (op_conditional.h).
+ * Without a round it has no object. The caller owns `*out`. Errors: as wire_encode. */
 enum rd_err write_targets_conditional_frame(const struct request *request, uint64_t condition,
                                             struct blob **out);
 
-/* A replica does not have the object before: sends it all of the new one, and in a transaction all of
- * the other new ones. False: that was no delta, or it cannot be sent. */
-bool write_targets_send_whole(struct coordinator *co, struct request *request,
+/* A replica has refused a condition, or does not have the object before a delta: sends it the write
+ * without the condition, or all of the new object. In a transaction the same goes for the other
+ * writes. False: it was neither, or it cannot be sent. */
+bool write_targets_send_again(struct coordinator *co, struct request *request,
                               struct write_target *target);
 
 /* True if a write that has its quorum is to wait for the other replicas all the same, for half a

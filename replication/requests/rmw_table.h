@@ -28,6 +28,7 @@ struct rmw_key {
     enum rd_err err; /* how it ended */
     char *text;      /* owned: what the batch is told of an error; NULL: no more than `err` says */
     struct rmw_key *next_over;
+    bool wrote;   /* the turn that ended last did */
     bool at_home; /* this node is a home of the key; else it stands in for one */
     uint32_t deferred_count;
     struct asker *deferred; /* owned, room for RMW_DEFERRED; NULL until it is needed */
@@ -44,7 +45,7 @@ struct rmw_table {
     uint64_t computed;             /* so many places have been filled */
     uint64_t contested_us;         /* no conditional writes until then: see op_conditional.h */
     uint64_t catching_up_us;       /* until then: see write_targets_lag */
-    uint64_t listed[RMW_LISTED];   /* ids of the heads that wait for op_confirm_run */
+    uint64_t listed[RMW_LISTED];   /* ids of heads and transactions, for op_confirm_run */
     uint32_t listed_count;
     struct pool spare_rmws, spare_keys;
 };

@@ -19,11 +19,16 @@ static bool belongs(const struct effect *effect, const struct effect *first) {
            effect->send.link == first->send.link;
 }
 
+enum rd_err together_frame(struct resp_slice frames, struct blob **out) {
+    struct wire_msg msg = {.kind = WIRE_TOGETHER};
+    msg.together.frames = frames;
+    return wire_encode(&msg, out);
+}
+
 /* Makes one frame of the first and all that belong to it; those are left without one. */
 static void join(struct effects *effects, size_t first) {
     struct effect *to = &effects->items[first];
     struct buf frames = {0};
-    struct wire_msg msg = {.kind = WIRE_TOGETHER};
     struct blob *joined = NULL;
     enum rd_err err = RD_OK;
     size_t count = 0;
@@ -38,11 +43,8 @@ static void join(struct effects *effects, size_t first) {
         blob_unref(effect->send.frame);
         effect->send.frame = NULL;
     }
-    if (count > 1 && err == RD_OK) {
-        msg.together.frames = resp_slice_of(&frames);
-        if (wire_encode(&msg, &joined) == RD_OK)
-            to->send.frame = joined;
-    }
+    if (count > 1 && err == RD_OK && together_frame(resp_slice_of(&frames), &joined) == RD_OK)
+        to->send.frame = joined;
     to->send.together = 0;
     buf_free(&frames);
 }

@@ -12,6 +12,10 @@
 /* So many writes are in one frame at most. */
 #define TOGETHER_MOST RMW_MOST_KEYS
 
+/* Makes one frame of WRITE frames that lie one behind the other. The caller owns `*out`. Errors: as
+ * wire_encode. */
+enum rd_err together_frame(struct resp_slice frames, struct blob **out);
+
 /* The frame that was sent last is one of `name` (never 0). */
 void together_mark(struct effects *effects, uint64_t name);
 

@@ -110,6 +110,13 @@ uint64_t anchors_since(const struct anchors *anchors, uint64_t writer) {
     return found ? anchors->items[from].since : UINT64_MAX;
 }
 
+size_t anchors_count_of(const struct anchors *anchors, uint64_t writer) {
+    size_t count = 0;
+    for (size_t i = 0; i < anchors->count; i++)
+        count += anchors->items[i].writer == writer;
+    return count;
+}
+
 uint64_t anchors_oldest(const struct object *object, uint64_t wall_ms, enum kind *kind) {
     struct anchor anchor;
     enum kind met;
@@ -152,11 +159,22 @@ static void remove_one(const struct anchor *anchor, struct elements *elements) {
     (void)elements_remove(elements, name_of(anchor, room));
 }
 
-/* Of `count` > 1 anchors of one writer, the one that is missed least. */
+/* True if `count` anchors from `first` on have missed the same home replicas. */
+static bool are_alike(const struct anchor *first, size_t count) {
+    for (size_t i = 1; i < count; i++)
+        if (first[i].missing != first->missing)
+            return false;
+    return true;
+}
+
+/* Of the `count` anchors of one writer, the one that is missed least. */
 static const struct anchor *least_needed(const struct anchor *own, size_t count) {
-    assert(count > 1 && own[0].writer == own[count - 1].writer);
+    assert(count >= ANCHORS_MOST && own[0].writer == own[count - 1].writer);
     for (size_t i = 1; i < count / 2; i++)
-        if (own[i].missing == own[i - 1].missing)
+        if (are_alike(&own[i - 1], 2 + ANCHORS_MOST_UNASKED))
+            return &own[i];
+    for (size_t i = 1; i < count / 2; i++)
+        if (are_alike(&own[i - 1], 2))
             return &own[i];
     return &own[1];
 }

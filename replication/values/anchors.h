@@ -11,7 +11,8 @@
  *
  * Of a writer's anchors the oldest is needed, and the first one that a deletion has not seen. When
  * all home replicas have all of them, only the oldest is kept. Otherwise ANCHORS_MOST are: the
- * latest ones, and the first after each change of the home replicas that could be reached. */
+ * latest ones, and the first after each change of the home replicas that could be reached. So are
+ * the last ones before such a change, since a replica may have been cut off before that showed. */
 #ifndef RD_REPLICATION_VALUES_ANCHORS_H
 #define RD_REPLICATION_VALUES_ANCHORS_H
 
@@ -19,6 +20,9 @@
 #include "replication/values/page.h"
 
 #define ANCHORS_MOST 64
+
+/* A writer that has so many asks all home replicas again, so that it can remove some. */
+#define ANCHORS_MOST_UNASKED 8
 
 struct anchor {
     uint64_t writer;  /* the incarnation in the dots of its elements */
@@ -41,6 +45,9 @@ void anchors_free(struct anchors *anchors);
 
 /* From which stamp on the elements of `writer` are alive; UINT64_MAX: none is. */
 uint64_t anchors_since(const struct anchors *anchors, uint64_t writer);
+
+/* How many of them are that writer's. */
+size_t anchors_count_of(const struct anchors *anchors, uint64_t writer);
 
 /* True if a sibling in a page is alive. */
 static inline bool anchors_hold(const struct anchors *anchors, const struct sibling *sibling) {

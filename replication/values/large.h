@@ -63,6 +63,7 @@ struct large_setup {
     uint64_t writer;     /* the incarnation in the dots that will be given out */
     uint64_t since;   /* above all stamps that were read, and not above those that will be given */
     uint32_t missing; /* a bit for each home replica that has not answered for some object */
+    bool unasked;     /* all bits are set, but only because none has been asked yet */
     bool agreed;      /* all of them have just this head */
     bool alone;       /* the cluster has one node: increments are stored as numbers, not parts */
     bool sweeps;      /* large_sweep will be called in the place of a command */
@@ -121,6 +122,10 @@ void large_sweep(struct large *large);
 
 /* After large_apply: true if there are dead elements, or summaries that are unsure. */
 bool large_is_untidy(const struct large *large);
+
+/* True if it would make a difference to have heard all home replicas: something is in doubt or
+ * there twice, the pages are empty, or anchors pile up. Before large_apply it may not know yet. */
+bool large_needs_all_homes(const struct large *large);
 
 /* True if what a command has changed in the elements of a key without pages does not fit into a
  * head with that room, and is to be computed again with pages. */

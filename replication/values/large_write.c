@@ -237,7 +237,8 @@ static void write_anchors(struct large *large, const struct twig *root, bool add
     assert(root->parent == NULL && root->object != NULL);
     bool empty = root->found.count == 0 && !root->found.unsure;
     if (adds) {
-        const struct anchor anchor = {setup->writer, setup->since, setup->missing};
+        const struct anchor anchor = {setup->writer, setup->since,
+                                      setup->unasked ? 0 : setup->missing};
         bool together = bundle != NULL && (bundle->own > 0 || bundle->first_ms == bundle->last_ms);
         anchors_add(&large->anchors, &anchor, setup->agreed && together, elements);
     } else if (empty && setup->missing == 0) {
@@ -266,6 +267,14 @@ enum rd_err large_apply(struct large *large, bool changed) {
 
 bool large_is_untidy(const struct large *large) {
     return large->untidy;
+}
+
+bool large_needs_all_homes(const struct large *large) {
+    const enum kind kind = large->setup.kind;
+    const struct twig *root = page_kind_is_paged(kind) ? large->roots[kind] : NULL;
+    return root == NULL || root->found.count == 0 || root->found.unsure ||
+           large->anchors.count == 0 || elements_count(&large->doubles) > 0 ||
+           anchors_count_of(&large->anchors, large->setup.writer) >= ANCHORS_MOST_UNASKED;
 }
 
 /* ---- sweeping -------------------------------------------------------------------------------- */

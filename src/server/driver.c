@@ -252,7 +252,7 @@ static void dial(struct driver *driver, const struct effect *effect) {
 
 static void give_glances(struct driver *driver, const struct client_glances *glances) {
     for (uint32_t i = 0; i < glances->count; i++) {
-        driver->on_glance(driver->arg, glances->items[i].tag, &glances->items[i].glance);
+        driver->on_glance(driver->arg, glances->items[i].asker.tag, &glances->items[i].glance);
     }
 }
 

@@ -48,6 +48,7 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/scenario_deltas.c \
 	src/sim/scenario_large.c \
 	src/sim/scenario_ordered.c \
+	src/sim/scenario_paged_turns.c \
 	src/sim/scenario_adopting.c src/sim/scenario_collections.c src/sim/scenario_siblings.c src/sim/scenario_time.c \
 	src/sim/scenario_notices.c \
 	src/sim/scenario_synced.c \
@@ -103,7 +104,8 @@ tests_cluster_check_planted_SOURCES = tests/cluster/check_planted.c \
 	replication/cluster/identity.c replication/requests/op_read.c replication/requests/op_write.c replication/requests/op_write_targets.c \
 	replication/cluster/probe.c replication/reap/reap.c replication/reap/reap_part.c replication/reap/reap_round.c \
 	replication/replica/new_object.c replication/replica/replica.c replication/replica/replica_put.c \
-	replication/replica/replica_store.c replication/requests/op_conditional.c
+	replication/replica/replica_replace.c replication/replica/replica_store.c \
+	replication/requests/op_conditional.c
 tests_cluster_check_planted_CPPFLAGS = $(AM_CPPFLAGS) -DRD_PLANTED_BUGS
 tests_cluster_check_planted_LDADD = $(TEST_LIBS) $(UP_TO_SIM)
 endif

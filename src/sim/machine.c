@@ -235,7 +235,8 @@ static void carry_out(struct world *world, uint32_t i, struct effect *effect) {
         break;
     case EFF_GLANCES:
         for (uint32_t k = 0; k < effect->glances->count && machine->node != NULL; k++) {
-            give_glance(world, i, effect->glances->items[k].tag, &effect->glances->items[k].glance);
+            give_glance(world, i, effect->glances->items[k].asker.tag,
+                        &effect->glances->items[k].glance);
         }
         break;
     case EFF_STORED:

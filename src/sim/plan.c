@@ -341,6 +341,10 @@ static void write_conditionally(struct plan *plan, bool together) {
     plan->request_weights[REQUEST_APPEND] += together ? 0 : 60;
     plan->fault_weights[FAULT_ONE_WAY] += together ? 0 : 10;
     plan->world.network.drop_ppm += together ? 0 : 5000;
+    if (plan->seed % 4 == 1) { /* mostly on collections with pages */
+        node->inline_elements = 1u << plan->seed / 4 % 3;
+        plan->request_weights[REQUEST_EDIT] += 200;
+    }
 }
 
 void plan_draw(struct plan *plan, uint64_t seed, enum plan_mode mode) {

@@ -78,6 +78,19 @@ void scenario_pages_expire_with_their_key(struct cluster *c);
 void scenario_deleted_pages_leave_nothing(struct cluster *c);
 void scenario_queue_leaves_nothing(struct cluster *c);
 
+/* scenario_paged_turns.c: commands on pages that take one round trip. */
+void scenario_paged_write_in_one_trip(struct cluster *c);
+void scenario_paged_read_is_confirmed(struct cluster *c);
+void scenario_reads_unchecked(struct cluster *c);
+void scenario_each_row_for_itself(struct cluster *c);
+void scenario_doubt_asks_all_homes(struct cluster *c);
+void scenario_lost_yes_for_pages(struct cluster *c);
+void scenario_pages_meet_a_partition(struct cluster *c);
+void scenario_no_then_yes(struct cluster *c);
+void scenario_refuser_is_sent_little(struct cluster *c);
+void scenario_changes_wait_for_a_page(struct cluster *c);
+void scenario_anchor_before_the_cut(struct cluster *c);
+
 /* scenario_ordered.c: lists and sorted sets with pages. */
 void scenario_backlog_in_pages(struct cluster *c);
 void scenario_long_list_on_both_sides(struct cluster *c);

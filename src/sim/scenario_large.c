@@ -482,6 +482,7 @@ void scenario_paged_write_sends_little(struct cluster *c) {
     char key[32];
     struct world_conf conf = conf_for(3);
     conf.node.inline_elements = 2000;
+    conf.node.r = 3; /* so that no write is a conditional one */
     conf.node.anti_entropy = conf.node.read_repair = conf.node.hinted_handoff = false;
     conf.memory = true;
     c = begin_with(&conf, key);

@@ -230,16 +230,19 @@ static void reap_frame(struct rig *rig, struct input *input, uint64_t link) {
 static const char *const pair[] = {"{k}", "{k}l"};
 
 /* Writes that belong together, perhaps with something wrong at the end. */
-static void make_writes(struct input *input, struct buf *out) {
+static void make_writes(const struct rig *rig, struct input *input, struct buf *out) {
     for (uint8_t n = take(input) % 4; n > 0; n--) {
         struct wire_msg msg = {.kind = WIRE_WRITE};
         struct buf object = {0};
         struct blob *frame;
+        uint8_t condition[WIRE_CONDITION_BYTES];
         msg.write.id = take(input);
         msg.write.round = take(input) % 4;
         msg.write.key = rig_slice(pair[take(input) % 2]);
         make_object(input, &object);
-        msg.write.object = resp_slice_of(&object);
+        if (msg.write.round > 0) /* else it is only a condition */
+            msg.write.object = resp_slice_of(&object);
+        msg.write.condition = take_condition(rig, &msg, condition);
         if (wire_encode(&msg, &frame) != RD_OK ||
             buf_append(out, frame->bytes, frame->len) != RD_OK)
             abort();
@@ -257,7 +260,7 @@ static void other_frame(struct rig *rig, struct input *input, uint64_t link) {
     struct buf writes = {0};
     switch (msg.kind) {
     case WIRE_TOGETHER:
-        make_writes(input, &writes);
+        make_writes(rig, input, &writes);
         msg.together.frames = resp_slice_of(&writes);
         break;
     case WIRE_FORWARD:

@@ -294,7 +294,7 @@ static void on_glances(struct rig *rig, const struct client_glances *glances) {
         struct client_reply *reply = calloc(1, sizeof(*reply));
         assert(reply != NULL);
         client_reply_see(&glances->items[i].glance, reply);
-        on_reply(rig, glances->items[i].tag, reply);
+        on_reply(rig, glances->items[i].asker.tag, reply);
     }
 }
 

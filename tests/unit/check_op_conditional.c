@@ -1,8 +1,11 @@
 /* replication/op_conditional: conditional writes beside a disk that fails, too little memory, and
  * peers that talk nonsense. One node of three; the test is its store and its peers. What goes on
  * between nodes is in src/sim/scenario_conditional.c. */
+#include <stdio.h>
 #include <string.h>
 
+#include "replication/requests/together.h"
+#include "replication/values/elements.h"
 #include "tests/lib/node_rig.h"
 #include "tests/lib/node_rig_oom.h"
 #include "tests/lib/node_rig_words.h"
@@ -12,9 +15,16 @@
 static struct rig rig;
 static char key[32]; /* this node is its first home */
 
-/* The key is to hold the order. */
+/* The key is to hold the order; if that begins with "+", as a member of a set. */
 static enum rd_err compute(void *arg, const struct rmw_input *in, struct rmw_output *out) {
     (void)arg;
+    if (in->order->bytes[0] == '+') {
+        const struct resp_slice member = {in->order->bytes, in->order->len};
+        in->elements->kind = KIND_SET;
+        out->change = RMW_ELEMENTS;
+        (void)elements_put(in->elements, member, (struct resp_slice){0}, 0);
+        return elements_error(in->elements);
+    }
     out->change = RMW_SET;
     return blob_new(in->order->bytes, in->order->len, &out->value);
 }
@@ -31,7 +41,8 @@ static uint64_t set_at_peers(const char *value) {
 }
 
 static void setup(void) {
-    const struct node_conf conf = rig_conf();
+    struct node_conf conf = rig_conf();
+    conf.inline_elements = 1;
     rig_start_born(&rig, &conf, 2, true);
     node_set_rmw(rig.node, compute, NULL);
     rig_show_rows(&rig);
@@ -160,6 +171,118 @@ START_TEST(a_senseless_condition_ends_the_link) {
 }
 END_TEST
 
+/* ---- collections with pages ------------------------------------------------------------------ */
+
+/* The peer answers the next frame that it was sent, as one that has the same as this node. `err`:
+ * what it says to a conditional write. */
+static void answer_next(unsigned peer, enum rd_err err) {
+    const struct wire_msg msg = rig_take(&rig, peer, rig.frames[0].msg.kind);
+    struct wire_msg *list = NULL, same = {.kind = WIRE_READ_ANSWER};
+    size_t count = 0;
+    if (msg.kind == WIRE_WRITE) {
+        rig_ack(&rig, peer, &msg);
+    } else if (msg.kind == WIRE_READ) {
+        same.read_answer.id = msg.read.id;
+        same.read_answer.same = msg.read.digest != 0;
+        same.read_answer.err = msg.read.digest != 0 ? RD_OK : RD_ENOTFOUND;
+        rig_say(&rig, peer, &same);
+    } else if (msg.kind == WIRE_COMPARE) {
+        same = (struct wire_msg){.kind = WIRE_COMPARE_ANSWER};
+        same.compare_answer.id = msg.compare.id;
+        same.compare_answer.same = rig_slice("\xff");
+        rig_say(&rig, peer, &same);
+    } else if (msg.kind == WIRE_TOGETHER) {
+        ck_assert_int_eq(together_split(msg.together.frames, &list, &count), RD_OK);
+        const bool refuses = err != RD_OK && list[0].write.condition.len > 0;
+        for (size_t i = 0; i < (refuses ? 1 : count); i++)
+            rig_answer_write(&rig, peer, &list[i], refuses ? err : RD_OK, NULL);
+        free(list);
+    }
+}
+
+/* Both peers answer until nothing more is sent. `first`, `second`: as `err` above. */
+static void answer_all(enum rd_err first, enum rd_err second) {
+    for (rig_settle(&rig); rig.frame_count > 0; rig_settle(&rig)) {
+        const bool is_first = rig.frames[0].link == rig.peers[1];
+        if (is_first || rig.frames[0].link == rig.peers[2])
+            answer_next(is_first ? 1 : 2, is_first ? first : second);
+        else
+            (void)rig_take_on(&rig, rig.frames[0].link, rig.frames[0].msg.kind);
+    }
+}
+
+/* `key` becomes another one, a set with a member in a page. */
+static void make_pages(void) {
+    rig_key_here(&rig, "set", key);
+    for (int i = 0; i < 2; i++) {
+        const uint64_t tag = ask_for(i == 0 ? "+a" : "+b");
+        answer_all(RD_OK, RD_OK);
+        rig_expect(&rig, tag, RD_OK);
+    }
+}
+
+/* The same as for one key. Both peers take the write, one refuses it, or both do. */
+START_TEST(without_memory_no_page_stays_reserved) {
+    struct oom_steps oom = {.fired = true};
+    for (unsigned long n = 1; oom.fired; n++) {
+        teardown();
+        setup();
+        make_pages();
+        const struct node_stats before = rig_stats(&rig);
+        oom = (struct oom_steps){.left = n};
+        oom_steps_watch(&oom, &rig);
+        const uint64_t tag = ask_for("+c");
+        answer_all(_i > 0 ? RD_EAGAIN : RD_OK, _i > 1 ? RD_EAGAIN : RD_OK);
+        oom.left = 0;
+        oom_stop();
+        if (!oom.fired) {
+            ck_assert_uint_eq(rig_stats(&rig).conditional_writes, before.conditional_writes + 1);
+            ck_assert_uint_eq(rig_stats(&rig).conditional_refusals, _i > 1);
+            rig_expect(&rig, tag, RD_OK);
+            break;
+        }
+        rig_elapse(&rig, 2000);
+        rig_settle(&rig);
+        ck_assert(rig_replied(&rig, tag));
+        ck_assert_uint_eq(rig_stats(&rig).keys_in_flight, 0);
+    }
+}
+END_TEST
+
+/* Of two writes in one frame only one has a condition, or both have and it does not hold. */
+START_TEST(conditions_are_for_all_or_none) {
+    static const uint8_t bytes[WIRE_CONDITION_BYTES];
+    const uint64_t link = rig.peers[1];
+    const struct blob *row = rig_row(&rig, 0, key);
+    struct wire_msg together = {.kind = WIRE_TOGETHER};
+    struct buf frames = {0};
+    char other[40];
+    snprintf(other, sizeof other, "{%s}", key);
+    for (int i = 0; i < 2; i++) {
+        struct wire_msg msg = {.kind = WIRE_WRITE};
+        struct blob *frame;
+        msg.write.id = 7 + i;
+        msg.write.round = 1;
+        msg.write.key = rig_slice(i == 0 ? key : other);
+        msg.write.object = (struct resp_slice){row->bytes, row->len};
+        msg.write.condition = (struct resp_slice){bytes, i == _i ? 0 : sizeof bytes};
+        ck_assert_int_eq(wire_encode(&msg, &frame), RD_OK);
+        ck_assert_int_eq(buf_append(&frames, frame->bytes, frame->len), RD_OK);
+        blob_unref(frame);
+    }
+    together.together.frames = resp_slice_of(&frames);
+    rig_say(&rig, 1, &together);
+    rig_settle(&rig);
+    buf_free(&frames);
+    ck_assert(rig_closed(&rig, link) == (_i < 2));
+    if (_i == 2) {
+        ck_assert_uint_eq(rig_waiting(&rig, 1, WIRE_WRITE_ANSWER), 1);
+        ck_assert_uint_eq(rig_take(&rig, 1, WIRE_WRITE_ANSWER).write_answer.err, RD_EAGAIN);
+    }
+    ck_assert_ptr_null(rig_row(&rig, 0, other));
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("op_conditional");
     TCase *tcase = tcase_create("op_conditional");
@@ -168,6 +291,8 @@ int main(void) {
     tcase_add_loop_test(tcase, the_reserved_copy_is_lost, 0, 4);
     tcase_add_loop_test(tcase, without_memory_nothing_stays_reserved, 0, 2);
     tcase_add_loop_test(tcase, a_senseless_condition_ends_the_link, 0, 4);
+    tcase_add_loop_test(tcase, without_memory_no_page_stays_reserved, 0, 3);
+    tcase_add_loop_test(tcase, conditions_are_for_all_or_none, 0, 3);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }

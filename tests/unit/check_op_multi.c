@@ -76,6 +76,14 @@ static unsigned peer_of(const struct rig_frame *frame) {
     return 0;
 }
 
+/* The peer has the same of both keys. */
+static void confirm(unsigned peer, const struct wire_msg *compare) {
+    struct wire_msg answer = {.kind = WIRE_COMPARE_ANSWER};
+    answer.compare_answer.id = compare->compare.id;
+    answer.compare_answer.same = rig_slice("\x03");
+    rig_say(&rig, peer, &answer);
+}
+
 /* Peers answer what was sent to them. `beside`: what they hold beside the first key in the first round; NULL: nothing. Returns how many TOGETHERs there
  * were. */
 static unsigned answer_all(const char *beside) {
@@ -87,6 +95,8 @@ static unsigned answer_all(const char *beside) {
         size_t count = 0;
         if (peer != 0 && msg.kind == WIRE_READ)
             rig_answer_read(&rig, peer, &msg, NULL);
+        if (peer != 0 && msg.kind == WIRE_COMPARE)
+            confirm(peer, &msg);
         if (peer == 0 || msg.kind != WIRE_TOGETHER)
             continue;
         ck_assert_int_eq(together_split(msg.together.frames, &list, &count), RD_OK);

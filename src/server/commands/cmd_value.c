@@ -121,7 +121,7 @@ static const struct client_reply *with_key(const struct call *call, struct clien
 
 /* That home replica may have failed, or take no turns now. Then the others are read after all. */
 static enum call_progress long_reply(struct call *call, uint32_t part, struct client_reply *reply) {
-    if (reply->err != RD_OK) {
+    if (reply->err != RD_OK && reply->err != RD_ETOOLARGE && reply->err != RD_ELOADING) {
         return read_object(call, false);
     }
     if (call_put_off_if_large(call, part, with_key(call, reply))) {
@@ -146,6 +146,9 @@ static enum call_progress read_reply(struct call *call, uint32_t part, struct cl
     reading_join(call, reply);
     if (reply->err == RD_ETOOBIG && call->brief) {
         return read_long(call, part, reply);
+    }
+    if (reply->err == RD_EAGAIN && call->brief) { /* it has pages */
+        return compute_at_home(call, 0, long_reply);
     }
     if (reply->err != RD_OK) {
         return call_fail(call, reply->err, reply->text);
@@ -188,7 +191,7 @@ static enum call_progress read_reply(struct call *call, uint32_t part, struct cl
 }
 
 static enum call_progress read_object(struct call *call, bool brief) {
-    struct client_request request = {.op = CLIENT_READ};
+    struct client_request request = {.op = CLIENT_READ, .unpaged = brief};
     call->brief = brief;
     call->on_reply = read_reply;
     return submit(call, &request);

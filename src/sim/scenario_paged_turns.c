@@ -1,0 +1,335 @@
+/* Scenarios: commands on a collection with pages that take one round trip, as a conditional write
+ * (replication/requests/op_conditional.h) or with confirmed copies. The key's homes are n1, n2 and
+ * n3. Its own object takes two elements here, and a page one. sim/bags.h has the orders. */
+#include <stdio.h>
+#include <string.h>
+
+#include "replication/values/anchors.h"
+#include "sim/mem.h"
+#include "sim/scenario.h"
+#include "sim/scenario_shown.h"
+
+#define LONG_VALUE 400000
+
+static struct node_stats stats_of(struct cluster *c) {
+    struct node_stats stats;
+    world_stats(cluster_world(c), &stats);
+    return stats;
+}
+
+static uint64_t bytes_sent(struct cluster *c) {
+    struct network_stats stats;
+    network_stats(world_network(cluster_world(c)), &stats);
+    return stats.bytes;
+}
+
+/* n1 writes conditionally only to peers that have just answered something. It asks about a key
+ * that nobody writes, so that nothing is repaired. */
+static void hear_homes(struct cluster *c, const char *key) {
+    char other[40];
+    snprintf(other, sizeof other, "{%s}other", key);
+    cluster_await(c, cluster_get_r_later(c, 1, other, 3));
+    cluster_elapse_ms(c, 10);
+}
+
+/* Nothing but commands repairs a replica. */
+static struct world_conf conf_for(unsigned nodes) {
+    struct world_conf conf;
+    cluster_conf(&conf, nodes);
+    conf.memory = conf.resident = true;
+    conf.node.inline_elements = 2;
+    conf.node.anti_entropy = conf.node.hinted_handoff = conf.node.trace = false;
+    return conf;
+}
+
+/* The key is a hash with the fields a and b, and c in a page. All are 1. */
+static struct cluster *begin_with(const struct world_conf *conf, char key[32]) {
+    struct cluster *c = cluster_make(conf);
+    cluster_form(c);
+    shown_begin(c, key);
+    cluster_append(c, 1, key, "*1a=1 b=1");
+    cluster_append(c, 1, key, "*1c=1");
+    cluster_elapse_ms(c, 1000); /* new pages are swept once */
+    hear_homes(c, key);
+    return c;
+}
+
+static struct cluster *begin(char key[32]) {
+    const struct world_conf conf = conf_for(3);
+    return begin_with(&conf, key);
+}
+
+static void ask(struct cluster *c, const char *key, const char *order, const char *reply) {
+    shown_expect_reply(c, cluster_append_later(c, 1, key, order), reply);
+    cluster_elapse_ms(c, 10);
+}
+
+/* As ask. It is sent as a conditional write, which all refuse or not. */
+static void ask_conditionally(struct cluster *c, const char *key, const char *order,
+                              const char *reply, bool refused) {
+    const struct node_stats before = stats_of(c);
+    ask(c, key, order, reply);
+    const struct node_stats after = stats_of(c);
+    cluster_expect_true(c, after.conditional_writes == before.conditional_writes + 1,
+                        "the write was conditional");
+    cluster_expect_true(c, after.conditional_refusals == before.conditional_refusals + refused,
+                        refused ? "all have refused it" : "it was taken");
+}
+
+static void keep_all(struct cluster *c, enum wire_kind kind) {
+    cluster_keep(c, 1, 2, kind, 1000);
+    cluster_keep(c, 1, 3, kind, 1000);
+}
+
+static void heal(struct cluster *c, const char *key) {
+    cluster_heal_all(c);
+    for (unsigned node = 1; node <= 3; node++)
+        cluster_await_up(c, node);
+    cluster_elapse_ms(c, 4000);
+    hear_homes(c, key);
+}
+
+static void end(struct cluster *c, const char *key, const char *values) {
+    heal(c, key);
+    ask(c, key, "*1?", values);
+    cluster_expect_true(c, stats_of(c).dot_clashes == 0, "no dot has two values");
+    cluster_stop(&c);
+}
+
+/* n2 and n3 run `order` without n1. */
+static void write_behind_n1(struct cluster *c, const char *key, const char *order) {
+    cluster_isolate(c, 1);
+    cluster_elapse_ms(c, 100);
+    cluster_append(c, 2, key, order);
+    heal(c, key);
+}
+
+/* A read of all replicas brings n1 the key's object and the root page, but no other page. */
+static void repair_head_and_root(struct cluster *c, const char *key) {
+    struct buf name = {0};
+    cluster_await(c, cluster_get_r_later(c, 1, key, 3));
+    cluster_expect_true(
+        c, page_key(resp_slice_text(key), (struct page_id){.kind = KIND_HASH}, &name) == RD_OK,
+        "there is memory");
+    const struct op read = {
+        .kind = CLIENT_READ, .r = 3, .key = mem_blob(buf_data(&name), buf_len(&name))};
+    cluster_expect_outcome(c, cluster_ask(c, &read), RD_OK);
+    blob_unref(read.key);
+    buf_free(&name);
+    cluster_elapse_ms(c, 10);
+}
+
+static size_t count_anchors(struct cluster *c, const char *key) {
+    struct anchors anchors;
+    const struct object *head = &cluster_get(c, 1, key)->object;
+    cluster_expect_true(c, anchors_read(head, KIND_HASH, shown_wall_ms(c), &anchors) == RD_OK,
+                        "there is memory");
+    const size_t count = anchors.count;
+    anchors_free(&anchors);
+    return count;
+}
+
+/* Now and then a write has its copies confirmed, so that anchors can go. Nobody is ever read. */
+void scenario_paged_write_in_one_trip(struct cluster *c) {
+    char key[32];
+    c = begin(key);
+    const uint64_t before = stats_of(c).conditional_writes;
+    for (unsigned i = 0; i < 70; i++) {
+        keep_all(c, WIRE_READ);
+        ask(c, key, "*1c=1", "1,");
+        cluster_expect_true(c, cluster_release(c) == 0, "no replica is read");
+        cluster_expect_true(c, count_anchors(c, key) <= ANCHORS_MOST_UNASKED, "anchors stay few");
+    }
+    cluster_expect_true(c, stats_of(c).conditional_writes >= before + 60,
+                        "six in seven ask nobody");
+    end(c, key, "1,1,1,");
+}
+
+/* A reply from the own copies waits until all homes have confirmed them, and is dropped if one has
+ * another page. */
+void scenario_paged_read_is_confirmed(struct cluster *c) {
+    char key[32];
+    c = begin(key);
+    keep_all(c, WIRE_READ);
+    cluster_keep(c, 3, 1, WIRE_COMPARE_ANSWER, 1);
+    struct op *read = cluster_append_later(c, 1, key, "*1?");
+    cluster_elapse_ms(c, 20);
+    cluster_expect_true(c, !read->answered, "it waits for n3");
+    cluster_expect_true(c, cluster_release(c) == 1, "no replica is read");
+    shown_expect_reply(c, read, "1,1,1,");
+    write_behind_n1(c, key, "*1c=2");
+    repair_head_and_root(c, key);
+    ask(c, key, "*1?", "1,1,2,");
+    cluster_stop(&c);
+}
+
+/* n1 has an old page, which the command only looks at. All that it writes is as at the others. */
+void scenario_reads_unchecked(struct cluster *c) {
+    char key[32];
+    c = begin(key);
+    write_behind_n1(c, key, "*1c=2");
+    repair_head_and_root(c, key);
+    ask_conditionally(c, key, "*1? a=5", "1,1,2,1,", true);
+    end(c, key, "5,1,2,");
+}
+
+/* The same, and the command writes that page. No replica may take the other objects. */
+void scenario_each_row_for_itself(struct cluster *c) {
+    char key[32];
+    c = begin(key);
+    write_behind_n1(c, key, "*1c=2");
+    repair_head_and_root(c, key);
+    ask_conditionally(c, key, "*1+a +c", "", true);
+    end(c, key, "2,1,3,");
+}
+
+/* n1 has the summary of a page that it lacks. Two homes cannot settle that, so it asks all. */
+void scenario_doubt_asks_all_homes(struct cluster *c) {
+    char key[32];
+    c = begin(key);
+    write_behind_n1(c, key, "*1d=1");
+    repair_head_and_root(c, key);
+    const uint64_t before = stats_of(c).conditional_writes;
+    ask(c, key, "*1d=2", "1,");
+    ask(c, key, "*1-a -b -c -d", "1,1,1,2,");
+    cluster_expect_true(c, stats_of(c).conditional_writes == before, "neither was conditional");
+    cluster_expect_true(c, count_anchors(c, key) == 0, "the key is gone with its last field");
+    cluster_stop(&c);
+}
+
+/* n2 takes two commands that share a turn, but n1 never hears of it, and n3 is cut off. The next
+ * write of n1 must not have their dots. */
+void scenario_lost_yes_for_pages(struct cluster *c) {
+    char key[32];
+    c = begin(key);
+    struct op *first = cluster_append_later(c, 1, key, "*1d=1");
+    struct op *second = cluster_append_later(c, 1, key, "*1e=1");
+    struct op *third = cluster_append_later(c, 1, key, "*1f=1");
+    cluster_expect_outcome(c, first, RD_OK);
+    cluster_silence(c, 2, 1);
+    cluster_silence(c, 3, 1);
+    cluster_expect_outcome(c, second, RD_EUNKNOWN);
+    cluster_expect_outcome(c, third, RD_EUNKNOWN);
+    cluster_expect_true(c, stats_of(c).fresh_incarnations == 1, "n1 has a new incarnation");
+    heal(c, key);
+    cluster_append(c, 1, key, "*1g=1");
+    ask(c, key, "*1#", "7");
+    end(c, key, "1,1,1,1,1,1,1,");
+}
+
+/* n1 is cut off from both other homes just as it writes. Fallback replicas take all objects. */
+void scenario_pages_meet_a_partition(struct cluster *c) {
+    char key[32];
+    struct world_conf conf = conf_for(5);
+    conf.node.hinted_handoff = true;
+    for (unsigned breaks = 0; breaks < 2; breaks++) {
+        c = begin_with(&conf, key);
+        cluster_silence(c, 1, 2);
+        cluster_silence(c, 1, 3);
+        struct op *write = cluster_append_later(c, 1, key, "*1d=2");
+        cluster_elapse_ms(c, 20);
+        for (unsigned node = 2; breaks && node <= 3; node++)
+            cluster_cut(c, 1, node);
+        shown_expect_reply(c, write, "");
+        cluster_crash(c, 1);
+        cluster_heal_all(c);
+        cluster_elapse_ms(c, 20000);
+        shown_expect_reply(c, cluster_append_later(c, 2, key, "*1?"), "1,1,1,2,");
+        cluster_stop(&c);
+    }
+}
+
+/* Every frame comes twice. The second copy finds the write taken. */
+void scenario_no_then_yes(struct cluster *c) {
+    char key[32];
+    c = begin(key);
+    world_network_conf(cluster_world(c))->duplicate_ppm = 1000000;
+    world_disk_conf(cluster_world(c))->commit_min_us = 20000;
+    ask_conditionally(c, key, "*1+c", "", false);
+    end(c, key, "1,1,2,");
+}
+
+static void make_head_long(struct cluster *c, const char *key) {
+    struct buf order = {0};
+    mem_printf(&order, "*1a=%0*d%c", LONG_VALUE, 1, '\0');
+    cluster_append(c, 1, key, (const char *)buf_data(&order));
+    buf_free(&order);
+    cluster_elapse_ms(c, 1000);
+    hear_homes(c, key);
+}
+
+/* n3 has the same copies, but refuses conditions, since a hint for another key has just arrived.
+ * It is sent the changes once more, and not the long object of the key. */
+void scenario_refuser_is_sent_little(struct cluster *c) {
+    char key[32], other[32];
+    for (unsigned late = 0; late < 2; late++) {
+        struct world_conf conf = conf_for(3);
+        conf.node.hinted_handoff = true;
+        c = begin_with(&conf, key);
+        make_head_long(c, key);
+        cluster_key_at(c, (const unsigned[]){2, 1, 3}, 3, other);
+        cluster_lose(c, 2, 3, WIRE_WRITE, 1);
+        cluster_set(c, 2, other, "x");
+        while (stats_of(c).hints_delivered == 0)
+            cluster_elapse_ms(c, 100);
+        hear_homes(c, key);
+        const uint64_t before = bytes_sent(c);
+        cluster_keep(c, 3, 1, WIRE_WRITE_ANSWER, late);
+        ask_conditionally(c, key, "*1c=2", "1,", false);
+        cluster_expect_true(c, cluster_release(c) == late, "n3 has refused it");
+        cluster_elapse_ms(c, 20);
+        cluster_expect_true(c, bytes_sent(c) - before < LONG_VALUE, "only changes were sent");
+        cluster_expect_true(c, cluster_repair(c) == 0, "n3 has them");
+        cluster_stop(&c);
+    }
+}
+
+/* n3 has half of its rows in memory, and a slow disk. While it reads a page for one write the next
+ * one arrives, which must wait, or its changes would not fit. */
+void scenario_changes_wait_for_a_page(struct cluster *c) {
+    char key[32], order[16];
+    c = begin(key);
+    make_head_long(c, key);
+    store_mem_set_resident(world_disk(cluster_world(c), 2)->store, false);
+    world_disk(cluster_world(c), 2)->slow_us = 10000;
+    const uint64_t sent = stats_of(c).conditional_writes, before = bytes_sent(c);
+    for (unsigned i = 0; i < 30; i++) {
+        snprintf(order, sizeof order, "*1d%u=1", i);
+        cluster_append(c, 1, key, i % 2 == 0 ? order : "*1c=1");
+    }
+    cluster_elapse_ms(c, 500);
+    cluster_expect_true(c, stats_of(c).conditional_writes >= sent + 10, "many were conditional");
+    cluster_expect_true(c, bytes_sent(c) - before < LONG_VALUE, "only changes were sent");
+    cluster_expect_true(c, cluster_repair(c) == 0, "n3 has them");
+    cluster_stop(&c);
+}
+
+/* n3 is cut off just before a write, which therefore does not note it as missing. Its anchor must
+ * outlast all the later ones, since a DEL at n3 has not seen it. */
+void scenario_anchor_before_the_cut(struct cluster *c) {
+    char key[32];
+    for (uint32_t r = 2; r <= 3; r++) { /* with 3 no write is conditional */
+        struct world_conf conf = conf_for(5);
+        conf.node.hinted_handoff = true;
+        c = begin_with(&conf, key);
+        cluster_lose(c, 1, 3, WIRE_TOGETHER, 1);
+        for (unsigned fallback = 4; fallback <= 5; fallback++)
+            cluster_lose(c, 1, fallback, WIRE_TOGETHER, 1);
+        const struct op write = {.kind = CLIENT_RMW,
+                                 .r = r,
+                                 .key = mem_blob(key, strlen(key)),
+                                 .value = mem_blob("*1d=2", 5)};
+        cluster_expect_outcome(c, cluster_ask(c, &write), RD_OK);
+        blob_unref(write.key);
+        blob_unref(write.value);
+        for (unsigned node = 1; node <= 4; node++)
+            for (unsigned cut = 3; node != 3 && cut <= 5; cut += 2)
+                cluster_cut(c, node, cut);
+        cluster_release(c);
+        cluster_elapse_ms(c, 8000);
+        for (unsigned i = 0; i < 2 * ANCHORS_MOST; i++)
+            cluster_append(c, 1, key, "*1e=3");
+        cluster_del(c, 3, key);
+        end(c, key, "2,3,");
+    }
+}
