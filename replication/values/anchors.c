@@ -15,12 +15,13 @@
 
 /* ---- reading --------------------------------------------------------------------------------- */
 
-/* A walk over the living anchors of an object. */
+/* A walk over the living anchors of an object, from the last one back. */
 struct walk {
     const struct object *object;
-    struct lifetimes lifetimes;
+    bool all_alive;             /* it is a bundle, of which names tell enough; */
+    struct lifetimes lifetimes; /* else these are needed */
     uint64_t wall_ms;
-    uint32_t index, end;
+    uint32_t left; /* so many siblings have not been looked at */
 };
 
 /* False if it is plain to see that there is none. */
@@ -39,29 +40,44 @@ static bool may_have_one(const struct object *object) {
     return !is_page;
 }
 
+static bool is_anchor(struct resp_slice name) {
+    return name.len > RESERVED_BYTES && name.data[RESERVED_BYTES] == RESERVED_ANCHOR &&
+           reserved_is(name);
+}
+
 static struct walk begin_walk(const struct object *object, uint64_t wall_ms) {
-    struct walk walk = {.object = object,
-                        .lifetimes = lifetimes_of(object),
-                        .wall_ms = wall_ms,
-                        .end = object->count};
-    uint8_t first[RESERVED_BYTES + 1], behind[RESERVED_BYTES + 1];
-    reserved_begin(RESERVED_ANCHOR, first);
+    const struct bundle *bundle = object->bundle;
+    struct walk walk = {.object = object, .wall_ms = wall_ms, .left = object->count};
+    uint8_t behind[RESERVED_BYTES + 1];
+    walk.all_alive = bundle != NULL && bundle_is_alive(bundle, wall_ms);
+    if (!walk.all_alive)
+        walk.lifetimes = lifetimes_of(object);
     reserved_begin(RESERVED_SUMMARY, behind);
-    if (object->bundle != NULL) {
-        walk.index =
-            bundle_index_near_end(object->bundle, (struct resp_slice){first, sizeof first});
-        walk.end =
-            bundle_index_near_end(object->bundle, (struct resp_slice){behind, sizeof behind});
-    }
+    if (bundle != NULL)
+        walk.left = bundle_index_near_end(bundle, (struct resp_slice){behind, sizeof behind});
     return walk;
+}
+
+/* The next sibling, as far as an anchor needs it. False: it is no element. */
+static bool step(struct walk *walk, struct term *out) {
+    const struct bundle *bundle = walk->object->bundle;
+    walk->left--;
+    if (!walk->all_alive)
+        return term_at(walk->object, &walk->lifetimes, walk->left, walk->wall_ms, out);
+    out->name = bundle_name(bundle, walk->left);
+    out->sibling.kind = bundle->kind;
+    out->alive = true;
+    return true;
 }
 
 static bool next(struct walk *walk, struct anchor *out, enum kind *kind) {
     struct term term;
-    while (walk->index < walk->end) {
-        if (!term_at(walk->object, &walk->lifetimes, walk->index++, walk->wall_ms, &term) ||
-            !term.alive || term.name.len != NAME_BYTES || !reserved_is(term.name) ||
-            term.name.data[RESERVED_BYTES] != RESERVED_ANCHOR ||
+    while (walk->left > 0) {
+        if (!step(walk, &term))
+            continue;
+        if (!is_anchor(term.name) && walk->object->bundle != NULL)
+            break; /* there they are neighbours */
+        if (!is_anchor(term.name) || !term.alive || term.name.len != NAME_BYTES ||
             !page_kind_is_paged(term.sibling.kind))
             continue;
         const uint8_t *at = term.name.data + RESERVED_BYTES + 1;
@@ -82,13 +98,23 @@ static int by_writer(const void *left, const void *right) {
 enum rd_err anchors_read(const struct object *object, enum kind kind, uint64_t wall_ms,
                          struct anchors *out) {
     struct walk walk = begin_walk(object, wall_ms);
+    struct anchor anchor;
     enum kind met;
-    *out = (struct anchors){.items = malloc((walk.end - walk.index + 1) * sizeof *out->items)};
-    if (out->items == NULL)
-        return RD_ENOMEM;
-    while (next(&walk, &out->items[out->count], &met))
-        out->count += met == kind;
-    qsort(out->items, out->count, sizeof *out->items, by_writer);
+    *out = (struct anchors){0};
+    for (size_t room = 0; next(&walk, &anchor, &met); out->count += met == kind) {
+        if (out->count == room) {
+            room = 2 * room + ANCHORS_MOST_UNASKED;
+            struct anchor *items = realloc(out->items, room * sizeof *items);
+            if (items == NULL) {
+                anchors_free(out);
+                return RD_ENOMEM;
+            }
+            out->items = items;
+        }
+        out->items[out->count] = anchor;
+    }
+    if (out->count > 1)
+        qsort(out->items, out->count, sizeof *out->items, by_writer);
     return RD_OK;
 }
 
@@ -124,7 +150,7 @@ uint64_t anchors_oldest(const struct object *object, uint64_t wall_ms, enum kind
     if (!may_have_one(object))
         return 0;
     for (struct walk walk = begin_walk(object, wall_ms); next(&walk, &anchor, &met);)
-        if (oldest == 0 || anchor.since < oldest) {
+        if (oldest == 0 || anchor.since <= oldest) {
             oldest = anchor.since;
             *kind = met;
         }

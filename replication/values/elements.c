@@ -3,9 +3,9 @@
  * a count of those before each, so that any can be found by its number.
  *
  * Where the elements lie in a bundle each block is read from it when somebody looks there first:
- * one of ten thousand elements costs a block, and their number nothing. Where names have several
- * siblings, as counters do, a block is taken to be as long as its siblings are many, until its
- * names are counted: when it is read, or when somebody goes by numbers.
+ * one of ten thousand elements costs a few of its neighbours, and their number nothing. Where names
+ * have several siblings, as counters do, a block is taken to be as long as its siblings are many,
+ * until its names are counted: when it is read, or when somebody goes by numbers.
  *
  * Invariants: 1. No block is empty. 2. A block without `items` has not been read: it is as in the
  * bundle. 3. A change names what `living` has, unless it is marked as removed.
@@ -25,6 +25,7 @@
 #define FEW_NAMES 256u    /* of so few, no more are read at once than the smallest block takes */
 #define MANY_NAMES 16384u /* of more, it takes longer to list the blocks than to read longer ones */
 #define MOST_READ_AT_ONCE 255u
+#define MOST_CARVED 8u /* who looks at more places will look at many, and has whole blocks read */
 
 struct element_block {
     struct element *items;
@@ -161,6 +162,42 @@ static struct element *items_of(struct elements *elements, const struct element_
     return items;
 }
 
+/* True if only a part of a block should be read. Blocks of a short collection are short already. */
+static inline bool is_to_be_carved(const struct elements *elements,
+                                   const struct element_index *index, uint32_t number) {
+    return index->blocks[number].items == NULL && block_len(index, number) > 2 * SMALLEST &&
+           elements->carved < MOST_CARVED && elements->bundle->names == elements->bundle->count;
+}
+
+/* Gives element `at` of such a block, and the one before, a short block of their own, and returns
+ * its number. Without memory the block stays as it is. */
+static uint32_t carve(struct elements *elements, uint32_t number, uint32_t at) {
+    struct element_index *living = &elements->living;
+    const uint32_t len = block_len(living, number), first = at > 0 ? at - 1 : 0;
+    const uint32_t end = len - first < SMALLEST ? len : first + SMALLEST - 1;
+    const uint32_t more = (first > 0) + (end < len);
+    if (living->block_count + more > living->block_cap) {
+        const uint32_t cap = living->block_count + 2 * MOST_CARVED;
+        struct element_block *blocks = realloc(living->blocks, cap * sizeof *blocks);
+        if (blocks == NULL) {
+            return number;
+        }
+        living->blocks = blocks;
+        living->block_cap = cap;
+    }
+    struct element_block *block = &living->blocks[number];
+    const struct element_block whole = *block;
+    memmove(block + 1 + more, block + 1, (living->block_count - number - 1) * sizeof *block);
+    block += first > 0;
+    *block = (struct element_block){.start = whole.start + first, .from = whole.from + first};
+    if (end < len) {
+        block[1] = (struct element_block){.start = whole.start + end, .from = whole.from + end};
+    }
+    living->block_count += more;
+    elements->carved++;
+    return number + (first > 0);
+}
+
 /* The name of a block's first element. */
 static struct resp_slice first_name(const struct elements *elements,
                                     const struct element_block *block) {
@@ -210,12 +247,19 @@ static inline struct place locate_in(struct elements *elements, const struct ele
 
 static struct place locate(struct elements *elements, const struct element_index *index,
                            struct resp_slice name) {
-    return index->block_count == 0
-               ? (struct place){0}
-               : locate_in(elements, index, find_block(elements, index, name), name);
+    if (index->block_count == 0) {
+        return (struct place){0};
+    }
+    uint32_t number = find_block(elements, index, name);
+    if (is_to_be_carved(elements, index, number)) {
+        const uint32_t from = index->blocks[number].from, end = from + block_len(index, number);
+        const uint32_t at = bundle_index_within(elements->bundle, name, from, end);
+        number = carve(elements, number, at - from);
+    }
+    return locate_in(elements, index, number, name);
 }
 
-/* The block that has the element with that number. Those of a bundle are all equally long. */
+/* The block that has the element with that number. Those of a bundle are mostly equally long. */
 static uint32_t block_at(const struct element_index *index, uint32_t number) {
     uint32_t from = 0, to = index->block_count;
     uint32_t guess = to > 1 ? number / index->blocks[1].start : 0;
@@ -234,6 +278,16 @@ static uint32_t block_at(const struct element_index *index, uint32_t number) {
     return from;
 }
 
+/* The element with that number, which is in block `near`. That has not been read. */
+static struct element *unread_item_at(struct elements *elements, struct element_index *index,
+                                      uint32_t number) {
+    if (is_to_be_carved(elements, index, index->near)) {
+        index->near = carve(elements, index->near, number - index->blocks[index->near].start);
+    }
+    struct element *items = items_of(elements, index, index->near);
+    return &items[number - index->blocks[index->near].start];
+}
+
 static inline struct element *item_at(struct elements *elements, struct element_index *index,
                                       uint32_t number) {
     assert(number < index->count);
@@ -242,8 +296,8 @@ static inline struct element *item_at(struct elements *elements, struct element_
         index->near = block_at(index, number);
     }
     const struct element_block *block = &index->blocks[index->near];
-    struct element *items = block->items;
-    return &(items != NULL ? items : items_of(elements, index, index->near))[number - block->start];
+    return block->items != NULL ? &block->items[number - block->start]
+                                : unread_item_at(elements, index, number);
 }
 
 /* Puts a new block, with room for `room` elements, behind `block` others. */
@@ -595,6 +649,36 @@ enum rd_err elements_add(struct elements *elements, struct resp_slice name, stru
     const struct element element = {.name = name, .value = value, .expires_ms = expires_ms};
     enum rd_err err = insert(&elements->living, place, &element);
     return err == RD_OK ? RD_OK : fail(elements, err);
+}
+
+/* True if `name` comes behind all that are alive. */
+static bool is_behind_all(struct elements *elements, struct resp_slice name) {
+    struct element_index *living = &elements->living;
+    return living->count == 0 ||
+           resp_slice_compare(living_at(elements, living->count - 1)->name, name) < 0;
+}
+
+enum rd_err elements_add_all(struct elements *elements, const struct element *all, size_t count) {
+    struct element_index *living = &elements->living;
+    enum rd_err err = RD_OK;
+    const bool appends = count >= SMALLEST && count <= UINT32_MAX - living->count &&
+                         elements->bundle == NULL && is_behind_all(elements, all->name);
+    for (size_t i = 0; !appends && i < count && err == RD_OK; i++) {
+        err = elements_add(elements, all[i].name, all[i].value, all[i].expires_ms);
+    }
+    for (size_t at = 0; appends && at < count; at += BLOCK) {
+        const uint32_t len = count - at < BLOCK ? (uint32_t)(count - at) : BLOCK;
+        if (add_block(living, living->block_count, BLOCK) != RD_OK) {
+            return fail(elements, RD_ENOMEM);
+        }
+        struct element *items = living->blocks[living->block_count - 1].items;
+        for (const struct element *from = all + at; from < all + at + len; from++) {
+            *items++ = (struct element){
+                .name = from->name, .value = from->value, .expires_ms = from->expires_ms};
+        }
+        living->count += len;
+    }
+    return err;
 }
 
 /* Has each block begin with the first sibling of a name, and leaves the counting for later. */

@@ -118,6 +118,7 @@ struct elements {
     struct floors *floors; /* of the counters in the bundle, in `bytes`; or NULL */
     struct arena bytes;
     enum rd_err err;
+    uint32_t carved; /* so many times only a part of a block was read */
 };
 
 /* Makes `*elements` (overwritten) an empty collection. Nothing is allocated. */
@@ -192,6 +193,9 @@ struct resp_slice elements_keep(struct elements *elements, const void *bytes, si
  * new. Borrows the bytes until elements_free. Errors as elements_put. */
 enum rd_err elements_add(struct elements *elements, struct resp_slice name, struct resp_slice value,
                          uint64_t expires_ms);
+
+/* The same for `count` elements in the order of their names. */
+enum rd_err elements_add_all(struct elements *elements, const struct element *all, size_t count);
 
 /* As elements_at, but of those alone that have been taken from the source, or put. */
 const struct element *elements_taken_at(const struct elements *elements, uint32_t index);

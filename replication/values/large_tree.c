@@ -324,23 +324,35 @@ static void count_bundle(struct large *large, struct twig *twig) {
     count_run(large, twig, from, bundle->count);
 }
 
-/* Counts the elements of the page itself. */
-static void count_own(struct large *large, struct twig *twig) {
-    const struct bundle *bundle = twig->object->bundle;
-    const struct elements *elements = twig->elements;
-    const uint32_t changes = elements_change_count(elements);
-    if (bundle != NULL && bundle->names == bundle->count)
-        count_bundle(large, twig);
-    else
-        count_terms(large, twig);
-    for (uint32_t i = 0; i < changes; i++) {
-        const struct element *put = elements_change_at(elements, i);
+static void count_puts(struct large *large, struct twig *twig) {
+    for (uint32_t i = 0; i < elements_change_count(twig->elements); i++) {
+        const struct element *put = elements_change_at(twig->elements, i);
         struct term term = {.name = put->name, .value = put->value, .alive = true};
         term.sibling.dot.actor.incarnation = large->setup.writer;
         term.sibling.stamp = large->setup.since;
         if (!put->removed && !reserved_is(put->name))
             count_name(large, twig, &term, 1);
     }
+}
+
+/* Counts the elements of the page itself. */
+static void count_own(struct large *large, struct twig *twig) {
+    const struct bundle *bundle = twig->object->bundle;
+    if (bundle != NULL && bundle->names == bundle->count)
+        count_bundle(large, twig);
+    else
+        count_terms(large, twig);
+    count_puts(large, twig);
+}
+
+/* True if no change of the page is about a name that it has, dead or alive. */
+static bool only_grows(const struct twig *twig) {
+    const struct bundle *bundle = twig->object->bundle;
+    bool found = bundle == NULL || twig->elements->replaced;
+    for (uint32_t i = 0; i < elements_change_count(twig->elements) && !found; i++)
+        (void)elements_change_place(twig->elements, elements_change_at(twig->elements, i), bundle,
+                                    &found);
+    return !found;
 }
 
 /* As count_own, but what has been counted before is looked up. Floors change what counters show,
@@ -376,7 +388,7 @@ static void add_child(struct large *large, struct summary *to, const struct summ
     if (!summary_is_empty(child) && child->height >= to->height)
         to->height = (uint8_t)(child->height + 1);
     for (size_t i = 0; i < child->span_count; i++) {
-        struct span span = child->spans[i];
+        struct span span = summary_spans(child)[i];
         span.alive &= !dead;
         large_note(large, summary_cover(to, &span));
     }
@@ -412,31 +424,57 @@ void twig_count(struct large *large, struct twig *twig) {
         return;
     for (unsigned i = 0; i < PAGE_FAN; i++)
         twig_count(large, twig->children[i]);
-    bool unsure = twig->found.unsure;
-    sum_up(large, twig, elements_change_count(twig->elements) > 0);
+    const bool unsure = twig->found.unsure, changed = elements_change_count(twig->elements) > 0;
+    const bool grows = changed && only_grows(twig); /* then what the survey has counted stays */
+    if (grows)
+        count_puts(large, twig);
+    sum_up(large, twig, changed && !grows);
     twig->found.unsure |= unsure;
+}
+
+/* Takes in an element of the page, if it is the summary of a child. */
+static void read_summary(struct large *large, struct twig *twig, const struct term *term) {
+    const struct resp_slice name = term->name;
+    const bool is_one = name.len == RESERVED_BYTES + 2 &&
+                        name.data[RESERVED_BYTES] == RESERVED_SUMMARY && reserved_is(name) &&
+                        name.data[name.len - 1] < PAGE_FAN;
+    struct twig *child = is_one ? twig_child(large, twig, name.data[name.len - 1]) : NULL;
+    if (child == NULL)
+        return;
+    twig->summary_digests += sibling_digest(&term->sibling);
+    large_note(large, summary_decode(term->value, &child->stored));
+    child->stored.unsure |= ++child->versions > 1;
+}
+
+static void read_bundled_summaries(struct large *large, struct twig *twig) {
+    const struct bundle *bundle = twig->object->bundle;
+    uint8_t room[RESERVED_BYTES + 2];
+    struct bundle_element some[PAGE_FAN];
+    uint32_t at = bundle_index_near_end(bundle, twig_summary_name(0, room));
+    for (uint32_t count; at < bundle->count; at += count) {
+        count = (uint32_t)least(PAGE_FAN, bundle->count - at);
+        bundle_at_many(bundle, at, count, some);
+        for (uint32_t i = 0; i < count; i++) {
+            const struct term term = {.name = some[i].name,
+                                      .value = some[i].value,
+                                      .sibling =
+                                          bundle_sibling(bundle, &twig->object->version, &some[i])};
+            read_summary(large, twig, &term);
+        }
+    }
 }
 
 void twig_read_summaries(struct large *large, struct twig *twig) {
     const struct bundle *bundle = twig->object->bundle;
-    uint8_t room[RESERVED_BYTES + 2];
-    const struct resp_slice first = twig_summary_name(0, room);
     struct term term;
     twig->summary_digests = 0;
     if (twig->id.depth == PAGE_MOST_DEPTH)
         return;
-    for (uint32_t at = bundle != NULL ? bundle_index_near_end(bundle, first) : 0;
-         at < twig->object->count; at++) {
-        bool is_one = any_term(large, twig, at, &term) && term.name.len == first.len &&
-                      memcmp(term.name.data, first.data, first.len - 1) == 0 &&
-                      term.name.data[first.len - 1] < PAGE_FAN;
-        struct twig *child = is_one ? twig_child(large, twig, term.name.data[first.len - 1]) : NULL;
-        if (child == NULL)
-            continue;
-        twig->summary_digests += sibling_digest(&term.sibling);
-        large_note(large, summary_decode(term.value, &child->stored));
-        child->stored.unsure |= ++child->versions > 1;
-    }
+    if (bundle != NULL && bundle->kind == (uint8_t)large->setup.kind)
+        read_bundled_summaries(large, twig);
+    for (uint32_t at = 0; bundle == NULL && at < twig->object->count; at++)
+        if (any_term(large, twig, at, &term))
+            read_summary(large, twig, &term);
 }
 
 /* A page that has not been read is taken to be as its summary says. Where that is in doubt, and
@@ -651,13 +689,16 @@ void large_deliver(struct large *large, struct buf *found, struct elements *into
     struct path path;
     if (!is_sorted(all, count)) /* those of one object are */
         qsort(all, count, sizeof *all, by_element_name);
+    size_t kept = 0;
     for (size_t i = 0, end; i < count; i = end) {
         struct element element = all[i];
         for (end = i + 1; end < count && by_element_name(&all[i], &all[end]) == 0;)
             end++;
-        bool plain = end == i + 1 && !element.removed;
-        if (elements_find(&large->taken, element.name) == NULL &&
-            (plain || large_look_up(large, element.name, &path, &element) > 0))
-            large_note(large, elements_add(into, element.name, element.value, element.expires_ms));
+        const bool plain = end == i + 1 && !element.removed;
+        const bool taken =
+            elements_count(&large->taken) > 0 && elements_find(&large->taken, element.name) != NULL;
+        if (!taken && (plain || large_look_up(large, element.name, &path, &element) > 0))
+            all[kept++] = element;
     }
+    large_note(large, elements_add_all(into, all, kept));
 }

@@ -20,7 +20,7 @@ void page_counts_keep(struct page_counts *counts, uint64_t name, const struct su
     if (own->count == 0 || own->span_count > PAGE_COUNTS_SPANS)
         return;
     for (size_t i = 0; i < own->span_count; i++)
-        if (!own->spans[i].alive)
+        if (!summary_spans(own)[i].alive)
             return;
     if (counts->items == NULL)
         counts->items = calloc(PAGE_COUNTS_MOST, sizeof *counts->items);
@@ -30,8 +30,8 @@ void page_counts_keep(struct page_counts *counts, uint64_t name, const struct su
     *kept = (struct page_count){.name = name,
                                 .digest = own->digest,
                                 .count = (uint32_t)own->count,
-                                .span_count = (uint32_t)own->span_count};
-    memcpy(kept->spans, own->spans, own->span_count * sizeof *own->spans);
+                                .span_count = own->span_count};
+    memcpy(kept->spans, summary_spans(own), own->span_count * sizeof *kept->spans);
 }
 
 enum rd_err page_counts_find(const struct page_counts *counts, uint64_t name,
@@ -39,7 +39,7 @@ enum rd_err page_counts_find(const struct page_counts *counts, uint64_t name,
     if (counts->items == NULL)
         return RD_ENOTFOUND;
     struct page_count *kept = &counts->items[name % PAGE_COUNTS_MOST];
-    const struct summary was = {.spans = kept->spans, .span_count = kept->span_count};
+    const struct summary was = {.many = kept->spans, .span_count = kept->span_count};
     if (kept->count == 0 || kept->name != name || summary_state(&was, anchors) != SUMMARY_HOLDS)
         return RD_ENOTFOUND;
     enum rd_err err = RD_OK;

@@ -74,6 +74,7 @@ static void note_if_doubled(struct ranking *ranking, struct resp_slice name) {
     if (ranking_find(ranking, name, found) > 1 && elements_find(doubled, name) == NULL)
         (void)elements_put(doubled, elements_keep(doubled, name.data, name.len),
                            (struct resp_slice){0}, 0);
+    ranking->lost_doubles |= elements_error(doubled) != RD_OK;
 }
 
 /* Makes room in the array of a page for `count` members. */
@@ -241,6 +242,7 @@ uint32_t ranking_doubled(struct ranking *ranking, struct resp_slice *out, uint32
         else
             (void)elements_remove(doubled, out[count]);
     }
+    ranking->lost_doubles |= elements_error(doubled) != RD_OK;
     if (count == 0)
         elements_free(doubled);
     return count;

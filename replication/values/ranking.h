@@ -32,6 +32,7 @@ struct ranking {
     size_t page_bytes;
     struct elements
         doubled;       /* the names that were put into a second page; some are there no more */
+    bool lost_doubles; /* for lack of memory it does not have all of them */
     uint64_t too_many; /* so many members did not fit, and it is empty; 0: that is not known */
 
     /* What `head` was last made from; for whoever fills it. */
@@ -79,6 +80,11 @@ uint32_t ranking_find(const struct ranking *ranking, struct resp_slice name,
 /* Fills `out` with up to `most` names that are in several pages, and returns how many. They are
  * borrowed until the next call. */
 uint32_t ranking_doubled(struct ranking *ranking, struct resp_slice *out, uint32_t most);
+
+/* False if no name is in several pages. */
+static inline bool ranking_may_have_doubles(const struct ranking *ranking) {
+    return elements_count(&ranking->doubled) > 0 || ranking->lost_doubles;
+}
 
 /* The memory that it takes. */
 size_t ranking_bytes(const struct ranking *ranking);

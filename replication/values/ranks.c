@@ -60,7 +60,7 @@ void ranks_copy(const struct ranks *ranks, uint32_t first, uint32_t count,
 
 bool ranks_is_doubled(const struct ranks *ranks, struct resp_slice name) {
     struct zset_member found[PAGE_MOST_DEPTH + 2];
-    if (ranking_find(ranks->ranking, name, found) < 2)
+    if (!ranking_may_have_doubles(ranks->ranking) || ranking_find(ranks->ranking, name, found) < 2)
         return false;
     uint32_t at = zset_members_before(ranks->hidden, ranks->hidden_count, found);
     return at == ranks->hidden_count || zset_member_compare(&ranks->hidden[at], found) != 0;

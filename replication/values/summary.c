@@ -4,7 +4,9 @@
  * each span: writer, oldest, newest, alive (1 byte). */
 #include "replication/values/summary.h"
 
+#include <stddef.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "replication/values/bytes.h"
 #include "replication/values/page.h"
@@ -13,23 +15,29 @@
 #define SPAN_BYTES 25
 
 void summary_free(struct summary *summary) {
-    free(summary->spans);
-    *summary = (struct summary){0};
+    if (summary->many != NULL)
+        free(summary->many);
+    memset(summary, 0, offsetof(struct summary, few));
 }
 
 enum rd_err summary_cover(struct summary *summary, const struct span *span) {
+    struct span *spans = summary->many != NULL ? summary->many : summary->few;
     for (size_t i = 0; i < summary->span_count; i++) {
-        struct span *at = &summary->spans[i];
+        struct span *at = &spans[i];
         if (at->writer != span->writer || at->alive != span->alive)
             continue;
         at->oldest = span->oldest < at->oldest ? span->oldest : at->oldest;
         at->newest = span->newest > at->newest ? span->newest : at->newest;
         return RD_OK;
     }
-    struct span *spans = realloc(summary->spans, (summary->span_count + 1) * sizeof *spans);
-    if (spans == NULL)
-        return RD_ENOMEM;
-    summary->spans = spans;
+    if (summary->span_count >= SUMMARY_FEW_SPANS) {
+        spans = realloc(summary->many, (summary->span_count + 1) * sizeof *spans);
+        if (spans == NULL)
+            return RD_ENOMEM;
+        if (summary->many == NULL)
+            memcpy(spans, summary->few, sizeof summary->few);
+        summary->many = spans;
+    }
     spans[summary->span_count++] = *span;
     return RD_OK;
 }
@@ -37,7 +45,7 @@ enum rd_err summary_cover(struct summary *summary, const struct span *span) {
 enum summary_state summary_state(const struct summary *summary, const struct anchors *anchors) {
     bool dead = true, holds = true;
     for (size_t i = 0; i < summary->span_count; i++) {
-        const struct span *span = &summary->spans[i];
+        const struct span *span = &summary_spans(summary)[i];
         uint64_t since = anchors_since(anchors, span->writer);
         dead &= since > span->newest;
         holds &= span->alive ? since <= span->oldest : since > span->newest;
@@ -46,14 +54,15 @@ enum summary_state summary_state(const struct summary *summary, const struct anc
 }
 
 bool summary_has_dead(const struct summary *summary, const struct anchors *anchors) {
+    const struct span *spans = summary_spans(summary);
     for (size_t i = 0; i < summary->span_count; i++)
-        if (anchors_since(anchors, summary->spans[i].writer) > summary->spans[i].oldest)
+        if (anchors_since(anchors, spans[i].writer) > spans[i].oldest)
             return true;
     return false;
 }
 
 enum rd_err summary_encode(const struct summary *summary, struct buf *out) {
-    size_t len = HEAD_BYTES + summary->span_count * SPAN_BYTES;
+    size_t len = HEAD_BYTES + (size_t)summary->span_count * SPAN_BYTES;
     uint8_t *at;
     enum rd_err err = buf_reserve(out, len, &at);
     if (err != RD_OK)
@@ -64,10 +73,11 @@ enum rd_err summary_encode(const struct summary *summary, struct buf *out) {
     at[17] = summary->unsure;
     at += HEAD_BYTES;
     for (size_t i = 0; i < summary->span_count; i++, at += SPAN_BYTES) {
-        bytes_put_u64(at, summary->spans[i].writer);
-        bytes_put_u64(at + 8, summary->spans[i].oldest);
-        bytes_put_u64(at + 16, summary->spans[i].newest);
-        at[24] = summary->spans[i].alive;
+        const struct span *span = &summary_spans(summary)[i];
+        bytes_put_u64(at, span->writer);
+        bytes_put_u64(at + 8, span->oldest);
+        bytes_put_u64(at + 16, span->newest);
+        at[24] = span->alive;
     }
     buf_commit(out, len);
     return RD_OK;

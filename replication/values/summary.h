@@ -14,15 +14,24 @@ struct span {
     bool alive;
 };
 
+/* Most pages have been written by so few incarnations, and their summaries allocate nothing. */
+#define SUMMARY_FEW_SPANS 2
+
 /* Zeroed: there is nothing. */
 struct summary {
-    uint64_t count;     /* of the living elements */
-    uint64_t digest;    /* the hashes of their names, or their ranking_digest, added up */
-    uint8_t height;     /* how many levels of pages there are */
-    bool unsure;        /* the pages may differ from it: it stays until all homes have been asked */
-    struct span *spans; /* owned */
-    size_t span_count;
+    uint64_t count;  /* of the living elements */
+    uint64_t digest; /* the hashes of their names, or their ranking_digest, added up */
+    uint8_t height;  /* how many levels of pages there are */
+    bool unsure;     /* the pages may differ from it: it stays until all homes have been asked */
+    uint32_t span_count;
+    struct span *many; /* owned: the spans; NULL: they are in `few` */
+    struct span few[SUMMARY_FEW_SPANS];
 };
+
+/* Its spans, borrowed until it changes. */
+static inline const struct span *summary_spans(const struct summary *summary) {
+    return summary->many != NULL ? summary->many : summary->few;
+}
 
 /* What the anchors of today make of a summary. */
 enum summary_state {
@@ -31,7 +40,7 @@ enum summary_state {
     SUMMARY_STALE  /* the pages have to be counted again */
 };
 
-/* Frees what it owns; it is zeroed again. */
+/* Frees what it owns; there is nothing afterwards. */
 void summary_free(struct summary *summary);
 
 /* True if it need not be stored. */

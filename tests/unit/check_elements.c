@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/prng.h"
+#include "replication/values/collection.h"
 #include "tests/lib/oom.h"
 #include "tests/lib/run.h"
 #include "tests/unit/must.h"
@@ -131,6 +132,80 @@ START_TEST(is_like_an_array) {
 }
 END_TEST
 
+/* Makes `*out` a collection of about every second name. */
+static void make_bundle(struct model *model, struct prng *prng, struct object *out) {
+    const struct dot first = {.actor = {.incarnation = 1}, .counter = 1};
+    struct elements elements;
+    struct dot last;
+    elements_init(&elements, KIND_HASH, 1);
+    for (uint32_t i = 0; i < NAMES; i++) {
+        if (prng_chance(prng, 1, 2)) {
+            put(model, &elements, i, 1 + i);
+        }
+    }
+    const struct collection_change change = {.elements = &elements};
+    *out = (struct object){0};
+    MUST(collection_write(out, &change, &first, 1, 0, &last) == RD_OK && out->bundle != NULL);
+    settle(model, &elements);
+    elements_free(&elements);
+}
+
+/* The first looks at a long bundle read only a few elements, wherever these lie in their blocks. */
+START_TEST(a_few_of_a_long_bundle) {
+    struct prng prng;
+    struct model begun;
+    struct object object;
+    prng_seed(&prng, (uint64_t)_i);
+    model_init(&begun);
+    make_bundle(&begun, &prng, &object);
+    for (uint32_t round = 0; round < 20; round++) {
+        struct model model = begun;
+        struct elements elements;
+        const uint32_t near = round * (NAMES - 150) / 19;
+        elements_init(&elements, KIND_HASH, 1);
+        MUST(elements_borrow(&elements, object.bundle, true) == RD_OK);
+        for (int step = 0; step < 12; step++) {
+            const uint32_t i = near + (uint32_t)prng_below(&prng, 150);
+            const uint32_t at = elements_index(&elements, name_of(&model, i));
+            if (step % 3 == 0 && model.values[i] != 0) {
+                MUST(elements_at(&elements, at)->expires_ms == model.values[i]);
+            } else if (prng_chance(&prng, 1, 2)) {
+                put(&model, &elements, i, 5000);
+            } else {
+                take(&model, &elements, i);
+            }
+        }
+        compare(&model, &elements);
+        elements_free(&elements);
+    }
+    object_free(&object);
+}
+END_TEST
+
+/* Behind what there is, in more than one block; or in between. */
+START_TEST(many_are_added_at_once) {
+    static struct element all[NAMES];
+    struct model model;
+    struct elements elements;
+    model_init(&model);
+    elements_init(&elements, KIND_HASH, 1);
+    for (uint32_t half = 0; half < 2; half++) {
+        for (uint32_t k = 0; k < NAMES / 2; k++) {
+            const uint32_t i = _i == 0 ? half * NAMES / 2 + k : 2 * k + half;
+            model.values[i] = 1 + i;
+            all[k] = (struct element){.name = name_of(&model, i),
+                                      .value = {(const uint8_t *)&model.values[i], sizeof i},
+                                      .expires_ms = 1 + i};
+        }
+        ck_assert_int_eq(elements_add_all(&elements, all, NAMES / 2), RD_OK);
+    }
+    settle(&model, &elements);
+    compare(&model, &elements);
+    change_a_fork(&model, &elements);
+    elements_free(&elements);
+}
+END_TEST
+
 START_TEST(what_is_filled_in_is_no_change) {
     struct model model;
     struct elements elements;
@@ -187,6 +262,8 @@ static Suite *make_suite(void) {
     Suite *suite = suite_create("elements");
     TCase *tcase = tcase_create("elements");
     tcase_add_loop_test(tcase, is_like_an_array, 0, test_share(20));
+    tcase_add_loop_test(tcase, a_few_of_a_long_bundle, 0, test_share(10));
+    tcase_add_loop_test(tcase, many_are_added_at_once, 0, 2);
     tcase_add_test(tcase, what_is_filled_in_is_no_change);
     tcase_add_test(tcase, memory_runs_out_cleanly);
     suite_add_tcase(suite, tcase);
