@@ -217,12 +217,40 @@ START_TEST(more_reads_than_a_link_has_room_for) {
 }
 END_TEST
 
+/* Reads of a hash with pages share their turns with writes, but not the errors of those. */
+START_TEST(reads_beside_a_write_that_is_too_large) {
+    struct cluster *three = cluster_start(3, "max-object-size 4kb\nmax-inline-elements 2\n");
+    struct raw raws[4];
+    char line[3100];
+    for (size_t i = 0; i < 4; i++) {
+        raw_open(&raws[i], three->nodes[0].port);
+    }
+    snprintf(line, sizeof line, "HSET h a %01500d b 1 c 1", 1);
+    raw_command(&raws[0], line);
+    raw_expect(&raws[0], ":3");
+    snprintf(line, sizeof line, "HSET h b %03000d", 1);
+    for (int round = 0; round < 50; round++) {
+        for (size_t i = 0; i < 4; i++) {
+            raw_command(&raws[i], i == 2 ? line : "HGET h c");
+        }
+        for (size_t i = 0; i < 4; i++) {
+            raw_expect(&raws[i], i == 2 ? "-TOOLARGE*" : "\"1\"");
+        }
+    }
+    for (size_t i = 0; i < 4; i++) {
+        raw_close(&raws[i]);
+    }
+    cluster_free(&three);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("large");
     TCase *group = run_group(suite, start, stop);
     tcase_add_test(group, bits_of_one_large_bitmap);
     tcase_add_test(group, large_and_small_values_at_once);
     tcase_add_test(run_group(suite, start_patient, stop), no_change_sends_the_bitmap);
+    tcase_add_test(run_group(suite, NULL, NULL), reads_beside_a_write_that_is_too_large);
     if (!test_is_slow()) {
         tcase_add_test(run_group(suite, NULL, NULL), more_reads_than_a_link_has_room_for);
     }

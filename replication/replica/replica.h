@@ -174,8 +174,11 @@ bool replica_has_at_hand(const struct replica *replica, const struct row_name *n
 bool replica_can_reserve(const struct replica_entry *entry);
 void replica_reserve(struct replica_entry *entry);
 
-/* Ends that, and the entry may be gone. The second one first does as replica_replace, and as
- * replica_bind if it `binds`. */
+/* True if a commit of a reserved entry has failed since. */
+bool replica_has_failed(const struct replica_entry *entry);
+
+/* Ends a reservation, and the entry may be gone. The second one first does as replica_replace, and
+ * as replica_bind if it `binds`. */
 void replica_release(struct replica *replica, struct replica_entry *entry);
 enum rd_err replica_redeem(struct replica *replica, struct replica_entry *entry,
                            struct object *next, struct blob *row, const struct asker *asker,

@@ -27,6 +27,11 @@ void replica_reserve(struct replica_entry *entry) {
     entry->pins++;
 }
 
+bool replica_has_failed(const struct replica_entry *entry) {
+    assert(entry->reserved);
+    return entry->failed;
+}
+
 static void admit_blocked(struct replica *replica, struct replica_entry *entry) {
     replica_admit_all(replica, entry, &entry->blocked);
     entry->pins--;

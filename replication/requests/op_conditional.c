@@ -248,26 +248,47 @@ static void read_instead(struct coordinator *co, struct request *head) {
     }
 }
 
-/* Error: RD_ENOMEM. */
-static enum rd_err store_here(struct coordinator *co, struct request *leg, bool taken) {
-    struct conditional *conditional = &leg->rmw->conditional;
-    struct replica_entry *entry = conditional->entry;
-    const struct asker asker = request_asker(leg, leg->write.round);
-    conditional->entry = NULL;
-    leg->kind = REQUEST_WRITE;
-    leg->write.sent = true;
-    leg->write.taken = taken;
-    return replica_redeem(co->replica, entry, &conditional->next, leg->write.encoded, &asker,
-                          conditional->next_leg != leg);
+/* True if a commit has failed under one of several copies. That one is being read again, so they
+ * could not be stored in one step. */
+static bool would_be_torn(struct request *head) {
+    bool failed = false;
+    for (struct request *leg = head; leg != NULL; leg = next_leg(head, leg))
+        failed |= replica_has_failed(leg->rmw->conditional.entry);
+    return failed && next_leg(head, head) != NULL;
+}
+
+/* Makes the legs ordinary writes, and stores all of them here or none. False: out of memory. */
+static bool store_here(struct coordinator *co, struct request *head, bool taken) {
+    struct replica_entry *stored = NULL;
+    bool all = true;
+    for (struct request *leg = head; leg != NULL; leg = next_leg(head, leg)) {
+        struct conditional *conditional = &leg->rmw->conditional;
+        struct replica_entry *entry = conditional->entry;
+        const struct asker asker = request_asker(leg, leg->write.round);
+        conditional->entry = NULL;
+        leg->kind = REQUEST_WRITE;
+        leg->write.sent = true;
+        leg->write.taken = taken;
+        if (replica_redeem(co->replica, entry, &conditional->next, leg->write.encoded, &asker,
+                           conditional->next_leg != leg) == RD_OK)
+            stored = entry;
+        else
+            all = false;
+    }
+    if (!all && stored != NULL) /* and with it all that are bound to it */
+        replica_take_back(co->replica, stored, RD_ENOMEM);
+    return all;
 }
 
 /* Stores it here, and goes on as an ordinary write. `taken`: another home has stored it. False: the
  * request has ended. */
 static bool make_ordinary(struct coordinator *co, struct request *head, bool taken) {
-    bool stored = true;
-    for (struct request *leg = head; leg != NULL; leg = next_leg(head, leg))
-        stored &= store_here(co, leg, taken) == RD_OK;
-    if (!stored) {
+    if (would_be_torn(head)) {
+        coordinator_fail(co, head, RD_EUNKNOWN,
+                         "the coordinator could not store it; other replicas may have it");
+        return false;
+    }
+    if (!store_here(co, head, taken)) {
         burn_dots(co, head->rmw->conditional.incarnation);
         coordinator_fail(co, head, RD_EUNKNOWN, "out of memory; the write may have happened");
         return false;

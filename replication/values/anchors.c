@@ -205,17 +205,21 @@ static const struct anchor *least_needed(const struct anchor *own, size_t count)
     return &own[1];
 }
 
+void anchors_keep_oldest(const struct anchors *anchors, struct elements *elements) {
+    for (size_t i = 1; i < anchors->count; i++)
+        if (anchors->items[i - 1].writer == anchors->items[i].writer)
+            remove_one(&anchors->items[i], elements);
+}
+
 void anchors_add(const struct anchors *anchors, const struct anchor *anchor, bool everywhere,
                  struct elements *elements) {
     uint8_t room[NAME_BYTES];
     size_t own = 0, own_count = 0;
-    for (size_t i = 0; i < anchors->count; i++) {
-        const struct anchor *at = &anchors->items[i];
-        if (everywhere && i > 0 && at[-1].writer == at->writer)
-            remove_one(at, elements);
-        if (at->writer == anchor->writer && own_count++ == 0)
+    for (size_t i = 0; i < anchors->count; i++)
+        if (anchors->items[i].writer == anchor->writer && own_count++ == 0)
             own = i;
-    }
+    if (everywhere)
+        anchors_keep_oldest(anchors, elements);
     if (!everywhere && own_count >= ANCHORS_MOST)
         remove_one(least_needed(anchors->items + own, own_count), elements);
     struct resp_slice name = name_of(anchor, room);

@@ -73,6 +73,9 @@ bool anchors_are_shown(const struct object *object, uint64_t wall_ms);
 void anchors_add(const struct anchors *anchors, const struct anchor *anchor, bool everywhere,
                  struct elements *elements);
 
+/* Removes all but the oldest of each writer, which needs `everywhere` as above. */
+void anchors_keep_oldest(const struct anchors *anchors, struct elements *elements);
+
 /* Removes them all from the elements of the key. */
 void anchors_remove(const struct anchors *anchors, struct elements *elements);
 

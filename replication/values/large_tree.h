@@ -121,7 +121,8 @@ bool twig_may_hold(const struct large *large, const struct twig *twig);
 bool twig_term(const struct large *large, const struct twig *twig, uint32_t index,
                struct term *out);
 
-/* Makes `found` of the twig and of all below it what they hold now, changes included. */
+/* Makes `found` of the twig and of all below it what they hold now, changes included. Once after
+ * large_survey. */
 void twig_count(struct large *large, struct twig *twig);
 
 /* Makes the children that a page has summaries of, and fills their `stored`. */

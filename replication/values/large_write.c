@@ -235,17 +235,21 @@ static void write_anchors(struct large *large, const struct twig *root, bool add
     const struct bundle *bundle = setup->head->bundle;
     struct elements *elements = large->head.elements;
     assert(root->parent == NULL && root->object != NULL);
-    bool empty = root->found.count == 0 && !root->found.unsure;
+    const bool empty = root->found.count == 0 && !root->found.unsure;
+    const bool everywhere =
+        setup->agreed && bundle != NULL && (bundle->own > 0 || bundle->first_ms == bundle->last_ms);
     if (adds) {
         const struct anchor anchor = {setup->writer, setup->since,
                                       setup->unasked ? 0 : setup->missing};
-        bool together = bundle != NULL && (bundle->own > 0 || bundle->first_ms == bundle->last_ms);
-        anchors_add(&large->anchors, &anchor, setup->agreed && together, elements);
+        anchors_add(&large->anchors, &anchor, everywhere, elements);
     } else if (empty && setup->missing == 0) {
         anchors_remove(&large->anchors, elements);
-    } else if (changed && root->edited && large->anchors.count > 0 &&
-               elements_change_count(elements) == 0) {
-        touch(elements);
+    } else if (changed && large->anchors.count > 0 &&
+               (root->edited || elements_change_count(elements) > 0)) {
+        if (everywhere) /* or no later removal could be a conditional write */
+            anchors_keep_oldest(&large->anchors, elements);
+        if (elements_change_count(elements) == 0)
+            touch(elements);
     }
     large->untidy |= root->found.unsure || summary_has_dead(&root->found, &large->anchors) ||
                      (empty && setup->missing != 0 && large->anchors.count > 0);

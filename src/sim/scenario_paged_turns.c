@@ -142,7 +142,11 @@ void scenario_paged_write_in_one_trip(struct cluster *c) {
     }
     cluster_expect_true(c, stats_of(c).conditional_writes >= before + 60,
                         "six in seven ask nobody");
-    end(c, key, "1,1,1,");
+    while (count_anchors(c, key) < ANCHORS_MOST_UNASKED)
+        ask(c, key, "*1c=1", "1,");
+    ask(c, key, "*1-a", "1,"); /* it adds no anchor, and removes some all the same */
+    ask_conditionally(c, key, "*1-b", "1,", false);
+    end(c, key, "1,");
 }
 
 /* A reply from the own copies waits until all homes have confirmed them, and is dropped if one has

@@ -103,9 +103,13 @@ void rig_each_object(struct rig *rig,
             fn(arg, (const char *)row->key + 1, row->value);
 }
 
-struct blob *rig_row(struct rig *rig, uint8_t space, const char *key) {
-    struct rig_row *row = find_row(rig, space, key, strlen(key));
+struct blob *rig_row_of(struct rig *rig, uint8_t space, struct resp_slice key) {
+    struct rig_row *row = find_row(rig, space, key.data, key.len);
     return row == NULL ? NULL : row->value;
+}
+
+struct blob *rig_row(struct rig *rig, uint8_t space, const char *key) {
+    return rig_row_of(rig, space, resp_slice_text(key));
 }
 
 void rig_set_object(struct rig *rig, const char *key, const struct object *object) {

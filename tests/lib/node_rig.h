@@ -152,6 +152,7 @@ void rig_each_object(struct rig *rig,
 
 /* The stored row, or NULL. Borrowed. space: 0 objects, 2 meta. */
 struct blob *rig_row(struct rig *rig, uint8_t space, const char *key);
+struct blob *rig_row_of(struct rig *rig, uint8_t space, struct resp_slice key);
 
 /* ---- peers ----------------------------------------------------------------------------------- */
 

@@ -4,8 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/hash.h"
 #include "replication/requests/together.h"
-#include "replication/values/elements.h"
+#include "replication/values/page.h"
 #include "tests/lib/node_rig.h"
 #include "tests/lib/node_rig_oom.h"
 #include "tests/lib/node_rig_words.h"
@@ -221,7 +222,21 @@ static void make_pages(void) {
     }
 }
 
-/* The same as for one key. Both peers take the write, one refuses it, or both do. */
+static uint64_t row_digest(struct resp_slice name) {
+    const struct blob *row = rig_row_of(&rig, 0, name);
+    return hash_xxh64(row->bytes, row->len, 0);
+}
+
+static uint64_t root_digest(void) {
+    struct buf name = {0};
+    ck_assert_int_eq(page_key(rig_slice(key), (struct page_id){.kind = KIND_SET}, &name), RD_OK);
+    const uint64_t digest = row_digest(resp_slice_of(&name));
+    buf_free(&name);
+    return digest;
+}
+
+/* The same as for one key, and the own disk gets all objects or none. Both peers take the write,
+ * one refuses it, or both do. */
 START_TEST(without_memory_no_page_stays_reserved) {
     struct oom_steps oom = {.fired = true};
     for (unsigned long n = 1; oom.fired; n++) {
@@ -229,6 +244,7 @@ START_TEST(without_memory_no_page_stays_reserved) {
         setup();
         make_pages();
         const struct node_stats before = rig_stats(&rig);
+        const uint64_t root = root_digest(), head = row_digest(rig_slice(key));
         oom = (struct oom_steps){.left = n};
         oom_steps_watch(&oom, &rig);
         const uint64_t tag = ask_for("+c");
@@ -245,7 +261,25 @@ START_TEST(without_memory_no_page_stays_reserved) {
         rig_settle(&rig);
         ck_assert(rig_replied(&rig, tag));
         ck_assert_uint_eq(rig_stats(&rig).keys_in_flight, 0);
+        ck_assert((root_digest() == root) == (row_digest(rig_slice(key)) == head));
     }
+}
+END_TEST
+
+/* The write before has been acknowledged by both peers, and then its commit fails here. */
+START_TEST(a_reserved_page_is_lost) {
+    make_pages();
+    const uint64_t root = root_digest(), head = row_digest(rig_slice(key));
+    const uint64_t first = ask_for("+c");
+    while (rig.frame_count > 0)
+        answer_next(rig.frames[0].link == rig.peers[1] ? 1 : 2, RD_OK);
+    rig_expect(&rig, first, RD_OK);
+    const uint64_t second = ask_for("+d");
+    rig_committed(&rig, RD_EIO);
+    answer_next(rig.frames[0].link == rig.peers[1] ? 1 : 2, RD_OK);
+    rig_expect(&rig, second, RD_EUNKNOWN);
+    rig_settle(&rig);
+    ck_assert(root_digest() == root && row_digest(rig_slice(key)) == head);
 }
 END_TEST
 
@@ -292,6 +326,7 @@ int main(void) {
     tcase_add_loop_test(tcase, without_memory_nothing_stays_reserved, 0, 2);
     tcase_add_loop_test(tcase, a_senseless_condition_ends_the_link, 0, 4);
     tcase_add_loop_test(tcase, without_memory_no_page_stays_reserved, 0, 3);
+    tcase_add_test(tcase, a_reserved_page_is_lost);
     tcase_add_loop_test(tcase, conditions_are_for_all_or_none, 0, 3);
     suite_add_tcase(suite, tcase);
     return test_run(suite);

@@ -119,9 +119,10 @@ static const struct client_reply *with_key(const struct call *call, struct clien
     return reply;
 }
 
-/* That home replica may have failed, or take no turns now. Then the others are read after all. */
+/* That home replica may have failed, or take no turns now, or a write in the same turn may have
+ * been too large. Then the others are read after all. An order would only be waited for again. */
 static enum call_progress long_reply(struct call *call, uint32_t part, struct client_reply *reply) {
-    if (reply->err != RD_OK && reply->err != RD_ETOOLARGE && reply->err != RD_ELOADING) {
+    if (reply->err != RD_OK && reply->err != RD_ELOADING) {
         return read_object(call, false);
     }
     if (call_put_off_if_large(call, part, with_key(call, reply))) {
