@@ -159,6 +159,7 @@ void node_free(struct node **node) {
     score_orders_free(&at->core.score_orders);
     rankings_trim(&at->core.rankings, 0);
     page_counts_free(&at->core.page_counts);
+    lapse_times_free(&at->core.lapse_times);
     expirations_free(&at->expirations);
     notices_free(&at->notices);
     leftovers_free(&at->leftovers);

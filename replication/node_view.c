@@ -237,6 +237,10 @@ struct score_orders *node_score_orders(struct node *node) {
     return &node->core.score_orders;
 }
 
+struct lapse_times *node_lapse_times(struct node *node) {
+    return &node->core.lapse_times;
+}
+
 void node_count_expiring(struct node *node) {
     node->reap.expiring.wanted = true;
 }

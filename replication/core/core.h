@@ -17,6 +17,7 @@
 #include "replication/values/cargo.h"
 #include "replication/values/hlc.h"
 #include "replication/values/instant.h"
+#include "replication/values/lapse_times.h"
 #include "replication/values/node_id.h"
 #include "replication/values/page_counts.h"
 #include "replication/values/ranking.h"
@@ -63,6 +64,7 @@ struct core {
     struct score_orders score_orders;
     struct rankings rankings;
     struct page_counts page_counts;
+    struct lapse_times lapse_times;
 };
 
 /* How long an answer to what was asked at `since_us` may take: request-timeout, and what large

@@ -44,6 +44,7 @@ enum rd_err op_rmw_fill_place(struct coordinator *co, struct request *head, stru
     const struct sibling *winner = object_winner(&rmw->basis, now_ms);
     *out = (struct rmw_place){.key = {head->key->bytes, head->key->len}};
     elements_free(&rmw->elements);
+    lapse_times_offer(&co->core->lapse_times, &rmw->basis, now_ms);
     enum rd_err err =
         collection_read(&rmw->basis, winner, now_ms, unique_number(co), &rmw->elements);
     if (err != RD_OK)

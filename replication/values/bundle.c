@@ -276,6 +276,7 @@ void bundle_unref(struct bundle *bundle) {
         blob_unref(bundle->ttls[i].value);
     blob_unref(bundle->row);
     blob_unref(bundle->delta);
+    blob_unref(bundle->times);
     free(bundle);
 }
 
@@ -492,7 +493,7 @@ static struct bundle *make(struct blob *row, const struct head *head, const stru
         return NULL;
     bundle->refs = 1;
     bundle->forerunner = bundle->ttl_count = 0;
-    bundle->delta = NULL;
+    bundle->delta = bundle->times = NULL;
     bundle->count = (uint32_t)head->count;
     bundle->names = (uint32_t)(head->count - head->doubles);
     bundle->own = (uint32_t)head->own;

@@ -43,6 +43,7 @@ struct bundle {
     uint64_t forerunner; /* bundle_sum of the one that this was written on, by somebody who saw
                             * all of that; 0: unknown */
     struct blob *delta;  /* a reference: bundle_delta from there to here; or NULL */
+    struct blob *times;  /* a reference: lapse_list_times, if it was offered; or NULL */
     uint32_t ttl_count;
     struct sibling ttls[]; /* EXPIREs (lifetime.h) and floors, newest first */
 };

@@ -367,7 +367,8 @@ static struct sibling old_sibling(const struct plan *plan, uint32_t at) {
 /* Widens `span` by the old elements that stay. `widest`: as for lapse_span_cover. */
 static void cover_kept(const struct plan *plan, struct lapse_span *span,
                        const struct lapse_span *widest) {
-    const struct lapse_source source = {plan->base, plan->old, &plan->ttls};
+    const struct lapse_source source = {plan->base, plan->old, &plan->ttls,
+                                        plan->ttl.value == NULL ? plan->base->times : NULL};
     uint32_t from = 0;
     for (uint32_t i = 0; i < plan->edit_count; i++) {
         lapse_span_cover(span, &source, from, plan->edits[i].at, widest);

@@ -45,6 +45,46 @@ static void read_batch(const struct lapse_source *source, uint32_t first, uint32
     }
 }
 
+static uint64_t *times_in(const struct blob *times) {
+    return (uint64_t *)(void *)times->bytes;
+}
+
+enum rd_err lapse_list_times(const struct object *object, struct blob **out) {
+    struct bundle base = *object->bundle;
+    const struct lifetimes ttls = lifetimes_of(object);
+    const struct lapse_source source = {&base, &object->version, &ttls, NULL};
+    struct batch batch;
+    bundle_outline_base(&base);
+    enum rd_err err = blob_alloc(base.count * sizeof(uint64_t), out);
+    for (uint32_t at = 0; err == RD_OK && at < base.count; at += batch.count) {
+        read_batch(&source, at, base.count, &batch);
+        for (uint32_t i = 0; i < batch.count; i++)
+            times_in(*out)[at + i] = batch.ms[i] != 0 ? batch.ms[i] : UINT64_MAX;
+    }
+    return err;
+}
+
+/* The listed times of the elements from `first` on, or NULL if that one is not listed. `*end` is
+ * lowered to where this answer stops being true. */
+static const uint64_t *listed_from(const struct lapse_source *source, uint32_t first,
+                                   uint32_t *end) {
+    if (source->times == NULL)
+        return NULL;
+    const struct piece_of_row piece = bundle_piece(source->bundle, first);
+    *end = (uint32_t)least(*end, piece.end);
+    return piece.len > 0 ? NULL : times_in(source->times) + piece.from + (first - piece.first);
+}
+
+static void cover_listed(struct lapse_span *span, const uint64_t *times, uint32_t count) {
+    uint64_t first = UINT64_MAX, last = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        first = least(first, times[i]);
+        last = most(last, times[i]);
+    }
+    lapse_span_widen(span, first != UINT64_MAX ? first : 0);
+    lapse_span_widen(span, last != UINT64_MAX ? last : 0);
+}
+
 static bool is_as_wide(const struct lapse_span *span, const struct lapse_span *widest) {
     return widest != NULL && span->any && span->first_ms == widest->first_ms &&
            span->last_ms == widest->last_ms;
@@ -53,8 +93,15 @@ static bool is_as_wide(const struct lapse_span *span, const struct lapse_span *w
 void lapse_span_cover(struct lapse_span *span, const struct lapse_source *source, uint32_t first,
                       uint32_t end, const struct lapse_span *widest) {
     struct batch batch;
-    for (; first < end && !is_as_wide(span, widest); first += batch.count) {
-        read_batch(source, first, end, &batch);
+    for (uint32_t until; first < end && !is_as_wide(span, widest); first = until) {
+        until = end;
+        const uint64_t *times = listed_from(source, first, &until);
+        if (times != NULL) {
+            cover_listed(span, times, until - first);
+            continue;
+        }
+        read_batch(source, first, until, &batch);
+        until = first + batch.count;
         for (uint32_t i = 0; i < batch.count; i++)
             lapse_span_widen(span, batch.ms[i]);
     }
@@ -63,7 +110,7 @@ void lapse_span_cover(struct lapse_span *span, const struct lapse_source *source
 uint32_t lapse_survivor(const struct object *object) {
     const struct bundle *bundle = object->bundle;
     const struct lifetimes ttls = lifetimes_of(object);
-    const struct lapse_source source = {bundle, &object->version, &ttls};
+    const struct lapse_source source = {bundle, &object->version, &ttls, bundle->times};
     struct batch batch;
     if (bundle_expires_together(bundle))
         return bundle->newest_at;
@@ -102,15 +149,36 @@ static bool note(struct search *search, struct resp_slice name, bool has_lapsed)
                            buf_append(search->names, &name, sizeof name) == RD_OK);
 }
 
+/* The place of the first element from `at` on that may have lapsed, as far as the listed times
+ * tell; the count if there is none. */
+static uint32_t next_lapsed(const struct lapse_source *source, uint32_t at, uint64_t wall_ms) {
+    struct batch one;
+    for (uint32_t end; source->times != NULL && at < source->bundle->count; at = end) {
+        end = source->bundle->count;
+        const uint64_t *times = listed_from(source, at, &end);
+        if (times == NULL) {
+            read_batch(source, at, end, &one);
+            if (expiry_passed(one.ms[0], wall_ms))
+                return at;
+        }
+        for (uint32_t i = 0; times != NULL && i < end - at; i++)
+            if (times[i] < wall_ms)
+                return at + i;
+    }
+    return at;
+}
+
 bool lapse_names(const struct object *object, uint64_t wall_ms, struct buf *names) {
     const struct bundle *bundle = object->bundle;
     const struct lifetimes ttls = lifetimes_of(object);
-    const struct lapse_source source = {bundle, &object->version, &ttls};
+    const struct lapse_source source = {bundle, &object->version, &ttls, bundle->times};
     struct search search = {.names = names, .most = FEW_HIDDEN + bundle->names / READS_PER_HIDING};
     struct batch batch;
     bool good = bundle->own > 0 && bundle->kind == KIND_HASH && !key_has_lapsed(&ttls, wall_ms);
     *names = (struct buf){0};
     for (uint32_t at = 0; good && at < bundle->count; at += batch.count) {
+        const uint32_t next = search.last_has_lapsed ? at : next_lapsed(&source, at, wall_ms);
+        at = next > at ? next - 1 : at; /* the one before may have the same name */
         read_batch(&source, at, bundle->count, &batch);
         for (uint32_t i = 0; good && i < batch.count; i++) {
             const bool has_lapsed = expiry_passed(batch.ms[i], wall_ms);

@@ -2,7 +2,7 @@
  *
  * An element that has expired, or *lapsed*, stays in the bundle until the next write. Readers hide
  * it, and that write removes it by name, so neither takes the others apart. But to find it they go
- * once over the times of all elements. */
+ * once over the times of all elements, which a node keeps at hand (lapse_times.h). */
 #ifndef RD_REPLICATION_VALUES_LAPSE_H
 #define RD_REPLICATION_VALUES_LAPSE_H
 
@@ -30,6 +30,7 @@ struct lapse_source {
     const struct bundle *bundle;
     const struct version *version;
     const struct lifetimes *ttls;
+    const struct blob *times; /* those of the bundle, if it has these EXPIREs itself; or NULL */
 };
 
 /* Widens `span` by the elements first..end-1. Stops early once it equals `widest`, unless that is
@@ -42,6 +43,10 @@ static inline bool lapse_leaves_none(const struct bundle *bundle,
                                      const struct collection_change *change, uint64_t wall_ms) {
     return bundle_is_alive(bundle, wall_ms) || change->names_lapsed;
 }
+
+/* Makes `*out` a new array of uint64_t: when each element of the base of the object's bundle
+ * expires; UINT64_MAX: never. Error: RD_ENOMEM. */
+enum rd_err lapse_list_times(const struct object *object, struct blob **out);
 
 /* The place of an element that expires last, in the bundle of `object`. */
 uint32_t lapse_survivor(const struct object *object);

@@ -43,6 +43,8 @@ replication_values_libvalues_a_SOURCES = \
 	replication/values/anchors.h \
 	replication/values/lapse.c \
 	replication/values/lapse.h \
+	replication/values/lapse_times.c \
+	replication/values/lapse_times.h \
 	replication/values/large.c \
 	replication/values/large.h \
 	replication/values/large_indexes.c \

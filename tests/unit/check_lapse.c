@@ -8,6 +8,7 @@
 
 #include "base/prng.h"
 #include "replication/values/collection.h"
+#include "replication/values/lapse_times.h"
 #include "tests/lib/oom.h"
 #include "tests/lib/run.h"
 #include "tests/unit/must.h"
@@ -127,6 +128,29 @@ START_TEST(a_read_needs_few_allocations) {
 }
 END_TEST
 
+/* They are listed anew only when a write has made the row plain again. */
+START_TEST(listed_times_outlast_writes) {
+    struct object hash = new_hash(5000);
+    struct lapse_times kept = {0};
+    struct blob *last = NULL;
+    unsigned lists = 0;
+    lapse_times_offer(&kept, &hash, 9000);
+    ck_assert_ptr_null(hash.bundle->times); /* nothing has expired */
+    for (unsigned i = 0; i < 100; i++) {
+        lapse_times_offer(&kept, &hash, 10001 + i);
+        ck_assert_ptr_nonnull(hash.bundle->times);
+        lists += hash.bundle->times != last;
+        last = hash.bundle->times;
+        put(&hash, 10001 + i, 6000 + i, 20000);
+        object_check(&hash);
+        ck_assert_uint_eq(hash.count, 5000);
+    }
+    ck_assert_uint_le(lists, 10);
+    lapse_times_free(&kept);
+    object_free(&hash);
+}
+END_TEST
+
 START_TEST(a_sample_lives_as_long_as_the_hash) {
     struct object hash = new_hash(100), sample;
     put(&hash, 200, 99, 10500);
@@ -238,6 +262,7 @@ START_TEST(it_comes_to_the_same_as_sibling_by_sibling) {
     struct object sites[SITES] = {0};
     struct prng prng;
     const unsigned fields = _i % 3 == 0 ? 6 : 60;
+    struct lapse_times kept = {.takes_short = _i / 2 % 2 == 0};
     unsigned quick = 0;
     uint64_t now_ms = 1;
     prng_seed(&prng, (uint64_t)_i);
@@ -246,12 +271,14 @@ START_TEST(it_comes_to_the_same_as_sibling_by_sibling) {
         now_ms += 1 + (prng_chance(&prng, 1, 40) ? prng_below(&prng, 80) : 0);
         if (prng_chance(&prng, 1, 2))
             MUST(object_merge(&sites[at], &sites[(at + 1) % SITES], NULL) == RD_OK);
+        lapse_times_offer(&kept, &sites[at], now_ms);
         must_read_alike(&sites[at], now_ms + prng_below(&prng, 10));
         struct command command = some_command(&prng, now_ms, fields);
         command.actor = at + 1;
         quick += must_write_alike(&sites[at], &command, _i % 2 == 0);
     }
-    MUST(fields < 10 || quick > 10);
+    MUST(fields < 10 || (quick > 10 && (kept.uses > 10) == kept.takes_short));
+    lapse_times_free(&kept);
     for (size_t i = 0; i < SITES; i++)
         object_free(&sites[i]);
 }
@@ -263,6 +290,7 @@ int main(void) {
     tcase_set_timeout(tcase, 60);
     tcase_add_test(tcase, a_write_sends_only_the_fields_that_come_and_lapse);
     tcase_add_test(tcase, a_read_needs_few_allocations);
+    tcase_add_test(tcase, listed_times_outlast_writes);
     tcase_add_test(tcase, a_sample_lives_as_long_as_the_hash);
     tcase_add_test(tcase, without_memory_nothing_changes);
     tcase_add_test(tcase, a_floor_stays_when_the_last_field_has_lapsed);

@@ -7,6 +7,7 @@
 #include "replication/values/anchors.h"
 #include "replication/values/collection.h"
 #include "replication/values/hlc.h"
+#include "replication/values/lapse_times.h"
 #include "replication/values/lifetime.h"
 #include "replication/values/object.h"
 #include "replication/values/score_order.h"
@@ -167,11 +168,12 @@ static enum call_progress read_reply(struct call *call, uint32_t part, struct cl
     }
     op.seed = driver_now(call_server(call)->driver).mono_us ^
               call_server(call)->counters.commands_processed << 40;
+    struct node *node = driver_node(call_server(call)->driver);
+    lapse_times_offer(node_lapse_times(node), &reply->object, op.now_ms);
     if (collection_read(&reply->object, winner, op.now_ms, op.seed, &elements) != RD_OK) {
         return call_fail(call, RD_ENOMEM, NULL);
     }
-    score_orders_offer(node_score_orders(driver_node(call_server(call)->driver)),
-                       call->argv[call->row->first_key], &elements);
+    score_orders_offer(node_score_orders(node), call->argv[call->row->first_key], &elements);
     op.elements = &elements;
     if (winner != NULL) {
         bool string = winner->kind == KIND_STRING;
