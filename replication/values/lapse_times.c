@@ -22,7 +22,7 @@ static uint64_t name_of(const struct bundle *bundle) {
 
 void lapse_times_offer(struct lapse_times *kept, const struct object *object, uint64_t wall_ms) {
     struct bundle *bundle = object->bundle;
-    if (bundle == NULL || bundle->own == 0 || bundle->times != NULL ||
+    if (bundle == NULL || bundle->own == 0 || kept == NULL || bundle->times != NULL ||
         (bundle->base_count < LAPSE_TIMES_LEAST_FIELDS && !kept->takes_short))
         return;
     const uint64_t name = name_of(bundle);

@@ -27,7 +27,8 @@ struct lapse_times {
 void lapse_times_free(struct lapse_times *kept);
 
 /* Before `object` is read or written at `wall_ms`: gives its bundle the times of its base, if they
- * are kept or worth keeping, and there is memory. The bundle must stay in this thread. */
+ * are kept or worth keeping, and there is memory. The bundle must stay in this thread. A NULL
+ * `kept` does nothing. */
 void lapse_times_offer(struct lapse_times *kept, const struct object *object, uint64_t wall_ms);
 
 #endif

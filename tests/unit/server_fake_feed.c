@@ -13,6 +13,11 @@ struct score_orders *node_score_orders(struct node *node) {
     return NULL;
 }
 
+struct lapse_times *node_lapse_times(struct node *node) {
+    (void)node;
+    return NULL;
+}
+
 void node_count_expiring(struct node *node) {
     (void)node;
 }
