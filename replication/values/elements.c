@@ -18,22 +18,10 @@
 
 #include "replication/values/bundle.h"
 #include "replication/values/counter.h"
+#include "replication/values/elements_private.h"
 
 #define BLOCK 512u
-#define SMALLEST 8u
-#define READ_AT_ONCE 64u
-#define FEW_NAMES 256u    /* of so few, no more are read at once than the smallest block takes */
-#define MANY_NAMES 16384u /* of more, it takes longer to list the blocks than to read longer ones */
-#define MOST_READ_AT_ONCE 255u
 #define MOST_CARVED 8u /* who looks at more places will look at many, and has whole blocks read */
-
-struct element_block {
-    struct element *items;
-    uint32_t start; /* how many elements are before this block */
-    uint32_t cap;   /* room in `items` */
-    uint32_t from;  /* the place of its first element in the bundle, until it has been read */
-    bool uncounted; /* it may have fewer elements than it seems */
-};
 
 /* Where an element is, or would be. */
 struct place {
@@ -41,30 +29,7 @@ struct place {
     bool found;
 };
 
-/* Keeps the first error. */
-static enum rd_err fail(struct elements *elements, enum rd_err err) {
-    if (elements->err == RD_OK) {
-        elements->err = err;
-    }
-    return err;
-}
-
 /* ---- an index -------------------------------------------------------------------------------- */
-
-static uint32_t block_len(const struct element_index *index, uint32_t block) {
-    uint32_t end = block + 1 < index->block_count ? index->blocks[block + 1].start : index->count;
-    return end - index->blocks[block].start;
-}
-
-/* The place in the bundle behind those that have the name of the one at `at`. */
-static uint32_t behind_name(const struct bundle *bundle, uint32_t at) {
-    struct resp_slice name = bundle_name(bundle, at++);
-    while (bundle->names < bundle->count && at < bundle->count &&
-           resp_slice_compare(bundle_name(bundle, at), name) == 0) {
-        at++;
-    }
-    return at;
-}
 
 /* The value of a name whose siblings are first..last-1 in the bundle. */
 static struct resp_slice add_up(struct elements *elements, uint32_t first, uint32_t last) {
@@ -160,6 +125,14 @@ static struct element *items_of(struct elements *elements, const struct element_
     block->items = items;
     block->cap = cap;
     return items;
+}
+
+void elements_read_blocks(const struct elements *elements) {
+    struct elements *same = (struct elements *)elements; /* nothing changes that can be seen */
+    count_all(same);
+    for (uint32_t i = 0; i < elements->living.block_count; i++) {
+        (void)items_of(same, &elements->living, i);
+    }
 }
 
 /* True if only a part of a block should be read. Blocks of a short collection are short already. */
@@ -679,88 +652,6 @@ enum rd_err elements_add_all(struct elements *elements, const struct element *al
         living->count += len;
     }
     return err;
-}
-
-/* Has each block begin with the first sibling of a name, and leaves the counting for later. */
-static void cut_at_names(struct element_index *living, const struct bundle *bundle, uint32_t each) {
-    for (uint32_t at = 0; at < bundle->count; living->block_count++) {
-        living->blocks[living->block_count] =
-            (struct element_block){.start = at, .from = at, .uncounted = true};
-        at = each < bundle->count - at ? behind_name(bundle, at + each - 1) : bundle->count;
-    }
-    living->uncounted = living->block_count;
-    living->surplus = bundle->count - bundle->names;
-}
-
-enum rd_err elements_borrow(struct elements *elements, struct bundle *bundle, bool all) {
-    struct element_index *living = &elements->living;
-    assert(elements->bundle == NULL && living->count == 0 && living->block_count == 0);
-    elements->bundle = bundle;
-    bundle->refs++;
-    if (!all) {
-        return RD_OK;
-    }
-    const uint32_t each = bundle->names <= FEW_NAMES    ? SMALLEST - 1
-                          : bundle->names <= MANY_NAMES ? READ_AT_ONCE
-                                                        : MOST_READ_AT_ONCE;
-    const uint32_t blocks = (bundle->count + each - 1) / each;
-    living->blocks = malloc(blocks * sizeof *living->blocks);
-    if (living->blocks == NULL) {
-        return fail(elements, RD_ENOMEM);
-    }
-    living->block_cap = blocks;
-    living->count = bundle->count;
-    if (bundle->names < bundle->count) {
-        cut_at_names(living, bundle, each);
-        return RD_OK;
-    }
-    for (uint32_t i = 0; i < blocks; i++) {
-        living->blocks[i] = (struct element_block){.start = i * each, .from = i * each};
-    }
-    living->block_count = blocks;
-    return RD_OK;
-}
-
-enum rd_err elements_fork(const struct elements *from, struct elements *to) {
-    const struct element_index *old = &from->living;
-    assert(from->source == NULL);
-    elements_init(to, from->kind, from->unique);
-    to->writer = from->writer;
-    if (old->block_count == 0) {
-        return RD_OK;
-    }
-    struct element_block *blocks = calloc(old->block_count, sizeof *blocks);
-    if (blocks == NULL) {
-        return fail(to, RD_ENOMEM);
-    }
-    if (from->bundle != NULL) {
-        (void)elements_borrow(to, from->bundle, false);
-    }
-    if (from->floors != NULL) { /* all blocks are read below, which must not move the numbers */
-        count_all(reading(from));
-    }
-    to->living = *old;
-    to->living.blocks = blocks;
-    to->living.block_cap = old->block_count;
-    for (uint32_t i = 0; i < old->block_count; i++) {
-        if (from->floors != NULL) { /* only `from` can add up its counters */
-            (void)items_of(reading(from), old, i);
-        }
-        blocks[i] = old->blocks[i];
-        if (blocks[i].items != NULL) {
-            blocks[i].items = malloc(blocks[i].cap * sizeof *blocks[i].items);
-            if (blocks[i].items == NULL) {
-                return fail(to, RD_ENOMEM);
-            }
-            memcpy(blocks[i].items, old->blocks[i].items,
-                   block_len(old, i) * sizeof *blocks[i].items);
-        }
-    }
-    if (from->changes.count == 0) { /* an order goes by the bundle and the changes */
-        to->orders = from->orders;
-        to->key_hash = from->key_hash;
-    }
-    return fail(to, from->err);
 }
 
 void elements_hide(struct elements *elements, struct resp_slice name) {
