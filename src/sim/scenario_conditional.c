@@ -7,12 +7,6 @@
 #include "sim/scenario.h"
 #include "sim/scenario_shown.h"
 
-static struct node_stats stats_of(struct cluster *c) {
-    struct node_stats stats;
-    world_stats(cluster_world(c), &stats);
-    return stats;
-}
-
 /* n1 writes conditionally only to peers that have just answered something. */
 static void hear_homes(struct cluster *c, const char *key) {
     cluster_await(c, cluster_get_r_later(c, 1, key, 3));
@@ -33,7 +27,7 @@ static struct cluster *begin(unsigned nodes, char key[32]) {
 }
 
 static void expect_counts(struct cluster *c, uint64_t sent, uint64_t refused) {
-    const struct node_stats stats = stats_of(c);
+    const struct node_stats stats = shown_stats(c);
     cluster_expect_true(c, stats.conditional_writes == sent, "so many writes were conditional");
     cluster_expect_true(c, stats.conditional_refusals == refused, "so many were refused by all");
 }
@@ -43,7 +37,7 @@ static void end(struct cluster *c, const char *key, const char *values) {
     cluster_elapse_ms(c, 3000);
     cluster_repair(c);
     cluster_expect_everywhere(c, key, values);
-    cluster_expect_true(c, stats_of(c).dot_clashes == 0, "no dot has two values");
+    cluster_expect_true(c, shown_stats(c).dot_clashes == 0, "no dot has two values");
     cluster_stop(&c);
 }
 
@@ -85,7 +79,7 @@ void scenario_hint_of_an_attempt(struct cluster *c) {
     cluster_elapse_ms(c, 20);
     cluster_expect_stored(c, 1, key, "{0}");
     cluster_expect_stored(c, 2, key, "{x}");
-    cluster_expect_true(c, stats_of(c).hints_kept == 0, "nobody keeps it as a hint");
+    cluster_expect_true(c, shown_stats(c).hints_kept == 0, "nobody keeps it as a hint");
     cluster_release(c);
     shown_expect_reply(c, append, "xa");
     expect_counts(c, 1, 1);
@@ -156,7 +150,7 @@ void scenario_write_beside_an_attempt(struct cluster *c) {
     cluster_expect_true(c, cluster_release(c) == 2, "both have taken it");
     shown_expect_reply(c, append, "0a");
     cluster_expect_outcome(c, beside, RD_OK);
-    cluster_expect_true(c, stats_of(c).fresh_incarnations == 0, "n1 has forgotten nothing");
+    cluster_expect_true(c, shown_stats(c).fresh_incarnations == 0, "n1 has forgotten nothing");
     end(c, key, "y x");
 }
 
@@ -281,7 +275,7 @@ static void introduce(struct cluster *c, const char *key) {
 }
 
 static void expect_proposals(struct cluster *c, uint64_t sent, uint64_t refused) {
-    const struct node_stats stats = stats_of(c);
+    const struct node_stats stats = shown_stats(c);
     cluster_expect_true(c, stats.proposals == sent, "so many writes were proposed");
     cluster_expect_true(c, stats.proposals_refused == refused, "so many were refused");
 }
@@ -290,16 +284,16 @@ void scenario_proposal_saves_the_hop(struct cluster *c) {
     char key[32];
     c = begin(5, key);
     introduce(c, key);
-    const uint64_t forwarded = stats_of(c).requests_forwarded;
+    const uint64_t forwarded = shown_stats(c).requests_forwarded;
     shown_expect_reply(c, cluster_append_later(c, 2, key, "a"), "0a");
     cluster_elapse_ms(c, 10);
     shown_expect_reply(c, cluster_append_later(c, 3, key, "b"), "0ab");
     cluster_elapse_ms(c, 10);
     shown_expect_reply(c, cluster_append_later(c, 1, key, "c"), "0abc");
     expect_proposals(c, 2, 0);
-    cluster_expect_true(c, stats_of(c).requests_forwarded == forwarded, "none was forwarded");
+    cluster_expect_true(c, shown_stats(c).requests_forwarded == forwarded, "none was forwarded");
     cluster_expect_true(c, cluster_get(c, 2, key)->object.version.count == 1, "one actor wrote");
-    cluster_expect_true(c, stats_of(c).fresh_incarnations == 0, "n1 has forgotten nothing");
+    cluster_expect_true(c, shown_stats(c).fresh_incarnations == 0, "n1 has forgotten nothing");
     end(c, key, "0abc");
 }
 

@@ -11,12 +11,6 @@
 
 #define LONG_VALUE 400000
 
-static struct node_stats stats_of(struct cluster *c) {
-    struct node_stats stats;
-    world_stats(cluster_world(c), &stats);
-    return stats;
-}
-
 static uint64_t bytes_sent(struct cluster *c) {
     struct network_stats stats;
     network_stats(world_network(cluster_world(c)), &stats);
@@ -67,9 +61,9 @@ static void ask(struct cluster *c, const char *key, const char *order, const cha
 /* As ask. It is sent as a conditional write, which all refuse or not. */
 static void ask_conditionally(struct cluster *c, const char *key, const char *order,
                               const char *reply, bool refused) {
-    const struct node_stats before = stats_of(c);
+    const struct node_stats before = shown_stats(c);
     ask(c, key, order, reply);
-    const struct node_stats after = stats_of(c);
+    const struct node_stats after = shown_stats(c);
     cluster_expect_true(c, after.conditional_writes == before.conditional_writes + 1,
                         "the write was conditional");
     cluster_expect_true(c, after.conditional_refusals == before.conditional_refusals + refused,
@@ -92,7 +86,7 @@ static void heal(struct cluster *c, const char *key) {
 static void end(struct cluster *c, const char *key, const char *values) {
     heal(c, key);
     ask(c, key, "*1?", values);
-    cluster_expect_true(c, stats_of(c).dot_clashes == 0, "no dot has two values");
+    cluster_expect_true(c, shown_stats(c).dot_clashes == 0, "no dot has two values");
     cluster_stop(&c);
 }
 
@@ -133,14 +127,14 @@ static size_t count_anchors(struct cluster *c, const char *key) {
 void scenario_paged_write_in_one_trip(struct cluster *c) {
     char key[32];
     c = begin(key);
-    const uint64_t before = stats_of(c).conditional_writes;
+    const uint64_t before = shown_stats(c).conditional_writes;
     for (unsigned i = 0; i < 70; i++) {
         keep_all(c, WIRE_READ);
         ask(c, key, "*1c=1", "1,");
         cluster_expect_true(c, cluster_release(c) == 0, "no replica is read");
         cluster_expect_true(c, count_anchors(c, key) <= ANCHORS_MOST_UNASKED, "anchors stay few");
     }
-    cluster_expect_true(c, stats_of(c).conditional_writes >= before + 60,
+    cluster_expect_true(c, shown_stats(c).conditional_writes >= before + 60,
                         "six in seven ask nobody");
     while (count_anchors(c, key) < ANCHORS_MOST_UNASKED)
         ask(c, key, "*1c=1", "1,");
@@ -193,10 +187,10 @@ void scenario_doubt_asks_all_homes(struct cluster *c) {
     c = begin(key);
     write_behind_n1(c, key, "*1d=1");
     repair_head_and_root(c, key);
-    const uint64_t before = stats_of(c).conditional_writes;
+    const uint64_t before = shown_stats(c).conditional_writes;
     ask(c, key, "*1d=2", "1,");
     ask(c, key, "*1-a -b -c -d", "1,1,1,2,");
-    cluster_expect_true(c, stats_of(c).conditional_writes == before, "neither was conditional");
+    cluster_expect_true(c, shown_stats(c).conditional_writes == before, "neither was conditional");
     cluster_expect_true(c, count_anchors(c, key) == 0, "the key is gone with its last field");
     cluster_stop(&c);
 }
@@ -214,7 +208,7 @@ void scenario_lost_yes_for_pages(struct cluster *c) {
     cluster_silence(c, 3, 1);
     cluster_expect_outcome(c, second, RD_EUNKNOWN);
     cluster_expect_outcome(c, third, RD_EUNKNOWN);
-    cluster_expect_true(c, stats_of(c).fresh_incarnations == 1, "n1 has a new incarnation");
+    cluster_expect_true(c, shown_stats(c).fresh_incarnations == 1, "n1 has a new incarnation");
     heal(c, key);
     cluster_append(c, 1, key, "*1g=1");
     ask(c, key, "*1#", "7");
@@ -274,7 +268,7 @@ void scenario_refuser_is_sent_little(struct cluster *c) {
         cluster_key_at(c, (const unsigned[]){2, 1, 3}, 3, other);
         cluster_lose(c, 2, 3, WIRE_WRITE, 1);
         cluster_set(c, 2, other, "x");
-        while (stats_of(c).hints_delivered == 0)
+        while (shown_stats(c).hints_delivered == 0)
             cluster_elapse_ms(c, 100);
         hear_homes(c, key);
         const uint64_t before = bytes_sent(c);
@@ -296,13 +290,13 @@ void scenario_changes_wait_for_a_page(struct cluster *c) {
     make_head_long(c, key);
     store_mem_set_resident(world_disk(cluster_world(c), 2)->store, false);
     world_disk(cluster_world(c), 2)->slow_us = 10000;
-    const uint64_t sent = stats_of(c).conditional_writes, before = bytes_sent(c);
+    const uint64_t sent = shown_stats(c).conditional_writes, before = bytes_sent(c);
     for (unsigned i = 0; i < 30; i++) {
         snprintf(order, sizeof order, "*1d%u=1", i);
         cluster_append(c, 1, key, i % 2 == 0 ? order : "*1c=1");
     }
     cluster_elapse_ms(c, 500);
-    cluster_expect_true(c, stats_of(c).conditional_writes >= sent + 10, "many were conditional");
+    cluster_expect_true(c, shown_stats(c).conditional_writes >= sent + 10, "many were conditional");
     cluster_expect_true(c, bytes_sent(c) - before < LONG_VALUE, "only changes were sent");
     cluster_expect_true(c, cluster_repair(c) == 0, "n3 has them");
     cluster_stop(&c);

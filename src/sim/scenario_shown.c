@@ -18,6 +18,12 @@ void shown_begin(struct cluster *c, char key[32]) {
     cluster_elapse_ms(c, 10);
 }
 
+struct node_stats shown_stats(struct cluster *c) {
+    struct node_stats stats;
+    world_stats(cluster_world(c), &stats);
+    return stats;
+}
+
 uint64_t shown_wall_ms(struct cluster *c) {
     return world_instant(cluster_world(c), 0).wall_us / 1000;
 }

@@ -8,6 +8,9 @@
 /* Founds the cluster, and finds such a key. */
 void shown_begin(struct cluster *c, char key[32]);
 
+/* The counters of all nodes, added up. */
+struct node_stats shown_stats(struct cluster *c);
+
 /* What the wall clock of n1 shows. */
 uint64_t shown_wall_ms(struct cluster *c);
 
