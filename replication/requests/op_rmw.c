@@ -55,11 +55,16 @@ bool op_rmw_is_out(const struct request *request) {
     return rmw->multi != NULL ? op_multi_is_out(rmw->multi) : rmw->rounds > 0;
 }
 
-/* True if one write can do for both. A transaction shares its turns with nobody. */
+/* A transaction shares its turns with nobody. */
+static bool can_share(const struct request *request) {
+    return !request->order.adopts && request->rmw->multi == NULL && !request->rmw->alone;
+}
+
+/* True if one write can do for both. */
 static bool may_share(const struct request *one, const struct request *other) {
     const struct write_order *a = &one->order, *b = &other->order;
-    return a->r == b->r && a->w == b->w && (a->rmw == NULL) == (b->rmw == NULL) && !a->adopts &&
-           !b->adopts && one->rmw->multi == NULL && other->rmw->multi == NULL;
+    return a->r == b->r && a->w == b->w && (a->rmw == NULL) == (b->rmw == NULL) && can_share(one) &&
+           can_share(other);
 }
 
 /* Begins a turn with the first of those that wait, and with all behind it that can share it. */
@@ -240,6 +245,12 @@ bool op_rmw_unshare(struct rmw_key *key) {
     key->waiting = key->batch;
     key->batch = NULL;
     return true;
+}
+
+bool op_rmw_separate(struct rmw_key *key) {
+    for (struct request *at = key->batch; at != NULL; at = at->rmw->next)
+        at->rmw->alone = true;
+    return op_rmw_unshare(key);
 }
 
 void op_rmw_give_up_turn(struct coordinator *co, struct request *head) {

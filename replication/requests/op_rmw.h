@@ -7,6 +7,7 @@
  *
  * READING is an op_read of all homes in reach, WRITING an op_write whose context is what was read. One turn at a time per key: requests that come
  * meanwhile wait, and the next turn takes all of them, reads once, computes one after the other, writes once. Such a batch shares its fate.
+ * Only if its write would be too large, each of them is computed again in a turn of its own.
  *
  * READING is mostly left out: the write is a conditional one (op_conditional.h), or the other homes
  * only confirm the own copy (op_confirm.h).
@@ -88,6 +89,7 @@ struct rmw {
     bool tried;                 /* that has come to nothing, */
     bool answered;              /* but for the replies, which hold if `digest` is confirmed */
     bool follows;               /* a turn has written the key just before */
+    bool alone;                 /* it shares no turn: see op_rmw_separate */
     struct version met;         /* what stood beside a round's write */
     struct dot own[RMW_ROUNDS]; /* dots written in this turn; zeroed: it was a deletion */
     uint32_t rounds;            /* writes so far */
@@ -154,6 +156,10 @@ void op_rmw_ask_after_all(struct coordinator *co, struct request *head);
 bool op_rmw_prepare(struct coordinator *co, struct request *head,
                     const struct replica_entry *entry);
 
+/* The round that was planned is too large. If others share the turn, `head` is computed again
+ * without them, which may end it. False: it is alone, and is to be refused. */
+bool op_rmw_try_alone(struct coordinator *co, struct request *head);
+
 /* A round has been acknowledged. Returns whether the request is to be answered now; else it reads again, or waits for other legs. */
 bool op_rmw_written(struct coordinator *co, struct request *head);
 
@@ -207,6 +213,9 @@ void op_rmw_compute_all(struct coordinator *co, struct request *first, const str
 
 /* Those who share the turn of `key` wait for one of their own. Returns whether there were any. */
 bool op_rmw_unshare(struct rmw_key *key);
+
+/* The same, and each of them gets a turn to itself, so that only the one at fault is refused. */
+bool op_rmw_separate(struct rmw_key *key);
 
 /* Ends the write, and keeps what it has met for the next reading. */
 void op_rmw_keep_seen(struct request *head);

@@ -273,10 +273,17 @@ static bool may_collect(struct coordinator *co, struct request *head) {
     return false;
 }
 
-/* The answer would rest on something that is not known to be on the replicas' disks. */
+/* Drops what has been computed, and what it was computed from. */
 static void read_again(struct coordinator *co, struct request *head) {
     op_write_release(head);
     op_rmw_read_homes(co, head);
+}
+
+bool op_rmw_try_alone(struct coordinator *co, struct request *head) {
+    if (op_rmw_is_out(head) || !op_rmw_separate(head->rmw->key))
+        return false;
+    read_again(co, head);
+    return true;
 }
 
 /* There is nothing to write, if the other homes have `view` too. */
@@ -287,7 +294,7 @@ static void write_nothing(struct coordinator *co, struct request *head, const st
         op_rmw_ask_after_all(co, head);
     } else if (rmw->confirmed || object_equal(view, &head->write.seen)) {
         op_rmw_finish(co, head);
-    } else {
+    } else { /* the answer would rest on something that may not be on the replicas' disks */
         read_again(co, head);
     }
 }

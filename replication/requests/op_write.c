@@ -445,6 +445,8 @@ static void write_round(struct coordinator *co, struct request *request,
         object_free(&next);
         return;
     }
+    if (err == RD_ETOOLARGE && computes(request) && op_rmw_try_alone(co, request))
+        return;
     if (err == RD_OK)
         err = past != NULL ? store_on_past(co, request, past)
                            : op_write_store(co, request, entry, &next);

@@ -84,6 +84,8 @@ static const struct scenario scenarios[] = {
      scenario_changes_wait_for_a_page},
     {"anchor_before_the_cut", "DEL at a cut-off replica keeps an addition that never reached it", 0,
      scenario_anchor_before_the_cut},
+    {"too_large_fails_alone", "who shares a turn with a write that is too large is not refused", 0,
+     scenario_too_large_fails_alone},
     {"busy_collection_stretches_time", "small writes to a long collection extend no timeout", 0,
      scenario_busy_collection_stretches_time},
     {"fallback_is_sent_little", "a fallback replica is sent what changes in a long collection", 0,

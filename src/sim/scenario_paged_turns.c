@@ -256,6 +256,40 @@ static void make_head_long(struct cluster *c, const char *key) {
     hear_homes(c, key);
 }
 
+/* Four commands wait behind a first one, and share the next turn. That at `place` is too large. */
+static void share_with_too_large(unsigned inline_elements, unsigned place) {
+    static const char *const orders[] = {"*1d=2", "*1-b", "*1#"};
+    static const char *const replies[] = {"", "1,", "3"};
+    struct world_conf conf = conf_for(3);
+    struct op *others[3], *large = NULL;
+    struct buf order = {0};
+    char key[32];
+    conf.node.inline_elements = inline_elements;
+    conf.node.max_object_bytes = LONG_VALUE;
+    struct cluster *c = begin_with(&conf, key);
+    mem_printf(&order, "*1x=%0*d%c", LONG_VALUE, 1, '\0');
+    struct op *first = cluster_append_later(c, 1, key, "*1a=3");
+    for (unsigned i = 0; i < 3; i++) {
+        if (i == place)
+            large = cluster_append_later(c, 1, key, (const char *)buf_data(&order));
+        others[i] = cluster_append_later(c, 1, key, orders[i]);
+    }
+    buf_free(&order);
+    shown_expect_reply(c, first, "1,");
+    cluster_expect_outcome(c, large, RD_ETOOLARGE);
+    for (unsigned i = 0; i < 3; i++)
+        shown_expect_reply(c, others[i], replies[i]);
+    end(c, key, "3,1,2,");
+}
+
+void scenario_too_large_fails_alone(struct cluster *c) {
+    (void)c;
+    for (unsigned place = 0; place < 3; place++) {
+        share_with_too_large(2, place);
+        share_with_too_large(100, place); /* without pages */
+    }
+}
+
 /* n3 has the same copies, but refuses conditions, since a hint for another key has just arrived.
  * It is sent the changes once more, and not the long object of the key. */
 void scenario_refuser_is_sent_little(struct cluster *c) {
