@@ -219,7 +219,7 @@ static void expect_rows(const struct node *node, const struct request **requests
         __builtin_prefetch(at->write.delta);
         __builtin_prefetch(at->rmw->conditional.next.bundle);
         __builtin_prefetch(at->rmw->conditional.next.version.entries);
-        rows[found++] = (struct row_name){at->hash_slot, {at->key->bytes, at->key->len}};
+        rows[found++] = request_row_name(at);
     }
     if (found > 1 && view->prefetch != NULL)
         view->prefetch(view->arg, rows, found, false);

@@ -281,7 +281,7 @@ static void expect_turns(const struct coordinator *co, const uint64_t *ids, size
             continue;
         __builtin_prefetch(head->rmw->key);
         __builtin_prefetch(head->order.rmw);
-        rows[ready++] = (struct row_name){head->hash_slot, {head->key->bytes, head->key->len}};
+        rows[ready++] = request_row_name(head);
     }
     if (ready > 0)
         view->prefetch(view->arg, rows, ready, true);

@@ -106,7 +106,7 @@ uint16_t op_conditional_first_home(const struct coordinator *co, const struct re
 }
 
 bool op_conditional_may_try(const struct coordinator *co, const struct request *head) {
-    const struct row_name name = {head->hash_slot, {head->key->bytes, head->key->len}};
+    const struct row_name name = request_row_name(head);
     /* What is not in this node's memory is hardly in theirs, and they would refuse. */
     return op_conditional_first_home(co, head) == MEMBER_SELF &&
            replica_has_at_hand(co->replica, &name);

@@ -54,16 +54,12 @@ static void confirm(struct compares *compares, struct request *head, const struc
         op_rmw_confirmed(compares->co, head);
 }
 
-static struct row_name row_of(const struct request *request) {
-    return (struct row_name){request->hash_slot, {request->key->bytes, request->key->len}};
-}
-
 static void confirm_legs(struct compares *compares, const struct multi *multi) {
     size_t count;
     struct request *const *legs = op_multi_legs(multi, &count);
     for (size_t i = 0; i < count; i++)
         if (legs[i] != NULL && legs[i]->kind == REQUEST_CONFIRM) {
-            const struct row_name name = row_of(legs[i]);
+            const struct row_name name = request_row_name(legs[i]);
             confirm(compares, legs[i], &name);
         }
 }
@@ -82,7 +78,7 @@ void op_confirm_run(struct compares *compares) {
         if (head == NULL || head->kind != REQUEST_CONFIRM)
             continue;
         heads[count] = head;
-        rows[count++] = row_of(head);
+        rows[count++] = request_row_name(head);
     }
     co->rmw.listed_count = 0;
     if (view->prefetch != NULL && count > 1)

@@ -13,14 +13,11 @@
 
 #define ADOPTION_US (UINT64_C(600) * 1000 * 1000)
 
-static struct resp_slice key_of(const struct request *request) {
-    return (struct resp_slice){request->key->bytes, request->key->len};
-}
-
 /* A fallback replica puts nothing into pages. Its hints are delivered one by one, and an element
  * that arrived before its anchor could be swept away. */
 static uint32_t room_of(const struct coordinator *co, const struct request *head) {
-    bool internal = database_of(key_of(head)) == DATABASE_SCRIPTS; /* they are read as a whole */
+    bool internal =
+        database_of(request_key(head)) == DATABASE_SCRIPTS; /* they are read as a whole */
     bool stands_in = head->kind == REQUEST_WRITE && head->write.standing_in;
     return stands_in || internal ? 0 : co->core->conf.inline_elements;
 }
@@ -32,7 +29,7 @@ static bool is_heavy(const struct coordinator *co, const struct request *head) {
 }
 
 void op_large_adopts(struct coordinator *co, const struct request *head) {
-    if (anchors_are_involved(key_of(head), &head->rmw->adopted))
+    if (anchors_are_involved(request_key(head), &head->rmw->adopted))
         co->core->sweeps.not_before_us = co->core->now.mono_us + ADOPTION_US;
 }
 
@@ -55,7 +52,7 @@ void op_large_root(const struct coordinator *co, const struct request *head, str
     const struct sibling *winner = object_winner(&head->rmw->basis, co->core->now.wall_us / 1000);
     struct buf key = {0};
     if (op_large_is_there(co, head) &&
-        page_key(key_of(head), (struct page_id){.kind = winner->kind}, &key) == RD_OK)
+        page_key(request_key(head), (struct page_id){.kind = winner->kind}, &key) == RD_OK)
         (void)client_reply_add_key(keys, resp_slice_of(&key));
     buf_free(&key);
 }
@@ -68,7 +65,7 @@ static enum rd_err open_one(struct coordinator *co, struct large_attempt *attemp
     struct request *leg = attempt->legs[i];
     struct rmw *rmw = leg->rmw;
     bool unsure = attempt->torn || attempt->unasked || awaits_parts(core);
-    struct large_setup setup = {.key = key_of(leg),
+    struct large_setup setup = {.key = request_key(leg),
                                 .head = &rmw->basis,
                                 .elements = &rmw->elements,
                                 .kind = rmw->elements.kind,
@@ -100,7 +97,7 @@ static enum rd_err open_one(struct coordinator *co, struct large_attempt *attemp
         struct page_id id;
         /* counters keep their parts: each has the stamp of its anchor */
         page->change.agreed = page->change.may_ask = false;
-        if (!page_parse(key_of(attempt->legs[k]), &owner, &id) ||
+        if (!page_parse(request_key(attempt->legs[k]), &owner, &id) ||
             resp_slice_compare(owner, setup.key) != 0)
             continue;
         large_add_page(attempt->larges[i], id, &page->basis, &page->elements);
@@ -181,7 +178,7 @@ static enum rd_err judge_rankings(struct coordinator *co, struct large_attempt *
         if (!loading.goes_on || turn->loaded < LARGE_LOADED_AT_ONCE)
             continue;
         if (op_large_is_there(co, attempt->legs[i])) /* else the sweep would free the ranking */
-            sweeps_add(&co->core->sweeps, key_of(attempt->legs[i]), KIND_ZSET);
+            sweeps_add(&co->core->sweeps, request_key(attempt->legs[i]), KIND_ZSET);
         err = RD_ELOADING;
     }
     return bytes > co->core->conf.ranking_bytes ? RD_ETOOBIG : err;
@@ -200,7 +197,7 @@ static enum rd_err apply(struct coordinator *co, struct large_attempt *attempt, 
             .elements = &rmw->elements, .expires_ms = rmw->change.was_ms, .changed = true};
     }
     if (large_is_untidy(attempt->larges[i]) && page_kind_is_paged(kind))
-        sweeps_add(&co->core->sweeps, key_of(attempt->legs[i]), kind);
+        sweeps_add(&co->core->sweeps, request_key(attempt->legs[i]), kind);
     return err;
 }
 
@@ -304,5 +301,5 @@ void op_large_tick(struct coordinator *co) {
 void op_large_swept(struct coordinator *co, const struct request *request, bool well) {
     co->sweeping = false;
     if (!well)
-        sweeps_add(&co->core->sweeps, key_of(request), (enum kind)request->rmw->sweeps);
+        sweeps_add(&co->core->sweeps, request_key(request), (enum kind)request->rmw->sweeps);
 }

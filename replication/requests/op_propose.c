@@ -105,7 +105,7 @@ static void forget(struct request *request) {
 }
 
 bool op_propose_start(struct coordinator *co, struct request *request) {
-    const struct resp_slice key = {request->key->bytes, request->key->len};
+    const struct resp_slice key = request_key(request);
     const uint64_t issuer = issuer_for(co, request);
     struct rmw *rmw = request->rmw;
     struct replica_past past;

@@ -54,8 +54,7 @@ static void note_waiter(struct coordinator *co, const struct request *request, b
     const struct requester *from = &request->from;
     uint64_t waits_us = got ? request->order.behind_us : request->order.waits_us;
     if (waits_us > 0 && from->kind != FROM_REQUEST)
-        awaited_add(&co->awaited, (struct resp_slice){request->key->bytes, request->key->len},
-                    from->member, waits_us - 1);
+        awaited_add(&co->awaited, request_key(request), from->member, waits_us - 1);
 }
 
 /* Runs one request's computation on what the one before it has left. */

@@ -35,14 +35,11 @@ static bool may_have_one(const struct object *object) {
     struct resp_slice last = bundle_name(bundle, bundle->count - 1);
     if (last.len == 0 || last.data[0] != RESERVED_FIRST_BYTE)
         return false;
-    const bool is_page = last.len > RESERVED_BYTES && reserved_is(last) &&
-                         last.data[RESERVED_BYTES] == RESERVED_SUMMARY;
-    return !is_page;
+    return !reserved_is_for(last, RESERVED_SUMMARY); /* else it is a page */
 }
 
 static bool is_anchor(struct resp_slice name) {
-    return name.len > RESERVED_BYTES && name.data[RESERVED_BYTES] == RESERVED_ANCHOR &&
-           reserved_is(name);
+    return reserved_is_for(name, RESERVED_ANCHOR);
 }
 
 static struct walk begin_walk(const struct object *object, uint64_t wall_ms) {

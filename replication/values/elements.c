@@ -127,8 +127,13 @@ static struct element *items_of(struct elements *elements, const struct element_
     return items;
 }
 
+/* Who only looks has blocks read, too, and changes nothing that can be seen. */
+static struct elements *reading(const struct elements *elements) {
+    return (struct elements *)elements;
+}
+
 void elements_read_blocks(const struct elements *elements) {
-    struct elements *same = (struct elements *)elements; /* nothing changes that can be seen */
+    struct elements *same = reading(elements);
     count_all(same);
     for (uint32_t i = 0; i < elements->living.block_count; i++) {
         (void)items_of(same, &elements->living, i);
@@ -396,11 +401,6 @@ void elements_free(struct elements *elements) {
     arena_free(&elements->bytes);
     bundle_unref(elements->bundle);
     *elements = (struct elements){0};
-}
-
-/* Who only looks has blocks read, too, and changes nothing that can be seen. */
-static struct elements *reading(const struct elements *elements) {
-    return (struct elements *)elements;
 }
 
 uint32_t elements_count(const struct elements *elements) {

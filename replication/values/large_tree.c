@@ -435,8 +435,7 @@ void twig_count(struct large *large, struct twig *twig) {
 /* Takes in an element of the page, if it is the summary of a child. */
 static void read_summary(struct large *large, struct twig *twig, const struct term *term) {
     const struct resp_slice name = term->name;
-    const bool is_one = name.len == RESERVED_BYTES + 2 &&
-                        name.data[RESERVED_BYTES] == RESERVED_SUMMARY && reserved_is(name) &&
+    const bool is_one = name.len == RESERVED_BYTES + 2 && reserved_is_for(name, RESERVED_SUMMARY) &&
                         name.data[name.len - 1] < PAGE_FAN;
     struct twig *child = is_one ? twig_child(large, twig, name.data[name.len - 1]) : NULL;
     if (child == NULL)

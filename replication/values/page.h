@@ -71,4 +71,9 @@ void reserved_begin(enum reserved what, uint8_t out[RESERVED_BYTES + 1]);
 /* True of such a name. */
 bool reserved_is(struct resp_slice name);
 
+/* True of one that goes on with `what`. */
+static inline bool reserved_is_for(struct resp_slice name, enum reserved what) {
+    return name.len > RESERVED_BYTES && name.data[RESERVED_BYTES] == what && reserved_is(name);
+}
+
 #endif
