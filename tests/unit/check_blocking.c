@@ -177,6 +177,57 @@ START_TEST(who_leaves_hands_on) {
 }
 END_TEST
 
+/* Only the later key is heard of. Its element is left to the other client. */
+START_TEST(earlier_keys_come_first) {
+    int first = begin("BLPOP a b 0"), second = begin("BLPOP b 0");
+    push("RPUSH a 1");
+    push("RPUSH b 2");
+    fill("b");
+    expect(first, "*2\r\n$1\r\na\r\n$1\r\n1\r\n");
+    expect(second, "*2\r\n$1\r\nb\r\n$1\r\n2\r\n");
+    gone(first);
+    gone(second);
+}
+END_TEST
+
+/* Another client waits for the earlier key, and has not been woken yet. */
+START_TEST(a_newcomer_skips_no_earlier_key) {
+    int waiting = begin("BLPOP a 0"), fd = fake_connect(fake);
+    push("RPUSH a 1 2");
+    push("RPUSH b 3");
+    ck_assert_str_eq(fake_ask(fake, fd, "BLPOP a b 0"), "*2\r\n$1\r\na\r\n$1\r\n1\r\n");
+    gone(fd);
+    gone(waiting);
+}
+END_TEST
+
+/* The element goes to the one behind it, or to another node. */
+START_TEST(who_fails_hands_on) {
+    fake_ask(fake, pusher, "SET s x");
+    int failing = begin("BLMOVE {s}a s LEFT LEFT 0"), next = _i == 0 ? begin("BLPOP {s}a 0") : -1;
+    push("RPUSH {s}a 1");
+    fill("{s}a");
+    ck_assert_int_eq(strncmp(fake_received(failing, NULL), "-WRONGTYPE ", 11), 0);
+    ck_assert_uint_eq(fake->passes, next < 0);
+    if (next >= 0) {
+        ck_assert_str_eq(fake_received(next, NULL), "*2\r\n$4\r\n{s}a\r\n$1\r\n1\r\n");
+        gone(next);
+    }
+    gone(failing);
+}
+END_TEST
+
+START_TEST(what_is_too_large_is_not_waited_out) {
+    int fd = begin("BLMOVE {s}a {s}b LEFT LEFT 0");
+    push("RPUSH {s}a 1");
+    fake->fail_with = RD_ETOOLARGE;
+    fill("{s}a");
+    ck_assert_int_eq(strncmp(fake_received(fd, NULL), "-TOOLARGE ", 10), 0);
+    ck_assert_uint_eq(fake->passes, 1);
+    gone(fd);
+}
+END_TEST
+
 #define LIST "*3\r\n$1\r\n1\r\n$1\r\n2\r\n$1\r\n3\r\n"
 #define ZSET "*4\r\n$1\r\nx\r\n$3\r\n1.5\r\n$1\r\ny\r\n$1\r\n2\r\n"
 
@@ -355,7 +406,7 @@ START_TEST(one_can_wait_for_thousands) {
     expect(fd, "");
     ck_assert_uint_eq(fake->server.clients->waits.line_count, 4000);
     push("RPUSH 07776 1");
-    ck_assert_uint_eq(fill("07776"), 1);
+    ck_assert_uint_eq(fill("07776"), BLOCKING_RANKED_KEYS + 1);
     expect(fd, "*2\r\n$5\r\n07776\r\n$1\r\n1\r\n");
     ck_assert_uint_eq(fake->server.clients->waits.line_count, 0);
     buf_free(&words);
@@ -457,6 +508,10 @@ int main(void) {
     tcase_add_test(tcase, new_elements_wake_one_each);
     tcase_add_test(tcase, who_is_busy_looks_later);
     tcase_add_loop_test(tcase, who_leaves_hands_on, 0, 2);
+    tcase_add_test(tcase, earlier_keys_come_first);
+    tcase_add_test(tcase, a_newcomer_skips_no_earlier_key);
+    tcase_add_loop_test(tcase, who_fails_hands_on, 0, 2);
+    tcase_add_test(tcase, what_is_too_large_is_not_waited_out);
     tcase_add_loop_test(tcase, nothing_is_lost_when_the_client_has_gone, 0, 12);
     tcase_add_test(tcase, who_goes_is_not_waited_for);
     tcase_add_test(tcase, waiting_ends);

@@ -161,13 +161,12 @@ const struct wait_call *wait_line_behind(const struct wait_line *line,
     return place == NULL ? NULL : place->waiter;
 }
 
-void wait_line_make_due(struct wait_line *line, uint16_t member) {
-    line->told_by = member;
-    if (!line->due) {
-        line->due = true;
-        line->due_of = line->first->waiter;
-        DL_APPEND2(line->due_of->due, line, due_prev, due_next);
-    }
+void wait_line_make_due(struct wait_lines *lines, struct wait_line *line,
+                        struct wait_call *waiter) {
+    wait_line_take(lines, line);
+    line->due = true;
+    line->due_of = waiter;
+    DL_APPEND2(waiter->due, line, due_prev, due_next);
 }
 
 void wait_line_take(struct wait_lines *lines, struct wait_line *line) {

@@ -5,8 +5,7 @@
  *
  * A line is *covered* while a home of its key knows that somebody waits here, and will say when
  * there is something (replication/requests/awaited.h): then nobody in it need ask. When that has
- * been said and all who stand in the line are busy with another key, the line is *due*, and the
- * oldest looks after it next.
+ * been said the line is *due*, until the one who is to look after it has got round to that.
  */
 #ifndef RD_SERVER_CLIENTS_WAIT_LINES_H
 #define RD_SERVER_CLIENTS_WAIT_LINES_H
@@ -26,8 +25,8 @@ struct wait_line {
     uint64_t looked_us;            /* monotonic */
     bool covered;
     bool due;
-    uint16_t told_by;         /* if it is: the member that said so */
-    struct wait_call *due_of; /* likewise: who looks after it next; NULL: it is in `left` */
+    uint16_t told_by;         /* the member that last said that there is something */
+    struct wait_call *due_of; /* if it is due: who looks after it next; NULL: it is in `left` */
     struct wait_line *due_prev, *due_next;
     struct wait_place *first;
     enum kind kind;        /* KIND_LIST or KIND_ZSET */
@@ -86,9 +85,8 @@ struct wait_call *wait_line_idle(const struct wait_line *line);
 const struct wait_call *wait_line_behind(const struct wait_line *line,
                                          const struct wait_call *waiter);
 
-/* `member` has said that there is something, and all in the line are busy: the oldest looks after
- * it next. */
-void wait_line_make_due(struct wait_line *line, uint16_t member);
+/* There may be something: `waiter`, who stands in the line, looks after it next. */
+void wait_line_make_due(struct wait_lines *lines, struct wait_line *line, struct wait_call *waiter);
 
 /* Somebody looks after it now: it is not due. */
 void wait_line_take(struct wait_lines *lines, struct wait_line *line);

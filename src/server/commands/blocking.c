@@ -38,6 +38,7 @@ struct blocking {
     enum wait_end end;        /* why it is to end when the request under way has been answered */
     size_t asked;             /* so many of its keys were asked for */
     bool waits;               /* all were: errors that will pass are not the client's business */
+    size_t checked;           /* so many of its first keys were asked since it was last idle */
     bool overdue;             /* its time was up before that: it ends instead of waiting */
     bool is_move;             /* BLMOVE, BRPOPLPUSH */
     bool wrong_type;          /* the last answer said so; of a move that may be about either key */
@@ -47,7 +48,7 @@ struct blocking {
 };
 
 static enum call_progress go_on(struct blocking *blocking);
-static void serve(struct clients *clients, struct wait_line *line, uint16_t member);
+static void serve(struct clients *clients, struct wait_line *line);
 
 static void free_blocking(void *state) {
     struct blocking *blocking = state;
@@ -79,7 +80,15 @@ static void leave(struct blocking *blocking) {
     blocking->call->end_wait = NULL;
     wait_lines_leave(&clients->waits, waiter, pass, clients->server);
     while (clients->waits.left != NULL) {
-        serve(clients, clients->waits.left, clients->waits.left->told_by);
+        serve(clients, clients->waits.left);
+    }
+}
+
+/* Leaves the element that it was woken for to the next one, whom nobody else would tell. */
+static void hand_on(struct blocking *blocking) {
+    struct wait_call *waiter = blocking->waiter;
+    if (blocking->waits) {
+        wait_line_make_due(&blocking->call->clients->waits, waiter->line, waiter);
     }
 }
 
@@ -228,7 +237,35 @@ static void look_around(struct clients *clients) {
     }
 }
 
-/* The request under way has been answered, and nothing was taken: what is next? */
+/* The next of its lines that may have an element, or NULL. */
+static struct wait_line *next_goal(struct blocking *blocking) {
+    const struct wait_call *waiter = blocking->waiter;
+    if (waiter->due != NULL) {
+        return waiter->due;
+    }
+    while (blocking->asked < waiter->count && waiter->places[blocking->asked].line->covered) {
+        blocking->asked++;
+    }
+    return blocking->asked < waiter->count ? waiter->places[blocking->asked].line : NULL;
+}
+
+/* The line to ask now: one that ranks before `goal` and may have an element too, or else that. */
+static struct wait_line *on_the_way_to(struct blocking *blocking, struct wait_line *goal) {
+    const struct wait_call *waiter = blocking->waiter;
+    for (size_t i = 0; i < waiter->count && i < BLOCKING_RANKED_KEYS; i++) {
+        struct wait_line *line = waiter->places[i].line;
+        if (i == blocking->checked) {
+            blocking->checked++;
+            return line;
+        }
+        if (line == goal || line->due_of == waiter) {
+            return line;
+        }
+    }
+    return goal;
+}
+
+/* It has no request under way, and nothing was taken: what is next? */
 static enum call_progress go_on(struct blocking *blocking) {
     struct wait_call *waiter = blocking->waiter;
     const struct client *client = blocking->call->client;
@@ -237,15 +274,14 @@ static enum call_progress go_on(struct blocking *blocking) {
     if (blocking->end != WAIT_GOES_ON) {
         return end(blocking);
     }
-    if (waiter->due != NULL) {
-        return take(blocking, waiter->due);
+    struct wait_line *goal = next_goal(blocking);
+    if (goal != NULL) {
+        struct wait_line *line = on_the_way_to(blocking, goal);
+        blocking->asked +=
+            blocking->asked < waiter->count && waiter->places[blocking->asked].line == line;
+        return take(blocking, line);
     }
-    while (blocking->asked < waiter->count) {
-        struct wait_line *line = waiter->places[blocking->asked++].line;
-        if (!line->covered) {
-            return take(blocking, line);
-        }
-    }
+    blocking->checked = 0;
     clients->blocked += !blocking->waits;
     blocking->waits = true;
     if (blocking->overdue) {
@@ -311,6 +347,10 @@ static enum call_progress deliver(struct blocking *blocking, struct resp_slice r
 static enum call_progress on_taken(struct blocking *blocking, const struct client_reply *answer) {
     struct wait_line *line = blocking->waiter->line;
     struct resp_slice reply = cmd_value_reply(answer);
+    if (answer->err == RD_ETOOLARGE) { /* that does not pass, and would hold up the line for good */
+        hand_on(blocking);
+        return fail(blocking, answer->err, answer->text);
+    }
     if (answer->err == RD_EUNKNOWN || (answer->err != RD_OK && !blocking->waits)) {
         return fail(blocking, answer->err, answer->text);
     }
@@ -322,6 +362,7 @@ static enum call_progress on_taken(struct blocking *blocking, const struct clien
                    resp_slice_begins(reply, "_");
     if (!nothing && !(blocking->wrong_type && blocking->waits)) {
         if (resp_slice_begins(reply, "-")) {
+            hand_on(blocking);
             leave(blocking);
             resp_write_raw(call_reply(blocking->call), reply.data, reply.len);
             return CALL_DONE;
@@ -348,10 +389,12 @@ static enum call_progress on_looked(struct blocking *blocking, const struct clie
         return go_on(blocking);
     }
     if (blocking->wrong_type) { /* so it was the destination */
+        hand_on(blocking);
         leave(blocking);
         return call_error(blocking->call, VALUE_WRONG_TYPE);
     }
-    return take(blocking, line);
+    wait_line_make_due(&blocking->call->clients->waits, line, blocking->waiter);
+    return go_on(blocking);
 }
 
 static void on_pause(evutil_socket_t fd, short what, void *arg) {
@@ -398,16 +441,15 @@ static enum call_progress on_reply(struct call *call, uint32_t part, struct clie
 /* ---- there may be something ------------------------------ */
 
 /* Has one of the line ask, the oldest that can. */
-static void serve(struct clients *clients, struct wait_line *line, uint16_t member) {
-    struct wait_call *waiter = wait_line_idle(line);
+static void serve(struct clients *clients, struct wait_line *line) {
+    struct wait_call *idle = wait_line_idle(line);
     line->covered = false;
-    wait_line_take(&clients->waits, line);
-    if (waiter == NULL) {
-        wait_line_make_due(line, member);
+    wait_line_make_due(&clients->waits, line, idle != NULL ? idle : line->first->waiter);
+    if (idle == NULL) {
         return;
     }
-    struct blocking *blocking = ((struct call *)waiter->owner)->state;
-    if (take(blocking, line) == CALL_DONE) {
+    struct blocking *blocking = ((struct call *)idle->owner)->state;
+    if (go_on(blocking) == CALL_DONE) {
         call_end(blocking->call);
     }
 }
@@ -421,7 +463,8 @@ void blocking_on_filled(void *arg, struct resp_slice key, uint16_t member) {
         struct wait_line *line = wait_lines_find(&clients->waits, kinds[i], key);
         any |= line != NULL;
         if (line != NULL) {
-            serve(clients, line, member);
+            line->told_by = member;
+            serve(clients, line);
         }
     }
     if (!any) {

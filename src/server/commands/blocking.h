@@ -13,9 +13,12 @@
  * of new elements (replication/requests/awaited.h); it tells the one that has waited longest. Who
  * stands behind others in a line that is covered (wait_lines.h) does not ask at all.
  *
- * That word may be lost, and with it the home that was to give it. So each key that is waited for
- * is also looked at every BLOCKING_LOOK_US, or, with thousands of them, BLOCKING_LOOKS at each
- * tick. Looking takes nothing, so it does no harm if the answer is lost.
+ * The order of the keys is one of priority. So before a key is asked, those named before it are
+ * asked too, covered or not: their elements may be waiting for another client to be woken.
+ *
+ * The home's word may be lost, and the home too. So each key that is waited for is also looked at
+ * every BLOCKING_LOOK_US, or, with thousands of them, BLOCKING_LOOKS at each tick. Looking takes
+ * nothing, so it does no harm if the answer is lost.
  *
  * What was taken for a client that has gone meanwhile is put back where it was.
  */
@@ -32,6 +35,9 @@ struct call;
 #define BLOCKING_LOOK_US 1000000
 #define BLOCKING_TICK_US 100000
 #define BLOCKING_LOOKS 100
+
+/* Only so many keys are asked for the sake of priority: each costs a round trip. */
+#define BLOCKING_RANKED_KEYS 16
 
 /* The node's EFF_FILLED. `arg` is a struct clients, void for the driver's sake. */
 void blocking_on_filled(void *arg, struct resp_slice key, uint16_t member);
