@@ -244,6 +244,58 @@ START_TEST(reads_beside_a_write_that_is_too_large) {
 }
 END_TEST
 
+static struct cluster *start_with_small_objects(struct client *client) {
+    struct cluster *three = cluster_start(3, "max-object-size 4kb\nmax-inline-elements 2\n");
+    client_open(client, three->nodes[0].port);
+    return three;
+}
+
+/* Together the objects of the two keys are larger than one may be. Strings get no such room. */
+START_TEST(an_element_moves_between_two_long_keys) {
+    struct client c;
+    struct cluster *three = start_with_small_objects(&c);
+    expect(&c, ":4", "RPUSH {l}a %03000d 2 3 4", 1);
+    expect(&c, ":4", "RPUSH {l}b %03000d 2 3 4", 1);
+    expect(&c, "\"4\"", "LMOVE {l}a {l}b RIGHT RIGHT");
+    expect(&c, "[\"2\", \"3\", \"4\", \"4\"]", "LRANGE {l}b 1 -1");
+    const char *const script = "for _, k in ipairs(KEYS) do redis.call(ARGV[1], k, ARGV[2]) end";
+    expect(&c, "-TOOLARGE*", "EVAL \"%s\" 2 {l}c {l}d SET %03000d", script, 1);
+    expect(&c, "-TOOLARGE*", "EVAL \"%s\" 5 {l}c {l}d {l}e {l}f {l}g SADD %03000d", script, 1);
+    expect(&c, ":0", "EXISTS {l}c {l}d");
+    client_close(&c);
+    cluster_free(&three);
+}
+END_TEST
+
+/* Makes the value of a field as long as it can be. */
+static void fill_field(struct client *client, int field) {
+    int fits = 1;
+    for (int step = 2048; step > 0; step /= 2) {
+        fits += ask(client, "HSET h %d %0*d", field, fits + step, 1)[0] == ':' ? step : 0;
+    }
+    expect(client, "-TOOLARGE*", "HSET h %d %0*d", field, fits + 100, 1);
+}
+
+/* The object of the key is full, and so is each page. */
+START_TEST(a_full_key_can_be_emptied) {
+    struct client c;
+    struct cluster *three = start_with_small_objects(&c);
+    for (int field = 0; field < 24; field++) {
+        expect(&c, ":1", "HSET h %d 1", field);
+    }
+    for (int field = 0; field < 24; field++) {
+        fill_field(&c, field);
+    }
+    expect(&c, ":1", "EXPIRE h 1000");
+    for (int field = 23; field >= 0; field--) {
+        expect(&c, ":1", "HDEL h %d", field);
+    }
+    expect(&c, ":0", "HLEN h");
+    client_close(&c);
+    cluster_free(&three);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("large");
     TCase *group = run_group(suite, start, stop);
@@ -251,6 +303,8 @@ int main(void) {
     tcase_add_test(group, large_and_small_values_at_once);
     tcase_add_test(run_group(suite, start_patient, stop), no_change_sends_the_bitmap);
     tcase_add_test(run_group(suite, NULL, NULL), reads_beside_a_write_that_is_too_large);
+    tcase_add_test(run_group(suite, NULL, NULL), an_element_moves_between_two_long_keys);
+    tcase_add_test(run_group(suite, NULL, NULL), a_full_key_can_be_emptied);
     if (!test_is_slow()) {
         tcase_add_test(run_group(suite, NULL, NULL), more_reads_than_a_link_has_room_for);
     }

@@ -6,6 +6,7 @@
 #include "replication/replica/replica.h"
 #include "replication/values/bundle.h"
 #include "replication/values/counting.h"
+#include "replication/values/page.h"
 
 /* The next dot of a fallback: it goes on as the actor that its hint names, as long as nobody has
  * seen more of that one than the hint holds; else as a new one (scenarios
@@ -109,7 +110,17 @@ static void spoil(const struct core *core, struct object *object) {
 }
 #endif
 
-/* Changes elements. What only removes is never refused. */
+/* True if an element is put that is not the server's own, as anchors and summaries are. */
+static bool puts_for_a_client(const struct elements *elements) {
+    for (uint32_t i = 0; i < elements_change_count(elements); i++) {
+        const struct element *change = elements_change_at(elements, i);
+        if (!change->removed && !reserved_is(change->name))
+            return true;
+    }
+    return false;
+}
+
+/* Changes elements. What only removes some, or sets the key's expiry, is never refused. */
 static enum rd_err write_elements(struct core *core, const struct change *change, uint64_t stamp,
                                   struct object *object, struct dot *dot) {
     static const struct context none;
@@ -126,7 +137,7 @@ static enum rd_err write_elements(struct core *core, const struct change *change
         return err;
     uint32_t count = object->bundle != NULL ? object->bundle->names : object->count;
     bool large = count > COLLECTION_MOST || object_bytes(object) > core->conf.max_object_bytes;
-    return large ? RD_ETOOLARGE : RD_OK;
+    return large && puts_for_a_client(change->elements->elements) ? RD_ETOOLARGE : RD_OK;
 }
 
 /* Old dots stay; whoever writes the key from now on has a later stamp than these. */

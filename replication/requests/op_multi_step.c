@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "base/bounds.h"
 #include "replication/replica/new_object.h"
 #include "replication/requests/op_multi_private.h"
 
@@ -11,6 +12,11 @@
 
 /* Head and pages are read so often at most in order to have them as of one moment. */
 #define MOST_READINGS 3
+
+/* The objects that are written may have to travel whole, in one frame. Together they can have so
+ * many times max-object-size, but no more bytes than its highest setting. */
+#define MOST_OBJECTS_WRITTEN 3
+#define MOST_BYTES_WRITTEN (UINT64_C(512) << 20)
 
 /* ---- computing ------------------------------------------------------------------------------- */
 
@@ -181,17 +187,20 @@ static bool compute(struct coordinator *co, struct multi *multi, struct work *wo
 /* Makes all objects that are to be written. Nothing has been changed yet. */
 static enum rd_err plan(struct coordinator *co, struct multi *multi, struct replica_entry **entries,
                         struct work *work) {
-    uint64_t bytes = 0;
+    const uint64_t one = co->core->conf.max_object_bytes;
+    const uint64_t all = least(MOST_OBJECTS_WRITTEN * one, MOST_BYTES_WRITTEN);
+    uint64_t bytes = 0, string_bytes = 0;
     enum rd_err err = RD_OK;
     for (size_t i = 0; i < multi->count && err == RD_OK; i++) {
         struct request *leg = multi->legs[i];
         if (!leg->rmw->writes)
             continue;
         err = op_write_plan(co, leg, entries[i], &work->next[i]);
-        if (err == RD_OK)
-            bytes += leg->write.encoded->len;
-        if (bytes > co->core->conf.max_object_bytes)
-            err = RD_ETOOLARGE; /* they are to travel in one frame */
+        const uint64_t planned = err == RD_OK ? leg->write.encoded->len : 0;
+        bytes += planned;
+        string_bytes += leg->rmw->collects ? 0 : planned;
+        if (bytes > all || string_bytes > one)
+            err = RD_ETOOLARGE;
     }
     return err;
 }
