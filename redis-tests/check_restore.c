@@ -289,6 +289,9 @@ START_TEST(backups_of_several_nodes_are_merged) {
     tool(1, "1 of 2 nodes are missing", "restore 0 --to 127.0.0.1:%d", port);
     say(&other->nodes[0], "DBSIZE", ":0");
     tool(0, "Restored 64 keys", "restore 0 1 --to 127.0.0.1:%d", port);
+    say(&other->nodes[0], "FLUSHALL", "+OK");
+    tool(3, "has deleted or replaced it", "restore 0 1 --to 127.0.0.1:%d", port);
+    tool(0, "Restored 64 keys", "restore 0 1 --to 127.0.0.1:%d --prefix ''", port);
     cluster_free(&other);
     cluster_free(&c);
 }

@@ -30,7 +30,7 @@ struct job {
     struct large_keys large;
     struct buf name;    /* of the key at hand, as it is to be */
     struct buf payload; /* of it */
-    uint64_t kept;      /* keys that the cluster has already */
+    uint64_t kept;      /* keys that the cluster has already, or has deleted */
 };
 
 /* `name`: the word of a command that names the key. */
@@ -45,6 +45,12 @@ static struct resp_slice key_of(const struct job *job, const struct sender_comma
     return command->words[job->restore->name == NULL ? 2 : 1];
 }
 
+/* For a key that the cluster has not taken: true if it did not have that key when this began. */
+static bool was_deleted(const struct job *job, const struct sender_command *command) {
+    const bool was_empty = job->restore->name == NULL && !job->restore->merge;
+    return was_empty && command->kind == RESTORES_KEY && !command->may_be_done;
+}
+
 static void note_reply(struct sender *sender, const struct sender_command *command,
                        const struct reply *reply) {
     struct job *job = (struct job *)sender;
@@ -56,6 +62,9 @@ static void note_reply(struct sender *sender, const struct sender_command *comma
         }
     } else if (reply->type == REPLY_STATUS || reply->integer == 1) {
         sender->transfer.keys += command->kind == RESTORES_KEY;
+    } else if (was_deleted(job, command)) {
+        leave_out(job, key_of(job, command),
+                  "the cluster has deleted or replaced it; --only and --prefix write keys anew");
     } else {
         job->kept += command->kind == RESTORES_KEY;
     }
@@ -222,8 +231,8 @@ static enum tool_status conclude(struct job *job) {
     }
     enum tool_status status = transfer_end(transfer, "Restored");
     if (job->kept > 0) {
-        fprintf(stderr, "Keys that exist already, and stay as they are: %llu.%s\n",
-                (unsigned long long)job->kept,
+        fprintf(stderr, "Keys that exist already%s, and stay as they are: %llu.%s\n",
+                all ? " or have been deleted there" : "", (unsigned long long)job->kept,
                 all ? "" : " --replace overwrites them; --as restores under other names.");
     }
     if (all && status != TOOL_DONE) {
