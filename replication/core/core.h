@@ -108,9 +108,10 @@ enum scan_user {
 /* From now on this node's writes get dots that none of its earlier ones can have. */
 void core_begin_incarnation(struct core *core);
 
-/* To be called when others have writes of this node that its own disk has lost: says so, and has it
- * name its next writes in a way that none of those can have. */
-void core_renew_names(struct core *core);
+/* To be called when others know of writes of this node that `held`, its own copy, does not: has it
+ * name its next writes in a way that none of those can have. It warns of the disk only if `theirs`
+ * still shows such a write, since replicas do not forget a deletion at the same moment. */
+void core_renew_names(struct core *core, const struct object *held, const struct object *theirs);
 
 /* What a write counts for as cargo (cargo.h), of whose `row` only `sent` bytes travel. All of it,
  * unless it is a collection that the disks get only the change of. */

@@ -447,7 +447,7 @@ static enum rd_err merge_sent(struct replica *replica, struct replica_entry *ent
         return err;
     if (entry->hint == NULL &&
         actors_forgot(&core->actors, &entry->held.version, &waiter->sent.version)) {
-        replica_renew_names(replica, entry);
+        replica_renew_names(replica, entry, &waiter->sent);
     }
     uint64_t before = entry->digest;
     if (RD_PLANTED(core, HINT_BLIND_PUT) && question_origin(waiter->asker.id) == QUESTION_HINT)

@@ -219,11 +219,12 @@ enum rd_err replica_hint_loaded(struct replica_entry *entry, struct blob *row);
 /* Another replica has writes of this node under the entry's key that its own copy lacks.
  * A partition that comes back to a former home brings what that node has dropped on purpose. Its
  * disk is not to blame then. */
-static inline void replica_renew_names(struct replica *replica, const struct replica_entry *entry) {
+static inline void replica_renew_names(struct replica *replica, const struct replica_entry *entry,
+                                       const struct object *theirs) {
     struct core *core = replica->core;
     uint16_t partition = slot_partition(entry->slot, core->conf.partitions);
     if (replica->mirror == NULL || mirror_from(replica->mirror, partition) == MEMBER_NONE) {
-        core_renew_names(core);
+        core_renew_names(core, &entry->held, theirs);
         return;
     }
     core_begin_incarnation(core);

@@ -232,14 +232,16 @@ static void write_all(struct coordinator *co, struct multi *multi, struct replic
                       struct work *work) {
     uint64_t writer = co->core->actors.incarnation;
     enum rd_err err = plan(co, multi, entries, work);
-    if (err == RD_ETOOLARGE && !multi->out && op_rmw_separate(multi->legs[0]->rmw->key)) {
-        multi_read_again(co, multi);
+    /* With a new incarnation the elements would not be those of their anchor. */
+    const bool is_stale =
+        err == RD_OK && multi_has_pages(multi) && writer != co->core->actors.incarnation;
+    if (is_stale && multi->out) {
+        multi_fail_clean(co, multi, RD_ENOQUORUM);
         return;
     }
-    if (err == RD_OK && multi_has_pages(multi) && writer != co->core->actors.incarnation) {
-        multi_fail(
-            co, multi, RD_ENOQUORUM, /* the elements would not be those of their anchor */
-            "this replica has found that its disk lacks writes; nothing was written, try again");
+    if (is_stale ||
+        (err == RD_ETOOLARGE && !multi->out && op_rmw_separate(multi->legs[0]->rmw->key))) {
+        multi_read_again(co, multi);
         return;
     }
     if (err == RD_OK)

@@ -181,7 +181,7 @@ static void remember(struct coordinator *co, const struct request *request,
         !actors_forgot(&core->actors, &held->version, &request->write.seen.version) &&
         !actors_forgot(&core->actors, &held->version, &request->write.over.version))
         return;
-    core_renew_names(core);
+    core_renew_names(core, held, &request->write.seen);
 }
 
 /* True if `object` knows the value that was written to be replaced: by a writer who saw it. */

@@ -86,6 +86,8 @@ static const struct scenario scenarios[] = {
      scenario_anchor_before_the_cut},
     {"too_large_fails_alone", "who shares a turn with a write that is too large is not refused", 0,
      scenario_too_large_fails_alone},
+    {"page_forgotten_in_part", "a page that some replicas have forgotten can be written", 0,
+     scenario_page_forgotten_in_part},
     {"busy_collection_stretches_time", "small writes to a long collection extend no timeout", 0,
      scenario_busy_collection_stretches_time},
     {"fallback_is_sent_little", "a fallback replica is sent what changes in a long collection", 0,

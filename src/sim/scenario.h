@@ -91,6 +91,7 @@ void scenario_refuser_is_sent_little(struct cluster *c);
 void scenario_changes_wait_for_a_page(struct cluster *c);
 void scenario_anchor_before_the_cut(struct cluster *c);
 void scenario_too_large_fails_alone(struct cluster *c);
+void scenario_page_forgotten_in_part(struct cluster *c);
 
 /* scenario_ordered.c: lists and sorted sets with pages. */
 void scenario_backlog_in_pages(struct cluster *c);

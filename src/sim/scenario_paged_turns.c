@@ -290,6 +290,22 @@ void scenario_too_large_fails_alone(struct cluster *c) {
     }
 }
 
+/* n1 has forgotten an emptied page, and n3 has yet to. So the next write of that page meets dots of
+ * n1 that its own copy lacks. */
+void scenario_page_forgotten_in_part(struct cluster *c) {
+    struct world_conf conf = conf_for(3);
+    char key[32];
+    conf.node.tombstone_grace_ms = 0;
+    c = begin_with(&conf, key);
+    cluster_keep(c, 1, 3, WIRE_REAP_REPLACE, UINT32_MAX);
+    ask(c, key, "*1-c", "1,");
+    cluster_elapse_ms(c, 20000);
+    ask(c, key, "*1c=2", "");
+    cluster_expect_true(c, shown_stats(c).fresh_incarnations == 1, "n1 has met its dots");
+    cluster_release(c);
+    end(c, key, "1,1,2,");
+}
+
 /* n3 has the same copies, but refuses conditions, since a hint for another key has just arrived.
  * It is sent the changes once more, and not the long object of the key. */
 void scenario_refuser_is_sent_little(struct cluster *c) {

@@ -481,6 +481,22 @@ START_TEST(uncovered_siblings_are_counted) {
 }
 END_TEST
 
+/* Replicas forget a deletion one after the other, so one that comes back is no sign of a loss. */
+START_TEST(only_a_lost_value_is_blamed_on_the_disk) {
+    static const char *const sent[] = {"Z.1:1 | Z.1:1@5=a", "Z.1:1 |", "A1 Z.1:1 | A1@5=a"};
+    size_t warnings = 0;
+    merge("k", sent[_i], 0);
+    got(NULL, RD_OK);
+    ck_assert_uint_eq(core.stats.fresh_incarnations, 1);
+    for (size_t i = 0; i < effects.count; i++)
+        warnings += effects.items[i].kind == EFF_LOG;
+    ck_assert_uint_eq(warnings, _i == 0);
+    flush(1, NULL);
+    stored(1, RD_OK);
+    expect_nothing();
+}
+END_TEST
+
 START_TEST(own_dots_that_come_back_end_the_incarnation) {
     merge("k", "Z.1:1 | Z.1:1@5=a", 1);
     got(NULL, RD_OK);
@@ -629,6 +645,7 @@ static Suite *make_suite(void) {
     tcase_add_test(tcase, what_is_known_but_not_durable_yet_waits);
     tcase_add_test(tcase, repairs_are_merged_and_not_answered);
     tcase_add_test(tcase, uncovered_siblings_are_counted);
+    tcase_add_loop_test(tcase, only_a_lost_value_is_blamed_on_the_disk, 0, 3);
     tcase_add_test(tcase, own_dots_that_come_back_end_the_incarnation);
     tcase_add_test(tcase, last_write_wins_keeps_the_newest);
     tcase_add_test(tcase, last_write_wins_reports_what_beat_the_write);

@@ -431,8 +431,8 @@ static const struct info_field dynamo_fields[] = {
     COUNTER("late_answers", node.late_answers, PLAIN,
             "Answers of replicas whose request had already ended."),
     COUNTER("fresh_incarnations", node.fresh_incarnations, PLAIN,
-            "How often the node took a new name for its writes, because its disk had lost some or"
-            " a row was damaged."),
+            "How often the node took a new name for its writes, since others may know of some that"
+            " it does not. That is harmless. If its disk is the cause, the log says so."),
     COUNTER("dot_clashes", node.dot_clashes, PLAIN,
             "Two values with the name of one write. If it is not 0, please report it, with the "
             "log."),
