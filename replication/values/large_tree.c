@@ -12,7 +12,8 @@
 #include "replication/values/list_pages.h"
 #include "replication/values/page_counts.h"
 
-/* One command reads so many pages at most only because their summaries are in doubt. */
+/* Only because their summaries are in doubt, one command reads so many pages of each level at most.
+ * One number for all levels could be used up by the upper ones each time, and the doubt stay. */
 #define MOST_RECOUNTED 256
 
 #define READ_AT_ONCE 32 /* elements of a bundle */
@@ -476,17 +477,22 @@ void twig_read_summaries(struct large *large, struct twig *twig) {
             read_summary(large, twig, &term);
 }
 
+/* How many pages of each depth have been read, or are wanted to be counted again. */
+struct levels {
+    uint32_t pages[PAGE_MOST_DEPTH + 1];
+};
+
 /* A page that has not been read is taken to be as its summary says. Where that is in doubt, and
  * reading the page can tell more, it is wanted. */
-static void believe(struct large *large, struct twig *twig, uint32_t *budget) {
+static void believe(struct large *large, struct twig *twig, struct levels *levels) {
     enum summary_state state = summary_state(&twig->stored, &large->anchors);
     assert(twig->object == NULL);
     add_child(large, &twig->found, &twig->stored, state == SUMMARY_DEAD);
     twig->found.height = twig->stored.height;
     twig->found.unsure |= state == SUMMARY_STALE;
     bool tells = large->setup.missing == 0 || twig->versions > 1 || state == SUMMARY_STALE;
-    if (twig->found.unsure && tells && *budget > 0) {
-        (*budget)--;
+    if (twig->found.unsure && tells && levels->pages[twig->id.depth] < MOST_RECOUNTED) {
+        levels->pages[twig->id.depth]++;
         (void)twig_need(large, twig);
     }
 }
@@ -500,14 +506,14 @@ static void compare(struct large *large, struct twig *twig) {
         twig->found.unsure = true;
 }
 
-static void survey(struct large *large, struct twig *twig, uint32_t *budget) {
+static void survey(struct large *large, struct twig *twig, struct levels *levels) {
     if (twig->object == NULL) {
-        believe(large, twig, budget);
+        believe(large, twig, levels);
     } else {
         twig_read_summaries(large, twig);
         for (unsigned i = 0; i < PAGE_FAN; i++)
             if (twig->children[i] != NULL)
-                survey(large, twig->children[i], budget);
+                survey(large, twig->children[i], levels);
         sum_up(large, twig, true);
         compare(large, twig);
     }
@@ -516,15 +522,15 @@ static void survey(struct large *large, struct twig *twig, uint32_t *budget) {
 
 void large_survey(struct large *large) {
     struct twig *root = twig_root(large);
-    uint32_t budget = MOST_RECOUNTED;
+    struct levels levels = {0};
     for (struct twig *at = large->twigs; at != NULL; at = at->next) {
         summary_free(&at->stored);
         summary_free(&at->found);
         at->versions = 0;
-        budget -= budget > 0 && at->object != NULL;
+        levels.pages[at->id.depth] += at->object != NULL;
     }
     if (root != NULL && root->object != NULL)
-        survey(large, root, &budget);
+        survey(large, root, &levels);
 }
 
 /* ---- names ----------------------------------------------------------------------------------- */

@@ -88,6 +88,8 @@ static const struct scenario scenarios[] = {
      scenario_too_large_fails_alone},
     {"page_forgotten_in_part", "a page that some replicas have forgotten can be written", 0,
      scenario_page_forgotten_in_part},
+    {"many_counts_in_doubt", "a count comes right, however many pages both sides have written", 0,
+     scenario_many_counts_in_doubt},
     {"busy_collection_stretches_time", "small writes to a long collection extend no timeout", 0,
      scenario_busy_collection_stretches_time},
     {"fallback_is_sent_little", "a fallback replica is sent what changes in a long collection", 0,

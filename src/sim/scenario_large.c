@@ -324,6 +324,25 @@ void scenario_sweep_meets_a_new_member(struct cluster *c) {
     cluster_stop(&c);
 }
 
+/* Both sides add so much that nearly all pages of the second level have children in doubt. One
+ * command cannot count all of those again. */
+void scenario_many_counts_in_doubt(struct cluster *c) {
+    struct world_conf conf = conf_for(5);
+    char key[32];
+    conf.check_every = 100000;
+    conf.node.request_timeout_ms = 20000;
+    c = begin_with(&conf, key);
+    edit_many(c, 1, key, "", 'a', 3);
+    shown_part(c);
+    edit_many(c, 1, key, "", 'b', 2500);
+    edit_many(c, 2, key, "", 'c', 2500);
+    heal(c);
+    cluster_await(c, cluster_append_later(c, 1, key, "*2#"));
+    cluster_elapse_ms(c, 3000);
+    ask(c, 1, key, "*2#", "5003");
+    cluster_stop(&c);
+}
+
 static void count_page(void *arg, enum store_space space, const struct store_row *row) {
     *(unsigned *)arg +=
         space == STORE_OBJECTS && page_is_key((struct resp_slice){row->key, row->key_len});
