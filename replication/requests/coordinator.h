@@ -280,11 +280,12 @@ bool coordinator_same_zone(const struct coordinator *co, uint16_t a, uint16_t b)
 size_t coordinator_fallbacks(const struct coordinator *co, uint16_t partition, uint16_t *out,
                              size_t max);
 
-/* The key of a request that has one, and the name of its row. Both borrow it. */
+/* The key of a request that has one. It is borrowed. */
 static inline struct resp_slice request_key(const struct request *request) {
     return (struct resp_slice){request->key->bytes, request->key->len};
 }
 
+/* The name of the row of a request that has a key. It borrows the key. */
 static inline struct row_name request_row_name(const struct request *request) {
     return (struct row_name){request->hash_slot, request_key(request)};
 }
