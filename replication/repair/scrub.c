@@ -10,8 +10,8 @@
 #include "replication/values/page.h"
 
 #define PAGE_ROWS 128
-#define PAGE_BYTES 262144
-#define PAGE_US 40 /* of processor time that a page takes, besides its rows */
+#define PAGE_BYTES 65536 /* several pages may be read in one turn of the loop */
+#define PAGE_US 40       /* of processor time that a page takes, besides its rows */
 #define MAX_TRIES 8
 #define WALK_PAUSE_US                                                                              \
     1000000 /* between two slots of the walk: a round takes hours, and costs nothing that shows */
@@ -34,12 +34,8 @@ void scrub_free(struct scrub *scrub) {
 }
 
 bool scrub_digest(const struct scanned_row *row, uint64_t *digest) {
-    struct object object;
-    if (row->value == NULL || object_decode(row->value->bytes, row->value->len, &object) != RD_OK)
-        return false;
-    *digest = object_digest(&object);
-    object_free(&object);
-    return true;
+    return row->value != NULL &&
+           object_digest_of_row(row->value->bytes, row->value->len, digest) == RD_OK;
 }
 
 void scrub_want(struct scrub *scrub, uint16_t slot) {

@@ -281,6 +281,10 @@ enum rd_err object_decode_bare(const void *bytes, size_t len, struct object *out
  * are merged is alive after the whole objects are. */
 enum rd_err object_decode_sample(const void *bytes, size_t len, struct object *out);
 
+/* The object_digest of a row of this node's own store, at the cost of its checksum: the elements
+ * of a collection are not read one by one. Errors as of object_decode. */
+enum rd_err object_digest_of_row(const void *bytes, size_t len, uint64_t *digest);
+
 /* As object_decode for bytes that are known to be whole, as those in this process's own memory: their checksum is not counted again. */
 enum rd_err object_decode_whole(const void *bytes, size_t len, struct object *out);
 

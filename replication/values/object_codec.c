@@ -558,6 +558,22 @@ enum rd_err object_decode_sample(const void *bytes, size_t len, struct object *o
     return decode_bare(bytes, len, true, out);
 }
 
+enum rd_err object_digest_of_row(const void *bytes, size_t len, uint64_t *digest) {
+    struct blob row = {.refs = 1, .len = (uint32_t)len, .bytes = (uint8_t *)bytes}; /* lent */
+    struct object object;
+    if (!is_whole(bytes, len)) {
+        return RD_ECORRUPT;
+    }
+    enum rd_err err = is_bundle(bytes, len) ? bundle_open(&row, false, &object)
+                                            : decode(bytes, len, true, NULL, &object);
+    if (err == RD_OK) {
+        *digest = object_digest(&object);
+        object_free(&object);
+    }
+    assert(row.refs == 1);
+    return err;
+}
+
 enum rd_err object_decode_whole(const void *bytes, size_t len, struct object *out) {
     return is_bundle(bytes, len) ? copy_bundle(bytes, len, true, out)
                                  : decode(bytes, len, false, NULL, out);

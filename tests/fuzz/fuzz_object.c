@@ -129,7 +129,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     try_hint(bytes, size);
     must_glance(NULL, bytes, size);
     must_have_past(NULL, bytes, size);
+    uint64_t digest;
+    bool has_digest = object_digest_of_row(bytes, size, &digest) == RD_OK;
     if (object_decode(bytes, size, &object) == RD_OK) {
+        assert(has_digest && digest == object_digest(&object));
         object_check(&object);
         must_glance(&object, bytes, size);
         must_have_past(&object, bytes, size);

@@ -406,11 +406,14 @@ END_TEST
 static void must_come_back(const struct object *object) {
     struct buf bytes = {0}, again = {0};
     struct object back, bare;
+    uint64_t digest;
     MUST(object_encode(object, &bytes) == RD_OK);
     MUST(object_decode(buf_data(&bytes), buf_len(&bytes), &back) == RD_OK);
     object_check(&back);
     MUST(object_encode(&back, &again) == RD_OK && buf_len(&again) == buf_len(&bytes));
     MUST(memcmp(buf_data(&again), buf_data(&bytes), buf_len(&bytes)) == 0);
+    MUST(object_digest_of_row(buf_data(&bytes), buf_len(&bytes), &digest) == RD_OK);
+    MUST(digest == object_digest(object));
     MUST(object_decode_bare(buf_data(&bytes), buf_len(&bytes), &bare) == RD_OK);
     for (uint64_t now_ms = 0; now_ms < 100; now_ms += 7)
         MUST((object_winner(&bare, now_ms) == NULL) == (object_winner(object, now_ms) == NULL));

@@ -300,12 +300,16 @@ START_TEST(any_damaged_byte_is_noticed) {
     struct prng prng;
     size_t ends[LAYERS + 1];
     struct object object;
+    uint64_t digest;
     prng_seed(&prng, 2);
     struct hash hash = layered_hash(&prng, ends);
     uint8_t *bytes = row_of(&hash)->bytes;
+    MUST(object_digest_of_row(bytes, ends[LAYERS], &digest) == RD_OK);
+    MUST(digest == object_digest(&hash.object));
     for (size_t at = 0; at < ends[LAYERS] * 8; at++) {
         bytes[at / 8] ^= (uint8_t)(1u << at % 8);
         MUST(object_decode(bytes, ends[LAYERS], &object) == RD_ECORRUPT);
+        MUST(object_digest_of_row(bytes, ends[LAYERS], &digest) == RD_ECORRUPT);
         bytes[at / 8] ^= (uint8_t)(1u << at % 8);
     }
     object_free(&hash.object);
