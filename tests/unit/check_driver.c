@@ -558,25 +558,39 @@ static void find_key(struct rig *rig, char key[16]) {
     }
 }
 
+/* Has the first node forward one write in time and one late, and returns the node that takes them.
+ * 0: none does, since the machine has paused, and the nodes first want signs of life. */
+static size_t forward_two_writes(struct rig *rig, char key[16]) {
+    find_key(rig, key);
+    submit_set(rig->drivers[0], 0, key, "v");
+    run_until_replies(rig, 1);
+    submit_set(rig->drivers[0], 1, key, "in time");
+    rig->late = key;
+    driver_turn(rig->drivers[0]);
+    for (unsigned n = 0; n < 1000; n++) {
+        event_base_loop(rig->base, EVLOOP_ONCE | EVLOOP_NONBLOCK);
+        for (size_t i = 1; i < NODES; i++) {
+            driver_turn(rig->drivers[i]);
+            if (stats_of(rig, i).requests_in_flight > 0) {
+                return i;
+            }
+        }
+    }
+    return 0;
+}
+
 /* A write is forwarded by what clients say at the very end of a turn, and leaves with what the turn has sent before. The home that takes it writes it
  * to the other one and dies. Nobody may coordinate it once more, nor say that nothing was written. */
 START_TEST(what_is_forwarded_late_is_forwarded_once) {
     struct rig rig;
     char key[16];
     size_t taker = 0;
-    start_with(&rig, NODES, 2);
-    find_key(&rig, key);
-    submit_set(rig.drivers[0], 0, key, "v");
-    run_until_replies(&rig, 1);
-    submit_set(rig.drivers[0], 1, key, "in time");
-    rig.late = key;
-    driver_turn(rig.drivers[0]);
-    for (unsigned n = 0; n < 1000 && taker == 0; n++) {
-        event_base_loop(rig.base, EVLOOP_ONCE | EVLOOP_NONBLOCK);
-        for (size_t i = 1; i < NODES && taker == 0; i++) {
-            driver_turn(rig.drivers[i]);
-            taker = stats_of(&rig, i).requests_in_flight > 0 ? i : 0;
+    for (unsigned tries = 0; tries < 5 && taker == 0; tries++) {
+        if (tries > 0) {
+            stop(&rig);
         }
+        start_with(&rig, NODES, 2);
+        taker = forward_two_writes(&rig, key);
     }
     ck_assert_uint_ne(taker, 0);
     stop_one(&rig, taker);
