@@ -4,7 +4,7 @@
 AM_CPPFLAGS = -D_GNU_SOURCE -I$(top_srcdir) -I$(top_srcdir)/src \
 	$(LIBEVENT_CFLAGS) $(SQLITE_CFLAGS) $(CRYPTO_CFLAGS) $(SSL_CFLAGS) $(XXHASH_CFLAGS) $(URING_CFLAGS) \
 	$(CHECK_CFLAGS) $(HIREDIS_CFLAGS)
-AM_CFLAGS = $(RD_CFLAGS)
+AM_CFLAGS = $(RD_CFLAGS) $(NO_LTO)
 
 # Fragments append to these.
 bin_PROGRAMS =
@@ -76,6 +76,9 @@ include bench/local.mk
 
 # What the programs are made of; see configure.ac.
 base/%.o resp/%.o replication/%.o src/%.o: CFLAGS += $(LTO_CFLAGS)
+
+# In a link -fno-lto wins even against a later -flto=auto. tests/linked checks the result.
+src/redynamo-%: NO_LTO =
 
 src/server/script/%.o tests/unit/check_script.o: CFLAGS += $(LUA_CFLAGS)
 

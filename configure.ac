@@ -67,6 +67,7 @@ AS_IF([test -z "$RD_SANITIZE"],
 # On x86 gcc clears and copies structs with "rep" instructions, which take long to start.
 rd_copying=vector_loop:256:noalign,libcall:-1:noalign
 RD_TRY_FLAGS([RD_CFLAGS], [-mmemset-strategy=$rd_copying -mmemcpy-strategy=$rd_copying])
+RD_TRY_FLAGS([RD_CFLAGS], [-fno-plt]) # one jump less to malloc and memcpy
 RD_CFLAGS="$RD_CFLAGS$RD_SANITIZE"
 
 RD_CFLAGS="$RD_CFLAGS -Wall -Wextra -Wstrict-prototypes -Wmissing-prototypes -Wvla"
@@ -75,9 +76,17 @@ AS_IF([test "x$enable_werror" = xyes], [RD_CFLAGS="$RD_CFLAGS -Werror"])
 # Only the programs are optimized across files, which makes the server a tenth faster: objects hold ordinary code too, for all other links.
 LTO_CFLAGS=
 LTO_LDFLAGS=
+NO_LTO=
 AS_IF([test -z "$RD_SANITIZE" && test "x$enable_lto" != xno],
     [RD_TRY_FLAGS([LTO_CFLAGS], [-flto=auto -ffat-lto-objects])])
-AS_IF([test -n "$LTO_CFLAGS"], [LTO_LDFLAGS=-flto=auto RD_CFLAGS="$RD_CFLAGS -fno-lto"])
+# A request passes many short functions, so more are inlined than by default. Through these gcc no
+# longer sees which outputs are set: that warning is left to builds with --disable-lto.
+AS_IF([test -n "$LTO_CFLAGS"],
+    [RD_TRY_FLAGS([LTO_CFLAGS],
+        [--param max-inline-insns-auto=40 --param inline-unit-growth=80 -Wno-maybe-uninitialized])
+     LTO_LDFLAGS=$LTO_CFLAGS
+     NO_LTO=-fno-lto])
+AC_SUBST([NO_LTO])
 AC_SUBST([LTO_CFLAGS])
 AC_SUBST([LTO_LDFLAGS])
 
@@ -117,7 +126,11 @@ PKG_CHECK_MODULES([LUA], [lua5.1 >= 5.1.5 lua5.1-cjson >= 2.1 lua5.1-bitop >= 1.
 # For the server; sanitizers bring an allocator of their own.
 AC_ARG_WITH([jemalloc], [AS_HELP_STRING([--without-jemalloc], [allocate with the C library])])
 AS_IF([test -z "$RD_SANITIZE" && test "x$with_jemalloc" != xno],
-    [PKG_CHECK_MODULES([JEMALLOC], [jemalloc >= 5])])
+    [PKG_CHECK_MODULES([JEMALLOC], [jemalloc >= 5])
+     PKG_CHECK_EXISTS([jemalloc >= 5.3],
+        [AC_DEFINE([HAVE_TCACHE_NSLOTS], [1], [jemalloc can be told how many freed pieces to keep at hand.])])
+     # When it optimizes across files the linker sees no call of malloc, and would drop the library.
+     JEMALLOC_LIBS="-Wl,--push-state,--no-as-needed $JEMALLOC_LIBS -Wl,--pop-state"])
 AC_SUBST([JEMALLOC_LIBS])
 AC_CHECK_HEADERS([uthash.h utlist.h], [], [AC_MSG_ERROR([uthash is needed (Debian: uthash-dev)])])
 

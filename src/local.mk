@@ -4,6 +4,8 @@ bin_PROGRAMS += src/redynamo-server
 src_redynamo_server_SOURCES = src/redynamo-server.c src/server/clients/opening.c src/server/clients/opening.h
 src_redynamo_server_LDADD = $(UP_TO_SERVER) $(JEMALLOC_LIBS)
 src_redynamo_server_LDFLAGS = $(LTO_LDFLAGS)
+TESTS += tests/linked
+dist_check_SCRIPTS += tests/linked
 
 # The sample goes to the documents: an installation never touches anybody's configuration.
 dist_doc_DATA = redynamo.conf

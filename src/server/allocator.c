@@ -14,9 +14,16 @@ int mallctl(const char *name, void *old, size_t *old_len, void *new, size_t new_
 void malloc_stats_print(void (*write)(void *arg, const char *text), void *arg, const char *options)
     __attribute__((weak));
 
+/* A commit frees hundreds of rows at once. By default a thread keeps only some dozens at hand. */
+#ifdef HAVE_TCACHE_NSLOTS
+#define AT_HAND ",tcache_nslots_small_min:128,tcache_nslots_small_max:256"
+#else
+#define AT_HAND ""
+#endif
+
 /* Read by jemalloc when the process begins: no arena of their own for large pieces, which would give them back in any case. */
 extern const char *const malloc_conf;
-const char *const malloc_conf = "oversize_threshold:0";
+const char *const malloc_conf = "oversize_threshold:0" AT_HAND;
 
 void allocator_keep_large(void) {
     size_t never = (size_t)1 << 40;
