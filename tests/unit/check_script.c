@@ -109,6 +109,9 @@ START_TEST(a_run_leaves_nothing) {
         "rawset(string, 'x', 1)",
         "rawset(_G, 'x', 1)",
         "KEYS.x = 1 table.insert(string, 'x') table.insert(redis, 'x')",
+        "KEYS.x = 1",
+        "table.insert(_G, 'x')",
+        "coroutine.wrap(table.insert)(string, 1, 'x') error('x')",
         "getmetatable('').__index = {}",
         "getmetatable(string).__index.x = 1",
         "setmetatable(_G, {})",
@@ -125,7 +128,7 @@ START_TEST(a_run_leaves_nothing) {
         ck_assert_int_eq(run(engine, attempts[i], &reply, &end), RD_OK);
         buf_free(&reply);
         expect(engine,
-               "return {rawget(string, 'x') and 1 or 0, #string, #redis, ('x').x and 1 or 0, "
+               "return {rawget(string, 'x') and 1 or 0, #string, #redis + #_G, ('x').x and 1 or 0, "
                "pcall(function() return x end) and 1 or 0, KEYS.x and 1 or 0, "
                "pcall(cjson.encode, {[1000] = 1}) and 1 or 0, #cjson.decode('[[1]]')}",
                "*8\r\n:0\r\n:0\r\n:0\r\n:0\r\n:0\r\n:0\r\n:0\r\n:1\r\n");

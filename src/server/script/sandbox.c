@@ -1,9 +1,10 @@
 /* What scripts find: the libraries of Lua without all that reaches out of the script, and those
  * that Redis adds.
  *
- * Each run has globals of its own. They are empty: a name is looked up in the run's table of what
- * there is, which gets it from the state's when it is first asked for. A library is seen through an
- * empty table, too, so that no script can change it for others. */
+ * A run's globals are empty: a name is looked up in a table of what there is, which gets it from
+ * the state's when it is first asked for. A library is seen through an empty table, too, so that no
+ * script can change it for others. Only table.insert can write to these guards; until it does, one
+ * run after another gets the same ones. */
 #include <lauxlib.h>
 #include <lua-bitop.h>
 #include <lua-cjson.h>
@@ -36,8 +37,7 @@ static void make_guard_rules(lua_State *lua) {
     lua_setfield(lua, -2, "__metatable");
 }
 
-/* Replaces the metatable on top by an empty table that has it. That table is new each time, since
- * table.insert can write to it. */
+/* Replaces the metatable on top by an empty table that has it. */
 static void make_guard(lua_State *lua) {
     lua_newtable(lua);
     lua_insert(lua, -2);
@@ -54,7 +54,8 @@ static bool is_guard(lua_State *lua, int index) {
     if (!lua_getmetatable(lua, index)) {
         return false;
     }
-    lua_getfield(lua, -1, "__newindex");
+    lua_pushliteral(lua, "__newindex");
+    lua_rawget(lua, -2);
     bool guard = lua_tocfunction(lua, -1) == refuse_change;
     lua_pop(lua, 2);
     return guard;
@@ -71,6 +72,22 @@ static int base_rawset(lua_State *lua) {
     lua_settop(lua, 3);
     lua_rawset(lua, 1);
     return 1;
+}
+
+/* Calls Lua's own, which is its upvalue. */
+static int table_insert(lua_State *lua) {
+    if (lua_istable(lua, 1) && is_guard(lua, 1)) {
+        script_engine_of(lua)->has_kept = false;
+    }
+    return lua_tocfunction(lua, lua_upvalueindex(1))(lua);
+}
+
+static void watch_insert(lua_State *lua) {
+    lua_getglobal(lua, LUA_TABLIBNAME);
+    lua_getfield(lua, -1, "insert");
+    lua_pushcclosure(lua, table_insert, 1);
+    lua_setfield(lua, -2, "insert");
+    lua_pop(lua, 1);
 }
 
 /* ---- functions of Lua that would reach too far ----------------------------------------------- */
@@ -388,6 +405,7 @@ void script_open_libraries(lua_State *lua) {
     open_library(lua, luaopen_math, LUA_MATHLIBNAME);
     open_library(lua, luaopen_bit, "bit");
     mend_libraries(lua);
+    watch_insert(lua);
     lua_pushcfunction(lua, luaopen_cjson);
     lua_call(lua, 0, 1);
     mend_json(lua);
@@ -418,7 +436,7 @@ static void renew_json(lua_State *lua) {
     lua_pop(lua, 1);
     lua_setfield(lua, LUA_ENVIRONINDEX, "cjson");
     lua_pop(lua, 1);
-    script_engine_of(lua)->json_changed = false;
+    script_engine_of(lua)->json_changed = script_engine_of(lua)->has_kept = false;
 }
 
 int script_no_such_global(lua_State *lua) {
@@ -471,6 +489,11 @@ void script_prepare_globals(lua_State *lua) {
     lua_pushcfunction(lua, find_global);
     lua_setfield(lua, -2, "__index");
     engine->finder = luaL_ref(lua, LUA_REGISTRYINDEX);
+    lua_pushboolean(lua, 0); /* holds the places for renew_globals */
+    engine->kept = luaL_ref(lua, LUA_REGISTRYINDEX);
+    lua_pushboolean(lua, 0);
+    engine->kept_names = luaL_ref(lua, LUA_REGISTRYINDEX);
+    engine->has_kept = false;
 }
 
 void script_push_list(lua_State *lua, const struct resp_slice *items, size_t count) {
@@ -481,22 +504,38 @@ void script_push_list(lua_State *lua, const struct resp_slice *items, size_t cou
     }
 }
 
-void script_push_globals(lua_State *lua, const struct script_order *order) {
-    if (script_engine_of(lua)->json_changed) {
-        renew_json(lua);
-    }
-    lua_createtable(lua, 0, 8);     /* what there is */
-    if (order->function.len == 0) { /* a function gets them as arguments */
-        script_push_list(lua, order->keys, order->key_count);
-        lua_setfield(lua, -2, "KEYS");
-        script_push_list(lua, order->args, order->arg_count);
-        lua_setfield(lua, -2, "ARGV");
-    }
-    lua_rawgeti(lua, LUA_REGISTRYINDEX, script_engine_of(lua)->finder);
+static void renew_globals(lua_State *lua) {
+    struct script_engine *engine = script_engine_of(lua);
+    lua_createtable(lua, 0, 8); /* what there is */
+    lua_rawgeti(lua, LUA_REGISTRYINDEX, engine->finder);
     lua_setmetatable(lua, -2);
     lua_pushvalue(lua, -1);
     script_push_guard(lua);
     lua_pushvalue(lua, -1);
     lua_setfield(lua, -3, "_G");
-    lua_remove(lua, -2);
+    lua_rawseti(lua, LUA_REGISTRYINDEX, engine->kept);
+    lua_rawseti(lua, LUA_REGISTRYINDEX, engine->kept_names);
+    engine->has_kept = true;
+}
+
+void script_push_globals(lua_State *lua, const struct script_order *order) {
+    const struct script_engine *engine = script_engine_of(lua);
+    if (engine->json_changed) {
+        renew_json(lua);
+    }
+    if (!engine->has_kept) {
+        renew_globals(lua);
+    }
+    lua_rawgeti(lua, LUA_REGISTRYINDEX, engine->kept);
+    lua_rawgeti(lua, LUA_REGISTRYINDEX, engine->kept_names);
+    if (order->function.len == 0) {
+        script_push_list(lua, order->keys, order->key_count);
+        script_push_list(lua, order->args, order->arg_count);
+    } else { /* a function gets them as arguments */
+        lua_pushnil(lua);
+        lua_pushnil(lua);
+    }
+    lua_setfield(lua, -3, "ARGV");
+    lua_setfield(lua, -2, "KEYS");
+    lua_pop(lua, 1);
 }

@@ -31,6 +31,8 @@ struct script_engine {
     int globals, functions; /* places in its registry: the state's globals, and compiled scripts */
     int guards;             /* likewise: the metatables of the guards of libraries, by name */
     int finder;             /* and that of a run's table of what there is */
+    int kept, kept_names;   /* and the globals of scripts, and their table of what there is, */
+    bool has_kept;          /* if no script has changed them */
     int refusal;            /* and the function that refuses a change */
     struct script_run *run; /* NULL: none */
     uint64_t read_cpu_us, read_mono_us; /* when the processor time was last asked for */

@@ -6,6 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+
+#include "base/hash.h"
+
+#define HASH_FUNCTION(key, len, out) ((out) = (unsigned)hash_xxh64(key, len, 0))
 #include <uthash.h>
 
 struct shelf_item {
@@ -29,16 +33,23 @@ static void add_last(struct shelf *shelf, struct shelf_item *item) {
     HASH_ADD(hh, shelf->items, name, sizeof item->name, item);
 }
 
+static struct shelf_item *find(struct shelf *shelf, const char name[SCRIPT_SHA_HEX]) {
+    struct shelf_item *item;
+    HASH_FIND(hh, shelf->items, name, SCRIPT_SHA_HEX, item);
+    return item;
+}
+
 const struct blob *shelf_find(struct shelf *shelf, struct resp_slice name) {
     char lower[SCRIPT_SHA_HEX];
     struct shelf_item *item = NULL;
     if (name.len != sizeof lower) {
         return NULL;
     }
-    for (size_t i = 0; i < sizeof lower; i++) {
+    item = find(shelf, (const char *)name.data); /* clients mostly send it in lower case */
+    for (size_t i = 0; item == NULL && i < sizeof lower; i++) {
         lower[i] = (char)tolower(name.data[i]);
     }
-    HASH_FIND(hh, shelf->items, lower, sizeof lower, item);
+    item = item != NULL ? item : find(shelf, lower);
     if (item == NULL) {
         return NULL;
     }
@@ -79,12 +90,6 @@ enum rd_err shelf_put(struct shelf *shelf, const char name[SCRIPT_SHA_HEX + 1],
         drop(shelf, shelf->items);
     }
     return RD_OK;
-}
-
-static struct shelf_item *find(struct shelf *shelf, const char name[SCRIPT_SHA_HEX]) {
-    struct shelf_item *item;
-    HASH_FIND(hh, shelf->items, name, SCRIPT_SHA_HEX, item);
-    return item;
 }
 
 bool shelf_has_quiet(struct shelf *shelf, struct resp_slice name) {

@@ -242,12 +242,12 @@ static enum rd_err run_all(struct run *run) {
                          : buf_printf(run->reply, "*%llu\r\n", (unsigned long long)count);
     }
     for (uint64_t i = 0; i < count && err == RD_OK; i++) {
-        struct resp_slice *argv;
+        struct resp_slice *argv, room[VALUE_FEW_ARGS];
         size_t argc;
-        err = value_take_args(run->order, &run->at, &argv, &argc);
+        err = value_take_args_in(run->order, &run->at, room, &argv, &argc);
         if (err == RD_OK) {
             err = run_command(run, argv, argc);
-            free(argv);
+            value_free_args(argv, room);
         }
     }
     return err != RD_OK ? err : transaction_check_limits(run);
