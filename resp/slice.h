@@ -42,4 +42,9 @@ static inline int resp_slice_compare(struct resp_slice a, struct resp_slice b) {
     return order != 0 ? order : (a.len > b.len) - (a.len < b.len);
 }
 
+/* True if both have the same bytes. */
+static inline bool resp_slice_equal(struct resp_slice a, struct resp_slice b) {
+    return a.len == b.len && (a.len == 0 || memcmp(a.data, b.data, a.len) == 0);
+}
+
 #endif

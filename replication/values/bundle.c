@@ -144,6 +144,8 @@ static inline uint32_t search(const struct bundle *bundle, struct resp_slice nam
         const uint8_t *at = element_start(bundle, middle);
         int order = resp_slice_compare(take_slice(&at), name);
         *found |= order == 0;
+        if (order == 0 && bundle->names == bundle->count)
+            return middle;
         if (order < 0)
             from = middle + 1;
         else
@@ -205,6 +207,8 @@ uint32_t bundle_next_part(const struct bundle *bundle, uint32_t first) {
 
 uint64_t bundle_bytes(const struct bundle *bundle, uint32_t first, uint32_t last) {
     uint64_t bytes = 0;
+    if (!bundle_is_layered(bundle))
+        return bundle_offset(bundle, last) - bundle_offset(bundle, first);
     for (uint32_t end; first < last; first = end) {
         end = (uint32_t)least(bundle_piece(bundle, first).end, last);
         bytes += bundle_run(bundle, first, end).len;
@@ -406,6 +410,7 @@ bool bundle_outline(const struct blob *row, struct bundle *out) {
         return false;
     out->row = (struct blob *)row;
     out->count = (uint32_t)head.count;
+    out->names = (uint32_t)(head.count - head.doubles);
     return place_elements(out, at);
 }
 

@@ -102,6 +102,16 @@ uint32_t bundle_list(const struct bundle *bundle, uint32_t first, uint32_t count
 /* Only the name of that element. */
 struct resp_slice bundle_name(const struct bundle *bundle, uint32_t index);
 
+/* The place behind the elements that have the name of the one at `at`. */
+static inline uint32_t bundle_behind_name(const struct bundle *bundle, uint32_t at) {
+    if (bundle->names == bundle->count)
+        return at + 1;
+    const struct resp_slice name = bundle_name(bundle, at++);
+    while (at < bundle->count && resp_slice_equal(bundle_name(bundle, at), name))
+        at++;
+    return at;
+}
+
 /* The place of the first element whose name is not below `name`; `*found`: it has that name. */
 uint32_t bundle_index(const struct bundle *bundle, struct resp_slice name, bool *found);
 
@@ -212,13 +222,21 @@ enum rd_err bundle_write(struct object *object, const struct collection_change *
                          const struct counting *counting, const struct dot *dot, uint64_t stamp,
                          struct dot *last);
 
+/* ---- bundle_one.c ---------------------------------------------------------------------------- */
+
+/* As bundle_write, with the same result in less time, for a change of one element of a short
+ * collection. RD_EAGAIN: it is not that simple, and nothing has changed. */
+enum rd_err bundle_write_one(struct object *object, const struct collection_change *change,
+                             const struct counting *counting, const struct dot *dot, uint64_t stamp,
+                             struct dot *last);
+
 /* ---- bundle_delta.c -------------------------------------------------------------------------- */
 
 /* What became of the old elements of one name, and whether a new one stands there. */
 struct bundle_edit {
-    uint32_t at;    /* the place of the first one */
-    uint32_t drops; /* so many are gone, */
-    bool puts;      /* and there is a new one */
+    uint32_t at;           /* the place of the first one */
+    uint32_t drops;        /* so many are gone, */
+    struct resp_slice put; /* and this is the new one, encoded; empty: there is none */
 };
 
 /* Says how `to` comes from `from` by edits in their order; `*out` is NULL if it is no shorter than

@@ -38,12 +38,8 @@ bool bundle_delta_leads(const struct blob *delta, const struct blob *from, const
 
 static size_t delta_room(const struct bundle *to, const struct bundle_edit *edits, size_t count) {
     size_t room = HEAD_MOST + bundle_head(to).len;
-    uint32_t shift = 0; /* wraps around, and back */
-    for (size_t i = 0; i < count; i++) {
-        uint32_t at = edits[i].at + shift;
-        room += STEP_MOST + (edits[i].puts ? bundle_run(to, at, at + 1).len : 0);
-        shift += (uint32_t)edits[i].puts - edits[i].drops;
-    }
+    for (size_t i = 0; i < count; i++)
+        room += STEP_MOST + edits[i].put.len;
     return room;
 }
 
@@ -71,15 +67,15 @@ enum rd_err bundle_delta(const struct bundle *from, const struct bundle *to,
         const struct bundle_edit *edit = &edits[i];
         assert(edit->at >= behind && edit->at + edit->drops <= from->count);
         n += varint_write(at + n, edit->at - behind);
-        n += varint_write(at + n, 2 * (uint64_t)edit->drops + edit->puts);
-        if (edit->puts) {
-            struct resp_slice element = bundle_run(to, edit->at + shift, edit->at + shift + 1);
+        const struct resp_slice element = edit->put;
+        n += varint_write(at + n, 2 * (uint64_t)edit->drops + (element.len > 0));
+        if (element.len > 0) {
             n += varint_write(at + n, element.len);
             memcpy(at + n, element.data, element.len);
             n += element.len;
         }
         behind = edit->at + edit->drops;
-        shift += (uint32_t)edit->puts - edit->drops;
+        shift += (uint32_t)(element.len > 0) - edit->drops;
     }
     assert(n <= room && from->count + shift == to->count);
     blob_shorten(delta, n);
@@ -96,7 +92,7 @@ struct step {
 };
 
 /* Takes the next step off `left`. Error: RD_EPROTO. */
-static enum rd_err take_step(struct resp_slice *left, struct step *out) {
+static inline enum rd_err take_step(struct resp_slice *left, struct step *out) {
     size_t at = 0;
     uint64_t len = 0, change;
     *out = (struct step){.stay = 0};
@@ -156,14 +152,21 @@ static void write_all(struct bundle_pen *pen, struct resp_slice steps) {
 static bool is_sound(const struct object *object, uint32_t index, bool next_is_old) {
     const struct bundle *bundle = object->bundle;
     struct bundle_element element, other;
-    if (bundle_read(bundle, &object->version, index, &element) != RD_OK ||
-        (index > 0 && resp_slice_compare(bundle_name(bundle, index - 1), element.name) >= 0))
+    if (index == bundle->newest_at) { /* bundle_open has looked at it */
+        element.name = bundle_name(bundle, index);
+        element.stamp = bundle->newest.stamp;
+    } else if (bundle_read(bundle, &object->version, index, &element) != RD_OK) {
+        return false;
+    }
+    if (index > 0 && resp_slice_compare(bundle_name(bundle, index - 1), element.name) >= 0)
         return false;
     if (index + 1 == bundle->count || !next_is_old)
         return true;
+    const int order = resp_slice_compare(element.name, bundle_name(bundle, index + 1));
+    if (order != 0)
+        return order < 0;
     bundle_at(bundle, index + 1, &other);
-    int order = resp_slice_compare(element.name, other.name);
-    return order < 0 || (order == 0 && element.stamp > other.stamp); /* as the parts of a counter */
+    return element.stamp > other.stamp; /* as the parts of a counter */
 }
 
 /* True if these steps put a new element before they let an old one stay. */

@@ -8,111 +8,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replication/values/bundle_pen.h"
-#include "replication/values/bundle_tally.h"
+#include "replication/values/bundle_lines.h"
 #include "replication/values/bytes.h"
 #include "replication/values/collection.h"
 #include "replication/values/counting.h"
 #include "replication/values/lapse.h"
 #include "replication/values/packed.h"
-#include "replication/values/varint.h"
 
-#define SHORTEST_WITH_DELTA 256
 #define FEW_EDITS 2
-#define HEAD_BYTES (1 + 1 + 8 + 8 * VARINT_MAX_BYTES) /* all but the vector and the EXPIREs */
-
-/* ---- writing --------------------------------------------------------------------------------- */
-
-/* An element as it is written. */
-struct line {
-    struct resp_slice name, value;
-    uint32_t actor; /* its place in the vector */
-    const struct sibling *sibling;
-};
-
-static size_t varint_len(uint64_t value) {
-    return value < 0x80 ? 1 : (size_t)(63 - __builtin_clzll(value)) / 7 + 1;
-}
-
-static size_t line_bytes(const struct line *line) {
-    const struct sibling *sibling = line->sibling;
-    return varint_len(line->name.len) + line->name.len + varint_len(2 * (uint64_t)line->value.len) +
-           line->value.len + varint_len(line->actor) + varint_len(sibling->dot.counter) + 8 +
-           varint_len(sibling->expires_ms) + varint_len(sibling->key_expires_ms);
-}
-
-static size_t write_slice(uint8_t *at, struct resp_slice slice) {
-    size_t n = varint_write(at, slice.len);
-    if (slice.len > 0)
-        memcpy(at + n, slice.data, slice.len);
-    return n + slice.len;
-}
-
-/* Writes a dot and a stamp. */
-static size_t write_name(uint8_t *at, uint32_t actor, const struct sibling *sibling) {
-    size_t n = varint_write(at, actor);
-    n += varint_write(at + n, sibling->dot.counter);
-    bytes_put_u64(at + n, sibling->stamp);
-    return n + 8;
-}
-
-static size_t write_ttls(uint8_t *at, const struct version *version, const struct lifetimes *ttls) {
-    size_t n = 0;
-    for (uint32_t i = 0; i < ttls->count; i++) {
-        const struct sibling *ttl = ttls->ttls[i];
-        uint32_t actor = 0;
-        bool found = version_find(version, &ttl->dot.actor, &actor);
-        assert(found);
-        (void)found;
-        n += write_name(at + n, actor, ttl);
-        n += varint_write(at + n, ttl->key_expires_ms);
-        n += write_slice(at + n, (struct resp_slice){ttl->value->bytes, ttl->value->len});
-    }
-    return n;
-}
-
-/* At least as many bytes as write_head takes. */
-static size_t head_room(const struct version *version, const struct lifetimes *ttls) {
-    size_t room = HEAD_BYTES + version_write_max(version);
-    for (uint32_t i = 0; i < ttls->count; i++)
-        room += DOT_MAX_BYTES + 8 + (size_t)2 * VARINT_MAX_BYTES + ttls->ttls[i]->value->len;
-    return room;
-}
-
-/* Writes all that stands before the elements. */
-static void write_head(struct bundle_pen *pen, const struct version *version,
-                       uint64_t deleted_stamp, uint8_t kind, const struct head *head,
-                       const struct lifetimes *ttls) {
-    uint8_t *at = pen->head;
-    size_t n = 0;
-    at[n++] = BUNDLE_FORMAT;
-    n += version_write(version, at + n);
-    n += varint_write(at + n, deleted_stamp);
-    at[n++] = kind;
-    const uint64_t numbers[] = {head->count,    head->count - head->names,
-                                ttls->count,    head->own,
-                                head->first_ms, head->last_ms,
-                                head->newest_at};
-    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++)
-        n += varint_write(at + n, numbers[i]);
-    bytes_put_u64(at + n, head->digest);
-    n += 8;
-    n += write_ttls(at + n, version, ttls);
-    pen_begin(pen, n);
-}
-
-static void write_line(struct bundle_pen *pen, const struct line *line) {
-    uint8_t *at = pen_next(pen);
-    size_t n = write_slice(at, line->name);
-    n += varint_write(at + n, 2 * (uint64_t)line->value.len + line->sibling->part);
-    if (line->value.len > 0)
-        memcpy(at + n, line->value.data, line->value.len);
-    n += line->value.len;
-    n += write_name(at + n, line->actor, line->sibling);
-    n += varint_write(at + n, line->sibling->expires_ms);
-    n += varint_write(at + n, line->sibling->key_expires_ms);
-    pen_wrote(pen, n);
-}
 
 /* ---- of siblings ----------------------------------------------------------------------------- */
 
@@ -203,7 +106,8 @@ struct edit {
     uint32_t drops; /* so many from there on have the name, and go */
     uint32_t keeps; /* so many behind those have it, and stay: of a counter */
     struct resp_slice value;
-    struct sibling sibling; /* the new one, if the element was put */
+    struct sibling sibling;    /* the new one, if the element was put, */
+    struct resp_slice written; /* and its bytes in the new row */
 };
 
 struct plan {
@@ -238,19 +142,9 @@ static struct line line_of(const struct plan *plan, const struct edit *edit) {
 /* How many old elements have the name of a change; `*at`: the place of the first, or where it would
  * be. */
 static uint32_t count_named(const struct plan *plan, const struct element *change, uint32_t *at) {
-    const struct bundle *bundle = plan->base;
-    const struct resp_slice name = change->name;
     bool found;
-    *at = elements_change_place(plan->change->elements, change, bundle, &found);
-    uint32_t count = found;
-    while (found && bundle->names < bundle->count && *at + count < bundle->count) {
-        struct bundle_element next;
-        bundle_at(bundle, *at + count, &next);
-        if (resp_slice_compare(next.name, name) != 0)
-            break;
-        count++;
-    }
-    return count;
+    *at = elements_change_place(plan->change->elements, change, plan->base, &found);
+    return found ? bundle_behind_name(plan->base, *at) - *at : 0;
 }
 
 /* Finds what each change does to the old elements. Error: RD_ENOMEM. */
@@ -496,12 +390,12 @@ static enum rd_err write_plan(struct plan *plan, uint64_t deleted_stamp, struct 
     write_head(&pen, &plan->version, deleted_stamp, (uint8_t)plan->change->elements->kind,
                &plan->head, &plan->ttls);
     for (uint32_t i = 0; i < plan->edit_count; i++) {
-        const struct edit *edit = &plan->edits[i];
+        struct edit *edit = &plan->edits[i];
         struct line line = line_of(plan, edit);
         pen_run(&pen, from, edit->at);
         from = edit->at + edit->drops;
         if (!edit->element->removed)
-            write_line(&pen, &line);
+            edit->written = write_line(&pen, &line);
     }
     pen_run(&pen, from, plan->base == NULL ? 0 : plan->base->count);
     plan->elements_at = (size_t)(pen.elements - pen.head);
@@ -540,7 +434,7 @@ static void note_delta(const struct plan *plan, struct bundle *next) {
         plan->edit_count <= FEW_EDITS ? few : malloc(plan->edit_count * sizeof(*edits));
     for (uint32_t i = 0; edits != NULL && i < plan->edit_count; i++) {
         const struct edit *edit = &plan->edits[i];
-        edits[i] = (struct bundle_edit){edit->at, edit->drops, !edit->element->removed};
+        edits[i] = (struct bundle_edit){edit->at, edit->drops, edit->written};
     }
     if (edits != NULL)
         (void)bundle_delta(base, next, edits, plan->edit_count, &next->delta);

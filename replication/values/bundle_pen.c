@@ -83,6 +83,19 @@ void pen_wrote(struct bundle_pen *pen, size_t bytes) {
     pen->bytes += (uint32_t)bytes;
 }
 
+/* Four at a time, which compilers do in one instruction. */
+static void shift_offsets(uint8_t *to, const uint8_t *from, uint32_t count, uint32_t shift) {
+    uint32_t four[4];
+    for (; count >= 4; count -= 4, from += sizeof four, to += sizeof four) {
+        memcpy(four, from, sizeof four);
+        for (size_t i = 0; i < 4; i++)
+            four[i] = htole32(le32toh(four[i]) + shift);
+        memcpy(to, four, sizeof four);
+    }
+    for (; count > 0; count--, from += OFFSET_BYTES, to += OFFSET_BYTES)
+        bytes_put_le32(to, bytes_get_le32(from) + shift);
+}
+
 /* Copies `count` elements of the old base, from its element `first` on. */
 static void copy_from_base(struct bundle_pen *pen, uint32_t first, uint32_t count) {
     const struct bundle *old = pen->old;
@@ -91,13 +104,14 @@ static void copy_from_base(struct bundle_pen *pen, uint32_t first, uint32_t coun
     const uint8_t *offsets = old->row->bytes + old->index_at + (size_t)first * OFFSET_BYTES;
     uint8_t *new = pen->index + (size_t)pen->count *OFFSET_BYTES;
     memcpy(pen_next(pen), old->row->bytes + old->elements_at + from, len);
-    for (size_t i = 0; i < (size_t)count * OFFSET_BYTES; i += OFFSET_BYTES)
-        bytes_put_le32(new + i, bytes_get_le32(offsets + i) + shift);
+    shift_offsets(new, offsets, count, shift);
     pen->count += count;
     pen->bytes += len;
 }
 
-void pen_run(struct bundle_pen *pen, uint32_t first, uint32_t last) {
+/* Not inlined, so that plain rows pay nothing for it. */
+__attribute__((noinline)) static void run_in_pieces(struct bundle_pen *pen, uint32_t first,
+                                                    uint32_t last) {
     while (first < last) {
         const struct piece_of_row piece = bundle_piece(pen->old, first);
         const uint32_t count = (uint32_t)least(piece.end, last) - first;
@@ -112,6 +126,15 @@ void pen_run(struct bundle_pen *pen, uint32_t first, uint32_t last) {
             pen_wrote(pen, piece.len);
         }
     }
+}
+
+void pen_run(struct bundle_pen *pen, uint32_t first, uint32_t last) {
+    if (first == last)
+        return;
+    if (pen->appends || bundle_is_layered(pen->old))
+        run_in_pieces(pen, first, last);
+    else
+        copy_from_base(pen, first, last - first);
 }
 
 struct blob *pen_end(struct bundle_pen *pen) {

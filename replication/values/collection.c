@@ -77,6 +77,10 @@ enum rd_err collection_read(const struct object *object, const struct sibling *w
     if (winner == NULL || winner->kind == KIND_STRING)
         return RD_OK;
     struct bundle *bundle = object->bundle;
+    if (bundle != NULL && bundle_is_alive(bundle, wall_ms) && !floors_may_be_in(bundle, wall_ms)) {
+        elements_borrow(out, bundle, true);
+        return RD_OK;
+    }
     struct floors floors;
     struct buf lapsed = {0};
     const bool all = /* is read when it is looked at */
@@ -84,7 +88,7 @@ enum rd_err collection_read(const struct object *object, const struct sibling *w
         (bundle_is_alive(bundle, wall_ms) || lapse_names(object, wall_ms, &lapsed));
     err = floors_of(object, wall_ms, &floors);
     if (err == RD_OK && bundle != NULL)
-        err = elements_borrow(out, bundle, all);
+        elements_borrow(out, bundle, all);
     if (err == RD_OK && all && floors.count > 0)
         err = elements_take_floors(out, &floors);
     if (err == RD_OK && !all)
@@ -335,13 +339,25 @@ static enum rd_err write_counted(struct object *object, const struct collection_
     return err;
 }
 
+static enum rd_err write_bundled(struct object *object, const struct collection_change *change,
+                                 const struct counting *counting, const struct dot *dot,
+                                 uint64_t stamp, struct dot *last) {
+    const enum rd_err err = bundle_write_one(object, change, counting, dot, stamp, last);
+    return err == RD_EAGAIN ? bundle_write(object, change, counting, dot, stamp, last) : err;
+}
+
 static enum rd_err write_change(struct object *object, const struct collection_change *change,
                                 const struct dot *dot, uint64_t stamp, uint64_t wall_ms,
                                 struct dot *last) {
     struct counting counting;
-    enum rd_err err = counting_plan(object, change, dot, stamp, wall_ms, &counting);
+    enum rd_err err = counting_go_on(object, change, dot, stamp, wall_ms);
+    if (err != RD_EAGAIN) {
+        *last = *dot;
+        return err;
+    }
+    err = counting_plan(object, change, dot, stamp, wall_ms, &counting);
     if (err == RD_OK && bundle_takes(object, change, &counting, dot, stamp, wall_ms))
-        err = bundle_write(object, change, &counting, dot, stamp, last);
+        err = write_bundled(object, change, &counting, dot, stamp, last);
     else if (err == RD_OK && counting.added_count > 0)
         err = write_counted(object, change, &counting, dot, stamp, wall_ms, last);
     else if (err == RD_OK)

@@ -303,7 +303,34 @@ bool counter_is_string(const struct object *object) {
     return strings && ttls;
 }
 
+bool counter_lone_part(const struct object *object, uint64_t wall_ms, struct part *out) {
+    const struct sibling *only = object->siblings;
+    return object->count == 1 && object->bundle == NULL && only->kind == KIND_STRING &&
+           only->part && !sibling_expired(only, wall_ms) &&
+           part_read((struct resp_slice){only->value->bytes, only->value->len}, out);
+}
+
+/* Makes the only sibling the value that its part shows. Error: RD_ENOMEM, nothing changed. */
+static enum rd_err fold_lone(struct sibling *only, const struct part *part) {
+    struct counter counter = {.parts = 1, .shown = part->shown, .total = part->total};
+    uint8_t room[AMOUNT_TEXT_BYTES];
+    struct blob *shown;
+    amount_add(&counter.added, &part->sum);
+    const struct resp_slice value = counter_value(&counter, room);
+    enum rd_err err = blob_new(value.data, value.len, &shown);
+    if (err != RD_OK)
+        return err;
+    blob_unref(only->value);
+    only->value = shown;
+    only->part = false;
+    only->summed = true;
+    return RD_OK;
+}
+
 enum rd_err counter_fold_string(struct object *object, uint64_t wall_ms) {
+    struct part part;
+    if (counter_lone_part(object, wall_ms, &part))
+        return fold_lone(object->siblings, &part);
     if (!counter_is_string(object))
         return RD_OK;
     const struct sibling *winner = object_winner(object, wall_ms);

@@ -113,4 +113,8 @@ enum rd_err counter_fold_string(struct object *object, uint64_t wall_ms);
  * siblings. Errors: RD_ENOMEM, RD_ETOOBIG. */
 enum rd_err counter_fold_elements(struct object *object, uint64_t wall_ms);
 
+/* True if the object is a string that only one actor has incremented, from nothing, and is alive at
+ * `wall_ms`. `*out` is that part then, and borrows from the object. */
+bool counter_lone_part(const struct object *object, uint64_t wall_ms, struct part *out);
+
 #endif

@@ -460,7 +460,8 @@ static void name_new(struct planner *planner, struct dot dot) {
         out->added[i].dot = dot;
         keep(out, &dot);
     }
-    qsort(out->kept, out->kept_count, sizeof *out->kept, by_dot);
+    if (out->kept_count > 1)
+        qsort(out->kept, out->kept_count, sizeof *out->kept, by_dot);
     for (uint32_t i = 0; i < elements_change_count(elements); i++) {
         struct part *part = &planner->parts[i];
         if (part->writes == 1)
@@ -506,7 +507,7 @@ static enum rd_err make_room(struct planner *planner) {
 static bool meets_no_counter(const struct bundle *bundle, const struct collection_change *change,
                              uint64_t wall_ms) {
     const struct elements *elements = change->elements;
-    if (bundle == NULL || bundle->ttl_count > 0 || bundle->names < bundle->count ||
+    if (bundle == NULL || floors_may_be_in(bundle, wall_ms) || bundle->names < bundle->count ||
         bundle->kind != (uint8_t)elements->kind || elements->replaced ||
         change->expires_ms != change->was_ms || !lapse_leaves_none(bundle, change, wall_ms))
         return false;
@@ -552,4 +553,43 @@ enum rd_err counting_plan(const struct object *object, const struct collection_c
     free(planner.terms);
     ledger_close(ledger);
     return ledger->err;
+}
+
+/* ---- the usual increment --------------------------------------------------------------------- */
+
+/* The changed element, if the change only adds to the string that was read; else NULL. */
+static const struct element *lone_increment(const struct collection_change *change) {
+    const struct elements *elements = change->elements;
+    if (elements->kind != KIND_STRING || elements->replaced ||
+        elements_change_count(elements) != 1 || change->expires_ms != change->was_ms)
+        return NULL;
+    const struct element *element = elements_change_at(elements, 0);
+    const struct increment *increment = element->increment;
+    return increment != NULL && increment->from == INCREMENT_FROM_READ ? element : NULL;
+}
+
+enum rd_err counting_go_on(struct object *object, const struct collection_change *change,
+                           const struct dot *dot, uint64_t stamp, uint64_t wall_ms) {
+    const struct element *element = lone_increment(change);
+    struct sibling *only = object->siblings;
+    struct part part;
+    struct blob *value;
+    if (element == NULL || !counter_lone_part(object, wall_ms, &part) ||
+        actor_compare(&only->dot.actor, &dot->actor) != 0)
+        return RD_EAGAIN;
+    enum rd_err err = blob_alloc(element->value.len + PART_MAX_BYTES, &value);
+    if (err != RD_OK)
+        return err;
+    struct counter counter = {.parts = 1};
+    amount_add(&part.sum, &element->increment->step);
+    amount_add(&counter.added, &part.sum);
+    part.writes++;
+    part.shown = element->value;
+    part.total = counter_total(&counter);
+    blob_shorten(value, part_write(&part, value->bytes));
+    blob_unref(only->value);
+    *only = collection_sibling(change, element, dot, stamp);
+    only->value = value;
+    only->part = true;
+    return version_advance(&object->version, dot); /* it has that actor, so this cannot fail */
 }

@@ -31,25 +31,6 @@ struct place {
 
 /* ---- an index -------------------------------------------------------------------------------- */
 
-/* The value of a name whose siblings are first..last-1 in the bundle. */
-static struct resp_slice add_up(struct elements *elements, uint32_t first, uint32_t last) {
-    static const struct floors none;
-    struct counter counter = {.floors = elements->floors != NULL ? elements->floors : &none,
-                              .score = elements->bundle->kind == KIND_ZSET};
-    uint8_t room[AMOUNT_TEXT_BYTES];
-    for (uint32_t at = first; at < last; at++) {
-        struct bundle_element element;
-        bundle_at(elements->bundle, at, &element);
-        (void)counter_take(&counter, element.value, element.part);
-    }
-    struct resp_slice value = counter_value(&counter, room);
-    if (value.data != room) {
-        return value;
-    }
-    value = elements_keep(elements, room, value.len);
-    return value.len > 0 ? value : counter.shown; /* no memory: a score keeps its length */
-}
-
 /* How many names the `len` siblings of an uncounted block have. */
 static uint32_t count_names(struct elements *elements, struct element_block *block, uint32_t len) {
     struct element_index *living = &elements->living;
@@ -79,6 +60,7 @@ static void count_blocks(struct elements *elements, uint32_t first, uint32_t end
 
 /* To be called before elements are found by their numbers. */
 static inline void count_all(struct elements *elements) {
+    elements_list(elements);
     if (elements->living.uncounted > 0) {
         count_blocks(elements, 0, elements->living.block_count);
     }
@@ -109,27 +91,12 @@ static struct element *items_of(struct elements *elements, const struct element_
     const bool is_simple = bundle->names == bundle->count && bundle->own == 0;
     const uint32_t listed = is_simple ? bundle_list(bundle, block->from, len, items) : 0;
     for (uint32_t i = listed, at = block->from + listed; i < len; i++) {
-        uint32_t behind = bundle->names == bundle->count ? at + 1 : behind_name(bundle, at);
-        struct bundle_element element;
-        element.expires_ms = 0;
-        (bundle->own == 0 ? bundle_pair : bundle_at)(bundle, at, &element);
-        items[i] = (struct element){.name = element.name,
-                                    .value = element.value,
-                                    .expires_ms = element.expires_ms,
-                                    .origin = at + 1};
-        if (element.part || behind > at + 1) {
-            items[i].value = add_up(elements, at, behind);
-        }
+        const uint32_t behind = elements_read_one(elements, at, &items[i]);
         at = behind < bundle->count ? behind : at; /* see count_names */
     }
     block->items = items;
     block->cap = cap;
     return items;
-}
-
-/* Who only looks has blocks read, too, and changes nothing that can be seen. */
-static struct elements *reading(const struct elements *elements) {
-    return (struct elements *)elements;
 }
 
 void elements_read_blocks(const struct elements *elements) {
@@ -225,6 +192,7 @@ static inline struct place locate_in(struct elements *elements, const struct ele
 
 static struct place locate(struct elements *elements, const struct element_index *index,
                            struct resp_slice name) {
+    elements_list(elements);
     if (index->block_count == 0) {
         return (struct place){0};
     }
@@ -383,13 +351,14 @@ static inline void free_index(struct element_index *index) {
         }
     }
     free(index->blocks);
-    *index = (struct element_index){0};
 }
 
 /* ---- the collection -------------------------------------------------------------------------- */
 
 void elements_init(struct elements *elements, enum kind kind, uint64_t unique) {
-    *elements = (struct elements){.kind = kind, .unique = unique};
+    memset(elements, 0, offsetof(struct elements, seen));
+    elements->kind = kind;
+    elements->unique = unique;
 }
 
 void elements_free(struct elements *elements) {
@@ -400,7 +369,7 @@ void elements_free(struct elements *elements) {
     }
     arena_free(&elements->bytes);
     bundle_unref(elements->bundle);
-    *elements = (struct elements){0};
+    elements_init(elements, KIND_STRING, 0);
 }
 
 uint32_t elements_count(const struct elements *elements) {
@@ -439,9 +408,23 @@ bool elements_have_ranks(const struct elements *elements, struct ranks *out) {
     return source->rank(source, out) || fail(reading(elements), RD_EAGAIN) == RD_OK;
 }
 
+/* Not inlined, so that a loop over all elements pays nothing for it. */
+__attribute__((noinline)) static const struct element *first_look(struct elements *elements,
+                                                                  uint32_t index) {
+    const struct element *element = elements->unlisted ? unlisted_at(elements, index) : NULL;
+    if (element != NULL) {
+        return element;
+    }
+    count_all(elements);
+    const bool is_lost = elements->err != RD_OK && index >= elements->living.count;
+    return is_lost ? &unknown : item_at(elements, &elements->living, index);
+}
+
 static inline const struct element *living_at(const struct elements *elements, uint32_t index) {
-    count_all(reading(elements));
-    return item_at(reading(elements), &reading(elements)->living, index);
+    struct element_index *living = &reading(elements)->living;
+    return elements->unlisted || living->uncounted > 0 || index >= living->count
+               ? first_look(reading(elements), index)
+               : item_at(reading(elements), living, index);
 }
 
 const struct element *elements_taken_at(const struct elements *elements, uint32_t index) {
@@ -488,6 +471,10 @@ static struct place locate_living(struct elements *elements, struct resp_slice n
 }
 
 const struct element *elements_find(const struct elements *elements, struct resp_slice name) {
+    const struct element *found;
+    if (elements->unlisted && unlisted_find(reading(elements), name, &found)) {
+        return found;
+    }
     struct place place = locate_living(reading(elements), name);
     const struct element *items = place.found ? elements->living.blocks[place.block].items : NULL;
     return items != NULL ? &items[place.at] : NULL; /* none, too, if the block could not be read */
@@ -517,6 +504,7 @@ uint32_t elements_index(const struct elements *elements, struct resp_slice name)
 uint32_t elements_between(const struct elements *elements, struct resp_slice from,
                           struct resp_slice to) {
     const struct element_index *living = &elements->living;
+    elements_list(reading(elements));
     if (living->uncounted > 0) {
         count_blocks(reading(elements), find_block(elements, living, from),
                      find_block(elements, living, to) + 1);
@@ -534,8 +522,8 @@ static enum rd_err store(struct element_index *index, struct place place,
     return RD_OK;
 }
 
-enum rd_err elements_put(struct elements *elements, struct resp_slice name, struct resp_slice value,
-                         uint64_t expires_ms) {
+static enum rd_err put_listed(struct elements *elements, struct resp_slice name,
+                              struct resp_slice value, uint64_t expires_ms) {
     struct element element = {.name = name, .value = value, .expires_ms = expires_ms};
     struct place living = locate_living(elements, name),
                  change = locate(elements, &elements->changes, name);
@@ -553,6 +541,21 @@ enum rd_err elements_put(struct elements *elements, struct resp_slice name, stru
     return err == RD_OK ? RD_OK : fail(elements, err);
 }
 
+enum rd_err elements_put(struct elements *elements, struct resp_slice name, struct resp_slice value,
+                         uint64_t expires_ms) {
+    if (unlisted_may_change(elements)) {
+        unlisted_put(elements, name, value, expires_ms);
+        return RD_OK;
+    }
+    return put_listed(elements, name, value, expires_ms);
+}
+
+enum rd_err elements_put_member(struct elements *elements, struct resp_slice name) {
+    return elements->alone && elements_find(elements, name) != NULL
+               ? RD_OK
+               : elements_put(elements, name, resp_slice_text(""), 0);
+}
+
 enum rd_err elements_increment(struct elements *elements, struct resp_slice name,
                                struct resp_slice value, uint64_t expires_ms,
                                const struct increment *increment) {
@@ -563,6 +566,12 @@ enum rd_err elements_increment(struct elements *elements, struct resp_slice name
     if (all == NULL) {
         return fail(elements, RD_ENOMEM);
     }
+    if (unlisted_may_change(elements)) {
+        increment_follow(all, increment);
+        unlisted_put(elements, name, value, expires_ms);
+        elements->change.increment = all;
+        return RD_OK;
+    }
     struct place place = locate(elements, &elements->changes, name);
     if (place.found) {
         const struct element *before = &elements->changes.blocks[place.block].items[place.at];
@@ -570,7 +579,7 @@ enum rd_err elements_increment(struct elements *elements, struct resp_slice name
         *all = before->increment != NULL ? *before->increment : *all;
     }
     increment_follow(all, increment);
-    enum rd_err err = elements_put(elements, name, value, expires_ms);
+    enum rd_err err = put_listed(elements, name, value, expires_ms);
     if (err == RD_OK) {
         place = locate(elements, &elements->changes, name);
         elements->changes.blocks[place.block].items[place.at].increment = all;
@@ -579,6 +588,9 @@ enum rd_err elements_increment(struct elements *elements, struct resp_slice name
 }
 
 bool elements_remove(struct elements *elements, struct resp_slice name) {
+    if (unlisted_may_change(elements)) {
+        return unlisted_remove(elements, name);
+    }
     struct place living = locate_living(elements, name),
                  change = locate(elements, &elements->changes, name);
     if (!living.found || elements->err != RD_OK) {
@@ -598,21 +610,43 @@ bool elements_remove(struct elements *elements, struct resp_slice name) {
     return true;
 }
 
+/* Enters the change that was made without indexes. There was no source then. */
+static void list_change(struct elements *elements) {
+    const struct element *change = &elements->change;
+    struct elements_source *source = elements->source;
+    elements->source = NULL;
+    if (change->removed) {
+        (void)elements_remove(elements, change->name);
+    } else if (put_listed(elements, change->name, change->value, change->expires_ms) == RD_OK) {
+        elements->changes.blocks[0].items[0].increment = change->increment;
+    }
+    elements->source = source;
+}
+
+void elements_list_now(struct elements *elements) {
+    const bool has_change = elements->changes.count > 0;
+    elements->unlisted = false;
+    elements->living = elements->changes = (struct element_index){0};
+    if (elements->bundle != NULL) {
+        (void)fail(elements, elements_list_blocks(&elements->living, elements->bundle));
+    }
+    if (has_change) {
+        list_change(elements);
+    }
+}
+
 void elements_clear(struct elements *elements) {
     free_index(&elements->living);
     free_index(&elements->changes);
+    elements->living = elements->changes = (struct element_index){0};
+    elements->unlisted = false;
     elements->replaced = true;
     elements->source = NULL;
     elements->orders = NULL;
 }
 
 struct resp_slice elements_keep(struct elements *elements, const void *bytes, size_t len) {
-    void *copy = arena_copy(&elements->bytes, bytes, len);
-    if (copy == NULL) {
-        fail(elements, RD_ENOMEM);
-        return (struct resp_slice){(const uint8_t *)"", 0};
-    }
-    return (struct resp_slice){copy, len};
+    return keep_bytes(elements, bytes, len);
 }
 
 enum rd_err elements_add(struct elements *elements, struct resp_slice name, struct resp_slice value,
@@ -634,6 +668,7 @@ static bool is_behind_all(struct elements *elements, struct resp_slice name) {
 enum rd_err elements_add_all(struct elements *elements, const struct element *all, size_t count) {
     struct element_index *living = &elements->living;
     enum rd_err err = RD_OK;
+    elements_list(elements);
     const bool appends = count >= SMALLEST && count <= UINT32_MAX - living->count &&
                          elements->bundle == NULL && is_behind_all(elements, all->name);
     for (size_t i = 0; !appends && i < count && err == RD_OK; i++) {
@@ -688,8 +723,7 @@ enum rd_err elements_take_floors(struct elements *elements, struct floors *floor
 }
 
 bool elements_are_those_of_bundle(const struct elements *elements) {
-    const struct element_index *living = &elements->living;
-    return elements->floors == NULL && living->block_count > 0 && living->blocks[0].items == NULL;
+    return elements->floors == NULL && elements->unlisted && elements->changes.count == 0;
 }
 
 enum rd_err elements_error(const struct elements *elements) {
@@ -701,17 +735,24 @@ uint32_t elements_change_count(const struct elements *elements) {
 }
 
 const struct element *elements_change_at(const struct elements *elements, uint32_t index) {
-    return item_at(reading(elements), &reading(elements)->changes, index);
+    assert(index < elements->changes.count);
+    return elements->unlisted ? &elements->change
+                              : item_at(reading(elements), &reading(elements)->changes, index);
 }
 
 uint32_t elements_change_place(const struct elements *elements, const struct element *change,
                                const struct bundle *bundle, bool *found) {
     *found = change->origin != 0 && bundle == elements->bundle;
+    if (elements->unlisted && bundle == elements->bundle) {
+        return elements->change_at;
+    }
     return *found ? change->origin - 1 : bundle_index(bundle, change->name, found);
 }
 
 void elements_settle(struct elements *elements) {
+    elements_list(elements);
     free_index(&elements->changes);
+    elements->changes = (struct element_index){0};
     elements->replaced = false;
     elements->orders = NULL;
 }

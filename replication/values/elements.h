@@ -108,6 +108,7 @@ struct elements {
     enum kind kind;  /* KIND_STRING: a string is there, and no elements. Free while it has none */
     uint64_t unique; /* given from outside: no other write has it. For positions of lists */
     uint64_t writer; /* likewise: this write has seen all earlier ones with that number; 0: none */
+    bool alone;      /* likewise: there is no other node, whose removal a write could meet */
     bool replaced;   /* elements_clear was called: the changes begin after it */
     struct elements_source *source; /* borrowed: it has more of them; or NULL */
     struct score_orders *orders;    /* see score_orders_offer; or NULL */
@@ -119,6 +120,10 @@ struct elements {
     struct arena bytes;
     enum rd_err err;
     uint32_t carved; /* so many times only a part of a block was read */
+    /* Until the indexes are made (elements_unlisted.c) they have only their counts: */
+    bool unlisted, has_seen;
+    uint32_t change_at;          /* where the name of `change` is in the bundle, or would be */
+    struct element seen, change; /* last, since they are not zeroed */
 };
 
 /* Makes `*elements` (overwritten) an empty collection. Nothing is allocated. */
@@ -170,6 +175,10 @@ uint32_t elements_between(const struct elements *elements, struct resp_slice fro
 enum rd_err elements_put(struct elements *elements, struct resp_slice name, struct resp_slice value,
                          uint64_t expires_ms);
 
+/* As elements_put of a member of a set. Where it is there already, and there is no other node,
+ * nothing is written. */
+enum rd_err elements_put_member(struct elements *elements, struct resp_slice name);
+
 /* As elements_put, of a number that `increment` has led to: what others add meanwhile is added to
  * it (counter.h). */
 enum rd_err elements_increment(struct elements *elements, struct resp_slice name,
@@ -202,8 +211,8 @@ const struct element *elements_taken_at(const struct elements *elements, uint32_
 
 /* Keeps a reference to `bundle`, whose bytes elements may borrow. `all`: its elements are there
  * already, as if elements_add had been called for each; there are no others yet. They are read when
- * somebody looks at them. Error: RD_ENOMEM. */
-enum rd_err elements_borrow(struct elements *elements, struct bundle *bundle, bool all);
+ * somebody looks at them. */
+void elements_borrow(struct elements *elements, struct bundle *bundle, bool all);
 
 /* Makes `*to` (overwritten) the same elements without changes, to be changed apart from `from`,
  * which has no source. It borrows their bytes, so `from` must outlive it. Free it also on error.

@@ -13,7 +13,8 @@
 #define FLOOR_MAX_BYTES (8 + DOT_MAX_BYTES + AMOUNT_MAX_BYTES)
 
 void floors_free(struct floors *floors) {
-    free(floors->items);
+    if (floors->items != NULL) /* mostly there are none, and free is slow to find that out */
+        free(floors->items);
     *floors = (struct floors){0};
 }
 
@@ -117,6 +118,13 @@ static enum rd_err add_all(const struct blob *value, struct floors *floors) {
     while (err == RD_OK && read_floor(value, &at, &floor) == RD_OK)
         err = floors_add(floors, &floor);
     return err == RD_ENOMEM ? err : RD_OK;
+}
+
+bool floors_may_be_in(const struct bundle *bundle, uint64_t wall_ms) {
+    for (const struct sibling *ttl = bundle->ttls; ttl < bundle->ttls + bundle->ttl_count; ttl++)
+        if (sibling_is_floors(ttl) || expiry_passed(ttl->key_expires_ms, wall_ms))
+            return true;
+    return false;
 }
 
 enum rd_err floors_of(const struct object *object, uint64_t wall_ms, struct floors *out) {

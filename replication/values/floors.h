@@ -62,4 +62,7 @@ enum rd_err floors_encode(const struct version *version, const struct floors *fl
 /* Looks at such a value that comes from outside. Errors: RD_EPROTO, RD_ETOOBIG, RD_ENOMEM. */
 enum rd_err floors_check(const struct blob *value);
 
+/* False if floors_of would surely find none in the object of this bundle. */
+bool floors_may_be_in(const struct bundle *bundle, uint64_t wall_ms);
+
 #endif

@@ -69,6 +69,9 @@ static struct sibling newest_living(const struct object *object, const struct li
 }
 
 uint64_t lifetime_of_key(const struct object *object, uint64_t wall_ms) {
+    const struct bundle *bundle = object->bundle;
+    if (bundle != NULL && bundle->ttl_count == 0 && bundle_is_alive(bundle, wall_ms))
+        return bundle->newest.key_expires_ms;
     struct lifetimes lifetimes = lifetimes_of(object);
     for (uint32_t i = 0; i < lifetimes.count; i++)
         if (!expiry_passed(lifetimes.ttls[i]->key_expires_ms, wall_ms))
@@ -84,10 +87,10 @@ uint64_t lifetime_of_key(const struct object *object, uint64_t wall_ms) {
 }
 
 uint64_t lifetime_last_ms(const struct object *object) {
-    struct lifetimes lifetimes = lifetimes_of(object);
-    uint64_t last = 1;
     if (object->bundle != NULL)
         return object->bundle->last_ms;
+    struct lifetimes lifetimes = lifetimes_of(object);
+    uint64_t last = 1;
     for (uint32_t i = 0; i < object->count; i++) {
         const struct sibling *sibling = &object->siblings[i];
         uint64_t over_ms = lifetime_ms(&lifetimes, sibling);

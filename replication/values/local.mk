@@ -11,7 +11,7 @@ replication_values_libvalues_a_SOURCES = \
 	replication/values/bundle_delta.c replication/values/bundle_diff.c \
 	replication/values/delta.c replication/values/delta.h \
 	replication/values/bundle_layers.c replication/values/bundle_layers.h \
-	replication/values/bundle_make.c \
+	replication/values/bundle_lines.h replication/values/bundle_make.c replication/values/bundle_one.c \
 	replication/values/bundle_merge.c \
 	replication/values/amount.c \
 	replication/values/amount.h \
@@ -195,3 +195,7 @@ tests_fuzz_fuzz_context_LDFLAGS = $(FUZZ_LDFLAGS)
 check_PROGRAMS += tests/unit/check_actors
 tests_unit_check_actors_SOURCES = tests/unit/check_actors.c tests/unit/object_text.c tests/unit/object_text.h
 tests_unit_check_actors_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+
+check_PROGRAMS += tests/unit/check_bundle_one
+tests_unit_check_bundle_one_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+tests_unit_check_bundle_one_LDFLAGS = $(OOM_LDFLAGS)

@@ -86,7 +86,9 @@ static enum rd_err reserve_siblings(struct object *object, size_t count) {
     if (count > UINT32_MAX / sizeof *object->siblings) {
         return RD_ENOMEM;
     }
-    struct sibling *siblings = realloc(object->siblings, count * sizeof *siblings);
+    const size_t bytes = count * sizeof *object->siblings;
+    struct sibling *siblings =
+        object->siblings == NULL ? malloc(bytes) : realloc(object->siblings, bytes);
     if (siblings == NULL) {
         return RD_ENOMEM;
     }
@@ -690,9 +692,13 @@ enum rd_err object_report(const struct object *merged, const struct object *sent
 }
 
 uint64_t object_newest_stamp(const struct object *object) {
-    uint64_t newest = object->count == 0       ? 0
-                      : object->bundle == NULL ? object->siblings[0].stamp
-                                               : object_newest(object).stamp;
+    const struct bundle *bundle = object->bundle;
+    uint64_t newest = object->count == 0 ? 0
+                      : bundle == NULL   ? object->siblings[0].stamp
+                                         : bundle->newest.stamp;
+    if (bundle != NULL && bundle->ttl_count > 0 && newest < bundle->ttls[0].stamp) {
+        newest = bundle->ttls[0].stamp;
+    }
     return newest > object->deleted_stamp ? newest : object->deleted_stamp;
 }
 

@@ -137,11 +137,12 @@ static void bring_up_to_date(struct score_order *order, struct bundle *bundle) {
         order->members.bundle->names == bundle->names)
         return;
     elements_init(&members, KIND_ZSET, 0);
-    if (elements_borrow(&members, bundle, true) == RD_OK && order->items != NULL) {
+    elements_borrow(&members, bundle, true);
+    if (order->items != NULL) {
         struct moves moves = moves_open(&order->members, &members);
         add_differences(&moves);
         items = moves_close(&moves, order->items);
-    } else if (elements_error(&members) == RD_OK) {
+    } else {
         items = sort_all(&members);
     }
     forget(order);

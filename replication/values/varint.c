@@ -18,6 +18,7 @@ enum rd_err varint_put(struct buf *out, uint64_t value) {
 enum rd_err varint_get_long(const uint8_t *bytes, size_t len, size_t *at, uint64_t *out) {
     assert(*at <= len);
     uint64_t value = 0;
+#pragma GCC unroll 10
     for (unsigned i = 0; i < VARINT_MAX_BYTES; i++) {
         if (*at + i >= len) {
             return RD_EPROTO;

@@ -31,9 +31,14 @@ enum rd_err varint_get_long(const uint8_t *bytes, size_t len, size_t *at, uint64
  * off, not shortest, over 64 bits), *at unchanged. */
 static inline enum rd_err varint_get(const uint8_t *bytes, size_t len, size_t *at, uint64_t *out) {
     size_t next = *at; /* a copy, so that the caller's can stay in a register */
-    if (next < len && bytes[next] < 0x80) {
+    if (__builtin_expect(next < len && bytes[next] < 0x80, 1)) {
         *out = bytes[next];
         *at = next + 1;
+        return RD_OK;
+    }
+    if (next + 1 < len && (uint8_t)(bytes[next + 1] - 1) < 0x7f) { /* the last, and not 0 */
+        *out = (bytes[next] & 0x7fU) | (uint64_t)bytes[next + 1] << 7;
+        *at = next + 2;
         return RD_OK;
     }
     enum rd_err err = varint_get_long(bytes, len, &next, out);

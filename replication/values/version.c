@@ -67,7 +67,7 @@ enum rd_err version_copy(const struct version *from, struct version *to) {
 }
 
 /* The index of the first entry whose actor is not below `actor`. */
-static uint32_t lower_bound(const struct version *version, const struct actor *actor) {
+static inline uint32_t lower_bound(const struct version *version, const struct actor *actor) {
     uint32_t low = 0;
     uint32_t high = version->count;
     while (low < high) {
@@ -82,7 +82,7 @@ static uint32_t lower_bound(const struct version *version, const struct actor *a
 }
 
 bool version_find(const struct version *version, const struct actor *actor, uint32_t *index) {
-    uint32_t at = lower_bound(version, actor);
+    uint32_t at = version->count == 1 ? 0 : lower_bound(version, actor);
     if (at == version->count || actor_compare(&version->entries[at].actor, actor) != 0) {
         return false;
     }
@@ -244,7 +244,8 @@ size_t dot_write(const struct dot *dot, uint8_t *at) {
     return n;
 }
 
-enum rd_err dot_read(const uint8_t *bytes, size_t len, size_t *at, struct dot *out) {
+__attribute__((always_inline)) static inline enum rd_err read_dot(const uint8_t *bytes, size_t len,
+                                                                  size_t *at, struct dot *out) {
     assert(*at <= len);
     size_t next = *at;
     if (len - next < DOT_MIN_BYTES) {
@@ -263,6 +264,10 @@ enum rd_err dot_read(const uint8_t *bytes, size_t len, size_t *at, struct dot *o
                         .counter = counter};
     *at = next;
     return RD_OK;
+}
+
+enum rd_err dot_read(const uint8_t *bytes, size_t len, size_t *at, struct dot *out) {
+    return read_dot(bytes, len, at, out);
 }
 
 size_t version_write_max(const struct version *version) {
@@ -294,7 +299,7 @@ static enum rd_err read_entries(const uint8_t *bytes, size_t len, size_t *at, ui
                                 struct version *version) {
     for (uint32_t i = 0; i < count; i++) {
         struct dot dot;
-        enum rd_err err = dot_read(bytes, len, at, &dot);
+        enum rd_err err = read_dot(bytes, len, at, &dot);
         if (err != RD_OK) {
             return err;
         }

@@ -752,7 +752,8 @@ START_TEST(names_with_several_siblings_count_once) {
         struct elements lazy, fork, eager;
         MUST(collection_read(&all.object, object_winner(&all.object, 0), 0, 1, &lazy) == RD_OK);
         MUST(collection_read(&spread, object_winner(&spread, 0), 0, 1, &eager) == RD_OK);
-        MUST(elements_find(&lazy, slice("n0300", 5)) != NULL && lazy.living.uncounted > 0);
+        MUST(elements_find(&lazy, slice("n0300", 5)) != NULL && lazy.unlisted);
+        MUST(elements_find(&lazy, slice("n0301", 5)) != NULL && lazy.living.uncounted > 0);
         MUST(elements_fork(&lazy, &fork) == RD_OK);
         must_behave_alike(round % 2 == 0 ? &lazy : &fork, &eager, &prng);
         elements_free(&fork);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/prng.h"
+#include "replication/values/bundle.h"
 #include "replication/values/collection.h"
 #include "tests/lib/oom.h"
 #include "tests/lib/run.h"
@@ -71,9 +72,9 @@ static void compare(const struct model *model, const struct elements *elements) 
     MUST(elements->replaced == model->replaced && elements_error(elements) == RD_OK);
     for (uint32_t i = 0; i < NAMES; i++) {
         struct resp_slice name = name_of(model, i);
+        MUST(elements_index(elements, name) == at);
         const struct element *found = elements_find(elements, name);
         MUST((found != NULL) == (model->values[i] != 0));
-        MUST(elements_index(elements, name) == at);
         if (found != NULL) {
             MUST(elements_at(elements, at++) == found && found->expires_ms == model->values[i]);
             MUST(memcmp(found->value.data, &model->values[i], sizeof(uint32_t)) == 0);
@@ -163,7 +164,7 @@ START_TEST(a_few_of_a_long_bundle) {
         struct elements elements;
         const uint32_t near = round * (NAMES - 150) / 19;
         elements_init(&elements, KIND_HASH, 1);
-        MUST(elements_borrow(&elements, object.bundle, true) == RD_OK);
+        elements_borrow(&elements, object.bundle, true);
         for (int step = 0; step < 12; step++) {
             const uint32_t i = near + (uint32_t)prng_below(&prng, 150);
             const uint32_t at = elements_index(&elements, name_of(&model, i));
@@ -258,6 +259,84 @@ START_TEST(memory_runs_out_cleanly) {
 }
 END_TEST
 
+static void step_near(struct model *model, struct elements *elements, struct prng *prng,
+                      uint32_t near) {
+    const uint32_t i = near + (uint32_t)prng_below(prng, 3);
+    const uint64_t what = prng_below(prng, 4);
+    uint32_t before = 0;
+    for (uint32_t k = 0; k < i; k++) {
+        before += model->values[k] != 0;
+    }
+    if (what == 0) {
+        put(model, elements, i, 5000 + (uint32_t)prng_below(prng, 1000));
+    } else if (what == 1) {
+        take(model, elements, i);
+    } else {
+        const struct element *found = what == 2 && model->values[i] != 0
+                                          ? elements_at(elements, before)
+                                          : elements_find(elements, name_of(model, i));
+        MUST((found == NULL ? 0 : found->expires_ms) == model->values[i]);
+    }
+}
+
+/* The first look and the first change need no indexes. At both ends, and in a new key. */
+START_TEST(the_first_steps_are_like_all) {
+    struct prng prng;
+    struct model begun;
+    struct object object = {0};
+    prng_seed(&prng, (uint64_t)_i);
+    model_init(&begun);
+    if (_i > 0) {
+        make_bundle(&begun, &prng, &object);
+    }
+    for (uint32_t round = 0; round < 40; round++) {
+        struct model model = begun;
+        struct elements elements;
+        MUST(collection_read(&object, object_winner(&object, 0), 0, 1, &elements) == RD_OK);
+        for (uint32_t step = 0; step <= round % 5; step++) {
+            step_near(&model, &elements, &prng, round % 2 * (NAMES - 3));
+        }
+        for (uint32_t i = 0; _i > 0 && i < elements_change_count(&elements); i++) {
+            const struct element *change = elements_change_at(&elements, i);
+            bool found, is_there;
+            const uint32_t at = bundle_index(object.bundle, change->name, &is_there);
+            MUST(elements_change_place(&elements, change, object.bundle, &found) == at);
+            MUST(found == is_there && change->fresh == !found);
+        }
+        if (round % 7 == 0) {
+            change_a_fork(&model, &elements);
+        }
+        compare(&model, &elements);
+        elements_free(&elements);
+    }
+    object_free(&object);
+}
+END_TEST
+
+/* A command goes on with the count that it was told. */
+START_TEST(indexes_without_memory_are_an_error) {
+    struct prng prng;
+    struct model model;
+    struct object object;
+    prng_seed(&prng, 1);
+    model_init(&model);
+    make_bundle(&model, &prng, &object);
+    for (unsigned n = 1; n <= 4; n++) {
+        struct elements elements;
+        MUST(collection_read(&object, object_winner(&object, 0), 0, 1, &elements) == RD_OK);
+        MUST(elements_put(&elements, resp_slice_text("new"), resp_slice_text("x"), 0) == RD_OK);
+        const uint32_t count = elements_count(&elements);
+        oom_fail_from(n);
+        const bool answers =
+            elements_at(&elements, count - 1) != NULL && elements_at(&elements, 0) != NULL;
+        const bool has_failed = oom_stop();
+        ck_assert(has_failed && answers && elements_error(&elements) == RD_ENOMEM);
+        elements_free(&elements);
+    }
+    object_free(&object);
+}
+END_TEST
+
 static Suite *make_suite(void) {
     Suite *suite = suite_create("elements");
     TCase *tcase = tcase_create("elements");
@@ -266,6 +345,8 @@ static Suite *make_suite(void) {
     tcase_add_loop_test(tcase, many_are_added_at_once, 0, 2);
     tcase_add_test(tcase, what_is_filled_in_is_no_change);
     tcase_add_test(tcase, memory_runs_out_cleanly);
+    tcase_add_loop_test(tcase, the_first_steps_are_like_all, 0, 4);
+    tcase_add_test(tcase, indexes_without_memory_are_an_error);
     suite_add_tcase(suite, tcase);
     return suite;
 }

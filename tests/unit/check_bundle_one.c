@@ -1,0 +1,194 @@
+/* The short ways of writing, bundle_write_one and counting_go_on: each makes the bytes that the
+ * general way makes, or says that it cannot, and without memory it changes nothing. */
+#include <stdio.h>
+
+#include "base/prng.h"
+#include "replication/values/bundle.h"
+#include "replication/values/collection.h"
+#include "replication/values/counter.h"
+#include "replication/values/counting.h"
+#include "tests/lib/oom.h"
+#include "tests/lib/run.h"
+#include "tests/unit/must.h"
+
+#define NOW_MS 1000
+#define WRITES 400
+
+struct write {
+    struct elements elements;
+    struct collection_change change;
+    struct dot dot;
+    uint64_t stamp;
+};
+
+static bool have_same_bytes(const struct blob *a, const struct blob *b) {
+    return a == NULL || b == NULL ? a == b
+                                  : a->len == b->len && memcmp(a->bytes, b->bytes, a->len) == 0;
+}
+
+static void expect_same(const struct object *a, const struct object *b) {
+    struct blob *left = NULL, *right = NULL;
+    MUST(object_encode_blob(a, &left) == RD_OK && object_encode_blob(b, &right) == RD_OK);
+    MUST(have_same_bytes(left, right) && object_digest(a) == object_digest(b));
+    MUST(a->count == b->count && object_newest_stamp(a) == object_newest_stamp(b));
+    if (a->bundle != NULL && b->bundle != NULL) {
+        MUST(bundle_check(a) == RD_OK && have_same_bytes(a->bundle->delta, b->bundle->delta));
+        MUST(a->bundle->forerunner == b->bundle->forerunner);
+        MUST(sibling_compare(&a->bundle->newest, &b->bundle->newest) == 0);
+    }
+    blob_unref(left);
+    blob_unref(right);
+}
+
+static void begin(struct write *write, const struct object *object, uint64_t writer,
+                  uint64_t stamp) {
+    const struct actor actor = {.incarnation = writer};
+    const uint64_t expires_ms = lifetime_of_key(object, NOW_MS);
+    MUST(collection_read(object, object_winner(object, NOW_MS), NOW_MS, stamp, &write->elements) ==
+         RD_OK);
+    write->change = (struct collection_change){
+        .elements = &write->elements, .was_ms = expires_ms, .expires_ms = expires_ms};
+    write->dot = (struct dot){actor, version_get(&object->version, &actor) + 1};
+    write->stamp = stamp;
+}
+
+static struct resp_slice number(struct elements *elements, long long value) {
+    char text[24];
+    return elements_keep(elements, text, (size_t)snprintf(text, sizeof text, "%lld", value));
+}
+
+static void change_one(struct elements *elements, struct prng *prng, bool counts) {
+    const struct resp_slice name = number(elements, (long long)prng_below(prng, 30));
+    const struct resp_slice value = number(elements, (long long)prng_below(prng, 100000));
+    const struct increment step = increment_whole(1);
+    const uint32_t count = elements_count(elements);
+    if (count > 0 && prng_chance(prng, 1, 3)) {
+        const uint32_t at = prng_chance(prng, 1, 2) ? count - 1 : (uint32_t)prng_below(prng, count);
+        MUST(elements_remove(elements, elements_at(elements, at)->name));
+    } else if (counts && prng_chance(prng, 1, 2)) {
+        MUST(elements_increment(elements, name, value, 0, &step) == RD_OK);
+    } else {
+        MUST(elements_put(elements, name, value, prng_chance(prng, 1, 400) ? 5000 : 0) == RD_OK);
+    }
+}
+
+/* Returns whether the short way has taken it. */
+static bool compare_ways(const struct object *object, const struct write *write,
+                         const struct counting *plan) {
+    struct object quick, general;
+    struct dot last, general_last;
+    MUST(object_copy(object, &quick) == RD_OK && object_copy(object, &general) == RD_OK);
+    enum rd_err err = RD_ENOMEM;
+    for (unsigned n = 1; n <= 2 && err == RD_ENOMEM; n++) { /* the bundle, and its row */
+        oom_fail_at(n);
+        err = bundle_write_one(&quick, &write->change, plan, &write->dot, write->stamp, &last);
+        MUST(err == (oom_stop() ? RD_ENOMEM : RD_EAGAIN));
+        expect_same(&quick, object);
+    }
+    if (err != RD_EAGAIN) {
+        MUST(bundle_write_one(&quick, &write->change, plan, &write->dot, write->stamp, &last) ==
+             RD_OK);
+        MUST(bundle_write(&general, &write->change, plan, &write->dot, write->stamp,
+                          &general_last) == RD_OK);
+        MUST(dot_compare(&last, &general_last) == 0);
+        expect_same(&quick, &general);
+    }
+    object_free(&quick);
+    object_free(&general);
+    return err != RD_EAGAIN;
+}
+
+static bool carry_out(struct object *object, const struct write *write) {
+    struct counting plan;
+    struct dot last;
+    MUST(counting_plan(object, &write->change, &write->dot, write->stamp, NOW_MS, &plan) == RD_OK);
+    const bool quick =
+        bundle_takes(object, &write->change, &plan, &write->dot, write->stamp, NOW_MS) &&
+        compare_ways(object, write, &plan);
+    counting_free(&plan);
+    MUST(collection_write(object, &write->change, &write->dot, write->stamp, NOW_MS, &last) ==
+         RD_OK);
+    return quick;
+}
+
+/* The bits of the number say: two writers, counters, expiry. */
+START_TEST(one_element_as_any_number) {
+    struct object object = {0};
+    struct prng prng;
+    unsigned quick = 0;
+    prng_seed(&prng, (uint64_t)_i);
+    for (uint64_t i = 1; i <= WRITES; i++) {
+        struct write write;
+        begin(&write, &object, 1 + prng_below(&prng, 1 + (_i & 1)), 1000 * i);
+        write.elements.kind = KIND_HASH;
+        for (int left = prng_chance(&prng, 1, 6) ? 8 : 1; left > 0; left--)
+            change_one(&write.elements, &prng, (_i & 2) != 0);
+        if ((_i & 4) != 0 && prng_chance(&prng, 1, 20))
+            write.change.expires_ms = 9000 * prng_below(&prng, 3);
+        quick += elements_change_count(&write.elements) > 0 && carry_out(&object, &write);
+        elements_free(&write.elements);
+        if (i % 80 == 0) /* floors, and fields that expire, would stay for long */
+            object_free(&object);
+    }
+    ck_assert_uint_gt(quick, WRITES / 20);
+    object_free(&object);
+}
+END_TEST
+
+static void expect_value(const struct object *object, struct resp_slice value) {
+    struct object shown;
+    MUST(object_copy(object, &shown) == RD_OK && counter_fold_string(&shown, NOW_MS) == RD_OK);
+    const struct sibling *only = shown.siblings;
+    MUST(shown.count == 1 && only->summed && !only->part);
+    MUST(only->expires_ms == object->siblings[0].expires_ms);
+    MUST(resp_slice_equal((struct resp_slice){only->value->bytes, only->value->len}, value));
+    object_free(&shown);
+}
+
+/* Saying that the key had another expiry leads the general way, and changes nothing else. */
+START_TEST(a_lone_part_as_any_counter) {
+    struct object quick = {0}, general = {0};
+    long long sum = 0;
+    for (int i = 1; i <= 200; i++) {
+        const int step = i % 3 == 0 ? -1000 * i : i * i;
+        const struct increment increment = increment_whole(step);
+        struct write write;
+        struct dot last;
+        begin(&write, &quick, 1, (uint64_t)i);
+        sum += step;
+        const struct resp_slice value = number(&write.elements, sum);
+        MUST(elements_increment(&write.elements, resp_slice_text(""), value, 0, &increment) ==
+             RD_OK);
+        write.change.expires_ms = _i == 0 ? 0 : 9000;
+        const struct dot foreign = {.actor = {.incarnation = 2}, .counter = 1};
+        MUST(counting_go_on(&quick, &write.change, &foreign, write.stamp, NOW_MS) == RD_EAGAIN);
+        MUST(_i == 0 ||
+             counting_go_on(&quick, &write.change, &write.dot, write.stamp, 9001) == RD_EAGAIN);
+        oom_fail_at(1);
+        const enum rd_err err =
+            counting_go_on(&quick, &write.change, &write.dot, write.stamp, NOW_MS);
+        (void)oom_stop();
+        MUST(err == (i == 1 ? RD_EAGAIN : RD_ENOMEM));
+        MUST(collection_write(&quick, &write.change, &write.dot, write.stamp, NOW_MS, &last) ==
+             RD_OK);
+        MUST(dot_compare(&last, &write.dot) == 0);
+        write.change.was_ms = 7000;
+        MUST(collection_write(&general, &write.change, &write.dot, write.stamp, NOW_MS, &last) ==
+             RD_OK);
+        expect_same(&quick, &general);
+        expect_value(&quick, value);
+        elements_free(&write.elements);
+    }
+    object_free(&quick);
+    object_free(&general);
+}
+END_TEST
+
+int main(void) {
+    Suite *suite = suite_create("bundle_one");
+    TCase *tcase = tcase_create("bundle_one");
+    tcase_add_loop_test(tcase, one_element_as_any_number, 0, 16);
+    tcase_add_loop_test(tcase, a_lone_part_as_any_counter, 0, 2);
+    suite_add_tcase(suite, tcase);
+    return test_run(suite);
+}
