@@ -22,6 +22,12 @@ static inline uint8_t *digits_put(uint8_t *at, uint64_t value) {
         *at = (uint8_t)('0' + value);
         return at + 1;
     }
+    if (value < 1000) { /* most lengths */
+        *at = (uint8_t)('0' + value / 100);
+        at += value >= 100;
+        memcpy(at, pairs + 2 * (value % 100), 2);
+        return at + 2;
+    }
     for (; value >= 100; value /= 100) {
         first -= 2;
         memcpy(digits + first, pairs + 2 * (value % 100), 2);

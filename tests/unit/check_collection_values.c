@@ -1,6 +1,7 @@
 /* What commands on collections promise beyond their replies to single calls: walks with a cursor
  * meet all that stays, chance is fair and repeatable, limits hold, and without memory nothing
  * changes. */
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -182,6 +183,25 @@ START_TEST(memory_runs_out_cleanly) {
 }
 END_TEST
 
+START_TEST(scores_are_read_as_by_strtod) {
+    struct prng prng;
+    prng_seed(&prng, 1);
+    for (int i = 0; i < 100000; i++) {
+        char text[20] = "", *end;
+        double ours;
+        for (uint64_t len = 1 + prng_below(&prng, sizeof text - 1); len > 0; len--) {
+            text[len - 1] = "00123456789."[prng_below(&prng, 12)];
+        }
+        if (i % 3 == 0) {
+            text[0] = '-';
+        }
+        const double theirs = strtod(text, &end);
+        MUST(collection_double(resp_slice_text(text), &ours) == (*end == 0));
+        MUST(*end != 0 || (ours == theirs && !signbit(ours) == !signbit(theirs)));
+    }
+}
+END_TEST
+
 static Suite *make_suite(void) {
     Suite *suite = suite_create("collection_values");
     TCase *tcase = tcase_create("collection_values");
@@ -189,6 +209,7 @@ static Suite *make_suite(void) {
     tcase_add_test(tcase, chance_is_fair_and_can_be_repeated);
     tcase_add_test(tcase, replies_have_limits);
     tcase_add_test(tcase, memory_runs_out_cleanly);
+    tcase_add_test(tcase, scores_are_read_as_by_strtod);
     suite_add_tcase(suite, tcase);
     return suite;
 }

@@ -382,6 +382,28 @@ START_TEST(what_older_releases_cannot_compute_needs_a_level) {
 }
 END_TEST
 
+/* Each bit of each name is flipped, and of a zero behind it. */
+START_TEST(the_index_takes_no_similar_name) {
+    struct command_index index;
+    size_t wrong = 0;
+    command_index_make(&index, command_rows());
+    for (size_t i = 0; i < command_count(command_rows()); i++) {
+        uint8_t name[64];
+        const size_t len = (size_t)snprintf((char *)name, sizeof name, "%s",
+                                            command_by_ordinal(command_rows(), i)->name);
+        for (size_t bit = 0; bit < 8 * (len + 1); bit++) {
+            name[bit / 8] ^= 1U << bit % 8;
+            for (size_t end = len; end <= len + 1; end++) {
+                wrong += command_find(&index.table, name, end) !=
+                         command_find(command_rows(), name, end);
+            }
+            name[bit / 8] ^= 1U << bit % 8;
+        }
+    }
+    ck_assert_uint_eq(wrong, 0);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("command_table");
     TCase *tcase = tcase_create("command_table");
@@ -398,6 +420,7 @@ int main(void) {
     tcase_add_loop_test(tcase, the_document_is_up_to_date, 0, 2);
     tcase_add_test(tcase, categories_follow_flags);
     tcase_add_test(tcase, what_older_releases_cannot_compute_needs_a_level);
+    tcase_add_test(tcase, the_index_takes_no_similar_name);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }

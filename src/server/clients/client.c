@@ -276,6 +276,10 @@ static size_t keys_ahead(struct client *client, const struct buf *in, struct res
     /* Writes have their rows brought by the node. After one read more are likely to come. */
     const struct command *last = client->last_command;
     bool reads = last != NULL && last->first_key == 1 && !command_writes(last);
+    if (last != NULL && command_writes(last) && abs(last->arity) == 2) {
+        client->ahead = 1; /* more of INCR or RPOP would be taken for GETs */
+        return 0;
+    }
     size_t count =
         resp_ahead(buf_data(in), buf_len(in), reads ? ARGS_AHEAD : 1, out, COMMANDS_AHEAD);
     const struct command_keys all = {.step = 1, .count = count};

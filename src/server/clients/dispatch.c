@@ -274,7 +274,9 @@ static enum rd_err line_up(struct call *call, const struct command_keys *keys) {
 }
 
 void dispatch(struct client *client, const struct resp_slice *argv, size_t argc) {
-    if (is_http_request(client, &argv[0])) {
+    const struct command *parent;
+    const struct command *row = command_resolve(client->clients->commands, argv, argc, &parent);
+    if (parent == NULL && is_http_request(client, &argv[0])) {
         return;
     }
     struct call *call = call_new(client, argv, argc);
@@ -282,9 +284,7 @@ void dispatch(struct client *client, const struct resp_slice *argv, size_t argc)
         client->doomed = true;
         return;
     }
-    const struct command_table *table = client->clients->commands;
-    const struct command *parent;
-    call->row = command_resolve(table, argv, argc, &parent);
+    call->row = row;
     struct command_keys keys = {0};
     bool refused = refuse(call, parent);
     if (!refused) {

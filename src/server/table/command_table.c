@@ -7,6 +7,7 @@
 
 #include "base/bounds.h"
 #include "base/text.h"
+#include "replication/values/bytes.h"
 #include "server/values/rdb_collection.h"
 #include "server/values/values.h"
 
@@ -53,13 +54,25 @@ static const struct command *find_in(const struct command *table, size_t count, 
     return NULL;
 }
 
-/* Where the search for a name begins, whatever its case. */
-static size_t first_place(const uint8_t *name, size_t len) {
-    uint32_t hash = 0;
-    for (size_t i = 0; i < len; i++) {
+/* A name of 3 to 8 bytes as a number, with its letters in lower case; of any other 0. Only a letter
+ * becomes a letter by that. */
+static inline uint64_t word_of(const uint8_t *name, size_t len) {
+    if (len < 3 || len > 8) {
+        return 0;
+    }
+    const uint64_t bytes =
+        len == 3 ? name[0] | (uint64_t)name[1] << 8 | (uint64_t)name[2] << 16
+                 : bytes_get_le32(name) | (uint64_t)bytes_get_le32(name + len - 4) << 8 * (len - 4);
+    return bytes | UINT64_C(0x2020202020202020) >> 8 * (8 - len);
+}
+
+/* Where the search for a name begins, whatever its case. `word`: word_of it. */
+static inline size_t first_place(const uint8_t *name, size_t len, uint64_t word) {
+    uint64_t hash = word;
+    for (size_t i = 0; word == 0 && i < least(len, LONGEST_NAME); i++) {
         hash = 37 * hash + (name[i] | 0x20U);
     }
-    return hash % COMMAND_INDEX_PLACES;
+    return (hash * UINT64_C(0x9e3779b97f4a7c15) >> 48) % COMMAND_INDEX_PLACES;
 }
 
 static bool has_name(const struct command *row, const uint8_t *name, size_t len) {
@@ -79,22 +92,28 @@ void command_index_make(struct command_index *index, const struct command_table 
     index->table.by_hash = index->by_hash;
     for (; table != NULL; table = table->next) {
         for (const struct command *row = table->rows; row < table->rows + table->count; row++) {
-            size_t at = first_place((const uint8_t *)row->name, strlen(row->name));
-            while (index->by_hash[at] != NULL) {
+            const struct resp_slice name = resp_slice_text(row->name);
+            const uint64_t word = word_of(name.data, name.len);
+            const bool is_letters = strspn(row->name, "abcdefghijklmnopqrstuvwxyz") == name.len;
+            size_t at = first_place(name.data, name.len, word);
+            while (index->by_hash[at].row != NULL) {
                 at = (at + 1) % COMMAND_INDEX_PLACES;
             }
-            index->by_hash[at] = row;
+            index->by_hash[at] = (struct command_place){row, is_letters ? word : 0};
         }
     }
 }
 
-static const struct command *find_by_hash(const struct command *const *by_hash, const uint8_t *name,
+static const struct command *find_by_hash(const struct command_place *by_hash, const uint8_t *name,
                                           size_t len) {
-    size_t at = first_place(name, least(len, LONGEST_NAME));
-    while (by_hash[at] != NULL && !has_name(by_hash[at], name, len)) {
-        at = (at + 1) % COMMAND_INDEX_PLACES;
+    const uint64_t word = word_of(name, len);
+    for (size_t at = first_place(name, len, word);; at = (at + 1) % COMMAND_INDEX_PLACES) {
+        const struct command_place *place = &by_hash[at];
+        if (place->word != 0 ? place->word == word
+                             : place->row == NULL || has_name(place->row, name, len)) {
+            return place->row;
+        }
     }
-    return by_hash[at];
 }
 
 const struct command *command_find(const struct command_table *table, const void *name,
@@ -208,9 +227,7 @@ const struct command *command_by_ordinal(const struct command_table *table, size
 }
 
 enum level command_level(const struct command *row, const struct resp_slice *argv, size_t argc) {
-    const uint32_t collections = COMMAND_ACL_HASH | COMMAND_ACL_SET | COMMAND_ACL_SORTED_SET |
-                                 COMMAND_ACL_LIST | COMMAND_ACL_GEO | COMMAND_ACL_STREAM |
-                                 COMMAND_ACL_HYPERLOGLOG;
+    const uint32_t collections = COMMAND_ACL_COLLECTIONS | COMMAND_ACL_HYPERLOGLOG;
     bool restores = row->value == value_restore && argc > 3 && rdb_collects(argv[3]);
     /* Nodes of 0.1.0 cannot compute these in a transaction. */
     bool special = row->joint == VALUE_SCRIPT || (row->flags & COMMAND_SELECTS) != 0 ||

@@ -7,6 +7,17 @@
 #include "resp/slice.h"
 #include "server/table/command.h"
 
+/* The categories of commands whose keys have elements. */
+#define COMMAND_ACL_COLLECTIONS                                                                    \
+    (COMMAND_ACL_HASH | COMMAND_ACL_SET | COMMAND_ACL_SORTED_SET | COMMAND_ACL_LIST |              \
+     COMMAND_ACL_GEO | COMMAND_ACL_STREAM)
+
+/* A place of a command_index. */
+struct command_place {
+    const struct command *row; /* NULL: it is free */
+    uint64_t word;             /* its name as one number, if that is 3 to 8 letters; else 0 */
+};
+
 struct command_table {
     const struct command
         *rows; /* without subcommands, which their parents hold; sorted by name, as those are */
@@ -14,7 +25,7 @@ struct command_table {
     const struct command_table *next; /* more rows, of other commands; NULL: these are all */
     /* Of the first table, or NULL. Says why a command of Redis is missing; else returns NULL. */
     const char *(*why_absent)(struct resp_slice name);
-    const struct command *const *by_hash; /* of the table in a command_index; else NULL */
+    const struct command_place *by_hash; /* of the table in a command_index; else NULL */
 };
 
 #define COMMAND_INDEX_PLACES 1024 /* a power of two, more than twice the commands */
@@ -22,7 +33,7 @@ struct command_table {
 /* A table in which a name is found at once, and not by searching one part after another. */
 struct command_index {
     struct command_table table;
-    const struct command *by_hash[COMMAND_INDEX_PLACES];
+    struct command_place by_hash[COMMAND_INDEX_PLACES];
 };
 
 /* Makes index->table one that has the rows of `table`. `index` must not move afterwards. */

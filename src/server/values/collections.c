@@ -3,6 +3,7 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <float.h>
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
@@ -83,11 +84,33 @@ const struct element *collection_write_value(struct value_op *op, struct resp_sl
 
 /* ---- numbers --------------------------------------------------------------------------------- */
 
+/* Reads up to 15 digits, with a minus and a point or without. They are exact in a double, and so is
+ * their power of ten: one division then rounds as strtod does. False: it is something else. */
+static bool read_short_decimal(struct resp_slice text, double *out) {
+    const bool is_negative = text.len > 0 && text.data[0] == '-';
+    int64_t digits = 0, scale = 0; /* 0: there was no point */
+    if (text.len == is_negative || text.len - is_negative > DBL_DIG || FLT_EVAL_METHOD != 0) {
+        return false;
+    }
+    for (size_t i = is_negative; i < text.len; i++) {
+        const unsigned digit = text.data[i] - (unsigned)'0';
+        if (digit <= 9) {
+            digits = 10 * digits + digit;
+            scale *= 10;
+        } else if (text.data[i] == '.' && scale == 0 && i > is_negative) {
+            scale = 1;
+        } else {
+            return false;
+        }
+    }
+    const double number = scale == 0 ? (double)digits : (double)digits / (double)scale;
+    *out = is_negative ? -number : number;
+    return true;
+}
+
 bool collection_double(struct resp_slice text, double *out) {
     char copy[LONGEST_DOUBLE], *end;
-    int64_t whole;
-    if (text.len < 16 && text_i64((const char *)text.data, text.len, &whole) == RD_OK) {
-        *out = (double)whole;
+    if (read_short_decimal(text, out)) {
         return true;
     }
     if (text.len == 0 || text.len >= sizeof copy || isspace(text.data[0])) {

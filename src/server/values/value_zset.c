@@ -100,9 +100,15 @@ struct addition {
     size_t first; /* index of the first score */
 };
 
+/* True of most scores, and of no option. */
+static bool begins_with_digit(const struct value_op *op, size_t index) {
+    return index < op->argc && op->argv[index].len > 0 && op->argv[index].data[0] >= '0' &&
+           op->argv[index].data[0] <= '9';
+}
+
 static bool parse_addition(struct value_op *op, struct addition *out) {
     *out = (struct addition){.first = 2, .increment = op->name[1] == 'i'};
-    for (;; out->first++) {
+    for (; !begins_with_digit(op, out->first); out->first++) {
         if (value_arg_is(op, out->first, "nx")) {
             out->nx = true;
         } else if (value_arg_is(op, out->first, "xx")) {
@@ -215,7 +221,8 @@ void value_zadd(struct value_op *op) {
     if (!parse_addition(op, &how)) {
         return;
     }
-    double *scores = calloc((op->argc - how.first) / 2, sizeof *scores);
+    const size_t count = (op->argc - how.first) / 2;
+    double one = 0, *scores = count == 1 ? &one : calloc(count, sizeof *scores);
     if (scores == NULL) {
         op->err = RD_ENOMEM;
         return;
@@ -223,7 +230,9 @@ void value_zadd(struct value_op *op) {
     if (parse_scores(op, how.first, scores) && !value_checked(op) && collection_is(op, KIND_ZSET)) {
         add_all(op, &how, scores);
     }
-    free(scores);
+    if (scores != &one) {
+        free(scores);
+    }
 }
 
 /* ---- removing -------------------------------------------------------------------------------- */
