@@ -39,6 +39,7 @@ static inline void *pool_take(struct pool *pool, size_t size) {
     }
     pool->first = item->next;
     pool->count--;
+    __builtin_prefetch(pool->first, 1);
     return item;
 }
 

@@ -40,11 +40,11 @@ static bool listens(int port) {
     return yes;
 }
 
-static void begin_with(struct pair *pair, const char *directives) {
+static void begin_with(struct pair *pair, size_t nodes, const char *directives) {
     char dir[PROC_PATH], number[16], log[PROC_PATH];
     const char *program = getenv("REDIS_SERVER");
     memset(pair, 0, sizeof *pair);
-    pair->cluster = cluster_start(3, directives);
+    pair->cluster = cluster_start(nodes, directives);
     pair->port = proc_port();
     proc_temp_dir(dir);
     snprintf(number, sizeof number, "%d", pair->port);
@@ -71,7 +71,7 @@ static void begin_with(struct pair *pair, const char *directives) {
 }
 
 static void begin(struct pair *pair) {
-    begin_with(pair, "");
+    begin_with(pair, 3, "");
 }
 
 static void end(struct pair *pair) {
@@ -89,7 +89,7 @@ static void end(struct pair *pair) {
 static void change_places(struct pair *pair, uint64_t turn) {
     const char *hello = turn % 2 == 0 ? "HELLO 2" : "HELLO 3";
     raw_close(&pair->ours);
-    raw_open(&pair->ours, pair->cluster->nodes[turn % 3].port);
+    raw_open(&pair->ours, pair->cluster->nodes[turn % pair->cluster->count].port);
     raw_command(&pair->redis, hello);
     raw_command(&pair->ours, hello);
     raw_reply(&pair->redis);
@@ -458,13 +458,13 @@ static uint64_t setting(const char *name, uint64_t otherwise) {
     return text != NULL ? strtoull(text, NULL, 10) : otherwise;
 }
 
-static void compare(size_t (*window)(struct pair *, struct prng *), int commands,
+static void compare(size_t (*window)(struct pair *, struct prng *), int commands, size_t nodes,
                     const char *directives) {
     struct pair pair;
     struct prng prng;
     uint64_t count = setting("REDYNAMO_COMMANDS", (uint64_t)test_share(commands));
     size_t wrong = 0;
-    begin_with(&pair, directives);
+    begin_with(&pair, nodes, directives);
     prng_seed(&prng, setting("REDYNAMO_SEED", 1));
     for (uint64_t i = 0; i < count && wrong == 0; i += WINDOW) {
         if (i % TURN == 0) {
@@ -478,13 +478,13 @@ static void compare(size_t (*window)(struct pair *, struct prng *), int commands
 }
 
 START_TEST(same_replies_to_random_commands) {
-    compare(compare_window, COMMANDS, "");
+    compare(compare_window, COMMANDS, 3, "");
 }
 END_TEST
 
 /* Collections with more than one element have pages. */
 START_TEST(same_replies_with_pages) {
-    compare(compare_window, COMMANDS / 2, "max-inline-elements 1\n");
+    compare(compare_window, COMMANDS / 2, 3, "max-inline-elements 1\n");
 }
 END_TEST
 
@@ -573,7 +573,7 @@ START_TEST(keys_with_pages_are_keys_like_others) {
     struct pair pair;
     struct client c;
     unsigned seen[500] = {0};
-    begin_with(&pair, "max-inline-elements 32\n");
+    begin_with(&pair, 3, "max-inline-elements 32\n");
     size_t wrong = differs_with_many(&pair, "SADD {s}s", COUNT(seen), 1);
     wrong += differs_with_many(&pair, "HSET {s}h", COUNT(seen), 2);
     client_open(&c, pair.cluster->nodes[1].port);
@@ -597,7 +597,7 @@ START_TEST(keys_with_pages_are_keys_like_others) {
 END_TEST
 
 START_TEST(same_replies_of_consumer_groups) {
-    compare(compare_streams, COMMANDS / 5, "");
+    compare(compare_streams, COMMANDS / 5, 3, "");
 }
 END_TEST
 
@@ -748,40 +748,9 @@ START_TEST(concurrent_hyperloglogs_all_count) {
 }
 END_TEST
 
-/* What doc/types.md tells readers to do. Two nodes that are up in turn do not hear of each other,
- * as in a partition; the side that adds first is not the reader's. */
-START_TEST(a_reader_finds_the_entries_of_the_other_side) {
-    struct cluster *cluster = cluster_start(2, "read-quorum 1\nwrite-quorum 1\n");
-    struct node *nodes = cluster->nodes;
-    struct client c;
-    char last[64];
-    client_open(&c, nodes[0].port);
-    expect(&c, "[*]", "DYNQUORUM W 2");
-    expect(&c, "+OK", "XGROUP CREATE s reader $ MKSTREAM");
-    const long long began_ms = 1000 * strtoll(ask(&c, "TIME") + 2, NULL, 10);
-    client_close(&c);
-    for (size_t side = 0; side < 2; side++) {
-        node_stop(&nodes[1 - side]);
-        if (side == 1) {
-            node_start(&nodes[side]);
-        }
-        cluster_wait(cluster);
-        client_open(&c, nodes[side].port);
-        snprintf(last, sizeof last, "%s", ask(&c, "XADD s * side side%zu", side));
-        if (side == 0) {
-            client_close(&c);
-        }
-    }
-    expect(&c, "*side1*", "XREADGROUP GROUP reader me NOACK STREAMS s >");
-    node_start(&nodes[0]);
-    WAIT_FOR(strcmp(ask(&c, "XLEN s"), ":2") == 0);
-    expect(&c, "*nil", "XREAD STREAMS s %s", last); /* the last id alone is not enough */
-    expect(&c, "*side0*side1*", "XRANGE s %lld +", began_ms);
-    expect(&c, "[[\"s\", [[\"*\", [\"side\", \"side0\"]]]]]",
-           "XREADGROUP GROUP reader me NOACK BLOCK 0 STREAMS s >");
-    expect(&c, "*nil", "XREADGROUP GROUP reader me NOACK STREAMS s >");
-    client_close(&c);
-    cluster_free(&cluster);
+/* A node that is alone reads and writes without requests. */
+START_TEST(same_replies_of_one_node) {
+    compare(compare_window, COMMANDS / 2, 1, _i == 0 ? "" : "max-inline-elements 1\n");
 }
 END_TEST
 
@@ -795,6 +764,6 @@ int main(void) {
     tcase_add_test(tcase, large_streams_go_both_ways);
     tcase_add_test(tcase, same_hyperloglogs);
     tcase_add_test(tcase, concurrent_hyperloglogs_all_count);
-    tcase_add_test(tcase, a_reader_finds_the_entries_of_the_other_side);
+    tcase_add_loop_test(tcase, same_replies_of_one_node, 0, 2);
     return run_tests(suite);
 }

@@ -46,6 +46,9 @@ redis_tests_check_counters_LDADD = $(REDIS_TEST_LIBS)
 check_PROGRAMS += redis-tests/check_collections
 redis_tests_check_collections_LDADD = $(REDIS_TEST_LIBS)
 
+check_PROGRAMS += redis-tests/check_other_side
+redis_tests_check_other_side_LDADD = $(REDIS_TEST_LIBS)
+
 check_PROGRAMS += redis-tests/check_ordered
 redis_tests_check_ordered_LDADD = $(REDIS_TEST_LIBS)
 

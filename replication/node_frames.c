@@ -213,10 +213,14 @@ static void expect_rows(const struct node *node, const struct request **requests
     size_t found = 0;
     for (size_t i = 0; i < count; i++) {
         const struct request *at = requests[i];
-        if (at->kind != REQUEST_CONDITIONAL && at->kind != REQUEST_PROPOSAL)
+        const bool is_undecided = at->kind == REQUEST_CONDITIONAL || at->kind == REQUEST_PROPOSAL;
+        if (is_undecided || at->kind == REQUEST_WRITE) { /* they are sent on, or freed */
+            __builtin_prefetch(at->write.encoded);
+            __builtin_prefetch(at->write.delta);
+            __builtin_prefetch(at->order.rmw != NULL ? at->order.rmw : at->order.value);
+        }
+        if (!is_undecided)
             continue;
-        __builtin_prefetch(at->write.encoded);
-        __builtin_prefetch(at->write.delta);
         __builtin_prefetch(at->rmw->conditional.next.bundle);
         __builtin_prefetch(at->rmw->conditional.next.version.entries);
         rows[found++] = request_row_name(at);

@@ -5,10 +5,12 @@
  * plain goes there: a key in flight (its row is behind, or not durable), a node that stood still
  * (its copy may be of long ago), rows on disk.
  *
- * Only a string without siblings is shown where it lies. Anything else is decoded for a reply. */
+ * A string without siblings is shown where it lies, and a collection is opened there. Anything else
+ * is decoded for a reply. */
 #include <assert.h>
 
 #include "replication/node_private.h"
+#include "replication/values/bundle.h"
 #include "replication/values/slot.h"
 
 /* Finds the row in memory, if it alone may answer the read. */
@@ -47,6 +49,19 @@ bool node_glance(struct node *node, struct instant now, struct client_request *r
     hlc_seen(&node->core.hlc, seen.stamp);
     budget_note_client(&node->budget, now.mono_us);
     *out = (struct client_glance){.object = row.bytes, .found = seen.found, .value = seen.value};
+    return true;
+}
+
+bool node_open_collection(struct node *node, struct instant now, struct client_request *request,
+                          struct object *out) {
+    struct peeked_row row;
+    assert(node->magic == NODE_MAGIC && !node->stepping && request->op == CLIENT_READ);
+    if (!peek_alone(node, now, request, &row) ||
+        (row.bytes.len > 0 && (row.bytes.data[0] != BUNDLE_FORMAT ||
+                               recent_open(&node->replica.recent, &row, out) != RD_OK)))
+        return false;
+    hlc_seen(&node->core.hlc, object_newest_stamp(out));
+    budget_note_client(&node->budget, now.mono_us);
     return true;
 }
 

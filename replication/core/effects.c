@@ -18,6 +18,8 @@ void client_reply_release(struct client_reply *reply) {
     buf_free(&reply->kinds);
     blob_unref(reply->after_key);
     buf_free(&reply->reply);
+    if (reply->reports == NULL)
+        return;
     for (size_t i = 0; i < reply->report_count; i++)
         buf_free(&reply->reports[i].clock);
     free(reply->reports);

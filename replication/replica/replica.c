@@ -26,10 +26,12 @@ void replica_waiter_free(struct replica *replica, struct waiter *waiter) {
         return;
     version_free(&waiter->met);
     object_free(&waiter->sent);
-    free(waiter->hint);
-    if (waiter->shrink != NULL)
+    if (waiter->hint != NULL)
+        free(waiter->hint);
+    if (waiter->shrink != NULL) {
         version_free(&waiter->shrink->kept);
-    free(waiter->shrink);
+        free(waiter->shrink);
+    }
     pool_give(&replica->spare_waiters, waiter);
 }
 
@@ -172,9 +174,10 @@ static void entry_free(struct replica *replica, struct replica_entry *entry) {
     blob_unref(entry->key);
     blob_unref(entry->row);
     blob_unref(entry->delta);
-    if (entry->hint != NULL)
+    if (entry->hint != NULL) {
         blob_unref(entry->hint->row);
-    free(entry->hint);
+        free(entry->hint);
+    }
     pool_give(&replica->spare_entries, entry);
 }
 

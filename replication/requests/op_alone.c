@@ -57,14 +57,16 @@ uint64_t op_alone_stored(struct coordinator *co, struct held_replies *held,
     return tag;
 }
 
-/* Makes past->object the key's copy, and keeps the reply until that is on disk. */
+/* Makes past->object the key's copy, and keeps the reply until that is on disk. `old`: the copy
+ * before; NULL: both have a value. */
 static bool store(struct coordinator *co, struct held_replies *held, struct request *head,
-                  struct replica_past *past) {
+                  struct replica_past *past, const struct object *old) {
     struct held_reply *one = pool_take(&held->spare, sizeof(*one));
     const struct asker asker = {
         .kind = ASKER_COMPUTED, .member = MEMBER_SELF, .held = one, .since_us = head->started_us};
     if (one == NULL ||
-        replica_put_whole(co->replica, head->key, past, &head->rmw->basis, NULL, &asker) != RD_OK) {
+        (old != NULL ? replica_put_whole(co->replica, head->key, past, old, NULL, &asker)
+                     : replica_put(co->replica, head->key, past, NULL, &asker)) != RD_OK) {
         pool_give(&held->spare, one);
         return false;
     }
@@ -88,14 +90,38 @@ static bool make_next(struct coordinator *co, struct request *head, struct repli
            new_object_make(co->core, &change, &past->object, &dot) == RD_OK;
 }
 
+/* True of an object with a value that a computation neither changes nor borrows from without a
+ * reference. So it needs no copy. */
+static bool can_be_lent(const struct object *object) {
+    return object->bundle != NULL ||
+           (object->count == 1 && object_is_plain(object) && object_has_value(object));
+}
+
+/* As op_rmw_compute. Afterwards the basis is a copy of `object` if `*has_copy`, else empty: then
+ * the key has a value, and keeps one. */
+static enum rd_err compute(struct coordinator *co, struct request *head,
+                           const struct object *object, bool *writes, bool *has_copy) {
+    struct rmw *rmw = head->rmw;
+    enum rd_err err;
+    *has_copy = !can_be_lent(object);
+    if (*has_copy) {
+        err = object_copy(object, &rmw->basis);
+        return err != RD_OK ? err : op_rmw_compute(co, head, &rmw->basis, writes);
+    }
+    rmw->basis = *object;
+    err = op_rmw_compute(co, head, object, writes);
+    rmw->basis = (struct object){0};
+    *has_copy = head->order.value == NULL && elements_count(&rmw->elements) == 0;
+    return err == RD_OK && *has_copy ? object_copy(object, &rmw->basis) : err;
+}
+
 static bool run(struct coordinator *co, struct held_replies *held, struct request *head,
                 struct replica_past *past) {
     struct rmw *rmw = head->rmw;
     const struct bundle *bundle = past->object.bundle;
-    bool writes;
+    bool writes, has_copy;
     if ((bundle != NULL && bundle->row->len >= SHARED_BYTES) ||
-        object_copy(&past->object, &rmw->basis) != RD_OK ||
-        op_rmw_compute(co, head, &rmw->basis, &writes) != RD_OK)
+        compute(co, head, &past->object, &writes, &has_copy) != RD_OK)
         return false;
     if (rmw->err != RD_OK) {
         struct client_reply *failure = op_rmw_reply(co, head);
@@ -104,7 +130,8 @@ static bool run(struct coordinator *co, struct held_replies *held, struct reques
         return failure != NULL;
     }
     if (writes || past->entry != NULL) /* else the reply rests on what is on disk */
-        return (!writes || make_next(co, head, past)) && store(co, held, head, past);
+        return (!writes || make_next(co, head, past)) &&
+               store(co, held, head, past, has_copy ? &rmw->basis : NULL);
     answer(co, head->from.tag, &rmw->reply);
     return true;
 }
@@ -119,8 +146,10 @@ bool op_alone_run(struct coordinator *co, struct held_replies *held,
     if (!birth_can_use_level(co->birth, client->level, why) || op_rmw_has_turn(co, name) ||
         !replica_past_whole(co->replica, name, slot, &past))
         return false;
-    struct rmw rmw = {
-        .confirmed = true, .heard_all = true, .writer = new_object_writer(co->core, NULL)};
+    struct rmw rmw = {.confirmed = true,
+                      .heard_all = true,
+                      .basis_digest = past.digest,
+                      .writer = new_object_writer(co->core, NULL)};
     struct request head; /* in no table: it only carries what the computation looks at */
     memset(&head, 0, offsetof(struct request, write));
     head.from.tag = client->tag;

@@ -69,6 +69,7 @@ static bool compute(struct coordinator *co, struct request *request, struct repl
     bool writes = false;
     rmw->unasked = rmw->heard_all = true;
     rmw->writer = rmw->issuer;
+    rmw->basis_digest = past->digest;
     if (object_copy(&past->object, &rmw->basis) != RD_OK ||
         op_rmw_compute(co, request, &rmw->basis, &writes) != RD_OK || !writes ||
         !birth_use_level(co->birth, op_rmw_level(request), why))

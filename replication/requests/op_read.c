@@ -271,7 +271,7 @@ struct client_reply *op_read_show(struct coordinator *co, struct blob *key, stru
         object_free(object);
         return NULL;
     }
-    co->core->stats.sibling_reads += object->count > 1;
+    co->core->stats.sibling_reads += object->bundle == NULL && object->count > 1;
     out->object = *object;
     out->key = blob_ref(key);
     *object = (struct object){0};

@@ -71,7 +71,8 @@ struct rmw {
     bool well;          /* the head's: the turn went well, whatever its own computation says */
     struct object read; /* the head's, like all below: what was read */
     struct object basis;
-    struct elements elements;        /* of `basis`, and what the computation has changed in them */
+    uint64_t basis_digest;    /* its object_digest, where there is only one round; 0: not known */
+    struct elements elements; /* of `basis`, and what the computation has changed in them */
     struct collection_change change; /* the same as it is written, */
     struct object adopted;           /* or what an old disk has of the key, */
     bool adopts;                     /* if this round merges that */

@@ -52,11 +52,12 @@ enum rd_err op_rmw_fill_place(struct coordinator *co, struct request *head, stru
     score_orders_offer(&co->core->score_orders, out->key, &rmw->elements);
     out->elements = &rmw->elements;
     rmw->elements.writer = rmw->writer;
+    rmw->elements.alone = co->members->count == 1;
     rmw->change = (struct collection_change){
         .elements = &rmw->elements,
         .agreed = rmw->confirmed || (rmw->agreed && object_equal(&rmw->basis, &head->write.seen)),
         .may_ask = rmw->unasked,
-        .alone = co->members->count == 1,
+        .alone = rmw->elements.alone,
         .layering = {co->core->conf.max_object_bytes, co->core->conf.more_layer_room}};
     rmw->counter = counter_is_string(&rmw->basis);
     blob_unref(rmw->shown);
@@ -66,7 +67,8 @@ enum rd_err op_rmw_fill_place(struct coordinator *co, struct request *head, stru
     out->written_ms = collection_written_ms(&rmw->basis, winner);
     if (winner->kind == KIND_STRING)
         return fill_string(rmw, now_ms, out);
-    out->version = collection_version(&rmw->basis, winner);
+    out->version =
+        rmw->basis_digest != 0 ? rmw->basis_digest : collection_version(&rmw->basis, winner);
     out->expires_ms = rmw->change.was_ms = lifetime_of_key(&rmw->basis, now_ms);
     return RD_OK;
 }

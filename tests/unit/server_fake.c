@@ -635,13 +635,6 @@ uint64_t node_clock_waits_ms(const struct node *node, struct instant now) {
     return 0;
 }
 
-/* Every read is a request that the test answers. */
-bool node_glance(struct node *node, struct instant now, struct client_request *request,
-                 struct client_glance *out) {
-    (void)node, (void)now, (void)request, (void)out;
-    return false;
-}
-
 struct store *driver_store(const struct driver *driver) {
     return (struct store *)driver;
 }

@@ -1,5 +1,5 @@
-/* The store of the fake server (server_fake.h) has no rows to back up or to count as expiring, and
- * only database 0. */
+/* The store of the fake server (server_fake.h) has no rows to glance at, to back up or to count as
+ * expiring, and only database 0. */
 #include "replication/node.h"
 #include "store/feed.h"
 
@@ -42,4 +42,17 @@ enum rd_err store_feed_next(struct store_feed *feed, const uint8_t *leaf_set, ui
 
 void store_feed_close(struct store_feed *feed) {
     (void)feed;
+}
+
+/* Every read is a request that the test answers. */
+bool node_glance(struct node *node, struct instant now, struct client_request *request,
+                 struct client_glance *out) {
+    (void)node, (void)now, (void)request, (void)out;
+    return false;
+}
+
+bool node_open_collection(struct node *node, struct instant now, struct client_request *request,
+                          struct object *out) {
+    (void)node, (void)now, (void)request, (void)out;
+    return false;
 }

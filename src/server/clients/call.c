@@ -30,8 +30,7 @@
 
 #define FREE_CALLS_MAX 4096
 #define KEPT_OUT_BYTES 1024
-#define KEPT_NAME_BYTES 256     /* of keys */
-#define LARGE_BYTES (16u << 10) /* smaller values are never read twice */
+#define KEPT_NAME_BYTES 256 /* of keys */
 
 /* A read that is to be made once more. */
 struct put_off {
@@ -52,6 +51,8 @@ struct call *call_new(struct client *client, const struct resp_slice *argv, size
     if (call != NULL) {
         clients->free_calls = call->next;
         clients->free_call_count--;
+        __builtin_prefetch(call->next, 1);
+        __builtin_prefetch(call->copy, 1);
     } else {
         call = calloc(1, sizeof(*call));
         if (call == NULL) {
@@ -101,8 +102,10 @@ static void release(struct call *call) {
     while (call->put_off != NULL) {
         drop_first_put_off(call);
     }
-    free(call->kept);
-    if (call->claims != &call->one_claim) {
+    if (call->kept != NULL) {
+        free(call->kept);
+    }
+    if (call->claims != NULL && call->claims != &call->one_claim) {
         free(call->claims);
     }
 }
@@ -196,8 +199,10 @@ enum rd_err call_arg_blob(const struct call *call, const struct resp_slice *arg,
 static void drop_args(struct call *call) {
     call->client->kept_bytes -= call->kept_bytes;
     call->kept_bytes = 0;
-    free(call->kept);
-    call->kept = NULL;
+    if (call->kept != NULL) {
+        free(call->kept);
+        call->kept = NULL;
+    }
 }
 
 void call_become(struct call *call, const struct command *row, const struct resp_slice *argv,
@@ -607,6 +612,12 @@ bool call_glance(struct call *call, struct client_request *request, struct clien
     return node_glance(driver_node(driver), driver_now(driver), request, out);
 }
 
+bool call_open_collection(struct call *call, struct client_request *request, struct object *out) {
+    struct driver *driver = call->clients->server->driver;
+    fill_in(call, request);
+    return node_open_collection(driver_node(driver), driver_now(driver), request, out);
+}
+
 enum rd_err call_await(struct call *call, uint32_t part, struct client_request *request) {
     fill_in(call, request);
     return tickets_open(&call->clients->tickets, call, part, call->clients->now_us, &request->tag);
@@ -639,7 +650,7 @@ static bool put_off_read(struct call *call, uint32_t part, const struct client_r
 bool call_put_off_if_large(struct call *call, uint32_t part, const struct client_reply *reply) {
     struct client *client = call->client;
     size_t bytes = (size_t)object_bytes(&reply->object) + buf_len(&reply->reply);
-    if (client == NULL || reply->key == NULL || bytes < LARGE_BYTES) {
+    if (client == NULL || reply->key == NULL || bytes < CALL_LARGE_BYTES) {
         return false;
     }
     learn(client, bytes);

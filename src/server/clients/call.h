@@ -22,6 +22,8 @@
 #include "server/table/command.h"
 #include "server/table/key_names.h"
 
+#define CALL_LARGE_BYTES (16U << 10) /* smaller values are never read twice */
+
 struct acl_account;
 struct client;
 struct clients;
@@ -169,6 +171,9 @@ enum rd_err call_arg_blob(const struct call *call, const struct resp_slice *arg,
 /* True if the node can answer this read at once (node_glance); else the request is to be submitted. `out` is borrowed until anything else is asked
  * of the driver. */
 bool call_glance(struct call *call, struct client_request *request, struct client_glance *out);
+
+/* The same with node_open_collection. */
+bool call_open_collection(struct call *call, struct client_request *request, struct object *out);
 
 /* Sends a request to the node: fills in its tag, and the connection's r, w and monotonic where the request has 0. What the request borrows may go after
  * the call. `part` comes back to on_reply. Error: RD_ENOMEM, nothing was sent. */

@@ -95,6 +95,7 @@ void clients_free(struct clients **clients_at) {
     }
     access_free(&clients->access);
     topology_free(&clients->topology);
+    buf_free(&clients->computed);
     lanes_free(&clients->lanes);
     tickets_free(&clients->tickets);
     slowlog_clear(&clients->slowlog);

@@ -79,6 +79,7 @@ struct clients {
     struct resp_limits limits; /* shared by all readers; follow the configuration */
     bool open;                 /* no password was asked for when that was looked at last */
     struct access *access;     /* owned: the users */
+    struct buf computed; /* room for a reply while a function on values writes it; else empty */
     struct lanes lanes;
     struct tickets tickets;
     struct listening listening;

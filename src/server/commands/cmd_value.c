@@ -27,6 +27,8 @@
 #include "server/table/value_compute.h"
 #include "server/values/values.h"
 
+#define KEPT_REPLY_BYTES 16384
+
 static struct value_op make_op(const struct call *call) {
     return (struct value_op){
         .argv = call->argv,
@@ -38,15 +40,13 @@ static struct value_op make_op(const struct call *call) {
 }
 
 enum call_progress cmd_value_run(struct call *call, struct value_op *op) {
-    struct buf reply = {0};
-    enum rd_err err = value_run(command_value(call->row, op->elements), op, call->proto, &reply);
-    if (err != RD_OK) {
-        buf_free(&reply);
-        return call_fail(call, err, NULL);
+    struct buf *reply = &call->clients->computed;
+    enum rd_err err = value_run(command_value(call->row, op->elements), op, call->proto, reply);
+    if (err == RD_OK) {
+        resp_write_raw(call_reply(call), buf_data(reply), buf_len(reply));
     }
-    resp_write_raw(call_reply(call), buf_data(&reply), buf_len(&reply));
-    buf_free(&reply);
-    return CALL_DONE;
+    buf_reset(reply, KEPT_REPLY_BYTES);
+    return err != RD_OK ? call_fail(call, err, NULL) : CALL_DONE;
 }
 
 bool cmd_value_check(struct call *call) {
@@ -109,7 +109,7 @@ static bool is_tracked(const struct call *call) {
     return call->observation.begun && call->clients->tracking != NULL;
 }
 
-static enum call_progress read_object(struct call *call, bool brief);
+static enum call_progress read_whole(struct call *call);
 static reply_fn read_reply;
 
 /* Lets a reply be put off like that of a read. Without memory it is not. */
@@ -124,7 +124,7 @@ static const struct client_reply *with_key(const struct call *call, struct clien
  * been too large. Then the others are read after all. An order would only be waited for again. */
 static enum call_progress long_reply(struct call *call, uint32_t part, struct client_reply *reply) {
     if (reply->err != RD_OK && reply->err != RD_ELOADING) {
-        return read_object(call, false);
+        return read_whole(call);
     }
     if (call_put_off_if_large(call, part, with_key(call, reply))) {
         call->on_reply = read_reply;
@@ -193,21 +193,48 @@ static enum call_progress read_reply(struct call *call, uint32_t part, struct cl
     return progress;
 }
 
-static enum call_progress read_object(struct call *call, bool brief) {
-    struct client_request request = {.op = CLIENT_READ, .unpaged = brief};
+static struct client_request begin_read(struct call *call, bool brief) {
+    const struct resp_slice key = call->argv[call->row->first_key];
     call->brief = brief;
     call->on_reply = read_reply;
+    return (struct client_request){
+        .op = CLIENT_READ, .key = key.data, .key_len = key.len, .unpaged = brief};
+}
+
+static enum call_progress read_whole(struct call *call) {
+    struct client_request request = begin_read(call, false);
     return submit(call, &request);
+}
+
+/* Goes on with a collection that the node had at hand. Only a large one may have to wait. */
+static enum call_progress read_opened(struct call *call, struct client_reply *reply) {
+    const struct object *object = &reply->object;
+    if (object_bytes(object) >= CALL_LARGE_BYTES || anchors_are_shown(object, call_time_ms(call))) {
+        if (call_keep_args(call) != RD_OK) {
+            return call_fail(call, RD_ENOMEM, NULL);
+        }
+        if (call_put_off_if_large(call, 0, with_key(call, reply))) {
+            return CALL_WAITS;
+        }
+    }
+    return read_reply(call, 0, reply);
 }
 
 enum call_progress cmd_value_read(struct call *call) {
     if (!cmd_value_check(call)) {
         return CALL_DONE;
     }
-    if (call_keep_args(call) != RD_OK) {
-        return call_fail(call, RD_ENOMEM, NULL);
+    struct client_request request = begin_read(call, !large_list_is_for(call) && !is_tracked(call));
+    struct client_reply reply;
+    client_reply_init(&reply);
+    if ((call->row->acl & COMMAND_ACL_COLLECTIONS) != 0 &&
+        call_open_collection(call, &request, &reply.object)) {
+        const enum call_progress progress = read_opened(call, &reply);
+        client_reply_release(&reply);
+        return progress;
     }
-    return read_object(call, !large_list_is_for(call) && !is_tracked(call));
+    return call_keep_args(call) != RD_OK ? call_fail(call, RD_ENOMEM, NULL)
+                                         : submit(call, &request);
 }
 
 enum call_progress cmd_value_change(struct call *call) {

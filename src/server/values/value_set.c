@@ -4,8 +4,6 @@
 #include "server/values/collection_values.h"
 #include "server/values/collections.h"
 
-#define NO_VALUE ((struct resp_slice){NULL, 0})
-
 static void write_member(struct value_op *op, struct resp_slice member) {
     resp_write_bulk(&op->w, member.data, member.len);
 }
@@ -62,7 +60,7 @@ void value_sadd(struct value_op *op) {
     }
     uint32_t before = elements_count(op->elements);
     for (size_t i = 2; i < op->argc; i++) {
-        elements_put(op->elements, op->argv[i], NO_VALUE, 0);
+        elements_put_member(op->elements, op->argv[i]);
     }
     resp_write_int(&op->w, elements_count(op->elements) - before);
 }
