@@ -22,7 +22,8 @@ __attribute__((always_inline)) static inline bool peek_alone(struct node *node, 
     uint32_t r = request->r != 0 ? request->r : core->conf.r;
     bool needs_others = r > 1 && core->conf.n > 1 && node->placement.present > 1;
     if (needs_others || core->view.peek == NULL || request->monotonic || request->thorough ||
-        !peers_is_awake(&node->peers, now.mono_us) || node_was_away(node, now))
+        !peers_is_awake(&node->peers, now.mono_us) || node_was_away(node, now) ||
+        node_is_stuck(node))
         return false;
     uint16_t slot = slot_of_key(core->conf.partitioner, key.data, key.len);
     size_t homes =

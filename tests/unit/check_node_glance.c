@@ -134,6 +134,23 @@ START_TEST(a_node_that_stood_still_asks_others) {
 }
 END_TEST
 
+/* It has no links, so its copies never catch up. */
+START_TEST(a_node_started_on_a_full_disk_shows_nothing) {
+    const struct node_conf conf = rig.conf;
+    const struct store_view view = {.arg = &cold, .peek = peek};
+    struct client_request request = request_of(1);
+    struct object object = {0};
+    ck_assert(node_open_collection(rig.node, rig.now, &request, &object));
+    rig_stop(&rig);
+    rig_start(&rig, &conf);
+    node_set_store_view(rig.node, &view);
+    rig_turn_end(&rig);
+    rig_committed(&rig, RD_EFULL);
+    ck_assert_str_eq(look(1), "no");
+    ck_assert(!node_open_collection(rig.node, rig.now, &request, &object));
+}
+END_TEST
+
 START_TEST(other_nodes_keys_are_asked_for) {
     struct node_conf conf = rig_conf();
     begin(&conf, 4, false);
@@ -177,6 +194,7 @@ int main(void) {
     tcase_add_test(tcase, what_has_expired_is_not_there);
     tcase_add_test(tcase, a_key_in_flight_is_waited_for);
     tcase_add_test(tcase, a_node_that_stood_still_asks_others);
+    tcase_add_test(tcase, a_node_started_on_a_full_disk_shows_nothing);
     tcase_add_test(tcase, other_nodes_keys_are_asked_for);
     tcase_add_test(tcase, a_share_of_reads_compares_all_homes);
     suite_add_tcase(suite, tcase);
