@@ -374,7 +374,7 @@ void elements_free(struct elements *elements) {
 
 uint32_t elements_count(const struct elements *elements) {
     const struct element_index *living = &elements->living;
-    return living->count - living->surplus +
+    return living->count - living->surplus + elements->lost +
            (elements->source != NULL ? elements->source->count : 0);
 }
 
@@ -625,6 +625,7 @@ static void list_change(struct elements *elements) {
 
 void elements_list_now(struct elements *elements) {
     const bool has_change = elements->changes.count > 0;
+    const uint32_t count = elements_count(elements);
     elements->unlisted = false;
     elements->living = elements->changes = (struct element_index){0};
     if (elements->bundle != NULL) {
@@ -633,6 +634,7 @@ void elements_list_now(struct elements *elements) {
     if (has_change) {
         list_change(elements);
     }
+    elements->lost = count - elements_count(elements); /* may wrap around, and back */
 }
 
 void elements_clear(struct elements *elements) {
@@ -640,6 +642,7 @@ void elements_clear(struct elements *elements) {
     free_index(&elements->changes);
     elements->living = elements->changes = (struct element_index){0};
     elements->unlisted = false;
+    elements->lost = 0;
     elements->replaced = true;
     elements->source = NULL;
     elements->orders = NULL;

@@ -120,6 +120,7 @@ struct elements {
     struct arena bytes;
     enum rd_err err;
     uint32_t carved; /* so many times only a part of a block was read */
+    uint32_t lost;   /* so many still count, though there was no memory to list them */
     /* Until the indexes are made (elements_unlisted.c) they have only their counts: */
     bool unlisted, has_seen;
     uint32_t change_at;          /* where the name of `change` is in the bundle, or would be */

@@ -17,7 +17,7 @@ void elements_borrow(struct elements *elements, struct bundle *bundle, bool all)
     }
 }
 
-/* Gives `to` the blocks of `from`, which is listed. Error: RD_ENOMEM. */
+/* Gives `to` the blocks of `from`, if that has any. Error: RD_ENOMEM. */
 static enum rd_err copy_blocks(const struct element_index *from, struct element_index *to) {
     if (from->block_count == 0) {
         return RD_OK;

@@ -133,6 +133,8 @@ static void forget(struct score_order *order) {
 static void bring_up_to_date(struct score_order *order, struct bundle *bundle) {
     struct elements members;
     struct zset_item *items = NULL;
+    if (elements_error(&order->members) != RD_OK)
+        forget(order);
     if (order->items != NULL && bundle_sum(order->members.bundle) == bundle_sum(bundle) &&
         order->members.bundle->names == bundle->names)
         return;

@@ -331,6 +331,7 @@ START_TEST(indexes_without_memory_are_an_error) {
             elements_at(&elements, count - 1) != NULL && elements_at(&elements, 0) != NULL;
         const bool has_failed = oom_stop();
         ck_assert(has_failed && answers && elements_error(&elements) == RD_ENOMEM);
+        ck_assert_uint_eq(elements_count(&elements), count);
         elements_free(&elements);
     }
     object_free(&object);
