@@ -133,14 +133,14 @@ START_TEST(is_like_an_array) {
 }
 END_TEST
 
-/* Makes `*out` a collection of about every second name. */
+/* Makes `*out` a collection of about every second name. At each end one is left free. */
 static void make_bundle(struct model *model, struct prng *prng, struct object *out) {
     const struct dot first = {.actor = {.incarnation = 1}, .counter = 1};
     struct elements elements;
     struct dot last;
     elements_init(&elements, KIND_HASH, 1);
     for (uint32_t i = 0; i < NAMES; i++) {
-        if (prng_chance(prng, 1, 2)) {
+        if (i == 1 || i == NAMES - 2 || (i > 0 && i < NAMES - 1 && prng_chance(prng, 1, 2))) {
             put(model, &elements, i, 1 + i);
         }
     }
@@ -259,16 +259,17 @@ START_TEST(memory_runs_out_cleanly) {
 }
 END_TEST
 
-static void step_near(struct model *model, struct elements *elements, struct prng *prng,
+#define STEPS 12 /* four things to do, with three names from `near` on */
+
+static void step_near(struct model *model, struct elements *elements, uint32_t step,
                       uint32_t near) {
-    const uint32_t i = near + (uint32_t)prng_below(prng, 3);
-    const uint64_t what = prng_below(prng, 4);
+    const uint32_t i = near + step % 3, what = step / 3;
     uint32_t before = 0;
     for (uint32_t k = 0; k < i; k++) {
         before += model->values[k] != 0;
     }
     if (what == 0) {
-        put(model, elements, i, 5000 + (uint32_t)prng_below(prng, 1000));
+        put(model, elements, i, 5000 + model->values[i]);
     } else if (what == 1) {
         take(model, elements, i);
     } else {
@@ -279,7 +280,8 @@ static void step_near(struct model *model, struct elements *elements, struct prn
     }
 }
 
-/* The first look and the first change need no indexes. At both ends, and in a new key. */
+/* The first look and the first change need no indexes. Any two steps: in a new key, and at each end
+ * of a bundle. */
 START_TEST(the_first_steps_are_like_all) {
     struct prng prng;
     struct model begun;
@@ -289,13 +291,12 @@ START_TEST(the_first_steps_are_like_all) {
     if (_i > 0) {
         make_bundle(&begun, &prng, &object);
     }
-    for (uint32_t round = 0; round < 40; round++) {
+    for (uint32_t round = 0; round < STEPS * STEPS; round++) {
         struct model model = begun;
         struct elements elements;
         MUST(collection_read(&object, object_winner(&object, 0), 0, 1, &elements) == RD_OK);
-        for (uint32_t step = 0; step <= round % 5; step++) {
-            step_near(&model, &elements, &prng, round % 2 * (NAMES - 3));
-        }
+        step_near(&model, &elements, round / STEPS, _i == 1 ? 0 : NAMES - 3);
+        step_near(&model, &elements, round % STEPS, _i == 1 ? 0 : NAMES - 3);
         for (uint32_t i = 0; _i > 0 && i < elements_change_count(&elements); i++) {
             const struct element *change = elements_change_at(&elements, i);
             bool found, is_there;
@@ -303,7 +304,7 @@ START_TEST(the_first_steps_are_like_all) {
             MUST(elements_change_place(&elements, change, object.bundle, &found) == at);
             MUST(found == is_there && change->fresh == !found);
         }
-        if (round % 7 == 0) {
+        if (round % 17 == 0) {
             change_a_fork(&model, &elements);
         }
         compare(&model, &elements);
@@ -346,7 +347,7 @@ static Suite *make_suite(void) {
     tcase_add_loop_test(tcase, many_are_added_at_once, 0, 2);
     tcase_add_test(tcase, what_is_filled_in_is_no_change);
     tcase_add_test(tcase, memory_runs_out_cleanly);
-    tcase_add_loop_test(tcase, the_first_steps_are_like_all, 0, 4);
+    tcase_add_loop_test(tcase, the_first_steps_are_like_all, 0, 3);
     tcase_add_test(tcase, indexes_without_memory_are_an_error);
     suite_add_tcase(suite, tcase);
     return suite;
