@@ -276,7 +276,8 @@ static void step_near(struct model *model, struct elements *elements, uint32_t s
         const struct element *found = what == 2 && model->values[i] != 0
                                           ? elements_at(elements, before)
                                           : elements_find(elements, name_of(model, i));
-        MUST((found == NULL ? 0 : found->expires_ms) == model->values[i]);
+        MUST((found == NULL) == (model->values[i] == 0));
+        MUST(found == NULL || found->expires_ms == model->values[i]);
     }
 }
 
