@@ -74,11 +74,11 @@ include man/local.mk
 include contrib/local.mk
 include bench/local.mk
 
-# What the programs are made of; see configure.ac.
-base/%.o resp/%.o replication/%.o src/%.o: CFLAGS += $(LTO_CFLAGS)
+# What the server is made of; see configure.ac.
+base/%.o resp/%.o replication/%.o src/net/%.o src/server/%.o src/store/%.o: CFLAGS += $(LTO_CFLAGS)
 
 # In a link -fno-lto wins even against a later -flto=auto. tests/linked checks the result.
-src/redynamo-%: NO_LTO =
+%/redynamo-server: NO_LTO =
 
 src/server/script/%.o tests/unit/check_script.o: CFLAGS += $(LUA_CFLAGS)
 

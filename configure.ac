@@ -22,7 +22,7 @@ AC_ARG_ENABLE([ubsan], [AS_HELP_STRING([--enable-ubsan],
 AC_ARG_ENABLE([coverage], [AS_HELP_STRING([--enable-coverage], [build for gcov])])
 AC_ARG_ENABLE([fuzzers], [AS_HELP_STRING([--enable-fuzzers],
     [build for libFuzzer (clang only); "make fuzzers" then makes the fuzz programs])])
-AC_ARG_ENABLE([lto], [AS_HELP_STRING([--disable-lto], [link the programs without optimizing across files: builds faster])])
+AC_ARG_ENABLE([lto], [AS_HELP_STRING([--disable-lto], [link the server without optimizing across files: builds faster])])
 AC_ARG_ENABLE([werror], [AS_HELP_STRING([--enable-werror], [warnings are errors (CI)])])
 
 # RD_TRY_FLAGS(VARIABLE, FLAGS, [IF-NOT]): appends FLAGS if the compiler accepts them all.
@@ -73,7 +73,7 @@ RD_CFLAGS="$RD_CFLAGS$RD_SANITIZE"
 RD_CFLAGS="$RD_CFLAGS -Wall -Wextra -Wstrict-prototypes -Wmissing-prototypes -Wvla"
 AS_IF([test "x$enable_werror" = xyes], [RD_CFLAGS="$RD_CFLAGS -Werror"])
 
-# Only the programs are optimized across files, which makes the server a tenth faster: objects hold ordinary code too, for all other links.
+# Only the server is optimized across files, which makes it a tenth faster: objects hold ordinary code too, for all other links.
 LTO_CFLAGS=
 LTO_LDFLAGS=
 NO_LTO=

@@ -64,7 +64,6 @@ src_sim_libsim_a_SOURCES = \
 bin_PROGRAMS += src/redynamo-sim
 src_redynamo_sim_SOURCES = src/redynamo-sim.c
 src_redynamo_sim_LDADD = $(UP_TO_SIM)
-src_redynamo_sim_LDFLAGS = $(LTO_LDFLAGS)
 
 check_PROGRAMS += tests/unit/check_sim_queue tests/unit/check_sim_clock \
 	tests/unit/check_sim_network tests/unit/check_sim_disk tests/unit/check_experiment

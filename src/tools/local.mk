@@ -11,7 +11,6 @@ src_redynamo_tools_SOURCES = src/redynamo-tools.c src/tools/tool.h \
 	src/tools/tool_export.c src/tools/tool_import.c \
 	src/tools/tool_convert.c
 src_redynamo_tools_LDADD = src/server/values/libservervalues.a $(UP_TO_STORE) $(SSL_LIBS) -lm
-src_redynamo_tools_LDFLAGS = $(LTO_LDFLAGS)
 
 # backup, verify and restore.
 BACKUP_RUNS = src/tools/row_run.c src/tools/row_run.h src/tools/row_sorter.c src/tools/row_sorter.h
