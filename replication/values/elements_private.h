@@ -1,5 +1,5 @@
-/* What elements.c, which keeps the indexes, shares with elements_borrow.c, which begins them, and
- * with elements_unlisted.c, which does without. */
+/* What elements.c, which keeps the indexes, shares with elements_unlisted.c, which does without,
+ * and with elements_borrow.c. */
 #ifndef RD_REPLICATION_VALUES_ELEMENTS_PRIVATE_H
 #define RD_REPLICATION_VALUES_ELEMENTS_PRIVATE_H
 
