@@ -126,8 +126,8 @@ void node_step(struct node *node, struct instant now, const struct event *event,
 bool node_glance(struct node *node, struct instant now, struct client_request *request,
                  struct client_glance *out);
 
-/* The same for a key that holds a collection, or has never been written. `*out` is zeroed; if the
- * result is true it is the key's object, to be freed with object_free. */
+/* The same for a key that holds a collection, or has never been written. The caller zeroes `*out`;
+ * if the result is true it is the key's object, to be freed with object_free. */
 bool node_open_collection(struct node *node, struct instant now, struct client_request *request,
                           struct object *out);
 

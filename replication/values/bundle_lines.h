@@ -17,6 +17,14 @@ struct line {
     const struct sibling *sibling;
 };
 
+/* The sibling of an old element, without its value. `version`: the vector of that bundle. */
+static inline struct sibling sibling_at(const struct bundle *bundle, const struct version *version,
+                                        uint32_t at) {
+    struct bundle_element element;
+    bundle_at(bundle, at, &element);
+    return bundle_sibling(bundle, version, &element);
+}
+
 /* How many bytes varint_write takes. */
 static inline size_t varint_len(uint64_t value) {
     return value < 0x80 ? 1 : (size_t)(63 - __builtin_clzll(value)) / 7 + 1;

@@ -252,12 +252,6 @@ static uint32_t newest_kept(const struct plan *plan, bool any_will_do) {
     return place;
 }
 
-static struct sibling old_sibling(const struct plan *plan, uint32_t at) {
-    struct bundle_element old;
-    bundle_at(plan->base, at, &old);
-    return bundle_sibling(plan->base, plan->old, &old);
-}
-
 /* Widens `span` by the old elements that stay. `widest`: as for lapse_span_cover. */
 static void cover_kept(const struct plan *plan, struct lapse_span *span,
                        const struct lapse_span *widest) {
@@ -282,7 +276,7 @@ static void tally_times(const struct plan *plan, struct head *head) {
     for (uint32_t i = 0; i < plan->edit_count; i++) {
         const struct edit *edit = &plan->edits[i];
         for (uint32_t at = edit->at; at < edit->at + edit->drops; at++) {
-            const struct sibling old = old_sibling(plan, at);
+            const struct sibling old = sibling_at(plan->base, plan->old, at);
             const uint64_t ms = lifetime_ms(&plan->ttls, &old);
             head->own -= old.expires_ms != 0;
             keeps_first &= ms != base->first_ms;
@@ -337,7 +331,7 @@ static void tally_changes(struct plan *plan) {
         const struct edit *edit = &plan->edits[i];
         head.names -= edit->drops + edit->keeps > 0;
         for (uint32_t k = 0; k < edit->drops; k++) {
-            const struct sibling old = old_sibling(plan, edit->at + k);
+            const struct sibling old = sibling_at(plan->base, plan->old, edit->at + k);
             head.digest -= sibling_digest(&old);
         }
         if (!edit->element->removed) {

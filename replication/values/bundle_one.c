@@ -30,12 +30,6 @@ static bool is_usual(const struct bundle *old, const struct collection_change *c
            !floors_may_be_in(old, 0);
 }
 
-static struct sibling sibling_at(const struct object *object, uint32_t at) {
-    struct bundle_element element;
-    bundle_at(object->bundle, at, &element);
-    return bundle_sibling(object->bundle, &object->version, &element);
-}
-
 /* Finds the siblings that go, and makes the head that of the others. */
 static void drop_old(const struct object *object, const struct elements *elements,
                      const struct element *element, uint32_t keeps, struct one *one) {
@@ -50,7 +44,7 @@ static void drop_old(const struct object *object, const struct elements *element
                               .last_ms = old->last_ms,
                               .digest = old->digest};
     for (uint32_t i = 0; i < drops; i++) {
-        const struct sibling gone = sibling_at(object, at + i);
+        const struct sibling gone = sibling_at(old, &object->version, at + i);
         one->head.digest -= sibling_digest(&gone);
     }
 }
@@ -69,14 +63,14 @@ static bool find_newest(const struct object *object, struct one *one) {
     /* The elements of one write have one stamp, and dots in the order of their names. */
     const struct dot before = {old->newest.dot.actor, old->newest.dot.counter - 1};
     one->head.newest_at = edit->at - 1;
-    one->newest = sibling_at(object, edit->at - 1);
+    one->newest = sibling_at(old, &object->version, edit->at - 1);
     return one->newest.stamp == old->newest.stamp && dot_compare(&one->newest.dot, &before) == 0;
 }
 
 static struct pen_order order_of(const struct one *one, size_t head) {
     const struct bundle *old = one->old;
     const uint32_t at = one->edit.at;
-    const uint32_t dropped = bundle_offset(old, at + one->edit.drops) - bundle_offset(old, at);
+    const uint64_t dropped = bundle_bytes(old, at, at + one->edit.drops);
     const uint64_t added = one->puts ? line_bytes(&one->line) : 0;
     return (struct pen_order){.old = old,
                               .head = head,
