@@ -1,7 +1,7 @@
 """Part beyond: requests per second with far more data than cache, uniform keys, beside the peers."""
 from typing import NamedTuple
 
-from disk import CACHE_MB, KEY_BYTES
+from disk import CACHE_MB, KEY_BYTES, folder_bytes
 from kinds import ELEMENTS, KINDS, NUMBER, VALUE, filling
 from measure import Table, alternate, load
 from servers import Bench, Group, is_kvrocks, settle
@@ -57,6 +57,15 @@ def fill(bench: Bench, group: Group, keys: int, shape: Shape) -> float:
     return said["filled"] / said["fill_seconds"]
 
 
+def add_costs(table: Table, name: str, groups: list[Group], data_bytes: int) -> None:
+    """What filling has cost the disk for each byte of data: ours, the first, beside the best peer."""
+    servers = [group.servers[0] for group in groups]
+    for what, (own, *others) in (("bytes on disk", [folder_bytes(server.folder)[0] for server in servers]),
+                                 ("bytes written", [server.disk_bytes("write_bytes") for server in servers])):
+        least = max(min(others), 1)  # a folder in memory has no writes
+        table.add(f"{name} {what}", own / data_bytes, least / data_bytes, [own / least], None, most=True)
+
+
 def beyond(bench: Bench, table: Table) -> None:
     o = bench.options
     for name in o.shapes:
@@ -66,6 +75,7 @@ def beyond(bench: Bench, table: Table) -> None:
         ours, others = bench.node("everysec", "--cache-size", f"{CACHE_MB}mb"), peers(bench)
         own, *rates = (fill(bench, group, keys, shape) for group in [ours, *others])
         table.add(f"{name} filling", own, max(rates), [own / max(rates)], None)
+        add_costs(table, name, [ours, *others], keys * shape.key_bytes)
         for test, options in shape.tests.items():
             for pipeline in o.pipelines:
                 asked = {"keys": keys, "pipeline": pipeline, **options}
