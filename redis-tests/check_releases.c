@@ -218,6 +218,98 @@ START_TEST(counters_wait_for_the_operator) {
 }
 END_TEST
 
+enum {
+    LARGE_KEYS = 80000,
+    LARGE_BATCH = 1000,
+    LARGE_VALUE = 1800
+}; /* more than a memtable holds */
+
+/* Writes the keys of a large table in `round`, or demands that they are of that round. */
+static void visit_large(const struct node *node, bool writes, int round) {
+    struct client client;
+    char value[LARGE_VALUE + 1];
+    client_open(&client, node->port);
+    for (int first = 0; first < LARGE_KEYS; first += LARGE_BATCH) {
+        bool is_right = true;
+        snprintf(value, sizeof value, "%0*d", LARGE_VALUE, first + round);
+        for (int key = first; key < first + LARGE_BATCH; key++) {
+            redisAppendCommand(client.redis, writes ? "SET large%d %s" : "GET large%d", key, value);
+        }
+        for (int i = 0; i < LARGE_BATCH && is_right; i++) {
+            redisReply *reply = NULL;
+            is_right = redisGetReply(client.redis, (void **)&reply) == REDIS_OK &&
+                       reply->str != NULL && strcmp(reply->str, writes ? "OK" : value) == 0;
+            freeReplyObject(reply);
+        }
+        ck_assert_msg(is_right, "round %d, keys from %d on", round, first);
+    }
+    client_close(&client);
+}
+
+static void restart_as(struct cluster *c, const char *program) {
+    node_stop(&c->nodes[0]);
+    c->nodes[0].program = program;
+    node_start(&c->nodes[0]);
+    cluster_wait(c);
+}
+
+/* One node, which `founder` has filled and this release has overwritten. */
+static struct cluster *start_large(const char *founder) {
+    struct cluster *c = cluster_make(1, "replication-factor 1\nread-quorum 1\nwrite-quorum 1\n"
+                                        "request-timeout 20000\n");
+    c->nodes[0].program = founder;
+    node_start(&c->nodes[0]);
+    cluster_wait(c);
+    visit_large(&c->nodes[0], true, 1);
+    restart_as(c, NULL);
+    visit_large(&c->nodes[0], true, 2);
+    return c;
+}
+
+START_TEST(runs_wait_for_the_operator) {
+    struct cluster *c = start_large(old_server());
+    struct node *node = &c->nodes[0];
+    struct client client;
+    restart_as(c, old_server());
+    visit_large(node, false, 2);
+    restart_as(c, NULL);
+    client_open(&client, node->port);
+    expect(&client, "+OK", "DYNCLUSTER UPGRADED");
+    client_close(&client);
+    restart_as(c, NULL);
+    ck_assert_int_gt(node_info(node, "store_runs"), 0);
+    visit_large(node, false, 2);
+    visit_large(node, true, 3);
+    node_kill(node);
+    node_start(node);
+    cluster_wait(c);
+    visit_large(node, false, 3);
+    cluster_free(&c);
+}
+END_TEST
+
+START_TEST(runs_of_a_new_cluster_can_be_converted_back) {
+    struct cluster *c = start_large(NULL);
+    struct node *node = &c->nodes[0];
+    struct buf says = {0};
+    node_stop(node);
+    ck_assert_int_ne(proc_run(&says, "timeout 20 '%s' '%s' 2>&1", old_server(), node->conf), 0);
+    ck_assert_ptr_nonnull(strstr((const char *)buf_data(&says), "has format 10"));
+    for (int i = 0; i < 2; i++) {
+        ck_assert_int_eq(proc_run(&says, "'%s' convert '%s/data' %s",
+                                  proc_built("src/redynamo-tools"), node->dir,
+                                  i == 0 ? "sqlite" : "blocks"),
+                         0);
+    }
+    buf_free(&says);
+    node->program = old_server();
+    node_start(node);
+    cluster_wait(c);
+    visit_large(node, false, 2);
+    cluster_free(&c);
+}
+END_TEST
+
 int main(void) {
     if (old_server() == NULL || access(old_server(), X_OK) != 0) {
         puts("check_releases needs the server of an older release in $RD_OLD_SERVER: scripts/test "
@@ -230,5 +322,7 @@ int main(void) {
     tcase_add_test(own, nodes_change_their_release_one_by_one);
     tcase_add_test(own, collections_wait_for_the_last_old_node);
     tcase_add_test(own, counters_wait_for_the_operator);
+    tcase_add_test(own, runs_wait_for_the_operator);
+    tcase_add_test(own, runs_of_a_new_cluster_can_be_converted_back);
     return run_tests(suite);
 }

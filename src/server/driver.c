@@ -59,6 +59,7 @@ struct driver {
     void (*on_commit)(void *arg, uint64_t took_us);
     void (*on_level)(void *arg, enum level level);
     enum level level; /* that it was told last */
+    bool allows_runs; /* the store has been told so */
     void (*on_heard)(void *arg);
     void (*on_message)(void *arg, const struct message *message);
     void (*on_filled)(void *arg, struct resp_slice key, uint16_t member);
@@ -395,6 +396,10 @@ static void commit(struct driver *driver, bool early) {
     if (driver->on_level != NULL && driver->level != node_level(driver->node)) {
         driver->level = node_level(driver->node);
         driver->on_level(driver->arg, driver->level);
+    }
+    if (!driver->allows_runs && !node_keeps_way_back(driver->node)) {
+        driver->allows_runs = true;
+        store_allow_runs(driver->store);
     }
     driver->committing = false;
     driver->stats.commits++;

@@ -12,7 +12,7 @@
 #define LONG_VALUE 65535u
 #define HEAD_BYTES 12
 
-enum { IS_LIVE = 1, HAS_SUB = 2, HAS_DUE = 4, IS_LONG = 8 };
+enum { IS_LIVE = 1, HAS_SUB = 2, HAS_DUE = 4, IS_LONG = 8, IS_ERASED = 16 };
 
 static bool is_long(const struct block_row *row) {
     return row->at.key_len >= LONG_KEY || row->value_len >= LONG_VALUE;
@@ -42,7 +42,8 @@ void block_row_write(const struct block_row *row, uint8_t *to) {
     size_t key_len = wide ? LONG_KEY : at->key_len;
     size_t value_len = wide ? LONG_VALUE : row->value_len;
     *to++ = (uint8_t)((row->live ? IS_LIVE : 0) | (at->sub_len > 0 ? HAS_SUB : 0) |
-                      (row->due_ms != 0 ? HAS_DUE : 0) | (wide ? IS_LONG : 0));
+                      (row->due_ms != 0 ? HAS_DUE : 0) | (wide ? IS_LONG : 0) |
+                      (row->erased ? IS_ERASED : 0));
     *to++ = (uint8_t)key_len;
     *to++ = (uint8_t)(value_len >> 8);
     *to++ = (uint8_t)value_len;
@@ -117,6 +118,7 @@ enum rd_err block_next(struct block_reader *reader, struct block_row *out) {
         .place = place,
         .value_len = (size_t)at[2] << 8 | at[3],
         .live = (at[0] & IS_LIVE) != 0,
+        .erased = (at[0] & IS_ERASED) != 0,
     };
     reader->at = at + HEAD_BYTES;
     return read_rest(reader, at[0], out);
@@ -139,6 +141,16 @@ static void pass(struct block_reader *reader, uint64_t place) {
         }
         reader->at = at + bytes;
     }
+}
+
+bool block_is_whole(struct block_reader reader) {
+    struct block_row row;
+    enum rd_err err;
+    do {
+        pass(&reader, UINT64_MAX);
+        err = block_next(&reader, &row);
+    } while (err == RD_OK);
+    return err == RD_ENOTFOUND;
 }
 
 enum rd_err block_find(struct block_reader reader, const struct store_key *at, uint64_t place,

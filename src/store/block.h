@@ -23,6 +23,9 @@
 /* So many they had up to format 7 of data.db, and some still have. Only of longer ones it is sure that all their rows share a place. */
 #define BLOCK_LONG_BYTES 4096u
 
+/* No row has a higher place. */
+#define BLOCK_LAST_PLACE (UINT64_MAX >> 1)
+
 struct block_row {
     struct store_key at; /* borrows from the block, as `value` does */
     uint64_t place;      /* row_place */
@@ -31,6 +34,7 @@ struct block_row {
     const uint8_t *value;
     size_t value_len;
     bool live;
+    bool erased; /* only in runs: it has no value, and hides what older runs have at its address */
 };
 
 /* What is left of a block that is being read. */
@@ -47,6 +51,9 @@ void block_row_write(const struct block_row *row, uint8_t *to);
 
 /* The next row. RD_ENOTFOUND: there are no more; RD_ECORRUPT: what is there is no row, and nothing behind it can be read. */
 enum rd_err block_next(struct block_reader *reader, struct block_row *out);
+
+/* True if block_next would read all that is left without an error. */
+bool block_is_whole(struct block_reader reader);
 
 /* The row at `at`, whose row_place is `place`. Errors as block_next; RD_ECROWDED: it is not there, and KEY_PLACE_MOST others or more are at its place. */
 enum rd_err block_find(struct block_reader reader, const struct store_key *at, uint64_t place,

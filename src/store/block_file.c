@@ -107,7 +107,7 @@ enum rd_err block_read(int fd, const struct block_ref *ref, enum store_space spa
 enum rd_err block_read_near(int fd, const struct block_ref *ref, enum store_space space,
                             size_t ahead, struct block_window *window, struct block_reader *out) {
     size_t from = (size_t)(ref->unit - window->unit) * BLOCK_BYTES;
-    if (ref->unit < window->unit || from + ref->bytes > window->bytes) {
+    if (!block_window_has(window, ref)) {
         size_t len = ahead > ref->bytes ? ahead : ref->bytes;
         from = 0;
         window->bytes = 0;
@@ -332,12 +332,8 @@ void block_writer_give_back(struct block_writer *writer, const struct block_map 
 
 static uint64_t row_bytes_of(const struct block_map *maps, size_t count) {
     uint64_t bytes = 0;
-    for (const struct block_map *map = maps; map < maps + count; map++) {
-        for (size_t i = 0; i < map->count; i++) {
-            for (uint32_t n = 0; n < map->lists[i]->count; n++) {
-                bytes += map->lists[i]->refs[n].bytes;
-            }
-        }
+    for (size_t i = 0; i < count; i++) {
+        bytes += block_map_bytes(&maps[i], UINT32_MAX);
     }
     return bytes;
 }
@@ -420,12 +416,13 @@ static enum rd_err flush(struct block_writer *writer) {
 
 /* The system has to provide a page for each 4 KB, which for megabytes takes a processor from
  * clients for longer than they should wait. */
-static enum rd_err write_long(const struct block_writer *writer, const uint8_t *bytes, size_t len,
+static enum rd_err write_long(struct block_writer *writer, const uint8_t *bytes, size_t len,
                               off_t at) {
     enum rd_err err = RD_OK;
     for (size_t done = 0; done < len && err == RD_OK; done += PART_BYTES) {
         size_t part = len - done < PART_BYTES ? len - done : PART_BYTES;
         err = disk_write(writer->fd, bytes + done, part, at + (off_t)done);
+        writer->wrote += part;
         if (writer->rest != NULL) {
             writer->rest(writer->rest_arg);
         }

@@ -55,6 +55,13 @@ struct block_window {
     size_t bytes;
 };
 
+/* True if all of the block is in it. */
+static inline bool block_window_has(const struct block_window *window,
+                                    const struct block_ref *ref) {
+    return ref->unit >= window->unit &&
+           (size_t)(ref->unit - window->unit) * BLOCK_BYTES + ref->bytes <= window->bytes;
+}
+
 /* As block_read with `wait`, out of the window; if the block is not in it, that is read anew from there on, `ahead` bytes at least. */
 enum rd_err block_read_near(int fd, const struct block_ref *ref, enum store_space space,
                             size_t ahead, struct block_window *window, struct block_reader *out);

@@ -202,6 +202,17 @@ bool block_map_sort(struct block_map *map) {
     return right;
 }
 
+uint64_t block_map_bytes(const struct block_map *map, uint32_t longest) {
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < map->count; i++) {
+        const struct block_list *list = map->lists[i];
+        for (uint32_t n = 0; n < list->count; n++) {
+            bytes += list->refs[n].bytes <= longest ? list->refs[n].bytes : 0;
+        }
+    }
+    return bytes;
+}
+
 void block_map_check(const struct block_map *map) {
     uint64_t last = 0;
     bool any = false;

@@ -85,6 +85,9 @@ static inline struct block_position block_map_next(const struct block_map *map,
                 : (struct block_position){at.list, at.index + 1};
 }
 
+/* The bytes of its blocks that have `longest` or less. O(blocks). */
+uint64_t block_map_bytes(const struct block_map *map, uint32_t longest);
+
 /* Asserts the invariants. O(blocks). */
 void block_map_check(const struct block_map *map);
 

@@ -8,6 +8,7 @@
 #include "base/hash.h"
 #include "replication/values/slot.h"
 #include "store/blocks_engine.h"
+#include "store/catalogue_runs.h"
 #include "store/store_blocks.h"
 
 struct check {
@@ -62,6 +63,16 @@ static bool in_order(const struct block_row *row, struct store_key *last, uint64
     return right;
 }
 
+/* A row of the table. False: a journal knows better. */
+static bool count_stored(struct check *check, const struct block_row *row) {
+    check->due_rows += row->due_ms != 0;
+    if (memtable_find(&check->mem, &row->at, row->place) != NULL) {
+        return false;
+    }
+    count_row(check, &row->at, row->live, row->digest);
+    return true;
+}
+
 /* Reads the rows of one block; returns how many of them no journal knows better. */
 static uint64_t check_block(struct check *check, enum store_space space, struct block_position at) {
     const struct block_map *map = &check->table.maps[space];
@@ -73,20 +84,51 @@ static uint64_t check_block(struct check *check, enum store_space space, struct 
     uint16_t slots[2];
     uint64_t count = 0;
     table_slots_of(map, at, &slots[0], &slots[1]);
-    enum rd_err err = block_read(check->table.fd, ref, space, true, &check->table.scanned, &block);
+    enum rd_err err = block_read(check->table.fd, ref, space, true, &check->table.got, &block);
     while (err == RD_OK && (err = block_next(&block, &row)) == RD_OK) {
         if (!in_order(&row, &last, &last_place)) {
             err = RD_ECORRUPT;
-        } else if (memtable_find(&check->mem, &row.at, row.place) == NULL) {
-            count_row(check, &row.at, row.live, row.digest);
-            count++;
+        } else {
+            count += count_stored(check, &row);
         }
-        check->due_rows += row.due_ms != 0;
     }
     if (err != RD_ENOTFOUND) {
         bad_block(check, space, slots[0], slots[1],
                   err == RD_ECORRUPT ? "the checksum is wrong" : rd_err_text(err));
     }
+    return count;
+}
+
+/* Do a read and a merge find the row by the indexes? */
+static bool is_indexed(const struct table *table, const struct block_row *row) {
+    struct block_sources sources;
+    table_where(table, STORE_OBJECTS, row->place, &sources);
+    return row_place(&row->at) == row->place && sources.count > 0 &&
+           (sources.has_due || row->due_ms == 0);
+}
+
+/* As check_block, for all runs of a section. */
+static uint64_t check_section(struct check *check, const struct section *section) {
+    struct run_scan scan = {.fd = check->table.fd, .reads_ahead = true};
+    struct block_row row;
+    uint64_t count = 0, last_place = 0;
+    run_scan_section(&scan, section, 0, 0, BLOCK_LAST_PLACE);
+    for (enum rd_err err; (err = run_scan_next(&scan, &row)) != RD_ENOTFOUND;) {
+        if (err == RD_ECORRUPT) {
+            bad_block(check, STORE_OBJECTS, scan.failed.first_slot, scan.failed.last_slot,
+                      "the checksum is wrong");
+        } else if (err != RD_OK) {
+            bad_block(check, STORE_OBJECTS, scan.failed.first_slot, scan.failed.last_slot,
+                      rd_err_text(err));
+            run_scan_give_up(&scan);
+        } else if (row.place < last_place || !is_indexed(&check->table, &row)) {
+            bad_block(check, STORE_OBJECTS, row.at.slot, row.at.slot, "it does not fit its index");
+        } else {
+            last_place = row.place;
+            count += !row.erased && count_stored(check, &row);
+        }
+    }
+    run_scan_free(&scan);
     return count;
 }
 
@@ -97,6 +139,9 @@ static uint64_t check_rows(struct check *check, enum store_space space) {
     uint64_t count = 0;
     for (; at.list < map->count; at = block_map_next(map, at)) {
         count += check_block(check, space, at);
+    }
+    for (size_t i = 0; space == STORE_OBJECTS && i < check->table.sections.count; i++) {
+        count += check_section(check, &check->table.sections.all[i]);
     }
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
         const struct mem_row *row = memtable_first(&check->mem, space, (uint16_t)slot);
@@ -222,6 +267,10 @@ static void check_due(struct check *check) {
 static void check_all(struct check *check) {
     uint64_t rows[STORE_SPACES];
     check->problems += sqlite_file_check(check->table.catalogue.db, check->report);
+    if (catalogue_bad_copies(&check->table.catalogue, check->table.fd, &check->table.sections) >
+        0) {
+        problem(check, "runs", "a copy of an index is damaged, but the other one is whole");
+    }
     check_journals(check);
     for (int space = 0; space < STORE_SPACES; space++) {
         rows[space] = check_rows(check, (enum store_space)space);

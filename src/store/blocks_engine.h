@@ -6,6 +6,7 @@
 #include <stdint.h>
 
 #include "store/cache.h"
+#include "store/catalogue_format.h"
 #include "store/commit_writer.h"
 #include "store/late.h"
 #include "store/merger.h"
@@ -62,8 +63,8 @@ struct store_blocks {
     struct blob *read;   /* the last value read from memory: used again if nobody has kept it */
     struct blob *peeked; /* the last value of the table that was peeked at */
     enum store_fsync fsync;
-    int format;   /* of the folder (sqlite_file.h) */
-    uint64_t seq; /* of the newest commit */
+    struct catalogue_format format; /* as the start found it, but with the level of now */
+    uint64_t seq;                   /* of the newest commit */
     uint64_t memtable_limit;
     uint64_t journal_limit;
     uint64_t most_bytes, most_journal_bytes; /* of the active side: beyond them it takes no more */

@@ -211,17 +211,26 @@ static bool has_journal_to_cut(struct store_blocks *engine) {
  * cannot be packed any better, so packing may write no more than merges have since the last one. */
 static bool is_loose(const struct store_blocks *engine) {
     const struct block_shrinking *table = &engine->writer.shrinking;
+    if (engine->reader.sections.count > 0) { /* runs have full blocks, but garbage */
+        return runs_are_loose(&engine->reader.sections);
+    }
     return table->used_bytes > table->row_bytes + table->row_bytes / LOOSE_SHARE &&
            table->used_bytes > engine->memtable_limit &&
            engine->writer.unpacked_bytes >= table->used_bytes;
 }
 
-/* Packing writes the table a second time before the first one is freed. */
-static bool has_room_to_pack(const struct store_blocks *engine) {
+/* Packing writes a flat table a second time before the first one is freed. Of runs it writes a
+ * part, whose blocks may be half empty. */
+static bool can_pack(const struct store_blocks *engine) {
+    const uint64_t runs = sections_bytes(&engine->reader.sections);
+    const uint64_t part =
+        RUNS_BUDGET_MEMTABLES * engine->memtable_limit + runs / RUNS_LARGEST_SHARE;
+    const uint64_t bytes =
+        runs == 0 ? engine->writer.shrinking.used_bytes : 2 * (part < runs ? part : runs);
     struct statvfs disk;
-    return fstatvfs(engine->reader.fd, &disk) == 0 &&
-           (uint64_t)disk.f_bavail * disk.f_frsize >
-               engine->writer.shrinking.used_bytes + engine->memtable_limit;
+    return timing_now_us() >= engine->writer.packs_from_us &&
+           fstatvfs(engine->reader.fd, &disk) == 0 &&
+           (uint64_t)disk.f_bavail * disk.f_frsize > bytes + engine->memtable_limit;
 }
 
 /* A snapshot may have blocks in what is free room to the table. */
@@ -234,7 +243,7 @@ bool engine_shrink(struct store_blocks *engine) {
     if (idle_us(engine, timing_now_us()) <= TRIM_US || !may_shrink(engine)) {
         return false;
     }
-    if (is_loose(engine) && has_room_to_pack(engine)) { /* before holes are made in vain */
+    if (is_loose(engine) && can_pack(engine)) { /* before holes are made in vain */
         merger_pack(engine->merger);
         return true;
     }
@@ -244,7 +253,7 @@ bool engine_shrink(struct store_blocks *engine) {
         return false;
     }
     bool has_lost = has_lost_most_keys(engine); /* then a merge needs little room */
-    if ((has_lost || has_journal_to_cut(engine)) && has_room_to_pack(engine)) {
+    if ((has_lost || has_journal_to_cut(engine)) && can_pack(engine)) {
         merger_pack(engine->merger);
         return true;
     }

@@ -77,9 +77,10 @@ enum rd_err engine_get(struct store *store, const struct store_key *at, bool wai
 enum rd_err engine_fetch(struct store *store, const struct store_key *at, uint64_t token) {
     struct store_blocks *engine = (struct store_blocks *)store;
     uint64_t place = row_place(at);
-    const struct block_ref *where = table_where(&engine->reader, at, place);
-    return where == NULL ? RD_ENOTFOUND
-                         : late_ask(engine->late, at, place, where, token, engine->settled);
+    struct block_sources where;
+    table_where(&engine->reader, at->space, place, &where);
+    return where.count == 0 ? RD_ENOTFOUND
+                            : late_ask(engine->late, at, place, &where, token, engine->settled);
 }
 
 /* Once more, since what was read may be of yesterday. RD_EINCOMPLETE: the disk has to bring that, too. */

@@ -81,13 +81,13 @@ void engine_note_damage(struct store_blocks *engine, uint16_t slot) {
 }
 
 void engine_note_lost(struct store_blocks *engine) {
-    const struct table_writer *writer = &engine->writer;
-    for (unsigned slot = 0; writer->lost_any && slot < SLOT_COUNT; slot++) {
-        if ((writer->lost[slot / 8] >> (slot % 8) & 1) != 0) {
+    const struct merge_notes *notes = &engine->writer.notes;
+    for (unsigned slot = 0; notes->lost_any && slot < SLOT_COUNT; slot++) {
+        if ((notes->lost[slot / 8] >> (slot % 8) & 1) != 0) {
             engine_note_damage(engine, (uint16_t)slot);
         }
     }
-    if (writer->lost_any) { /* what the catalogue says of these slots is as of before */
+    if (notes->lost_any) { /* what the catalogue says of these slots is as of before */
         engine_note_error(engine, RD_ECORRUPT);
     }
 }

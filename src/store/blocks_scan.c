@@ -222,6 +222,15 @@ static enum rd_err scan_finish(struct scan *scan, enum rd_err err) {
     return unreadable && scan->page->count > 0 ? RD_OK : err;
 }
 
+/* False: so many erased rows have been passed that the page ends with the address of this one. */
+static bool pass_erased(struct scan *scan, const struct store_key *at, enum rd_err *err) {
+    if (!scan->range->places || ++scan->passed <= SCAN_PASSED_ROWS) {
+        return true;
+    }
+    *err = add_place(scan->page, at, 0, RD_ENOTFOUND);
+    return false;
+}
+
 /* Adds the first of what memory and table have next; sets page->end if neither has anything. False: no more. */
 static bool scan_one(struct scan *scan, enum rd_err *err) {
     struct walk *from;
@@ -238,6 +247,10 @@ static bool scan_one(struct scan *scan, enum rd_err *err) {
     if (mem != NULL && scan->have_row) {
         order = mem_row_compare(mem, &scan->row.at, scan->place);
     }
+    if (order > 0 && scan->row.erased) {
+        scan->have_row = false;
+        return pass_erased(scan, &scan->row.at, err);
+    }
     if (order > 0) {
         if (page_full(scan)) {
             return false;
@@ -249,10 +262,11 @@ static bool scan_one(struct scan *scan, enum rd_err *err) {
     if (mem->value != NULL && page_full(scan)) {
         return false;
     }
-    if (mem->value == NULL && scan->range->places && ++scan->passed > SCAN_PASSED_ROWS) {
-        struct store_key at = mem_row_key(mem);
-        *err = add_place(scan->page, &at, 0, RD_ENOTFOUND);
-        return false;
+    if (mem->value == NULL) {
+        const struct store_key at = mem_row_key(mem);
+        if (!pass_erased(scan, &at, err)) {
+            return false;
+        }
     }
     if (order == 0) {
         scan->have_row = false;
@@ -274,6 +288,7 @@ enum rd_err engine_scan(struct store *store, const struct store_range *range,
         .max_bytes = max_bytes,
     };
     enum rd_err err = table_scan_begin(&engine->reader, range, behind, &scan.table);
+    scan.table.shows_erased = true;
     walk_begin(&scan, &engine_active(engine)->mem, behind);
     if (engine->frozen) {
         walk_begin(&scan, &engine_other(engine)->mem, behind);

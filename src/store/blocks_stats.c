@@ -38,6 +38,8 @@ void engine_stats(const struct store *store, struct store_stats *out) {
     out->merges = merger.merges;
     out->merge_last_ms = merger.last_ms;
     out->merge_rows = merger.rows;
+    out->merge_bytes = merger.bytes;
+    out->runs = sections_runs(&engine->reader.sections);
     out->merge_errors = merger.errors;
     out->fsync_p99_us = engine->fsync == STORE_FSYNC_ALWAYS ? timing_p99_us(&engine->appends)
                                                             : wal_sync_p99_us(active->journal.sync);

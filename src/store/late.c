@@ -8,6 +8,7 @@
 
 #include <assert.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <pthread.h>
 #include <stdbool.h>
 #include <stdlib.h>
@@ -17,13 +18,14 @@
 #include <unistd.h>
 
 #include "store/spare_memory.h"
-#include "store/table.h"
 #include "store/thread.h"
 #include "store/timing.h"
 
 #define THREADS 4
 #define AROUND_BYTES ((off_t)256 << 10)
 #define LOOK_US 1000000
+#define LARGE_FILE_BYTES ((off_t)2 << 30)
+#define AROUNDS_OF_LARGE 128 /* for each thread and look */
 
 struct queue {
     struct late_row *first, **last;
@@ -65,21 +67,24 @@ static size_t value_bytes(const struct late_row *row) {
 /* What a thread knows of the file. */
 struct around {
     uint64_t looked_us; /* 0: not yet */
-    bool fits;          /* the system could have all of it in memory */
+    unsigned left;      /* so many more blocks bring their surroundings until the next look */
 };
 
 /* After a start the disk has to bring every block that is asked for. It takes hardly longer for many that lie together, and if there is memory for all, those
- * will be asked for too. */
+ * will be asked for too. A large file would keep the disk from the blocks that clients wait for
+ * for many seconds, so it is brought at a limited pace. */
 static void bring_around(const struct late *late, struct around *around,
                          const struct block_ref *where) {
     uint64_t now_us = timing_now_us();
     if (around->looked_us == 0 || now_us - around->looked_us > LOOK_US) {
         struct stat st;
-        around->fits =
+        const bool fits =
             fstat(late->blocks_fd, &st) == 0 && (uint64_t)st.st_size < spare_memory() / 2;
+        around->left = !fits ? 0 : st.st_size > LARGE_FILE_BYTES ? AROUNDS_OF_LARGE : UINT_MAX;
         around->looked_us = now_us;
     }
-    if (around->fits) {
+    if (around->left > 0) {
+        around->left--;
         off_t at = (off_t)where->unit * BLOCK_BYTES;
         (void)posix_fadvise(late->blocks_fd, at - at % AROUND_BYTES, AROUND_BYTES,
                             POSIX_FADV_WILLNEED);
@@ -87,10 +92,10 @@ static void bring_around(const struct late *late, struct around *around,
 }
 
 static void read_row(const struct late *late, struct block_room *room, struct late_row *row) {
-    struct block_reader block;
-    row->err = block_read(late->blocks_fd, &row->where, row->at.space, true, room, &block);
+    struct block_row found;
+    row->err = block_lookup(late->blocks_fd, &row->where, &row->at, row->place, true, room, &found);
     if (row->err == RD_OK) {
-        row->err = table_pick(block, &row->at, row->place, &row->found);
+        row->err = block_row_value(&found, &row->found);
     }
     block_room_trim(room);
 }
@@ -109,7 +114,7 @@ static void *run(void *arg) {
             continue;
         }
         pthread_mutex_unlock(&late->mutex);
-        bring_around(late, &around, &row->where);
+        bring_around(late, &around, &row->where.refs[0]);
         read_row(late, &room, row);
         pthread_mutex_lock(&late->mutex);
         if (late->done.first == NULL) {
@@ -168,7 +173,7 @@ void late_free(struct late **late) {
 }
 
 static struct late_row *row_new(const struct store_key *at, uint64_t place,
-                                const struct block_ref *where, uint64_t token, uint64_t since) {
+                                const struct block_sources *where, uint64_t token, uint64_t since) {
     struct late_row *row = malloc(sizeof *row + at->key_len + at->sub_len);
     if (row != NULL) {
         uint8_t *bytes = (uint8_t *)(row + 1);
@@ -187,7 +192,7 @@ static struct late_row *row_new(const struct store_key *at, uint64_t place,
 }
 
 enum rd_err late_ask(struct late *late, const struct store_key *at, uint64_t place,
-                     const struct block_ref *where, uint64_t token, uint64_t since) {
+                     const struct block_sources *where, uint64_t token, uint64_t since) {
     struct late_row *row = row_new(at, place, where, token, since);
     if (row == NULL) {
         return RD_ENOMEM;

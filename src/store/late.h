@@ -10,7 +10,7 @@
 #include <stdint.h>
 
 #include "base/err.h"
-#include "store/block_map.h"
+#include "store/block_lookup.h"
 #include "store/row.h"
 #include "store/types.h"
 
@@ -21,9 +21,9 @@ struct late_row {
     struct late_row *next;
     uint64_t token;
     uint64_t place;
-    uint64_t since;         /* the asker's */
-    struct store_key at;    /* with bytes of its own, behind this struct */
-    struct block_ref where; /* the block that has it, or nobody has */
+    uint64_t since;      /* the asker's */
+    struct store_key at; /* with bytes of its own, behind this struct */
+    struct block_sources where;
     enum rd_err err;        /* as table_get */
     struct row_value found; /* its value is the asker's from then on */
 };
@@ -36,9 +36,9 @@ enum rd_err late_new(int fd, struct late **out);
 /* Waits for those that read, and frees all; NULL is fine. Nulls. */
 void late_free(struct late **late);
 
-/* Asks for the row at `at`, whose row_place is `place`, in the block `where`; copies the address. Error: RD_ENOMEM. */
+/* Asks for the row at `at`, whose row_place is `place`, in the blocks `where`, at least one; copies the address. Error: RD_ENOMEM. */
 enum rd_err late_ask(struct late *late, const struct store_key *at, uint64_t place,
-                     const struct block_ref *where, uint64_t token, uint64_t since);
+                     const struct block_sources *where, uint64_t token, uint64_t since);
 
 /* The next row that has come, to be freed with late_row_free, or NULL. */
 struct late_row *late_take(struct late *late);

@@ -8,17 +8,23 @@ src_store_libstore_a_SOURCES = \
 	src/store/batch.c src/store/batch.h \
 	src/store/block.c src/store/block.h \
 	src/store/block_batch.c src/store/block_batch.h \
+	src/store/block_builder.c src/store/block_builder.h \
 	src/store/block_file.c src/store/block_file.h \
+	src/store/block_lookup.c src/store/block_lookup.h \
 	src/store/block_map.c src/store/block_map.h \
+	src/store/bloom.c src/store/bloom.h \
 	src/store/cache.c src/store/cache.h \
 	src/store/catalogue.c src/store/catalogue.h \
+	src/store/catalogue_format.c src/store/catalogue_format.h \
 	src/store/catalogue_pages.c src/store/catalogue_pages.h \
+	src/store/catalogue_runs.c src/store/catalogue_runs.h \
 	src/store/checkpointer.c src/store/checkpointer.h \
 	src/store/conf.h \
 	src/store/convert.c src/store/convert.h \
 	src/store/commit_writer.c src/store/commit_writer.h \
 	src/store/disk.c src/store/disk.h \
 	src/store/entry_text.c src/store/entry_text.h \
+	src/store/flat_merge.c src/store/flat_merge.h \
 	src/store/hash_index.c src/store/hash_index.h \
 	src/store/journal.c src/store/journal.h \
 	src/store/late.c src/store/late.h \
@@ -27,6 +33,8 @@ src_store_libstore_a_SOURCES = \
 	src/store/mem_row.c src/store/mem_row.h \
 	src/store/mem_tree.c src/store/mem_tree.h \
 	src/store/memtable.c src/store/memtable.h \
+	src/store/manifest.c src/store/manifest.h \
+	src/store/merge_job.c src/store/merge_job.h \
 	src/store/merger.c src/store/merger.h \
 	src/store/open.c src/store/open.h \
 	src/store/page.c src/store/page.h \
@@ -37,6 +45,12 @@ src_store_libstore_a_SOURCES = \
 	src/store/blocks_loan.c src/store/shared_values.c src/store/shared_values.h \
 	src/store/row.c src/store/row.h \
 	src/store/row_list.c src/store/row_list.h \
+	src/store/run.c src/store/run.h \
+	src/store/run_builder.c src/store/run_builder.h \
+	src/store/run_scan.c src/store/run_scan.h \
+	src/store/runs_merge.c src/store/runs_merge.h \
+	src/store/runs_plan.c src/store/runs_plan.h \
+	src/store/sections.c src/store/sections.h \
 	src/store/scan_order.c src/store/scan_order.h \
 	src/store/spare_memory.c src/store/spare_memory.h \
 	src/store/start_watch.h \
@@ -132,6 +146,17 @@ tests_unit_check_table_damage_SOURCES = tests/unit/check_table_damage.c \
 	tests/unit/table_words.c tests/unit/table_words.h
 tests_unit_check_table_damage_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 tests_unit_check_table_damage_LDFLAGS = -Wl,--wrap=pread64,--wrap=pwrite64,--wrap=fstatvfs64,--wrap=rename,--wrap=unlink
+
+check_PROGRAMS += tests/unit/check_table_runs
+tests_unit_check_table_runs_SOURCES = tests/unit/check_table_runs.c \
+	tests/unit/table_words.c tests/unit/table_words.h
+tests_unit_check_table_runs_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+tests_unit_check_table_runs_LDFLAGS = $(OOM_LDFLAGS) -Wl,--wrap=pread64,--wrap=pwrite64
+
+check_PROGRAMS += tests/unit/check_store_runs
+tests_unit_check_store_runs_SOURCES = tests/unit/check_store_runs.c \
+	tests/lib/store_rig.c tests/lib/store_rig.h
+tests_unit_check_store_runs_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 
 check_PROGRAMS += tests/unit/check_hash_index
 tests_unit_check_hash_index_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
@@ -230,7 +255,7 @@ tests_unit_check_store_power_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 tests_unit_check_store_power_LDFLAGS = $(SHIM_WRAPS)
 
 if FUZZERS_ENABLED
-src/store/block.o: AM_CFLAGS += $(FUZZ_CFLAGS)
+src/store/block.o src/store/manifest.o src/store/run.o: AM_CFLAGS += $(FUZZ_CFLAGS)
 endif
 EXTRA_PROGRAMS += tests/fuzz/fuzz_block
 tests_fuzz_fuzz_block_LDADD = $(UP_TO_STORE)
@@ -240,3 +265,8 @@ EXTRA_DIST += \
 	tests/fuzz/corpus/fuzz_block/hints \
 	tests/fuzz/corpus/fuzz_block/long_key \
 	tests/fuzz/corpus/fuzz_block/objects
+
+EXTRA_PROGRAMS += tests/fuzz/fuzz_manifest
+tests_fuzz_fuzz_manifest_LDADD = $(UP_TO_STORE)
+tests_fuzz_fuzz_manifest_LDFLAGS = $(FUZZ_LDFLAGS)
+EXTRA_DIST += tests/fuzz/corpus/fuzz_manifest/two_sections

@@ -158,7 +158,7 @@ static void shrink(struct merger *merger, struct merge_side *side) {
     bool complete;
     journal_shorten(&side->journal);
     if (!table->shrinking.done) {
-        block_writer_shrink(&table->blocks, table->last, STORE_SPACES, &table->shrinking);
+        table_writer_shrink(table);
         merger->distrust |=
             catalogue_checkpoint(&table->catalogue, SQLITE_CHECKPOINT_TRUNCATE, &complete) != RD_OK;
     }
@@ -199,6 +199,7 @@ static void work(struct merger *merger) {
     } else if (state == MERGE_RUNNING) {
         merger->stats.merges++;
         merger->stats.rows += rows;
+        merger->stats.bytes += merger->table->blocks.wrote;
         merger->stats.last_ms = (timing_now_us() - atomic_load(&merger->since_us)) / 1000;
         atomic_store(&merger->state, MERGE_DONE);
     } else {

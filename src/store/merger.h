@@ -42,7 +42,7 @@ enum merge_state {
 };
 
 struct merger_stats {
-    uint64_t merges, rows, errors, last_ms;
+    uint64_t merges, rows, bytes, errors, last_ms;
 };
 
 struct merger;

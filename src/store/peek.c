@@ -67,7 +67,7 @@ static enum rd_err look(const char *dir, enum sqlite_file_use use, const struct 
     struct table table = {.fd = -1};
     struct row_value row = {0};
     uint64_t merged = 0;
-    enum rd_err err = table_open(dir, NULL, use, &table, reason);
+    enum rd_err err = table_open_without_objects(dir, NULL, use, &table, reason);
     if (err != RD_OK) {
         return err;
     }

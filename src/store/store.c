@@ -653,6 +653,10 @@ enum rd_err store_sync(struct store *store) {
     return store->ops->sync(store);
 }
 
+void store_allow_runs(struct store *store) {
+    store->allows_runs = true;
+}
+
 void store_set_level(struct store *store, unsigned level) {
     store->level = level > store->level ? level : store->level;
 }

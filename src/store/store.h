@@ -156,6 +156,10 @@ enum rd_err store_sync(struct store *store);
  * commit succeeds before the folder has a format that releases refuse which do not understand it. */
 void store_set_level(struct store *store, unsigned level);
 
+/* From now on the engine `blocks` may give a large table sorted runs, which release 0.1.0 cannot
+ * read. A table that has them keeps them in any case. */
+void store_allow_runs(struct store *store);
+
 /* Fills `out`. */
 void store_stats(const struct store *store, struct store_stats *out);
 

@@ -80,6 +80,7 @@ static void hand_over(struct store_blocks *engine) {
     engine->frozen = true;
     engine->prepared = false;
     engine->moved = 0;
+    engine->writer.may_begin_runs = engine->store.allows_runs;
     merger_begin(engine->merger, side);
 }
 
@@ -343,12 +344,11 @@ static void conclude(struct store_blocks *engine, const struct batch *batch) {
 /* Once or twice in the life of a folder. A merge that is just being saved is waited for. */
 static enum rd_err raise_format(struct store_blocks *engine) {
     sqlite3 *db = engine->reader.catalogue.db;
-    int needed = SQLITE_FILE_FORMAT + (int)engine->store.level;
     sqlite3_busy_timeout(db, FORMAT_WAIT_MS);
-    enum rd_err err = sqlite_file_raise_format(db, needed);
+    enum rd_err err = catalogue_raise_level(&engine->reader.catalogue, engine->store.level);
     sqlite3_busy_timeout(db, CATALOGUE_WAIT_MS);
     if (err == RD_OK) {
-        engine->format = needed;
+        engine->format.level = engine->store.level;
     }
     return err == RD_EEXIST ? RD_EIO : err;
 }
@@ -368,7 +368,7 @@ static enum rd_err commit_now(struct store_blocks *engine, const struct batch *b
         merger_wait(engine->merger, SLOW_WAIT_US);
         err = make_way(engine);
     }
-    if (err == RD_OK && engine->format < SQLITE_FILE_FORMAT + (int)engine->store.level) {
+    if (err == RD_OK && engine->format.level < engine->store.level) {
         err = raise_format(engine);
     }
     if (err != RD_OK || (batch->count == 0 && !engine->probe)) {
@@ -612,10 +612,10 @@ static enum rd_err recover(struct store_blocks *engine, bool *pending, char *rea
     struct recovery plan = {.ask = engine->salvaged ? engine : NULL, .watch = &engine->watch};
     enum rd_err err = catalogue_merged(&engine->reader.catalogue, &engine->seq);
     if (err == RD_OK) {
-        err = sqlite_file_format(engine->reader.catalogue.db, &engine->format);
+        err = catalogue_format(&engine->reader.catalogue, &engine->format);
     }
     if (err == RD_OK) {
-        engine->store.level = (unsigned)(engine->format - SQLITE_FILE_FORMAT);
+        engine->store.level = engine->format.level;
         err = recovery_counts(&engine->reader.catalogue, &engine->store);
         engine->merged_keys = engine->store.stats.live_keys;
     }
@@ -680,7 +680,7 @@ static enum rd_err start_threads(struct store_blocks *engine) {
     return err == RD_OK ? merger_new(&engine->writer, &engine->merger) : err;
 }
 
-/* Who has memory for a large cache has many keys, of which each merge writes most anew: the more it brings, the less that costs for each. */
+/* Who has memory for a large cache has many keys: the more a merge brings, the less often each is rewritten. */
 static uint64_t memtable_bytes(const struct store_conf *conf) {
     uint64_t share = conf->cache_bytes / MEMTABLES_PER_CACHE;
     return share > MEMTABLE_BYTES ? share : MEMTABLE_BYTES;

@@ -98,9 +98,10 @@ struct store {
     bool hold;   /* new completions wait until the engine lets them go */
     size_t held; /* so many of the newest wait */
     bool polling;
-    unsigned level; /* the highest that the folder has had, or that store_set_level was told */
-    size_t awaited; /* gets whose rows are being brought */
-    int wake_fd;    /* readable when some of them are there; -1: there is none */
+    bool allows_runs; /* see store_allow_runs */
+    unsigned level;   /* the highest that the folder has had, or that store_set_level was told */
+    size_t awaited;   /* gets whose rows are being brought */
+    int wake_fd;      /* readable when some of them are there; -1: there is none */
     struct store_stats stats; /* what is counted here; the engine fills in the rest */
     uint32_t live[SLOT_COUNT];
     uint32_t above[SLOT_COUNT]; /* so many of them are of the database above 0 that lies there */

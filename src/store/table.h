@@ -1,5 +1,7 @@
 /* The main table: all rows as of the last merge that its reader was given. Blocks of rows lie in a file of their own (block_file.h); a catalogue says where, and
  * which rows are due (catalogue.h). One thread reads; who merges is in table_merge.h.
+ *
+ * A space is flat: one map has all its rows. Only many objects are in sections (sections.h) instead.
  */
 #ifndef RD_STORE_TABLE_H
 #define RD_STORE_TABLE_H
@@ -14,6 +16,7 @@
 #include "store/block_map.h"
 #include "store/catalogue.h"
 #include "store/row.h"
+#include "store/run_scan.h"
 #include "store/types.h"
 
 struct table {
@@ -21,11 +24,11 @@ struct table {
     int fd; /* of the blocks */
     struct block_map maps[STORE_SPACES];
     uint64_t last_id;          /* of their lists */
+    struct sections sections;  /* if there are any, the map of objects is empty */
     struct block_batch *batch; /* what table_expect has read, of the space `expected` */
     enum store_space expected;
-    struct block_room got;     /* what table_get has */
-    struct block_room scanned; /* what a scan stands on: */
-    struct block_ref scanned_ref;
+    struct block_room got;   /* what table_get has */
+    struct run_scan scanned; /* what a scan stands on */
 };
 
 /* Opens the table of `dir`, whose catalogue must be there: to SHARE it with the one that writes it, or to INSPECT it. `out` is to be closed with table_close. Errors as
@@ -33,16 +36,27 @@ struct table {
 enum rd_err table_open(const char *dir, const char *vfs, enum sqlite_file_use use,
                        struct table *out, char reason[STORE_REASON_BYTES]);
 
+/* The same, but objects must not be asked for. This is safe beside a process that merges. */
+enum rd_err table_open_without_objects(const char *dir, const char *vfs, enum sqlite_file_use use,
+                                       struct table *out, char reason[STORE_REASON_BYTES]);
+
 /* Closes. One that was never opened is fine if it is zeroed but for fd -1. */
 void table_close(struct table *table);
 
-/* The block that would have the row at `at`; NULL: there is none. Borrowed until the table is given another merge. */
-const struct block_ref *table_where(const struct table *table, const struct store_key *at,
-                                    uint64_t place);
+/* All the room that a table takes in its file, as maps. */
+struct table_extent {
+    struct block_map *maps; /* the array is owned; their lists are borrowed */
+    size_t count;
+    struct block_map indexes; /* owned: those of the runs, in no order; it is the last of `maps` */
+};
 
-/* One row out of its block, its value a new reference. RD_ENOTFOUND, RD_ECROWDED (as block_find), RD_ECORRUPT, RD_ENOMEM. */
-enum rd_err table_pick(struct block_reader block, const struct store_key *at, uint64_t place,
-                       struct row_value *out);
+/* Fills `out`, which is to be freed, after an error too. Error: RD_ENOMEM. */
+enum rd_err table_extent(const struct table *table, struct table_extent *out);
+void table_extent_free(struct table_extent *extent);
+
+/* The blocks that may have rows of `place`. */
+void table_where(const struct table *table, enum store_space space, uint64_t place,
+                 struct block_sources *out);
 
 /* Rows of these places, at most BLOCK_BATCH_MAX, are going to be read: brings all blocks that the system has in memory, in one call. */
 void table_expect(struct table *table, enum store_space space, const uint64_t *places,
@@ -55,10 +69,10 @@ enum rd_err table_get(struct table *table, const struct store_key *at, uint64_t 
 /* A walk over the rows of a range; one at a time for each table. */
 struct table_scan {
     struct table *table;
-    enum store_space space;
     uint64_t last_place;
-    struct block_position now, next; /* blocks: the one being read, the one behind it */
-    struct block_reader block;       /* what is left of the former */
+    size_t next_section; /* SIZE_MAX: none follows */
+    bool
+        shows_erased; /* for the caller to set: erasures are not passed over, which may take long */
 };
 
 /* Begins in front of the range, or behind `behind`, which is not needed any longer. Errors as table_scan_next. */

@@ -3,7 +3,8 @@
  * 1. The old one is read only. The new one is made under another name, synced, and takes the name READY in one step: from then on, whatever
  *    happens, it is what counts. The old one's log is removed before the new one takes its name.
  * 2. Blocks stay where they are. Those that cannot be read are in the new catalogue no more, but for those of meta rows.
- * 3. One list of blocks after the other is copied. Every few seconds what was copied is brought to disk, with numbers in the table `state` that say of which old catalogue it is and how far it
+ *    In a run they stay, marked as lost, since they have to hide older rows (sections.h).
+ * 3. One section or list of blocks after the other is copied. Every few seconds what was copied is brought to disk, with numbers in the table `state` that say of which old catalogue it is and how far it
  *    came; they are gone when it is complete.
  */
 #include "store/table_salvage.h"
@@ -19,6 +20,7 @@
 
 #include "base/hash.h"
 #include "replication/values/slot.h"
+#include "store/catalogue_runs.h"
 #include "store/disk.h"
 #include "store/store.h"
 #include "store/table.h"
@@ -42,6 +44,8 @@ struct salvage {
     const struct start_watch *watch;
     int fd; /* of the blocks */
     struct block_map old[STORE_SPACES];
+    struct sections sections; /* each counts as a list */
+    struct run_scan scan;
     struct block_room room;
     uint64_t lists, all; /* copied, and there are */
     uint64_t saved_us;
@@ -154,15 +158,19 @@ static enum rd_err count_row(struct salvage *salvage, const struct block_row *ro
 }
 
 /* What a disk refuses to read once it may read the next time. */
+static void rest_after(struct salvage *salvage, int tries) {
+    if (tries > 0 && salvage->rests < MOST_RESTS) {
+        const struct timespec rest = {.tv_nsec = REST_MS * 1000000L};
+        nanosleep(&rest, NULL);
+        salvage->rests++;
+    }
+}
+
 static enum rd_err read_block(struct salvage *salvage, enum store_space space,
                               const struct block_ref *ref, struct block_reader *out) {
     enum rd_err err = RD_EIO;
     for (int tries = 0; tries < TRIES && err == RD_EIO; tries++) {
-        if (tries > 0 && salvage->rests < MOST_RESTS) {
-            const struct timespec rest = {.tv_nsec = REST_MS * 1000000L};
-            nanosleep(&rest, NULL);
-            salvage->rests++;
-        }
+        rest_after(salvage, tries);
         err = block_read(salvage->fd, ref, space, true, &salvage->room, out);
     }
     return err;
@@ -212,10 +220,48 @@ static enum rd_err copy_list(struct salvage *salvage, enum store_space space, si
     return err == RD_OK && list.count > 0 ? catalogue_put_list(&salvage->to, space, &list) : err;
 }
 
+/* The next row of a section. RD_ECORRUPT also for a block that the disk does not read. */
+static enum rd_err read_row(struct salvage *salvage, struct block_row *out) {
+    enum rd_err err = RD_EIO;
+    for (int tries = 0; tries < TRIES && err == RD_EIO; tries++) {
+        rest_after(salvage, tries);
+        err = run_scan_next(&salvage->scan, out);
+    }
+    if (err == RD_EIO && ++salvage->unread <= TABLE_MOST_UNREAD) {
+        run_scan_give_up(&salvage->scan);
+        return RD_ECORRUPT;
+    }
+    return err;
+}
+
+static enum rd_err count_section(struct salvage *salvage, const struct section *section) {
+    struct run_scan *scan = &salvage->scan;
+    struct block_row row;
+    enum rd_err err = RD_OK;
+    run_scan_section(scan, section, 0, 0, BLOCK_LAST_PLACE);
+    while (err == RD_OK) {
+        err = read_row(salvage, &row);
+        if (err == RD_ECORRUPT) {
+            run_lose(scan->cursors[scan->failed.cursor].run, run_block_number(scan->failed.at));
+            err = RD_OK;
+        } else if (err == RD_OK && !row.erased) {
+            err = count_row(salvage, &row);
+        }
+    }
+    salvage->lists++;
+    return err == RD_ENOTFOUND ? RD_OK : err;
+}
+
+/* What is only in memory so far. */
+static enum rd_err put_pending(struct salvage *salvage) {
+    enum rd_err err = put_slot(salvage);
+    return err == RD_OK ? catalogue_put_runs(&salvage->to, &salvage->sections) : err;
+}
+
 /* Invariant 3. */
 static enum rd_err save(struct salvage *salvage) {
     bool complete;
-    enum rd_err err = put_slot(salvage);
+    enum rd_err err = put_pending(salvage);
     if (err == RD_OK) {
         err = catalogue_put_number(&salvage->to, LISTS, salvage->lists);
     }
@@ -244,8 +290,12 @@ static enum rd_err look_up(struct salvage *salvage) {
 }
 
 static enum rd_err copy_lists(struct salvage *salvage) {
-    uint64_t number = 0;
+    uint64_t number = salvage->sections.count;
     enum rd_err err = RD_OK;
+    while (salvage->lists < number && err == RD_OK) {
+        err = count_section(salvage, &salvage->sections.all[salvage->lists]);
+        err = err == RD_OK ? look_up(salvage) : err;
+    }
     for (int space = 0; space < STORE_SPACES; space++) {
         for (size_t i = 0; i < salvage->old[space].count && err == RD_OK; i++) {
             if (number++ < salvage->lists) {
@@ -265,7 +315,7 @@ static enum rd_err copy_all(struct salvage *salvage, uint64_t merged) {
         err = copy_lists(salvage);
     }
     if (err == RD_OK) {
-        err = put_slot(salvage);
+        err = put_pending(salvage);
     }
     if (err == RD_OK) {
         err = catalogue_put_merged(&salvage->to, merged);
@@ -294,6 +344,12 @@ static uint64_t number_of(const struct salvage *salvage, uint64_t merged) {
             number = hash_xxh64(list->refs, list->count * sizeof *list->refs, number);
         }
     }
+    for (size_t i = 0; i < salvage->sections.count; i++) {
+        const struct section *section = &salvage->sections.all[i];
+        for (unsigned n = 0; n < section->count; n++) {
+            number = hash_xxh64(&section->runs[n]->index, sizeof section->runs[n]->index, number);
+        }
+    }
     return number | 1;
 }
 
@@ -303,6 +359,17 @@ static void last_slot(void *arg, uint16_t slot, const struct catalogue_slot *dat
         salvage->slot = slot;
         salvage->sum = *data;
     }
+}
+
+/* The new catalogue has the same runs, and knows which of their blocks were given up. */
+static enum rd_err take_over_losses(struct salvage *salvage) {
+    struct sections begun = {0};
+    enum rd_err err = catalogue_runs(&salvage->to, salvage->fd, false, &begun);
+    if (err == RD_OK) {
+        sections_drop(&salvage->sections);
+        salvage->sections = begun;
+    }
+    return err;
 }
 
 /* Opens the new catalogue of a start that did not come to its end, if it is `of` the same old
@@ -326,7 +393,10 @@ static enum rd_err open_begun(struct salvage *salvage, const char *dir, const ch
     if (err == RD_OK) {
         err = catalogue_number(&salvage->to, UNREAD, &salvage->unread);
     }
-    return err == RD_OK ? catalogue_slots(&salvage->to, last_slot, salvage) : err;
+    if (err == RD_OK) {
+        err = catalogue_slots(&salvage->to, last_slot, salvage);
+    }
+    return err == RD_OK && salvage->lists > 0 ? take_over_losses(salvage) : err;
 }
 
 static enum rd_err open_new(struct salvage *salvage, const char *dir, const char *vfs, uint64_t of,
@@ -350,11 +420,11 @@ static enum rd_err write_anew(const char *dir, const char *vfs, const struct sta
                               char *reason) {
     struct salvage salvage = {.fd = -1, .watch = watch, .saved_us = timing_now_us()};
     uint64_t merged, id;
-    int format = SQLITE_FILE_FORMAT;
+    struct catalogue_format format = {0};
     enum rd_err err =
         catalogue_open(dir, CATALOGUE_FILE, vfs, SQLITE_FILE_INSPECT, &salvage.from, reason);
     if (err == RD_OK) {
-        err = sqlite_file_format(salvage.from.db, &format);
+        err = catalogue_format(&salvage.from, &format);
     }
     if (err == RD_OK) {
         err = block_file_open(dir, false, false, &salvage.fd);
@@ -365,6 +435,11 @@ static enum rd_err write_anew(const char *dir, const char *vfs, const struct sta
     if (err == RD_OK) {
         err = catalogue_maps(&salvage.from, true, salvage.old, &id);
     }
+    if (err == RD_OK) {
+        salvage.scan = (struct run_scan){.fd = salvage.fd, .reads_ahead = true};
+        err = catalogue_runs(&salvage.from, salvage.fd, true, &salvage.sections);
+    }
+    salvage.all = salvage.sections.count;
     for (int i = 0; i < STORE_SPACES; i++) {
         salvage.all += salvage.old[i].count;
     }
@@ -372,7 +447,7 @@ static enum rd_err write_anew(const char *dir, const char *vfs, const struct sta
         err = open_new(&salvage, dir, vfs, number_of(&salvage, merged), reason);
     }
     if (err == RD_OK) {
-        err = sqlite_file_raise_format(salvage.to.db, format);
+        err = catalogue_raise_level(&salvage.to, format.level);
     }
     if (err == RD_OK) {
         err = copy_all(&salvage, merged);
@@ -382,6 +457,8 @@ static enum rd_err write_anew(const char *dir, const char *vfs, const struct sta
     for (int i = 0; i < STORE_SPACES; i++) {
         block_map_drop(&salvage.old[i]);
     }
+    sections_drop(&salvage.sections);
+    run_scan_free(&salvage.scan);
     block_room_free(&salvage.room);
     if (salvage.fd >= 0) {
         close(salvage.fd);

@@ -13,7 +13,8 @@ static void drop_maps(struct table_snapshot *snapshot) {
     for (int i = 0; i < STORE_SPACES; i++) {
         block_map_drop(&snapshot->table.maps[i]);
     }
-    block_room_free(&snapshot->table.scanned);
+    sections_drop(&snapshot->table.sections);
+    run_scan_free(&snapshot->table.scanned);
 }
 
 bool table_snapshot_want(struct table_snapshot *snapshot, void (*on_moment)(void *arg), void *arg) {
@@ -52,14 +53,14 @@ static bool may_grow_to(int fd, uint64_t bytes) {
            (uint64_t)file.st_blocks * 512 + (uint64_t)disk.f_bavail * disk.f_frsize >= bytes;
 }
 
-void table_snapshot_take(struct table_snapshot *snapshot, const struct block_map *maps, int fd,
-                         uint64_t spare) {
+void table_snapshot_take(struct table_snapshot *snapshot, const struct block_map *maps,
+                         const struct sections *sections, int fd, uint64_t spare) {
     enum table_snapshot_state merging = SNAPSHOT_MERGING;
-    enum rd_err err = RD_OK;
-    uint64_t bytes = 0;
     if (snapshot->state != SNAPSHOT_MERGING) {
         return;
     }
+    enum rd_err err = sections_copy(&snapshot->table.sections, sections);
+    uint64_t bytes = sections_bytes(sections);
     snapshot->table.fd = fd;
     for (int i = 0; i < STORE_SPACES && err == RD_OK; i++) {
         err = copy_map(&snapshot->table.maps[i], &maps[i], &bytes);
@@ -84,6 +85,10 @@ static enum rd_err add_row(struct page *page, const struct block_row *from) {
                             .sub_len = from->at.sub_len,
                             .is_live = from->live,
                             .due_ms = from->due_ms};
+    if (from->erased) { /* it only says how far the scan has come */
+        row.err = RD_ENOTFOUND;
+        return page_add(page, &row);
+    }
     enum rd_err err = blob_new(from->value, from->value_len, &row.value);
     return err == RD_OK ? page_add(page, &row) : err;
 }
@@ -93,6 +98,7 @@ enum rd_err table_snapshot_scan(struct table_snapshot *snapshot, const struct st
                                 struct page *page) {
     struct table_scan scan;
     enum rd_err err = table_scan_begin(&snapshot->table, range, behind, &scan);
+    scan.shows_erased = range->places;
     while (err == RD_OK && page->count < max_rows && page->bytes < max_bytes) {
         struct block_row row;
         uint16_t last_slot;

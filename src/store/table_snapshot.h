@@ -42,15 +42,16 @@ bool table_snapshot_want(struct table_snapshot *snapshot, void (*on_moment)(void
 /* The active memtable is about to be frozen for a snapshot that is WANTED. */
 void table_snapshot_freeze(struct table_snapshot *snapshot);
 
-/* For the merger, when it has written the blocks of `maps` (STORE_SPACES) to the file `fd`: makes
- * them the snapshot if that is MERGING. `spare`: so many bytes of the disk must stay free. */
-void table_snapshot_take(struct table_snapshot *snapshot, const struct block_map *maps, int fd,
-                         uint64_t spare);
+/* For the merger, when it has written `maps` (STORE_SPACES) and `sections` to the file
+ * `fd`: makes them the snapshot if that is MERGING. `spare` bytes of the disk must stay free. */
+void table_snapshot_take(struct table_snapshot *snapshot, const struct block_map *maps,
+                         const struct sections *sections, int fd, uint64_t spare);
 
 /* Gives up the snapshot, if there is one; for either thread. */
 void table_snapshot_lose(struct table_snapshot *snapshot);
 
-/* As store_ops.scan, of one that was READY. Errors: RD_EAGAIN (it is LOST), RD_ENOMEM. */
+/* As store_ops.scan, of one that was READY; with range->places any row may be an erasure
+ * (RD_ENOTFOUND). Errors: RD_EAGAIN (it is LOST), RD_ENOMEM. */
 enum rd_err table_snapshot_scan(struct table_snapshot *snapshot, const struct store_range *range,
                                 const struct store_key *behind, size_t max_rows, size_t max_bytes,
                                 struct page *page);

@@ -12,8 +12,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static bool same(const struct block_row *a, const struct block_row *b) {
     return row_same(&a->at, &b->at) && a->place == b->place && a->digest == b->digest &&
-           a->due_ms == b->due_ms && a->live == b->live && a->value_len == b->value_len &&
-           memcmp(a->value, b->value, a->value_len) == 0;
+           a->due_ms == b->due_ms && a->live == b->live && a->erased == b->erased &&
+           a->value_len == b->value_len && memcmp(a->value, b->value, a->value_len) == 0;
 }
 
 static void must_lie_inside(const struct block_row *row, const uint8_t *from, const uint8_t *end) {
@@ -58,5 +58,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         from = reader.at;
     }
     assert(err == (from == all.end ? RD_ENOTFOUND : RD_ECORRUPT));
+    assert(block_is_whole(all) == (err == RD_ENOTFOUND));
     return 0;
 }

@@ -87,7 +87,11 @@ enum rd_err rig_start(struct rig *rig, char reason[STORE_REASON_BYTES]) {
     if (rig->engine == RIG_COLLIDING) {
         conf.ignored_hash_bits = ~(uint64_t)1;
     }
-    return store_open(&conf, &rig->store, reason);
+    enum rd_err err = store_open(&conf, &rig->store, reason);
+    if (err == RD_OK && !rig->stays_flat) {
+        store_allow_runs(rig->store);
+    }
+    return err;
 }
 
 static bool has_blocks(const struct rig *rig) {

@@ -185,12 +185,85 @@ START_TEST(a_catalogue_that_is_written_anew_keeps_it) {
 }
 END_TEST
 
+enum { MANY = 200 };
+
+/* Writes far more than a memtable holds, or erases it all. Returns the format after that. */
+static int format_after_many(unsigned level, bool erase) {
+    rig.memtable_bytes = 2000;
+    start();
+    store_set_level(rig.store, level);
+    for (unsigned key = 0; key < MANY; key++) {
+        MUST(rig_put(&rig, address(&key), erase ? NULL : &key, sizeof key) == RD_OK);
+        MUST(key % 50 < 49 || (rig_commit(&rig) == RD_OK && rig_merge(&rig) == RD_OK));
+    }
+    rig_reopen(&rig);
+    for (unsigned key = 0; key < MANY; key++) {
+        MUST(has(key) == !erase);
+    }
+    stop();
+    return swap_format(0);
+}
+
+START_TEST(it_says_whether_there_are_runs) {
+    ck_assert_int_eq(format_after_many(0, false), 10);
+    ck_assert_int_eq(format_after_many(0, true), 8);
+    ck_assert_int_eq(format_after_many(0, false), 10);
+    live_and_die(store_what_needs_it);
+    ck_assert_int_eq(swap_format(0), 11);
+    ck_assert_int_eq(table_mark_damaged(rig.dir, true), RD_OK);
+    start();
+    expect(MANY - 1);
+    stop();
+    ck_assert_int_eq(swap_format(0), 11);
+    ck_assert_int_eq(format_after_many(0, true), 9);
+}
+END_TEST
+
+static void change_catalogue(const char *sql) {
+    struct catalogue catalogue;
+    MUST(catalogue_open(rig.dir, CATALOGUE_FILE, NULL, SQLITE_FILE_SERVE, &catalogue, reason) ==
+         RD_OK);
+    MUST(sqlite_file_run(catalogue.db, sql) == RD_OK);
+    catalogue_close(&catalogue);
+}
+
+START_TEST(runs_begin_only_when_they_are_allowed) {
+    rig.stays_flat = true;
+    ck_assert_int_eq(format_after_many(0, false), 8);
+    rig.stays_flat = false;
+    ck_assert_int_eq(format_after_many(1, false), 11);
+    rig.stays_flat = true;
+    ck_assert_int_eq(format_after_many(1, false), 11);
+}
+END_TEST
+
+START_TEST(one_copy_of_the_manifest_is_enough) {
+    ck_assert_int_eq(format_after_many(0, false), 10);
+    change_catalogue(_i == 0 ? "UPDATE manifest SET checksum=1" : "UPDATE runs SET checksum=1");
+    ck_assert_uint_eq(store_blocks_check(rig.dir, stdout), 1);
+    start();
+    expect(MANY - 1);
+}
+END_TEST
+
+/* The node must not take its table for empty, and write over it. */
+START_TEST(runs_without_a_manifest_are_refused) {
+    static const char *const harms[] = {"UPDATE manifest SET checksum=1; DELETE FROM runs",
+                                        "DROP TABLE manifest; DROP TABLE runs",
+                                        "PRAGMA user_version=8"};
+    ck_assert_int_eq(format_after_many(0, false), 10);
+    change_catalogue(harms[_i]);
+    ck_assert_int_eq(rig_start(&rig, reason), RD_ECORRUPT);
+    ck_assert_msg(strstr(reason, "data.db is damaged") != NULL, "%s", reason);
+}
+END_TEST
+
 static const struct {
     int format;
     const char *why;
 } others[] = {
-    {5, "has format 5, this release reads only 6 to 9: start an older one"},
-    {10, "has format 10, this release reads only 6 to 9: start a newer one"},
+    {5, "has format 5, this release reads only 6 to 11: start an older one"},
+    {12, "has format 12, this release reads only 6 to 11: start a newer one"},
 };
 
 START_TEST(other_formats_are_refused_in_words) {
@@ -209,6 +282,10 @@ int main(void) {
     tcase_add_test(tcase, a_crash_in_between_loses_nothing);
     tcase_add_test(tcase, power_fails_while_it_rises);
     tcase_add_test(tcase, a_catalogue_that_is_written_anew_keeps_it);
+    tcase_add_test(tcase, it_says_whether_there_are_runs);
+    tcase_add_test(tcase, runs_begin_only_when_they_are_allowed);
+    tcase_add_loop_test(tcase, one_copy_of_the_manifest_is_enough, 0, 2);
+    tcase_add_loop_test(tcase, runs_without_a_manifest_are_refused, 0, 3);
     tcase_add_loop_test(tcase, other_formats_are_refused_in_words, 0, 2);
     suite_add_tcase(suite, tcase);
     return test_run(suite);

@@ -31,6 +31,12 @@ static void setup(void) {
     rig_make_dir(&rig);
 }
 
+/* The rows are more than a memtable holds, so the table gets runs. */
+static void setup_runs(void) {
+    setup();
+    rig.memtable_bytes = 2400;
+}
+
 static void setup_sqlite(void) {
     setup();
     rig.engine = RIG_SQLITE;
@@ -167,6 +173,9 @@ static void live(enum store_fsync mode) {
             ck_assert(n != 9 || rig.engine == RIG_SQLITE || room_taken() > 100000);
         }
     }
+    struct store_stats stats;
+    store_stats(rig.store, &stats);
+    ck_assert((stats.runs > 0) == (rig.memtable_bytes < KEYS * VALUE));
     store_close(&rig.store);
     ck_assert(rig.engine == RIG_SQLITE || room_taken() < 50000);
 }
@@ -705,6 +714,15 @@ int main(void) {
         tcase_add_loop_test(both, failing_reads_pass, 0, 2);
         suite_add_tcase(suite, both);
     }
+    TCase *runs = tcase_create("runs");
+    tcase_set_timeout(runs, 600);
+    tcase_add_checked_fixture(runs, setup_runs, teardown);
+    const int some = 3 * SHIM_LOSE_SOME + STORE_FSYNC_ALWAYS;
+    tcase_add_loop_test(runs, power_failures_leave_a_prefix, test_long() ? 0 : some,
+                        test_long() ? 9 : some + 1);
+    tcase_add_loop_test(runs, power_fails_again_and_again, 0, test_long() ? 120 : 3);
+    tcase_add_loop_test(runs, a_failing_disk_loses_nothing, 0, (test_long() ? 4 : 1) * SHIM_OPS);
+    suite_add_tcase(suite, runs);
     TCase *tcase = tcase_create("journals and merges");
     tcase_set_timeout(tcase, 300);
     tcase_add_checked_fixture(tcase, setup, teardown);

@@ -143,7 +143,7 @@ START_TEST(a_loose_table_is_packed_once) {
     enum { KEYS = 4000, APART = 28 };
     static const char value[1100];
     const size_t len = _i == 0 ? 230 : sizeof value;
-    rig = (struct rig){.engine = RIG_BLOCKS, .memtable_bytes = 400000};
+    rig = (struct rig){.engine = RIG_BLOCKS, .memtable_bytes = 400000, .stays_flat = true};
     rig_make_dir(&rig);
     ck_assert_int_eq(rig_start(&rig, reason), RD_OK);
     for (unsigned round = 0; round < APART; round++) {

@@ -77,9 +77,9 @@ START_TEST(a_damaged_block_loses_its_own_rows) {
         merge_rows();
         ck_assert(table_is_damaged(dir)); /* whatever happens now, the next start counts anew */
         save(true);
-        ck_assert(writer.lost_any);
+        ck_assert(writer.notes.lost_any);
         for (unsigned i = from; i < end; i++) {
-            ck_assert((writer.lost[spots[i].at.slot / 8] >> spots[i].at.slot % 8 & 1) != 0);
+            ck_assert((writer.notes.lost[spots[i].at.slot / 8] >> spots[i].at.slot % 8 & 1) != 0);
         }
         adopt();
         expect_blocks();
@@ -122,10 +122,10 @@ START_TEST(a_block_that_the_disk_cannot_read) {
     for (int tries = 0; tries < 3; tries++) {
         ck_assert_int_eq(table_merge_rows(&writer, rows, mem.count, &progress), RD_EIO);
     }
-    writer.unread_since_us = 1; /* long ago */
+    writer.notes.unread_since_us = 1; /* long ago */
     ck_assert_int_eq(table_merge_rows(&writer, rows, mem.count, &progress), RD_OK);
     free(rows);
-    ck_assert(writer.lost_any);
+    ck_assert(writer.notes.lost_any);
     save(true);
     adopt();
     bad_at = -1;

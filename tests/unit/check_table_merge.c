@@ -247,8 +247,9 @@ START_TEST(no_memory_for_a_long_row) {
         ck_assert_int_eq(oom_stop(), 1);
         ck_assert_int_eq(err, RD_ENOMEM);
     }
+    ck_assert_int_eq(table_scan_begin(&reader, &all, NULL, &scan), RD_OK);
     oom_fail_at(1);
-    enum rd_err err = table_scan_begin(&reader, &all, NULL, &scan);
+    enum rd_err err = table_scan_next(&scan, &(struct block_row){0}, &(uint16_t){0});
     ck_assert_int_eq(oom_stop(), 1);
     ck_assert_int_eq(err, RD_ENOMEM);
     expect_all(now);
@@ -269,5 +270,10 @@ int main(void) {
     tcase_add_test(tcase, memory_runs_out);
     tcase_add_test(tcase, no_memory_for_a_long_row);
     suite_add_tcase(suite, tcase);
+    TCase *runs = tcase_create("runs");
+    tcase_set_timeout(runs, 60);
+    tcase_add_checked_fixture(runs, setup_with_runs, teardown);
+    tcase_add_loop_test(runs, merges_agree_with_an_array, 0, test_long() ? 200 : test_share(4));
+    suite_add_tcase(suite, runs);
     return test_run(suite);
 }

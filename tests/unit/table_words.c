@@ -20,6 +20,7 @@ char reason[STORE_REASON_BYTES];
 struct memtable mem;
 struct table_writer writer;
 struct table reader;
+static uint64_t memtable_bytes; /* 0: the table stays flat */
 
 /* ---- addresses ------------------------------------------------------------------------------------- */
 
@@ -66,7 +67,8 @@ void open_table(void) {
     ck_assert_msg(err == RD_OK, "%s", reason);
     err = table_open(dir, NULL, SQLITE_FILE_SHARE, &reader, reason);
     ck_assert_msg(err == RD_OK, "%s", reason);
-    ck_assert_int_eq(table_writer_serve(&writer, dir, &reader, 0), RD_OK);
+    ck_assert_int_eq(table_writer_serve(&writer, dir, &reader, memtable_bytes), RD_OK);
+    writer.may_begin_runs = memtable_bytes > 0;
 }
 
 void close_table(void) {
@@ -92,8 +94,14 @@ void setup(void) {
     open_table();
 }
 
+void setup_with_runs(void) {
+    memtable_bytes = 60000;
+    setup();
+}
+
 void teardown(void) {
     char path[400];
+    memtable_bytes = 0;
     close_table();
     memtable_free(&mem);
     DIR *files = opendir(dir);
@@ -118,6 +126,9 @@ void expect_gets(const struct state *model, unsigned step) {
     for (unsigned i = (unsigned)prng_below(&prng, step); i < ROWS; i += step) {
         struct store_key at = address(&spots[i]);
         struct row_value row;
+        if (i % 2 == 0) {
+            table_expect(&reader, at.space, &spots[i].place, 1);
+        }
         enum rd_err err = table_get(&reader, &at, row_place(&at), true, &row);
         MUST(err == (model[i].there ? RD_OK : RD_ENOTFOUND));
         if (err == RD_OK) {
@@ -172,7 +183,7 @@ static int due_order(const void *a, const void *b) {
     return due != other ? (due < other ? -1 : 1) : (left > right) - (left < right);
 }
 
-static void expect_due(const struct state *model) {
+void expect_due(const struct state *model) {
     unsigned order[ROWS];
     size_t count = 0;
     enum rd_err err;
@@ -225,15 +236,23 @@ static void expect_block(enum store_space space, const struct block_ref *ref, ui
 uint64_t expect_blocks(void) {
     static uint8_t used[MOST_UNITS];
     uint64_t bytes = 0;
+    struct table_extent extent;
     memset(used, 0, sizeof used);
-    for (int space = 0; space < STORE_SPACES; space++) {
-        const struct block_map *map = &reader.maps[space];
+    MUST(table_extent(&reader, &extent) == RD_OK);
+    for (size_t i = 0; i < extent.count; i++) {
+        const struct block_map *map = &extent.maps[i];
+        const enum store_space space = i < STORE_SPACES ? (enum store_space)i : STORE_OBJECTS;
+        const bool has_rows = i + 1 < extent.count;
         struct block_position at = {0, 0};
-        block_map_check(map);
+        if (has_rows) {
+            block_map_check(map);
+        }
         for (const struct block_ref *ref; (ref = block_map_at(map, at)) != NULL;) {
             at = block_map_next(map, at);
             const struct block_ref *next = block_map_at(map, at);
-            expect_block((enum store_space)space, ref, next == NULL ? UINT64_MAX : next->first);
+            if (has_rows) {
+                expect_block(space, ref, next == NULL ? UINT64_MAX : next->first);
+            }
             size_t end = ref->unit + (ref->bytes + BLOCK_BYTES - 1) / BLOCK_BYTES;
             MUST(end <= MOST_UNITS);
             for (size_t unit = ref->unit; unit < end; unit++) {
@@ -243,6 +262,7 @@ uint64_t expect_blocks(void) {
             bytes += ref->bytes;
         }
     }
+    table_extent_free(&extent);
     return bytes;
 }
 

@@ -37,6 +37,7 @@ extern struct table reader;
 
 /* Before and after each test: an open table without rows. */
 void setup(void);
+void setup_with_runs(void); /* it gets them as soon as it has 60 KB */
 void teardown(void);
 
 void open_table(void);
@@ -52,6 +53,9 @@ bool same(const struct block_row *row, unsigned i, const struct state *state);
 void expect_gets(const struct state *model, unsigned step);
 void expect_scans(const struct state *model);
 void expect_all(const struct state *model);
+
+/* The catalogue lists the rows that are due, and no others. */
+void expect_due(const struct state *model);
 
 /* The blocks are sound, and no two lie in one place. Returns the bytes of all of them. */
 uint64_t expect_blocks(void);

@@ -218,6 +218,8 @@ static const struct info_field persistence_fields[] = {
           "The 99th percentile of the time that recent syncs took.", .metric = "store_fsync_p99"),
     COUNTER("store_delayed_us", store.delayed_us, MICROSECONDS,
             "Time that commits waited because a merge was behind.", .metric = "store_delayed"),
+    COUNTER("store_merge_bytes", store.merge_bytes, BYTES, "What merges have written."),
+    GAUGE("store_runs", store.runs, PLAIN, "Sorted runs of the table; 0 while it is flat."),
     LABEL("storage_engine", disk.engine,
           "`blocks` or `sqlite`: the engine of the data in `dir`. With `sqlite` the fields "
           "about memtables and merges are 0."),
