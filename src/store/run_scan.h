@@ -54,8 +54,8 @@ void run_scan_section(struct run_scan *scan, const struct section *section, unsi
  * RD_EIO, RD_ENOMEM. */
 enum rd_err run_scan_skip(struct run_scan *scan, const struct store_key *at);
 
-/* The next row, borrowed until the next call; RD_ENOTFOUND: there are no more. After RD_ECORRUPT the
- * next call goes on behind the damaged block; after RD_EIO and RD_ENOMEM it tries again. */
+/* The next row, borrowed until the next call; RD_ENOTFOUND: there are no more. After RD_ECORRUPT
+ * the next call goes on behind the damaged block; after RD_EIO and RD_ENOMEM it tries again. */
 enum rd_err run_scan_next(struct run_scan *scan, struct block_row *out);
 
 /* After RD_EIO: treats that block as damaged. */

@@ -50,8 +50,8 @@ static unsigned kept_for_garbage(const struct section *section, uint64_t new_byt
 }
 
 /* How many to keep, `least` or more but not all. A compaction is worth the more, the more its
- * largest run grows by it. Twice the growth may cost eight times the bytes: by growth alone all runs
- * would be rewritten long before they must. */
+ * largest run grows by it. Twice the growth may cost eight times the bytes: by growth alone all
+ * runs would be rewritten long before they must. */
 static unsigned kept_for_growth(const struct section *section, uint64_t new_bytes, unsigned least) {
     unsigned kept = least;
     uint64_t bytes = new_bytes, largest = 1;

@@ -39,8 +39,8 @@ struct runs_policy {
 /* The size that sections should have in a table of `table_bytes`; never 0. */
 uint64_t runs_section_bytes(uint64_t table_bytes, uint64_t memtable_bytes);
 
-/* Completes `plans`, one for each section, and moves the turn on. The garbage that the new rows make
- * must have been counted. Returns the size that sections should have afterwards. */
+/* Completes `plans`, one for each section, and moves the turn on. The garbage that the new rows
+ * make must have been counted. Returns the size that sections should have afterwards. */
 uint64_t runs_plan(const struct sections *sections, struct runs_policy *policy,
                    struct section_plan *plans);
 

@@ -98,6 +98,14 @@ START_TEST(many_runs_agree_with_an_array) {
 }
 END_TEST
 
+START_TEST(a_filter_that_errs_hides_nothing) {
+    make_runs();
+    const struct bloom *filter = &reader.sections.all[1].filters[3];
+    memset(filter->buckets, 0xff, bloom_bytes(filter));
+    expect_gets(now, 1);
+}
+END_TEST
+
 static void flip_a_bit(const struct block_ref *ref) {
     const off_t where = (off_t)ref->unit * BLOCK_BYTES + (off_t)prng_below(&prng, ref->bytes);
     uint8_t byte;
@@ -220,6 +228,27 @@ START_TEST(a_merge_that_finds_damage_takes_all_runs) {
 }
 END_TEST
 
+/* The disk gives the block again, but the counts were made without it. Then its run has to be
+ * compacted when there is no budget. */
+START_TEST(a_block_that_was_given_up_stays_so) {
+    make_runs();
+    for (unsigned round = 0; round <= SECTION_RUNS_MOST; round++) {
+        const struct section *section = &reader.sections.all[0];
+        if (section->count == SECTION_RUNS_MOST) {
+            run_lose(section->runs[SECTION_RUNS_MOST - 1], 0);
+            ck_assert_uint_eq(forget_rows(RD_ENOTFOUND), 2);
+            expect_gets(now, 1);
+        }
+        put(2 * round, false, 10);
+        put(2 * round + 1, false, 10);
+        writer.policy.room = RUNS_ROOM_FOR_NONE;
+        merge();
+    }
+    ck_assert_uint_lt(reader.sections.all[0].count, 10);
+    expect_gets(now, 1);
+}
+END_TEST
+
 START_TEST(the_catalogue_has_a_copy_of_each_index) {
     sqlite3_int64 copies = 0;
     make_runs();
@@ -294,6 +323,20 @@ static void ignore_moment(void *arg) {
     (void)arg;
 }
 
+/* The rows that a backup gets. */
+static size_t snapshot_rows(void) {
+    const struct store_range range = {STORE_OBJECTS, 0, SLOT_COUNT - 1, true};
+    struct page page = {0};
+    size_t rows = 0;
+    MUST(table_snapshot_scan(&writer.snapshot, &range, NULL, SIZE_MAX, SIZE_MAX, &page) == RD_OK);
+    for (size_t i = 0; i < page.count; i++) {
+        rows += page.rows[i].err == RD_OK;
+    }
+    MUST(rows < page.count); /* erasures fill a page too, so that each takes little time */
+    page_free(&page);
+    return rows;
+}
+
 START_TEST(a_snapshot_outlives_compactions) {
     static struct state before[ROWS];
     make_runs();
@@ -307,6 +350,11 @@ START_TEST(a_snapshot_outlives_compactions) {
     }
     ck_assert_int_eq(writer.snapshot.state, SNAPSHOT_READY);
     ck_assert_uint_eq(expect_objects(&writer.snapshot.table, before), 0);
+    size_t rows = 0;
+    for (unsigned i = 0; spots[i].at.space == STORE_OBJECTS; i++) {
+        rows += before[i].there;
+    }
+    ck_assert_uint_eq(snapshot_rows(), rows);
     expect_all(now);
 }
 END_TEST
@@ -385,6 +433,8 @@ int main(void) {
     tcase_add_loop_test(tcase, many_runs_agree_with_an_array, 0, test_long() ? 100 : 2);
     tcase_add_loop_test(tcase, damage_brings_back_no_old_version, 0, 16);
     tcase_add_loop_test(tcase, a_merge_that_finds_damage_takes_all_runs, 0, 2);
+    tcase_add_test(tcase, a_filter_that_errs_hides_nothing);
+    tcase_add_test(tcase, a_block_that_was_given_up_stays_so);
     tcase_add_test(tcase, the_catalogue_has_a_copy_of_each_index);
     tcase_add_test(tcase, losing_all_of_a_merge_costs_only_its_rows);
     tcase_add_test(tcase, a_full_disk_puts_compactions_off);

@@ -82,7 +82,8 @@ void reopen(void) {
 }
 
 void setup(void) {
-    const char *tmp = access("/dev/shm", W_OK) == 0 ? "/dev/shm" : "/tmp";
+    /* table_expect reads nothing from a tmpfs, and with runs it has to choose among blocks. */
+    const char *tmp = memtable_bytes == 0 && access("/dev/shm", W_OK) == 0 ? "/dev/shm" : "/tmp";
     snprintf(dir, sizeof dir, "%s/rd-table-XXXXXX", tmp);
     ck_assert_ptr_nonnull(mkdtemp(dir));
     prng_seed(&prng, 1);
