@@ -386,44 +386,81 @@ static void ignore_scanned(void *arg, uint64_t token, enum rd_err err, const str
     (void)end;
 }
 
-static void commit_batches(struct store *store, struct blob *value, unsigned batches) {
-    const struct store_handler handler = {ignore_got, ignore_done, ignore_scanned};
-    for (unsigned batch = 0; batch < batches; batch++) {
+static const struct store_handler ignoring = {ignore_got, ignore_done, ignore_scanned};
+
+/* Borrows `key`. */
+static struct store_key row_address(unsigned number, char key[20]) {
+    snprintf(key, 20, "key:%012u", number);
+    return (struct store_key){
+        .space = STORE_OBJECTS, .slot = (uint16_t)(number % 50 * 300), .key = key, .key_len = 16};
+}
+
+static void commit_batches(struct store *store, struct blob *value, unsigned first, unsigned end) {
+    for (unsigned batch = first; batch < end; batch++) {
         for (unsigned i = 0; i < 50; i++) {
             char key[20];
-            snprintf(key, sizeof key, "key:%012u", batch * 50 + i);
             const struct store_put put = {
-                .at = {.space = STORE_OBJECTS,
-                       .slot = (uint16_t)(i * 300),
-                       .key = key,
-                       .key_len = 16},
-                .value = value,
-                .is_live = true,
-            };
+                .at = row_address(batch * 50 + i, key), .value = value, .is_live = true};
             if (store_put(store, &put) != RD_OK) {
                 die("cannot put");
             }
         }
         store_commit(store, batch);
-        store_poll(store, &handler, NULL, SIZE_MAX);
+        store_poll(store, &ignoring, NULL, SIZE_MAX);
     }
 }
 
-static void measure_commit(const char *dir) {
-    struct store_conf conf = {.dir = dir, .fsync = STORE_FSYNC_NO};
+/* A store without a cache, and a value to put into it. */
+static struct store *open_store(const char *dir, uint64_t memtable_bytes, struct blob **value) {
+    struct store_conf conf = {
+        .dir = dir, .fsync = STORE_FSYNC_NO, .memtable_bytes = memtable_bytes};
     struct store *store = NULL;
-    struct blob *value = NULL;
     char reason[STORE_REASON_BYTES] = "";
     char bytes[VALUE_BYTES] = "";
     if (mkdir(dir, 0700) != 0 || store_blocks_open(&conf, &store, reason) != RD_OK ||
-        blob_new(bytes, sizeof bytes, &value) != RD_OK) {
+        blob_new(bytes, sizeof bytes, value) != RD_OK) {
         die(reason);
     }
-    commit_batches(store, value, 4);
+    return store;
+}
+
+static void measure_commit(const char *dir) {
+    struct blob *value = NULL;
+    struct store *store = open_store(dir, 0, &value);
+    commit_batches(store, value, 0, 4);
     CALLGRIND_START_INSTRUMENTATION;
     CALLGRIND_ZERO_STATS;
-    commit_batches(store, value, ROUNDS);
+    commit_batches(store, value, 0, ROUNDS);
     dump("commit_50", ROUNDS * 50);
+    blob_unref(value);
+    store_close(&store);
+}
+
+static void measure_runs(const char *dir) {
+    enum { MERGES = 10, ROWS = MERGES * 50 };
+    struct blob *value = NULL;
+    struct store *store = open_store(dir, 16000, &value);
+    struct store_stats stats;
+    store_allow_runs(store);
+    for (unsigned batch = 0; batch < MERGES; batch++) {
+        commit_batches(store, value, batch, batch + 1);
+        if (store_blocks_merge(store) != RD_OK) {
+            die("cannot merge");
+        }
+    }
+    store_stats(store, &stats);
+    if (stats.runs < MERGES / 2) {
+        die("the table has too few runs");
+    }
+    CALLGRIND_START_INSTRUMENTATION;
+    CALLGRIND_ZERO_STATS;
+    for (unsigned i = 0; i < ROWS; i++) {
+        char key[20];
+        const struct store_key at = row_address(i, key);
+        store_get(store, &at, i);
+        store_poll(store, &ignoring, NULL, SIZE_MAX);
+    }
+    dump("read_from_runs", ROWS);
     blob_unref(value);
     store_close(&store);
 }
@@ -469,5 +506,7 @@ int main(int argc, char **argv) {
 
     snprintf(dir + len, sizeof dir - len, "/store");
     measure_commit(dir);
+    snprintf(dir + len, sizeof dir - len, "/runs");
+    measure_runs(dir);
     return 0;
 }
