@@ -527,20 +527,22 @@ static void change_slot(uint16_t slot, uint64_t old_digest, uint64_t new_digest)
 /* Asks for ranges that begin and end around all `slots`; returns how many answers are not what the leaves say. */
 static unsigned wrong_answers(const uint16_t *slots, size_t count) {
     static uint64_t leaves[SLOT_COUNT * STORE_LEAVES_PER_SLOT];
+    static const uint64_t none[STORE_LEAVES_PER_SLOT];
+    static int next_leafy[SLOT_COUNT + 1] = {[SLOT_COUNT] = SLOT_COUNT};
     unsigned wrong = 0;
     store_leaves(rig.store, 0, SLOT_COUNT - 1, leaves);
+    for (int slot = SLOT_COUNT - 1; slot >= 0; slot--) {
+        bool is_bare = memcmp(leaves + slot * STORE_LEAVES_PER_SLOT, none, sizeof none) == 0;
+        next_leafy[slot] = is_bare ? next_leafy[slot + 1] : slot;
+    }
     for (size_t n = 0; n < 9 * count * count; n++) {
         int first = slots[n / 9 / count] + (int)(n % 3) - 1;
         int last = slots[n / 9 % count] + (int)(n / 3 % 3) - 1;
         if (first < 0 || last < first || last >= SLOT_COUNT) {
             continue;
         }
-        size_t i = (size_t)first * STORE_LEAVES_PER_SLOT;
-        while (i < ((size_t)last + 1) * STORE_LEAVES_PER_SLOT && leaves[i] == 0) {
-            i++;
-        }
-        wrong += store_next_leafy(rig.store, (uint16_t)first, (uint16_t)last) !=
-                 i / STORE_LEAVES_PER_SLOT;
+        wrong += (int)store_next_leafy(rig.store, (uint16_t)first, (uint16_t)last) !=
+                 (next_leafy[first] <= last ? next_leafy[first] : last + 1);
     }
     return wrong;
 }

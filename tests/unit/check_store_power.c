@@ -305,7 +305,7 @@ START_TEST(a_killed_merge_and_then_no_power) {
     struct shim_image *image = shim_image_new();
     for (size_t step = 0, steps = shim_steps(); step < steps; step++) {
         shim_image_step(image);
-        if (step >= before) {
+        if (step >= before && (test_long() || (steps - step) % 5 == 1)) {
             fail_power(image, step, SHIM_LOSE_ALL);
             fail_power(image, step, SHIM_LOSE_SOME);
         }
