@@ -269,7 +269,9 @@ static void check_all(struct check *check) {
     check->problems += sqlite_file_check(check->table.catalogue.db, check->report);
     if (catalogue_bad_copies(&check->table.catalogue, check->table.fd, &check->table.sections) >
         0) {
-        problem(check, "runs", "a copy of an index is damaged, but the other one is whole");
+        problem(check, "runs",
+                "a copy of an index is damaged; "
+                "no row is lost by that, since the node uses the other copy");
     }
     check_journals(check);
     for (int space = 0; space < STORE_SPACES; space++) {

@@ -63,8 +63,8 @@ struct store_blocks {
     struct blob *read;   /* the last value read from memory: used again if nobody has kept it */
     struct blob *peeked; /* the last value of the table that was peeked at */
     enum store_fsync fsync;
-    struct catalogue_format format; /* as the start found it, but with the level of now */
-    uint64_t seq;                   /* of the newest commit */
+    unsigned format_level; /* the level that the folder's format has */
+    uint64_t seq;          /* of the newest commit */
     uint64_t memtable_limit;
     uint64_t journal_limit;
     uint64_t most_bytes, most_journal_bytes; /* of the active side: beyond them it takes no more */

@@ -36,7 +36,8 @@ enum rd_err late_new(int fd, struct late **out);
 /* Waits for those that read, and frees all; NULL is fine. Nulls. */
 void late_free(struct late **late);
 
-/* Asks for the row at `at`, whose row_place is `place`, in the blocks `where`, at least one; copies the address. Error: RD_ENOMEM. */
+/* Asks for the row at `at`, whose row_place is `place`, in the blocks `where`, at least one;
+ * copies the address. Error: RD_ENOMEM. */
 enum rd_err late_ask(struct late *late, const struct store_key *at, uint64_t place,
                      const struct block_sources *where, uint64_t token, uint64_t since);
 

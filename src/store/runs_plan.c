@@ -20,14 +20,6 @@ uint64_t runs_section_bytes(uint64_t table_bytes, uint64_t memtable_bytes) {
     return larger(bytes < most ? bytes : most, LEAST_SECTION_BYTES);
 }
 
-uint64_t runs_bytes(const struct section *section, unsigned oldest) {
-    uint64_t bytes = 0;
-    for (unsigned n = oldest; n < section->count; n++) {
-        bytes += section->runs[n]->bytes;
-    }
-    return bytes;
-}
-
 uint64_t runs_live_bytes(const struct section *section, unsigned oldest) {
     uint64_t bytes = 0;
     for (unsigned n = oldest; n < section->count; n++) {
@@ -118,7 +110,7 @@ static void plan_joins(const struct sections *sections, uint64_t section_bytes, 
     uint64_t spent = 0, joined = 0;
     bool follows_small = false;
     for (size_t i = 0; i < sections->count && spent < budget; i++) {
-        const uint64_t bytes = runs_bytes(&sections->all[i], 0) + plans[i].new_bytes;
+        const uint64_t bytes = section_run_bytes(&sections->all[i], 0) + plans[i].new_bytes;
         const bool is_small = bytes < section_bytes / SMALL_SHARE;
         if (is_small && follows_small && joined + bytes <= section_bytes) {
             plans[i - 1].joins = true;
@@ -149,7 +141,7 @@ uint64_t runs_plan(const struct sections *sections, struct runs_policy *policy,
         if (spent <= budget && policy->room != RUNS_ROOM_FOR_NONE) {
             plans[i].kept = kept_by_wish(section, &plans[i], most_bytes);
             plans[i].packs = policy->packs && is_loose(section);
-            spent += runs_bytes(section, plans[i].packs ? 0 : plans[i].kept);
+            spent += section_run_bytes(section, plans[i].packs ? 0 : plans[i].kept);
             policy->turn = i + 1;
         } else {
             plans[i].kept = kept_by_need(section, &plans[i]);

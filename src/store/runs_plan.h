@@ -44,8 +44,7 @@ uint64_t runs_section_bytes(uint64_t table_bytes, uint64_t memtable_bytes);
 uint64_t runs_plan(const struct sections *sections, struct runs_policy *policy,
                    struct section_plan *plans);
 
-/* The bytes of the runs from number `oldest` on: all, or those that are no garbage. */
-uint64_t runs_bytes(const struct section *section, unsigned oldest);
+/* The bytes of the runs from number `oldest` on that are no garbage. */
 uint64_t runs_live_bytes(const struct section *section, unsigned oldest);
 
 /* True if a merge that packs would find garbage to remove. */

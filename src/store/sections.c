@@ -106,12 +106,18 @@ size_t sections_runs(const struct sections *sections) {
     return count;
 }
 
+uint64_t section_run_bytes(const struct section *section, unsigned oldest) {
+    uint64_t bytes = 0;
+    for (unsigned n = oldest; n < section->count; n++) {
+        bytes += section->runs[n]->bytes;
+    }
+    return bytes;
+}
+
 uint64_t sections_bytes(const struct sections *sections) {
     uint64_t bytes = 0;
     for (size_t i = 0; i < sections->count; i++) {
-        for (unsigned n = 0; n < sections->all[i].count; n++) {
-            bytes += sections->all[i].runs[n]->bytes;
-        }
+        bytes += section_run_bytes(&sections->all[i], 0);
     }
     return bytes;
 }

@@ -53,6 +53,9 @@ size_t sections_find(const struct sections *sections, uint64_t place);
 /* The last place that belongs to section `i`. */
 uint64_t sections_last_place(const struct sections *sections, size_t i);
 
+/* The bytes of its runs from number `oldest` on. */
+uint64_t section_run_bytes(const struct section *section, unsigned oldest);
+
 /* The runs of all sections, and the bytes of their blocks. */
 size_t sections_runs(const struct sections *sections);
 uint64_t sections_bytes(const struct sections *sections);

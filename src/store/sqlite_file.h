@@ -24,7 +24,7 @@
  * refuse the folder. A new file has the oldest of these. */
 #define SQLITE_FILE_NEWEST_FORMAT 9
 
-/* While the blocks engine has its objects in sorted runs (sections.h), its format is so much higher. */
+/* While the blocks engine has sorted runs (sections.h), its format is so much higher. */
 #define SQLITE_FILE_RUNS_OFFSET 2
 
 /* The formats of the sqlite engine, one for each level, are so much higher. */

@@ -348,7 +348,7 @@ static enum rd_err raise_format(struct store_blocks *engine) {
     enum rd_err err = catalogue_raise_level(&engine->reader.catalogue, engine->store.level);
     sqlite3_busy_timeout(db, CATALOGUE_WAIT_MS);
     if (err == RD_OK) {
-        engine->format.level = engine->store.level;
+        engine->format_level = engine->store.level;
     }
     return err == RD_EEXIST ? RD_EIO : err;
 }
@@ -368,7 +368,7 @@ static enum rd_err commit_now(struct store_blocks *engine, const struct batch *b
         merger_wait(engine->merger, SLOW_WAIT_US);
         err = make_way(engine);
     }
-    if (err == RD_OK && engine->format.level < engine->store.level) {
+    if (err == RD_OK && engine->format_level < engine->store.level) {
         err = raise_format(engine);
     }
     if (err != RD_OK || (batch->count == 0 && !engine->probe)) {
@@ -610,12 +610,13 @@ static enum rd_err open_files(struct store_blocks *engine, const struct store_co
 static enum rd_err recover(struct store_blocks *engine, bool *pending, char *reason) {
     struct journal *journals[2] = {&engine->sides[0].journal, &engine->sides[1].journal};
     struct recovery plan = {.ask = engine->salvaged ? engine : NULL, .watch = &engine->watch};
+    struct catalogue_format format = {0};
     enum rd_err err = catalogue_merged(&engine->reader.catalogue, &engine->seq);
     if (err == RD_OK) {
-        err = catalogue_format(&engine->reader.catalogue, &engine->format);
+        err = catalogue_format(&engine->reader.catalogue, &format);
     }
     if (err == RD_OK) {
-        engine->store.level = engine->format.level;
+        engine->store.level = engine->format_level = format.level;
         err = recovery_counts(&engine->reader.catalogue, &engine->store);
         engine->merged_keys = engine->store.stats.live_keys;
     }
@@ -680,7 +681,8 @@ static enum rd_err start_threads(struct store_blocks *engine) {
     return err == RD_OK ? merger_new(&engine->writer, &engine->merger) : err;
 }
 
-/* Who has memory for a large cache has many keys: the more a merge brings, the less often each is rewritten. */
+/* Who has memory for a large cache has many keys: the more a merge brings, the less often each is
+ * rewritten. */
 static uint64_t memtable_bytes(const struct store_conf *conf) {
     uint64_t share = conf->cache_bytes / MEMTABLES_PER_CACHE;
     return share > MEMTABLE_BYTES ? share : MEMTABLE_BYTES;

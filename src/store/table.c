@@ -148,7 +148,8 @@ void table_where(const struct table *table, enum store_space space, uint64_t pla
     }
 }
 
-/* For each place the map of the newest run that may have it; NULL: none, or one with lost blocks. */
+/* For each place the map of the newest run that may have it; NULL: none, or one with
+ * lost blocks. */
 static void choose_runs(const struct table *table, const uint64_t *places, size_t count,
                         const struct block_map **maps) {
     struct bloom_probe probes[BLOCK_BATCH_MAX];

@@ -1,7 +1,7 @@
 /* The main table: all rows as of the last merge that its reader was given. Blocks of rows lie in a file of their own (block_file.h); a catalogue says where, and
  * which rows are due (catalogue.h). One thread reads; who merges is in table_merge.h.
  *
- * A space is flat: one map has all its rows. Only many objects are in sections (sections.h) instead.
+ * A space is flat: one map has all its rows. Only many objects are in sections (sections.h).
  */
 #ifndef RD_STORE_TABLE_H
 #define RD_STORE_TABLE_H

@@ -1,6 +1,7 @@
 /* Bringing a frozen memtable into the main table.
  *
- * A merge has two steps. First the rows are written as new blocks (flat_merge.h, runs_merge.h), and these are on disk; nothing refers to them yet. Then
+ * A merge has two steps. First the rows are written as new blocks (flat_merge.h, runs_merge.h),
+ * and these are on disk; nothing refers to them yet. Then
  * one transaction of the catalogue makes them the table. What fails is tried again from the step that failed. The reader goes on with the table as it was
  * until it is given the new one.
  */

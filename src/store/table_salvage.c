@@ -4,8 +4,9 @@
  *    happens, it is what counts. The old one's log is removed before the new one takes its name.
  * 2. Blocks stay where they are. Those that cannot be read are in the new catalogue no more, but for those of meta rows.
  *    In a run they stay, marked as lost, since they have to hide older rows (sections.h).
- * 3. One section or list of blocks after the other is copied. Every few seconds what was copied is brought to disk, with numbers in the table `state` that say of which old catalogue it is and how far it
- *    came; they are gone when it is complete.
+ * 3. One section or list of blocks after the other is copied. Every few seconds what was copied is
+ *    brought to disk, with numbers in the table `state` that say of which old catalogue it is and
+ *    how far it came; they are gone when it is complete.
  */
 #include "store/table_salvage.h"
 

@@ -1,5 +1,5 @@
-/* The fuzz as a test: some seeds hold, and a seed is the same run every time (every fifth is run twice, in the long run each). `redynamo-sim fuzz`
- * does the same with thousands. */
+/* The fuzz as a test: some seeds hold, and a seed is the same run every time (every fifth is run
+ * twice, in the long run each). `redynamo-sim fuzz` does the same with thousands. */
 #include "sim/fuzz.h"
 
 #include "tests/lib/run.h"

@@ -104,7 +104,7 @@ START_TEST(sections_follow_the_rows) {
     fill(2, 30);
     ck_assert_uint_gt(sections->count, 3 * before);
     for (size_t i = 0; i < sections->count; i++) {
-        ck_assert_uint_le(runs_bytes(&sections->all[i], 0), table_bytes() / 10);
+        ck_assert_uint_le(section_run_bytes(&sections->all[i], 0), table_bytes() / 10);
     }
     for (unsigned batch = 1; batch < 30; batch++) {
         (void)merge_batch(2, batch, true);
