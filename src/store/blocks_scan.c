@@ -222,12 +222,13 @@ static enum rd_err scan_finish(struct scan *scan, enum rd_err err) {
     return unreadable && scan->page->count > 0 ? RD_OK : err;
 }
 
-/* False: so many erased rows have been passed that the page ends with the address of this one. */
+/* False: so many erased rows have been passed that the page ends, with the address of this one if
+ * there is room. */
 static bool pass_erased(struct scan *scan, const struct store_key *at, enum rd_err *err) {
     if (!scan->range->places || ++scan->passed <= SCAN_PASSED_ROWS) {
         return true;
     }
-    *err = add_place(scan->page, at, 0, RD_ENOTFOUND);
+    *err = page_full(scan) ? RD_OK : add_place(scan->page, at, 0, RD_ENOTFOUND);
     return false;
 }
 

@@ -146,6 +146,10 @@ START_TEST(a_page_ends_among_many_erasures) {
     (void)merge_batch(1, 3, true);
     ck_assert_int_eq(engine_scan(rig.store, &range, NULL, SIZE_MAX, SIZE_MAX, &page), RD_OK);
     ck_assert(!page.end && page.rows[page.count - 1].err == RD_ENOTFOUND);
+    const size_t rows = page.count - 1; /* these fill the next page: the place has no room there */
+    page_free(&page);
+    ck_assert_int_eq(engine_scan(rig.store, &range, NULL, rows, SIZE_MAX, &page), RD_OK);
+    ck_assert(!page.end && page.count == rows);
     page_free(&page);
 }
 END_TEST
