@@ -15,6 +15,7 @@
 
 /* So many erased rows that are still in the table a page passes over; each costs a microsecond or two, and clients wait. */
 #define SCAN_PASSED_ROWS 300
+#define SCAN_PASSED_US 100 /* about what that takes in a scan of a range */
 
 /* The most rows that are prefetched at once. */
 #define ROWS_PREFETCHED 64

@@ -69,6 +69,7 @@ static void ask_page(struct leftovers *leftovers) {
         .last_slot = (uint16_t)(first + slots - 1),
         .after_slot = leftovers->after != NULL ? leftovers->after_slot : first,
         .after_key = leftovers->after != NULL ? blob_ref(leftovers->after) : NULL,
+        .places = true,
         .max_rows = PAGE_ROWS};
     leftovers->scanning = true;
     leftovers->asked_us = now_us(leftovers);
@@ -162,7 +163,8 @@ void leftovers_scanned(struct leftovers *leftovers, uint64_t token, enum rd_err 
         return;
     }
     for (size_t i = 0; i < count; i++)
-        erase(leftovers, &rows[i]);
+        if (rows[i].err != RD_ENOTFOUND)
+            erase(leftovers, &rows[i]);
     struct blob *after = NULL;
     if (count > 0 && blob_new(rows[count - 1].key.data, rows[count - 1].key.len, &after) == RD_OK) {
         blob_unref(leftovers->after);

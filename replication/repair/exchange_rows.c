@@ -108,6 +108,7 @@ static void scan_slot(struct exchange *x, uint64_t token, uint16_t slot, struct 
                                                    .last_slot = slot,
                                                    .after_slot = slot,
                                                    .after_key = blob_ref(after),
+                                                   .places = true,
                                                    .max_rows = PAGE_ROWS,
                                                    .max_bytes = PAGE_BYTES};
 }
@@ -145,6 +146,10 @@ void exchange_serve_rows(struct exchange *x, uint16_t member, const struct wire_
 static bool is_wanted(struct exchange *x, const struct scanned_row *row, uint16_t slot,
                       uint16_t leaves, uint64_t *digest) {
     const struct store_view *view = &x->core->view;
+    if (row->err == RD_ENOTFOUND) {
+        budget_work(x->budget, SCAN_PASSED_US);
+        return false;
+    }
     budget_spend(x->budget, ROW_COST + (row->value == NULL ? 0 : row->value->len));
     budget_work(x->budget, BUDGET_ROW_US);
     if ((leaves >> view->leaf_of(view->arg, slot, row->key) & 1) == 0)

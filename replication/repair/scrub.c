@@ -72,6 +72,7 @@ static void ask_page(struct scrub *scrub) {
                                                    .last_slot = scrub->slot,
                                                    .after_slot = scrub->slot,
                                                    .after_key = blob_ref(scrub->after),
+                                                   .places = true,
                                                    .max_rows = PAGE_ROWS,
                                                    .max_bytes = PAGE_BYTES};
 }
@@ -215,6 +216,10 @@ void scrub_scanned(struct scrub *scrub, uint64_t token, enum rd_err err,
     for (size_t i = 0; i < count; i++) {
         unsigned leaf = view->leaf_of(view->arg, scrub->slot, rows[i].key);
         uint64_t digest;
+        if (rows[i].err == RD_ENOTFOUND) {
+            budget_work(scrub->budget, SCAN_PASSED_US);
+            continue;
+        }
         budget_spend(scrub->budget, ROW_COST + (rows[i].value == NULL ? 0 : rows[i].value->len));
         budget_work(scrub->budget, BUDGET_ROW_US);
         if (scrub_digest(&rows[i], &digest)) {

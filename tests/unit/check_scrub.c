@@ -108,6 +108,23 @@ START_TEST(leaves_that_are_right_stay) {
 }
 END_TEST
 
+/* A page may end among erased rows, with only the name of one. */
+START_TEST(erased_rows_are_passed_in_steps) {
+    const struct scanned_row place = {
+        .slot = SLOT, .key = {(const uint8_t *)"1x", 2}, .err = RD_ENOTFOUND};
+    uint64_t token;
+    leaves[1] ^= 0xabcd;
+    begin(&token);
+    scrub_scanned(&scrub, token, RD_OK, &place, 1, false);
+    ck_assert_uint_eq(effects.count, 1);
+    ck_assert(effects.items[0].store_scan.places);
+    ck_assert_mem_eq(effects.items[0].store_scan.after_key->bytes, "1x", 2);
+    scrub_scanned(&scrub, scan_asked(), RD_OK, rows, LEAVES, true);
+    ck_assert_ptr_null(scrub_take_damaged(&scrub));
+    ck_assert_uint_eq(scrub_flush(&scrub), 1);
+}
+END_TEST
+
 START_TEST(one_that_has_drifted_is_set_right) {
     uint64_t token;
     leaves[1] ^= 0xabcd;
@@ -197,6 +214,7 @@ int main(void) {
     TCase *tcase = tcase_create("scrub");
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, leaves_that_are_right_stay);
+    tcase_add_test(tcase, erased_rows_are_passed_in_steps);
     tcase_add_test(tcase, one_that_has_drifted_is_set_right);
     tcase_add_test(tcase, one_that_moves_meanwhile_is_read_again);
     tcase_add_test(tcase, one_that_never_rests_is_given_up);
