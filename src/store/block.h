@@ -20,7 +20,8 @@
 /* A block has at most so many bytes, unless it has a single row, or rows that all share a place. Who reads a row copies a block and looks at half of it on average. */
 #define BLOCK_BYTES 2048u
 
-/* So many they had up to format 7 of data.db, and some still have. Only of longer ones it is sure that all their rows share a place. */
+/* So many they had up to format 7 of data.db, and may have in a sorted run. Only of longer ones it
+ * is sure that all their rows share a place. */
 #define BLOCK_LONG_BYTES 4096u
 
 /* No row has a higher place. */

@@ -9,8 +9,10 @@
 void block_builder_free(struct block_builder *builder) {
     free(builder->out);
     free(builder->marks);
-    *builder = (struct block_builder){
-        .writer = builder->writer, .on_block = builder->on_block, .arg = builder->arg};
+    *builder = (struct block_builder){.writer = builder->writer,
+                                      .on_block = builder->on_block,
+                                      .arg = builder->arg,
+                                      .doubles = builder->doubles};
 }
 
 /* The number of rows of the next block: as many as fit into `limit` bytes, at least one, and all of
@@ -25,10 +27,22 @@ static size_t cut(const struct block_builder *builder, size_t limit) {
     return best == 0 ? builder->count : best;
 }
 
+static size_t bytes_of(const struct block_builder *builder, size_t rows) {
+    return rows == builder->count ? builder->len : builder->marks[rows].at;
+}
+
+/* The same where more rows follow. A double block takes longer to read, so it has to hold a fifth
+ * more than two single ones. */
+static size_t cut_full(const struct block_builder *builder) {
+    const size_t single = cut(builder, BLOCK_BYTES);
+    const size_t twice = builder->doubles ? cut(builder, BLOCK_LONG_BYTES) : single;
+    return bytes_of(builder, twice) * 5 >= 2 * bytes_of(builder, single) * 6 ? twice : single;
+}
+
 /* Writes the first rows as a block. */
 static enum rd_err put_block(struct block_builder *builder, size_t rows) {
     struct block_ref ref;
-    size_t len = rows == builder->count ? builder->len : builder->marks[rows].at;
+    size_t len = bytes_of(builder, rows);
     enum rd_err err =
         block_write(builder->writer, builder->marks[0].place, builder->out, len, &ref);
     if (err == RD_OK) {
@@ -59,7 +73,7 @@ enum rd_err block_builder_flush(struct block_builder *builder) {
 /* Room for a row, to be filled. */
 static enum rd_err add(struct block_builder *builder, uint64_t place, size_t len, uint8_t **to) {
     if (builder->len > TWO_BLOCKS && place != builder->marks[builder->count - 1].place) {
-        enum rd_err err = put_block(builder, cut(builder, BLOCK_BYTES));
+        enum rd_err err = put_block(builder, cut_full(builder));
         if (err != RD_OK) {
             return err;
         }

@@ -14,8 +14,8 @@ static enum rd_err add_block(void *arg, const struct block_ref *ref, const uint8
 }
 
 void run_builder_init(struct run_builder *builder, struct block_writer *writer) {
-    *builder =
-        (struct run_builder){.blocks = {.writer = writer, .on_block = add_block, .arg = builder}};
+    *builder = (struct run_builder){
+        .blocks = {.writer = writer, .on_block = add_block, .arg = builder, .doubles = true}};
 }
 
 void run_builder_free(struct run_builder *builder) {

@@ -98,6 +98,34 @@ START_TEST(many_runs_agree_with_an_array) {
 }
 END_TEST
 
+/* Three of the longer rows share a double block; the short ones fill single blocks well. */
+START_TEST(blocks_are_well_filled) {
+    uint64_t bytes = 0, room = 0, doubles = 0;
+    for (int round = 0; round < 3; round++) {
+        for (unsigned i = 0; i < ROWS; i++) {
+            put(i, false, _i == 0 ? 150 : 1150);
+        }
+        merge();
+    }
+    for (size_t i = 0; i < reader.sections.count; i++) {
+        const struct section *section = &reader.sections.all[i];
+        const struct block_map *map = &section->runs[section->count - 1]->map;
+        for (struct block_position at = {0, 0}; at.list < map->count;
+             at = block_map_next(map, at)) {
+            const uint32_t len = block_map_at(map, at)->bytes;
+            bytes += len;
+            room += (len + BLOCK_BYTES - 1) / BLOCK_BYTES * BLOCK_BYTES;
+            doubles += len > BLOCK_BYTES ? len : 0;
+        }
+    }
+    ck_assert_uint_gt(bytes, room * 3 / 4);
+    ck_assert_int_eq(doubles > bytes / 2, _i == 1);
+    reopen();
+    expect_gets(now, 1);
+    expect_all(now);
+}
+END_TEST
+
 START_TEST(a_filter_that_errs_hides_nothing) {
     make_runs();
     const struct bloom *filter = &reader.sections.all[1].filters[3];
@@ -433,6 +461,7 @@ int main(void) {
     tcase_add_loop_test(tcase, many_runs_agree_with_an_array, 0, test_long() ? 100 : 2);
     tcase_add_loop_test(tcase, damage_brings_back_no_old_version, 0, 16);
     tcase_add_loop_test(tcase, a_merge_that_finds_damage_takes_all_runs, 0, 2);
+    tcase_add_loop_test(tcase, blocks_are_well_filled, 0, 2);
     tcase_add_test(tcase, a_filter_that_errs_hides_nothing);
     tcase_add_test(tcase, a_block_that_was_given_up_stays_so);
     tcase_add_test(tcase, the_catalogue_has_a_copy_of_each_index);

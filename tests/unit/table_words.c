@@ -218,7 +218,8 @@ void expect_due(const struct state *model) {
 /* ---- blocks ---------------------------------------------------------------------------------------- */
 
 /* A block has the rows of its part of the order, and is long only if they share a place. */
-static void expect_block(enum store_space space, const struct block_ref *ref, uint64_t end) {
+static void expect_block(enum store_space space, const struct block_ref *ref, uint64_t end,
+                         uint32_t most) {
     struct block_room room = {0};
     struct block_reader block;
     struct block_row row = {.place = ref->first};
@@ -229,7 +230,7 @@ static void expect_block(enum store_space space, const struct block_ref *ref, ui
         MUST(row.place >= last);
         last = row.place;
     }
-    MUST(last < end && (ref->bytes <= BLOCK_BYTES || last == ref->first));
+    MUST(last < end && (ref->bytes <= most || last == ref->first));
     block_room_free(&room);
 }
 
@@ -252,7 +253,8 @@ uint64_t expect_blocks(void) {
             at = block_map_next(map, at);
             const struct block_ref *next = block_map_at(map, at);
             if (has_rows) {
-                expect_block(space, ref, next == NULL ? UINT64_MAX : next->first);
+                expect_block(space, ref, next == NULL ? UINT64_MAX : next->first,
+                             i < STORE_SPACES ? BLOCK_BYTES : BLOCK_LONG_BYTES);
             }
             size_t end = ref->unit + (ref->bytes + BLOCK_BYTES - 1) / BLOCK_BYTES;
             MUST(end <= MOST_UNITS);
