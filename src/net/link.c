@@ -198,6 +198,9 @@ static size_t read_size(const struct link *link) {
 static void on_read(void *arg, ssize_t n) {
     struct link *link = arg;
     link->in_read = false;
+    if (link->tls != NULL && link->state != LINK_DOWN && link->handler.on_unflushed != NULL) {
+        link->handler.on_unflushed(link->handler.arg, link);
+    }
     if (link->state == LINK_DOWN || n == -EAGAIN || n == -EWOULDBLOCK || n == -EINTR) {
         return;
     }
@@ -439,8 +442,7 @@ static void on_written(void *arg, ssize_t n) {
     }
 }
 
-/* Apart, because most links have nothing to write most of the time, and should cost next to nothing then. */
-__attribute__((noinline)) static void begin_write(struct link *link) {
+static void begin_write(struct link *link) {
     if (!can_write(link) || link->state == LINK_DOWN || link->down_reason != NULL ||
         link->in_write || event_pending(link->writable, EV_WRITE, NULL)) {
         return;
@@ -466,9 +468,11 @@ static void release(struct link *link) {
 
 void link_flush(struct link *link) {
     release(link);
-    if (link->due > 0 || link->tls != NULL) {
-        begin_write(link);
-    }
+    begin_write(link);
+}
+
+bool link_is_flushed(const struct link *link) {
+    return link->count == 0 && !link_sends_pieces(link) && !can_write(link);
 }
 
 static void on_writable(evutil_socket_t fd, short what, void *arg) {

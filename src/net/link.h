@@ -53,6 +53,9 @@ struct link_handler {
      * RD_EPROTO, RD_ETOOBIG (what came is no frame or no TLS, or too long a one), RD_ENOMEM; `reason` is borrowed. Called only from the
      * loop and the volley, not by any function here. The link must not be freed in it either. */
     void (*on_down)(void *arg, struct link *link, enum rd_err err, const char *reason);
+    /* TLS has read something, and may have an answer for link_flush. NULL: all links are flushed
+     * in each turn anyway. */
+    void (*on_unflushed)(void *arg, struct link *link);
     void *arg;
 };
 
@@ -76,8 +79,12 @@ enum rd_err link_send_by(struct link *link, struct blob *frame, enum link_way wa
 bool link_sends_pieces(const struct link *link);
 
 /* Adds what is queued to the volley, which writes as much of it as the socket takes; the rest goes out as the peer reads. If the connection
- * broke, on_down follows from the loop. With TLS this also carries its handshake on: call it in each turn, whether anything is queued or not. */
+ * broke, on_down follows from the loop. With TLS this also carries its handshake on. Call it in
+ * each turn, unless link_is_flushed. */
 void link_flush(struct link *link);
+
+/* True if link_flush has nothing to do until the next link_send or on_unflushed. */
+bool link_is_flushed(const struct link *link);
 
 /* No more frames are read. What is queued still goes out; then, when the peer has hung up or after LINK_LINGER_MS, on_down
  * is called. */

@@ -31,6 +31,7 @@ struct dialled {
 };
 
 struct entry {
+    struct entry *prev, *next; /* in links->unflushed; prev NULL: it is not there */
     uint64_t id;
     struct links *links;
     struct link *link;
@@ -55,11 +56,26 @@ struct links {
     bool has_dead;
     struct entry **entries; /* in order of id */
     size_t count, cap;
+    struct entry
+        *unflushed; /* a list, so that a turn does not look at all links of a large cluster */
     uint64_t next_id;
     bool complained;
     uint64_t complained_us;
     struct links_stats stats; /* traffic: of links that are gone */
 };
+
+static void note_unflushed(struct entry *e) {
+    if (e->prev == NULL) {
+        DL_APPEND(e->links->unflushed, e);
+    }
+}
+
+static void note_flushed(struct entry *e) {
+    if (e->prev != NULL) {
+        DL_DELETE(e->links->unflushed, e);
+        e->prev = NULL;
+    }
+}
 
 static struct entry *find(const struct links *links, uint64_t id) {
     size_t low = 0;
@@ -174,6 +190,7 @@ static void add_traffic(struct links_stats *to, const struct link_stats *from) {
 
 static void entry_free(struct entry *e) {
     add_traffic(&e->links->stats, link_stats(e->link));
+    note_flushed(e);
     link_free(&e->link);
     free(e->dialled);
     free(e);
@@ -202,6 +219,11 @@ static void on_link_frame(void *arg, struct link *link, const struct resp_slice 
         return;
     }
     e->links->handler.on_frame(e->links->handler.arg, e->id, argv, argc, link_long(link));
+}
+
+static void on_link_unflushed(void *arg, struct link *link) {
+    (void)link;
+    note_unflushed(arg);
 }
 
 static void on_link_piece(void *arg, struct link *link) {
@@ -239,8 +261,11 @@ static bool add(struct links *links, int fd, struct dialled *dialled,
         close(fd);
         return false;
     }
-    const struct link_handler handler = {
-        .on_frame = on_link_frame, .on_piece = on_link_piece, .on_down = on_link_down, .arg = e};
+    const struct link_handler handler = {.on_frame = on_link_frame,
+                                         .on_piece = on_link_piece,
+                                         .on_unflushed = on_link_unflushed,
+                                         .on_down = on_link_down,
+                                         .arg = e};
     e->links = links;
     if (link_new(links->base, links->volley, fd, tls, &handler, &e->link) != RD_OK) {
         free(e);
@@ -253,6 +278,7 @@ static bool add(struct links *links, int fd, struct dialled *dialled,
     e->known = true;
     e->dialled = dialled;
     links->entries[links->count++] = e;
+    note_unflushed(e); /* TLS may begin its handshake */
     links->handler.on_up(links->handler.arg, e->id, dialled == NULL ? 0 : dialled->dial, host);
     return true;
 }
@@ -369,6 +395,7 @@ void links_send(struct links *links, uint64_t link, struct blob *frame) {
     if (e == NULL) {
         return;
     }
+    note_unflushed(e);
     enum rd_err err = link_send(e->link, frame);
     if (err == RD_EOVERLOADED) {
         err = put_off(e, frame);
@@ -394,9 +421,12 @@ void links_close(struct links *links, uint64_t link) {
 }
 
 void links_flush(struct links *links) {
-    for (size_t i = 0; i < links->count; i++) {
-        if (!links->entries[i]->dead) {
-            link_flush(links->entries[i]->link);
+    for (struct entry *e = links->unflushed, *next; e != NULL; e = next) {
+        next = e->next;
+        if (e->dead || link_is_flushed(e->link)) {
+            note_flushed(e);
+        } else {
+            link_flush(e->link);
         }
     }
     if (links->has_dead) {

@@ -62,7 +62,7 @@ static void start(struct rig *rig) {
     rig->base = event_base_new();
     ck_assert_int_eq(volley_new(&rig->volley), RD_OK);
     rig->far = pair[1];
-    const struct link_handler handler = {on_frame, NULL, on_down, rig};
+    const struct link_handler handler = {.on_frame = on_frame, .on_down = on_down, .arg = rig};
     ck_assert_int_eq(link_new(rig->base, rig->volley, pair[0], NULL, &handler, &rig->link), RD_OK);
 }
 
@@ -424,7 +424,7 @@ END_TEST
 START_TEST(new_without_memory) {
     struct event_base *base = event_base_new();
     struct rig rig = {.base = base};
-    const struct link_handler handler = {on_frame, NULL, on_down, &rig};
+    const struct link_handler handler = {.on_frame = on_frame, .on_down = on_down, .arg = &rig};
     for (unsigned n = 1;; n++) {
         int pair[2];
         struct link *link = NULL;

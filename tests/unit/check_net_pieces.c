@@ -63,7 +63,7 @@ static void on_down(void *arg, struct link *link, enum rd_err err, const char *r
 static void start(struct rig *rig) {
     int pair[2];
     *rig = (struct rig){.base = event_base_new()};
-    const struct link_handler handler = {on_frame, NULL, on_down, rig};
+    const struct link_handler handler = {.on_frame = on_frame, .on_down = on_down, .arg = rig};
     ck_assert_int_eq(socketpair(AF_UNIX, SOCK_STREAM, 0, pair), 0);
     ck_assert(socket_prepare(pair[0]) && socket_prepare(pair[1]));
     ck_assert_int_eq(volley_new(&rig->volley), RD_OK);
