@@ -83,10 +83,10 @@ base/%.o resp/%.o replication/%.o src/net/%.o src/server/%.o src/store/%.o: CFLA
 src/server/script/%.o tests/unit/check_script.o: CFLAGS += $(LUA_CFLAGS)
 
 # The tests' own files are half of what a fresh build compiles, and need no optimizing: scripts/test gives TEST_CFLAGS.
-tests/%.o redis-tests/%.o: CFLAGS += $(TEST_CFLAGS)
+tests/%.o redis-tests/%.o src/sim/scenario%.o src/sim/experiment%.o: CFLAGS += $(TEST_CFLAGS)
 
 # And what the tests run, but spend little time in: with sanitizers an optimized file takes three times as long to compile.
-src/server/%.o src/net/%.o src/sim/scenario%.o src/sim/experiment%.o bench/%.o: CFLAGS += $(EDGE_CFLAGS)
+src/server/%.o src/net/%.o src/tools/%.o src/sim/check%.o src/sim/faults%.o bench/%.o: CFLAGS += $(EDGE_CFLAGS)
 
 # The libFuzzer programs, only after configure --enable-fuzzers. What they reach counts the branches that were taken. What decodes tells them
 # besides what it compares with what, by calls that would cost the simulator a third of its speed anywhere else.

@@ -14,14 +14,20 @@ static void add_text(struct buf *out, const char *text) {
     add(out, text, strlen(text));
 }
 
+#define IS_PLAIN(byte) ((byte) >= 0x20 && (byte) < 0x7f && (byte) != '"' && (byte) != '\\')
+
 void show_bytes(struct buf *out, const void *bytes, size_t len) {
     const unsigned char *p = bytes;
     for (size_t i = 0; i < len; i++) {
         if (p[i] == '"' || p[i] == '\\') {
             char escaped[2] = {'\\', (char)p[i]};
             add(out, escaped, 2);
-        } else if (p[i] >= 0x20 && p[i] < 0x7f) {
-            add(out, &p[i], 1);
+        } else if (IS_PLAIN(p[i])) {
+            const size_t first = i;
+            while (i + 1 < len && IS_PLAIN(p[i + 1])) {
+                i++;
+            }
+            add(out, &p[first], i + 1 - first);
         } else if (p[i] == '\r' || p[i] == '\n') {
             add_text(out, p[i] == '\r' ? "\\r" : "\\n");
         } else { /* without printf: replies may have megabytes */
