@@ -104,6 +104,14 @@ bool layout_holder(const struct layout *layout, uint32_t place, const struct nod
     return true;
 }
 
+uint32_t layout_moved_at(const struct layout *layout, uint32_t first, uint32_t count) {
+    uint32_t last = 0;
+    for (uint32_t i = first; layout->places != NULL && i < first + count; i++)
+        if (layout->places[i].moved_at > last)
+            last = layout->places[i].moved_at;
+    return last;
+}
+
 /* The index of a holder, added if it is new; NULL is nobody. */
 static enum rd_err name_holder(struct layout *layout, const struct node_id *id, uint16_t *out) {
     *out = LAYOUT_NOBODY;
@@ -138,7 +146,8 @@ static enum rd_err have_places(struct layout *layout, uint32_t count) {
 
 static void set_place(struct layout *layout, uint32_t place, uint32_t version, uint16_t holder) {
     layout->hash -= hash_place(layout, place);
-    layout->places[place] = (struct layout_place){.version = version, .holder = holder};
+    layout->places[place] =
+        (struct layout_place){.version = version, .moved_at = ++layout->moves, .holder = holder};
     layout->hash += hash_place(layout, place);
 }
 

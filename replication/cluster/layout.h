@@ -34,10 +34,11 @@ struct layout_member {
 #define LAYOUT_NOBODY UINT16_MAX
 
 struct layout_place {
-    uint32_t version; /* 0: as the certificate has it */
-    uint16_t holder;  /* index in `holders`, or LAYOUT_NOBODY: there is no such home */
-    uint16_t next;    /* the same, if `promised` */
-    bool promised;    /* to be given away as soon as that is on disk */
+    uint32_t version;  /* 0: as the certificate has it */
+    uint32_t moved_at; /* layout.moves when it last changed here; not packed */
+    uint16_t holder;   /* index in `holders`, or LAYOUT_NOBODY: there is no such home */
+    uint16_t next;     /* the same, if `promised` */
+    bool promised;     /* to be given away as soon as that is on disk */
 };
 
 struct layout {                    /* zeroed: all is as at birth */
@@ -45,6 +46,7 @@ struct layout {                    /* zeroed: all is as at birth */
     size_t member_count, member_cap;
     struct layout_place *places; /* owned; NULL: none has changed */
     uint32_t place_count;
+    uint32_t moves;          /* how often a place has changed in this copy */
     struct node_id *holders; /* owned */
     size_t holder_count, holder_cap;
     uint64_t hash;        /* over all of it: equal means the same */
@@ -69,6 +71,9 @@ enum rd_err layout_raise(struct layout *layout, const struct node_id *id, enum l
 
 /* Who holds a place: true if it has changed since the birth, and then `*holder` is a node's id (borrowed), or NULL if there is no such home any more. */
 bool layout_holder(const struct layout *layout, uint32_t place, const struct node_id **holder);
+
+/* The highest moved_at of `count` places from `first` on; 0: all are as at birth. */
+uint32_t layout_moved_at(const struct layout *layout, uint32_t first, uint32_t count);
 
 /* Notes that `place`, of `place_count` in all, is to go to `next` (NULL: to nobody). It is packed for the disk as if it had, and layout_give does it. Error:
  * RD_ENOMEM, RD_ETOOBIG. */

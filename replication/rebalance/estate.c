@@ -56,7 +56,9 @@ bool estates_covered(struct estates *estates, uint16_t partition) {
             member_is_filling(&estates->replace->members->items[homes[i]]))
             continue;
         others++;
-        done += has_compared(estates, homes[i]);
+        const bool is_current =
+            compared_since_move(&estates->replace->compared, partition, homes[i]);
+        done += has_compared(estates, homes[i]) && is_current;
     }
     return done >= count - replace_w(estates->replace, count) || done == others;
 }

@@ -19,8 +19,8 @@
 #include "replication/rebalance/replace.h"
 
 struct estates {
-    const struct replace *replace; /* borrowed, with all that it knows */
-    uint64_t epoch;                /* the birth's, of which `passes` are */
+    struct replace *replace; /* borrowed, with all that it knows */
+    uint64_t epoch;          /* the birth's, of which `passes` are */
     uint64_t passes
         [RING_MAX_MEMBERS]; /* by member: when so many exchanges with it are done, this node has all that it had; 0: not known yet */
 };

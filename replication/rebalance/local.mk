@@ -4,6 +4,8 @@ noinst_LIBRARIES += replication/rebalance/librebalance.a
 replication_rebalance_librebalance_a_SOURCES = \
 	replication/rebalance/claim.c \
 	replication/rebalance/claim.h \
+	replication/rebalance/compared.c \
+	replication/rebalance/compared.h \
 	replication/rebalance/estate.c \
 	replication/rebalance/estate.h \
 	replication/rebalance/leftovers.c \

@@ -15,7 +15,8 @@ void replace_init(struct replace *replace, const struct cluster *cluster,
                                 .peers = cluster->peers,
                                 .placement = cluster->placement,
                                 .exchange = exchange,
-                                .birth = cluster->birth};
+                                .birth = cluster->birth,
+                                .compared = {.birth = cluster->birth, .exchange = exchange}};
 }
 
 /* ---- may it? --------------------------------------------------------------------------------------- */
@@ -152,18 +153,19 @@ static bool is_source(const struct replace *replace, uint16_t member) {
 }
 
 /* Counts the sources of a partition, and those of them that have been asked to the end. */
-static void count_sources(const struct replace *replace, const uint16_t *homes, size_t count,
-                          uint32_t *sources, uint32_t *done) {
+static void count_sources(struct replace *replace, uint16_t partition, const uint16_t *homes,
+                          size_t count, uint32_t *sources, uint32_t *done) {
     *sources = *done = 0;
     for (size_t i = 0; i < count; i++) {
         bool source = is_source(replace, homes[i]);
         *sources += source;
-        *done += source && exchange_passes(replace->exchange, homes[i]) > 0;
+        *done += source && compared_since_move(&replace->compared, partition, homes[i]) &&
+                 exchange_passes(replace->exchange, homes[i]) > 0;
     }
 }
 
 /* True if enough homes of each own partition have given all they have. */
-static bool has_enough(const struct replace *replace) {
+static bool has_enough(struct replace *replace) {
     const struct node_conf *conf = &replace->core->conf;
     for (uint32_t p = 0; p < conf->partitions; p++) {
         uint16_t homes[PREFLIST_MAX_N];
@@ -171,7 +173,7 @@ static bool has_enough(const struct replace *replace) {
         uint32_t sources, done;
         if (!preflist_contains(homes, count, MEMBER_SELF))
             continue;
-        count_sources(replace, homes, count, &sources, &done);
+        count_sources(replace, (uint16_t)p, homes, count, &sources, &done);
         uint32_t needed = (uint32_t)count - replace_w(replace, count) + 1;
         if (done < needed && done < sources)
             return false;
@@ -193,7 +195,10 @@ bool replace_tick(struct replace *replace) {
         if (!is_source(replace, member) || exchange_passes(replace->exchange, member) > 0 ||
             !is_here(replace, member))
             continue;
-        waits |= exchange_ask(replace->exchange, member);
+        if (exchange_ask(replace->exchange, member)) {
+            compared_expect(&replace->compared, member);
+            waits = true;
+        }
     }
     if (waits || !has_enough(replace))
         return false;

@@ -20,6 +20,7 @@
 #define RD_REPLICATION_REBALANCE_REPLACE_H
 
 #include "replication/cluster/birth.h"
+#include "replication/rebalance/compared.h"
 #include "replication/repair/exchange.h"
 
 #define REPLACE_REASON_BYTES 180
@@ -34,6 +35,7 @@ struct replace {
     struct placement *placement;
     struct exchange *exchange;
     struct birth *birth;
+    struct compared compared;
     uint64_t next_us; /* when the node looks again whether it is filled */
 };
 

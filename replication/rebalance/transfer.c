@@ -14,7 +14,7 @@
 
 void transfer_init(struct transfer *transfer, const struct cluster *cluster,
                    const struct copies *copies, struct coordinator *co, struct exchange *exchange,
-                   const struct replace *replace) {
+                   struct replace *replace) {
     struct core *core = cluster->core;
     assert(copies->mirror == &transfer->mirror);
     *transfer = (struct transfer){.core = core,

@@ -90,7 +90,7 @@ struct transfer {
 /* Starts. Borrows `co`, `exchange` and `replace` for its life; the mirror in `copies` is its own. */
 void transfer_init(struct transfer *transfer, const struct cluster *cluster,
                    const struct copies *copies, struct coordinator *co, struct exchange *exchange,
-                   const struct replace *replace);
+                   struct replace *replace);
 
 /* Frees all. */
 void transfer_free(struct transfer *transfer);
