@@ -310,6 +310,30 @@ START_TEST(runs_of_a_new_cluster_can_be_converted_back) {
 }
 END_TEST
 
+/* The old release would look for the keys at other nodes. */
+START_TEST(replica_groups_are_refused) {
+    struct cluster *c = cluster_start(1, "replica-group 1\n"), *other = cluster_make(1, "");
+    struct node *node = &c->nodes[0], *old = &other->nodes[0];
+    struct client client;
+    struct buf says = {0};
+    client_open(&client, node->port);
+    expect(&client, "+OK", "SET key v");
+    client_close(&client);
+    old->program = old_server();
+    node_configure(old, c, "");
+    node_start(old);
+    WAIT_FOR(node_log_lines(old, "you have no replica-group") > 0);
+    ck_assert_int_eq(node_info(node, "members"), 1);
+    node_stop(node);
+    node_configure(node, c, "");
+    ck_assert_int_eq(proc_run(&says, "timeout 20 '%s' '%s' 2>&1", old_server(), node->conf), 1);
+    ck_assert_ptr_nonnull(strstr((const char *)buf_data(&says), "'partitioner' differs"));
+    buf_free(&says);
+    cluster_free(&other);
+    cluster_free(&c);
+}
+END_TEST
+
 int main(void) {
     if (old_server() == NULL || access(old_server(), X_OK) != 0) {
         puts("check_releases needs the server of an older release in $RD_OLD_SERVER: scripts/test "
@@ -324,5 +348,6 @@ int main(void) {
     tcase_add_test(own, counters_wait_for_the_operator);
     tcase_add_test(own, runs_wait_for_the_operator);
     tcase_add_test(own, runs_of_a_new_cluster_can_be_converted_back);
+    tcase_add_test(own, replica_groups_are_refused);
     return run_tests(suite);
 }

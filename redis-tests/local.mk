@@ -25,6 +25,9 @@ REDIS_TEST_LIBS = redis-tests/lib/libredistest.a $(READER) $(TEST_LIBS) $(UP_TO_
 check_PROGRAMS += redis-tests/check_connection
 redis_tests_check_connection_LDADD = $(REDIS_TEST_LIBS)
 
+check_PROGRAMS += redis-tests/check_groups
+redis_tests_check_groups_LDADD = $(REDIS_TEST_LIBS)
+
 check_PROGRAMS += redis-tests/check_strings
 redis_tests_check_strings_LDADD = $(REDIS_TEST_LIBS)
 

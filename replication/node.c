@@ -67,6 +67,7 @@ static enum rd_err init_self(struct node *node) {
     self->generation = node->core.generation;
     self->version = member_first_version(conf->master_port, conf->master_tls_port);
     self->vnodes = conf->vnodes;
+    self->group = conf->group;
     self->address.port = conf->port;
     self->tls_port = conf->tls_port;
     self->cluster_port = conf->cluster_port;

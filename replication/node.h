@@ -166,6 +166,7 @@ struct member_view {
     uint16_t cluster_port;
     char zone[RING_ZONE_BYTES];
     uint32_t vnodes;
+    uint32_t group; /* the replica group by which it is placed; 0: none */
     enum member_state state;
     enum member_status status;
     uint32_t partitions;     /* that it is a home of */

@@ -50,6 +50,19 @@ static enum member_status status_of(const struct node *node, const struct member
                : MEMBER_MEMBER;
 }
 
+/* A founder keeps its first group, and a replacement inherits one, whatever their entries say. */
+static uint32_t group_of(const struct node *node, const struct member *member) {
+    const struct certificate *born = &node->birth.certificate;
+    if (node->core.conf.group == 0)
+        return 0;
+    const struct node_id place = successors_place(&born->successors, &member->id);
+    const uint16_t founder = members_find(&born->members, &place);
+    if (founder != MEMBER_NONE)
+        return born->members.items[founder].group;
+    const uint16_t first = members_find(&node->members, &place);
+    return first != MEMBER_NONE ? node->members.items[first].group : member->group;
+}
+
 void node_member(const struct node *node, size_t index, struct instant now,
                  struct member_view *out) {
     assert(index < node->members.count);
@@ -63,6 +76,7 @@ void node_member(const struct node *node, size_t index, struct instant now,
                                 .master_tls_port = member_master_tls_port(member),
                                 .cluster_port = member->cluster_port,
                                 .vnodes = member->vnodes,
+                                .group = group_of(node, member),
                                 .status = status_of(node, member),
                                 .self = index == MEMBER_SELF};
     out->twice = out->status == MEMBER_REMOVED && left_by == MEMBER_NONE &&

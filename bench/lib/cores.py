@@ -56,12 +56,13 @@ def members(bench: Bench, table: Table) -> None:
             table.tell(f"{name}, {LARGE} members", base + slope * LARGE, f"extrapolated: {slope:.3g} for each member")
 
 
-def requests(bench: Bench, table: Table, machines: int, each: int) -> None:
+def requests(bench: Bench, table: Table, machines: int, each: int, grouped: bool = False) -> None:
     """`each` nodes on each machine beside one. A node has as many clients in both, and they ask a home replica."""
     o = bench.options
+    what = f"{machines} x {each} nodes" + (" in groups" if grouped else "")
     table.heading("cores", f"N={machines}; us of processor time per request in all nodes; "
-                  f"ours: {machines} x {each} nodes, theirs: {machines} x 1")
-    pair = [bench.nodes(machines * count, "everysec", copies=machines, zones=machines) for count in (each, 1)]
+                  f"ours: {what}, theirs: {machines} x 1")
+    pair = [bench.nodes(machines * count, "everysec", copies=machines, zones=machines, grouped=grouped) for count in (each, 1)]
     for group in pair:
         fill(bench, group, KEYS)
         settle(group, looks=1, limit_s=5)
@@ -69,11 +70,12 @@ def requests(bench: Bench, table: Table, machines: int, each: int) -> None:
         for pipeline in o.pipelines:
             measure = functools.partial(asker, bench, keys=KEYS, homes=True, reads=int(test == "get"), pipeline=pipeline)
             results = alternate(o.rounds, measure(pair[0], clients=each * CLIENTS), measure(pair[1]))
-            table.compare(f"{test.upper()} P{pipeline}, {machines} x {each} nodes", results, None, "server_us", most=True)
+            table.compare(f"{test.upper()} P{pipeline}, {what}", results, None, "server_us", most=True)
     bench.drop(*pair)
 
 
 def cores(bench: Bench, table: Table) -> None:
     requests(bench, table, 1, 2)
     requests(bench, table, MACHINES, 4)
+    requests(bench, table, MACHINES, 4, grouped=True)
     members(bench, table)

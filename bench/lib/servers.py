@@ -292,12 +292,14 @@ class Bench:
         group.servers[0].wait()
         return group
 
-    def nodes(self, count, fsync, *directives, copies=3, zones=0):
-        """A cluster with N=3 R=2 W=2, unless `copies` gives another N. With `zones` the nodes take turns among so many."""
+    def nodes(self, count, fsync, *directives, copies=3, zones=0, grouped: bool = False):
+        """A cluster with N=3 R=2 W=2, unless `copies` gives another N. With `zones` the nodes take turns among so many.
+        `grouped`: each N nodes are a replica group."""
         members = []
         for number in range(count):
             zone = ["--zone", f"machine{number % zones}"] if zones else []
-            members.append(Node(self.folder, self.options.server, fsync, [*directives, *zone], copies))
+            replica_group = ["--replica-group", str(1 + number // copies)] if grouped else []
+            members.append(Node(self.folder, self.options.server, fsync, [*directives, *zone, *replica_group], copies))
         group = self.keep(Group("redynamo", members))
         for member in members:
             member.seeds = members

@@ -1,7 +1,9 @@
 """Part tenfold: processor time per request with ten times the elements in a key, and ten times the nodes."""
+import functools
+
 from kinds import ELEMENTS, KINDS, NUMBER, VALUE
 from measure import Table, alternate
-from servers import Bench
+from servers import Bench, Group
 from speed import CLIENTS, asker, fill
 
 FACTOR = 10
@@ -27,22 +29,33 @@ def elements(bench: Bench, table: Table) -> None:
     bench.drop(*groups.values())
 
 
-def nodes(bench: Bench, table: Table) -> None:
-    """A node has as many clients in both clusters, and they ask a home replica."""
+def nodes(bench: Bench, table: Table, grouped: bool) -> None:
+    """A node has as many clients and keys in each cluster, and they ask a home replica.
+
+    Separate small clusters with as many nodes in all show what it costs that these share the processors."""
     o = bench.options
-    counts = (FACTOR * FEW_NODES, FEW_NODES)
-    table.heading("tenfold", f"server us per request, of all nodes together; {counts[0]} nodes beside {counts[1]}, N=3 R=2 W=2")
-    groups = [bench.nodes(count, "everysec", "--request-timeout", "5000") for count in counts]
-    for group in groups:
+    many = FACTOR * FEW_NODES
+    what = f"{many} nodes" + (" in groups" if grouped else "")
+    table.heading("tenfold", f"server us per request, of all nodes together; {what}, N=3 R=2 W=2")
+    large, *small = (bench.nodes(count, "everysec", "--request-timeout", "5000", grouped=grouped)
+                     for count in [many] + FACTOR * [FEW_NODES])
+    separate = Group("redynamo", [server for group in small for server in group.servers])
+    fill(bench, large, FACTOR * KEYS)
+    for group in small:
         fill(bench, group, KEYS)
     for test in o.tests:
         for pipeline in o.pipelines:
-            results = alternate(o.rounds, *(asker(bench, group, keys=KEYS, pipeline=pipeline, reads=int(test == "get"), homes=True,
-                                                  clients=CLIENTS * len(group.servers) // FEW_NODES) for group in groups))
-            table.compare(f"nodes {test.upper()} P{pipeline}", results, TARGET, "server_us", most=True)
-    bench.drop(*groups)
+            measure = functools.partial(asker, bench, pipeline=pipeline, reads=int(test == "get"))
+            ours = measure(large, keys=FACTOR * KEYS, clients=FACTOR * CLIENTS, homes=True)
+            beside_one = alternate(o.rounds, ours, measure(small[0], keys=KEYS))
+            beside_all = alternate(o.rounds, ours, measure(separate, keys=KEYS, clients=FACTOR * CLIENTS))
+            name = f"{test.upper()} P{pipeline}, {what}"
+            table.compare(f"{name} / {FEW_NODES}", beside_one, TARGET, "server_us", most=True)
+            table.compare(f"{name} / {FACTOR} x {FEW_NODES}", beside_all, None, "server_us", most=True)
+    bench.drop(large, *small)
 
 
 def tenfold(bench: Bench, table: Table) -> None:
     elements(bench, table)
-    nodes(bench, table)
+    nodes(bench, table, grouped=True)
+    nodes(bench, table, grouped=False)

@@ -85,8 +85,8 @@ enum rd_err birth_read_born(const struct node_conf *conf, const struct blob *row
                             struct certificate *certificate, bool *synced,
                             struct resp_slice *entries, char reason[256]);
 
-/* Sets in `conf` the settings that the birth has fixed, as such a row has them. False: it is not
- * the row of a born node. */
+/* Sets in `conf` the settings that the birth has fixed, as such a row has them; its group becomes 1
+ * if there are any. False: it is not the row of a born node. */
 bool birth_row_settings(const struct blob *row, struct node_conf *conf);
 
 /* Starts from the stored row (NULL: none). Borrows the rest for its life. Errors: RD_ECORRUPT,

@@ -18,7 +18,7 @@
 
 static void pack_settings(const struct node_conf *conf, uint8_t out[BIRTH_SETTINGS_BYTES]) {
     out[0] = (uint8_t)conf->n;
-    out[1] = (uint8_t)conf->partitioner;
+    out[1] = node_conf_packed_partitioner(conf);
     out[2] = (uint8_t)conf->conflict_resolution;
     out[3] = (uint8_t)(conf->partitions >> 8);
     out[4] = (uint8_t)conf->partitions;
@@ -29,7 +29,8 @@ bool birth_row_settings(const struct blob *row, struct node_conf *conf) {
         return false;
     const uint8_t *packed = row->bytes + 1;
     conf->n = packed[0];
-    conf->partitioner = packed[1];
+    conf->partitioner = packed[1] & ~NODE_HAS_GROUPS;
+    conf->group = (packed[1] & NODE_HAS_GROUPS) != 0;
     conf->conflict_resolution = packed[2];
     conf->partitions = (uint32_t)packed[3] << 8 | packed[4];
     return true;
@@ -80,6 +81,14 @@ static enum rd_err compare_settings(const struct node_conf *conf,
     pack_settings(conf, now);
     if (memcmp(now, born, sizeof(now)) == 0)
         return RD_OK;
+    if (((now[1] ^ born[1]) & NODE_HAS_GROUPS) != 0) {
+        snprintf(reason, 256, "%s",
+                 conf->group == 0
+                     ? "the cluster was founded with replica groups: set 'replica-group' as before"
+                     : "the cluster was founded without replica groups, and cannot get them later: "
+                       "remove 'replica-group'");
+        return RD_ECONF;
+    }
     const char *what = now[0] != born[0]   ? "replication-factor"
                        : now[1] != born[1] ? "partitioner"
                        : now[2] != born[2] ? "conflict-resolution"

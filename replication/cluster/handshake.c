@@ -50,7 +50,7 @@ void handshake_hello(const struct core *core, const struct handshake_facts *fact
         hello->cluster = (struct resp_slice){facts->cluster.bytes, NODE_ID_BYTES};
     hello->n = conf->n;
     hello->partitions = conf->partitions;
-    hello->partitioner = conf->partitioner;
+    hello->partitioner = node_conf_packed_partitioner(conf);
     hello->conflict_resolution = conf->conflict_resolution;
     if (proof != NULL)
         hello->proof = (struct resp_slice){proof, HASH_HMAC_BYTES};
@@ -74,6 +74,15 @@ static bool same_choice(const char *what, const char *const names[CHOICES], uint
     snprintf(reason, HANDSHAKE_REASON_BYTES, "your %s is %s, mine is %s", what,
              theirs < CHOICES && names[theirs] != NULL ? names[theirs] : "unknown", names[ours]);
     return false;
+}
+
+static bool same_use_of_groups(bool theirs, bool ours, char *reason) {
+    if (theirs != ours)
+        snprintf(reason, HANDSHAKE_REASON_BYTES,
+                 "you have %s replica-group, I have %s: all nodes of a cluster must have one, or "
+                 "none",
+                 theirs ? "a" : "no", ours ? "one" : "none");
+    return theirs == ours;
 }
 
 uint64_t handshake_protocol(const struct handshake_facts *a, const struct handshake_facts *b) {
@@ -138,7 +147,10 @@ static bool same_settings(const struct node_conf *conf, const struct wire_hello 
     }
     return same_number("replication-factor", hello->n, conf->n, reason) &&
            same_number("partitions", hello->partitions, conf->partitions, reason) &&
-           same_choice("partitioner", partitioner_names, hello->partitioner, conf->partitioner,
+           same_use_of_groups((hello->partitioner & NODE_HAS_GROUPS) != 0, conf->group != 0,
+                              reason) &&
+           same_choice("partitioner", partitioner_names,
+                       hello->partitioner & ~(uint64_t)NODE_HAS_GROUPS, conf->partitioner,
                        reason) &&
            same_choice("conflict-resolution", conflict_names, hello->conflict_resolution,
                        conf->conflict_resolution, reason);

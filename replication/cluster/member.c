@@ -1,6 +1,7 @@
 /* The member map and its packed forms. An entry on the wire: id, then varints generation,
- * version, vnodes, port, cluster port, synced plus 2^32 times the port for TLS (entries from before there was TLS may still be on disk), then
- * host and zone with a length byte each, then the masked key. */
+ * version, vnodes plus 2^32 times the replica group, port, cluster port, synced plus 2^32 times the
+ * port for TLS (entries from before there was TLS may still be on disk), then host and zone with a
+ * length byte each, then the masked key. */
 #include "replication/cluster/member.h"
 
 #include <assert.h>
@@ -145,7 +146,8 @@ static enum rd_err put_text(struct buf *out, const char *text) {
 
 enum rd_err members_encode_one(const struct member *member, struct buf *out) {
     const uint64_t tls_synced = (uint64_t)member->tls_port << 32 | member->synced;
-    const uint64_t numbers[] = {member->generation,   member->version,      member->vnodes,
+    const uint64_t group_vnodes = (uint64_t)member->group << 32 | member->vnodes;
+    const uint64_t numbers[] = {member->generation,   member->version,      group_vnodes,
                                 member->address.port, member->cluster_port, tls_synced};
     enum rd_err err = buf_append(out, member->id.bytes, NODE_ID_BYTES);
     for (size_t i = 0; err == RD_OK && i < sizeof(numbers) / sizeof(numbers[0]); i++)
@@ -245,21 +247,22 @@ static enum rd_err get_text(struct resp_slice from, size_t *at, char *to, size_t
 
 static enum rd_err decode_entry(struct resp_slice from, size_t *at, struct member *out) {
     struct member member = {0};
-    uint64_t vnodes, port, cluster_port, tls_synced;
+    uint64_t group_vnodes, port, cluster_port, tls_synced;
     if (from.len - *at < NODE_ID_BYTES)
         return RD_EPROTO;
     memcpy(member.id.bytes, from.data + *at, NODE_ID_BYTES);
     *at += NODE_ID_BYTES;
-    uint64_t *numbers[] = {&member.generation, &member.version, &vnodes, &port,
+    uint64_t *numbers[] = {&member.generation, &member.version, &group_vnodes, &port,
                            &cluster_port,      &tls_synced};
     for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++)
         if (varint_get(from.data, from.len, at, numbers[i]) != RD_OK)
             return RD_EPROTO;
-    if (member.generation == 0 || member.generation > INT64_MAX || vnodes == 0 ||
-        vnodes > RING_MAX_VNODES || port > UINT16_MAX || cluster_port > UINT16_MAX ||
-        tls_synced >> 32 > UINT16_MAX)
+    member.vnodes = (uint32_t)group_vnodes;
+    if (member.generation == 0 || member.generation > INT64_MAX || member.vnodes == 0 ||
+        member.vnodes > RING_MAX_VNODES || group_vnodes >> 32 > RING_MAX_GROUP ||
+        port > UINT16_MAX || cluster_port > UINT16_MAX || tls_synced >> 32 > UINT16_MAX)
         return RD_EPROTO;
-    member.vnodes = (uint32_t)vnodes;
+    member.group = (uint16_t)(group_vnodes >> 32);
     member.address.port = (uint16_t)port;
     member.cluster_port = (uint16_t)cluster_port;
     member.tls_port = (uint16_t)(tls_synced >> 32);

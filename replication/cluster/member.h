@@ -29,6 +29,7 @@ struct member {
     uint16_t tls_port;           /* for clients that speak TLS, on the same host; 0: none */
     uint16_t cluster_port;       /* for peers, on the same host */
     uint32_t vnodes;
+    uint16_t group; /* replica-group; 0: none */
     char zone[RING_ZONE_BYTES];
     uint8_t masked_key
         [MEMBER_MASKED_KEY_BYTES]; /* the seal key it would bring to a new cluster, masked by the secret */

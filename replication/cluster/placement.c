@@ -22,7 +22,8 @@ bool placement_is_known(const struct placement *placement) {
 /* ---- seatings -------------------------------------------------------------------------------------- */
 
 static struct ring_member ring_member_of(const struct member *from, const struct node_id *holder) {
-    struct ring_member member = {.id = *holder, .placement = from->id, .vnodes = from->vnodes};
+    struct ring_member member = {
+        .id = *holder, .placement = from->id, .vnodes = from->vnodes, .group = from->group};
     memcpy(member.zone, from->zone, sizeof(member.zone));
     return member;
 }

@@ -35,6 +35,10 @@ struct node_secrets {
     bool by_birth;           /* members of this node's cluster need to know neither: newcomers do */
 };
 
+/* Is added to the partitioner in greetings and on disk if the cluster has replica groups. Releases
+ * that would place its keys elsewhere then refuse the link, and the data directory. */
+#define NODE_HAS_GROUPS 0x80u
+
 struct node_conf {
     char cluster_name[NODE_NAME_BYTES];
     char secret[NODE_SECRET_BYTES]; /* with which the node starts, as the two below */
@@ -45,6 +49,7 @@ struct node_conf {
     enum partitioner partitioner;
     enum conflict_resolution conflict_resolution;
     uint32_t vnodes;
+    uint16_t group; /* replica-group; 0: none. All nodes of a cluster have one, or none has */
     char zone[RING_ZONE_BYTES];
     char announce_host[NODE_HOST_BYTES];   /* empty: as peers see this node */
     uint16_t port;                         /* announced to clients */
@@ -90,6 +95,11 @@ static inline uint64_t node_conf_protocol(const struct node_conf *conf) {
 /* The partition that a key belongs to. */
 static inline uint16_t node_conf_partition(const struct node_conf *conf, struct resp_slice key) {
     return slot_partition(slot_of_key(conf->partitioner, key.data, key.len), conf->partitions);
+}
+
+/* The partitioner as it is said and stored. */
+static inline uint8_t node_conf_packed_partitioner(const struct node_conf *conf) {
+    return (uint8_t)(conf->partitioner | (conf->group != 0 ? NODE_HAS_GROUPS : 0));
 }
 
 #endif

@@ -11,8 +11,7 @@
 
 /* Times are values of layout.moves. */
 struct compared_member {
-    uint64_t
-        passes; /* when exchange_passes has come so far, `done_at` is `told_at`; 0: none is awaited */
+    uint64_t passes;  /* the exchange_passes that is awaited for `told_at`; 0: none is */
     uint32_t told_at; /* it was last sent the layout */
     uint32_t done_at; /* an exchange has covered all that the two shared then */
 };

@@ -46,6 +46,14 @@ static struct node_id invent_id(uint32_t number) {
     return id;
 }
 
+/* The replica group of the fresh node with that number. */
+static uint32_t group_of(const struct draft *draft, size_t number) {
+    const uint32_t unused = RING_MAX_GROUP + 1 + (uint32_t)(number / draft->placement->n);
+    if (draft->core->conf.group == 0)
+        return 0;
+    return draft->change->group != 0 ? draft->change->group : unused;
+}
+
 /* Lists all nodes there are and will be, and of them (by `names`) the members that are to have places. */
 static enum rd_err list_nodes(struct draft *draft, const struct node_id *gone,
                               struct ring_member **members, uint16_t **names, size_t *count) {
@@ -68,6 +76,7 @@ static enum rd_err list_nodes(struct draft *draft, const struct node_id *gone,
         struct outlook_node *node = &draft->outlook->nodes[i];
         struct ring_member fresh = {.vnodes = change->vnodes};
         fresh.id = fresh.placement = invent_id((uint32_t)i);
+        fresh.group = i < old_count ? 0 : group_of(draft, i - old_count);
         memcpy(fresh.zone, change->zone, sizeof(fresh.zone));
         const struct ring_member *member = i < old_count ? &old[i] : &fresh;
         *node = (struct outlook_node){.id = member->id, .fresh = i >= old_count};

@@ -31,6 +31,7 @@ struct outlook_change {
     enum outlook_kind kind;
     uint16_t member; /* but for JOIN: who goes */
     uint32_t joining, vnodes;
+    uint32_t group; /* that they join, if the cluster has replica groups; 0: new ones of N each */
     char zone[RING_ZONE_BYTES];
 };
 

@@ -23,6 +23,11 @@
  * homes stands first costs no data movement. In walk order the busiest of 64 nodes would lead 1.35
  * x its share, so each partition's list is led by its first home that does not lead enough already.
  *
+ * Groups. The first round decides a group's load, so there a partition counts n times against the
+ * sum of its members' caps. Later the group wins over a member's cap. A group that lacks members
+ * borrows from the next one of the walk, which would have the partition without it. So little data
+ * moves twice while its members join, or leave, one after the other.
+ *
  * Only integers are used: the same table on every machine.
  *
  * Invariants (preflist_check): homes are distinct members; they lie in as many zones as there are,
@@ -35,6 +40,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/hash.h"
 #include "replication/values/slot.h"
 
 #define PREFLIST_MAGIC 0x70726566
@@ -60,9 +66,11 @@ struct share {
 
 /* A member while places are given away. */
 struct candidate {
-    uint32_t zone;              /* its number */
-    uint32_t load, cap;         /* places it has, and may have */
-    uint32_t leads, leader_cap; /* the same of first places */
+    uint32_t zone;                  /* its number */
+    uint32_t load, cap;             /* places it has, and may have */
+    uint32_t leads, leader_cap;     /* the same of first places */
+    uint16_t first_mate, next_mate; /* of its group: the lowest member, and the next in a circle */
+    int32_t group_room;             /* of a first_mate: how many more places its group may have */
 };
 
 /* The walk of one partition. */
@@ -77,6 +85,7 @@ struct build {
     const struct ring_member *members;
     const struct ring_token *tokens;
     size_t member_count, token_count, zone_count;
+    bool has_groups;
     struct candidate *candidates; /* one per member */
     struct share *zones;          /* one per zone; room for one per member */
     struct share *shares;         /* room for one per member */
@@ -185,6 +194,21 @@ static void share_among_members(struct build *b) {
     }
 }
 
+/* Links the members of each group, and sets its cap. */
+static void link_groups(struct build *b) {
+    for (uint16_t m = 0; m < b->member_count; m++) {
+        uint16_t first = 0;
+        while (b->members[first].group != b->members[m].group) {
+            first++;
+        }
+        b->has_groups |= b->members[m].group != 0;
+        b->candidates[m].first_mate = first;
+        b->candidates[m].next_mate = b->candidates[first].next_mate;
+        b->candidates[first].next_mate = m;
+        b->candidates[first].group_room += (int32_t)b->candidates[m].cap;
+    }
+}
+
 /* ---- the walk -------------------------------------------------------------------------------- */
 
 /* Where the walk of `partition` begins. */
@@ -202,18 +226,45 @@ static bool zone_used(const struct build *b, const uint16_t *homes, uint32_t cou
     return false;
 }
 
+static bool may_be_home(const struct build *b, const uint16_t *homes, uint32_t have,
+                        uint16_t member) {
+    return !preflist_contains(homes, have, member) &&
+           !(have < b->zone_count && zone_used(b, homes, have, member));
+}
+
+static bool is_full(const struct build *b, uint32_t have, uint16_t member) {
+    const struct candidate *candidate = &b->candidates[member];
+    return candidate->load >= candidate->cap ||
+           (b->has_groups && have == 0 && b->candidates[candidate->first_mate].group_room <= 0);
+}
+
+/* Takes home number `have` from the group of the one before, by rendezvous hashing; full members
+ * come last. False: none of that group may be it. */
+static bool take_mate(const struct build *b, uint32_t partition, uint16_t *homes, uint32_t have) {
+    const uint16_t last = homes[have - 1];
+    uint64_t best = UINT64_MAX;
+    for (uint16_t m = b->candidates[last].next_mate; m != last; m = b->candidates[m].next_mate) {
+        if (!may_be_home(b, homes, have, m)) {
+            continue;
+        }
+        const uint64_t hash = hash_xxh64(b->members[m].placement.bytes, NODE_ID_BYTES, partition);
+        const uint64_t rank = (uint64_t)is_full(b, have, m) << 32 | (uint32_t)hash;
+        if (rank < best) {
+            best = rank;
+            homes[have] = m;
+        }
+    }
+    return best != UINT64_MAX;
+}
+
 /* Walks on to the next member that may be home number `have` of the partition, or to the end of the
  * ring (false). */
 static bool walk_on(const struct build *b, struct walk *walk, const uint16_t *homes, uint32_t have,
                     bool capped, uint16_t *out) {
-    bool new_zone = have < b->zone_count;
     while (walk->passed < b->token_count) {
         size_t at = (walk->start + (size_t)walk->passed++) % b->token_count;
         uint16_t member = b->tokens[at].member;
-        const struct candidate *candidate = &b->candidates[member];
-        if (!(capped && candidate->load >= candidate->cap) &&
-            !preflist_contains(homes, have, member) &&
-            !(new_zone && zone_used(b, homes, have, member))) {
+        if (!(capped && is_full(b, have, member)) && may_be_home(b, homes, have, member)) {
             *out = member;
             return true;
         }
@@ -229,12 +280,15 @@ static void fill_round(struct build *b, uint32_t have) {
         if (have == b->zone_count) {
             walk->passed = 0; /* those passed over for their zone may be taken now */
         }
-        if (!walk_on(b, walk, homes, have, true, &homes[have])) {
+        const bool is_mate = b->has_groups && have > 0 && take_mate(b, p, homes, have);
+        if (!is_mate && !walk_on(b, walk, homes, have, true, &homes[have])) {
             walk->passed = 0;
             bool found = walk_on(b, walk, homes, have, false, &homes[have]);
             assert(found); /* a zone, or else a member, is left: n is at most their number */
         }
-        b->candidates[homes[have]].load++;
+        struct candidate *home = &b->candidates[homes[have]];
+        home->load++;
+        b->candidates[home->first_mate].group_room -= have == 0 ? (int32_t)b->list->n : 0;
     }
 }
 
@@ -267,6 +321,7 @@ static void compute(struct build *b) {
     number_zones(b);
     share_among_zones(b);
     share_among_members(b);
+    link_groups(b);
     for (uint32_t p = 0; p < b->list->partitions; p++) {
         b->walks[p].start = (uint32_t)first_token(b->list, p);
     }

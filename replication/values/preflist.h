@@ -8,6 +8,10 @@
  * exist is a zone used twice. Of its homes one is put first so that nobody leads many more
  * partitions than its share. A pure function of members, N and the number of partitions: every node
  * computes the same table.
+ *
+ * So each member shares partitions with all others, and has few requests to batch for each. With
+ * *replica groups* only the first home comes from the walk, and the others from its group. Where
+ * that has nobody left whom the zone rule allows, the walk goes on to another group.
  */
 #ifndef RD_REPLICATION_VALUES_PREFLIST_H
 #define RD_REPLICATION_VALUES_PREFLIST_H

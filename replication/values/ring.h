@@ -15,6 +15,7 @@
 
 #define RING_MAX_MEMBERS 1024
 #define RING_MAX_VNODES 4096
+#define RING_MAX_GROUP 65535
 #define RING_ZONE_BYTES 64 /* with the terminating zero */
 
 struct ring_member {
@@ -22,6 +23,7 @@ struct ring_member {
     struct node_id placement;   /* usually equal to id */
     uint32_t vnodes;            /* 1..RING_MAX_VNODES */
     char zone[RING_ZONE_BYTES]; /* empty: a zone of its own */
+    uint32_t group;             /* its replica group (preflist.h); 0: the cluster has none */
 };
 
 struct ring_token {

@@ -275,6 +275,15 @@ static void draw_releases(struct plan *plan, uint64_t seed) {
         plan->level_from = 1 + prng_below(&prng, 2000);
 }
 
+/* Replica groups of any size, in a third of the plans without an older release. */
+static void draw_groups(struct plan *plan, uint64_t seed) {
+    struct prng prng;
+    prng_seed(&prng, seed ^ UINT64_C(0x67726f757073));
+    if (prng_chance(&prng, 1, 3) && !plan->world.mixed && plan->world.nodes > 3) {
+        plan->world.group_size = 2 + (uint32_t)prng_below(&prng, 3);
+    }
+}
+
 enum level plan_level_of(const struct plan *plan, uint64_t value_id) {
     bool needs =
         plan->level_from > 0 && value_id >= plan->level_from && value_id % LEVEL_NEEDED == 0;
@@ -375,6 +384,7 @@ void plan_draw(struct plan *plan, uint64_t seed, enum plan_mode mode) {
     }
     draw_members(plan, seed, mode);
     draw_releases(plan, seed);
+    draw_groups(plan, seed);
     draw_edits(plan, seed);
     if (mode == PLAN_COUNTING) {
         count_much(plan);
@@ -395,11 +405,11 @@ void plan_text(const struct plan *plan, struct buf *out) {
     const struct node_conf *node = &world->node;
     mem_printf(out,
                "  %u nodes in %u zones, N=%u R=%u W=%u, %u partitions, %s, %s, max-siblings %u, "
-               "max-inline-elements %u\n",
+               "max-inline-elements %u, replica groups of %u\n",
                world->nodes, world->zones, node->n, node->r, node->w, node->partitions,
                node->partitioner == PARTITIONER_MD5 ? "md5" : "crc16",
                node->conflict_resolution == CONFLICT_SIBLINGS ? "siblings" : "last-write-wins",
-               node->max_siblings, node->inline_elements);
+               node->max_siblings, node->inline_elements, world->group_size);
     if (world->mixed) {
         mem_printf(out, "  nodes of two releases, which change when they start again\n");
         if (plan->level_from > 0) {

@@ -416,4 +416,11 @@ void scenario_wrong_neighbour(struct cluster *c);
 void scenario_handoff_to_self(struct cluster *c);
 void scenario_n_val_change(struct cluster *c);
 
+/* scenario_groups.c */
+void scenario_group_comes_and_goes(struct cluster *c);
+void scenario_group_is_offline(struct cluster *c);
+void scenario_group_is_mistyped(struct cluster *c);
+void scenario_removal_while_places_move(struct cluster *c);
+void scenario_rebuild_while_places_move(struct cluster *c);
+
 #endif

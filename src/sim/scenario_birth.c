@@ -192,6 +192,10 @@ static void other_partitioner(struct node_conf *conf) {
     conf->partitioner = PARTITIONER_MD5;
 }
 
+static void with_group(struct node_conf *conf) {
+    conf->group = 1;
+}
+
 static void other_resolution(struct node_conf *conf) {
     conf->conflict_resolution = CONFLICT_LAST_WRITE_WINS;
 }
@@ -243,6 +247,7 @@ void scenario_n_val_change(struct cluster *c) {
     stranger(other_n, "replication-factor");
     stranger(other_partitions, "partitions");
     stranger(other_partitioner, "partitioner");
+    stranger(with_group, "replica-group");
     stranger(other_resolution, "conflict-resolution");
 }
 

@@ -70,6 +70,9 @@ struct world *world_new(const struct world_conf *conf) {
         if (conf->zones > 1) {
             snprintf(machine->conf.zone, sizeof machine->conf.zone, "z%u", i % conf->zones);
         }
+        if (conf->group_size > 0) {
+            machine->conf.group = (uint16_t)(1 + i / conf->group_size);
+        }
         machine->timer_us = UINT64_MAX;
         clock_init(&machine->clock, 0, 0);
         disk_init(&machine->disk, &world->queue, &world->conf.disk, i, prng_u64(&world->prng));

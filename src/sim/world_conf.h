@@ -17,6 +17,7 @@ struct world_conf {
     uint64_t seed;
     uint32_t nodes;
     uint32_t zones;        /* above 1: nodes are spread over so many */
+    uint32_t group_size;   /* so many nodes in a row have one replica group; 0: none has any */
     struct node_conf node; /* of each; seeds and meta rows are filled in: every node is a seed */
     struct network_conf network;
     struct disk_conf disk;

@@ -136,6 +136,7 @@ static const struct {
     {"seed \"a:1 b:2\"", "seed", "a:1 b:2"},
     {"zone rack-1", "zone", "rack-1"},
     {"vnodes 512", "vnodes", "512"},
+    {"replica-group 7", "replica-group", "7"},
     {"replication-factor 5", "replication-factor", "5"},
     {"read-quorum 1", "read-quorum", "1"},
     {"write-quorum 3", "write-quorum", "3"},

@@ -31,6 +31,7 @@ static struct node_id name(unsigned i) {
 static struct member make_member(unsigned i, uint64_t generation, uint64_t version) {
     struct member member = {.id = name(i), .generation = generation, .version = version};
     member.vnodes = 1 + (uint32_t)(generation % RING_MAX_VNODES);
+    member.group = (uint16_t)(generation % 2 * RING_MAX_GROUP);
     member.address.port = (uint16_t)(version + i);
     member.cluster_port = (uint16_t)(generation + i);
     member.tls_port = (uint16_t)(i % 2 == 0 ? 0 : 65535 - generation);

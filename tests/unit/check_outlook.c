@@ -137,6 +137,20 @@ START_TEST(nodes_join) {
 }
 END_TEST
 
+/* Fresh nodes are a group of their own, and so all have the same; or they join the one there is. */
+START_TEST(nodes_join_groups) {
+    core.conf.group = 1;
+    for (unsigned i = 0; i < COUNT; i++)
+        members.items[i].group = 1;
+    compute(&(struct layout){0});
+    make(&(struct outlook_change){
+        .kind = OUTLOOK_JOIN, .joining = N, .vnodes = 64, .group = (uint32_t)_i});
+    const struct outlook_node *fresh = &outlook.nodes[COUNT];
+    ck_assert_uint_gt(fresh[0].after, 0);
+    ck_assert_int_eq(fresh[0].after == fresh[1].after && fresh[1].after == fresh[2].after, _i == 0);
+}
+END_TEST
+
 START_TEST(impossible_ones) {
     struct outlook_change many = {.kind = OUTLOOK_JOIN, .joining = RING_MAX_MEMBERS, .vnodes = 1};
     ck_assert_int_eq(outlook_make(&core, &placement, &members, &many, &outlook), RD_ECONF);
@@ -150,6 +164,7 @@ int main(void) {
     tcase_add_loop_test(all, a_member_goes, 0, 2);
     tcase_add_test(all, a_fresh_node_takes_the_places_of_a_dead_one);
     tcase_add_test(all, nodes_join);
+    tcase_add_loop_test(all, nodes_join_groups, 0, 2);
     tcase_add_test(all, impossible_ones);
     suite_add_tcase(suite, all);
     return test_run(suite);

@@ -540,6 +540,85 @@ START_TEST(tells_how_long_a_table_takes) {
 }
 END_TEST
 
+/* ---- replica groups -------------------------------------------------------------------------- */
+
+static void make_groups(uint64_t seed, int zones, uint32_t size,
+                        struct ring_member members[MAX_MEMBERS]) {
+    make_members(seed, zones, members);
+    for (uint32_t m = 0; m < MAX_MEMBERS; m++) {
+        members[m].group = 1 + m / size;
+    }
+}
+
+static void expect_grouped_and_even(const struct table *table) {
+    uint32_t apart = 0;
+    for (uint16_t p = 0; p < Q; p++) {
+        const uint16_t *homes = preflist_homes(table->list, p);
+        for (uint32_t h = 1; h < N; h++) {
+            apart += table->members[homes[h]].group != table->members[homes[0]].group;
+        }
+    }
+    ck_assert_uint_eq(apart, 0);
+    for (size_t m = 0; m < table->count; m++) {
+        ck_assert_uint_le(table->load[m] * table->count, Q * N * 110 / 100);
+        ck_assert_uint_le(table->leads[m] * table->count, Q * 110 / 100);
+    }
+}
+
+static const struct {
+    uint32_t groups, size;
+    int zones;
+} groupings[] = {{1, 3, 0}, {2, 3, 3},  {4, 3, 5}, {9, 3, 0},
+                 {9, 3, 3}, {21, 3, 3}, {3, 6, 3}, {4, 5, 0}};
+
+/* One more group joins, at once and member by member. */
+START_TEST(groups_meet_the_targets) {
+    struct ring_member members[MAX_MEMBERS];
+    const uint32_t size = groupings[_i].size, count = groupings[_i].groups * size;
+    const uint32_t ideal = Q * N / (groupings[_i].groups + 1);
+    uint32_t in_steps = 0;
+    make_groups((uint64_t)_i, groupings[_i].zones, size, members);
+    struct table before = build(members, count, Q, N), now = build(members, count, Q, N);
+    for (uint32_t joined = 1; joined <= size; joined++) {
+        struct table next = build(members, count + joined, Q, N);
+        in_steps += moved(&now, &next);
+        release(&now);
+        now = next;
+    }
+    expect_grouped_and_even(&before);
+    expect_grouped_and_even(&now);
+    ck_assert_uint_le(moved(&before, &now), ideal * 115 / 100);
+    ck_assert_uint_le(in_steps, ideal * 150 / 100);
+    release(&before);
+    release(&now);
+}
+END_TEST
+
+/* Groups that are too small, or lie in one zone: build() checks the homes and their zones. The
+ * tables must stay as they are, or stored keys would be looked for at other nodes. */
+START_TEST(any_groups_give_sound_and_lasting_tables) {
+    struct ring_member members[MAX_MEMBERS];
+    struct prng prng;
+    uint64_t sum = 0;
+    prng_seed(&prng, 1);
+    for (uint32_t round = 0; round < 400; round++) {
+        const size_t count = 1 + prng_below(&prng, 14);
+        for (size_t m = 0; m < count; m++) {
+            const int zone = (int)prng_below(&prng, 1 + round % 4) - (int)(round % 3 == 0);
+            members[m] = member_make(&prng, 1 + (uint32_t)prng_below(&prng, 8), zone);
+            members[m].group = 1 + (uint32_t)prng_below(&prng, 1 + round % 7);
+        }
+        struct table table = build(members, count, 1U << round % 9, 1 + round % 5);
+        for (uint32_t place = 0; place < table.partitions * table.n; place++) {
+            sum =
+                sum * 31 + preflist_homes(table.list, (uint16_t)(place / table.n))[place % table.n];
+        }
+        release(&table);
+    }
+    ck_assert_uint_eq(sum, UINT64_C(2414236668726442805));
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("preflist");
     TCase *tcase = tcase_create("preflist");
@@ -561,6 +640,8 @@ int main(void) {
     tcase_add_test(tcase, refuses_impossible_sizes);
     tcase_add_test(tcase, survives_failing_allocations);
     tcase_add_test(tcase, tells_how_long_a_table_takes);
+    tcase_add_loop_test(tcase, groups_meet_the_targets, 0, sizeof groupings / sizeof *groupings);
+    tcase_add_test(tcase, any_groups_give_sound_and_lasting_tables);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }

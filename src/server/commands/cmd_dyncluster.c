@@ -15,7 +15,7 @@
 /* Programs read fields by their place, too: new ones come at the end. */
 static void write_member(struct resp_writer *w, const struct member_view *member,
                          enum level level) {
-    resp_write_map(w, 11);
+    resp_write_map(w, 11 + (member->group != 0));
     resp_write_text(w, "id");
     describe_id(&member->id, w);
     resp_write_text(w, "address");
@@ -38,6 +38,10 @@ static void write_member(struct resp_writer *w, const struct member_view *member
     resp_write_int(w, (int64_t)member->heard_ms);
     resp_write_text(w, "level");
     resp_write_int(w, (int64_t)level);
+    if (member->group != 0) {
+        resp_write_text(w, "replica-group");
+        resp_write_int(w, member->group);
+    }
 }
 
 enum call_progress cmd_dyncluster_nodes(struct call *call) {

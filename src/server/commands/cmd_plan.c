@@ -10,24 +10,40 @@
 #include "server/server.h"
 #include "store/store.h"
 
+/* The number of an option, 1 to `most`. False: the error is written. */
+static bool read_number(struct call *call, size_t i, const char *name, int most, uint32_t *out) {
+    int64_t number;
+    if (!call_arg_i64(call, i, &number)) {
+        return false;
+    }
+    if (number < 1 || number > most) {
+        call_errorf(call, "ERR %s must be 1 to %d", name, most);
+        return false;
+    }
+    *out = (uint32_t)number;
+    return true;
+}
+
 /* What comes behind JOIN and the number of nodes. False: the error is written. */
 static bool read_options(struct call *call, struct outlook_change *change) {
     for (size_t i = 4; i < call->argc; i += 2) {
-        int64_t vnodes;
         if (i + 1 == call->argc) {
             call_error(call, "ERR syntax error");
             return false;
         }
         const struct resp_slice *value = &call->argv[i + 1];
         if (call_arg_is(call, i, "vnodes")) {
-            if (!call_arg_i64(call, i + 1, &vnodes)) {
+            if (!read_number(call, i + 1, "VNODES", RING_MAX_VNODES, &change->vnodes)) {
                 return false;
             }
-            if (vnodes < 1 || vnodes > RING_MAX_VNODES) {
-                call_errorf(call, "ERR VNODES must be 1 to %d", RING_MAX_VNODES);
+        } else if (call_arg_is(call, i, "group")) {
+            if (call_server(call)->config->replica_group == 0) {
+                call_error(call, "ERR this cluster has no replica groups");
                 return false;
             }
-            change->vnodes = (uint32_t)vnodes;
+            if (!read_number(call, i + 1, "GROUP", RING_MAX_GROUP, &change->group)) {
+                return false;
+            }
         } else if (call_arg_is(call, i, "zone") && value->len < sizeof change->zone) {
             snprintf(change->zone, sizeof change->zone, "%.*s", (int)value->len,
                      (const char *)value->data);

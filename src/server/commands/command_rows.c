@@ -154,8 +154,8 @@ static const struct command dyncluster_subcommands[] = {
      .since = "0.1.0", .complexity = "O(N*M) where N is the number of partitions and M of members",
      .summary = "Tells what would move if members came or went, from whom to whom, and how many "
                 "partitions each would have. Changes nothing.",
-     .syntax = "<change: <join: JOIN nodes [VNODES vnodes] [ZONE zone]>|LEAVE node-id|REMOVE "
-               "node-id|REPLACE node-id>",
+     .syntax = "<change: <join: JOIN nodes [VNODES vnodes] [ZONE zone] [GROUP group]>|"
+               "LEAVE node-id|REMOVE node-id|REPLACE node-id>",
      .tips = "nondeterministic_output"},
     {"dyncluster|remove", cmd_dyncluster_remove, -3, .flags = ADMIN | ANYTIME, .group = "dynamo",
      .since = "0.1.0", .complexity = "O(P) where P is the number of partitions",

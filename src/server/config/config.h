@@ -103,6 +103,7 @@ struct config {
     size_t seed_count;
     char *zone;
     int64_t vnodes;
+    int64_t replica_group;
 
     /* Replication. */
     int64_t replication_factor, read_quorum, write_quorum;

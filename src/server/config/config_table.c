@@ -198,6 +198,12 @@ static const struct config_directive directives[] = {
      "The failure domain of this node; replicas are spread over zones first."},
     {"vnodes", CONFIG_INT, CONFIG_AT_START, AT(vnodes), "256", 1, 4096, NULL, NULL,
      "Virtual nodes of this node; a bigger machine takes more."},
+    {"replica-group", CONFIG_INT, CONFIG_AT_START, AT(replica_group), "0", 0, RING_MAX_GROUP, NULL,
+     NULL,
+     "Nodes with the same number keep the replicas of the same keys, which makes requests cheaper\n"
+     "in a large cluster. Give each number to replication-factor nodes in different zones. 0: "
+     "none.\n"
+     "All nodes of a cluster must have a group, or none, from its first write on."},
 
     {"replication-factor", CONFIG_INT, CONFIG_AT_BIRTH, AT(replication_factor), "3", 1,
      PREFLIST_MAX_N, NULL, "Replication",
