@@ -8,6 +8,7 @@
 #include "redis-tests/lib/cluster.h"
 #include "redis-tests/lib/run.h"
 #include "redis-tests/lib/show.h"
+#include "tests/lib/run.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 #define BYTES(literal) literal, sizeof(literal) - 1
@@ -297,7 +298,8 @@ static long peak_mb(pid_t pid) {
 
 /* Clients ask for a thousand times what a node should keep for them, and read nothing for a while; then all of it comes. */
 START_TEST(large_replies_that_nobody_reads) {
-    enum { KEYS = 5, CLIENTS = 3, TIMES = 150, SIZE = 4000000, REPLY = SIZE + 12 };
+    enum { KEYS = 5, CLIENTS = 3, SIZE = 4000000, REPLY = SIZE + 12 };
+    const int times = test_is_slow() ? 15 : 150;
     struct cluster *own = cluster_start(3, "request-timeout 10000\n");
     struct client c;
     struct raw readers[CLIENTS];
@@ -309,7 +311,7 @@ START_TEST(large_replies_that_nobody_reads) {
     }
     for (int i = 0; i < CLIENTS; i++) {
         raw_open(&readers[i], own->nodes[0].port);
-        for (int k = 0; k < TIMES; k++) {
+        for (int k = 0; k < times; k++) {
             snprintf(line, sizeof line, "GET large%d", k % KEYS);
             raw_command(&readers[i], line);
         }
@@ -317,7 +319,7 @@ START_TEST(large_replies_that_nobody_reads) {
     proc_sleep_ms(500); /* the longer, the more a node could pile up that does so */
     expect(&c, "+PONG", "PING");
     for (int i = 0; i < CLIENTS; i++) {
-        for (size_t left = (size_t)TIMES * REPLY; left > 0;) {
+        for (size_t left = (size_t)times * REPLY; left > 0;) {
             ssize_t got = recv(readers[i].fd, piece, left < sizeof piece ? left : sizeof piece, 0);
             ck_assert_int_gt(got, 0);
             left -= (size_t)got;

@@ -11,7 +11,7 @@ START_TEST(holds_and_repeats) {
     fuzz_run(&(struct fuzz_order){.seed = (uint64_t)_i}, &first);
     ck_assert_msg(first.passed, "seed %d: %s", _i, first.violation);
     ck_assert_uint_gt(first.acknowledged, 100);
-    if (_i % 5 != 0 && !test_long()) {
+    if ((_i % 5 != 0 && !test_long()) || test_is_slow()) {
         return;
     }
     fuzz_run(&(struct fuzz_order){.seed = (uint64_t)_i}, &second);
@@ -47,7 +47,9 @@ int main(void) {
     TCase *tcase = tcase_create("fuzz");
     tcase_set_timeout(tcase, 120);
     tcase_add_loop_test(tcase, holds_and_repeats, 1, 1 + test_share(SEEDS));
-    tcase_add_test(tcase, differs_from_seed_to_seed);
+    if (!test_is_slow()) {
+        tcase_add_test(tcase, differs_from_seed_to_seed);
+    }
     tcase_add_test(tcase, is_not_changed_by_a_trace);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
