@@ -327,7 +327,7 @@ START_TEST(replica_groups_are_refused) {
     node_stop(node);
     node_configure(node, c, "");
     ck_assert_int_eq(proc_run(&says, "timeout 20 '%s' '%s' 2>&1", old_server(), node->conf), 1);
-    ck_assert_ptr_nonnull(strstr((const char *)buf_data(&says), "'partitioner' differs"));
+    ck_assert_ptr_nonnull(strstr((const char *)buf_data(&says), "'partitioner' is not what"));
     buf_free(&says);
     cluster_free(&other);
     cluster_free(&c);
