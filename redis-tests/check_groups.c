@@ -54,7 +54,7 @@ START_TEST(the_founding_decides) {
     struct buf says = {0};
     client_open(&client, node->port);
     expect(&client, "+OK", "SET key v");
-    expect(&client, _i == 0 ? "[*" : "-ERR this cluster has no replica groups",
+    expect(&client, _i == 0 ? "[*" : "-ERR this cluster has no replica groups: leave out GROUP",
            "DYNCLUSTER PLAN JOIN 1 GROUP 2");
     client_close(&client);
     node_stop(node);

@@ -37,7 +37,8 @@ void placement_free(struct placement *placement);
 /* True if there is one. */
 bool placement_is_known(const struct placement *placement);
 
-/* Computes the placement of a cluster born with `founders` (ids, vnodes, zones and groups count), with all that has changed since: who came for whose place, and `layout`.
+/* Computes the placement of a cluster born with `founders` (ids, vnodes, zones and groups count),
+ * with all that has changed since: who came for whose place, and `layout`.
  * Names members by their indexes in `known`, which has all holders. Replaces `*placement`, which stays as it
  * was on error. Errors: RD_ENOMEM, RD_ECONF, RD_ENOTFOUND. */
 enum rd_err placement_compute(struct placement *placement, const struct node_conf *conf,

@@ -16,8 +16,7 @@ void compared_expect(struct compared *compared, uint16_t member) {
         return;
     birth_tell_layout(birth, member, LAYOUT_NEWS);
     with->told_at = now;
-    with->passes = exchange_passes(compared->exchange, member) + 1 +
-                   exchange_is_open(compared->exchange, member);
+    with->passes = exchange_next_pass(compared->exchange, member);
 }
 
 bool compared_since_move(struct compared *compared, uint16_t partition, uint16_t member) {

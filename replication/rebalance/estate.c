@@ -36,7 +36,7 @@ static bool has_compared(struct estates *estates, uint16_t member) {
     uint64_t passes = exchange_passes(estates->replace->exchange, member);
     uint64_t *wanted = &estates->passes[member];
     if (*wanted == 0 && peers_is_aware(estates->replace->peers, member))
-        *wanted = passes + 1 + exchange_is_open(estates->replace->exchange, member);
+        *wanted = exchange_next_pass(estates->replace->exchange, member);
     if (*wanted != 0 && passes >= *wanted)
         return true;
     if (*wanted != 0)

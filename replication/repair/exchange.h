@@ -117,6 +117,11 @@ uint64_t exchange_passes(const struct exchange *x, uint16_t member);
 /* True if this node is driving one with `member`. */
 bool exchange_is_open(const struct exchange *x, uint16_t member);
 
+/* When exchange_passes has reached this, one of them has begun after now. */
+static inline uint64_t exchange_next_pass(const struct exchange *x, uint16_t member) {
+    return exchange_passes(x, member) + 1 + exchange_is_open(x, member);
+}
+
 /* Places that this node gets from `member` (mirror.h) are filled by exchanges of their own, before all others with it. How many have been begun with it, and the number of the last one
  * that left nothing out of what belonged there when it began. */
 uint64_t exchange_begun(const struct exchange *x, uint16_t member);

@@ -12,14 +12,7 @@ enum { SIZE = 3, FOUNDERS = 2 * SIZE, NODES = 3 * SIZE, MOVED_MS = 15000 };
 /* Two groups in three zones, with keys; the machines of a third group are off. */
 static struct cluster *begin_with(struct world_conf *conf) {
     conf->group_size = conf->zones = SIZE;
-    struct cluster *c = cluster_make(conf);
-    for (unsigned node = 1; node <= NODES; node++) {
-        world_node_conf(cluster_world(c), node - 1)->seed_count = FOUNDERS;
-        if (node <= FOUNDERS) {
-            cluster_restart(c, node);
-        }
-    }
-    cluster_elapse_ms(c, 3000);
+    struct cluster *c = places_begin_with(conf, FOUNDERS);
     places_write(c, 1, "v");
     return c;
 }

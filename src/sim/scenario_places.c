@@ -7,8 +7,12 @@
 struct cluster *places_begin(unsigned machines, unsigned count) {
     struct world_conf conf;
     cluster_conf(&conf, machines);
-    struct cluster *c = cluster_make(&conf);
-    for (unsigned node = 0; node < machines; node++) {
+    return places_begin_with(&conf, count);
+}
+
+struct cluster *places_begin_with(const struct world_conf *conf, unsigned count) {
+    struct cluster *c = cluster_make(conf);
+    for (unsigned node = 0; node < conf->nodes; node++) {
         world_node_conf(cluster_world(c), node)->seed_count = count;
     }
     for (unsigned node = 1; node <= count; node++) {

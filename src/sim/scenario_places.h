@@ -10,6 +10,9 @@
  * these for seeds. */
 struct cluster *places_begin(unsigned machines, unsigned count);
 
+/* The same with any configuration. */
+struct cluster *places_begin_with(const struct world_conf *conf, unsigned count);
+
 /* The name of key `i`. */
 void places_key(unsigned i, char key[16]);
 

@@ -31,7 +31,7 @@ static size_t bytes_of(const struct block_builder *builder, size_t rows) {
     return rows == builder->count ? builder->len : builder->marks[rows].at;
 }
 
-/* The same where more rows follow. A double block takes longer to read, so it has to hold a fifth
+/* As cut(), where more rows follow. A double block takes longer to read, so it has to hold a fifth
  * more than two single ones. */
 static size_t cut_full(const struct block_builder *builder) {
     const size_t single = cut(builder, BLOCK_BYTES);

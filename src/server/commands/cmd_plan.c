@@ -38,7 +38,7 @@ static bool read_options(struct call *call, struct outlook_change *change) {
             }
         } else if (call_arg_is(call, i, "group")) {
             if (call_server(call)->config->replica_group == 0) {
-                call_error(call, "ERR this cluster has no replica groups");
+                call_error(call, "ERR this cluster has no replica groups: leave out GROUP");
                 return false;
             }
             if (!read_number(call, i + 1, "GROUP", RING_MAX_GROUP, &change->group)) {
