@@ -1,4 +1,4 @@
-/* bench/load_batch: see the header. Everything but the digits of the key is prepared. */
+/* bench/load_batch: see the header. Everything but digits and values is prepared. */
 #include "bench/load_batch.h"
 
 #include <stdio.h>
@@ -20,35 +20,27 @@ static char *text_of(const char *format, const char *name, size_t key_bytes, con
     return text;
 }
 
-/* What stands behind the key of a write: nothing but the line's end, or the value. Printable, and not all the same byte. */
-static void make_tail(struct batch_maker *maker) {
-    const struct load_conf *conf = maker->conf;
-    size_t bytes = conf->write == LOAD_DEL ? 0 : conf->value_bytes;
-    maker->write_tail = malloc(bytes + 64);
-    if (maker->write_tail == NULL) {
+/* Leaves room for a value in the tail, and notes where. */
+static void put_blank(struct batch_maker *maker, FILE *tail) {
+    size_t *values_at = realloc(maker->values_at, (maker->value_count + 1) * sizeof *values_at);
+    if (values_at == NULL) {
         abort();
     }
-    if (conf->write == LOAD_DEL) {
-        memcpy(maker->write_tail, "\r\n", 2);
-        maker->write_tail_len = 2;
-        return;
-    }
-    size_t head = (size_t)snprintf(maker->write_tail, 64, "\r\n$%zu\r\n", bytes);
-    struct prng prng;
-    prng_seed(&prng, conf->seed);
-    for (size_t i = 0; i < bytes; i++) {
-        maker->write_tail[head + i] = (char)('a' + prng_below(&prng, 26));
-    }
-    memcpy(maker->write_tail + head + bytes, "\r\n", 2);
-    maker->write_tail_len = head + bytes + 2;
+    fprintf(tail, "$%zu\r\n", maker->conf->value_bytes);
+    maker->values_at = values_at;
+    maker->values_at[maker->value_count++] = (size_t)ftell(tail);
+    fprintf(tail, "%*s\r\n", (int)maker->conf->value_bytes, "");
 }
 
-/* Writes the words before `end` as bulk strings, unless `file` is NULL. Returns their number. */
-static size_t put_words(FILE *file, const char *at, const char *end) {
+/* Writes the words before `end` as bulk strings, unless `file` is NULL. Returns their number.
+ * `maker` is NULL but for the tail. */
+static size_t put_words(struct batch_maker *maker, FILE *file, const char *at, const char *end) {
     size_t words = 0;
     for (; (at += strspn(at, " ")) < end; words++) {
         size_t len = strcspn(at, " ");
-        if (file != NULL) {
+        if (maker != NULL && len == strlen(LOAD_VALUE) && memcmp(at, LOAD_VALUE, len) == 0) {
+            put_blank(maker, file);
+        } else if (file != NULL) {
             fprintf(file, "$%zu\r\n%.*s\r\n", len, (int)len, at);
         }
         at += len;
@@ -56,9 +48,9 @@ static size_t put_words(FILE *file, const char *at, const char *end) {
     return words;
 }
 
-/* What stands around the key of --command. */
-static void make_command(struct batch_maker *maker, size_t key_bytes) {
-    const char *command = maker->conf->command, *end = command + strlen(command);
+/* What stands around the key of a write. */
+static void make_command(struct batch_maker *maker, const char *command, size_t key_bytes) {
+    const char *end = command + strlen(command);
     const char *mark = strstr(command, " " LOAD_KEY);
     const char *key = mark != NULL ? mark : command + strcspn(command, " ");
     const char *rest = mark != NULL ? mark + strlen(" " LOAD_KEY) : key;
@@ -68,8 +60,9 @@ static void make_command(struct batch_maker *maker, size_t key_bytes) {
         abort();
     }
     fputs("\r\n", tail);
-    fprintf(head, "*%zu\r\n", put_words(NULL, command, key) + 1 + put_words(tail, rest, end));
-    (void)put_words(head, command, key);
+    fprintf(head, "*%zu\r\n",
+            put_words(NULL, NULL, command, key) + 1 + put_words(maker, tail, rest, end));
+    (void)put_words(NULL, head, command, key);
     fprintf(head, "$%zu\r\n%s", key_bytes, maker->conf->prefix);
     if (fclose(head) != 0 || fclose(tail) != 0) {
         abort();
@@ -79,22 +72,14 @@ static void make_command(struct batch_maker *maker, size_t key_bytes) {
 void batch_maker_init(struct batch_maker *maker, const struct load_conf *conf,
                       const uint64_t *homes) {
     *maker = (struct batch_maker){.conf = conf, .homes = homes};
-    static const char *const write_formats[] = {"*3\r\n$3\r\n%s\r\n$%zu\r\n%s",
-                                                "*2\r\n$3\r\n%s\r\n$%zu\r\n%s",
-                                                "*3\r\n$6\r\n%s\r\n$%zu\r\n%s"};
-    static const char *const write_names[] = {"SET", "DEL", "DYNSET"};
+    static const char *const writes[] = {("SET " LOAD_VALUE), "DEL", ("DYNSET " LOAD_VALUE)};
     size_t key_bytes = strlen(conf->prefix) + LOAD_KEY_DIGITS;
     keys_init(&maker->keys, conf->keys, conf->theta > 0, conf->theta > 0 ? conf->theta : 0.5);
     prng_seed(&maker->prng, conf->seed);
-    maker->read_head =
-        text_of(write_formats[LOAD_DEL], "GET", key_bytes, conf->prefix, &maker->read_head_len);
-    if (conf->command != NULL) {
-        make_command(maker, key_bytes);
-    } else {
-        maker->write_head = text_of(write_formats[conf->write], write_names[conf->write], key_bytes,
-                                    conf->prefix, &maker->write_head_len);
-        make_tail(maker);
-    }
+    maker->read_head = text_of("*2\r\n$3\r\n%s\r\n$%zu\r\n%s", "GET", key_bytes, conf->prefix,
+                               &maker->read_head_len);
+    make_command(maker, conf->command != NULL ? conf->command : writes[conf->write], key_bytes);
+    values_init(&maker->values, conf->values, conf->value_bytes, conf->seed);
     char number[16];
     int digits = snprintf(number, sizeof number, "%u", conf->wait);
     maker->wait = text_of("*3\r\n$4\r\nWAIT\r\n$%s%zu\r\n%s\r\n$4\r\n5000\r\n", "", (size_t)digits,
@@ -109,6 +94,8 @@ void batch_maker_free(struct batch_maker *maker) {
     free(maker->write_head);
     free(maker->write_tail);
     free(maker->wait);
+    free(maker->values_at);
+    values_free(&maker->values);
 }
 
 /* Filling takes no notice of small pipelines. */
@@ -149,6 +136,9 @@ static uint8_t *put_tail(struct batch_maker *maker, uint8_t *at) {
          maker->conf->command != NULL && (mark = strstr(mark, LOAD_ELEMENT)) != NULL;
          mark += LOAD_KEY_DIGITS) {
         put_digits(at + (mark - tail), prng_below(&maker->prng, maker->conf->elements));
+    }
+    for (size_t i = 0; i < maker->value_count; i++) {
+        values_put(&maker->values, at + maker->values_at[i]);
     }
     return end;
 }

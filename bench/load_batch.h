@@ -26,8 +26,10 @@ struct batch_maker {
     struct prng prng;
     char *read_head, *write_head, *write_tail, *wait; /* owned: what stands around a key */
     size_t read_head_len, write_head_len, write_tail_len, wait_len;
-    uint64_t reads_below; /* of 2^53 */
-    uint64_t fill_left;   /* keys to be written, and then read, in order, before anything else */
+    struct values values;
+    size_t *values_at, value_count; /* owned: where in write_tail the values belong */
+    uint64_t reads_below;           /* of 2^53 */
+    uint64_t fill_left; /* keys to be written, and then read, in order, before anything else */
     bool filling;
 };
 

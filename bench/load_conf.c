@@ -35,9 +35,11 @@ static const char HELP[] =
     "  --command \"NAME ARGUMENT...\"\n"
     "                       a write is this command, with the key behind its name or in place\n"
     "                       of " LOAD_KEY "; each " LOAD_ELEMENT
-    " behind the key becomes 12 random digits\n"
+    " behind the key becomes 12 random digits,\n"
+    "                       and each word " LOAD_VALUE " there a value\n"
     "  --elements N         different numbers that these digits can be (20)\n"
     "  --value-bytes N      of each value written (100)\n"
+    "  --values random|json what they hold; json can be compressed (random)\n"
     "  --wait N             WAIT N behind each write, in the same pipeline; the write counts when "
     "WAIT has answered (0: no WAIT)\n"
     "  --wait-once          one WAIT behind each pipeline instead\n"
@@ -82,6 +84,7 @@ static const struct option OPTIONS[] = {
     {"command", required_argument, NULL, 'C'},
     {"elements", required_argument, NULL, 'e'},
     {"value-bytes", required_argument, NULL, 'd'},
+    {"values", required_argument, NULL, 'v'},
     {"wait", required_argument, NULL, 'w'},
     {"wait-once", no_argument, NULL, 'O'},
     {"keys", required_argument, NULL, 'k'},
@@ -172,6 +175,9 @@ static bool apply_shape(struct load_conf *c, int letter, const char *arg) {
         }
         c->value_bytes = (size_t)value;
         return true;
+    case 'v':
+        c->values = strcmp(arg, "json") == 0 ? VALUES_JSON : VALUES_RANDOM;
+        return c->values == VALUES_JSON || strcmp(arg, "random") == 0;
     case 'w':
         return count(arg, 0, 1000, &c->wait);
     case 'O':

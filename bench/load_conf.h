@@ -6,12 +6,15 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "bench/values.h"
+
 #define LOAD_NODES_MAX 64
 #define LOAD_HOST_BYTES 64
 #define LOAD_PREFIX_BYTES 32
 #define LOAD_REASON_BYTES 256
 #define LOAD_KEY_DIGITS 12
 #define LOAD_KEY "__key__"
+#define LOAD_VALUE "__value__"
 #define LOAD_ELEMENT "__rand_int__" /* as in redis-benchmark; as long as the digits in its place */
 
 struct load_node {
@@ -33,6 +36,7 @@ struct load_conf {
     char prefix[LOAD_PREFIX_BYTES];
     double theta; /* of zipfian keys; 0: uniform */
     size_t value_bytes;
+    enum values_kind values;
     unsigned wait;   /* replicas that WAIT asks for; 0: no WAIT */
     bool wait_once;  /* one WAIT behind each pipeline, not one behind each write */
     unsigned r, w;   /* DYNQUORUM of each connection; 0: the node's */

@@ -5,6 +5,7 @@ check_LIBRARIES += bench/libbench.a
 bench_libbench_a_SOURCES = \
 	bench/histogram.c bench/histogram.h \
 	bench/keys.c bench/keys.h \
+	bench/values.c bench/values.h \
 	bench/load_batch.c bench/load_batch.h \
 	bench/load_conf.c bench/load_conf.h \
 	bench/load_dial.c bench/load_dial.h \

@@ -1,4 +1,6 @@
 """Part beyond: requests per second with far more data than cache, uniform keys, beside the peers."""
+import os
+from pathlib import Path
 from typing import NamedTuple
 
 from disk import CACHE_MB, KEY_BYTES, folder_bytes
@@ -16,20 +18,27 @@ class Shape(NamedTuple):
     key_bytes: int
     fills: Options
     tests: dict[str, Options]
+    directives: tuple[str, ...] = ()
 
 
-def strings(value_bytes: int) -> Shape:
-    size: Options = {"value_bytes": value_bytes}
-    return Shape(KEY_BYTES + value_bytes, size, {"GET": {**size, "reads": 1}, "SET": size})
+def strings(value_bytes: int, values: str) -> Shape:
+    size: Options = {"value_bytes": value_bytes, "values": values}
+    return Shape(KEY_BYTES + value_bytes, size, {"GET": {**size, "reads": 1}, "SET": size},
+                 ("--storage-compression", "lz4") if values == "json" else ())
+
+
+def with_random_values(command: str) -> Options:
+    return {"command": command.replace(VALUE, "__value__"), "value_bytes": len(VALUE), "elements": ELEMENTS}
 
 
 def hashes() -> Shape:
     kind = KINDS["hash"]
-    return Shape(KEY_BYTES + ELEMENTS * (len(NUMBER) + len(VALUE)), {"command": filling(kind)},
-                 {name.upper(): {"command": kind.commands[name], "elements": ELEMENTS} for name in ("hget", "hset")})
+    return Shape(KEY_BYTES + ELEMENTS * (len(NUMBER) + len(VALUE)), with_random_values(filling(kind)),
+                 {name.upper(): with_random_values(kind.commands[name]) for name in ("hget", "hset")})
 
 
-SHAPES = {"short": strings(SHORT_BYTES), "long": strings(LONG_BYTES), "hashes": hashes()}
+SHAPES = {"short": strings(SHORT_BYTES, "random"), "long": strings(LONG_BYTES, "random"), "hashes": hashes(),
+          "short_json": strings(SHORT_BYTES, "json"), "long_json": strings(LONG_BYTES, "json")}
 
 
 def peers(bench: Bench) -> list[Group]:
@@ -50,20 +59,38 @@ def rested(bench: Bench, group: Group, options: Options) -> Measure:
     return once
 
 
-def fill(bench: Bench, group: Group, keys: int, shape: Shape) -> float:
-    """Writes each key once, which waits for merges. Returns the keys per second."""
+class Filling(NamedTuple):
+    keys_per_s: float
+    taken: int  # bytes on disk
+    charged: int  # to the process: all of a large page of the system's cache, however little of it changed
+    written: int  # by the device, for anybody
+
+
+def device_bytes(folder: str) -> int:
+    """What the device of a folder has written since it started; 0 if there is none, as with tmpfs."""
+    os.sync()
+    device = os.stat(folder).st_dev
+    counts = Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat")
+    return int(counts.read_text(encoding="ascii").split()[6]) * 512 if counts.exists() else 0
+
+
+def fill(bench: Bench, group: Group, keys: int, shape: Shape) -> Filling:
+    """Writes each key once, which waits for merges."""
+    server = group.servers[0]
+    before = device_bytes(server.folder)
     said: dict[str, float] = load(bench, group.addresses(), keys=keys, fill=True, requests=0, **shape.fills)
     settle(group, looks=10)
-    return said["filled"] / said["fill_seconds"]
+    return Filling(said["filled"] / said["fill_seconds"], folder_bytes(server.folder)[0],
+                   server.disk_bytes("write_bytes"), device_bytes(server.folder) - before)
 
 
-def add_costs(table: Table, name: str, groups: list[Group], data_bytes: int) -> None:
-    """What filling has cost the disk for each byte of data: ours, the first, beside the best peer."""
-    servers = [group.servers[0] for group in groups]
-    for what, (own, *others) in (("bytes on disk", [folder_bytes(server.folder)[0] for server in servers]),
-                                 ("bytes written", [server.disk_bytes("write_bytes") for server in servers])):
+def add_fillings(table: Table, name: str, fillings: list[Filling], data_bytes: int) -> None:
+    """Their speed, and what they cost the disk for each byte of data: ours, the first, beside the best peer."""
+    (rate, *rates), *costs = zip(*fillings, strict=True)
+    table.add(f"{name} filling", rate, max(rates), [rate / max(rates)], None)
+    for what, (own, *others) in zip(("on disk", "written", "written by the device"), costs, strict=True):
         least = max(min(others), 1)  # a folder in memory has no writes
-        table.add(f"{name} {what}", own / data_bytes, least / data_bytes, [own / least], None, most=True)
+        table.add(f"{name} bytes {what}", own / data_bytes, least / data_bytes, [own / least], None, most=True)
 
 
 def beyond(bench: Bench, table: Table) -> None:
@@ -72,10 +99,8 @@ def beyond(bench: Bench, table: Table) -> None:
         shape = SHAPES[name]
         keys = o.disk_keys * (KEY_BYTES + SHORT_BYTES) // shape.key_bytes
         table.heading("beyond", f"{name}: {keys} keys of {shape.key_bytes} bytes, {CACHE_MB} MB of cache, everysec")
-        ours, others = bench.node("everysec", "--cache-size", f"{CACHE_MB}mb"), peers(bench)
-        own, *rates = (fill(bench, group, keys, shape) for group in [ours, *others])
-        table.add(f"{name} filling", own, max(rates), [own / max(rates)], None)
-        add_costs(table, name, [ours, *others], keys * shape.key_bytes)
+        ours, others = bench.node("everysec", "--cache-size", f"{CACHE_MB}mb", *shape.directives), peers(bench)
+        add_fillings(table, name, [fill(bench, group, keys, shape) for group in [ours, *others]], keys * shape.key_bytes)
         for test, options in shape.tests.items():
             for pipeline in o.pipelines:
                 asked = {"keys": keys, "pipeline": pipeline, **options}
