@@ -119,6 +119,7 @@ rd_libs=$LIBS
 LIBS="$LIBS $XXHASH_LIBS"
 AC_CHECK_FUNCS([XXH3_64bits_withSeed_dispatch])
 LIBS=$rd_libs
+PKG_CHECK_MODULES([LZ4], [liblz4 >= 1.9])
 PKG_CHECK_MODULES([URING], [liburing >= 2.0])
 PKG_CHECK_MODULES([LUA], [lua5.1 >= 5.1.5 lua5.1-cjson >= 2.1 lua5.1-bitop >= 1.0], [],
     [AC_MSG_ERROR([scripts (EVAL) need Lua 5.1 and its libraries cjson and bitop

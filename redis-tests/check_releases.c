@@ -294,7 +294,7 @@ START_TEST(runs_of_a_new_cluster_can_be_converted_back) {
     struct buf says = {0};
     node_stop(node);
     ck_assert_int_ne(proc_run(&says, "timeout 20 '%s' '%s' 2>&1", old_server(), node->conf), 0);
-    ck_assert_ptr_nonnull(strstr((const char *)buf_data(&says), "has format 10"));
+    ck_assert_ptr_nonnull(strstr((const char *)buf_data(&says), "has format 12"));
     for (int i = 0; i < 2; i++) {
         ck_assert_int_eq(proc_run(&says, "'%s' convert '%s/data' %s",
                                   proc_built("src/redynamo-tools"), node->dir,

@@ -53,7 +53,7 @@ static void take_answers(struct block_batch *batch, size_t *missing) {
     unsigned count = 0;
     io_uring_for_each_cqe(&batch->ring, head, done) {
         struct block_ref *ref = &batch->refs[done->user_data];
-        if (done->res < 0 || (uint32_t)done->res < ref->bytes) {
+        if (done->res < 0 || (uint32_t)done->res < block_stored(ref)) {
             ref->bytes = 0;
         }
         count++;
@@ -73,16 +73,16 @@ void block_batch_read(struct block_batch *batch, const struct block_wish *wishes
     block_batch_forget(batch);
     for (size_t i = 0; i < count && batch->joint; i++) {
         const struct block_ref *ref = wishes[i].ref;
-        if (ref->bytes <= BLOCK_LONG_BYTES) {
+        if (block_stored(ref) <= BLOCK_LONG_BYTES) {
             struct io_uring_sqe *entry = io_uring_get_sqe(&batch->ring);
-            io_uring_prep_read(entry, batch->fd, batch->room + used, ref->bytes,
-                               (uint64_t)ref->unit * BLOCK_BYTES);
+            io_uring_prep_read(entry, batch->fd, batch->room + used, block_stored(ref),
+                               block_start(ref));
             entry->rw_flags = RWF_NOWAIT;
             entry->user_data = missing;
             batch->places[missing] = wishes[i].place;
             batch->at[missing] = used;
             batch->refs[missing++] = *ref;
-            used += (ref->bytes + LINE_BYTES - 1) / LINE_BYTES * LINE_BYTES;
+            used += (block_stored(ref) + LINE_BYTES - 1) / LINE_BYTES * LINE_BYTES;
         }
     }
     batch->count = missing;

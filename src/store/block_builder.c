@@ -12,7 +12,7 @@ void block_builder_free(struct block_builder *builder) {
     *builder = (struct block_builder){.writer = builder->writer,
                                       .on_block = builder->on_block,
                                       .arg = builder->arg,
-                                      .doubles = builder->doubles};
+                                      .is_dense = builder->is_dense};
 }
 
 /* The number of rows of the next block: as many as fit into `limit` bytes, at least one, and all of
@@ -31,11 +31,11 @@ static size_t bytes_of(const struct block_builder *builder, size_t rows) {
     return rows == builder->count ? builder->len : builder->marks[rows].at;
 }
 
-/* As cut(), where more rows follow. A double block takes longer to read, so it has to hold a fifth
- * more than two single ones. */
+/* As cut(), where more rows follow. Half-empty blocks make the index long. But a double block takes
+ * longer to read, so it has to hold a fifth more than two single ones. */
 static size_t cut_full(const struct block_builder *builder) {
     const size_t single = cut(builder, BLOCK_BYTES);
-    const size_t twice = builder->doubles ? cut(builder, BLOCK_LONG_BYTES) : single;
+    const size_t twice = builder->is_dense ? cut(builder, BLOCK_LONG_BYTES) : single;
     return bytes_of(builder, twice) * 5 >= 2 * bytes_of(builder, single) * 6 ? twice : single;
 }
 
@@ -43,8 +43,8 @@ static size_t cut_full(const struct block_builder *builder) {
 static enum rd_err put_block(struct block_builder *builder, size_t rows) {
     struct block_ref ref;
     size_t len = bytes_of(builder, rows);
-    enum rd_err err =
-        block_write(builder->writer, builder->marks[0].place, builder->out, len, &ref);
+    enum rd_err err = (builder->is_dense ? block_write_dense : block_write)(
+        builder->writer, builder->marks[0].place, builder->out, len, &ref);
     if (err == RD_OK) {
         err = builder->on_block(builder->arg, &ref, builder->out);
     }

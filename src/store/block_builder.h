@@ -1,7 +1,7 @@
 /* Cutting rows, which come in order, into blocks, and writing these.
  *
  * All rows of a place are in one block. A block is longer than BLOCK_BYTES only if all its rows
- * share a place, or if the builder `doubles`. After an error the builder can only be freed. */
+ * share a place, or if the builder `is_dense`. After an error the builder can only be freed. */
 #ifndef RD_STORE_BLOCK_BUILDER_H
 #define RD_STORE_BLOCK_BUILDER_H
 
@@ -18,8 +18,8 @@ struct block_builder {
     /* Is told of each block that was written; it borrows both. */
     enum rd_err (*on_block)(void *arg, const struct block_ref *ref, const uint8_t *bytes);
     void *arg;
-    bool doubles; /* rows that would leave much of a block empty get one of BLOCK_LONG_BYTES */
-    uint8_t *out; /* owned: rows that are in no block yet */
+    bool is_dense; /* for a run: block_write_dense, and up to BLOCK_LONG_BYTES of any rows */
+    uint8_t *out;  /* owned: rows that are in no block yet */
     size_t len, cap;
     struct block_builder_row *marks; /* owned: one for each of them */
     size_t count, marks_cap;

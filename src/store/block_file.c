@@ -77,10 +77,22 @@ static enum rd_err read_all(int fd, uint8_t *to, size_t len, off_t at) {
     return read_some(fd, to, len, len, at, &done);
 }
 
+/* `rows` has room for them if the block is compressed. */
+static enum rd_err open_into(const struct block_ref *ref, enum store_space space,
+                             const uint8_t *bytes, uint8_t *rows, struct block_reader *out) {
+    const uint8_t *from = block_is_compressed(ref) ? rows : bytes;
+    *out = (struct block_reader){space, from, from + ref->bytes};
+    if (hash_xxh64(bytes, block_stored(ref), 0) != ref->checksum) {
+        return RD_ECORRUPT;
+    }
+    return block_is_compressed(ref) ? block_expand(bytes, block_stored(ref), rows, ref->bytes)
+                                    : RD_OK;
+}
+
 enum rd_err block_open(const struct block_ref *ref, enum store_space space, const uint8_t *bytes,
-                       struct block_reader *out) {
-    *out = (struct block_reader){space, bytes, bytes + ref->bytes};
-    return hash_xxh64(bytes, ref->bytes, 0) == ref->checksum ? RD_OK : RD_ECORRUPT;
+                       struct block_room *room, struct block_reader *out) {
+    enum rd_err err = block_is_compressed(ref) ? block_room_for(room, ref->bytes) : RD_OK;
+    return err == RD_OK ? open_into(ref, space, bytes, room->bytes, out) : err;
 }
 
 /* Whether the system had all of it in memory. Anything else is for read_all to say. */
@@ -92,45 +104,52 @@ static bool read_at_once(int fd, uint8_t *to, size_t len, off_t at, bool *refuse
 
 enum rd_err block_read(int fd, const struct block_ref *ref, enum store_space space, bool wait,
                        struct block_room *room, struct block_reader *out) {
-    off_t at = (off_t)ref->unit * BLOCK_BYTES;
+    const off_t at = (off_t)block_start(ref);
+    const size_t len = block_stored(ref), expanded = block_is_compressed(ref) ? ref->bytes : 0;
     bool refused = false;
-    enum rd_err err = block_room_for(room, ref->bytes);
+    enum rd_err err = block_room_for(room, expanded + len);
     if (err != RD_OK) {
         return err;
     }
-    if (wait || !read_at_once(fd, room->bytes, ref->bytes, at, &refused)) {
-        err = refused ? RD_EINCOMPLETE : read_all(fd, room->bytes, ref->bytes, at);
+    uint8_t *stored = room->bytes + expanded;
+    if (wait || !read_at_once(fd, stored, len, at, &refused)) {
+        err = refused ? RD_EINCOMPLETE : read_all(fd, stored, len, at);
     }
-    return err == RD_OK ? block_open(ref, space, room->bytes, out) : err;
+    return err == RD_OK ? open_into(ref, space, stored, room->bytes, out) : err;
+}
+
+void block_window_free(struct block_window *window) {
+    block_room_free(&window->room);
+    block_room_free(&window->expanded);
+    window->bytes = 0;
 }
 
 enum rd_err block_read_near(int fd, const struct block_ref *ref, enum store_space space,
                             size_t ahead, struct block_window *window, struct block_reader *out) {
-    size_t from = (size_t)(ref->unit - window->unit) * BLOCK_BYTES;
     if (!block_window_has(window, ref)) {
-        size_t len = ahead > ref->bytes ? ahead : ref->bytes;
-        from = 0;
+        size_t len = ahead > block_stored(ref) ? ahead : block_stored(ref);
         window->bytes = 0;
-        window->unit = ref->unit;
+        window->start = block_start(ref);
         enum rd_err err = block_room_for(&window->room, len);
         if (err == RD_OK) {
-            err = read_some(fd, window->room.bytes, ref->bytes, len, (off_t)ref->unit * BLOCK_BYTES,
+            err = read_some(fd, window->room.bytes, block_stored(ref), len, (off_t)window->start,
                             &window->bytes);
         }
         if (err != RD_OK) {
             return err;
         }
     }
-    return block_open(ref, space, window->room.bytes + from, out);
+    const uint8_t *bytes = window->room.bytes + (block_start(ref) - window->start);
+    return block_open(ref, space, bytes, &window->expanded, out);
 }
 
 void block_expect(int fd, const struct block_ref *ref) {
-    (void)posix_fadvise(fd, (off_t)ref->unit * BLOCK_BYTES, ref->bytes, POSIX_FADV_WILLNEED);
+    (void)posix_fadvise(fd, (off_t)block_start(ref), block_stored(ref), POSIX_FADV_WILLNEED);
 }
 
 /* ---- the units that are free ----------------------------------------------------------------------- */
 
-static uint32_t units_of(size_t bytes) {
+static uint32_t units_of(uint64_t bytes) {
     return (uint32_t)((bytes + BLOCK_BYTES - 1) / BLOCK_BYTES);
 }
 
@@ -224,6 +243,7 @@ enum rd_err block_writer_init(struct block_writer *writer, int fd) {
 void block_writer_free(struct block_writer *writer) {
     free(writer->used);
     free(writer->out);
+    buf_free(&writer->compressor.out);
     *writer = (struct block_writer){.fd = -1};
 }
 
@@ -244,7 +264,7 @@ void block_writer_cut(struct block_writer *writer, const struct block_map *maps,
         for (size_t i = 0; i < map->count; i++) {
             const struct block_list *list = map->lists[i];
             for (uint32_t n = 0; n < list->count; n++) {
-                off_t behind = (off_t)list->refs[n].unit + units_of(list->refs[n].bytes);
+                off_t behind = units_of(block_behind(&list->refs[n]));
                 end = behind > end ? behind : end;
             }
         }
@@ -357,7 +377,7 @@ enum rd_err block_writer_keep(struct block_writer *writer, const struct block_ma
         const struct block_list *list = map->lists[i];
         for (uint32_t n = 0; n < list->count && err == RD_OK; n++) {
             size_t first = list->refs[n].unit / PAGE_UNITS * PAGE_UNITS;
-            size_t end = next_page(list->refs[n].unit + units_of(list->refs[n].bytes));
+            size_t end = next_page(units_of(block_behind(&list->refs[n])));
             err = use(writer, first, (uint32_t)(end - first));
         }
     }
@@ -405,7 +425,15 @@ static void note_written(struct block_writer *writer, off_t at, size_t len) {
     writer->wrote += len;
 }
 
+/* Fills the last unit of what is not yet written with zeros. */
+static void pad(struct block_writer *writer) {
+    const size_t end = (size_t)units_of(writer->out_len) * BLOCK_BYTES;
+    memset(writer->out + writer->out_len, 0, end - writer->out_len);
+    writer->out_len = end;
+}
+
 static enum rd_err flush(struct block_writer *writer) {
+    pad(writer);
     off_t at = (off_t)writer->out_unit * BLOCK_BYTES;
     size_t len = writer->out_len;
     writer->out_len = 0;
@@ -441,6 +469,8 @@ enum rd_err block_write(struct block_writer *writer, uint64_t first, const uint8
     *out = (struct block_ref){.first = first, .bytes = (uint32_t)len};
     out->checksum = hash_xxh64(bytes, len, 0);
     enum rd_err err = take(writer, units, &out->unit);
+    pad(writer);
+    writer->last_is_alone = len > BLOCK_ALONE_BYTES;
     bool behind = out->unit == writer->out_unit + writer->out_len / BLOCK_BYTES;
     if (err == RD_OK && (!behind || writer->out_len + room > OUT_BYTES)) {
         err = flush(writer);
@@ -450,9 +480,52 @@ enum rd_err block_write(struct block_writer *writer, uint64_t first, const uint8
         return err != RD_OK ? err : write_long(writer, bytes, len, (off_t)out->unit * BLOCK_BYTES);
     }
     memcpy(writer->out + writer->out_len, bytes, len);
-    memset(writer->out + writer->out_len + len, 0, room - len);
-    writer->out_len += room;
+    writer->out_len += len;
     return RD_OK;
+}
+
+/* Can a block of `len` bytes begin where the last one ended? Between blocks that are never
+ * moved it would later leave a hole, so the holes that there are come first. */
+static bool can_follow(const struct block_writer *writer, size_t len) {
+    const size_t end = (size_t)writer->out_unit + units_of(writer->out_len + len);
+    bool can = writer->out_len > 0 && !writer->last_is_alone && len <= BLOCK_ALONE_BYTES &&
+               writer->out_len + len <= OUT_BYTES && end <= UINT32_MAX;
+    for (size_t unit = writer->out_unit + units_of(writer->out_len); can && unit < end; unit++) {
+        can = !is_used(writer, unit);
+    }
+    return can;
+}
+
+static enum rd_err follow(struct block_writer *writer, uint64_t first, const uint8_t *bytes,
+                          size_t len, struct block_ref *out) {
+    *out = (struct block_ref){.first = first,
+                              .checksum = hash_xxh64(bytes, len, 0),
+                              .unit = writer->out_unit + (uint32_t)(writer->out_len / BLOCK_BYTES),
+                              .bytes = (uint32_t)len,
+                              .dense = (uint32_t)(writer->out_len % BLOCK_BYTES)};
+    memcpy(writer->out + writer->out_len, bytes, len);
+    writer->out_len += len;
+    return use(writer, out->unit, units_of(block_behind(out)) - out->unit);
+}
+
+static enum rd_err write_close(struct block_writer *writer, uint64_t first, const uint8_t *bytes,
+                               size_t len, struct block_ref *out) {
+    return (can_follow(writer, len) ? follow : block_write)(writer, first, bytes, len, out);
+}
+
+enum rd_err block_write_dense(struct block_writer *writer, uint64_t first, const uint8_t *bytes,
+                              size_t len, struct block_ref *out) {
+    const struct buf *compressed = &writer->compressor.out;
+    if (writer->compresses && block_compress(&writer->compressor, bytes, len) != RD_OK) {
+        return RD_ENOMEM;
+    }
+    if (!writer->compresses || buf_len(compressed) == 0) {
+        return write_close(writer, first, bytes, len, out);
+    }
+    enum rd_err err = write_close(writer, first, buf_data(compressed), buf_len(compressed), out);
+    out->dense += out->bytes * BLOCK_BYTES;
+    out->bytes = (uint32_t)len;
+    return err;
 }
 
 enum rd_err block_writer_sync(struct block_writer *writer) {

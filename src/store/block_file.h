@@ -14,12 +14,17 @@
 
 #include "base/err.h"
 #include "store/block.h"
+#include "store/block_compress.h"
 #include "store/block_map.h"
 
 #define BLOCK_FILE "data.blocks"
 
 /* The longest block. */
 #define BLOCK_MOST_BYTES (UINT32_MAX - BLOCK_LONG_BYTES)
+
+/* A block of a run that has more bytes in the file begins a page, and no compaction moves it. The
+ * others lie without gaps, so their room is of use only when their neighbours go too. */
+#define BLOCK_ALONE_BYTES 8192u
 
 /* Room for one block; a zeroed one is empty. */
 struct block_room {
@@ -39,9 +44,11 @@ void block_room_trim(struct block_room *room);
 /* Makes room for `len` bytes, what was in it is lost. Error: RD_ENOMEM. */
 enum rd_err block_room_for(struct block_room *room, size_t len);
 
-/* Reads a block of `space` out of `bytes`, which is what the file has where it should be. RD_ECORRUPT: its checksum is wrong. */
+/* Reads a block of `space` out of `bytes`, which is what the file has where it should be. `*out`
+ * borrows from these, or from `room` if the block is compressed. Errors: RD_ECORRUPT (its checksum
+ * is wrong), RD_ENOMEM. */
 enum rd_err block_open(const struct block_ref *ref, enum store_space space, const uint8_t *bytes,
-                       struct block_reader *out);
+                       struct block_room *room, struct block_reader *out);
 
 /* Reads a block of `space` from the file `fd` into `room`; `*out` reads it as long as the room is left alone. Without `wait` also RD_EINCOMPLETE: the disk would
  * have to bring it. Errors: RD_ECORRUPT (its checksum is wrong), RD_EIO, RD_ENOMEM. */
@@ -51,15 +58,18 @@ enum rd_err block_read(int fd, const struct block_ref *ref, enum store_space spa
 /* A stretch of the file that was read in one go; a zeroed one is empty. */
 struct block_window {
     struct block_room room;
-    uint32_t unit; /* where it begins */
+    uint64_t start; /* in the file */
     size_t bytes;
+    struct block_room expanded; /* the rows of the last block, if that was compressed */
 };
+
+/* Frees what it has; it is empty then. */
+void block_window_free(struct block_window *window);
 
 /* True if all of the block is in it. */
 static inline bool block_window_has(const struct block_window *window,
                                     const struct block_ref *ref) {
-    return ref->unit >= window->unit &&
-           (size_t)(ref->unit - window->unit) * BLOCK_BYTES + ref->bytes <= window->bytes;
+    return block_start(ref) >= window->start && block_behind(ref) <= window->start + window->bytes;
 }
 
 /* As block_read with `wait`, out of the window; if the block is not in it, that is read anew from there on, `ahead` bytes at least. */
@@ -86,8 +96,11 @@ struct block_writer {
     size_t words;
     size_t next[BLOCK_RUNS]; /* no run of i + 1 free units begins before next[i] */
     uint8_t *out;            /* owned: blocks that lie one behind the other, not yet written */
-    size_t out_len;
+    size_t out_len;          /* up to the end of the last one */
     uint32_t out_unit;
+    bool last_is_alone; /* the last block had more than BLOCK_ALONE_BYTES */
+    bool compresses;    /* the caller's: whether block_write_dense does */
+    struct block_compressor compressor;
     struct block_stretch under_way; /* what the system brings to disk */
     struct block_stretch written;   /* since it was told to; in it are: */
     size_t written_bytes;
@@ -133,6 +146,11 @@ enum rd_err block_writer_keep(struct block_writer *writer, const struct block_ma
  * block_writer_sync must be written anew: it may be another block that did not get to the disk. */
 enum rd_err block_write(struct block_writer *writer, uint64_t first, const uint8_t *bytes,
                         size_t len, struct block_ref *out);
+
+/* The same for a block of a run, whose index has room for `dense`: it may be compressed, and begin
+ * where the last one ended. */
+enum rd_err block_write_dense(struct block_writer *writer, uint64_t first, const uint8_t *bytes,
+                              size_t len, struct block_ref *out);
 
 /* Brings to disk what was written. Errors: RD_EFULL, RD_EIO; then all of it must be written anew. */
 enum rd_err block_writer_sync(struct block_writer *writer);

@@ -11,14 +11,38 @@
 #include <stdint.h>
 
 #include "base/err.h"
+#include "store/block.h"
 
 /* One block. It has the rows from the place `first` up to the first one of the next block; all rows of a place are in the same one. */
 struct block_ref {
     uint64_t first;
-    uint64_t checksum; /* of its bytes */
+    uint64_t checksum; /* of what the file has */
     uint32_t unit;     /* where it begins in the file, in units of BLOCK_BYTES */
-    uint32_t bytes;
-};
+    uint32_t bytes;    /* of its rows */
+    /* 0 but in runs: its offset in that unit, plus BLOCK_BYTES times its compressed length, if it
+     * is compressed. */
+    uint32_t dense;
+} __attribute__((packed, aligned(4))); /* there is one for every 2 KB of a table */
+
+/* Where a block begins in the file, in bytes. */
+static inline uint64_t block_start(const struct block_ref *ref) {
+    return (uint64_t)ref->unit * BLOCK_BYTES + ref->dense % BLOCK_BYTES;
+}
+
+/* True if the file has it as block_compress made it. */
+static inline bool block_is_compressed(const struct block_ref *ref) {
+    return ref->dense >= BLOCK_BYTES;
+}
+
+/* The bytes that it has in the file; no more than those of its rows. */
+static inline uint32_t block_stored(const struct block_ref *ref) {
+    return block_is_compressed(ref) ? ref->dense / BLOCK_BYTES : ref->bytes;
+}
+
+/* The byte behind it in the file. */
+static inline uint64_t block_behind(const struct block_ref *ref) {
+    return block_start(ref) + block_stored(ref);
+}
 
 #define BLOCK_LIST_MAX 128
 

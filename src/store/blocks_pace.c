@@ -222,7 +222,7 @@ static bool is_loose(const struct store_blocks *engine) {
 /* Packing writes a flat table a second time before the first one is freed. Of runs it writes a
  * part, whose blocks may be half empty. */
 static bool can_pack(const struct store_blocks *engine) {
-    const uint64_t runs = sections_bytes(&engine->reader.sections);
+    const uint64_t runs = sections_stored_bytes(&engine->reader.sections);
     const uint64_t part =
         RUNS_BUDGET_MEMTABLES * engine->memtable_limit + runs / RUNS_LARGEST_SHARE;
     const uint64_t bytes =

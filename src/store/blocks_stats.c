@@ -40,6 +40,8 @@ void engine_stats(const struct store *store, struct store_stats *out) {
     out->merge_rows = merger.rows;
     out->merge_bytes = merger.bytes;
     out->runs = sections_runs(&engine->reader.sections);
+    out->run_bytes = sections_bytes(&engine->reader.sections);
+    out->run_stored_bytes = sections_stored_bytes(&engine->reader.sections);
     out->merge_errors = merger.errors;
     out->fsync_p99_us = engine->fsync == STORE_FSYNC_ALWAYS ? timing_p99_us(&engine->appends)
                                                             : wal_sync_p99_us(active->journal.sync);

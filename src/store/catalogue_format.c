@@ -12,16 +12,17 @@ enum rd_err catalogue_format(struct catalogue *catalogue, struct catalogue_forma
     if (err == RD_OK) {
         const int above = number > SQLITE_FILE_FORMAT ? number - SQLITE_FILE_FORMAT : 0;
         *out = (struct catalogue_format){.level = (unsigned)(above % SQLITE_FILE_RUNS_OFFSET),
-                                         .has_runs = above >= SQLITE_FILE_RUNS_OFFSET};
+                                         .has_runs = above >= SQLITE_FILE_RUNS_OFFSET,
+                                         .is_dense = above >= SQLITE_FILE_DENSE_OFFSET};
     }
     return err;
 }
 
 enum rd_err catalogue_put_format(struct catalogue *catalogue, struct catalogue_format format) {
+    const unsigned runs = format.is_dense ? SQLITE_FILE_DENSE_OFFSET : SQLITE_FILE_RUNS_OFFSET;
     char sql[40];
     (void)snprintf(sql, sizeof sql, "PRAGMA user_version=%u",
-                   SQLITE_FILE_FORMAT + format.level +
-                       (format.has_runs ? SQLITE_FILE_RUNS_OFFSET : 0));
+                   SQLITE_FILE_FORMAT + format.level + (format.has_runs ? runs : 0));
     return sqlite_file_run(catalogue->db, sql);
 }
 

@@ -1,5 +1,5 @@
-/* The format of a catalogue: SQLITE_FILE_FORMAT, plus the level, plus SQLITE_FILE_RUNS_OFFSET while
- * the table has runs. All errors are as sqlite_file_error. */
+/* The format of a catalogue: SQLITE_FILE_FORMAT, plus the level, plus an offset while the table
+ * has runs (sqlite_file.h). All errors are as sqlite_file_error. */
 #ifndef RD_STORE_CATALOGUE_FORMAT_H
 #define RD_STORE_CATALOGUE_FORMAT_H
 
@@ -8,6 +8,7 @@
 struct catalogue_format {
     unsigned level; /* as store_set_level */
     bool has_runs;
+    bool is_dense; /* their blocks may be compressed, and lie without gaps */
 };
 
 /* Reads it; and writes it, inside a transaction. */

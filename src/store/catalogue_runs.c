@@ -107,9 +107,11 @@ enum rd_err catalogue_put_runs(struct catalogue *catalogue, const struct section
     struct catalogue_format format;
     enum rd_err err = catalogue_format(catalogue, &format);
     if (err == RD_OK && has_runs != format.has_runs) {
-        format.has_runs = has_runs;
         err = sqlite_file_run(catalogue->db, has_runs ? make : drop);
-        err = err == RD_OK ? catalogue_put_format(catalogue, format) : err;
+    }
+    if (err == RD_OK && (has_runs != format.has_runs || has_runs != format.is_dense)) {
+        format.has_runs = format.is_dense = has_runs;
+        err = catalogue_put_format(catalogue, format);
     }
     return err == RD_OK && has_runs ? put_all(catalogue->db, sections) : err;
 }
@@ -129,7 +131,7 @@ static enum rd_err get_index(struct reading *r, const struct block_ref *index,
     if (err == RD_OK && buf_len(&r->copy) != index->bytes) {
         return RD_ECORRUPT;
     }
-    return err == RD_OK ? block_open(index, STORE_OBJECTS, buf_data(&r->copy), out) : err;
+    return err == RD_OK ? block_open(index, STORE_OBJECTS, buf_data(&r->copy), &r->room, out) : err;
 }
 
 static enum rd_err read_run(void *arg, const struct block_ref *index, struct sorted_run **out) {

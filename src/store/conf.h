@@ -11,9 +11,13 @@
 /* The setting storage-engine; doc/storage.md compares them. */
 enum store_engine { STORE_ENGINE_BLOCKS, STORE_ENGINE_SQLITE, STORE_ENGINES };
 
+/* The setting storage-compression: for the sorted runs that the engine blocks writes. */
+enum store_compression { STORE_COMPRESSION_AUTO, STORE_COMPRESSION_LZ4, STORE_COMPRESSION_NONE };
+
 struct store_conf {
     const char *dir;          /* must exist; borrowed during the call */
     enum store_engine engine; /* for a folder that has no store yet */
+    enum store_compression compression;
     enum store_fsync fsync;   /* appendfsync */
     uint64_t cache_bytes;     /* of the caches, all their memory counted; 0: none */
     struct start_watch watch; /* of the start; and of the end, as long as it is not taken away */

@@ -137,7 +137,7 @@ static enum rd_err merge_block(struct merging *m) {
     enum rd_err err = RD_OK;
     if (ref != NULL) {
         err = stays(m, ref) ? block_map_add(m->new, ref) : read_old(m, ref, &block);
-        if (err == RD_ECORRUPT || (err == RD_EIO && merge_job_gives_up(m->job))) {
+        if (err == RD_ECORRUPT || (err == RD_EIO && merge_job_gives_up(m->job, ref))) {
             note_lost(m, m->at);
             block = (struct block_reader){.space = m->job->space};
             err = RD_OK;
@@ -242,6 +242,6 @@ enum rd_err flat_merge(const struct merge_job *job, const struct block_map *old,
         err = err == RD_OK ? block_builder_flush(&m.builder) : err;
     }
     block_builder_free(&m.builder);
-    block_room_free(&m.window.room);
+    block_window_free(&m.window);
     return err == RD_OK ? pass_all(&m) : err;
 }

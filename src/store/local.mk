@@ -9,6 +9,7 @@ src_store_libstore_a_SOURCES = \
 	src/store/block.c src/store/block.h \
 	src/store/block_batch.c src/store/block_batch.h \
 	src/store/block_builder.c src/store/block_builder.h \
+	src/store/block_compress.c src/store/block_compress.h \
 	src/store/block_file.c src/store/block_file.h \
 	src/store/block_lookup.c src/store/block_lookup.h \
 	src/store/block_map.c src/store/block_map.h \
@@ -127,6 +128,9 @@ tests_unit_check_block_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 check_PROGRAMS += tests/unit/check_block_batch
 tests_unit_check_block_batch_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 
+check_PROGRAMS += tests/unit/check_block_dense
+tests_unit_check_block_dense_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
+
 check_PROGRAMS += tests/unit/check_block_file
 tests_unit_check_block_file_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 tests_unit_check_block_file_LDFLAGS = -Wl,--wrap=sync_file_range
@@ -226,6 +230,7 @@ tests_unit_check_store_format_SOURCES = tests/unit/check_store_format.c \
 	tests/lib/store_rig.c tests/lib/store_rig.h $(SHIM_FILES)
 tests_unit_check_store_format_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 tests_unit_check_store_format_LDFLAGS = $(SHIM_WRAPS)
+EXTRA_DIST += tests/unit/format-11.tar.xz
 
 check_PROGRAMS += tests/unit/check_row_patch
 tests_unit_check_row_patch_SOURCES = tests/unit/check_row_patch.c \
@@ -269,4 +274,4 @@ EXTRA_DIST += \
 EXTRA_PROGRAMS += tests/fuzz/fuzz_manifest
 tests_fuzz_fuzz_manifest_LDADD = $(UP_TO_STORE)
 tests_fuzz_fuzz_manifest_LDFLAGS = $(FUZZ_LDFLAGS)
-EXTRA_DIST += tests/fuzz/corpus/fuzz_manifest/two_sections
+EXTRA_DIST += tests/fuzz/corpus/fuzz_manifest/dense tests/fuzz/corpus/fuzz_manifest/two_sections

@@ -72,13 +72,13 @@ void merge_job_lose(const struct merge_job *job, uint16_t first, uint16_t last) 
     job->notes->lost_any = true;
 }
 
-bool merge_job_gives_up(const struct merge_job *job) {
+bool merge_job_gives_up(const struct merge_job *job, const struct block_ref *ref) {
     struct merge_notes *notes = job->notes;
     const uint64_t now = timing_now_us();
     if (notes->unread_since_us == 0) {
         notes->unread_since_us = now;
     }
-    return now - notes->unread_since_us >= PATIENCE_US && notes->unread++ < TABLE_MOST_UNREAD;
+    return now - notes->unread_since_us >= PATIENCE_US && table_count_unread(&notes->unread, ref);
 }
 
 void merge_job_report(const struct merge_job *job, size_t rows) {

@@ -23,7 +23,7 @@ struct merge_notes {
     struct due_change *due; /* owned */
     size_t due_count, due_cap;
     uint64_t unread_since_us; /* since then the disk has refused blocks; 0: it has not */
-    unsigned unread;          /* so many of them this merge has given up */
+    uint64_t unread;          /* what this merge has given up (table_count_unread) */
     bool lost_any; /* blocks were damaged, and are replaced by new ones without their rows: */
     uint8_t lost[SLOT_COUNT / 8]; /* a bit for each slot that may have lost some */
 };
@@ -59,7 +59,7 @@ void merge_job_lose(const struct merge_job *job, uint16_t first, uint16_t last);
 /* The disk says that it cannot read a block. It may think better of it; if not, the block is lost,
  * as one with a wrong checksum is, or nothing would ever be merged again. Many of them are rather a
  * disk that is not there. True: give this one up. */
-bool merge_job_gives_up(const struct merge_job *job);
+bool merge_job_gives_up(const struct merge_job *job, const struct block_ref *ref);
 
 /* So many of its rows are through. May take its time. */
 void merge_job_report(const struct merge_job *job, size_t rows);

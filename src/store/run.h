@@ -3,9 +3,10 @@
  * Its index is in memory, in the file of blocks, and in the catalogue:
  *
  *   index: number of blocks, last place; then the blocks; then the Bloom filter, if it has one
- *   block: first place, checksum, unit (32 bits), length (32), note (8)
+ *   block: first place, checksum, unit (32 bits), length (32), note (8), `dense` (32, little-endian)
  *
- * Numbers are big-endian, those without a size have 64 bits. Once a table has a run, nothing in it
+ * `dense` is left out if it is 0 for all blocks; else the highest bit of their number is set.
+ * Other numbers are big-endian, those without a size have 64 bits. Once a table has a run, nothing in it
  * changes but `is_damaged`, so any thread may read it. References are counted by the merger, or
  * while that is idle. */
 #ifndef RD_STORE_RUN_H
@@ -28,9 +29,11 @@ struct sorted_run {
     struct block_map map;   /* all its lists but the last are full */
     uint64_t last;          /* no row has a place above it */
     bool has_due, has_lost; /* some note says so */
+    bool has_dense;         /* some block */
     struct bloom filter;
     struct buf notes;            /* a byte for each block */
-    uint64_t bytes, short_bytes; /* of its blocks; of those that are not long */
+    uint64_t bytes, short_bytes; /* of its rows; of those that a compaction moves */
+    uint64_t stored_bytes;       /* of its blocks in the file */
     struct block_ref index;      /* zeroed until it is written */
     unsigned refs;
     atomic_bool is_damaged; /* a block or the index is: it should be rewritten */

@@ -15,7 +15,7 @@ static enum rd_err add_block(void *arg, const struct block_ref *ref, const uint8
 
 void run_builder_init(struct run_builder *builder, struct block_writer *writer) {
     *builder = (struct run_builder){
-        .blocks = {.writer = writer, .on_block = add_block, .arg = builder, .doubles = true}};
+        .blocks = {.writer = writer, .on_block = add_block, .arg = builder, .is_dense = true}};
 }
 
 void run_builder_free(struct run_builder *builder) {

@@ -13,8 +13,7 @@
 #define EXPECTED_BLOCKS ((size_t)256)
 
 static void empty_window(struct run_cursor *cursor) {
-    block_room_free(&cursor->window.room);
-    cursor->window.bytes = 0;
+    block_window_free(&cursor->window);
     cursor->held = (struct block_ref){0};
 }
 
@@ -89,20 +88,16 @@ static void lose_block(struct run_scan *scan, unsigned i) {
 /* The blocks from `*at` on that lie behind each other in the file, as if they were one. Moves `*at`
  * behind them. */
 static struct block_ref take_extent(const struct block_map *map, struct block_position *at) {
-    struct block_ref extent = *block_map_at(map, *at);
-    for (;;) {
+    const struct block_ref *ref = block_map_at(map, *at);
+    struct block_ref extent = {.unit = ref->unit, .dense = ref->dense % BLOCK_BYTES};
+    do {
+        extent.bytes = (uint32_t)(block_behind(ref) - block_start(&extent));
         *at = block_map_next(map, *at);
-        const struct block_ref *ref = block_map_at(map, *at);
-        if (ref == NULL || ref->unit < extent.unit) {
-            return extent;
-        }
-        const size_t from = (size_t)(ref->unit - extent.unit) * BLOCK_BYTES;
-        if (from < extent.bytes || from - extent.bytes > BLOCK_LONG_BYTES ||
-            from + ref->bytes > WINDOW_BYTES) {
-            return extent;
-        }
-        extent.bytes = (uint32_t)(from + ref->bytes);
-    }
+        ref = block_map_at(map, *at);
+    } while (ref != NULL && block_start(ref) >= block_behind(&extent) &&
+             block_start(ref) - block_behind(&extent) <= BLOCK_LONG_BYTES &&
+             block_behind(ref) - block_start(&extent) <= WINDOW_BYTES);
+    return extent;
 }
 
 /* The system does not see by itself that many places of one file are read in order. */
@@ -157,6 +152,7 @@ static enum rd_err enter_block(struct run_scan *scan, unsigned i) {
     }
     if (err != RD_OK) {
         scan->failed.cursor = i;
+        scan->failed.ref = ref;
         scan->failed.at = cursor->at;
         scan->failed.first_slot = key_place_slot(ref->first);
         scan->failed.last_slot = key_place_slot(last_of_block(cursor));
@@ -277,7 +273,8 @@ static void take_row(struct run_scan *scan, unsigned from, struct block_row *out
     const struct run_cursor *cursor = &scan->cursors[from];
     const struct block_ref *ref = block_map_at(cursor->map, cursor->at);
     *out = cursor->row;
-    scan->sole = ref->bytes > BLOCK_LONG_BYTES && ref->bytes == block_row_bytes(out) ? ref : NULL;
+    scan->sole =
+        block_stored(ref) > BLOCK_ALONE_BYTES && ref->bytes == block_row_bytes(out) ? ref : NULL;
     step(scan, from);
     for (unsigned i = from + 1; i < scan->count; i++) {
         if (scan->places[i] == out->place && row_same(&scan->cursors[i].row.at, &out->at)) {

@@ -30,10 +30,11 @@ struct run_scan {
     uint64_t first_place, last_place;
     unsigned count;
     bool has_much;                      /* a window is too large to be kept */
-    const struct block_ref *sole;       /* the long block that has only the last row, or NULL */
+    const struct block_ref *sole;       /* the last row's own block (BLOCK_ALONE_BYTES), or NULL */
     uint64_t places[SECTION_RUNS_MOST]; /* of each cursor's next row; UINT64_MAX: it has none */
     struct run_cursor cursors[SECTION_RUNS_MOST]; /* the newest first */
     struct {
+        const struct block_ref *ref;
         unsigned cursor;
         struct block_position at;
         uint16_t first_slot, last_slot; /* that it may have rows of */

@@ -135,9 +135,22 @@ static enum rd_err put_new(struct merging *m, const struct block_row *old) {
     return err == RD_OK ? put_row(m, &row, NULL) : err;
 }
 
+/* A long row keeps its block, unless that is from before the table was compressed. */
+static enum rd_err put_unchanged(struct merging *m, const struct block_row *old) {
+    struct block_writer *writer = m->job->blocks;
+    const struct block_ref *sole = m->scan.sole;
+    if (sole == NULL || run_scan_least(&m->scan) <= old->place) {
+        return put_row(m, old, NULL);
+    }
+    if (!writer->compresses || block_is_compressed(sole) || sole->bytes > BLOCK_COMPRESS_MOST) {
+        return put_row(m, old, sole);
+    }
+    enum rd_err err = block_compress(&writer->compressor, old->value, old->value_len);
+    return err == RD_OK ? put_row(m, old, buf_len(&writer->compressor.out) > 0 ? NULL : sole) : err;
+}
+
 /* The new rows before `old`, and then that or the one that replaces it. */
 static enum rd_err put_old(struct merging *m, const struct block_row *old) {
-    const struct block_ref *sole = m->scan.sole;
     while (m->next < m->end && m->next->place <= old->place) {
         const int order = mem_row_compare(m->next->row, &old->at, old->place);
         if (order > 0) {
@@ -148,7 +161,7 @@ static enum rd_err put_old(struct merging *m, const struct block_row *old) {
             return err;
         }
     }
-    return put_row(m, old, sole != NULL && run_scan_least(&m->scan) > old->place ? sole : NULL);
+    return put_unchanged(m, old);
 }
 
 /* ---- one section ----------------------------------------------------------------------------- */
@@ -159,7 +172,7 @@ static enum rd_err next_old(struct merging *m, struct block_row *out) {
         if (m->kept > 0) {
             return again_if_damaged(err);
         }
-        if (err == RD_EIO && merge_job_gives_up(m->job)) {
+        if (err == RD_EIO && merge_job_gives_up(m->job, m->scan.failed.ref)) {
             run_scan_give_up(&m->scan);
         } else if (err != RD_ECORRUPT) {
             return err;

@@ -122,6 +122,16 @@ uint64_t sections_bytes(const struct sections *sections) {
     return bytes;
 }
 
+uint64_t sections_stored_bytes(const struct sections *sections) {
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < sections->count; i++) {
+        for (unsigned n = 0; n < sections->all[i].count; n++) {
+            bytes += sections->all[i].runs[n]->stored_bytes;
+        }
+    }
+    return bytes;
+}
+
 void section_prefetch(const struct section *section, const struct bloom_probe *probe) {
     for (unsigned n = 0; n < section->count; n++) {
         if (section->filters[n].count > 0) {

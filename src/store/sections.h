@@ -56,9 +56,10 @@ uint64_t sections_last_place(const struct sections *sections, size_t i);
 /* The bytes of its runs from number `oldest` on. */
 uint64_t section_run_bytes(const struct section *section, unsigned oldest);
 
-/* The runs of all sections, and the bytes of their blocks. */
+/* The runs of all sections, the bytes of their rows, and those of their blocks in the file. */
 size_t sections_runs(const struct sections *sections);
 uint64_t sections_bytes(const struct sections *sections);
+uint64_t sections_stored_bytes(const struct sections *sections);
 
 /* Begins to fetch what section_filter reads from memory. */
 void section_prefetch(const struct section *section, const struct bloom_probe *probe);

@@ -24,8 +24,10 @@
  * refuse the folder. A new file has the oldest of these. */
 #define SQLITE_FILE_NEWEST_FORMAT 9
 
-/* While the blocks engine has sorted runs (sections.h), its format is so much higher. */
+/* While the blocks engine has sorted runs (sections.h), its format is so much higher: by the
+ * second number if their blocks may be dense (block_map.h), as after any merge of this release. */
 #define SQLITE_FILE_RUNS_OFFSET 2
+#define SQLITE_FILE_DENSE_OFFSET (2 * SQLITE_FILE_RUNS_OFFSET)
 
 /* The formats of the sqlite engine, one for each level, are so much higher. */
 #define SQLITE_FILE_ROWS_OFFSET 100

@@ -724,6 +724,7 @@ static enum rd_err set_up(struct store_blocks *engine, const struct store_conf *
         }
         wal_sync_enable(journal->sync, conf->fsync == STORE_FSYNC_EVERYSEC);
     }
+    engine->writer.compresses_from = table_compresses_from(conf->compression);
     set_most(engine);
     if (pending) {
         hand_over(engine);

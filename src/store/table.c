@@ -201,7 +201,7 @@ static enum rd_err find_row(struct table *table, const struct store_key *at, uin
         at->space == table->expected ? block_batch_find(table->batch, place, &ref) : NULL;
     if (read != NULL) {
         struct block_reader block;
-        enum rd_err err = block_open(ref, at->space, read, &block);
+        enum rd_err err = block_open(ref, at->space, read, &table->got, &block);
         err = err == RD_OK ? block_find(block, at, place, out) : err;
         if (err == RD_OK || is_flat(table, at->space)) { /* else an older run may have it */
             return err;

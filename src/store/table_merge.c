@@ -14,6 +14,7 @@
 #include "store/catalogue_runs.h"
 #include "store/flat_merge.h"
 #include "store/runs_merge.h"
+#include "store/spare_memory.h"
 #include "store/table_salvage.h"
 #include "store/timing.h"
 
@@ -45,7 +46,27 @@ static enum rd_err keep(struct block_writer *blocks, const struct table *table) 
     return err;
 }
 
+/* Expanding a block slows a read from the system's cache, but is nothing beside one from the disk.
+ * That cache cannot have all memory, and what was written before stays as it is: hence half. */
+uint64_t table_compresses_from(enum store_compression compression) {
+    if (compression == STORE_COMPRESSION_LZ4) {
+        return 0;
+    }
+    const uint64_t memory = compression == STORE_COMPRESSION_AUTO ? spare_memory_total() : 0;
+    return memory == 0 ? UINT64_MAX : memory / 2;
+}
+
+/* A table that shrinks stays compressed, or deleting keys could fill the disk. */
+static bool compresses(const struct table_writer *writer) {
+    const uint64_t runs = sections_bytes(&writer->last->sections);
+    const uint64_t flat = block_map_bytes(&writer->last->maps[STORE_OBJECTS], UINT32_MAX);
+    return writer->compresses_from != UINT64_MAX &&
+           (runs + flat >= writer->compresses_from ||
+            sections_stored_bytes(&writer->last->sections) < runs);
+}
+
 static enum rd_err begin(struct table_writer *writer) {
+    writer->blocks.compresses = compresses(writer);
     forget(writer);
     block_writer_reset(&writer->blocks);
     enum rd_err err = keep(&writer->blocks, writer->last);
@@ -64,12 +85,13 @@ static void take_back(struct table_writer *writer) {
     table_extent_free(&extent);
 }
 
-/* A flat merge may rewrite all short blocks. Runs pay once these are more than it brings. */
+/* A flat merge may rewrite all short blocks. Runs pay once these are more than it brings. Longer
+ * blocks count if runs could compress them. */
 static bool takes_runs(const struct table_writer *writer) {
     const struct block_map *flat = &writer->last->maps[STORE_OBJECTS];
+    const uint32_t longest = writer->blocks.compresses ? BLOCK_COMPRESS_MOST : BLOCK_LONG_BYTES;
     return writer->last->sections.count > 0 ||
-           (writer->may_begin_runs &&
-            block_map_bytes(flat, BLOCK_LONG_BYTES) > writer->spare_bytes);
+           (writer->may_begin_runs && block_map_bytes(flat, longest) > writer->spare_bytes);
 }
 
 static enum rd_err merge_runs(struct table_writer *writer, const struct merge_job *job) {

@@ -16,6 +16,7 @@
 #include "base/err.h"
 #include "store/block_file.h"
 #include "store/catalogue.h"
+#include "store/conf.h"
 #include "store/merge_job.h"
 #include "store/runs_plan.h"
 #include "store/table.h"
@@ -30,6 +31,7 @@ struct table_writer {
         next[STORE_SPACES]; /* what comes of the merge; once that is adopted, what was before */
     struct sections next_sections; /* the same */
     bool may_begin_runs;           /* set between merges: a large table may stop being flat */
+    uint64_t compresses_from; /* likewise: bytes of rows, from which on new runs are compressed */
     struct runs_policy policy;
     struct table_snapshot snapshot;   /* whose blocks are kept, too */
     uint64_t spare_bytes;             /* see block_writer_give_back */
@@ -42,6 +44,9 @@ struct table_writer {
     uint64_t full_since_us; /* a merge had written much when the disk was full; 0: none has */
     uint64_t full_free;     /* the least room that the disk has had since */
 };
+
+/* What that setting makes of `compresses_from` on this machine; UINT64_MAX: never. */
+uint64_t table_compresses_from(enum store_compression compression);
 
 /* Opens the catalogue of `dir` as its writer, making it if it is not there. `out` is to be closed with table_writer_close. Errors as store_blocks_open. */
 enum rd_err table_writer_open(const char *dir, const char *vfs, struct table_writer *out,

@@ -33,7 +33,7 @@
 /* Names of numbers. */
 #define OF "salvage of"         /* the old catalogue: see number_of */
 #define LISTS "salvage lists"   /* so many of its lists were copied */
-#define UNREAD "salvage unread" /* so many blocks the disk did not read */
+#define UNREAD "salvage unread" /* what the disk did not read */
 
 #define SAVE_US 5000000
 #define TRIES 3 /* for a block that the disk does not read */
@@ -51,7 +51,7 @@ struct salvage {
     uint64_t lists, all; /* copied, and there are */
     uint64_t saved_us;
     unsigned rests;  /* so often it has waited for the disk to think better of it */
-    uint64_t unread; /* blocks that it did not read */
+    uint64_t unread; /* what it did not read (table_count_unread) */
     uint16_t slot;   /* the one at hand, and what its rows add up to: */
     struct catalogue_slot sum;
 };
@@ -185,7 +185,7 @@ static enum rd_err copy_block(struct salvage *salvage, enum store_space space,
     struct block_row row;
     enum rd_err err = read_block(salvage, space, ref, &block);
     bool lost = err == RD_ECORRUPT || err == RD_EIO;
-    if (err == RD_EIO && ++salvage->unread > TABLE_MOST_UNREAD) {
+    if (err == RD_EIO && !table_count_unread(&salvage->unread, ref)) {
         return err;
     }
     while (err == RD_OK && (err = block_next(&block, &row)) == RD_OK && space == STORE_OBJECTS) {
@@ -228,7 +228,7 @@ static enum rd_err read_row(struct salvage *salvage, struct block_row *out) {
         rest_after(salvage, tries);
         err = run_scan_next(&salvage->scan, out);
     }
-    if (err == RD_EIO && ++salvage->unread <= TABLE_MOST_UNREAD) {
+    if (err == RD_EIO && table_count_unread(&salvage->unread, salvage->scan.failed.ref)) {
         run_scan_give_up(&salvage->scan);
         return RD_ECORRUPT;
     }

@@ -5,6 +5,7 @@
 #include <stdbool.h>
 
 #include "base/err.h"
+#include "store/block_map.h"
 #include "store/catalogue.h"
 #include "store/start_watch.h"
 #include "store/types.h"
@@ -13,6 +14,14 @@
 
 /* So many blocks that the disk does not read are given up at most: more are rather a disk that is not there. */
 #define TABLE_MOST_UNREAD 100
+
+/* Adds a block that the disk refuses to `*bytes`. False: that is too many. A compressed one counts
+ * for less, since dozens may lie in one bad page. */
+static inline bool table_count_unread(uint64_t *bytes, const struct block_ref *ref) {
+    const bool is_small = block_is_compressed(ref) && block_stored(ref) < BLOCK_BYTES;
+    *bytes += is_small ? block_stored(ref) : BLOCK_BYTES;
+    return *bytes <= (uint64_t)TABLE_MOST_UNREAD * BLOCK_BYTES;
+}
 
 /* A mark in `dir` that says that something of the table cannot be read, or has been lost. Errors: RD_EIO, RD_ENOMEM. */
 bool table_is_damaged(const char *dir);

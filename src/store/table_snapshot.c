@@ -60,7 +60,7 @@ void table_snapshot_take(struct table_snapshot *snapshot, const struct block_map
         return;
     }
     enum rd_err err = sections_copy(&snapshot->table.sections, sections);
-    uint64_t bytes = sections_bytes(sections);
+    uint64_t bytes = sections_stored_bytes(sections);
     snapshot->table.fd = fd;
     for (int i = 0; i < STORE_SPACES && err == RD_OK; i++) {
         err = copy_map(&snapshot->table.maps[i], &maps[i], &bytes);

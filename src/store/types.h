@@ -107,12 +107,13 @@ struct store_stats {
     uint64_t memtable_rows;
     uint64_t cache_bytes; /* all memory of the object cache */
     uint64_t cache_hits, cache_misses;
-    uint64_t merges;        /* finished */
-    uint64_t merge_last_ms; /* how long the last one took */
-    uint64_t merge_rows;    /* merged since the start */
-    uint64_t merge_errors;  /* attempts that failed */
-    uint64_t merge_bytes;   /* of blocks that merges have written */
-    uint64_t runs;          /* sorted ones, of all sections; 0: the table is flat */
+    uint64_t merges;                      /* finished */
+    uint64_t merge_last_ms;               /* how long the last one took */
+    uint64_t merge_rows;                  /* merged since the start */
+    uint64_t merge_errors;                /* attempts that failed */
+    uint64_t run_bytes, run_stored_bytes; /* of the rows in sorted runs; after compression */
+    uint64_t merge_bytes;                 /* of blocks that merges have written */
+    uint64_t runs;                        /* sorted ones, of all sections; 0: the table is flat */
     uint64_t
         fsync_p99_us; /* of the last some thousand commits in mode ALWAYS, else of the syncs each second */
     uint64_t delayed_us; /* slept by commits, because the merge was behind */

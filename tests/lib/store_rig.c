@@ -73,6 +73,7 @@ enum rd_err rig_start(struct rig *rig, char reason[STORE_REASON_BYTES]) {
     struct store_conf conf = {
         .dir = rig->dir,
         .engine = rig->engine == RIG_SQLITE ? STORE_ENGINE_SQLITE : STORE_ENGINE_BLOCKS,
+        .compression = rig->uncompressed ? STORE_COMPRESSION_NONE : STORE_COMPRESSION_LZ4,
         .fsync = rig->fsync,
         .cache_bytes = rig->cache_bytes != 0 ? rig->cache_bytes : 1 << 20,
         .memtable_bytes = rig->memtable_bytes,

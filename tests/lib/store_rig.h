@@ -31,7 +31,7 @@ struct rig {
     char dir[64];                    /* on disk: its own, removed by rig_close */
     uint64_t memtable_bytes;         /* blocks: 0: the default, or a small one */
     uint64_t cache_bytes;            /* on disk: 0: a small one */
-    bool stays_flat;                 /* blocks */
+    bool stays_flat, uncompressed;   /* blocks */
     const char *vfs;                 /* on disk */
     struct start_watch watch;        /* on disk */
     uint64_t old_digest, new_digest; /* of the objects put; 0, as nothing */

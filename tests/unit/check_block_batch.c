@@ -44,13 +44,14 @@ static void teardown(void) {
 
 /* How many of all blocks are found; each of them is whole. */
 static unsigned look(void) {
+    struct block_room room = {0}; /* stays empty: nothing is compressed */
     unsigned found = 0;
     for (unsigned i = 0; i < BLOCKS; i++) {
         const struct block_ref *ref;
         const uint8_t *bytes = block_batch_find(batch, i + 100, &ref);
         struct block_reader block;
         if (bytes != NULL) {
-            ck_assert_int_eq(block_open(ref, STORE_OBJECTS, bytes, &block), RD_OK);
+            ck_assert_int_eq(block_open(ref, STORE_OBJECTS, bytes, &room, &block), RD_OK);
             ck_assert_uint_eq(bytes[0], i + 1);
             found++;
         }

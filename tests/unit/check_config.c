@@ -165,6 +165,7 @@ static const struct {
     {"appendfsync always", "appendfsync", "always"},
     {"storage-engine sqlite", "storage-engine", "sqlite"},
     {"cache-size 1gb", "cache-size", "1073741824"},
+    {"storage-compression none", "storage-compression", "none"},
     {"huge-pages yes", "huge-pages", "yes"},
     {"databases 5", "databases", "5"},
     {"busy-reply-threshold 5000", "busy-reply-threshold", "5000"},

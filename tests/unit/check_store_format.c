@@ -1,6 +1,8 @@
 /* store/sqlite_file: the format of a folder follows the cluster's level, so that a release that is
  * too old says so instead of taking rows for damaged. */
+#include <spawn.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -205,17 +207,42 @@ static int format_after_many(unsigned level, bool erase) {
 }
 
 START_TEST(it_says_whether_there_are_runs) {
-    ck_assert_int_eq(format_after_many(0, false), 10);
+    ck_assert_int_eq(format_after_many(0, false), 12);
     ck_assert_int_eq(format_after_many(0, true), 8);
-    ck_assert_int_eq(format_after_many(0, false), 10);
+    ck_assert_int_eq(format_after_many(0, false), 12);
     live_and_die(store_what_needs_it);
-    ck_assert_int_eq(swap_format(0), 11);
+    ck_assert_int_eq(swap_format(0), 13);
     ck_assert_int_eq(table_mark_damaged(rig.dir, true), RD_OK);
     start();
     expect(MANY - 1);
     stop();
-    ck_assert_int_eq(swap_format(0), 11);
+    ck_assert_int_eq(swap_format(0), 13);
     ck_assert_int_eq(format_after_many(0, true), 9);
+}
+END_TEST
+
+/* The folder is what format_after_many(1, false) left in commit e5cb587b. */
+START_TEST(runs_of_format_11_are_read_beside_new_ones) {
+    char archive[4096];
+    char *const words[] = {(char[]){"tar"}, (char[]){"-xJf"}, archive,
+                           (char[]){"-C"},  rig.dir,          NULL};
+    const char *source = getenv("srcdir");
+    pid_t pid;
+    int status;
+    snprintf(archive, sizeof archive, "%s/tests/unit/format-11.tar.xz",
+             source != NULL ? source : "../..");
+    MUST(posix_spawnp(&pid, words[0], NULL, NULL, words, environ) == 0);
+    MUST(waitpid(pid, &status, 0) == pid && status == 0);
+    MUST(_i == 0 || table_mark_damaged(rig.dir, true) == RD_OK);
+    for (unsigned keys = MANY; keys <= 2 * MANY; keys += MANY) {
+        ck_assert_int_eq(swap_format(0), keys == MANY ? 11 : 13);
+        start();
+        for (unsigned key = 0; key < keys + MANY; key++) {
+            (key < keys ? expect : put)(key);
+        }
+        stop();
+        ck_assert_uint_eq(store_blocks_check(rig.dir, stdout), 0);
+    }
 }
 END_TEST
 
@@ -231,14 +258,14 @@ START_TEST(runs_begin_only_when_they_are_allowed) {
     rig.stays_flat = true;
     ck_assert_int_eq(format_after_many(0, false), 8);
     rig.stays_flat = false;
-    ck_assert_int_eq(format_after_many(1, false), 11);
+    ck_assert_int_eq(format_after_many(1, false), 13);
     rig.stays_flat = true;
-    ck_assert_int_eq(format_after_many(1, false), 11);
+    ck_assert_int_eq(format_after_many(1, false), 13);
 }
 END_TEST
 
 START_TEST(one_copy_of_the_manifest_is_enough) {
-    ck_assert_int_eq(format_after_many(0, false), 10);
+    ck_assert_int_eq(format_after_many(0, false), 12);
     change_catalogue(_i == 0 ? "UPDATE manifest SET checksum=1" : "UPDATE runs SET checksum=1");
     ck_assert_uint_eq(store_blocks_check(rig.dir, stdout), 1);
     start();
@@ -251,7 +278,7 @@ START_TEST(runs_without_a_manifest_are_refused) {
     static const char *const harms[] = {"UPDATE manifest SET checksum=1; DELETE FROM runs",
                                         "DROP TABLE manifest; DROP TABLE runs",
                                         "PRAGMA user_version=8"};
-    ck_assert_int_eq(format_after_many(0, false), 10);
+    ck_assert_int_eq(format_after_many(0, false), 12);
     change_catalogue(harms[_i]);
     ck_assert_int_eq(rig_start(&rig, reason), RD_ECORRUPT);
     ck_assert_msg(strstr(reason, "data.db is damaged") != NULL, "%s", reason);
@@ -262,8 +289,8 @@ static const struct {
     int format;
     const char *why;
 } others[] = {
-    {5, "has format 5, this release reads only 6 to 11: start an older one"},
-    {12, "has format 12, this release reads only 6 to 11: start a newer one"},
+    {5, "has format 5, this release reads only 6 to 13: start an older one"},
+    {14, "has format 14, this release reads only 6 to 13: start a newer one"},
 };
 
 START_TEST(other_formats_are_refused_in_words) {
@@ -283,6 +310,7 @@ int main(void) {
     tcase_add_test(tcase, power_fails_while_it_rises);
     tcase_add_test(tcase, a_catalogue_that_is_written_anew_keeps_it);
     tcase_add_test(tcase, it_says_whether_there_are_runs);
+    tcase_add_loop_test(tcase, runs_of_format_11_are_read_beside_new_ones, 0, 2);
     tcase_add_test(tcase, runs_begin_only_when_they_are_allowed);
     tcase_add_loop_test(tcase, one_copy_of_the_manifest_is_enough, 0, 2);
     tcase_add_loop_test(tcase, runs_without_a_manifest_are_refused, 0, 3);

@@ -57,6 +57,7 @@ START_TEST(it_goes_back_when_nobody_writes) {
     enum { MEMTABLE = 200000, ROOM = 2 * MEMTABLE / 512 };
     static const char value[4000];
     rig = (struct rig){.engine = RIG_BLOCKS, .memtable_bytes = MEMTABLE};
+    rig.uncompressed = true;
     rig_make_dir(&rig);
     ck_assert_int_eq(rig_start(&rig, reason), RD_OK);
     put_all(500, value, sizeof value);
@@ -84,6 +85,7 @@ START_TEST(spare_room_and_journals_go_back) {
     enum { KEYS = 4000, VALUE = 230, DATA = KEYS * VALUE / 512, ROOM = DATA * 3 / 2 };
     char value[VALUE];
     rig = (struct rig){.engine = RIG_BLOCKS, .memtable_bytes = 400000};
+    rig.uncompressed = true;
     rig_make_dir(&rig);
     ck_assert_int_eq(rig_start(&rig, reason), RD_OK);
     for (int round = 0; round < 2; round++) {
@@ -113,6 +115,7 @@ START_TEST(half_empty_blocks_are_packed) {
     enum { KEYS = 4000, VALUE = 230, ROOM = KEYS * VALUE / 512 * 4 / 3, APART = 28 };
     static const char value[VALUE];
     rig = (struct rig){.engine = RIG_BLOCKS, .memtable_bytes = 4000000};
+    rig.uncompressed = true;
     rig_make_dir(&rig);
     ck_assert_int_eq(rig_start(&rig, reason), RD_OK);
     for (unsigned round = 0; round < APART; round++) {
@@ -144,6 +147,7 @@ START_TEST(a_loose_table_is_packed_once) {
     static const char value[1100];
     const size_t len = _i == 0 ? 230 : sizeof value;
     rig = (struct rig){.engine = RIG_BLOCKS, .memtable_bytes = 400000, .stays_flat = true};
+    rig.uncompressed = true;
     rig_make_dir(&rig);
     ck_assert_int_eq(rig_start(&rig, reason), RD_OK);
     for (unsigned round = 0; round < APART; round++) {

@@ -4,6 +4,7 @@
 
 #include "store/blocks_engine.h"
 #include "store/open.h"
+#include "store/spare_memory.h"
 #include "tests/lib/run.h"
 #include "tests/lib/store_rig.h"
 #include "tests/unit/must.h"
@@ -15,6 +16,7 @@ static char reason[STORE_REASON_BYTES];
 
 static void setup(void) {
     rig = (struct rig){.engine = RIG_BLOCKS, .memtable_bytes = MEMTABLE, .cache_bytes = 1};
+    rig.uncompressed = true; /* these values would shrink to nothing */
     rig_make_dir(&rig);
     ck_assert_int_eq(rig_start(&rig, reason), RD_OK);
 }
@@ -138,6 +140,38 @@ START_TEST(a_large_flat_table_gets_its_filters_bit_by_bit) {
 }
 END_TEST
 
+START_TEST(compression_begins_at_its_threshold) {
+    const uint64_t threshold = (uint64_t)10 * BATCH * ROW;
+    ck_assert_uint_eq(table_compresses_from(STORE_COMPRESSION_NONE), UINT64_MAX);
+    ck_assert_uint_eq(table_compresses_from(STORE_COMPRESSION_AUTO), spare_memory_total() / 2);
+    engine()->writer.compresses_from = threshold;
+    fill(1, 10);
+    ck_assert_uint_eq(stats().run_stored_bytes, threshold);
+    (void)merge_batch(1, 10, false);
+    ck_assert_uint_gt(stats().run_bytes - stats().run_stored_bytes, BATCH * ROW / 2);
+    for (unsigned batch = 0; batch < 8; batch++) { /* it does not end there */
+        (void)merge_batch(1, batch, true);
+    }
+    idle();
+    ck_assert_uint_lt(stats().run_stored_bytes, stats().run_bytes / 2);
+}
+END_TEST
+
+/* With _i 0 nothing is compressed, and runs would only keep garbage. */
+START_TEST(long_rows_get_runs_to_be_compressed) {
+    static const char value[MEMTABLE / 10];
+    engine()->writer.compresses_from = _i == 0 ? UINT64_MAX : 0;
+    for (unsigned key = 0; key < 30; key++) {
+        const struct store_key at = rig_key(STORE_OBJECTS, 1, &key, sizeof key, NULL, 0);
+        MUST(rig_put(&rig, at, value, sizeof value) == RD_OK);
+        MUST(rig_commit(&rig) == RD_OK && rig_merge(&rig) == RD_OK);
+        rig_expect(&rig, at, value, sizeof value);
+    }
+    ck_assert_int_eq(stats().runs > 0, _i == 1);
+    ck_assert_uint_lt(stats().run_stored_bytes, sizeof value); /* those of the flat table too */
+}
+END_TEST
+
 /* Else the loop would pass over millions of them at a stretch. */
 START_TEST(a_page_ends_among_many_erasures) {
     const struct store_range range = {STORE_OBJECTS, 1, 1, true};
@@ -163,6 +197,8 @@ int main(void) {
     tcase_add_test(tcase, garbage_is_bounded_and_goes_when_nobody_writes);
     tcase_add_test(tcase, sections_follow_the_rows);
     tcase_add_test(tcase, a_large_flat_table_gets_its_filters_bit_by_bit);
+    tcase_add_test(tcase, compression_begins_at_its_threshold);
+    tcase_add_loop_test(tcase, long_rows_get_runs_to_be_compressed, 0, 2);
     tcase_add_test(tcase, a_page_ends_among_many_erasures);
     suite_add_tcase(suite, tcase);
     return test_run(suite);

@@ -12,13 +12,13 @@
 #include "tests/unit/table_words.h"
 
 static const struct store_range objects = {.space = STORE_OBJECTS, .last_slot = SLOT_COUNT - 1};
-static off_t bad_at = -1; /* this byte of a file cannot be read */
+static off_t bad_at = -1, bad_len = 1; /* these bytes of the file of blocks cannot be read */
 
 ssize_t real_read(int fd, void *to, size_t len, off_t at) __asm__("__real_pread64");
 ssize_t faulty_read(int fd, void *to, size_t len, off_t at) __asm__("__wrap_pread64");
 
 ssize_t faulty_read(int fd, void *to, size_t len, off_t at) {
-    if (bad_at == at) {
+    if (at >= bad_at && at < bad_at + bad_len) {
         errno = EIO;
         return -1;
     }
@@ -93,6 +93,7 @@ START_TEST(many_runs_agree_with_an_array) {
         expect_all(now);
     }
     expect_gets(now, 1);
+    ck_assert_uint_lt(sections_stored_bytes(&reader.sections), sections_bytes(&reader.sections));
     ck_assert_uint_ge(most, _i % 2 == 1 ? SECTION_RUNS_MOST : 16);
     ck_assert_uint_le(most, _i % 2 == 1 ? SECTION_RUNS_MOST : 18);
 }
@@ -135,7 +136,7 @@ START_TEST(a_filter_that_errs_hides_nothing) {
 END_TEST
 
 static void flip_a_bit(const struct block_ref *ref) {
-    const off_t where = (off_t)ref->unit * BLOCK_BYTES + (off_t)prng_below(&prng, ref->bytes);
+    const off_t where = (off_t)(block_start(ref) + prng_below(&prng, block_stored(ref)));
     uint8_t byte;
     MUST(pread(reader.fd, &byte, 1, where) == 1);
     byte ^= 4;
@@ -211,7 +212,7 @@ START_TEST(damage_brings_back_no_old_version) {
     const unsigned lost = forget_rows(RD_ECORRUPT);
     ck_assert(lost > 0 && lost < 40);
     ck_assert_uint_eq(expect_objects(&reader, now), 1);
-    bad_at = is_refused ? (off_t)bad.unit * BLOCK_BYTES : -1;
+    bad_at = is_refused ? (off_t)block_start(&bad) : -1;
     if (is_salvaged) {
         salvage();
         expect_gets(now, 1);
@@ -274,6 +275,32 @@ START_TEST(a_block_that_was_given_up_stays_so) {
     }
     ck_assert_uint_lt(reader.sections.all[0].count, 10);
     expect_gets(now, 1);
+}
+END_TEST
+
+/* Far more blocks than TABLE_MOST_UNREAD lie in them. With _i 1 a salvage meets them. */
+START_TEST(a_few_bad_pages_of_compressed_blocks_are_given_up) {
+    memset(noise, 0, sizeof noise);
+    put_share(1, 400);
+    merge();
+    for (unsigned i = 0; spots[i].at.space == STORE_OBJECTS; i++) {
+        put(i, false, 1800);
+    }
+    merge();
+    bad_at = (off_t)block_start(&reader.sections.all[0].runs[0]->map.lists[0]->refs[0]);
+    bad_len = 16384;
+    ck_assert_uint_gt(forget_rows(RD_EIO), TABLE_MOST_UNREAD * 3 / 2);
+    if (_i == 1) {
+        salvage();
+    }
+    for (size_t i = 0; i < reader.sections.count; i++) {
+        reader.sections.all[i].runs[0]->is_damaged = true;
+    }
+    writer.policy.memtable_bytes *= 10;
+    writer.notes.unread_since_us = 1; /* long ago */
+    merge();
+    bad_at = -1, bad_len = 1;
+    expect_scans(now);
 }
 END_TEST
 
@@ -464,6 +491,7 @@ int main(void) {
     tcase_add_loop_test(tcase, blocks_are_well_filled, 0, 2);
     tcase_add_test(tcase, a_filter_that_errs_hides_nothing);
     tcase_add_test(tcase, a_block_that_was_given_up_stays_so);
+    tcase_add_loop_test(tcase, a_few_bad_pages_of_compressed_blocks_are_given_up, 0, 2);
     tcase_add_test(tcase, the_catalogue_has_a_copy_of_each_index);
     tcase_add_test(tcase, losing_all_of_a_merge_costs_only_its_rows);
     tcase_add_test(tcase, a_full_disk_puts_compactions_off);

@@ -88,6 +88,7 @@ void setup(void) {
     ck_assert_ptr_nonnull(mkdtemp(dir));
     prng_seed(&prng, 1);
     prng_fill(&prng, noise, sizeof noise);
+    memset(noise, 0, LONGEST / 3); /* so that some blocks of runs are compressed */
     make_spots();
     memset(now, 0, sizeof now);
     memset(then, 0, sizeof then);
@@ -234,12 +235,16 @@ static void expect_block(enum store_space space, const struct block_ref *ref, ui
     block_room_free(&room);
 }
 
+static int file_order(const void *a, const void *b) {
+    return (block_start(a) > block_start(b)) - (block_start(a) < block_start(b));
+}
+
 /* Returns the bytes of all blocks. */
 uint64_t expect_blocks(void) {
-    static uint8_t used[MOST_UNITS];
+    static struct block_ref all[MOST_UNITS];
+    size_t count = 0;
     uint64_t bytes = 0;
     struct table_extent extent;
-    memset(used, 0, sizeof used);
     MUST(table_extent(&reader, &extent) == RD_OK);
     for (size_t i = 0; i < extent.count; i++) {
         const struct block_map *map = &extent.maps[i];
@@ -256,16 +261,16 @@ uint64_t expect_blocks(void) {
                 expect_block(space, ref, next == NULL ? UINT64_MAX : next->first,
                              i < STORE_SPACES ? BLOCK_BYTES : BLOCK_LONG_BYTES);
             }
-            size_t end = ref->unit + (ref->bytes + BLOCK_BYTES - 1) / BLOCK_BYTES;
-            MUST(end <= MOST_UNITS);
-            for (size_t unit = ref->unit; unit < end; unit++) {
-                MUST(!used[unit]);
-                used[unit] = 1;
-            }
+            MUST(count < MOST_UNITS && block_behind(ref) <= (uint64_t)MOST_UNITS * BLOCK_BYTES);
+            all[count++] = *ref;
             bytes += ref->bytes;
         }
     }
     table_extent_free(&extent);
+    qsort(all, count, sizeof *all, file_order);
+    for (size_t i = 1; i < count; i++) {
+        MUST(block_behind(&all[i - 1]) <= block_start(&all[i]));
+    }
     return bytes;
 }
 

@@ -156,7 +156,8 @@ static void write_plan(struct call *call, const struct outlook *outlook) {
     struct resp_writer *w = call_reply(call);
     struct store_stats stats = {0};
     store_stats(driver_store(server->driver), &stats);
-    double key_bytes = stats.live_keys == 0 ? 0 : (double)stats.row_bytes / (double)stats.live_keys;
+    const uint64_t uncompressed = stats.row_bytes + stats.run_bytes - stats.run_stored_bytes;
+    double key_bytes = stats.live_keys == 0 ? 0 : (double)uncompressed / (double)stats.live_keys;
     double rate = (double)server->config->handoff_rate;
     resp_write_map(w, 6);
     write_number(w, "partitions", outlook->partitions);

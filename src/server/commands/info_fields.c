@@ -220,6 +220,10 @@ static const struct info_field persistence_fields[] = {
             "Time that commits waited because a merge was behind.", .metric = "store_delayed"),
     COUNTER("store_merge_bytes", store.merge_bytes, BYTES, "What merges have written."),
     GAUGE("store_runs", store.runs, PLAIN, "Sorted runs of the table; 0 while it is flat."),
+    GAUGE("store_run_bytes", store.run_bytes, BYTES,
+          "The rows in sorted runs, replaced ones included."),
+    GAUGE("store_run_stored_bytes", store.run_stored_bytes, BYTES,
+          "The rows in sorted runs, after compression."),
     LABEL("storage_engine", disk.engine,
           "`blocks` or `sqlite`: the engine of the data in `dir`. With `sqlite` the fields "
           "about memtables and merges are 0."),

@@ -124,8 +124,9 @@ struct config {
     int64_t tombstone_grace_s;
 
     /* The store. */
-    int storage_engine; /* enum store_engine */
-    int appendfsync;    /* enum config_appendfsync */
+    int storage_engine;      /* enum store_engine */
+    int storage_compression; /* enum store_compression */
+    int appendfsync;         /* enum config_appendfsync */
     uint64_t cache_bytes;
     bool huge_pages;
 

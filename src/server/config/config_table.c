@@ -35,6 +35,10 @@ static const struct config_choice tls_auths[] = {
     {"yes", TLS_AUTH_YES}, {"no", TLS_AUTH_NO}, {"optional", TLS_AUTH_OPTIONAL}, {NULL, 0}};
 static const struct config_choice engines[] = {
     {"blocks", STORE_ENGINE_BLOCKS}, {"sqlite", STORE_ENGINE_SQLITE}, {NULL, 0}};
+static const struct config_choice compressions[] = {{"auto", STORE_COMPRESSION_AUTO},
+                                                    {"lz4", STORE_COMPRESSION_LZ4},
+                                                    {"none", STORE_COMPRESSION_NONE},
+                                                    {NULL, 0}};
 static const struct config_choice fsyncs[] = {{"everysec", APPENDFSYNC_EVERYSEC},
                                               {"always", APPENDFSYNC_ALWAYS},
                                               {"no", APPENDFSYNC_NO},
@@ -281,6 +285,10 @@ static const struct config_directive directives[] = {
      NULL,
      "How a new dir keeps its data: blocks (faster), or sqlite (one file that any SQLite\n"
      "tool can query). A dir keeps its engine until redynamo-tools convert changes it."},
+    {"storage-compression", CONFIG_CHOICE, CONFIG_AT_START, AT(storage_compression), "auto", 0, 0,
+     compressions, NULL,
+     "Whether the engine blocks compresses the rows that it writes: lz4 (yes), none, or\n"
+     "auto (once they take half of the machine's memory). Reads then take more processor time."},
     {"cache-size", CONFIG_BYTES, CONFIG_AT_START, AT(cache_bytes), "256mb", 1 * MB, 1024 * GB, NULL,
      NULL, "Memory for hot objects; the data may be far larger."},
     {"huge-pages", CONFIG_BOOL, CONFIG_AT_START, AT(huge_pages), "no", 0, 0, NULL, NULL,

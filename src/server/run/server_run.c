@@ -272,6 +272,7 @@ static enum rd_err make_driver(struct server *server, const struct config *confi
     setup_node_conf(config, &node);
     struct store_conf store = {.dir = config->dir,
                                .engine = (enum store_engine)config->storage_engine,
+                               .compression = (enum store_compression)config->storage_compression,
                                .fsync = setup_fsync(config),
                                .cache_bytes = config->cache_bytes,
                                .watch = {on_store_work, server}};
