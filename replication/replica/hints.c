@@ -169,6 +169,7 @@ static void ask_page(struct hints *hints) {
         (struct store_scan_order){.token = SCAN_TOKEN(SCAN_HINTS, ++hints->scan),
                                   .space = SPACE_HINTS,
                                   .last_slot = SLOT_COUNT - 1,
+                                  .places = true,
                                   .after_slot = after != NULL ? ledger->passed_slot : 0,
                                   .after_key = after != NULL ? blob_ref(after) : NULL,
                                   .max_rows = room < PAGE_ROWS ? room : PAGE_ROWS,
@@ -254,7 +255,9 @@ static bool take_row(struct hints *hints, const struct scanned_row *row) {
     if (err == RD_ENOMEM)
         return false;
     bool done = true;
-    if (err != RD_OK) {
+    if (row->err == RD_ENOTFOUND) { /* the page has ended among hints that were delivered */
+        budget_work(hints->budget, SCAN_PASSED_US);
+    } else if (err != RD_OK) {
         bytes = 0;
         done = erase_damaged(hints, row->key) == RD_OK;
     } else {

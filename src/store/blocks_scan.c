@@ -149,27 +149,11 @@ static enum rd_err peek_table(struct scan *scan) {
     return scan->done ? RD_OK : err;
 }
 
-/* Adds an address alone: of a row whose value is not wanted (RD_OK), or to say how far the scan has come (RD_ENOTFOUND). */
-static enum rd_err add_place(struct page *page, const struct store_key *at, uint64_t due_ms,
-                             enum rd_err err) {
-    const struct store_row row = {
-        .slot = at->slot,
-        .key = at->key,
-        .key_len = at->key_len,
-        .sub = at->sub,
-        .sub_len = at->sub_len,
-        .err = err,
-        .is_live = true, /* no tombstone */
-        .due_ms = due_ms,
-    };
-    return page_add(page, &row);
-}
-
 /* Adds the row at hand. Of a due one the rest is looked up; if it is not due then, the catalogue has kept what a damaged block once said. */
 static enum rd_err add_table(struct scan *scan) {
     const struct store_key *at = &scan->row.at;
     if (scan->names) {
-        return add_place(scan->page, at, scan->row.due_ms, RD_OK);
+        return page_add_place(scan->page, at, scan->row.due_ms, RD_OK);
     }
     struct row_value value = {.due_ms = scan->row.due_ms, .live = scan->row.live};
     enum rd_err err;
@@ -228,7 +212,7 @@ static bool pass_erased(struct scan *scan, const struct store_key *at, enum rd_e
     if (!scan->range->places || ++scan->passed <= SCAN_PASSED_ROWS) {
         return true;
     }
-    *err = page_full(scan) ? RD_OK : add_place(scan->page, at, 0, RD_ENOTFOUND);
+    *err = page_full(scan) ? RD_OK : page_add_place(scan->page, at, 0, RD_ENOTFOUND);
     return false;
 }
 
@@ -419,7 +403,7 @@ static bool due_one(struct scan *scan, uint64_t before_ms, enum rd_err *err) {
     }
     if (table_first(scan, mem)) {
         uint64_t due_ms = scan->row.due_ms;
-        *err = scan->weary ? add_place(scan->page, &scan->row.at, due_ms, RD_ENOTFOUND)
+        *err = scan->weary ? page_add_place(scan->page, &scan->row.at, due_ms, RD_ENOTFOUND)
                            : add_table(scan);
         scan->have_row = false;
         return *err == RD_OK && !scan->weary;

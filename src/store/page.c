@@ -57,3 +57,18 @@ void page_free(struct page *page) {
     buf_free(&page->keys);
     *page = (struct page){0};
 }
+
+enum rd_err page_add_place(struct page *page, const struct store_key *at, uint64_t due_ms,
+                           enum rd_err err) {
+    const struct store_row row = {
+        .slot = at->slot,
+        .key = at->key,
+        .key_len = at->key_len,
+        .sub = at->sub,
+        .sub_len = at->sub_len,
+        .err = err,
+        .is_live = true, /* no tombstone */
+        .due_ms = due_ms,
+    };
+    return page_add(page, &row);
+}

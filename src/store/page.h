@@ -28,4 +28,8 @@ void page_seal(struct page *page);
 /* Releases everything; the page is empty. */
 void page_free(struct page *page);
 
+/* As page_add, of only an address; `err` says why it has no value. */
+enum rd_err page_add_place(struct page *page, const struct store_key *at, uint64_t due_ms,
+                           enum rd_err err);
+
 #endif

@@ -52,6 +52,7 @@ struct store_mem {
     struct fault faults[STORE_MEM_OPS];
     struct batch unsure; /* owned; what the last commit wrote that has failed in its sync */
     uint64_t found_unsure;
+    struct row *erased[STORE_SPACES]; /* references, or NULL: the row that was erased last */
 };
 
 struct store_mem_image {
@@ -169,6 +170,18 @@ static enum rd_err add_to_page(struct store_mem *mem, struct page *page, struct 
     return page_add(page, &view);
 }
 
+/* The engine blocks ends a page among many erased rows. So that the simulator meets such pages,
+ * this one ends them at the row that was erased last. NULL: that is not ahead. */
+static const struct store_key *place_ahead(const struct store_mem *mem,
+                                           const struct store_range *range,
+                                           const struct store_key *behind) {
+    const struct row *row = range->places ? mem->erased[range->space] : NULL;
+    const bool is_ahead = row != NULL && row->at.slot >= range->first_slot &&
+                          row->at.slot <= range->last_slot &&
+                          (behind == NULL || row_compare(behind, &row->at) < 0);
+    return is_ahead && row_list_find(&mem->rows, &row->at) == NULL ? &row->at : NULL;
+}
+
 static enum rd_err mem_scan(struct store *store, const struct store_range *range,
                             const struct store_key *behind, size_t max_rows, size_t max_bytes,
                             struct page *page) {
@@ -176,7 +189,12 @@ static enum rd_err mem_scan(struct store *store, const struct store_range *range
     enum rd_err err = fault_take(mem, STORE_MEM_SCAN);
     struct row *row = behind == NULL ? row_list_first(&mem->rows, range->space, range->first_slot)
                                      : row_list_from(&mem->rows, behind, false);
+    const struct store_key *place = place_ahead(mem, range, behind);
     for (; err == RD_OK; row = row->next[0]) {
+        if (place != NULL && page->count < max_rows &&
+            (row == NULL || row_compare(place, &row->at) < 0)) {
+            return page_add_place(page, place, 0, RD_ENOTFOUND);
+        }
         if (row == NULL || row->at.space != range->space || row->at.slot > range->last_slot) {
             page->end = true;
             break;
@@ -362,7 +380,8 @@ static void apply(struct store_mem *mem, const struct batch_row *put, struct und
         break;
     case STEP_ERASED:
         row_list_unlink(&mem->rows, row);
-        row_unref(row);
+        row_unref(mem->erased[row->at.space]);
+        mem->erased[row->at.space] = row;
         break;
     }
 }
@@ -671,6 +690,9 @@ static void mem_close(struct store *store) {
     struct store_mem *mem = mem_of(store);
     store_mem_sync(store, SIZE_MAX);
     forget_due(mem);
+    for (int i = 0; i < STORE_SPACES; i++) {
+        row_unref(mem->erased[i]);
+    }
     free(mem->undo);
     row_list_clear(&mem->rows);
     batch_free(&mem->unsure);
