@@ -163,6 +163,7 @@ bool exchange_ask(struct exchange *x, uint16_t member) {
     bool fills = fills_from(x, member);
     bool running =
         x->session != NULL && x->session->member == member && (x->session->fills || !fills);
+    pair->urgent |= !fills;
     if (!running && (!pair->wanted || fills)) {
         pair->wanted = true;
         pair->next_us = x->core->now.mono_us;
@@ -230,6 +231,7 @@ void exchange_end(struct exchange *x, bool whole) {
     pair->wanted = pair->wanted || !whole || s->more;
     bool all = whole && !s->more && !s->moved && !s->of_keys;
     pair->passes += all && !s->fills;
+    pair->urgent &= !all || s->fills;
     if (all && s->fills)
         pair->filled = pair->begun;
     x->core->stats.antientropy_exchanges += whole;
@@ -254,7 +256,7 @@ bool exchange_add_key(struct exchange_session *s, struct blob *key, uint64_t min
 /* What is on its way to both may arrive. What comes to a place that is filled is mirrored (transfer.h): no need to wait for that. */
 static void pause_until(struct exchange *x, enum exchange_phase phase) {
     x->session->phase = phase;
-    if (!x->session->fills)
+    if (!x->session->fills && !x->pairs[x->session->member].urgent)
         x->session->due_us = x->core->now.mono_us + exchange_settle_us(x);
 }
 

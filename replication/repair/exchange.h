@@ -49,6 +49,7 @@ struct exchange_pair {    /* by member index */
     uint64_t next_us;     /* when to exchange with it again */
     uint64_t interval_us; /* adapted: shorter where something was found */
     bool wanted;          /* by an operator or a mark: whoever has the lower id */
+    bool urgent;          /* a rebuild or a removal waits for the next pass */
     uint64_t passes;      /* exchanges driven from here that left nothing out */
     uint64_t begun;       /* those that were begun from here, */
     uint64_t filled;      /* and the last of them that filled places, and left nothing out */
@@ -108,7 +109,9 @@ void exchange_mark(struct exchange *x, uint16_t member);
 /* An operator wants exchanges now, of `partition` or (UINT32_MAX) all: returns how many will be begun. */
 unsigned exchange_repair(struct exchange *x, uint32_t partition);
 
-/* This node is being filled: wants an exchange with `member`, unless one is under way or due. False: there is nothing to exchange with it. */
+/* This node needs all that `member` has: wants an exchange with it, unless one is under way or due.
+ * That does not pause for writes in flight, and merges keys that are being written too. False:
+ * there is nothing to exchange with it. */
 bool exchange_ask(struct exchange *x, uint16_t member);
 
 /* How many exchanges with `member` driven by this node have come to their end and left nothing out. */

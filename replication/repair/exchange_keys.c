@@ -181,11 +181,11 @@ static void mend(struct exchange *x, struct exchange_key *key, uint64_t theirs,
     if (key->own_damaged && here) /* its leaf still counts the row as it was */
         scrub_want(x->scrub,
                    slot_of_key(x->core->conf.partitioner, key->key->bytes, key->key->len));
-    if (here)
-        key->storing += merge_own(x, key, &merged);
+    const bool merges = here && merge_own(x, key, &merged);
+    key->storing += merges;
     key->sent = there && send_merged(x, key, &merged);
     key->storing += key->sent;
-    s->more |= there && !key->sent;
+    s->more |= (here && !merges) || (there && !key->sent);
     s->mended += here || there;
     object_free(&merged);
 }
@@ -196,7 +196,7 @@ static bool is_settled(const struct exchange *x, const struct exchange_key *key,
                        uint64_t theirs) {
     if (x->session->fills || member_is_filling(&x->members->items[MEMBER_SELF]))
         return true;
-    return (own == key->mine || theirs == key->theirs) &&
+    return (own == key->mine || theirs == key->theirs || x->pairs[x->session->member].urgent) &&
            watched_find(&x->core->watched, (struct resp_slice){key->key->bytes, key->key->len}) ==
                NULL;
 }
