@@ -13,7 +13,7 @@ static enum rd_err on_layout(struct node *node, uint16_t member, const struct wi
     bool same;
     enum rd_err err = birth_on_layout(&node->birth, member, msg, &same);
     if (same)
-        transfer_note_same(&node->transfer, member);
+        node_note_same_layout(node, member);
     return err == RD_EPROTO ? err : RD_OK;
 }
 

@@ -73,11 +73,17 @@ void node_gossip(struct node *node) {
         node_gossip_with(node, member);
 }
 
+void node_note_same_layout(struct node *node, uint16_t member) {
+    transfer_note_same(&node->transfer, member);
+    compared_note_same(&node->replace.compared, member);
+    leftovers_note_same(&node->leftovers, member);
+}
+
 void node_on_gossip(struct node *node, uint16_t member, uint64_t hash) {
     struct buf lines = {0};
     struct wire_msg msg = {.kind = WIRE_DIGEST};
     if (hash == known_hash(node)) {
-        transfer_note_same(&node->transfer, member);
+        node_note_same_layout(node, member);
         return;
     }
     if (node->birth.certificate.successors.count > 0 || birth_level(&node->birth) > LEVEL_FIRST)

@@ -215,6 +215,9 @@ void node_greet(struct node *node, uint16_t member, struct link *link);
 /* Says all entries to everybody in reach. */
 void node_spread(struct node *node);
 
+/* `member` has said that it has the layout which this node has now. */
+void node_note_same_layout(struct node *node, uint16_t member);
+
 /* What a handshake has brought to light. The link may be gone afterwards. */
 void node_on_news(struct node *node, const struct peers_news *news);
 

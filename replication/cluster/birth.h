@@ -200,6 +200,10 @@ enum layout_wish { LAYOUT_NEWS, LAYOUT_MORE, LAYOUT_ECHO };
 /* Says all of it to `member`, over each of its links, so that it knows it before it hears any other answer. */
 void birth_tell_layout(struct birth *birth, uint16_t member, enum layout_wish wish);
 
+/* The same with LAYOUT_ECHO, if `member` can be reached and `*next_us` has come. That then becomes
+ * the time to ask again. */
+void birth_ask_layout(struct birth *birth, uint16_t member, uint64_t *next_us);
+
 /* Says who holds the places of the partitions first..last to a member that seems not to know: over each of its links, so that it knows before it hears any
  * other answer. */
 void birth_tell_places(struct birth *birth, uint16_t member, uint16_t first, uint16_t last);

@@ -44,6 +44,14 @@ void birth_tell_layout(struct birth *birth, uint16_t member, enum layout_wish wi
     buf_free(&packed);
 }
 
+void birth_ask_layout(struct birth *birth, uint16_t member, uint64_t *next_us) {
+    enum { AGAIN_US = 1000000 };
+    if (*next_us > birth->core->now.mono_us || !peers_reachable(birth->peers, member))
+        return;
+    *next_us = birth->core->now.mono_us + AGAIN_US;
+    birth_tell_layout(birth, member, LAYOUT_ECHO);
+}
+
 void birth_tell_places(struct birth *birth, uint16_t member, uint16_t first, uint16_t last) {
     const struct layout *layout = &birth->certificate.layout;
     uint32_t n = birth->core->conf.n;

@@ -35,8 +35,25 @@ static uint16_t partition_of(const struct leftovers *leftovers) {
     return (uint16_t)leftovers->partition;
 }
 
+void leftovers_note_same(struct leftovers *leftovers, uint16_t member) {
+    leftovers->members[member].same_at = leftovers->mirror->takings_ended + 1;
+}
+
+/* True if none of these homes can have given this node its place unnoticed. Else asks them. */
+static bool all_agree(struct leftovers *leftovers, const uint16_t *homes, size_t count) {
+    bool all = true;
+    for (size_t i = 0; i < count; i++) {
+        struct leftovers_member *home = &leftovers->members[homes[i]];
+        if (home->same_at <= leftovers->mirror->takings_ended) {
+            birth_ask_layout(leftovers->birth, homes[i], &home->asks_us);
+            all = false;
+        }
+    }
+    return all;
+}
+
 /* True if this node's copies in the partition are of no use to anybody. */
-static bool is_useless(const struct leftovers *leftovers, uint16_t partition) {
+static bool is_useless(struct leftovers *leftovers, uint16_t partition) {
     uint16_t homes[PREFLIST_MAX_N];
     size_t count = placement_homes(leftovers->placement, partition, homes);
     if (count == 0 || mirror_to(leftovers->mirror, partition) != MEMBER_NONE ||
@@ -45,7 +62,7 @@ static bool is_useless(const struct leftovers *leftovers, uint16_t partition) {
     for (size_t i = 0; i < count; i++)
         if (homes[i] == MEMBER_SELF || peers_linked_us(leftovers->peers, homes[i]) < QUIET_US)
             return false;
-    return true;
+    return all_agree(leftovers, homes, count);
 }
 
 /* How many partitions from the one at hand on have no row. */

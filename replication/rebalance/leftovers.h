@@ -1,7 +1,8 @@
 /* Copies in partitions of which this node is no home any more (transfer.h), or has not become one: they are forgotten.
  *
  * Only where nobody can need them: all homes of the partition have been linked for a while, and nothing was heard of any place that moves. So a node that was away while it became a home
- * hears of that first.
+ * hears of that first. News can be lost, so each home must also have confirmed this node's layout
+ * since this node last stopped taking a place: that place may have become its own.
  */
 #ifndef RD_REPLICATION_REBALANCE_LEFTOVERS_H
 #define RD_REPLICATION_REBALANCE_LEFTOVERS_H
@@ -13,6 +14,11 @@
 #include "replication/replica/copies.h"
 #include "replication/replica/mirror.h"
 #include "replication/replica/replica.h"
+
+struct leftovers_member {
+    uint64_t same_at; /* 1 + mirror.takings_ended when it last had the same layout; 0: never */
+    uint64_t asks_us; /* it is not asked for its layout before this */
+};
 
 struct leftovers {
     struct core *core; /* all borrowed */
@@ -33,6 +39,7 @@ struct leftovers {
     struct blob *after; /* owned: the next page begins behind it; NULL: at the start */
     uint16_t after_slot;
     bool erased; /* something, since the last incarnation began */
+    struct leftovers_member members[RING_MAX_MEMBERS];
 };
 
 /* Starts. */
@@ -44,6 +51,9 @@ void leftovers_free(struct leftovers *leftovers);
 
 /* Looks for some, and goes on with what was found; to be called about each PEERS_TICK_US, while the cluster is born. */
 void leftovers_tick(struct leftovers *leftovers);
+
+/* `member` has the same layout as this node has now. */
+void leftovers_note_same(struct leftovers *leftovers, uint16_t member);
 
 /* A page of a scan with SCAN_LEFTOVERS. */
 void leftovers_scanned(struct leftovers *leftovers, uint64_t token, enum rd_err err,

@@ -195,10 +195,7 @@ bool replace_tick(struct replace *replace) {
         if (!is_source(replace, member) || exchange_passes(replace->exchange, member) > 0 ||
             !is_here(replace, member))
             continue;
-        if (exchange_ask(replace->exchange, member)) {
-            compared_expect(&replace->compared, member);
-            waits = true;
-        }
+        waits |= exchange_ask(replace->exchange, member);
     }
     if (waits || !has_enough(replace))
         return false;

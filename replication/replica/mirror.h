@@ -28,6 +28,7 @@ struct mirror {
     uint16_t *to;        /* owned, by partition: who gets this node's place; MEMBER_NONE: nobody */
     uint16_t *from;      /* owned, by partition: from whom this node gets one */
     uint32_t giving, taking; /* so many of each */
+    uint64_t takings_ended;  /* how often it has stopped taking one, with or without success */
     struct mirrored *sent;   /* owned */
     uint32_t count, cap, first_free;
     uint64_t next_id;

@@ -422,5 +422,10 @@ void scenario_group_is_offline(struct cluster *c);
 void scenario_group_is_mistyped(struct cluster *c);
 void scenario_removal_while_places_move(struct cluster *c);
 void scenario_rebuild_while_places_move(struct cluster *c);
+void scenario_new_home_hears_late(struct cluster *c);
+
+/* scenario_catching_up.c */
+void scenario_removal_beside_busy_keys(struct cluster *c);
+void scenario_rebuild_does_not_pause(struct cluster *c);
 
 #endif

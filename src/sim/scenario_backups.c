@@ -9,6 +9,7 @@
 #include "replication/cluster/identity.h"
 #include "sim/mem.h"
 #include "sim/scenario.h"
+#include "sim/scenario_places.h"
 
 static const unsigned n123[] = {1, 2, 3};
 
@@ -545,11 +546,7 @@ void scenario_restored_beside_a_survivor(struct cluster *c) {
 /* ---- restored_nodes_wait_for_all ------------------------------------------------------------- */
 
 static void remove_by_force(struct cluster *c, const struct node_id *id) {
-    char lost[NODE_ID_HEX + 1];
-    text_hex(id->bytes, NODE_ID_BYTES, lost);
-    struct op request = {.kind = CLIENT_REMOVE, .key = mem_blob(lost, NODE_ID_HEX), .forced = true};
-    cluster_expect_outcome(c, cluster_ask(c, &request), RD_OK);
-    blob_unref(request.key);
+    places_remove(c, 1, id, true);
     cluster_elapse_ms(c, 3000);
 }
 

@@ -2,8 +2,6 @@
 #include <assert.h>
 #include <string.h>
 
-#include "base/text.h"
-#include "sim/mem.h"
 #include "sim/scenario.h"
 #include "sim/scenario_places.h"
 
@@ -47,13 +45,9 @@ static void join(struct cluster *c, unsigned node) {
 
 static void lose(struct cluster *c, unsigned node) {
     const struct node_id self = node_self(world_node(cluster_world(c), node - 1));
-    char id[NODE_ID_HEX + 1];
-    text_hex(self.bytes, NODE_ID_BYTES, id);
     cluster_crash(c, node);
     cluster_elapse_ms(c, 10000);
-    struct op request = {.kind = CLIENT_REMOVE, .node = 1, .key = mem_blob(id, NODE_ID_HEX)};
-    cluster_expect_outcome(c, cluster_ask(c, &request), RD_OK);
-    blob_unref(request.key);
+    places_remove(c, 2, &self, false);
     cluster_elapse_ms(c, MOVED_MS);
 }
 
@@ -177,10 +171,9 @@ void scenario_removal_while_places_move(struct cluster *c) {
 }
 
 /* n4 is rebuilt, and cannot reach n6. That gives its places to nodes with which n4 has compared
- * before. */
-void scenario_rebuild_while_places_move(struct cluster *c) {
-    assert(c == NULL);
-    c = begin_with_a_stale_replica(1);
+ * before. `is_unheard`: n9 hears late that they are its own. */
+static void rebuild_while_places_move(bool is_unheard) {
+    struct cluster *c = begin_with_a_stale_replica(1);
     world_node_conf(cluster_world(c), 8)->group = 2;
     join(c, 9);
     cluster_crash(c, 4);
@@ -190,10 +183,29 @@ void scenario_rebuild_while_places_move(struct cluster *c) {
     cluster_restart(c, 4);
     cluster_elapse_ms(c, 2 * MOVED_MS);
     places_leave(c, 6);
+    for (int ms = 0; ms < MOVED_MS && places_status(c, 9, 6) != MEMBER_LEAVING; ms++) {
+        cluster_elapse_ms(c, 1);
+    }
+    for (unsigned node = 1; is_unheard && node <= FOUNDERS; node++) {
+        cluster_lose(c, node, 9, WIRE_LAYOUT, UINT32_MAX);
+        cluster_lose(c, node, 9, WIRE_BORN, UINT32_MAX);
+    }
     cluster_elapse_ms(c, MOVED_MS);
+    (void)cluster_release(c);
     cluster_heal_all(c);
     cluster_elapse_ms(c, MOVED_MS);
     cluster_expect_true(c, places_status(c, 1, 4) == MEMBER_MEMBER, "it has been rebuilt");
     expect_two_copies(c);
     cluster_stop(&c);
+}
+
+void scenario_rebuild_while_places_move(struct cluster *c) {
+    assert(c == NULL);
+    rebuild_while_places_move(false);
+}
+
+/* n9 must neither forget what it was given, nor let n4 believe that it has compared that. */
+void scenario_new_home_hears_late(struct cluster *c) {
+    assert(c == NULL);
+    rebuild_while_places_move(true);
 }

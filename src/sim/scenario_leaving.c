@@ -3,9 +3,7 @@
 #include <assert.h>
 #include <string.h>
 
-#include "base/text.h"
 #include "sim/faults.h"
-#include "sim/mem.h"
 #include "sim/scenario.h"
 #include "sim/scenario_places.h"
 
@@ -135,7 +133,6 @@ static bool is_forgotten(struct cluster *c, const char *key) {
  * owns nothing, and keeps nobody from joining. An operator says that it is gone, as of any
  * other, and what was deleted is forgotten again. */
 void scenario_leaver_dies_with_nothing(struct cluster *c) {
-    char id[NODE_ID_HEX + 1];
     assert(c == NULL);
     c = places_begin(5, 4);
     cluster_set(c, 1, "k", "v");
@@ -149,10 +146,7 @@ void scenario_leaver_dies_with_nothing(struct cluster *c) {
     cluster_elapse_ms(c, 10000);
     cluster_restart(c, 5);
     places_await(c, 5, MEMBER_MEMBER);
-    text_hex(self.bytes, NODE_ID_BYTES, id);
-    struct op request = {.kind = CLIENT_REMOVE, .node = 1, .key = mem_blob(id, NODE_ID_HEX)};
-    cluster_expect_outcome(c, cluster_ask(c, &request), RD_OK);
-    blob_unref(request.key);
+    places_remove(c, 2, &self, false);
     for (unsigned node = 1; node <= 5; node++) {
         if (places_runs(c, node)) {
             node_set_tombstone_grace(world_node(cluster_world(c), node - 1), 0);

@@ -1,5 +1,7 @@
 /* sim/scenario_places: see scenario_places.h. */
 #include "sim/scenario_places.h"
+#include "base/text.h"
+#include "sim/mem.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -63,6 +65,17 @@ uint32_t places_held(struct cluster *c, unsigned node, unsigned other) {
 enum member_status places_status(struct cluster *c, unsigned node, unsigned other) {
     struct member_view view;
     return places_view(c, node, other, &view) ? view.status : MEMBER_REMOVED;
+}
+
+void places_remove(struct cluster *c, unsigned node, const struct node_id *dead, bool forced) {
+    char id[NODE_ID_HEX + 1];
+    text_hex(dead->bytes, NODE_ID_BYTES, id);
+    struct op request = {.kind = CLIENT_REMOVE,
+                         .node = node - 1,
+                         .key = mem_blob(id, NODE_ID_HEX),
+                         .forced = forced};
+    cluster_expect_outcome(c, cluster_ask(c, &request), RD_OK);
+    blob_unref(request.key);
 }
 
 bool places_runs(struct cluster *c, unsigned node) {

@@ -22,6 +22,9 @@ void places_write(struct cluster *c, unsigned node, const char *value);
 /* Tells `node` to leave. Expects that it may. */
 void places_leave(struct cluster *c, unsigned node);
 
+/* Tells `node` to remove a dead member. Expects that it may. */
+void places_remove(struct cluster *c, unsigned node, const struct node_id *dead, bool forced);
+
 /* True if the process of `node` runs. */
 bool places_runs(struct cluster *c, unsigned node);
 

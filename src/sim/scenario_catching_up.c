@@ -1,0 +1,64 @@
+/* Scenarios: how long a cluster is one replica short, after a removal or with an empty disk. */
+#include <assert.h>
+
+#include "sim/scenario.h"
+#include "sim/scenario_places.h"
+
+enum { NODES = 4, BUSY_KEYS = 24, EVERY_MS = 5, SOON_MS = 5000 };
+
+static struct cluster *begin(uint32_t request_timeout_ms) {
+    struct world_conf conf;
+    cluster_conf(&conf, NODES);
+    conf.node.trace = false;
+    conf.node.request_timeout_ms = request_timeout_ms;
+    conf.check_every = 64;
+    conf.network.delay_mean_us = 4000;
+    conf.disk.commit_mean_us = 6000;
+    struct cluster *c = places_begin_with(&conf, NODES);
+    places_write(c, 1, "v");
+    return c;
+}
+
+static uint32_t held_by_the_others(struct cluster *c) {
+    return places_held(c, 1, 1) + places_held(c, 1, 2) + places_held(c, 1, 3);
+}
+
+/* Some key always differs between two replicas, and has changed on both when they look again. */
+void scenario_removal_beside_busy_keys(struct cluster *c) {
+    assert(c == NULL);
+    c = begin(500);
+    const uint32_t all = held_by_the_others(c) + places_held(c, 1, NODES);
+    const struct node_id dead = node_self(world_node(cluster_world(c), NODES - 1));
+    cluster_crash(c, NODES);
+    cluster_elapse_ms(c, 10000);
+    places_remove(c, 1, &dead, false);
+    for (unsigned ms = 0; ms < 4 * SOON_MS && held_by_the_others(c) < all; ms += EVERY_MS) {
+        for (unsigned i = 0; i < BUSY_KEYS; i++) {
+            char key[16];
+            places_key(i, key);
+            cluster_set_later(c, 1 + i % 3, key, "v");
+        }
+        cluster_elapse_ms(c, EVERY_MS);
+    }
+    cluster_expect_true(c, held_by_the_others(c) == all,
+                        "its partitions were taken over meanwhile");
+    cluster_elapse_ms(c, SOON_MS);
+    places_write(c, 1, "w");
+    cluster_elapse_ms(c, SOON_MS);
+    places_expect_whole(c, "w");
+    cluster_stop(&c);
+}
+
+/* Other exchanges wait twice for writes in flight, for two request-timeouts each time. */
+void scenario_rebuild_does_not_pause(struct cluster *c) {
+    assert(c == NULL);
+    c = begin(10000);
+    cluster_crash(c, NODES);
+    cluster_wipe(c, NODES);
+    cluster_elapse_ms(c, 30000);
+    cluster_restart(c, NODES);
+    cluster_elapse_ms(c, 2 * SOON_MS);
+    cluster_expect_true(c, places_all_say(c, NODES, MEMBER_MEMBER), "it has been rebuilt");
+    places_expect_whole(c, "v");
+    cluster_stop(&c);
+}
