@@ -67,6 +67,8 @@ struct store_view {
     /* So many rows, at most ROWS_PREFETCHED, are going to be peeked at: memory brings them closer,
      * all at once. NULL: it does not. `whole`: their values are read, not only their digests. */
     void (*prefetch)(void *arg, const struct row_name *rows, size_t count, bool whole);
+    /* See core_is_synced. NULL: each commit is synced. */
+    bool (*sync_behind)(void *arg, uint64_t *ticket);
 };
 
 #endif

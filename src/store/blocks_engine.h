@@ -210,6 +210,14 @@ void engine_note_damaged_rows(struct store_blocks *engine, const struct page *pa
  * journal has each row whole before it has patches of it, and a start needs nothing else. */
 void engine_find_patches(struct store_blocks *engine, const struct batch *batch);
 
+/* Syncs both journals now. Error: RD_EIO. */
+enum rd_err engine_sync_journals(struct store_blocks *engine);
+
+/* As `sync`, `sync_behind` and `set_fsync` of struct store_ops. */
+enum rd_err engine_sync(struct store *store);
+bool engine_sync_behind(struct store *store, uint64_t ticket);
+enum rd_err engine_set_fsync(struct store *store, enum store_fsync mode);
+
 /* What the journals hold, and how far they have been replayed. */
 struct recovery {
     uint64_t merged;   /* the newest commit in the table */

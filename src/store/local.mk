@@ -63,7 +63,7 @@ src_store_libstore_a_SOURCES = \
 	src/store/blocks_recount.c \
 	src/store/blocks_recover.c \
 	src/store/blocks_scan.c \
-	src/store/blocks_stats.c \
+	src/store/blocks_stats.c src/store/blocks_sync.c \
 	src/store/sqlite_rows.c src/store/sqlite_rows.h \
 	src/store/sqlite_schema.h \
 	src/store/sqlite_shown.c src/store/sqlite_shown.h \

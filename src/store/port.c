@@ -118,6 +118,10 @@ static void prefetch(void *arg, const struct row_name *rows, size_t count, bool 
     store_prefetch(arg, names, count, whole);
 }
 
+static bool sync_behind(void *arg, uint64_t *ticket) {
+    return store_sync_behind(arg, ticket);
+}
+
 struct store_view port_view(struct store *store) {
     return (struct store_view){.arg = store,
                                .live_count = live_count,
@@ -128,5 +132,6 @@ struct store_view port_view(struct store *store) {
                                .leaf_share = leaf_share,
                                .peek = peek,
                                .prefetch = prefetch,
+                               .sync_behind = sync_behind,
                                .leaves_per_slot = STORE_LEAVES_PER_SLOT};
 }

@@ -648,6 +648,13 @@ enum rd_err store_set_fsync(struct store *store, enum store_fsync mode) {
     return store->ops->set_fsync(store, mode);
 }
 
+bool store_sync_behind(struct store *store, uint64_t *ticket) {
+    if (*ticket == 0) {
+        *ticket = ++store->last_ticket;
+    }
+    return store->ops->sync_behind(store, *ticket);
+}
+
 enum rd_err store_sync(struct store *store) {
     store_await_commit(checked(store));
     return store->ops->sync(store);

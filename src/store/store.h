@@ -152,6 +152,10 @@ enum rd_err store_set_fsync(struct store *store, enum store_fsync mode);
  * a handler of store_poll. Error: RD_EIO. */
 enum rd_err store_sync(struct store *store);
 
+/* The same without waiting. `*ticket` is 0 at first; true if all commits that had completed at that
+ * first call are on disk. */
+bool store_sync_behind(struct store *store, uint64_t *ticket);
+
 /* What is committed from now on may need this level of the cluster (replication/core/level.h): no
  * commit succeeds before the folder has a format that releases refuse which do not understand it. */
 void store_set_level(struct store *store, unsigned level);

@@ -427,31 +427,6 @@ static enum rd_err blocks_finish(struct store *store, const struct batch *batch,
 
 /* ---- durability ------------------------------------------------------------------------------------ */
 
-/* Both, whoever has them: the sync is anyone's. No record may be on disk before those in front of it; and it is now that the system finds
- * preallocated space its place, so that commits need not wait for that. */
-static enum rd_err sync_journals(struct store_blocks *engine) {
-    enum rd_err err = wal_sync_now(engine->sides[0].journal.sync);
-    return err == RD_OK ? wal_sync_now(engine->sides[1].journal.sync) : err;
-}
-
-static enum rd_err blocks_sync(struct store *store) {
-    struct store_blocks *engine = engine_of(store);
-    return engine->fsync == STORE_FSYNC_ALWAYS ? RD_OK : sync_journals(engine);
-}
-
-static enum rd_err blocks_set_fsync(struct store *store, enum store_fsync mode) {
-    struct store_blocks *engine = engine_of(store);
-    enum rd_err err = mode == STORE_FSYNC_ALWAYS ? blocks_sync(store) : RD_OK;
-    if (err != RD_OK) {
-        return err;
-    }
-    engine->fsync = mode;
-    for (int i = 0; i < 2; i++) {
-        wal_sync_enable(engine->sides[i].journal.sync, mode == STORE_FSYNC_EVERYSEC);
-    }
-    return RD_OK;
-}
-
 /* Has all that was committed merged, and waits for it. */
 static enum rd_err merge_all(struct store_blocks *engine) {
     bool rotated = false;
@@ -709,7 +684,7 @@ static enum rd_err set_up(struct store_blocks *engine, const struct store_conf *
         engine->fsync = conf->fsync;
     }
     if (err == RD_OK && conf->fsync == STORE_FSYNC_ALWAYS) {
-        err = sync_journals(engine);
+        err = engine_sync_journals(engine);
     }
     if (err == RD_OK) {
         err = start_threads(engine);
@@ -790,8 +765,9 @@ static const struct store_ops blocks_ops = {
     .scan = engine_scan,
     .scan_due = engine_scan_due,
     .look = engine_look,
-    .set_fsync = blocks_set_fsync,
-    .sync = blocks_sync,
+    .set_fsync = engine_set_fsync,
+    .sync = engine_sync,
+    .sync_behind = engine_sync_behind,
     .stats = engine_stats,
     .close = blocks_close,
 };

@@ -63,6 +63,8 @@ struct store_ops {
     enum rd_err (*set_fsync)(struct store *store, enum store_fsync mode);
     /* As store_sync, with no commit under way. */
     enum rd_err (*sync)(struct store *store);
+    /* As store_sync_behind; a new ticket is above all earlier ones. */
+    bool (*sync_behind)(struct store *store, uint64_t ticket);
     /* Fills in what the engine alone knows. */
     void (*stats)(const struct store *store, struct store_stats *out);
     void (*close)(struct store *store); /* frees the engine's struct */
@@ -98,10 +100,11 @@ struct store {
     bool hold;   /* new completions wait until the engine lets them go */
     size_t held; /* so many of the newest wait */
     bool polling;
-    bool allows_runs; /* see store_allow_runs */
-    unsigned level;   /* the highest that the folder has had, or that store_set_level was told */
-    size_t awaited;   /* gets whose rows are being brought */
-    int wake_fd;      /* readable when some of them are there; -1: there is none */
+    uint64_t last_ticket; /* of store_sync_behind */
+    bool allows_runs;     /* see store_allow_runs */
+    unsigned level; /* the highest that the folder has had, or that store_set_level was told */
+    size_t awaited; /* gets whose rows are being brought */
+    int wake_fd;    /* readable when some of them are there; -1: there is none */
     struct store_stats stats; /* what is counted here; the engine fills in the rest */
     uint32_t live[SLOT_COUNT];
     uint32_t above[SLOT_COUNT]; /* so many of them are of the database above 0 that lies there */

@@ -52,6 +52,7 @@ struct store_mem {
     struct fault faults[STORE_MEM_OPS];
     struct batch unsure; /* owned; what the last commit wrote that has failed in its sync */
     uint64_t found_unsure;
+    uint64_t ticket;                  /* the highest one of mem_sync_behind */
     struct row *erased[STORE_SPACES]; /* references, or NULL: the row that was erased last */
 };
 
@@ -705,6 +706,19 @@ static enum rd_err mem_sync(struct store *store) {
     return RD_OK;
 }
 
+/* It syncs when it is asked about a ticket for the second time. */
+static bool mem_sync_behind(struct store *store, uint64_t ticket) {
+    struct store_mem *mem = mem_of(store);
+    if (mem->fsync == STORE_FSYNC_ALWAYS) {
+        return true;
+    }
+    if (ticket > mem->ticket) {
+        mem->ticket = ticket;
+        return false;
+    }
+    return mem_sync(store) == RD_OK;
+}
+
 static const struct store_ops mem_ops = {
     .get = mem_get,
     .peek = mem_peek,
@@ -713,6 +727,7 @@ static const struct store_ops mem_ops = {
     .scan_due = mem_scan_due,
     .look = mem_look,
     .sync = mem_sync,
+    .sync_behind = mem_sync_behind,
     .stats = mem_stats,
     .close = mem_close,
 };

@@ -353,6 +353,11 @@ static enum rd_err sqlite_sync(struct store *store) {
     return engine->fsync == STORE_FSYNC_ALWAYS ? RD_OK : wal_sync_now(engine->sync);
 }
 
+static bool sqlite_sync_behind(struct store *store, uint64_t ticket) {
+    struct store_sqlite *engine = (struct store_sqlite *)store;
+    return engine->fsync == STORE_FSYNC_ALWAYS || wal_sync_behind(engine->sync, ticket);
+}
+
 static enum rd_err sqlite_set_fsync(struct store *store, enum store_fsync mode) {
     struct store_sqlite *engine = (struct store_sqlite *)store;
     enum rd_err err = mode == STORE_FSYNC_ALWAYS ? sqlite_sync(store) : RD_OK;
@@ -416,6 +421,7 @@ static const struct store_ops sqlite_ops = {
     .look = sqlite_look,
     .set_fsync = sqlite_set_fsync,
     .sync = sqlite_sync,
+    .sync_behind = sqlite_sync_behind,
     .stats = sqlite_stats,
     .close = sqlite_close,
 };

@@ -28,6 +28,7 @@ struct wal_sync {
     bool dirty;
     bool failed;
     bool stop;
+    uint64_t asked, done; /* the last ticket of wal_sync_behind, and the last that is synced */
     struct timing timing;
     uint64_t length; /* of the file, once it was to be lengthened */
     uint64_t wanted; /* how long it is to be; above `length`: the thread is at it */
@@ -53,12 +54,12 @@ static bool sync_fails(struct wal_sync *sync, uint64_t *us) {
     return failed;
 }
 
-/* Waits a second, or until the end. */
+/* Waits a second, or until there is something to do. */
 static void linger(struct wal_sync *sync) {
     struct timespec until;
     clock_gettime(CLOCK_MONOTONIC, &until);
     until.tv_sec++;
-    while (!sync->stop && sync->wanted <= sync->length &&
+    while (!sync->stop && sync->wanted <= sync->length && sync->asked == sync->done &&
            pthread_cond_timedwait(&sync->wake, &sync->mutex, &until) != ETIMEDOUT) {
     }
 }
@@ -76,6 +77,10 @@ static void lengthen(struct wal_sync *sync) {
     pthread_cond_broadcast(&sync->lengthened);
 }
 
+static bool has_work(const struct wal_sync *sync) {
+    return !sync->failed && (sync->asked > sync->done || (sync->everysec && sync->dirty));
+}
+
 static void *run(void *arg) {
     struct wal_sync *sync = arg;
     pthread_mutex_lock(&sync->mutex);
@@ -84,19 +89,21 @@ static void *run(void *arg) {
             lengthen(sync);
             continue;
         }
-        if (!sync->everysec || !sync->dirty || sync->failed) {
+        if (!has_work(sync)) {
             pthread_cond_wait(&sync->wake, &sync->mutex);
             continue;
         }
         linger(sync);
-        if (sync->stop || !sync->everysec) {
+        if (sync->stop || !has_work(sync)) {
             continue;
         }
+        const uint64_t asked = sync->asked;
         sync->dirty = false;
         pthread_mutex_unlock(&sync->mutex);
         uint64_t us;
         (void)sync_fails(sync, &us);
         pthread_mutex_lock(&sync->mutex);
+        sync->done = sync->failed ? sync->done : asked;
         timing_add(&sync->timing, us);
     }
     pthread_mutex_unlock(&sync->mutex);
@@ -162,6 +169,17 @@ enum rd_err wal_sync_now(struct wal_sync *sync) {
     bool failed = sync->failed;
     pthread_mutex_unlock(&sync->mutex);
     return failed ? RD_EIO : RD_OK;
+}
+
+bool wal_sync_behind(struct wal_sync *sync, uint64_t ticket) {
+    pthread_mutex_lock(&sync->mutex);
+    if (ticket > sync->asked) {
+        sync->asked = ticket;
+        pthread_cond_signal(&sync->wake);
+    }
+    const bool is_done = sync->done >= ticket;
+    pthread_mutex_unlock(&sync->mutex);
+    return is_done;
 }
 
 bool wal_sync_failed(struct wal_sync *sync) {

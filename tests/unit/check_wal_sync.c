@@ -136,6 +136,22 @@ START_TEST(a_failure_is_said_only_once) {
 }
 END_TEST
 
+START_TEST(a_ticket_is_done_only_after_a_sync_that_succeeds) {
+    atomic_store(&fails, true);
+    ck_assert(!wal_sync_behind(sync_under_test, 1));
+    while (!wal_sync_failed(sync_under_test)) {
+        usleep(1000);
+    }
+    atomic_store(&fails, false);
+    ck_assert(!wal_sync_behind(sync_under_test, 1));
+    wal_sync_recovered(sync_under_test);
+    while (!wal_sync_behind(sync_under_test, 1)) {
+        usleep(1000);
+    }
+    ck_assert(!wal_sync_behind(sync_under_test, 2));
+}
+END_TEST
+
 /* A commit may come in front of any of them: it waits for 64 KB then, not for all. */
 START_TEST(a_file_becomes_longer_in_small_pieces) {
     bool busy = true;
@@ -217,6 +233,19 @@ START_TEST(the_mode_no_leaves_it_alone) {
 }
 END_TEST
 
+START_TEST(the_mode_no_syncs_when_it_is_asked_to) {
+    rig.engine = _i == 0 ? RIG_BLOCKS : RIG_SQLITE;
+    const unsigned files = _i == 0 ? 2 : 1;
+    start(STORE_FSYNC_NO);
+    for (unsigned round = 1; round <= 2; round++) {
+        for (uint64_t ticket = 0; !store_sync_behind(rig.store, &ticket);) {
+            usleep(1000);
+        }
+        ck_assert_uint_eq(atomic_load(&calls), round * files);
+    }
+}
+END_TEST
+
 START_TEST(changing_to_always_syncs_first) {
     start(STORE_FSYNC_NO);
     atomic_store(&fails, true);
@@ -277,6 +306,8 @@ int main(void) {
     tcase_add_test(tcase, a_file_becomes_longer_in_small_pieces);
     tcase_add_test(tcase, everysec_syncs_what_was_committed);
     tcase_add_test(tcase, the_mode_no_leaves_it_alone);
+    tcase_add_test(tcase, a_ticket_is_done_only_after_a_sync_that_succeeds);
+    tcase_add_loop_test(tcase, the_mode_no_syncs_when_it_is_asked_to, 0, 2);
     tcase_add_test(tcase, changing_to_always_syncs_first);
     tcase_add_test(tcase, without_recovery_no_commit_succeeds);
     suite_add_tcase(suite, tcase);
