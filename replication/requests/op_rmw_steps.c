@@ -112,6 +112,10 @@ static enum rd_err judge_adoption(struct coordinator *co, struct request *head,
     struct rmw *rmw = head->rmw;
     const struct blob *packed = head->order.rmw;
     struct adoption_order order;
+    if (!rmw->heard_all && !op_rmw_is_out(head)) { /* the others may know of a deletion */
+        rmw->err = RD_ENOQUORUM;
+        return RD_OK;
+    }
     rmw->err = adoption_unpack((struct resp_slice){packed->bytes, packed->len}, &order);
     if (rmw->err != RD_OK)
         return rmw->err == RD_ENOMEM ? RD_ENOMEM : RD_OK;

@@ -445,6 +445,13 @@ static bool is_sound(const struct coordinator *co, const struct op_scan *op,
            scan_page_check(page, co->core->conf.partitioner, &op->at, &answer->to) == RD_OK;
 }
 
+static void ask_homes(struct coordinator *co, struct request *request) {
+    if (scan_wave_ask(co, request))
+        request->scan.asked_us = co->core->now.mono_us;
+    else
+        next_wave(co, request);
+}
+
 void op_scan_answer(struct coordinator *co, struct request *request, struct scan_answer *answer) {
     struct op_scan *op = &request->scan;
     struct scan_source *source = find_source(op, answer->member, answer->round);
@@ -465,8 +472,11 @@ void op_scan_answer(struct coordinator *co, struct request *request, struct scan
     answer->to = (struct scan_position){0};
     answer->page = (struct buf){0};
     assert(op->awaited > 0);
-    if (--op->awaited > 0)
+    if (--op->awaited > 0) {
+        if (op->flush && source->hints && !scan_wave_awaits_hints(op))
+            ask_homes(co, request);
         return;
+    }
     if (op->state == SCAN_LOCATING)
         on_located(co, request);
     else
@@ -484,10 +494,12 @@ void op_scan_lost(struct coordinator *co, struct request *request, uint16_t memb
 
 /* Notes who is silent, in this request and, if it has expired, for others too; says whether anybody but this node is. */
 static bool blame(struct coordinator *co, struct op_scan *op, bool expired) {
+    const bool only_hints = scan_wave_awaits_hints(op);
     bool any = false;
     for (uint32_t i = 0; i < op->source_count; i++) {
         uint16_t member = op->sources[i].member;
-        if (op->sources[i].answered || member == MEMBER_SELF)
+        if (op->sources[i].answered || member == MEMBER_SELF ||
+            (only_hints && !op->sources[i].hints))
             continue;
         if (expired)
             peers_missed(co->peers, member, op->asked_us);

@@ -155,7 +155,7 @@ static void fail_quorum(struct coordinator *co, struct request *request, uint32_
 static enum rd_err choose_hints(struct coordinator *co, struct op_scan *op, struct chosen *chosen) {
     enum rd_err err = RD_OK;
     for (uint16_t i = 0; err == RD_OK && i < co->members->count; i++)
-        if (!has_bit(chosen->hints, i) && can_ask(co, op, i) && is_prompt(co, op, i))
+        if (!has_bit(chosen->hints, i) && can_ask(co, op, i) && coordinator_healthy(co, i))
             err = add_source(op, i, true, chosen);
     return err;
 }
@@ -249,11 +249,20 @@ static bool ask(struct coordinator *co, const struct request *request,
     return peers_say(co->peers, source->member, &msg);
 }
 
+bool scan_wave_awaits_hints(const struct op_scan *op) {
+    for (uint32_t i = 0; op->flush && i < op->source_count; i++)
+        if (op->sources[i].hints && !op->sources[i].answered)
+            return true;
+    return false;
+}
+
 bool scan_wave_ask(struct coordinator *co, struct request *request) {
     struct op_scan *op = &request->scan;
+    const bool only_hints = scan_wave_awaits_hints(op);
     bool all = true;
     for (uint32_t i = 0; i < op->source_count; i++) {
-        if (op->sources[i].answered || ask(co, request, &op->sources[i]))
+        if (op->sources[i].answered || (only_hints && !op->sources[i].hints) ||
+            ask(co, request, &op->sources[i]))
             continue;
         set_bit(op->failed, op->sources[i].member);
         all = false;

@@ -30,4 +30,8 @@ bool scan_wave_ask(struct coordinator *co, struct request *request);
 /* The word that names source and round in an order and its answer. */
 uint64_t scan_wave_word(const struct op_scan *op, bool hints);
 
+/* True while a flush has asked only for hints. The homes come afterwards: a hint that is delivered
+ * in between would else be found at neither end. */
+bool scan_wave_awaits_hints(const struct op_scan *op);
+
 #endif

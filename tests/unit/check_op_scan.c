@@ -606,6 +606,9 @@ START_TEST(what_is_written_meanwhile_stays) {
     hold(mine);
     uint64_t tag = flush(0);
     own_pages();
+    answer(1, nothing); /* all hints come first */
+    answer(2, nothing);
+    own_pages();
     hold(later); /* behind the page's back */
     list_for_flush(nothing);
     acknowledge(1, RD_OK);
