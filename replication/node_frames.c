@@ -12,8 +12,10 @@
 static enum rd_err on_layout(struct node *node, uint16_t member, const struct wire_msg *msg) {
     bool same;
     enum rd_err err = birth_on_layout(&node->birth, member, msg, &same);
-    if (same)
+    if (same) {
         node_note_same_layout(node, member);
+        leftovers_note_same(&node->leftovers, member); /* gossip says nothing of promises */
+    }
     return err == RD_EPROTO ? err : RD_OK;
 }
 
@@ -135,6 +137,13 @@ static void route_write_answer(struct node *node, uint64_t id, const struct writ
         requests_write_answer(&node->co, id, answer);
         break;
     }
+}
+
+static void route_sync_answer(struct node *node, uint64_t id, uint16_t member, bool synced) {
+    if (question_origin(id) == QUESTION_HINT)
+        hint_receipts_synced(&node->hints.receipts, member, id, synced);
+    else
+        op_sync_answer(&node->co, id, member, synced);
 }
 
 /* Decodes the object of an answer into *object if there is one. Damage is RD_EPROTO. */
@@ -284,7 +293,7 @@ static enum rd_err dispatch_to_clients(struct node *node, const struct link *lin
         (void)syncs_take(&node->co.syncs, link->member, msg->sync.id);
         return RD_OK;
     case WIRE_SYNC_ANSWER:
-        op_sync_answer(&node->co, msg->sync.id, link->member, msg->sync.synced == 1);
+        route_sync_answer(node, msg->sync.id, link->member, msg->sync.synced == 1);
         return RD_OK;
     case WIRE_FILLED:
         awaited_heard(&node->co.awaited, link->member, msg->awaited.key);

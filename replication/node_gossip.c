@@ -76,7 +76,6 @@ void node_gossip(struct node *node) {
 void node_note_same_layout(struct node *node, uint16_t member) {
     transfer_note_same(&node->transfer, member);
     compared_note_same(&node->replace.compared, member);
-    leftovers_note_same(&node->leftovers, member);
 }
 
 void node_on_gossip(struct node *node, uint16_t member, uint64_t hash) {

@@ -87,8 +87,10 @@ static bool has_moved(struct node *node, const struct wire_msg *msg) {
     if (node->placement.wanted.preflist == NULL || msg->write.targets.len > 0)
         return false;
     uint16_t partition = node_conf_partition(&node->core.conf, msg->write.key);
-    return !placement_is_home(&node->placement, partition) &&
-           mirror_to(mirror, partition) == MEMBER_NONE &&
+    const bool is_home = placement_is_home(&node->placement, partition);
+    if (mirror_is_broken(mirror, partition))
+        return !is_home || mirror_is_closing(mirror, partition);
+    return !is_home && mirror_to(mirror, partition) == MEMBER_NONE &&
            mirror_from(mirror, partition) == MEMBER_NONE;
 }
 

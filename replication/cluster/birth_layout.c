@@ -34,9 +34,11 @@ static void tell_all(struct birth *birth, const uint32_t *places, size_t count) 
 
 void birth_tell_layout(struct birth *birth, uint16_t member, enum layout_wish wish) {
     const struct layout *layout = &birth->certificate.layout;
+    /* Nobody may take it for the same as theirs while this node's disk may say more. */
+    const uint64_t hash = layout_has_promises(layout) ? ~layout->hash : layout->hash;
     struct buf packed = {0};
     if (layout_pack(layout, false, &packed) == RD_OK) {
-        struct blob *frame = make_frame(resp_slice_of(&packed), layout->hash, wish);
+        struct blob *frame = make_frame(resp_slice_of(&packed), hash, wish);
         if (frame != NULL)
             peers_send_over_each(birth->peers, member, frame);
         blob_unref(frame);

@@ -165,6 +165,13 @@ enum rd_err layout_promise(struct layout *layout, uint32_t place, uint32_t place
     return RD_OK;
 }
 
+bool layout_has_promises(const struct layout *layout) {
+    for (uint32_t i = 0; layout->places != NULL && i < layout->place_count; i++)
+        if (layout->places[i].promised)
+            return true;
+    return false;
+}
+
 void layout_give(struct layout *layout, uint32_t place) {
     const struct layout_place *at = &layout->places[place];
     assert(at->promised);

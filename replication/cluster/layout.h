@@ -81,6 +81,9 @@ enum rd_err layout_promise(struct layout *layout, uint32_t place, uint32_t place
                            const struct node_id *next);
 void layout_give(struct layout *layout, uint32_t place);
 
+/* True if a place is promised, and not given yet. O(places). */
+bool layout_has_promises(const struct layout *layout);
+
 /* Appends all of it, packed. `for_disk`: with what was promised. Error: RD_ENOMEM. */
 enum rd_err layout_pack(const struct layout *layout, bool for_disk, struct buf *out);
 

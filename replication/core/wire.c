@@ -159,8 +159,9 @@ static const struct form forms[WIRE_KINDS] = {
     [WIRE_USERS] = {NAME_SINCE(14, "USERS"),
                     {NUM(users.number), BYTES(users.entries), NUM(users.wanted)}},
     [WIRE_USERS_STORED] = {NAME_SINCE(14, "USERS-STORED"), {NUM(users.number)}},
-    [WIRE_SYNC] = {NAME_SINCE(14, "SYNC"), {NUM(sync.id)}},
-    [WIRE_SYNC_ANSWER] = {NAME_SINCE(14, "SYNC-ANSWER"), {NUM(sync.id), NUM(sync.synced)}},
+    [WIRE_SYNC] = {NAME_SINCE(WIRE_SYNC_SINCE, "SYNC"), {NUM(sync.id)}},
+    [WIRE_SYNC_ANSWER] = {NAME_SINCE(WIRE_SYNC_SINCE, "SYNC-ANSWER"),
+                          {NUM(sync.id), NUM(sync.synced)}},
 };
 
 const char *wire_name(enum wire_kind kind) {

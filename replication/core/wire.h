@@ -135,6 +135,9 @@ struct wire_hello {
 #define WIRE_SCAN_TOMBSTONES 2u
 #define WIRE_SCAN_HINTS 4u
 
+/* The first protocol that has SYNC. */
+#define WIRE_SYNC_SINCE 14
+
 struct wire_msg {
     enum wire_kind kind;
     union {

@@ -161,17 +161,6 @@ static void refuse_touched(struct reap *reap, struct reap_part *part) {
     }
 }
 
-/* True if there is surely no hint at all, and none in the making. The number of rows alone does not say so: a pass that begins while one is being
- * written may not count it. */
-static bool has_no_hints(const struct reap *reap) {
-    const struct hint_ledger *ledger = &reap->hints->ledger;
-    for (size_t i = 0; i < ledger->target_count; i++)
-        if (ledger->targets[i].owed)
-            return false;
-    return ledger->counted && !ledger->wrong && ledger->rows == 0 &&
-           reap->hints->copies.entry_count == 0;
-}
-
 /* ---- WATCH ------------------------------------------------------------------------------------------ */
 
 static struct asker asker_of(const struct reap_part *part, uint32_t index, bool hint) {
@@ -192,7 +181,7 @@ static void read_item(struct reap *reap, struct reap_part *part, uint32_t index)
         item->reading++;
     else
         item->state = ITEM_REFUSED;
-    if (item->state == ITEM_WAITING && !has_no_hints(reap)) {
+    if (item->state == ITEM_WAITING && !hints_are_none(reap->hints)) {
         if (replica_read(&reap->hints->copies, item->watch.key, &hint) == RD_OK)
             item->reading++;
         else
@@ -236,8 +225,10 @@ static void pump(struct reap *reap, struct reap_part *part) {
     }
     if (part->next < part->count || part->open > 0 || part->answered)
         return;
-    if (part->step == REAP_WATCH)
+    if (part->step == REAP_WATCH) {
         refuse_touched(reap, part);
+        (void)core_is_synced(reap->core, &part->sync); /* so that it is when CHECK comes */
+    }
     say_states(reap, part);
 }
 
@@ -299,8 +290,8 @@ static enum rd_err on_watch(struct reap *reap, uint16_t member, const struct wir
 /* ---- CHECK ------------------------------------------------------------------------------------------ */
 
 static void on_check(struct reap *reap, struct reap_part *part) {
-    if (reap->hints
-            ->scanning) { /* the page may hold a hint that was gone before the keys were watched */
+    /* A page of hints may hold one that was gone before the keys were watched. */
+    if (reap->hints->scanning || !core_is_synced(reap->core, &part->sync)) {
         say_error(reap, part->member, part->id, REAP_CHECK, RD_EOVERLOADED);
         return;
     }

@@ -37,6 +37,7 @@ struct reap_part {
     bool answered;           /* the step has been */
     struct reap_item *items; /* owned */
     uint32_t count, next, open;
+    uint64_t sync;     /* the ticket of core_is_synced for the rows that it has read */
     uint64_t until_us; /* forgotten then */
 };
 

@@ -16,7 +16,7 @@
 
 #include "replication/replica/shrink.h"
 
-#define SETTLE_US 3000000    /* everysec: by then the rows are synced */
+#define SETTLE_US 3000000    /* release 0.1.0 does not check that its rows are synced */
 #define AGAIN_US 1000000     /* before CHECK or REPLACE is tried again */
 #define PATIENCE_US 30000000 /* for the answers to one step */
 #define ASKING 2             /* rounds at a time for whose first answers the next one waits */

@@ -2,7 +2,8 @@
  *
  * Whoever makes up for a lost replica (replace.h, estate.h) counts exchanges by member. But an
  * exchange is only about the partitions that both nodes knew to share at the time. So after a place
- * has moved it takes another one, which begins when the other node is known to have heard of that. */
+ * has moved it takes another one, which begins when the other node is known to have heard of that.
+ * And this node may have missed a move itself, so the layouts are compared afterwards too. */
 #ifndef RD_REPLICATION_REBALANCE_COMPARED_H
 #define RD_REPLICATION_REBALANCE_COMPARED_H
 
@@ -11,10 +12,11 @@
 
 /* Times that end in _at are values of layout.moves. */
 struct compared_member {
-    uint64_t passes;  /* the exchange_passes that is awaited for `same_at`; 0: none is */
-    uint64_t asks_us; /* when it is next asked for its layout; 0: that is not awaited */
-    uint32_t same_at; /* it had the same layout as this node */
-    uint32_t done_at; /* an exchange has covered all that the two shared then */
+    uint64_t confirmed; /* exchange_passes when it last had the same layout as this node */
+    uint64_t awaited;   /* the exchange_passes that covers `same_at` */
+    uint64_t asks_us;   /* it is not asked for its layout before this; 0: it never was */
+    uint32_t same_at;   /* it had the same layout as this node */
+    uint32_t done_at;   /* an exchange has covered all that the two shared then */
 };
 
 /* Zeroed at first, but for the first two. */
@@ -27,8 +29,13 @@ struct compared {
 /* `member` has the same layout as this node has now. */
 void compared_note_same(struct compared *compared, uint16_t member);
 
-/* True if no place of `partition` has ever moved, or none since an exchange with `member`, one of
- * its homes. Else asks for such an exchange. */
-bool compared_since_move(struct compared *compared, uint16_t partition, uint16_t member);
+/* Before the first exchange with `member`. False, once: it has been asked for its layout, and an
+ * exchange that began before its answer would have to be repeated. */
+bool compared_prepare(struct compared *compared, uint16_t member);
+
+/* True if there have been `passes` exchanges with `member`, a home of `partition`, and the last one
+ * was surely about that partition too. Else asks for what is missing. */
+bool compared_is_done(struct compared *compared, uint16_t partition, uint16_t member,
+                      uint64_t passes);
 
 #endif

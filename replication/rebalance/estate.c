@@ -32,16 +32,12 @@ uint16_t estate_heir(const struct members *members, const uint16_t *homes, size_
 }
 
 /* True if this node has compared with `member` to the end since that knew who is gone: in an exchange that began later. */
-static bool has_compared(struct estates *estates, uint16_t member) {
-    uint64_t passes = exchange_passes(estates->replace->exchange, member);
+static bool has_compared(struct estates *estates, uint16_t partition, uint16_t member) {
     uint64_t *wanted = &estates->passes[member];
     if (*wanted == 0 && peers_is_aware(estates->replace->peers, member))
         *wanted = exchange_next_pass(estates->replace->exchange, member);
-    if (*wanted != 0 && passes >= *wanted)
-        return true;
-    if (*wanted != 0)
-        exchange_ask(estates->replace->exchange, member);
-    return false;
+    return *wanted != 0 &&
+           compared_is_done(&estates->replace->compared, partition, member, *wanted);
 }
 
 bool estates_covered(struct estates *estates, uint16_t partition) {
@@ -56,9 +52,7 @@ bool estates_covered(struct estates *estates, uint16_t partition) {
             member_is_filling(&estates->replace->members->items[homes[i]]))
             continue;
         others++;
-        const bool is_current =
-            compared_since_move(&estates->replace->compared, partition, homes[i]);
-        done += has_compared(estates, homes[i]) && is_current;
+        done += has_compared(estates, partition, homes[i]);
     }
     return done >= count - replace_w(estates->replace, count) || done == others;
 }

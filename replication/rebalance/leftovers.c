@@ -2,6 +2,7 @@
  *
  * Invariant: a page is asked for when all rows of the last one are erased. */
 #include "replication/rebalance/leftovers.h"
+#include "base/bounds.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -36,15 +37,18 @@ static uint16_t partition_of(const struct leftovers *leftovers) {
 }
 
 void leftovers_note_same(struct leftovers *leftovers, uint16_t member) {
-    leftovers->members[member].same_at = leftovers->mirror->takings_ended + 1;
+    leftovers->members[member].same_us = now_us(leftovers);
 }
 
 /* True if none of these homes can have given this node its place unnoticed. Else asks them. */
 static bool all_agree(struct leftovers *leftovers, const uint16_t *homes, size_t count) {
+    const uint64_t quiet_us = most(leftovers->since_us, leftovers->mirror->filled_us) + QUIET_US;
+    if (quiet_us > now_us(leftovers))
+        return false;
     bool all = true;
     for (size_t i = 0; i < count; i++) {
         struct leftovers_member *home = &leftovers->members[homes[i]];
-        if (home->same_at <= leftovers->mirror->takings_ended) {
+        if (home->same_us < quiet_us) {
             birth_ask_layout(leftovers->birth, homes[i], &home->asks_us);
             all = false;
         }
@@ -97,7 +101,7 @@ static void end_partition(struct leftovers *leftovers) {
     blob_unref(leftovers->after);
     leftovers->after = NULL;
     leftovers->clearing = leftovers->scanning = false;
-    leftovers->open = 0;
+    leftovers->open = leftovers->mirror->erasing = 0;
     leftovers->token++;
     leftovers->partition = (leftovers->partition + 1) % leftovers->core->conf.partitions;
 }
@@ -126,6 +130,7 @@ static void look(struct leftovers *leftovers) {
         uint32_t empty = count_empty(leftovers);
         if (empty == 0 && is_useless(leftovers, partition_of(leftovers))) {
             leftovers->clearing = true;
+            leftovers->mirror->erasing = leftovers->partition + 1;
             leftovers->at_end = false;
             return;
         }
@@ -147,12 +152,13 @@ void leftovers_tick(struct leftovers *leftovers) {
         leftovers->version = version;
         leftovers->since_us = now_us(leftovers);
     }
-    if (leftovers->clearing && leftovers->asked_us + PATIENCE_US <= now_us(leftovers))
+    if (leftovers->clearing && leftovers->asked_us + PATIENCE_US <= now_us(leftovers) &&
+        (leftovers->open == 0 || leftovers->replica->entry_count == 0))
         end_partition(leftovers); /* an answer was lost: there was no memory for it */
     if (leftovers->placement->wanted.preflist == NULL || core->view.leaves == NULL ||
-        core->store_err != RD_OK || leftovers->since_us + QUIET_US > now_us(leftovers))
+        core->store_err != RD_OK)
         return;
-    if (!leftovers->clearing)
+    if (!leftovers->clearing && leftovers->since_us + QUIET_US <= now_us(leftovers))
         look(leftovers);
     go_on(leftovers);
 }

@@ -2,7 +2,7 @@
  *
  * Only where nobody can need them: all homes of the partition have been linked for a while, and nothing was heard of any place that moves. So a node that was away while it became a home
  * hears of that first. News can be lost, so each home must also have confirmed this node's layout
- * since this node last stopped taking a place: that place may have become its own.
+ * after that while: a place that this node has filled may have become its own.
  */
 #ifndef RD_REPLICATION_REBALANCE_LEFTOVERS_H
 #define RD_REPLICATION_REBALANCE_LEFTOVERS_H
@@ -16,7 +16,7 @@
 #include "replication/replica/replica.h"
 
 struct leftovers_member {
-    uint64_t same_at; /* 1 + mirror.takings_ended when it last had the same layout; 0: never */
+    uint64_t same_us; /* when it last said that it has the same layout */
     uint64_t asks_us; /* it is not asked for its layout before this */
 };
 
@@ -52,7 +52,7 @@ void leftovers_free(struct leftovers *leftovers);
 /* Looks for some, and goes on with what was found; to be called about each PEERS_TICK_US, while the cluster is born. */
 void leftovers_tick(struct leftovers *leftovers);
 
-/* `member` has the same layout as this node has now. */
+/* `member` has the same layout as this node has now, and has promised no place. */
 void leftovers_note_same(struct leftovers *leftovers, uint16_t member);
 
 /* A page of a scan with SCAN_LEFTOVERS. */

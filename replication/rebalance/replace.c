@@ -159,13 +159,13 @@ static void count_sources(struct replace *replace, uint16_t partition, const uin
     for (size_t i = 0; i < count; i++) {
         bool source = is_source(replace, homes[i]);
         *sources += source;
-        *done += source && compared_since_move(&replace->compared, partition, homes[i]) &&
-                 exchange_passes(replace->exchange, homes[i]) > 0;
+        *done += source && compared_is_done(&replace->compared, partition, homes[i], 1);
     }
 }
 
 /* True if enough homes of each own partition have given all they have. */
 static bool has_enough(struct replace *replace) {
+    bool enough = true;
     const struct node_conf *conf = &replace->core->conf;
     for (uint32_t p = 0; p < conf->partitions; p++) {
         uint16_t homes[PREFLIST_MAX_N];
@@ -175,10 +175,9 @@ static bool has_enough(struct replace *replace) {
             continue;
         count_sources(replace, (uint16_t)p, homes, count, &sources, &done);
         uint32_t needed = (uint32_t)count - replace_w(replace, count) + 1;
-        if (done < needed && done < sources)
-            return false;
+        enough &= done >= needed || done == sources; /* goes on, so that all are asked at once */
     }
-    return true;
+    return enough;
 }
 
 bool replace_tick(struct replace *replace) {
@@ -195,9 +194,14 @@ bool replace_tick(struct replace *replace) {
         if (!is_source(replace, member) || exchange_passes(replace->exchange, member) > 0 ||
             !is_here(replace, member))
             continue;
-        waits |= exchange_ask(replace->exchange, member);
+        waits |= !compared_prepare(&replace->compared, member) ||
+                 exchange_ask(replace->exchange, member);
     }
-    if (waits || !has_enough(replace))
+    if (waits || !has_enough(replace)) {
+        replace->sync = 0;
+        return false;
+    }
+    if (!core_is_synced(replace->core, &replace->sync))
         return false;
     birth_filled(replace->birth);
     return true;

@@ -36,6 +36,7 @@ struct replace {
     struct exchange *exchange;
     struct birth *birth;
     struct compared compared;
+    uint64_t sync;    /* the ticket of core_is_synced, once it has enough */
     uint64_t next_us; /* when the node looks again whether it is filled */
 };
 

@@ -213,6 +213,7 @@ static void lose_taker(struct transfer *transfer, uint16_t partition) {
         return;
     }
     transfer->mirror.flags[partition] &= (uint8_t)~MIRROR_LOST;
+    transfer->mirror.flags[partition] |= MIRROR_BROKEN;
     mirror_forget(&transfer->mirror, partition);
     replica_unmirror(transfer->replica, partition, true);
 }
@@ -280,7 +281,7 @@ static void promise(struct transfer *transfer, uint16_t partition) {
         return;
     }
     passing->giving = GIVING_PROMISED;
-    passing->until = birth_store(transfer->birth);
+    passing->until = birth_store_synced(transfer->birth);
 }
 
 /* What is still sent to this node follows so long. */
@@ -400,12 +401,14 @@ static void end_estates(struct transfer *transfer) {
             transfer->ending_count++;
     }
     if (transfer->ending_count > 0)
-        transfer->ending_row = birth_store(transfer->birth);
+        transfer->ending_row = birth_store_synced(transfer->birth);
 }
 
 /* ---- taking ---------------------------------------------------------------------------------------- */
 
 static void end_taking(struct transfer *transfer, uint16_t partition) {
+    if (transfer->passing[partition].taking == TAKING_READY)
+        transfer->mirror.filled_us = now_us(transfer);
     transfer->passing[partition].taking = TAKING_NOT;
     (void)mirror_take(&transfer->mirror, partition, MEMBER_NONE);
     transfer->looked = 0;
@@ -444,6 +447,8 @@ static void take_on(struct transfer *transfer, uint16_t partition, struct outbox
             exchange_ask(transfer->exchange, member);
             return;
         }
+        if (!core_is_synced(transfer->core, &passing->sync))
+            return;
         passing->taking = TAKING_READY;
         again = true;
         say_taking(transfer);
@@ -469,7 +474,7 @@ static void begin_taking(struct transfer *transfer, struct outboxes *boxes) {
             continue;
         waits = true;
         if (passage.giver == MEMBER_SELF || passing->rest_us > now_us(transfer) ||
-            !peers_healthy(transfer->peers, passage.giver) ||
+            transfer->mirror.erasing == p + 1 || !peers_healthy(transfer->peers, passage.giver) ||
             under_way[passage.giver] >= TRANSFER_BATCH || passing->giving != GIVING_NOT ||
             mirror_take(&transfer->mirror, (uint16_t)p, passage.giver) != RD_OK)
             continue;
@@ -601,6 +606,7 @@ static void hear(struct transfer *transfer, uint16_t member, uint16_t partition,
         if (!takes || passing->taking != TAKING_ASKED)
             break;
         passing->taking = TAKING_OPEN;
+        passing->sync = 0;
         passing->taken = exchange_begun(transfer->exchange, member) + 1;
         passing->their_number = msg->transfer.number;
         exchange_ask(transfer->exchange, member);

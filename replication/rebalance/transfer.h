@@ -3,7 +3,7 @@
  *     the taker                                         the giver, who holds the place
  *     asks for places that are to be its own    TAKE -> from now on all that it stores there follows (mirror.h)
  *     fills them by an exchange with the giver  <- OPEN what was stored before is on disk
- *     has all                                 FILLED -> starts no more read-modify-writes there; when the last has ended, the place is the taker's,
+ *     has all, synced                         FILLED -> starts no more read-modify-writes there; when the last has ended, the place is the taker's,
  *                                                       first on its own disk, then for everybody (layout.h)
  *     answers as a home                                 does not any more; what it is still sent follows for a while; later it forgets its copies (leftovers.h)
  *
@@ -54,6 +54,7 @@ struct passing {        /* by partition */
     uint64_t
         taken; /* OPEN: the number of the exchange that fills it; else: when it was last spoken of, in us */
     uint64_t their_number;
+    uint64_t sync;    /* OPEN: the ticket of core_is_synced, once it is filled */
     uint64_t rest_us; /* it was refused: not to be asked for before */
 };
 

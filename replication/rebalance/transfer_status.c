@@ -80,8 +80,8 @@ void transfer_resume(struct transfer *transfer) {
  * know first that it leaves, for transfer_resume. */
 static void go_on_leaving(struct transfer *transfer) {
     if (transfer->placement->owned > 0 || transfer->mirror.giving > 0 ||
-        transfer->mirror.taking > 0 || !transfer->hints->ledger.counted ||
-        transfer->hints->ledger.bytes > 0 || !transfer_all_know(transfer))
+        transfer->mirror.taking > 0 || !hints_are_none(transfer->hints) ||
+        !transfer_all_know(transfer))
         return;
     if (transfer->closed_us == 0)
         close_node(transfer);

@@ -273,8 +273,8 @@ static void note(struct exchange *x, struct exchange_lane *lane, struct blob *ke
 static void doubt_leaves(struct exchange *x, const struct exchange_lane *lane) {
     struct exchange_session *s = x->session;
     struct wire_msg msg = {.kind = WIRE_RECOUNT};
-    if ((lane->leaves & ~lane->differing) == 0)
-        return;
+    if ((lane->leaves & ~lane->differing) == 0 || x->pairs[s->member].urgent)
+        return; /* an urgent exchange also lists leaves that differ by writes in flight */
     scrub_want(x->scrub, lane->slot);
     msg.recount.slot = lane->slot;
     exchange_say(x, s->member, &msg);

@@ -30,6 +30,8 @@ void hints_init(struct hints *hints, const struct cluster *cluster, struct repli
                             .own = own};
     hints->next_id = core->actors.incarnation &
                      INT32_MAX; /* not those of the last process, whose answers may still come */
+    hints->receipts = (struct hint_receipts){
+        .copies = &hints->copies, .peers = hints->peers, .last_number = hints->next_id};
     flow_init(&hints->flow, HINTS_WINDOW);
     hint_ledger_init(&hints->ledger, core);
     replica_init_hints(&hints->copies, core, &hints->ledger);
@@ -46,6 +48,7 @@ static void forget(struct hints *hints, struct delivery *delivery) {
 void hints_free(struct hints *hints) {
     for (size_t i = 0; i < HINTS_WINDOW; i++)
         blob_unref(hints->window[i].key);
+    hint_receipts_free(&hints->receipts);
     if (hints->copies.core != NULL)
         replica_free(&hints->copies);
     hint_ledger_free(&hints->ledger);
@@ -61,7 +64,7 @@ static uint64_t now_us(const struct hints *hints) {
 static bool may_send(const struct hints *hints) {
     return hints->on_the_way < flow_width(&hints->flow) &&
            hints->bytes_on_the_way < HINTS_WINDOW_BYTES &&
-           budget_open(hints->budget, now_us(hints));
+           !hint_receipts_are_full(&hints->receipts) && budget_open(hints->budget, now_us(hints));
 }
 
 static struct delivery *free_place(struct hints *hints) {
@@ -81,7 +84,7 @@ static bool merge_here(struct hints *hints, const struct delivery *place,
 }
 
 /* Sends one object to one target. A failure leaves it to a later pass. */
-static void send(struct hints *hints, uint16_t member, const struct node_id *target,
+static void send(struct hints *hints, uint16_t member, const struct node_id *target, bool must,
                  struct resp_slice key, const struct object *object, struct resp_slice bytes) {
     struct delivery *place = free_place(hints);
     struct wire_msg msg = {.kind = WIRE_WRITE};
@@ -93,6 +96,7 @@ static void send(struct hints *hints, uint16_t member, const struct node_id *tar
     place->id = question_name(QUESTION_HINT, number, (uint64_t)(place - hints->window));
     place->member = member;
     place->target = *target;
+    place->must = must;
     place->digest = object_digest(object);
     place->bytes = bytes.len + key.len;
     place->since_us = now_us(hints);
@@ -192,7 +196,7 @@ static bool deliver(struct hints *hints, struct resp_slice key, const struct hin
             buf_free(&bytes);
             return false;
         }
-        send(hints, member, &owed->targets[i], key, object, resp_slice_of(&bytes));
+        send(hints, member, &owed->targets[i], owed->must, key, object, resp_slice_of(&bytes));
     }
     buf_free(&bytes);
     return true;
@@ -275,7 +279,7 @@ static void pump(struct hints *hints) {
         return;
     if (!hints->at_end && room) {
         ask_page(hints);
-    } else if (hints->at_end && hints->on_the_way == 0) {
+    } else if (hints->at_end && hints->on_the_way == 0 && buf_len(&hints->receipts.all) == 0) {
         hint_ledger_end(&hints->ledger);
         hints->passing = false;
         if (hints->next_pass_us < now_us(hints) + PAUSE_US)
@@ -311,13 +315,20 @@ void hints_answered(struct hints *hints, uint64_t id, uint16_t member, enum rd_e
     }
     flow_took(&hints->flow, now_us(hints) - delivery->since_us, now_us(hints));
     note_answer(hints, &delivery->target, err == RD_OK);
-    if (err == RD_OK)
+    const struct hint_receipt receipt = {.key = delivery->key,
+                                         .member = member,
+                                         .target = delivery->target,
+                                         .digest = delivery->digest};
+    if (err == RD_OK && delivery->must)
+        hint_receipts_add(&hints->receipts, &receipt);
+    else if (err == RD_OK)
         replica_strike(&hints->copies, delivery->key, &delivery->target, delivery->digest, NULL);
     forget(hints, delivery);
     pump(hints);
 }
 
 void hints_lost(struct hints *hints, uint16_t member) {
+    hint_receipts_lost(&hints->receipts, member);
     for (size_t i = 0; i < HINTS_WINDOW; i++)
         if (hints->window[i].id != 0 && hints->window[i].member == member)
             forget(hints, &hints->window[i]);
@@ -327,6 +338,7 @@ void hints_tick(struct hints *hints) {
     for (size_t i = 0; i < HINTS_WINDOW; i++)
         if (hints->window[i].id != 0 && hints->window[i].deadline_us <= now_us(hints))
             forget(hints, &hints->window[i]);
+    hint_receipts_tick(&hints->receipts, hints->at_end && hints->on_the_way == 0);
     if (!hints->passing && hints->next_pass_us <= now_us(hints) && is_wanted(hints)) {
         assert(!hints->scanning);
         hint_ledger_begin(&hints->ledger);
@@ -337,6 +349,14 @@ void hints_tick(struct hints *hints) {
 }
 
 /* ---- what is seen of it -------------------------------------------------------------------------- */
+
+bool hints_are_none(const struct hints *hints) {
+    const struct hint_ledger *ledger = &hints->ledger;
+    for (size_t i = 0; i < ledger->target_count; i++)
+        if (ledger->targets[i].owed)
+            return false;
+    return ledger->counted && !ledger->wrong && ledger->rows == 0 && hints->copies.entry_count == 0;
+}
 
 struct hint_sum hints_owed(const struct hints *hints, uint16_t index) {
     struct hint_sum sum = {0};

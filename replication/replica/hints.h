@@ -7,9 +7,10 @@
  *
  * A pass goes over all hints in pages. Each object that is owed to a healthy node is sent to it as a
  * write of its own copy, to be merged there; a bounded number of frames and bytes is on its way at a
- * time, and handoff-rate bounds them per second. A write that is acknowledged is durable there, so
- * the node is struck off, unless the hint has changed since; what is owed to nobody any more is
- * erased. What is owed to a node that is gone goes to who has its places. What was not
+ * time, and handoff-rate bounds them per second. When the write is acknowledged, and synced if
+ * a quorum rests on it (hint_receipts.h), the node is struck off, unless the hint has changed
+ * since; what is owed to nobody any more is erased.
+ * What is owed to a node that is gone goes to who has its places. What was not
  * acknowledged is sent again by a later pass; who refuses something is left alone for some seconds.
  * A pass also counts all rows, so the ledger is right again at its end; the first one does that
  * after a start.
@@ -22,6 +23,7 @@
 #include "replication/cluster/placement.h"
 #include "replication/core/budget.h"
 #include "replication/core/flow.h"
+#include "replication/replica/hint_receipts.h"
 #include "replication/replica/replica.h"
 
 #define HINTS_WINDOW 64
@@ -33,6 +35,7 @@ struct delivery {
     uint16_t member;
     struct node_id target; /* whom it is owed to: the member, or one whose places it has taken */
     uint64_t digest;       /* of the object sent */
+    bool must;             /* as in struct hint_owed */
     uint64_t bytes;
     uint64_t since_us, deadline_us;
 };
@@ -48,6 +51,7 @@ struct hints {
     bool at_end;            /* no row is behind those that were met */
     uint64_t next_pass_us;
     struct delivery window[HINTS_WINDOW];
+    struct hint_receipts receipts;
     uint32_t on_the_way;
     uint64_t bytes_on_the_way;
     uint64_t next_id;
@@ -75,6 +79,10 @@ void hints_answered(struct hints *hints, uint64_t id, uint16_t member, enum rd_e
 
 /* A member lost a link: what was on its way there is not awaited. */
 void hints_lost(struct hints *hints, uint16_t member);
+
+/* True if there is surely no hint at all, and none in the making. The number of rows alone does not
+ * say so: a pass may not count one that is written meanwhile. */
+bool hints_are_none(const struct hints *hints);
 
 /* What is owed to member `index`, as far as it is known. */
 struct hint_sum hints_owed(const struct hints *hints, uint16_t index);

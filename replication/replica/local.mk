@@ -3,6 +3,7 @@
 noinst_LIBRARIES += replication/replica/libreplica.a
 replication_replica_libreplica_a_SOURCES = \
 	replication/replica/copies.h \
+	replication/replica/hint_receipts.c replication/replica/hint_receipts.h \
 	replication/replica/hint_ledger.c \
 	replication/replica/hint_ledger.h \
 	replication/replica/hints.c \

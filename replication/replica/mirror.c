@@ -60,7 +60,6 @@ enum rd_err mirror_give(struct mirror *mirror, uint16_t partition, uint16_t memb
 }
 
 enum rd_err mirror_take(struct mirror *mirror, uint16_t partition, uint16_t member) {
-    mirror->takings_ended += member == MEMBER_NONE;
     return set(mirror, &mirror->from, &mirror->taking, partition, member);
 }
 

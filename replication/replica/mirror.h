@@ -28,7 +28,8 @@ struct mirror {
     uint16_t *to;        /* owned, by partition: who gets this node's place; MEMBER_NONE: nobody */
     uint16_t *from;      /* owned, by partition: from whom this node gets one */
     uint32_t giving, taking; /* so many of each */
-    uint64_t takings_ended;  /* how often it has stopped taking one, with or without success */
+    uint64_t filled_us;      /* when it last stopped waiting for a place that it had filled */
+    uint32_t erasing;        /* 1 + the partition whose leftovers are being erased; 0: none */
     struct mirrored *sent;   /* owned */
     uint32_t count, cap, first_free;
     uint64_t next_id;
@@ -40,6 +41,7 @@ struct mirror {
 #define MIRROR_LOST 1 /* something could not be sent to the taker, and never will be */
 #define MIRROR_CLOSING                                                                             \
     2 /* no read-modify-write may begin here: the place is about to change hands */
+#define MIRROR_BROKEN 4 /* the place cannot be taken back, and the taker lacks rows that are here */
 
 /* Starts with nothing on its way. Borrows both. */
 void mirror_init(struct mirror *mirror, struct core *core, struct peers *peers);
@@ -71,6 +73,12 @@ static inline void mirror_count(struct mirror *mirror, uint16_t partition, uint1
                                 uint64_t bytes) {
     if (mirror_is_between(mirror, partition, member))
         progress_add(&mirror->progress, partition, bytes);
+}
+
+/* True if a write must not be acknowledged any more: one that changes nothing here would not be
+ * sent to the taker. */
+static inline bool mirror_is_broken(const struct mirror *mirror, uint16_t partition) {
+    return mirror->giving > 0 && (mirror->flags[partition] & MIRROR_BROKEN) != 0;
 }
 
 /* True if read-modify-writes on keys of the partition have to wait for who will be its home. */

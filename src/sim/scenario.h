@@ -345,6 +345,7 @@ void scenario_remove_with_the_last_word(struct cluster *c);
 
 /* scenario_adopting.c: old disks of lost nodes. */
 void scenario_adopt_a_lost_disk(struct cluster *c);
+void scenario_adopt_beside_silent_homes(struct cluster *c);
 void scenario_adopt_several_disks(struct cluster *c);
 void scenario_adopt_where_nothing_was_lost(struct cluster *c);
 
@@ -423,6 +424,23 @@ void scenario_group_is_mistyped(struct cluster *c);
 void scenario_removal_while_places_move(struct cluster *c);
 void scenario_rebuild_while_places_move(struct cluster *c);
 void scenario_new_home_hears_late(struct cluster *c);
+
+/* scenario_power.c */
+void scenario_taker_loses_power(struct cluster *c);
+void scenario_giver_loses_power(struct cluster *c);
+void scenario_hinted_home_loses_power(struct cluster *c);
+void scenario_rebuilt_node_loses_power(struct cluster *c);
+void scenario_tombstone_is_not_synced(struct cluster *c);
+
+/* scenario_handover.c */
+void scenario_promise_meets_leftovers(struct cluster *c);
+void scenario_leftovers_are_wanted_again(struct cluster *c);
+void scenario_former_home_gets_a_write_twice(struct cluster *c);
+void scenario_rebuilt_node_hears_late(struct cluster *c);
+
+/* scenario_flushing.c */
+void scenario_flush_beside_a_silent_fallback(struct cluster *c);
+void scenario_hint_slips_past_a_flush(struct cluster *c);
 
 /* scenario_catching_up.c */
 void scenario_removal_beside_busy_keys(struct cluster *c);

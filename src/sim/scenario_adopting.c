@@ -233,3 +233,33 @@ void scenario_adopt_where_nothing_was_lost(struct cluster *c) {
     cluster_expect_everywhere(c, name(&lost, "same"), "old");
     cluster_stop(&c);
 }
+
+/* ---- adopt_beside_silent_homes --------------------------------------------------------------- */
+
+/* A fallback replica that has nothing does not show that the key was not deleted since. */
+void scenario_adopt_beside_silent_homes(struct cluster *c) {
+    static const unsigned old_homes[] = {3, 4, 5};
+    unsigned homes[3];
+    assert(c == NULL);
+    struct lost lost = {.c = places_begin(8, 8)};
+    c = lost.c;
+    cluster_key_at(c, old_homes, 3, lost.tag);
+    const char *key = name(&lost, "gone");
+    cluster_set(c, 1, key, "old");
+    cluster_elapse_ms(c, 3000);
+    lose_all(&lost);
+    cluster_set(c, 1, key, "new");
+    cluster_del(c, 1, key);
+    cluster_elapse_ms(c, 100);
+    (void)cluster_homes(c, key, homes, 3);
+    cluster_cut(c, homes[0], homes[1]);
+    cluster_cut(c, homes[0], homes[2]);
+    cluster_erase(c, homes[0], key);
+    cluster_elapse_ms(c, 1000);
+    adopting_ask(cluster_world(c), 2, &lost.ids[3], homes[0] - 1, 0, note_asked, &lost);
+    cluster_expect_outcome(c, lost.asked[0], RD_ENOQUORUM);
+    cluster_heal_all(c);
+    cluster_elapse_ms(c, 5000);
+    cluster_expect_everywhere(c, key, "");
+    cluster_stop(&c);
+}

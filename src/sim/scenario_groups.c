@@ -186,9 +186,8 @@ static void rebuild_while_places_move(bool is_unheard) {
     for (int ms = 0; ms < MOVED_MS && places_status(c, 9, 6) != MEMBER_LEAVING; ms++) {
         cluster_elapse_ms(c, 1);
     }
-    for (unsigned node = 1; is_unheard && node <= FOUNDERS; node++) {
-        cluster_lose(c, node, 9, WIRE_LAYOUT, UINT32_MAX);
-        cluster_lose(c, node, 9, WIRE_BORN, UINT32_MAX);
+    if (is_unheard) {
+        places_keep_news_from(c, 9);
     }
     cluster_elapse_ms(c, MOVED_MS);
     (void)cluster_release(c);

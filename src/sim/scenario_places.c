@@ -1,10 +1,11 @@
 /* sim/scenario_places: see scenario_places.h. */
 #include "sim/scenario_places.h"
-#include "base/text.h"
-#include "sim/mem.h"
 
 #include <stdio.h>
 #include <string.h>
+
+#include "base/text.h"
+#include "sim/mem.h"
 
 struct cluster *places_begin(unsigned machines, unsigned count) {
     struct world_conf conf;
@@ -22,6 +23,32 @@ struct cluster *places_begin_with(const struct world_conf *conf, unsigned count)
     }
     cluster_elapse_ms(c, 3000);
     return c;
+}
+
+struct cluster *places_begin_single(unsigned machines, unsigned count) {
+    struct world_conf conf;
+    cluster_conf(&conf, machines);
+    conf.node.n = conf.node.r = conf.node.w = 1;
+    conf.node.partitions = PLACES_FEW_PARTITIONS;
+    struct cluster *c = places_begin_with(&conf, count);
+    cluster_set(c, 1, "first", "v");
+    cluster_elapse_ms(c, 1000);
+    return c;
+}
+
+void places_keep_news_from(struct cluster *c, unsigned node) {
+    for (unsigned other = 1; other <= world_nodes(cluster_world(c)); other++) {
+        cluster_lose(c, other, node, WIRE_LAYOUT, UINT32_MAX);
+        cluster_lose(c, other, node, WIRE_BORN, UINT32_MAX);
+    }
+}
+
+void places_expect(struct cluster *c, unsigned node, const char *value) {
+    char key[16];
+    for (unsigned i = 0; i < PLACES_KEYS; i++) {
+        places_key(i, key);
+        cluster_expect(c, node, key, value);
+    }
 }
 
 void places_key(unsigned i, char key[16]) {

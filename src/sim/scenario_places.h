@@ -5,6 +5,7 @@
 #include "sim/cluster.h"
 
 #define PLACES_KEYS 60
+#define PLACES_FEW_PARTITIONS 64 /* all of them move in one batch */
 
 /* A cluster of which the first `count` machines are born together; the others are off, and have
  * these for seeds. */
@@ -12,6 +13,15 @@ struct cluster *places_begin(unsigned machines, unsigned count);
 
 /* The same with any configuration. */
 struct cluster *places_begin_with(const struct world_conf *conf, unsigned count);
+
+/* The same with PLACES_FEW_PARTITIONS and one replica of each, so that any loss shows. */
+struct cluster *places_begin_single(unsigned machines, unsigned count);
+
+/* Until cluster_release `node` hears nothing of who holds which place. */
+void places_keep_news_from(struct cluster *c, unsigned node);
+
+/* Expects that each key has `value` when it is read through `node`. */
+void places_expect(struct cluster *c, unsigned node, const char *value);
 
 /* The name of key `i`. */
 void places_key(unsigned i, char key[16]);

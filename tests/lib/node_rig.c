@@ -237,6 +237,7 @@ void rig_committed(struct rig *rig, enum rd_err err) {
     struct event event = {.kind = EV_STORE_DONE};
     event.store_done.token = token;
     event.store_done.err = err;
+    event.store_done.synced = err == RD_OK;
     rig_step(rig, &event);
 }
 

@@ -67,3 +67,12 @@ void rig_answer_same(struct rig *rig, unsigned peer) {
         rig_say(rig, peer, &msg);
     }
 }
+
+void rig_echo_layout(struct rig *rig, unsigned peer) {
+    struct wire_msg msg;
+    while (rig_find(rig, peer, WIRE_LAYOUT, &msg))
+        if (msg.layout.wanted == LAYOUT_ECHO) {
+            msg.layout.wanted = LAYOUT_NEWS;
+            rig_say(rig, peer, &msg);
+        }
+}

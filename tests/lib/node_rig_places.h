@@ -27,4 +27,7 @@ void rig_play(struct rig *rig, uint64_t ms);
 /* The peer says of all trees that the node wants to compare that its own are the same. */
 void rig_answer_same(struct rig *rig, unsigned peer);
 
+/* The peer says that its layout is the same, if the node has asked. */
+void rig_echo_layout(struct rig *rig, unsigned peer);
+
 #endif

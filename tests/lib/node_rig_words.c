@@ -46,6 +46,12 @@ void rig_answer_write(struct rig *rig, unsigned peer, const struct wire_msg *wri
 }
 
 void rig_ack(struct rig *rig, unsigned peer, const struct wire_msg *write) {
+    if (write->kind == WIRE_SYNC) {
+        rig_say(rig, peer,
+                &(struct wire_msg){.kind = WIRE_SYNC_ANSWER,
+                                   .sync = {.id = write->sync.id, .synced = 1}});
+        return;
+    }
     rig_answer_write(rig, peer, write, RD_OK, NULL);
 }
 

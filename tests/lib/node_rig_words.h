@@ -17,7 +17,7 @@ void rig_answer_write(struct rig *rig, unsigned peer, const struct wire_msg *wri
 void rig_answer_write_having_met(struct rig *rig, unsigned peer, const struct wire_msg *write,
                                  enum rd_err err, const char *text, const char *met);
 
-/* Peer i acknowledges `write` and has nothing else. */
+/* Peer i acknowledges `write` and has nothing else. It may be a SYNC too. */
 void rig_ack(struct rig *rig, unsigned peer, const struct wire_msg *write);
 
 /* Peer i answers `read` with an object, or with RD_ENOTFOUND for NULL. */

@@ -42,6 +42,14 @@ static void is_aware(unsigned peer, bool aware) {
 }
 
 /* Lets the node compare with the peer to the end, if it wants to. */
+/* The same when the peer has answered any question about its layout. */
+static bool is_confirmed(void) {
+    (void)is_covered();
+    rig_play(&rig, 50);
+    rig_echo_layout(&rig, PEER);
+    return is_covered();
+}
+
 static void compare(void) {
     for (int i = 0; i < 30; i++) {
         rig_play(&rig, 100);
@@ -60,7 +68,7 @@ START_TEST(it_is_covered_by_an_exchange_that_began_later) {
     is_aware(2, false);
     node_repair(rig.node, UINT32_MAX);
     compare();
-    ck_assert(!is_covered()); /* it did not know then */
+    ck_assert(!is_confirmed()); /* it did not know then */
     node_repair(rig.node, UINT32_MAX);
     for (int i = 0; i < 50 && !exchange_is_open(&rig.node->exchange, PEER); i++)
         rig_play(&rig, 100);
@@ -72,9 +80,10 @@ START_TEST(it_is_covered_by_an_exchange_that_began_later) {
         rig_answer_same(&rig, PEER);
         rig_play(&rig, 10);
     }
-    ck_assert(!is_covered()); /* that one had begun before */
+    ck_assert(!is_confirmed()); /* that one had begun before */
     compare();
-    ck_assert(is_covered());
+    ck_assert(!is_covered()); /* it may have given places away meanwhile */
+    ck_assert(is_confirmed());
     rig_reset(&rig);
 }
 END_TEST

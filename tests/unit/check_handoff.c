@@ -395,7 +395,7 @@ static void pass(unsigned ms) {
 }
 
 START_TEST(a_hint_is_delivered_and_forgotten) {
-    ask_to_keep(1, 7, 0, "23", true);
+    ask_to_keep(1, 7, 0, "23", false);
     ck_assert_int_eq(kept(1), RD_OK);
     ck_assert_uint_eq(rig_stats(&rig).hints_pending, 2);
     rig_cut(&rig, 3);
@@ -460,7 +460,7 @@ START_TEST(an_answer_to_the_last_process_means_nothing) {
     struct node_conf conf = sloppy_conf();
     struct wire_msg writes[3];
     for (unsigned i = 0; i < 3; i++)
-        ask_to_keep(1, 7 + i, i, "2", true);
+        ask_to_keep(1, 7 + i, i, "2", false);
     rig_settle(&rig);
     pass(400);
     for (unsigned i = 0; i < 3; i++)
@@ -496,7 +496,7 @@ END_TEST
 /* A start counts what is there before it says that there is nothing. */
 START_TEST(hints_survive_a_restart) {
     struct node_conf conf = sloppy_conf();
-    ask_to_keep(1, 7, 0, "2", true);
+    ask_to_keep(1, 7, 0, "2", false);
     ck_assert_int_eq(kept(1), RD_OK);
     rig_stop(&rig);
     rig_start(&rig, &conf);
@@ -518,7 +518,7 @@ END_TEST
 /* A window at a time, and no more than the rate allows. */
 START_TEST(deliveries_are_bounded) {
     for (unsigned i = 0; i < 3 * HINTS_WINDOW; i++)
-        ask_to_keep(1, 100 + i, i, "2", true);
+        ask_to_keep(1, 100 + i, i, "2", false);
     rig_settle(&rig);
     rig_drop_frames(&rig);
     pass(400);
@@ -698,7 +698,7 @@ static void answer_all(void) {
         while (peer <= 4 && rig.peers[peer] != rig.frames[0].link)
             peer++;
         struct wire_msg msg = rig_take_on(&rig, rig.frames[0].link, rig.frames[0].msg.kind);
-        if (peer <= 4 && msg.kind == WIRE_WRITE && msg.write.id != 0)
+        if (peer <= 4 && (msg.kind == WIRE_SYNC || (msg.kind == WIRE_WRITE && msg.write.id != 0)))
             rig_ack(&rig, peer, &msg);
         else if (peer <= 4 && msg.kind == WIRE_READ)
             rig_answer_read(&rig, peer, &msg, "A1 | A1@5=a");
@@ -735,7 +735,7 @@ static void live(unsigned long failing) {
         if (rig.peers[peer] == 0)
             rig_link(&rig, peer, true);
     oom.left = rest;
-    for (int i = 0; i < 60 && (i < 10 || rig_stats(&rig).hints_pending > 0); i++) {
+    for (int i = 0; i < 100 && (i < 10 || rig_stats(&rig).hints_pending > 0); i++) {
         pass(100);
         answer_all();
     }

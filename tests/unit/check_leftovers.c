@@ -15,6 +15,7 @@ static struct rig rig;
 static struct rig_leaves leaves;
 static char own[16], foreign[16]; /* keys */
 static unsigned home;             /* of the foreign one */
+static unsigned silent;           /* this peer does not confirm the layout; 0: all do */
 
 /* Of four members one is leaving, so that places move at all. */
 static void setup(void) {
@@ -53,6 +54,9 @@ static void teardown(void) {
 static void play(uint64_t ms) {
     for (uint64_t passed = 0; passed < ms; passed += 500) {
         rig_play(&rig, 500);
+        for (unsigned peer = 1; peer <= PEERS; peer++)
+            if (peer != silent)
+                rig_echo_layout(&rig, peer);
         rig_drop_frames(&rig);
     }
 }
@@ -79,6 +83,16 @@ START_TEST(they_stay_while_a_home_is_away) {
 }
 END_TEST
 
+START_TEST(they_stay_until_each_home_has_confirmed_the_layout) {
+    silent = home;
+    play(3 * QUIET_MS);
+    ck_assert_ptr_nonnull(rig_row(&rig, 0, foreign));
+    silent = 0;
+    play(3000);
+    ck_assert_ptr_null(rig_row(&rig, 0, foreign));
+}
+END_TEST
+
 /* What is forgotten here others may know: dots of the old names must not come again. */
 START_TEST(the_node_gives_its_writes_new_names_afterwards) {
     uint64_t before = rig_stats(&rig).fresh_incarnations;
@@ -98,6 +112,7 @@ int main(void) {
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, they_go_when_nothing_has_moved_for_a_while);
     tcase_add_test(tcase, they_stay_while_a_home_is_away);
+    tcase_add_test(tcase, they_stay_until_each_home_has_confirmed_the_layout);
     tcase_add_test(tcase, the_node_gives_its_writes_new_names_afterwards);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
