@@ -80,13 +80,14 @@ void transfer_resume(struct transfer *transfer) {
  * know first that it leaves, for transfer_resume. */
 static void go_on_leaving(struct transfer *transfer) {
     if (transfer->placement->owned > 0 || transfer->mirror.giving > 0 ||
-        transfer->mirror.taking > 0 || !hints_are_none(transfer->hints) ||
-        !transfer_all_know(transfer))
+        transfer->mirror.taking > 0 || !transfer->hints->ledger.counted ||
+        transfer->hints->ledger.bytes > 0 || !transfer_all_know(transfer))
         return;
     if (transfer->closed_us == 0)
         close_node(transfer);
     uint64_t last_us = 2000 * (uint64_t)transfer->core->conf.request_timeout_ms;
-    if (transfer->co->in_flight == 0 && transfer->closed_us + last_us <= now_us(transfer) &&
+    if (transfer->co->in_flight == 0 && hints_are_none(transfer->hints) &&
+        transfer->closed_us + last_us <= now_us(transfer) &&
         transfer->birth->row_durable >= transfer->closed_row &&
         transfer->said_us + TRANSFER_AGAIN_US <= now_us(transfer)) {
         transfer->said_us = now_us(transfer);
