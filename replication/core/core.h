@@ -73,8 +73,8 @@ static inline uint64_t core_timeout_us(const struct core *core, uint64_t since_u
     return (uint64_t)core->conf.request_timeout_ms * 1000 + cargo_delay_us(&core->cargo, since_us);
 }
 
-/* With `*ticket` 0, has the store synced in the background, whatever `appendfsync` is. True when all
- * commits that had ended at that first call would outlive a power failure. */
+/* With `*ticket` 0, has the store synced in the background, whatever `appendfsync` is. True when
+ * all commits that had ended at that first call would outlive a power failure. */
 static inline bool core_is_synced(const struct core *core, uint64_t *ticket) {
     return core->view.sync_behind == NULL || core->view.sync_behind(core->view.arg, ticket);
 }

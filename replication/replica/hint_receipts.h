@@ -39,8 +39,8 @@ void hint_receipts_add(struct hint_receipts *receipts, const struct hint_receipt
 /* True if there are so many that nothing more should be delivered. */
 bool hint_receipts_are_full(const struct hint_receipts *receipts);
 
-/* Asks for syncs when that is due, or at once if `is_last`: no more receipts are coming. Drops those
- * that got no answer. To be called about each PEERS_TICK_US. */
+/* Asks for syncs when that is due, or at once if `is_last`: no more receipts are coming. Drops
+ * those that got no answer. To be called about each PEERS_TICK_US. */
 void hint_receipts_tick(struct hint_receipts *receipts, bool is_last);
 
 /* `member` has answered the SYNC `id`. */

@@ -3,10 +3,13 @@
  * Its index is in memory, in the file of blocks, and in the catalogue:
  *
  *   index: number of blocks, last place; then the blocks; then the Bloom filter, if it has one
- *   block: first place, checksum, unit (32 bits), length (32), note (8), `dense` (32, little-endian)
+ *   block: first place, checksum, unit (32 bits), length (32), note (8),
+ *          `dense` (32, little-endian)
  *
  * `dense` is left out if it is 0 for all blocks; else the highest bit of their number is set.
- * Other numbers are big-endian, those without a size have 64 bits. Once a table has a run, nothing in it
+ * Other numbers are big-endian, those without a size have 64 bits.
+ *
+ * Once a table has a run, nothing in it
  * changes but `is_damaged`, so any thread may read it. References are counted by the merger, or
  * while that is idle. */
 #ifndef RD_STORE_RUN_H
