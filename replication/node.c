@@ -163,6 +163,7 @@ void node_free(struct node **node) {
     lapse_times_free(&at->core.lapse_times);
     expirations_free(&at->expirations);
     notices_free(&at->notices);
+    synced_answers_free(&at->synced_answers);
     leftovers_free(&at->leftovers);
     write_queue_free(&at->writes);
     node_together_free(at);
@@ -390,6 +391,8 @@ static void on_timer(struct node *node) {
     if (node->compares.due_us <= now)
         op_compare_tick(&node->compares);
     requests_tick(&node->co);
+    if (synced_answers_are_due(&node->synced_answers, now))
+        synced_answers_send(&node->synced_answers, &node->peers);
     if (node->co.parked > 0)
         node->co.parked = requests_parked(&node->co);
     if (node->next_tick_us <= now && node_is_stuck(node)) {
@@ -557,11 +560,11 @@ static void on_turn_end(struct node *node) {
     node_flush_time(node, identity);
     batch.leaves = scrub_flush(&node->scrub) > 0;
     batch.birth_syncs = batch.birth && node->birth.row_durable < node->birth.row_to_sync;
-    batch.sync = batch.birth_syncs || syncs_wanted(&node->co.syncs);
+    /* The first batch has the identity, so what the last process has left unsynced is synced too. */
+    batch.sync = batch.identity || batch.birth_syncs || syncs_wanted(&node->co.syncs);
     if (batch.sync)
         syncs_flush(&node->co.syncs);
-    else if (rows == 0 && !batch.identity && !batch.birth && !batch.users && !batch.leaves &&
-             !probe)
+    else if (rows == 0 && !batch.birth && !batch.users && !batch.leaves && !probe)
         return;
     node->next_batch = core->flushed = batch.token;
     node->batch = batch;
@@ -596,15 +599,15 @@ static void on_stored(struct node *node, uint64_t token, enum rd_err err, bool s
     node->budget.commit_us = 0;
     node->core.stored = token;
     if (batch.identity) {
-        node->identity.durable = node->identity.durable || err == RD_OK;
-        node->identity.stored = err == RD_OK && !node->identity.dirty;
-        node->identity.dirty = node->identity.dirty || err != RD_OK;
+        node->identity.durable = node->identity.durable || synced;
+        node->identity.stored = synced && !node->identity.dirty;
+        node->identity.dirty = node->identity.dirty || !synced;
     }
     if (batch.birth)
         birth_stored(&node->birth, batch.birth_row, err == RD_OK && (synced || !batch.birth_syncs));
     if (batch.leaves)
         scrub_stored(&node->scrub);
-    note_store(node, err);
+    note_store(node, err == RD_OK && batch.sync && !synced ? RD_EIO : err);
     if (batch.users)
         users_stored(&node->users, err == RD_OK);
     replica_stored(&node->replica, token, err);
@@ -664,6 +667,8 @@ static void on_other_event(struct node *node, const struct event *event) {
         break;
     case EV_TURN_END:
         ask_and_settle(node);
+        if (synced_answers_are_due(&node->synced_answers, node->core.now.mono_us))
+            synced_answers_send(&node->synced_answers, &node->peers);
         on_turn_end(node);
         break;
     case EV_LINK_UP:
@@ -744,6 +749,8 @@ uint64_t node_deadline_us(const struct node *node) {
         due = requests_due_us(&node->co);
     if (node->compares.due_us < due)
         due = node->compares.due_us;
+    if (synced_answers_are_due(&node->synced_answers, due))
+        due = node->synced_answers.due_us;
     if (budget_due_us(&node->budget) < due)
         due = budget_due_us(&node->budget);
     if (reap_slice_us(&node->reap) < due && has_background(node))

@@ -139,6 +139,14 @@ static void route_write_answer(struct node *node, uint64_t id, const struct writ
     }
 }
 
+static void on_sync(struct node *node, uint16_t member, uint64_t id) {
+    const struct synced_answer answer = {.kind = WIRE_SYNC_ANSWER, .member = member, .id = id};
+    if (question_origin(id) == QUESTION_HINT)
+        synced_answers_add(&node->synced_answers, &answer);
+    else
+        (void)syncs_take(&node->co.syncs, member, id);
+}
+
 static void route_sync_answer(struct node *node, uint64_t id, uint16_t member, bool synced) {
     if (question_origin(id) == QUESTION_HINT)
         hint_receipts_synced(&node->hints.receipts, member, id, synced);
@@ -290,7 +298,7 @@ static enum rd_err dispatch_to_clients(struct node *node, const struct link *lin
     case WIRE_USERS_STORED:
         return users_take(&node->users, link->member, msg);
     case WIRE_SYNC:
-        (void)syncs_take(&node->co.syncs, link->member, msg->sync.id);
+        on_sync(node, link->member, msg->sync.id);
         return RD_OK;
     case WIRE_SYNC_ANSWER:
         route_sync_answer(node, msg->sync.id, link->member, msg->sync.synced == 1);

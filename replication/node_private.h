@@ -10,6 +10,7 @@
 #include "replication/cluster/messages.h"
 #include "replication/cluster/peers.h"
 #include "replication/cluster/placement.h"
+#include "replication/cluster/synced_answers.h"
 #include "replication/cluster/users.h"
 #include "replication/core/core.h"
 #include "replication/node.h"
@@ -101,6 +102,7 @@ struct node {
     struct scan_jobs scan_jobs;
     struct forwarded forwarded;
     struct acks acks;
+    struct synced_answers synced_answers;
     struct budget budget; /* of all that nobody waits for */
     struct exchange exchange;
     struct scrub scrub;

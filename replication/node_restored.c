@@ -40,6 +40,9 @@ void node_tick_restored(struct node *node) {
         identity_waits(highest) ? awaited_member(node, identity_restore(highest)) : MEMBER_NONE;
     uint64_t joined = identity_join_restore(self->generation, highest, awaited != MEMBER_NONE);
     if (joined > self->generation) {
+        /* If it came back with less than it has said, it would seem to be restored once more. */
+        if (!identity_reserve(&node->identity, joined))
+            return;
         self->generation = joined;
         node_spread(node);
     }

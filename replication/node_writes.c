@@ -19,6 +19,13 @@ void node_answer_write(struct node *node, const struct asker *asker, enum rd_err
     struct buf vector = {0};
     struct blob *bytes = NULL;
     struct wire_msg msg = {.kind = WIRE_WRITE_ANSWER};
+    if (question_origin(asker->id) == QUESTION_MIRROR && err == RD_OK &&
+        !transfer_will_sync(&node->transfer, asker->partition)) {
+        const struct synced_answer answer = {
+            .kind = msg.kind, .member = asker->member, .id = asker->id};
+        synced_answers_add(&node->synced_answers, &answer);
+        return;
+    }
     if (err == RD_OK && uncovered == 0) {
         acks_add(&node->acks, &node->peers, asker->member, asker->id, asker->round);
         return;
@@ -123,6 +130,8 @@ static enum rd_err read_head(struct node *node, uint16_t member, const struct wi
                             .epoch = node->birth.epoch};
     *owed = (struct hint_owed){.must = msg->write.must == 1};
     assert(msg->kind == WIRE_WRITE);
+    if (question_origin(asker->id) == QUESTION_MIRROR)
+        asker->partition = node_conf_partition(&node->core.conf, msg->write.key);
     if (hint_unpack(msg->write.targets.data, msg->write.targets.len, owed) != RD_OK)
         return RD_EPROTO;
     if (msg->write.condition.len > 0) {

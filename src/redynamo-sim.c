@@ -16,7 +16,7 @@
 static const char usage[] =
     "usage: redynamo-sim fuzz --seeds A:B [--jobs J] [--twice] [--trace]\n"
     "                         [--beyond | --tight | --together | --reaping | --members |\n"
-    "                          --counting | --conditional]\n"
+    "                          --counting | --conditional | --unsynced]\n"
     "       redynamo-sim scenario NAME|all|list\n"
     "       redynamo-sim experiment NAME|all|list [--seed S] [--seeds K] [--out DIR]\n"
     "       redynamo-sim --help | --version\n";
@@ -57,14 +57,14 @@ static bool seeds(const char *text, uint64_t *first, uint64_t *last) {
 /* The option that chooses a mode, with a space before it; empty for PLAN_AS_DRAWN. */
 static const char *mode_option(enum plan_mode mode) {
     static const char *const options[] = {
-        "",           " --beyond",  " --tight",    " --together",
-        " --reaping", " --members", " --counting", " --conditional"};
+        "",           " --beyond",   " --tight",       " --together", " --reaping",
+        " --members", " --counting", " --conditional", " --unsynced"};
     return options[mode];
 }
 
 /* The mode that the option chooses; PLAN_AS_DRAWN: none. */
 static enum plan_mode mode_of(const char *option) {
-    enum plan_mode mode = PLAN_CONDITIONAL;
+    enum plan_mode mode = PLAN_UNSYNCED;
     while (mode != PLAN_AS_DRAWN && strcmp(option, mode_option(mode) + 1) != 0) {
         mode--;
     }

@@ -519,8 +519,12 @@ void birth_message(struct birth *birth, uint16_t member, struct link *link,
 void birth_tick(struct birth *birth) {
     birth_tell_again(birth);
     bool cast_out = birth->state == BIRTH_UNBORN && birth->peers->outcast && !birth->outcast_stored;
-    if (birth->news || cast_out)
+    if (cast_out)
         birth_store(birth);
+    else if (birth->news)
+        birth->row++; /* they may come in each tick, so they are synced in the background */
+    if (birth->news_sync != 0 && core_is_synced(birth->core, &birth->news_sync))
+        birth->news_sync = 0;
     birth->news = false;
     birth->outcast_stored |= cast_out;
 }
@@ -556,6 +560,10 @@ void birth_stored(struct birth *birth, uint64_t row, bool ok) {
         if (birth->row_flushed == row && row > 0)
             birth->row_flushed = row - 1; /* dirty again */
         return;
+    }
+    if (row > birth->row_to_sync) {
+        birth->news_sync = 0;
+        (void)core_is_synced(birth->core, &birth->news_sync);
     }
     if (row > birth->row_durable)
         birth->row_durable = row;

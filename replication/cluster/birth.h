@@ -70,6 +70,7 @@ struct birth {
     uint64_t row_flushed; /* handed to the store */
     uint64_t row_durable;
     uint64_t row_to_sync; /* is not durable before it is synced, whatever `appendfsync` says */
+    uint64_t news_sync;   /* the ticket of core_is_synced for the last row; 0: it is synced */
 };
 
 #define BIRTH_SETTINGS_BYTES 5 /* of those that a birth fixes, behind the state in its row */
@@ -172,11 +173,9 @@ static inline uint64_t birth_version(const struct birth *birth) {
 
 /* ---- what changes later (birth_layout.c) ----------------------------------------------------------- */
 
-/* Sees to it that the state is stored, and returns the version of the row that has it: it is on disk when birth->row_durable is as high. */
+/* Sees to it that the state is stored, and returns the version of the row that has it: it is on
+ * disk when birth->row_durable is as high. It holds up the node for one sync, in every mode. */
 uint64_t birth_store(struct birth *birth);
-
-/* The same, and that row outlasts a power failure. It holds up the node for one sync. */
-uint64_t birth_store_synced(struct birth *birth);
 
 /* Raises the status of `id`; everybody is told. Errors: as layout_raise. */
 enum rd_err birth_raise(struct birth *birth, const struct node_id *id, enum layout_status status);

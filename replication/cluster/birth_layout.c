@@ -2,12 +2,8 @@
 #include "replication/cluster/birth.h"
 
 uint64_t birth_store(struct birth *birth) {
-    return ++birth->row;
-}
-
-uint64_t birth_store_synced(struct birth *birth) {
-    birth->row_to_sync = birth_store(birth);
-    return birth->row_to_sync;
+    birth->row_to_sync = ++birth->row;
+    return birth->row;
 }
 
 static struct blob *make_frame(struct resp_slice changes, uint64_t hash, enum layout_wish wish) {

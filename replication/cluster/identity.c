@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/bounds.h"
 #include "replication/values/bytes.h"
 
 #define SHORTEST_AGE_MS 60000 /* a commit is on disk long before */
@@ -57,7 +58,7 @@ bool identity_flush(struct identity *identity, struct core *core) {
     if (identity->aged_ms == 0)
         identity->aged_ms = core->now.wall_us / 1000;
     memcpy(row, core->self.bytes, NODE_ID_BYTES);
-    bytes_put_u64(row + NODE_ID_BYTES, core->generation);
+    bytes_put_u64(row + NODE_ID_BYTES, most(core->generation, identity->reserved));
     bytes_put_u64(row + NODE_ID_BYTES + 8, core->actors.incarnation);
     memcpy(row + NODE_ID_BYTES + 16, identity->birth_key, CONTEXT_KEY_BYTES);
     bytes_put_u64(row + OLD_BYTES, identity->aged_ms);
@@ -72,6 +73,14 @@ bool identity_flush(struct identity *identity, struct core *core) {
     effect->store_put.value = value;
     identity->dirty = identity->stored = false;
     return true;
+}
+
+bool identity_reserve(struct identity *identity, uint64_t generation) {
+    if (generation > identity->reserved) {
+        identity->reserved = generation;
+        identity->dirty = true;
+    }
+    return identity->stored && !identity->dirty;
 }
 
 /* ---- the age --------------------------------------------------------------------------------------- */

@@ -27,6 +27,7 @@ struct identity {
     uint64_t aged_ms;                     /* wall-clock time at which the disk has aged last */
     uint64_t tick_us;                     /* when this process has aged it last, or began */
     uint8_t birth_key[CONTEXT_KEY_BYTES]; /* the seal key it brings to a cluster it founds */
+    uint64_t reserved;                    /* the row has no lower generation than this */
     bool dirty, durable;
     bool stored; /* the row as it was written last */
 };
@@ -38,6 +39,9 @@ enum rd_err identity_init(struct identity *identity, struct core *core, const st
 
 /* Emits the row as part of a batch. False: no memory. */
 bool identity_flush(struct identity *identity, struct core *core);
+
+/* True if the disk has that generation or a higher one. Else sees to it. */
+bool identity_reserve(struct identity *identity, uint64_t generation);
 
 /* Lets the disk age when it is time, and remembers what others made of the node's generation in `self`. To be called about each PEERS_TICK_US. */
 void identity_tick(struct identity *identity, struct core *core, struct member *self);

@@ -32,6 +32,8 @@ replication_cluster_libcluster_a_SOURCES = \
 	replication/cluster/messages.h \
 	replication/cluster/notices.c \
 	replication/cluster/notices.h \
+	replication/cluster/synced_answers.c \
+	replication/cluster/synced_answers.h \
 	replication/cluster/users.c \
 	replication/cluster/users.h \
 	replication/cluster/peers.c \

@@ -281,7 +281,7 @@ static void promise(struct transfer *transfer, uint16_t partition) {
         return;
     }
     passing->giving = GIVING_PROMISED;
-    passing->until = birth_store_synced(transfer->birth);
+    passing->until = birth_store(transfer->birth);
 }
 
 /* What is still sent to this node follows so long. */
@@ -401,7 +401,7 @@ static void end_estates(struct transfer *transfer) {
             transfer->ending_count++;
     }
     if (transfer->ending_count > 0)
-        transfer->ending_row = birth_store_synced(transfer->birth);
+        transfer->ending_row = birth_store(transfer->birth);
 }
 
 /* ---- taking ---------------------------------------------------------------------------------------- */

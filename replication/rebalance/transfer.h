@@ -115,6 +115,16 @@ static inline bool transfer_is_ready(const struct transfer *transfer, uint16_t p
            transfer->passing[partition].taking == TAKING_READY;
 }
 
+/* True if this node is being filled with the partition, and will sync before it says FILLED. What
+ * the giver sends after that needs a sync of its own: the giver may say that it has synced it. */
+static inline bool transfer_will_sync(const struct transfer *transfer, uint16_t partition) {
+    if (transfer->passing == NULL)
+        return false;
+    const struct passing *passing = &transfer->passing[partition];
+    return passing->taking == TAKING_ASKED ||
+           (passing->taking == TAKING_OPEN && passing->sync == 0);
+}
+
 /* How many places are still to come to this node or to leave it. */
 uint32_t transfer_pending(const struct transfer *transfer);
 

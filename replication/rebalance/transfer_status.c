@@ -65,7 +65,7 @@ static enum layout_status own_status(const struct transfer *transfer) {
 
 static void close_node(struct transfer *transfer) {
     transfer->closed_us = now_us(transfer) > 0 ? now_us(transfer) : 1;
-    transfer->closed_row = birth_store_synced(transfer->birth);
+    transfer->closed_row = birth_store(transfer->birth);
 }
 
 void transfer_resume(struct transfer *transfer) {

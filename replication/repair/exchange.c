@@ -306,7 +306,7 @@ static bool advance(struct exchange *x) {
     case EXCHANGE_KEYS:
         if (!exchange_mend(x))
             return false;
-        exchange_end(x, true);
+        exchange_end(x, !s->failed);
         return false;
     }
     if (!sent)

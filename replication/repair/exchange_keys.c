@@ -72,7 +72,7 @@ bool exchange_mend(struct exchange *x) {
         budget_spend(x->budget, KEY_COST);
         budget_work(x->budget, KEY_US);
         if (replica_read(x->replica, key->key, &asker) != RD_OK) {
-            s->more = true;
+            s->failed = true;
             done(x, key);
         }
     }
@@ -89,7 +89,7 @@ static void own_read(struct exchange *x, struct exchange_key *key, enum rd_err e
     if (err == RD_OK)
         err = object_copy(held, &key->own);
     if (err != RD_OK && err != RD_ENOTFOUND && !key->own_damaged) {
-        s->more = true;
+        s->failed = true;
         done(x, key);
         return;
     }
@@ -99,7 +99,7 @@ static void own_read(struct exchange *x, struct exchange_key *key, enum rd_err e
     msg.read.key = (struct resp_slice){key->key->bytes, key->key->len};
     key->state = KEY_THEIRS;
     if (!exchange_say(x, s->member, &msg)) {
-        s->more = true;
+        s->failed = true;
         done(x, key);
     }
 }
@@ -119,7 +119,7 @@ void exchange_own_answer(struct exchange *x, const struct replica_answer *answer
         bool usable = answer->err == RD_OK;
         own_read(x, key, answer->err, usable ? replica_held(answer->entry) : NULL);
     } else {
-        x->session->more |= answer->err != RD_OK;
+        x->session->failed |= answer->err != RD_OK;
         stored(x, key);
     }
     exchange_run(x);
@@ -163,11 +163,11 @@ static void mend(struct exchange *x, struct exchange_key *key, uint64_t theirs,
     struct exchange_session *s = x->session;
     struct object merged;
     if (object_copy(&key->own, &merged) != RD_OK) {
-        s->more = true;
+        s->failed = true;
         return;
     }
     if (object != NULL && object_merge(&merged, object, NULL) != RD_OK) {
-        s->more = true;
+        s->failed = true;
         object_free(&merged);
         return;
     }
@@ -185,7 +185,7 @@ static void mend(struct exchange *x, struct exchange_key *key, uint64_t theirs,
     key->storing += merges;
     key->sent = there && send_merged(x, key, &merged);
     key->storing += key->sent;
-    s->more |= (here && !merges) || (there && !key->sent);
+    s->failed |= (here && !merges) || (there && !key->sent);
     s->mended += here || there;
     object_free(&merged);
 }
@@ -223,7 +223,7 @@ void exchange_read_answer(struct exchange *x, uint64_t id, const struct read_ans
                      answer->member, object_bytes(answer->object));
     }
     if (!read) {
-        x->session->more = true;
+        x->session->failed = true;
     } else if (own != theirs || own == DIGEST_DAMAGED) {
         if (is_settled(x, key, own, theirs))
             mend(x, key, theirs, answer->object);
@@ -241,7 +241,7 @@ void exchange_write_answer(struct exchange *x, uint64_t id, uint16_t member, enu
     struct exchange_key *key = find(x, id, KEY_STORING);
     if (key == NULL || member != x->session->member || !key->sent)
         return;
-    x->session->more |= err != RD_OK;
+    x->session->failed |= err != RD_OK;
     key->sent = false;
     stored(x, key);
     exchange_run(x);
@@ -252,10 +252,10 @@ void exchange_mend_lost(struct exchange *x) {
     for (uint32_t i = 0; i < s->key_next; i++) {
         struct exchange_key *key = &s->keys[i];
         if (key->state == KEY_THEIRS) {
-            s->more = true;
+            s->failed = true;
             done(x, key);
         } else if (key->state == KEY_STORING && key->sent) {
-            s->more = true;
+            s->failed = true;
             key->sent = false;
             stored(x, key);
         }

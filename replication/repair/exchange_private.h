@@ -91,6 +91,7 @@ struct exchange_session {
     uint64_t due_us;            /* end of a pause */
     uint64_t progress_us;       /* when something last happened */
     bool more;                  /* not all that differs fitted in */
+    bool failed;                /* a key could not be read, sent or stored */
     bool moved;                 /* a key was left alone because it was being written */
     bool of_keys;               /* of some damaged keys alone, */
     bool fills;                 /* or of the places that this node gets from the member */

@@ -5,7 +5,7 @@
 
 #define MOST_RECEIPTS 4096 /* striking them all off holds up clients for a few milliseconds */
 #define MOST_KEY_BYTES ((uint64_t)4 << 20)
-#define ASK_US 250000       /* the clients of the other node wait for each sync */
+#define ASK_US 250000       /* so that many share a sync */
 #define PATIENCE_US 5000000 /* it may have a second of writes to sync, or much more */
 
 static struct hint_receipt *items(const struct hint_receipts *receipts) {
@@ -17,7 +17,7 @@ static size_t count(const struct hint_receipts *receipts) {
 }
 
 static void strike(struct hint_receipts *receipts, const struct hint_receipt *receipt) {
-    (void)replica_strike(receipts->copies, receipt->key, &receipt->target, receipt->digest, NULL);
+    (void)replica_strike(receipts->copies, receipt->key, &receipt->strike, NULL);
 }
 
 /* The last one takes its place, so callers go through them backwards. */

@@ -13,8 +13,7 @@
 struct hint_receipt {
     struct blob *key; /* a reference */
     uint16_t member;  /* who has stored it */
-    struct node_id target;
-    uint64_t digest;
+    struct strike strike;
     uint64_t sync; /* the name of the SYNC, or the ticket of core_is_synced; 0: not asked yet */
     uint64_t deadline_us; /* of that; 0 likewise */
 };

@@ -95,9 +95,8 @@ static void send(struct hints *hints, uint16_t member, const struct node_id *tar
     watched_touch(&hints->core->watched, place->key);
     place->id = question_name(QUESTION_HINT, number, (uint64_t)(place - hints->window));
     place->member = member;
-    place->target = *target;
-    place->must = must;
-    place->digest = object_digest(object);
+    place->strike =
+        (struct strike){.target = *target, .digest = object_digest(object), .is_unsynced = !must};
     place->bytes = bytes.len + key.len;
     place->since_us = now_us(hints);
     cargo_add(&hints->core->cargo, now_us(hints), bytes.len);
@@ -146,14 +145,15 @@ static bool has_left(const struct hints *hints, const struct node_id *target) {
            layout_is_gone(&hints->peers->birth->layout, &hints->members->items[member].id);
 }
 
-/* True if a node that can be reached may be owed something. */
+/* True if a node that can be reached may be owed something, or a pass has to confirm that nobody is. */
 static bool is_wanted(const struct hints *hints) {
     const struct hint_ledger *ledger = &hints->ledger;
     if (!ledger->counted || ledger->wrong)
         return true;
     for (size_t i = 0; i < ledger->target_count; i++)
         if (ledger->targets[i].owed && !is_paused(hints, &ledger->targets[i].id) &&
-            (is_healthy(hints, peers_holder(hints->peers, &ledger->targets[i].id)) ||
+            (ledger->rows == 0 ||
+             is_healthy(hints, peers_holder(hints->peers, &ledger->targets[i].id)) ||
              has_left(hints, &ledger->targets[i].id)))
             return true;
     return false;
@@ -204,11 +204,11 @@ static bool deliver(struct hints *hints, struct resp_slice key, const struct hin
 
 /* A row that cannot be read is looked at by the replica, which says so and erases it. */
 static enum rd_err erase_damaged(struct hints *hints, struct resp_slice key_bytes) {
-    const struct node_id nobody = {{0}};
+    const struct strike nobody = {0};
     struct blob *key;
     enum rd_err err = blob_new(key_bytes.data, key_bytes.len, &key);
     if (err == RD_OK) {
-        err = replica_strike(&hints->copies, key, &nobody, 0, NULL);
+        err = replica_strike(&hints->copies, key, &nobody, NULL);
         blob_unref(key);
     }
     return err;
@@ -239,10 +239,11 @@ static bool reroute(struct hints *hints, const struct scanned_row *row, struct h
     if (blob_new(row->key.data, row->key.len, &key) != RD_OK)
         return false;
     bool done = true;
-    for (uint8_t i = 0; i < owed->count; i++)
-        if (has_moved(hints, homes, count, &owed->targets[i]))
-            done &= replica_strike(&hints->copies, key, &owed->targets[i], object_digest(object),
-                                   &now) == RD_OK;
+    for (uint8_t i = 0; i < owed->count; i++) {
+        const struct strike strike = {.target = owed->targets[i], .digest = object_digest(object)};
+        if (has_moved(hints, homes, count, &strike.target))
+            done &= replica_strike(&hints->copies, key, &strike, &now) == RD_OK;
+    }
     blob_unref(key);
     *owed = done ? now : *owed;
     return done;
@@ -314,15 +315,13 @@ void hints_answered(struct hints *hints, uint64_t id, uint16_t member, enum rd_e
         return;
     }
     flow_took(&hints->flow, now_us(hints) - delivery->since_us, now_us(hints));
-    note_answer(hints, &delivery->target, err == RD_OK);
-    const struct hint_receipt receipt = {.key = delivery->key,
-                                         .member = member,
-                                         .target = delivery->target,
-                                         .digest = delivery->digest};
-    if (err == RD_OK && delivery->must)
-        hint_receipts_add(&hints->receipts, &receipt);
+    note_answer(hints, &delivery->strike.target, err == RD_OK);
+    const struct hint_receipt receipt = {
+        .key = delivery->key, .member = member, .strike = delivery->strike};
+    if (err == RD_OK && delivery->strike.is_unsynced)
+        replica_strike(&hints->copies, delivery->key, &delivery->strike, NULL);
     else if (err == RD_OK)
-        replica_strike(&hints->copies, delivery->key, &delivery->target, delivery->digest, NULL);
+        hint_receipts_add(&hints->receipts, &receipt);
     forget(hints, delivery);
     pump(hints);
 }

@@ -33,9 +33,7 @@ struct delivery {
     uint64_t id; /* of QUESTION_HINT; 0: free */
     struct blob *key;
     uint16_t member;
-    struct node_id target; /* whom it is owed to: the member, or one whose places it has taken */
-    uint64_t digest;       /* of the object sent */
-    bool must;             /* as in struct hint_owed */
+    struct strike strike; /* its target is the member, or one whose places that has taken */
     uint64_t bytes;
     uint64_t since_us, deadline_us;
 };

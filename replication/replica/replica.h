@@ -51,7 +51,7 @@ struct asker {
     union {                 /* what else it knows the question by */
         uint64_t round;     /* a request's, and of what peers write */
         uint64_t since_us;  /* ASKER_CLIENT, ASKER_COMPUTED: when it came */
-        uint16_t partition; /* a peer's exchange that reads: of the key */
+        uint16_t partition; /* of the key that a peer's exchange reads, or its mirror writes */
         uint32_t part;      /* ASKER_REAP: its place among those that are under way */
     };
     uint64_t digest;  /* ASKER_PEER that reads: of what it holds already; 0: unknown */
@@ -254,11 +254,18 @@ enum rd_err replica_replace_owing(struct replica *replica, struct replica_entry 
                                   struct object *next, const struct hint_owed *owed,
                                   const struct asker *asker);
 
-/* Hints: `target` has the object with that digest, durably: it is owed no longer, if the hint has
- * not changed since. `instead`: or it is owed to these in its place; NULL: to nobody. A damaged row is erased. The row of a hint that is owed to nobody goes.
+/* Hints: `target` is owed the object with that digest no longer. */
+struct strike {
+    struct node_id target;
+    uint64_t digest;
+    bool is_unsynced; /* the target may still lose it, so a hint that a quorum rests on stays */
+};
+
+/* Carries that out, if the hint has not changed since. `instead`: it is owed to these in its place;
+ * NULL: to nobody. A damaged row is erased. The row of a hint that is owed to nobody goes.
  * Error: as replica_load. */
-enum rd_err replica_strike(struct replica *replica, struct blob *key, const struct node_id *target,
-                           uint64_t digest, const struct hint_owed *instead);
+enum rd_err replica_strike(struct replica *replica, struct blob *key, const struct strike *strike,
+                           const struct hint_owed *instead);
 
 /* Hints: what is owed with the object of a loaded entry. Borrowed until the next change. */
 const struct hint_owed *replica_owed(const struct replica_entry *entry);

@@ -36,8 +36,8 @@ enum rd_err replica_keep(struct replica *replica, struct blob *key, struct objec
     return replica_ask(replica, key, waiter);
 }
 
-enum rd_err replica_strike(struct replica *replica, struct blob *key, const struct node_id *target,
-                           uint64_t digest, const struct hint_owed *instead) {
+enum rd_err replica_strike(struct replica *replica, struct blob *key, const struct strike *strike,
+                           const struct hint_owed *instead) {
     struct asker nobody = {0};
     struct waiter *waiter = replica_waiter(replica, REPLICA_STORED, &nobody);
     if (waiter == NULL || (waiter->hint = calloc(1, sizeof(*waiter->hint))) == NULL) {
@@ -45,8 +45,7 @@ enum rd_err replica_strike(struct replica *replica, struct blob *key, const stru
         return RD_ENOMEM;
     }
     waiter->hint->strike = true;
-    waiter->hint->struck = *target;
-    waiter->hint->digest = digest;
+    waiter->hint->struck = *strike;
     if (instead != NULL)
         waiter->hint->owed = *instead;
     return replica_ask(replica, key, waiter);
@@ -132,8 +131,8 @@ void replica_hint_strike(struct replica *replica, struct replica_entry *entry,
         return;
     }
     struct hint_owed next = *owed;
-    if (entry->digest != wanted->digest || !hint_strike(&next, &wanted->struck) ||
-        hint_join(&next, &wanted->owed) != RD_OK ||
+    if (entry->digest != wanted->struck.digest || (owed->must && wanted->struck.is_unsynced) ||
+        !hint_strike(&next, &wanted->struck.target) || hint_join(&next, &wanted->owed) != RD_OK ||
         hint_ledger_reserve(replica->ledger, &next) != RD_OK)
         return;
     *owed = next;

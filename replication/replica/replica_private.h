@@ -10,8 +10,7 @@
 struct waiter_hint {
     struct hint_owed owed;
     bool strike;
-    struct node_id struck;
-    uint64_t digest; /* of the object that was delivered */
+    struct strike struck;
 };
 
 /* What a waiter wants forgotten. */

@@ -445,7 +445,7 @@ static bool is_sound(const struct coordinator *co, const struct op_scan *op,
            scan_page_check(page, co->core->conf.partitioner, &op->at, &answer->to) == RD_OK;
 }
 
-static void ask_homes(struct coordinator *co, struct request *request) {
+static void ask_rest(struct coordinator *co, struct request *request) {
     if (scan_wave_ask(co, request))
         request->scan.asked_us = co->core->now.mono_us;
     else
@@ -459,6 +459,10 @@ void op_scan_answer(struct coordinator *co, struct request *request, struct scan
         co->core->stats.late_answers++;
         return;
     }
+    const bool may_pass =
+        answer->err == RD_EIO || answer->err == RD_EOVERLOADED || answer->err == RD_ENOMEM;
+    if (op->flush && source->hints && may_pass)
+        return; /* nobody else has its hints: op_scan_hedge asks it again */
     if (answer->err != RD_OK || !is_sound(co, op, answer)) {
         set_bit(op->failed, answer->member);
         next_wave(co, request);
@@ -474,7 +478,7 @@ void op_scan_answer(struct coordinator *co, struct request *request, struct scan
     assert(op->awaited > 0);
     if (--op->awaited > 0) {
         if (op->flush && source->hints && !scan_wave_awaits_hints(op))
-            ask_homes(co, request);
+            ask_rest(co, request);
         return;
     }
     if (op->state == SCAN_LOCATING)
@@ -509,25 +513,29 @@ static bool blame(struct coordinator *co, struct op_scan *op, bool expired) {
     return any;
 }
 
-/* The place is still being looked for: others are asked instead of those that have become suspects, and the same ones again if all is well, since
- * frames get lost; who is still at it takes no notice. */
+/* Others are asked instead of those that have become suspects, and the same ones again if all is
+ * well, since frames get lost. Who is still at it takes no notice. */
+static void ask_again(struct coordinator *co, struct request *request) {
+    const struct op_scan *op = &request->scan;
+    for (uint32_t i = 0; i < op->source_count; i++)
+        if (!op->sources[i].answered && !coordinator_healthy(co, op->sources[i].member)) {
+            next_wave(co, request);
+            return;
+        }
+    ask_rest(co, request);
+}
+
+/* The place is still being looked for. */
 static void locate_on(struct coordinator *co, struct request *request) {
     struct op_scan *op = &request->scan;
     uint64_t now = co->core->now.mono_us;
-    bool lost = false;
     if (now >= op->locate_until_us) { /* beginning the slot anew would never end */
         co->core->stats.quorum_failures_read++;
         coordinator_fail(co, request, RD_ENOQUORUM,
                          "the place of the cursor in slot %u was not found in time", op->at.slot);
         return;
     }
-    for (uint32_t i = 0; i < op->source_count; i++)
-        lost =
-            lost || (!op->sources[i].answered && !coordinator_healthy(co, op->sources[i].member));
-    if (!lost && scan_wave_ask(co, request))
-        op->asked_us = now;
-    else
-        next_wave(co, request);
+    ask_again(co, request);
 }
 
 void op_scan_hedge(struct coordinator *co, struct request *request) {
@@ -540,6 +548,8 @@ void op_scan_hedge(struct coordinator *co, struct request *request) {
         return;
     if (op->state == SCAN_LOCATING)
         locate_on(co, request);
+    else if (scan_wave_awaits_hints(op))
+        ask_again(co, request);
     else if (blame(co, op,
                    false)) /* others are asked if there are enough, else the same ones again */
         next_wave(co, request);

@@ -14,6 +14,7 @@
 #include "replication/values/hint.h"
 #include "sim/judge.h"
 #include "sim/mem.h"
+#include "sim/outages.h"
 #include "sim/workload.h"
 
 #define MOST_DOTS 8 /* of one write: two rounds or more, and retries; the newest are remembered */
@@ -376,7 +377,7 @@ void kept_answer(struct kept *kept, const struct op *op, struct buf *violation) 
         kept->from.losses == NULL
             ? 0
             : losses_count(kept->from.losses, workload_key_number(op->key), op->asked_us, now_us);
-    if (holding + lost < (w < n ? w : n)) {
+    if (holding + lost + outages_count(op) < (w < n ? w : n)) {
         mem_printf(violation,
                    "hollow: request %llu wrote %.*s and was told so when %u stores had it, with "
                    "W=%u and %u fallbacks counted in",

@@ -16,7 +16,7 @@ static bool may_have_expired(const struct judge *judge, const struct op *write,
 
 static void check_read(struct judge *judge, const struct judged_key *key, const struct op *read) {
     uint32_t r = judge_r(judge, read); /* fallbacks that have nothing do not make a nil */
-    if (r == 0 && object_is_empty(&read->object)) {
+    if (r == 0 && read->outages == 0 && object_is_empty(&read->object)) {
         judge_violated(judge, "stale: request %llu was told by fallbacks alone that %.*s is absent",
                        (unsigned long long)read->tag, (int)key->key->len,
                        (const char *)key->key->bytes);

@@ -28,6 +28,9 @@ void disk_free(struct disk *disk) {
 
 void disk_attach(struct disk *disk, uint64_t life) {
     disk->life = life;
+    if (disk->conf->sync_us > 0) {
+        store_mem_set_fsync(disk->store, STORE_FSYNC_NO);
+    }
     memset(disk->busy_until_us, 0, sizeof disk->busy_until_us);
 }
 
@@ -59,7 +62,20 @@ void disk_put(struct disk *disk, const struct effect *effect) {
     mem_must(port_put(disk->store, effect));
 }
 
+uint64_t disk_write_back(struct disk *disk, uint64_t now_us) {
+    if (disk->conf->sync_us == 0) {
+        return UINT64_MAX;
+    }
+    if (disk->unsynced_us + disk->conf->sync_us <= now_us) {
+        store_mem_sync(disk->store, SIZE_MAX);
+    }
+    return store_mem_unsynced(disk->store) > 0 ? disk->unsynced_us : UINT64_MAX;
+}
+
 void disk_commit(struct disk *disk, uint64_t token, uint64_t now_us) {
+    if (disk_write_back(disk, now_us) == UINT64_MAX) {
+        disk->unsynced_us = now_us;
+    }
     disk->commits++;
     store_commit(disk->store, token);
     schedule(disk, DISK_REST, now_us, disk->conf->commit_min_us, disk->conf->commit_mean_us);

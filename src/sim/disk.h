@@ -23,6 +23,7 @@ struct disk_conf {
     uint64_t commit_min_us, commit_mean_us; /* a commit likewise */
     uint32_t stall_ppm;                     /* so many operations in a million take ... */
     uint64_t stall_us;                      /* up to this much longer */
+    uint64_t sync_us; /* a commit stays unsynced for up to this long; 0: `appendfsync always` */
 };
 
 /* What a crash leaves of the commits that were not yet durable. */
@@ -54,8 +55,9 @@ struct disk {
     uint32_t node;
     uint64_t life; /* of the process that uses it */
     uint64_t busy_until_us[DISK_LANES];
-    uint64_t slow_us; /* each piece of work takes up to so much longer */
-    uint64_t commits; /* asked for so far */
+    uint64_t slow_us;     /* each piece of work takes up to so much longer */
+    uint64_t commits;     /* asked for so far */
+    uint64_t unsynced_us; /* when the oldest commit began that is not synced, if there is one */
 };
 
 /* An empty disk for machine `node`. Free with disk_free. */
@@ -85,6 +87,10 @@ struct disk_completion disk_arrive(struct disk *disk, enum disk_lane lane);
 
 /* Releases what a completion owns. */
 void disk_completion_free(struct disk_completion *completion);
+
+/* Lets the system do the sync that is due by now. Returns when the oldest commit began that has to
+ * wait for the next one; UINT64_MAX if there is none, or `sync_us` is 0. */
+uint64_t disk_write_back(struct disk *disk, uint64_t now_us);
 
 /* The process, or the machine, dies. */
 void disk_crash(struct disk *disk, enum disk_crash how);

@@ -696,6 +696,7 @@ void fuzz_run(const struct fuzz_order *order, struct fuzz_result *out) {
     }
     if (fine(&run)) {
         await_late_frames(&run);
+        world_discount_outages(run.world);
         judge_all(&run);
     }
     if (fine(&run) && check_adopted_suits(&run.plan)) {

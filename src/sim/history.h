@@ -44,6 +44,7 @@ struct op {
      * node had reached; and how far at least, by the nodes that ran when it began or ended. */
     int64_t most_ahead_ms, least_ahead_ms;
     uint32_t stand_ins;             /* fallbacks among the replicas that its answer rests on */
+    uint64_t outages;               /* bit i: machine i has lost power before it had synced it */
     uint64_t number;                /* of a count */
     uint64_t next_cursor;           /* of SCAN and FLUSH: 0 at the end */
     struct buf keys;                /* of a SCAN: as in client_reply */

@@ -33,6 +33,7 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/lab.c src/sim/lab_disk.c src/sim/lab_disk.h src/sim/lab.h \
 	src/sim/load.c src/sim/load.h \
 	src/sim/losses.c src/sim/losses.h \
+	src/sim/outages.c src/sim/outages.h \
 	src/sim/machine.c src/sim/machine.h src/sim/machine_life.c \
 	src/sim/mem.c src/sim/mem.h \
 	src/sim/network.c src/sim/network.h \

@@ -11,6 +11,7 @@
 #include "replication/node_users.h"
 #include "sim/machine.h"
 #include "sim/mem.h"
+#include "sim/outages.h"
 #include "sim/sums.h"
 #include "store/port.h"
 
@@ -193,6 +194,9 @@ void machine_crash(struct world *world, uint32_t i, enum world_crash how) {
     machine_add_stats(&world->ended, machine->node);
     node_free(&machine->node);
     network_crash(world->network, i, world->now_us, how == CRASH_PROCESS);
+    if (how != CRASH_PROCESS) {
+        outages_note(&world->history, i, disk_write_back(&machine->disk, world->now_us));
+    }
     disk_crash(&machine->disk, keeps[how]);
     drop_queues(machine);
     machine->turn_open = false;

@@ -356,7 +356,7 @@ static void write_conditionally(struct plan *plan, bool together) {
     }
 }
 
-void plan_draw(struct plan *plan, uint64_t seed, enum plan_mode mode) {
+static void draw_all(struct plan *plan, uint64_t seed, enum plan_mode mode) {
     struct prng prng;
     prng_seed(&prng, seed);
     *plan = (struct plan){.seed = seed};
@@ -392,6 +392,33 @@ void plan_draw(struct plan *plan, uint64_t seed, enum plan_mode mode) {
     if (mode == PLAN_CONDITIONAL) {
         write_conditionally(plan, together);
     }
+}
+
+/* Disks sync each second, or far more seldom. No other fault destroys anything. */
+static void sync_seldom(struct plan *plan) {
+    uint32_t others = 0;
+    plan->world.disk.sync_us = plan->seed % 5 < 3 ? 1000000 : 10000000;
+    plan->world.node.commits_sync = false;
+    plan->world.mixed = plan->beyond = false; /* the old release does not sync on request */
+    plan->level_from = 0;
+    for (int i = 0; i < FAULT_KINDS; i++) {
+        plan->fault_weights[i] = i < PLAN_DESTROYING_FAULTS ? plan->fault_weights[i] : 0;
+        others += plan->fault_weights[i];
+    }
+    plan->fault_weights[FAULT_POWER] += 1 + others / 4;
+    plan->fault_weights[FAULT_POWER_INSIDE] += 1 + others / 8;
+}
+
+void plan_draw(struct plan *plan, uint64_t seed, enum plan_mode mode) {
+    static const enum plan_mode unsynced[] = {PLAN_AS_DRAWN,   PLAN_MEMBERS,  PLAN_REAPING,
+                                              PLAN_MEMBERS,    PLAN_COUNTING, PLAN_TIGHT,
+                                              PLAN_CONDITIONAL};
+    if (mode != PLAN_UNSYNCED) {
+        draw_all(plan, seed, mode);
+        return;
+    }
+    draw_all(plan, seed, unsynced[seed % (sizeof unsynced / sizeof *unsynced)]);
+    sync_seldom(plan);
 }
 
 void plan_text(const struct plan *plan, struct buf *out) {

@@ -84,9 +84,10 @@ enum plan_mode {
     PLAN_TIGHT,    /* sloppy quorums, and hardly any room for hints, whatever the seed says */
     PLAN_TOGETHER, /* nodes die and come back beside read-modify-writes, and nothing else goes wrong, whatever the seed says */
     PLAN_REAPING, /* much is deleted, and forgotten at once, while frames are late, whatever the seed says */
-    PLAN_MEMBERS,    /* nodes join and leave, whatever the seed says */
-    PLAN_COUNTING,   /* counters are changed while nodes are parted, whatever the seed says */
-    PLAN_CONDITIONAL /* most turns send conditional writes, whatever the seed says */
+    PLAN_MEMBERS,     /* nodes join and leave, whatever the seed says */
+    PLAN_COUNTING,    /* counters are changed while nodes are parted, whatever the seed says */
+    PLAN_CONDITIONAL, /* most turns send conditional writes, whatever the seed says */
+    PLAN_UNSYNCED /* one of the others without `appendfsync always`, and the power fails often */
 };
 
 /* What is away for hours in the middle of the attack, while hardly anybody asks. X(name, text) */

@@ -274,6 +274,7 @@ void scenario_backup_older_than_the_grace(struct cluster *c);
 void scenario_old_backup_is_all_there_is(struct cluster *c);
 void scenario_copied_disk_in_use_twice(struct cluster *c);
 void scenario_copied_disk_started_twice_at_once(struct cluster *c);
+void scenario_restored_node_dies_at_once(struct cluster *c);
 void scenario_copied_disk_leaves_hints(struct cluster *c);
 void scenario_full_disk_is_no_old_copy(struct cluster *c);
 void scenario_backups_of_different_ages(struct cluster *c);
@@ -431,6 +432,9 @@ void scenario_giver_loses_power(struct cluster *c);
 void scenario_hinted_home_loses_power(struct cluster *c);
 void scenario_rebuilt_node_loses_power(struct cluster *c);
 void scenario_tombstone_is_not_synced(struct cluster *c);
+void scenario_founder_loses_power(struct cluster *c);
+void scenario_news_outlast_the_power(struct cluster *c);
+void scenario_hint_follows_a_handover(struct cluster *c);
 
 /* scenario_handover.c */
 void scenario_promise_meets_leftovers(struct cluster *c);
@@ -441,9 +445,12 @@ void scenario_rebuilt_node_hears_late(struct cluster *c);
 /* scenario_flushing.c */
 void scenario_flush_beside_a_silent_fallback(struct cluster *c);
 void scenario_hint_slips_past_a_flush(struct cluster *c);
+void scenario_flush_beside_a_slow_fallback(struct cluster *c);
+void scenario_flush_beside_a_failing_fallback(struct cluster *c);
 
 /* scenario_catching_up.c */
 void scenario_removal_beside_busy_keys(struct cluster *c);
 void scenario_rebuild_does_not_pause(struct cluster *c);
+void scenario_removal_beside_a_bad_disk(struct cluster *c);
 
 #endif

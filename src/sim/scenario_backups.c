@@ -676,3 +676,27 @@ void scenario_restored_twice(struct cluster *c) {
     restore_again_beside_a_newcomer();
     force_after_a_restore();
 }
+
+/* n3 is killed when the others may have heard that it waits no more, and its disk has not. */
+void scenario_restored_node_dies_at_once(struct cluster *c) {
+    struct store_mem_image *images[3] = {NULL};
+    assert(c == NULL);
+    c = begin_slow(3, 1);
+    back_up_all(c, 3, images);
+    for (unsigned i = 0; i < 3; i++) {
+        restore(c, i + 1, &images[i]);
+    }
+    cluster_restart(c, 3);
+    cluster_elapse_ms(c, 1000);
+    store_mem_fail(disk_of(c, 3), STORE_MEM_COMMIT, RD_EFULL, UINT32_MAX);
+    cluster_restart(c, 1);
+    cluster_restart(c, 2);
+    cluster_elapse_ms(c, 3000);
+    cluster_crash(c, 3);
+    store_mem_fail(disk_of(c, 3), STORE_MEM_COMMIT, RD_OK, 0);
+    cluster_restart(c, 3);
+    cluster_elapse_ms(c, 3000);
+    cluster_expect_true(c, !is_outdated(c, 3), "it is not taken for one that was restored alone");
+    cluster_expect_everywhere(c, "k", "v");
+    cluster_stop(&c);
+}

@@ -62,3 +62,29 @@ void scenario_rebuild_does_not_pause(struct cluster *c) {
     places_expect_whole(c, "v");
     cluster_stop(&c);
 }
+
+static uint64_t exchange_messages(struct cluster *c) {
+    struct node_stats stats;
+    world_stats(cluster_world(c), &stats);
+    return stats.antientropy_messages;
+}
+
+/* n3 lacks a few writes and cannot read its rows, so no exchange with it succeeds. */
+void scenario_removal_beside_a_bad_disk(struct cluster *c) {
+    assert(c == NULL);
+    c = begin(500);
+    const struct node_id dead = node_self(world_node(cluster_world(c), NODES - 1));
+    cluster_isolate(c, 3);
+    cluster_elapse_ms(c, 1000);
+    places_write(c, 1, "w");
+    store_mem_fail(world_disk(cluster_world(c), 2)->store, STORE_MEM_GET, RD_EIO, UINT64_MAX);
+    cluster_heal_all(c);
+    cluster_crash(c, NODES);
+    cluster_elapse_ms(c, 10000);
+    places_remove(c, 1, &dead, false);
+    cluster_elapse_ms(c, SOON_MS);
+    const uint64_t before = exchange_messages(c);
+    cluster_elapse_ms(c, 2 * SOON_MS);
+    cluster_expect_true(c, exchange_messages(c) - before < 6000, "they try about once a second");
+    cluster_stop(&c);
+}

@@ -62,3 +62,26 @@ void scenario_hint_slips_past_a_flush(struct cluster *c) {
     (void)cluster_release(f.c);
     expect_flushed(&f, op);
 }
+
+/* Each answer takes longer than the coordinator waits before it asks again. */
+void scenario_flush_beside_a_slow_fallback(struct cluster *c) {
+    assert(c == NULL);
+    struct flushing f = begin();
+    cluster_keep(f.c, f.fallback, f.home, WIRE_SCAN_ANSWER, 1);
+    struct op *op = flush(&f);
+    cluster_elapse_ms(f.c, 100);
+    cluster_lose(f.c, f.home, f.fallback, WIRE_SCAN, UINT32_MAX);
+    cluster_elapse_ms(f.c, 1400);
+    (void)cluster_release(f.c);
+    cluster_elapse_ms(f.c, 100);
+    cluster_expect_true(f.c, op->answered, "the first answer is used");
+    expect_flushed(&f, op);
+}
+
+void scenario_flush_beside_a_failing_fallback(struct cluster *c) {
+    assert(c == NULL);
+    struct flushing f = begin();
+    store_mem_fail(world_disk(cluster_world(f.c), f.fallback - 1)->store, STORE_MEM_SCAN, RD_EIO,
+                   1);
+    expect_flushed(&f, flush(&f));
+}

@@ -109,3 +109,71 @@ void scenario_tombstone_is_not_synced(struct cluster *c) {
     cluster_expect_everywhere(c, "k", "");
     cluster_stop(&c);
 }
+
+/* Each of them would come back as a stranger, and the other would wait for it for ever. */
+void scenario_founder_loses_power(struct cluster *c) {
+    struct world_conf conf;
+    struct node_stats stats;
+    assert(c == NULL);
+    cluster_conf(&conf, 2);
+    conf.disk.sync_us = 60000000;
+    c = places_begin_with(&conf, 2);
+    const struct node_id before = node_self(world_node(cluster_world(c), 0));
+    lose_power(c, 1);
+    const struct node_id after = node_self(world_node(cluster_world(c), 0));
+    cluster_expect_true(c, node_id_compare(&before, &after) == 0, "it has kept its id");
+    cluster_set(c, 1, "k", "v");
+    cluster_isolate(c, 2);
+    lose_power(c, 2);
+    node_stats(world_node(cluster_world(c), 1), &stats);
+    cluster_expect_true(c, stats.born, "it knows its cluster");
+    cluster_stop(&c);
+}
+
+/* Only the giver has said that the partitions are n2's, and it may never come back. */
+void scenario_news_outlast_the_power(struct cluster *c) {
+    assert(c == NULL);
+    c = places_begin_single(2, 2);
+    cluster_crash(c, 2);
+    restart_lazy(c, 2);
+    cluster_elapse_ms(c, 3000);
+    places_leave(c, 1);
+    places_await(c, 1, MEMBER_REMOVED);
+    cluster_elapse_ms(c, 200);
+    cluster_crash(c, 1);
+    lose_power(c, 2);
+    cluster_expect_true(c, places_held(c, 2, 2) == PLACES_FEW_PARTITIONS, "it has them all");
+    cluster_stop(&c);
+}
+
+/* n3 is filled and has synced. Then n2 gets a hint's delivery, passes it on, and hands over. */
+void scenario_hint_follows_a_handover(struct cluster *c) {
+    assert(c == NULL);
+    c = places_begin_single(3, 2);
+    cluster_crash(c, 2);
+    cluster_elapse_ms(c, 3000);
+    places_write(c, 1, "v");
+    cluster_lose(c, 1, 2, WIRE_WRITE, UINT32_MAX);
+    cluster_restart(c, 2);
+    cluster_elapse_ms(c, 1000);
+    cluster_keep(c, 2, 3, WIRE_NODES_ANSWER, 1);
+    restart_lazy(c, 3);
+    cluster_elapse_ms(c, 2000);
+    (void)cluster_release(c);
+    cluster_lose(c, 1, 2, WIRE_WRITE, UINT32_MAX);
+    cluster_lose(c, 3, 2, WIRE_TRANSFER, UINT32_MAX);
+    cluster_elapse_ms(c, 2000);
+    (void)cluster_release(c);
+    cluster_keep(c, 3, 2, WIRE_TRANSFER, UINT32_MAX);
+    cluster_elapse_ms(c, 4000);
+    const uint32_t held = places_held(c, 2, 2);
+    (void)cluster_release(c);
+    places_keep_news_from(c, 3);
+    cluster_elapse_ms(c, 300);
+    cluster_expect_true(c, places_held(c, 2, 2) < held, "n2 has handed over");
+    lose_power(c, 3);
+    (void)cluster_release(c);
+    cluster_elapse_ms(c, 5000);
+    places_expect(c, 1, "v");
+    cluster_stop(&c);
+}

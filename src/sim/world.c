@@ -13,6 +13,7 @@
 #include "replication/requests/op_scan.h"
 #include "sim/machine.h"
 #include "sim/mem.h"
+#include "sim/outages.h"
 
 /* ---- birth ----------------------------------------------------------------------------------- */
 
@@ -410,6 +411,10 @@ uint32_t world_nodes(const struct world *world) {
     return world->conf.nodes;
 }
 
+void world_discount_outages(struct world *world) {
+    outages_discount(&world->history, world->conf.node.w);
+}
+
 const struct history *world_history(const struct world *world) {
     return &world->history;
 }
@@ -422,6 +427,9 @@ void world_stats(const struct world *world, struct node_stats *out) {
     *out = world->ended;
     for (uint32_t i = 0; i < world->conf.nodes; i++) {
         if (world->machines[i].node != NULL) {
+            struct node_stats now;
+            node_stats(world->machines[i].node, &now);
+            out->hints_pending += now.hints_pending;
             machine_add_stats(out, world->machines[i].node);
         }
     }

@@ -99,6 +99,9 @@ struct op *world_ask(struct world *world, const struct op *request);
 /* All that was asked. Borrowed. */
 const struct history *world_history(const struct world *world);
 
+/* Applies outages_discount to the history. */
+void world_discount_outages(struct world *world);
+
 /* When the machine last began to run: its start, or the end of its last pause. */
 uint64_t world_resumed_us(const struct world *world, uint32_t node);
 
