@@ -3,42 +3,11 @@ import os
 from pathlib import Path
 from typing import NamedTuple
 
-from disk import CACHE_MB, KEY_BYTES, folder_bytes
-from kinds import ELEMENTS, KINDS, NUMBER, VALUE, filling
+from disk import CACHE_MB, folder_bytes
 from measure import Table, alternate, load
 from servers import Bench, Group, is_kvrocks, settle
+from shapes import SHAPES, Options, Shape, key_count
 from speed import Measure, asker, fastest
-
-Options = dict[str, object]
-SHORT_BYTES, LONG_BYTES = 200, 10_000
-
-
-class Shape(NamedTuple):
-    """One kind of data: the bytes of a key, and the options of bench/load that fill, read and write it."""
-    key_bytes: int
-    fills: Options
-    tests: dict[str, Options]
-    directives: tuple[str, ...] = ()
-
-
-def strings(value_bytes: int, values: str) -> Shape:
-    size: Options = {"value_bytes": value_bytes, "values": values}
-    return Shape(KEY_BYTES + value_bytes, size, {"GET": {**size, "reads": 1}, "SET": size},
-                 ("--storage-compression", "lz4") if values == "json" else ())
-
-
-def with_random_values(command: str) -> Options:
-    return {"command": command.replace(VALUE, "__value__"), "value_bytes": len(VALUE), "elements": ELEMENTS}
-
-
-def hashes() -> Shape:
-    kind = KINDS["hash"]
-    return Shape(KEY_BYTES + ELEMENTS * (len(NUMBER) + len(VALUE)), with_random_values(filling(kind)),
-                 {name.upper(): with_random_values(kind.commands[name]) for name in ("hget", "hset")})
-
-
-SHAPES = {"short": strings(SHORT_BYTES, "random"), "long": strings(LONG_BYTES, "random"), "hashes": hashes(),
-          "short_json": strings(SHORT_BYTES, "json"), "long_json": strings(LONG_BYTES, "json")}
 
 
 def peers(bench: Bench) -> list[Group]:
@@ -95,9 +64,9 @@ def add_fillings(table: Table, name: str, fillings: list[Filling], data_bytes: i
 
 def beyond(bench: Bench, table: Table) -> None:
     o = bench.options
-    for name in o.shapes:
+    for name in o.shapes or SHAPES:
         shape = SHAPES[name]
-        keys = o.disk_keys * (KEY_BYTES + SHORT_BYTES) // shape.key_bytes
+        keys = key_count(shape, o.disk_keys)
         table.heading("beyond", f"{name}: {keys} keys of {shape.key_bytes} bytes, {CACHE_MB} MB of cache, everysec")
         ours, others = bench.node("everysec", "--cache-size", f"{CACHE_MB}mb", *shape.directives), peers(bench)
         add_fillings(table, name, [fill(bench, group, keys, shape) for group in [ours, *others]], keys * shape.key_bytes)

@@ -5,8 +5,8 @@ from typing import NamedTuple
 
 from measure import Table, load
 from servers import Bench, Group, settle
+from shapes import SHAPES, Shape, key_count, strings
 
-KEY_BYTES = 16  # as bench/load makes them
 CACHE_MB = 32
 IDLE_S = 35  # a node returns spare room after 30 s without writes
 TARGET = 1.5  # bytes on disk for each byte of keys and values
@@ -32,12 +32,12 @@ def folder_bytes(folder: str) -> tuple[int, int]:
     return taken, length
 
 
-def usage(bench: Bench, groups: list[Group], keys: int, value_bytes: int) -> list[Usage]:
+def usage(bench: Bench, groups: list[Group], keys: int, shape: Shape) -> list[Usage]:
     """Writes each key once to each server, then leaves them all idle."""
-    data = keys * (KEY_BYTES + value_bytes)
+    data = keys * shape.key_bytes
     loaded = []
     for group in groups:
-        load(bench, group.addresses(), keys=keys, value_bytes=value_bytes, fill=True, requests=0)
+        load(bench, group.addresses(), keys=keys, fill=True, requests=0, **shape.fills)
         loaded.append(folder_bytes(group.servers[0].folder)[0])
     time.sleep(IDLE_S)
     results = []
@@ -49,17 +49,23 @@ def usage(bench: Bench, groups: list[Group], keys: int, value_bytes: int) -> lis
     return results
 
 
-def disk(bench: Bench, table: Table) -> None:
-    o = bench.options
-    table.heading("disk", f"{o.disk_keys} keys of {KEY_BYTES} bytes with values of {o.disk_value_bytes}; "
-                  "bytes for each byte of keys and values")
-    groups = [bench.node("everysec", "--cache-size", f"{CACHE_MB}mb")] + bench.peers("everysec")
-    ours, *others = usage(bench, groups, o.disk_keys, o.disk_value_bytes)
-    table.add("on disk, idle, and its limit", ours.idle, TARGET, [ours.idle / TARGET], 1.0, most=True)
+def compare(bench: Bench, table: Table, name: str, keys: int, shape: Shape) -> None:
+    table.heading("disk", f"{name}: {keys} keys of {shape.key_bytes} bytes; bytes for each byte of keys and values")
+    groups = [bench.node("everysec", "--cache-size", f"{CACHE_MB}mb", *shape.directives)] + bench.peers("everysec")
+    ours, *others = usage(bench, groups, keys, shape)
+    table.add(f"{name} on disk, idle, and its limit", ours.idle, TARGET, [ours.idle / TARGET], 1.0, most=True)
     for peer, theirs in zip(groups[1:], others, strict=True):
         for what, a, b, target in zip(("on disk after the last write", "on disk, idle", "length of the files, idle", "written"),
                                       ours, theirs, (None, None, None, 1.0), strict=True):
-            table.add(what, a, b, [a / b], target, note=peer.name, most=True)
+            table.add(f"{name} {what}", a, b, [a / b], target, note=peer.name, most=True)
     for group in groups:
         group.servers[0].kill()  # nobody needs what a clean stop would write
     bench.drop(*groups)
+
+
+def disk(bench: Bench, table: Table) -> None:
+    o = bench.options
+    for name in o.shapes:
+        compare(bench, table, name, key_count(SHAPES[name], o.disk_keys), SHAPES[name])
+    if not o.shapes:
+        compare(bench, table, "strings", o.disk_keys, strings(o.disk_value_bytes, "random"))
