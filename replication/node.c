@@ -386,18 +386,25 @@ static bool is_data_owed(const struct node *node) {
            member_is_filling(&node->members.items[MEMBER_SELF]);
 }
 
+/* After a failed sync only a commit makes the store try again, and an idle node would make none. */
+static void send_synced_answers(struct node *node) {
+    if (synced_answers_are_due(&node->synced_answers, node->core.now.mono_us) &&
+        !synced_answers_send(&node->synced_answers, &node->peers))
+        node->identity.dirty = true;
+}
+
 static void on_timer(struct node *node) {
     uint64_t now = node->core.now.mono_us;
     if (node->compares.due_us <= now)
         op_compare_tick(&node->compares);
     requests_tick(&node->co);
-    if (synced_answers_are_due(&node->synced_answers, now))
-        synced_answers_send(&node->synced_answers, &node->peers);
+    send_synced_answers(node);
     if (node->co.parked > 0)
         node->co.parked = requests_parked(&node->co);
     if (node->next_tick_us <= now && node_is_stuck(node)) {
         node->next_tick_us = now + PEERS_TICK_US; /* the turn's end looks at the disk again */
         claim_tick(&node->claim);
+        node_tell_removed(node);
     }
     if (node->next_tick_us <= now && node->identity.durable) {
         budget_set_rate(&node->budget, node->core.conf.handoff_rate);
@@ -560,11 +567,12 @@ static void on_turn_end(struct node *node) {
     node_flush_time(node, identity);
     batch.leaves = scrub_flush(&node->scrub) > 0;
     batch.birth_syncs = batch.birth && node->birth.row_durable < node->birth.row_to_sync;
-    /* The first batch has the identity, so what the last process has left unsynced is synced too. */
-    batch.sync = batch.identity || batch.birth_syncs || syncs_wanted(&node->co.syncs);
+    batch.sync = (batch.identity && identity_needs_sync(&node->identity)) || batch.birth_syncs ||
+                 syncs_wanted(&node->co.syncs);
     if (batch.sync)
         syncs_flush(&node->co.syncs);
-    else if (rows == 0 && !batch.birth && !batch.users && !batch.leaves && !probe)
+    else if (rows == 0 && !batch.identity && !batch.birth && !batch.users && !batch.leaves &&
+             !probe)
         return;
     node->next_batch = core->flushed = batch.token;
     node->batch = batch;
@@ -598,11 +606,8 @@ static void on_stored(struct node *node, uint64_t token, enum rd_err err, bool s
     node->batch = (struct open_batch){0};
     node->budget.commit_us = 0;
     node->core.stored = token;
-    if (batch.identity) {
-        node->identity.durable = node->identity.durable || synced;
-        node->identity.stored = synced && !node->identity.dirty;
-        node->identity.dirty = node->identity.dirty || !synced;
-    }
+    if (batch.identity)
+        identity_stored(&node->identity, err == RD_OK, synced);
     if (batch.birth)
         birth_stored(&node->birth, batch.birth_row, err == RD_OK && (synced || !batch.birth_syncs));
     if (batch.leaves)
@@ -667,8 +672,7 @@ static void on_other_event(struct node *node, const struct event *event) {
         break;
     case EV_TURN_END:
         ask_and_settle(node);
-        if (synced_answers_are_due(&node->synced_answers, node->core.now.mono_us))
-            synced_answers_send(&node->synced_answers, &node->peers);
+        send_synced_answers(node);
         on_turn_end(node);
         break;
     case EV_LINK_UP:

@@ -225,8 +225,9 @@ bool node_is_down(const struct node *node, uint16_t member, char why[REPLACE_REA
         snprintf(why, REPLACE_REASON_BYTES, "node %.8s has already replaced node %.8s", other, hex);
     else if (member == MEMBER_SELF)
         snprintf(why, REPLACE_REASON_BYTES, "node %.8s is the node that you are asking", hex);
-    else if (!peers_reachable(&node->peers, member) && member < node->peers.peer_count &&
-             node->peers.peers[member].watch.state != WATCH_DOWN)
+    else if (!peers_reachable(&node->peers, member) &&
+             (member >= node->peers.peer_count ||
+              node->peers.peers[member].watch.state != WATCH_DOWN))
         snprintf(why, REPLACE_REASON_BYTES,
                  "node %.8s may be alive: it counts as down after %u ms without a sign of life",
                  hex, node->core.conf.failure_timeout_ms);

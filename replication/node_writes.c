@@ -20,6 +20,7 @@ void node_answer_write(struct node *node, const struct asker *asker, enum rd_err
     struct blob *bytes = NULL;
     struct wire_msg msg = {.kind = WIRE_WRITE_ANSWER};
     if (question_origin(asker->id) == QUESTION_MIRROR && err == RD_OK &&
+        peers_protocol(&node->peers, asker->member) >= WIRE_SYNC_SINCE &&
         !transfer_will_sync(&node->transfer, asker->partition)) {
         const struct synced_answer answer = {
             .kind = msg.kind, .member = asker->member, .id = asker->id};

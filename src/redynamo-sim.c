@@ -16,7 +16,7 @@
 static const char usage[] =
     "usage: redynamo-sim fuzz --seeds A:B [--jobs J] [--twice] [--trace]\n"
     "                         [--beyond | --tight | --together | --reaping | --members |\n"
-    "                          --counting | --conditional | --unsynced]\n"
+    "                          --counting | --conditional | --churn | --unsynced]\n"
     "       redynamo-sim scenario NAME|all|list\n"
     "       redynamo-sim experiment NAME|all|list [--seed S] [--seeds K] [--out DIR]\n"
     "       redynamo-sim --help | --version\n";
@@ -58,7 +58,7 @@ static bool seeds(const char *text, uint64_t *first, uint64_t *last) {
 static const char *mode_option(enum plan_mode mode) {
     static const char *const options[] = {
         "",           " --beyond",   " --tight",       " --together", " --reaping",
-        " --members", " --counting", " --conditional", " --unsynced"};
+        " --members", " --counting", " --conditional", " --churn",    " --unsynced"};
     return options[mode];
 }
 

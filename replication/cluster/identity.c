@@ -58,7 +58,8 @@ bool identity_flush(struct identity *identity, struct core *core) {
     if (identity->aged_ms == 0)
         identity->aged_ms = core->now.wall_us / 1000;
     memcpy(row, core->self.bytes, NODE_ID_BYTES);
-    bytes_put_u64(row + NODE_ID_BYTES, most(core->generation, identity->reserved));
+    identity->flushed = most(core->generation, identity->reserved);
+    bytes_put_u64(row + NODE_ID_BYTES, identity->flushed);
     bytes_put_u64(row + NODE_ID_BYTES + 8, core->actors.incarnation);
     memcpy(row + NODE_ID_BYTES + 16, identity->birth_key, CONTEXT_KEY_BYTES);
     bytes_put_u64(row + OLD_BYTES, identity->aged_ms);
@@ -75,12 +76,21 @@ bool identity_flush(struct identity *identity, struct core *core) {
     return true;
 }
 
+void identity_stored(struct identity *identity, bool committed, bool synced) {
+    if (synced)
+        identity->synced = identity->flushed;
+    const bool ok = committed && !identity_needs_sync(identity);
+    identity->durable |= ok;
+    identity->stored = ok && !identity->dirty;
+    identity->dirty |= !ok;
+}
+
 bool identity_reserve(struct identity *identity, uint64_t generation) {
     if (generation > identity->reserved) {
         identity->reserved = generation;
         identity->dirty = true;
     }
-    return identity->stored && !identity->dirty;
+    return identity->synced >= generation;
 }
 
 /* ---- the age --------------------------------------------------------------------------------------- */

@@ -28,6 +28,7 @@ struct identity {
     uint64_t tick_us;                     /* when this process has aged it last, or began */
     uint8_t birth_key[CONTEXT_KEY_BYTES]; /* the seal key it brings to a cluster it founds */
     uint64_t reserved;                    /* the row has no lower generation than this */
+    uint64_t flushed, synced;             /* the generations of the last rows that were */
     bool dirty, durable;
     bool stored; /* the row as it was written last */
 };
@@ -39,6 +40,15 @@ enum rd_err identity_init(struct identity *identity, struct core *core, const st
 
 /* Emits the row as part of a batch. False: no memory. */
 bool identity_flush(struct identity *identity, struct core *core);
+
+/* True if that row has a new generation, so that its batch has to be synced in every mode. The
+ * first one of a process has, which also syncs what the last process has left. */
+static inline bool identity_needs_sync(const struct identity *identity) {
+    return identity->flushed != identity->synced;
+}
+
+/* That batch has ended. If it has failed, the row is dirty again. */
+void identity_stored(struct identity *identity, bool committed, bool synced);
 
 /* True if the disk has that generation or a higher one. Else sees to it. */
 bool identity_reserve(struct identity *identity, uint64_t generation);

@@ -174,8 +174,8 @@ bool layout_has_promises(const struct layout *layout) {
 
 void layout_give(struct layout *layout, uint32_t place) {
     const struct layout_place *at = &layout->places[place];
-    assert(at->promised);
-    set_place(layout, place, at->version + 1, at->next);
+    if (at->promised)
+        set_place(layout, place, at->version + 1, at->next);
 }
 
 /* ---- packed ---------------------------------------------------------------------------------------- */

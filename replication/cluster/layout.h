@@ -76,7 +76,8 @@ bool layout_holder(const struct layout *layout, uint32_t place, const struct nod
 uint32_t layout_moved_at(const struct layout *layout, uint32_t first, uint32_t count);
 
 /* Notes that `place`, of `place_count` in all, is to go to `next` (NULL: to nobody). It is packed for the disk as if it had, and layout_give does it. Error:
- * RD_ENOMEM, RD_ETOOBIG. */
+ * RD_ENOMEM, RD_ETOOBIG. A merge that changes the place voids the promise: a dead holder had given
+ * it away already. */
 enum rd_err layout_promise(struct layout *layout, uint32_t place, uint32_t place_count,
                            const struct node_id *next);
 void layout_give(struct layout *layout, uint32_t place);

@@ -4,11 +4,13 @@
 #include <string.h>
 
 #define AT_ONCE 1
-#define POLL_US 2000 /* a client may be waiting at the peer */
+#define PATIENCE_US 5000000 /* no peer waits longer */
+#define POLL_US 2000        /* a client may be waiting at the peer */
 
 void synced_answers_free(struct synced_answers *answers) {
     buf_free(&answers->syncing);
     buf_free(&answers->later);
+    *answers = (struct synced_answers){0};
 }
 
 void synced_answers_add(struct synced_answers *answers, const struct synced_answer *answer) {
@@ -32,13 +34,18 @@ static void say_all(const struct buf *all, struct peers *peers) {
     }
 }
 
-void synced_answers_send(struct synced_answers *answers, struct peers *peers) {
+bool synced_answers_send(struct synced_answers *answers, struct peers *peers) {
+    const uint64_t now_us = peers->core->now.mono_us;
     while (buf_len(&answers->syncing) == 0 || core_is_synced(peers->core, &answers->ticket)) {
         say_all(&answers->syncing, peers);
         buf_free(&answers->syncing);
-        *answers = (struct synced_answers){.syncing = answers->later};
+        *answers = (struct synced_answers){.syncing = answers->later, .asked_us = now_us};
         if (buf_len(&answers->syncing) == 0)
-            return;
+            return true;
     }
-    answers->due_us = peers->core->now.mono_us + POLL_US;
+    answers->due_us = now_us + POLL_US;
+    if (now_us < answers->asked_us + PATIENCE_US)
+        return true;
+    synced_answers_free(answers);
+    return false;
 }

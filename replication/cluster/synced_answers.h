@@ -21,6 +21,7 @@ struct synced_answers {
     struct buf syncing; /* of struct synced_answer: they wait for `ticket` */
     struct buf later;   /* they have come since that was taken */
     uint64_t ticket;    /* of core_is_synced */
+    uint64_t asked_us;  /* when that was taken */
     uint64_t due_us;    /* when synced_answers_send is to be called; 0: it need not be */
 };
 
@@ -30,8 +31,9 @@ void synced_answers_free(struct synced_answers *answers);
 /* Keeps a copy of `answer`. */
 void synced_answers_add(struct synced_answers *answers, const struct synced_answer *answer);
 
-/* Sends those whose sync has ended, and asks for the next one. */
-void synced_answers_send(struct synced_answers *answers, struct peers *peers);
+/* Sends those whose sync has ended, and asks for the next one. False: it has taken so long
+ * that all were dropped. */
+bool synced_answers_send(struct synced_answers *answers, struct peers *peers);
 
 /* True if it is time for that. */
 static inline bool synced_answers_are_due(const struct synced_answers *answers, uint64_t now_us) {

@@ -40,6 +40,13 @@ uint16_t estate_heir(const struct members *members, const uint16_t *homes, size_
 /* True if this node has all that an estate among the homes of `partition` stood for. Else sees to it that it gets that. */
 bool estates_covered(struct estates *estates, uint16_t partition);
 
+/* For a leaving node whose place is to end: true if all other homes are online, and have been given
+ * what this node has. Else sees to that. A write may rest on this node and its taker alone. */
+bool estates_all_covered(struct estates *estates, uint16_t partition);
+
+/* For both of these only exchanges count that begin from now on. */
+void estates_compare_anew(struct estates *estates);
+
 /* Estates of which nothing is left are members no more: to be called now and then. */
 void estates_close(struct estates *estates);
 

@@ -122,6 +122,11 @@ bool replace_may(const struct replace *replace, uint16_t gone, enum replace_for 
         snprintf(reason, REPLACE_REASON_BYTES, "node %.8s itself is still connected", hex);
         return false;
     }
+    if (by == REPLACE_BY_EMPTY && member->vnodes == 0 && member->came == 0) {
+        snprintf(reason, REPLACE_REASON_BYTES,
+                 "node %.8s had only begun to join: remove it, and let the new node join", hex);
+        return false;
+    }
     /* Nobody who was ever a member is forgotten. With one name too many no node could say any more who holds which place, not even after a restart. */
     if (replace->members->count >= REPLACE_MOST_NAMES) {
         snprintf(reason, REPLACE_REASON_BYTES, "the cluster's list of replaced members is full");

@@ -220,11 +220,14 @@ static void lose_taker(struct transfer *transfer, uint16_t partition) {
 
 static bool may_give(struct transfer *transfer, uint16_t partition, uint16_t member) {
     const struct members *members = transfer->members;
+    uint16_t wanted[PREFLIST_MAX_N];
     struct passage passage;
     return transfer->core->store_err == RD_OK && transfer->placement->complete &&
            !member_is_filling(&members->items[MEMBER_SELF]) &&
            !member_is_filling(&members->items[member]) &&
            find_passage(transfer, partition, member, &passage) && passage.giver == MEMBER_SELF &&
+           (!passage.ends || placement_wanted(transfer->placement, partition, wanted) == 1 ||
+            estates_all_covered(&transfer->estates, partition)) &&
            (passage.holder == MEMBER_NONE || !estate_is(members, passage.holder) ||
             estates_covered(&transfer->estates, partition));
 }
@@ -421,6 +424,8 @@ static bool has_got(const struct transfer *transfer, uint16_t partition) {
     struct passage passage;
     if (passing->taking != TAKING_READY)
         return !find_passage(transfer, partition, MEMBER_SELF, &passage) || passage.giver != giver;
+    if (certificate_is_gone(&transfer->birth->certificate, &transfer->members->items[giver].id))
+        return true; /* it will never say; whoever has its place now is asked anew */
     size_t count = placement_homes(transfer->placement, partition, homes);
     return preflist_contains(homes, count, MEMBER_SELF) &&
            !(passing->ends && preflist_contains(homes, count, giver));
@@ -431,6 +436,17 @@ static void say_taking(struct transfer *transfer) {
     const struct node_id *self = &transfer->core->self;
     if (layout_status(&transfer->birth->certificate.layout, self) == LAYOUT_JOINING)
         (void)birth_raise(transfer->birth, self, LAYOUT_TAKING);
+}
+
+/* Syncs what the filling has brought, and then what has been mirrored meanwhile. */
+static bool has_synced(const struct transfer *transfer, struct passing *passing) {
+    if (!passing->is_last_sync) {
+        if (!core_is_synced(transfer->core, &passing->sync))
+            return false;
+        passing->is_last_sync = true;
+        passing->sync = 0;
+    }
+    return core_is_synced(transfer->core, &passing->sync);
 }
 
 /* One step of a place that this node gets. */
@@ -447,7 +463,7 @@ static void take_on(struct transfer *transfer, uint16_t partition, struct outbox
             exchange_ask(transfer->exchange, member);
             return;
         }
-        if (!core_is_synced(transfer->core, &passing->sync))
+        if (!has_synced(transfer, passing))
             return;
         passing->taking = TAKING_READY;
         again = true;
@@ -607,6 +623,7 @@ static void hear(struct transfer *transfer, uint16_t member, uint16_t partition,
             break;
         passing->taking = TAKING_OPEN;
         passing->sync = 0;
+        passing->is_last_sync = false;
         passing->taken = exchange_begun(transfer->exchange, member) + 1;
         passing->their_number = msg->transfer.number;
         exchange_ask(transfer->exchange, member);

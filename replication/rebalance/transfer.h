@@ -54,8 +54,9 @@ struct passing {        /* by partition */
     uint64_t
         taken; /* OPEN: the number of the exchange that fills it; else: when it was last spoken of, in us */
     uint64_t their_number;
-    uint64_t sync;    /* OPEN: the ticket of core_is_synced, once it is filled */
-    uint64_t rest_us; /* it was refused: not to be asked for before */
+    uint64_t sync;     /* OPEN: the ticket of core_is_synced, once it is filled */
+    bool is_last_sync; /* OPEN: that is the second one, which is short. Writes wait for it */
+    uint64_t rest_us;  /* it was refused: not to be asked for before */
 };
 
 struct transfer {
@@ -122,7 +123,7 @@ static inline bool transfer_will_sync(const struct transfer *transfer, uint16_t 
         return false;
     const struct passing *passing = &transfer->passing[partition];
     return passing->taking == TAKING_ASKED ||
-           (passing->taking == TAKING_OPEN && passing->sync == 0);
+           (passing->taking == TAKING_OPEN && !passing->is_last_sync);
 }
 
 /* How many places are still to come to this node or to leave it. */

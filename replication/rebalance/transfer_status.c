@@ -100,10 +100,12 @@ static void go_on_leaving(struct transfer *transfer) {
 static void change_status(struct transfer *transfer) {
     const struct node_id *self = &transfer->core->self;
     enum layout_status status = own_status(transfer);
-    if (transfer->leaves && status < LAYOUT_LEAVING)
+    if (transfer->leaves && status < LAYOUT_LEAVING) {
+        estates_compare_anew(&transfer->estates);
         (void)birth_raise(transfer->birth, self, LAYOUT_LEAVING);
+    }
     if ((status == LAYOUT_JOINING || status == LAYOUT_TAKING) &&
-        transfer->looked == transfer->placement->version)
+        transfer->looked == transfer->placement->version && transfer->mirror.taking == 0)
         (void)birth_raise(transfer->birth, self, LAYOUT_MEMBER);
     if (status == LAYOUT_LEAVING)
         go_on_leaving(transfer);

@@ -137,7 +137,7 @@ static bool is_under_way(const struct scan_jobs *jobs, const struct scan_order_f
 
 enum rd_err scan_jobs_start(struct scan_jobs *jobs, const struct scan_order_for *order) {
     uint32_t i = 0;
-    if (order->place != 0 && is_under_way(jobs, order))
+    if ((order->place != 0 || order->hints) && is_under_way(jobs, order))
         return RD_OK;
     if (jobs->used + jobs->answer_count >= SCAN_JOBS)
         return RD_EOVERLOADED;

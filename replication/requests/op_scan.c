@@ -461,10 +461,12 @@ void op_scan_answer(struct coordinator *co, struct request *request, struct scan
     }
     const bool may_pass =
         answer->err == RD_EIO || answer->err == RD_EOVERLOADED || answer->err == RD_ENOMEM;
-    if (op->flush && source->hints && may_pass)
+    if (op->flush && source->hints && may_pass) {
+        source->err = answer->err;
         return; /* nobody else has its hints: op_scan_hedge asks it again */
+    }
     if (answer->err != RD_OK || !is_sound(co, op, answer)) {
-        set_bit(op->failed, answer->member);
+        scan_wave_leave_out(op, source);
         next_wave(co, request);
         return;
     }
@@ -561,6 +563,12 @@ void op_scan_expired(struct coordinator *co, struct request *request) {
         op_flush_expired(co, request);
         return;
     }
+    for (uint32_t i = 0; i < op->source_count; i++)
+        if (!op->sources[i].answered && op->sources[i].err != RD_OK) {
+            coordinator_fail(co, request, RD_ENOQUORUM, "a member cannot list its hints: %s",
+                             rd_err_text(op->sources[i].err));
+            return;
+        }
     blame(co, op, true);
     if (!op->flush && has_moved(op)) {
         op_scan_finish(co, request);

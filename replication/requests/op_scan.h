@@ -43,6 +43,7 @@ struct scan_source {
     bool have; /* there is an entry at hand */
     uint16_t slot;
     struct scan_entry entry;
+    enum rd_err err; /* why it has not listed its hints for a flush so far */
 };
 
 #define SCAN_CUT_ROWS 256      /* of one slot in a page, before it is cut */
@@ -69,8 +70,9 @@ struct op_scan {
     bool tombstones;
     struct scan_source *sources; /* owned */
     uint32_t source_count, source_cap, awaited;
-    uint8_t failed[RING_MAX_MEMBERS / 8]; /* bit by member: it said no; not asked again */
-    uint8_t silent[RING_MAX_MEMBERS / 8]; /* the same: it let this request wait; asked last */
+    uint8_t failed[RING_MAX_MEMBERS / 8];       /* bit by member: it said no; not asked again */
+    uint8_t silent[RING_MAX_MEMBERS / 8];       /* the same: it let this request wait; asked last */
+    uint8_t failed_hints[RING_MAX_MEMBERS / 8]; /* as `failed`, of a question for its hints */
     uint64_t asked_us;
     uint64_t locate_until_us; /* LOCATING: when it is given up */
     uint32_t stand_ins;       /* fallbacks among the R nodes of some partition, at most */

@@ -155,7 +155,8 @@ static void fail_quorum(struct coordinator *co, struct request *request, uint32_
 static enum rd_err choose_hints(struct coordinator *co, struct op_scan *op, struct chosen *chosen) {
     enum rd_err err = RD_OK;
     for (uint16_t i = 0; err == RD_OK && i < co->members->count; i++)
-        if (!has_bit(chosen->hints, i) && can_ask(co, op, i) && coordinator_healthy(co, i))
+        if (!has_bit(chosen->hints, i) && !has_bit(op->failed_hints, i) &&
+            coordinator_can_ask(co, i) && coordinator_healthy(co, i))
             err = add_source(op, i, true, chosen);
     return err;
 }
@@ -226,7 +227,8 @@ static bool ask_self(struct coordinator *co, const struct request *request, bool
                                          .tombstones = op->tombstones,
                                          .hints = hints,
                                          .place = op->place};
-    return scan_jobs_start(co->scan_jobs, &order) == RD_OK;
+    /* A flush needs these hints: op_scan_hedge asks again. */
+    return scan_jobs_start(co->scan_jobs, &order) == RD_OK || (op->flush && hints);
 }
 
 static bool ask(struct coordinator *co, const struct request *request,
@@ -249,6 +251,12 @@ static bool ask(struct coordinator *co, const struct request *request,
     return peers_say(co->peers, source->member, &msg);
 }
 
+void scan_wave_leave_out(struct op_scan *op, const struct scan_source *source) {
+    set_bit(op->failed, source->member);
+    if (source->hints)
+        set_bit(op->failed_hints, source->member);
+}
+
 bool scan_wave_awaits_hints(const struct op_scan *op) {
     for (uint32_t i = 0; op->flush && i < op->source_count; i++)
         if (op->sources[i].hints && !op->sources[i].answered)
@@ -264,7 +272,7 @@ bool scan_wave_ask(struct coordinator *co, struct request *request) {
         if (op->sources[i].answered || (only_hints && !op->sources[i].hints) ||
             ask(co, request, &op->sources[i]))
             continue;
-        set_bit(op->failed, op->sources[i].member);
+        scan_wave_leave_out(op, &op->sources[i]);
         all = false;
     }
     return all;

@@ -16,6 +16,7 @@
 struct coordinator;
 struct op_scan;
 struct request;
+struct scan_source;
 
 /* Forgets all sources and what they have listed. */
 void scan_wave_forget(struct op_scan *op);
@@ -33,5 +34,8 @@ uint64_t scan_wave_word(const struct op_scan *op, bool hints);
 /* True while a flush has asked only for hints. The homes come afterwards: a hint that is delivered
  * in between would else be found at neither end. */
 bool scan_wave_awaits_hints(const struct op_scan *op);
+
+/* Later waves of this request do without that source. */
+void scan_wave_leave_out(struct op_scan *op, const struct scan_source *source);
 
 #endif

@@ -63,3 +63,25 @@ void faults_split(struct faults *faults, uint32_t side, uint32_t bridge, bool he
 void faults_isolate(struct faults *faults, uint32_t node, bool heals) {
     faults_split(faults, UINT32_C(1) << node, UINT32_MAX, heals);
 }
+
+bool faults_is_unborn(struct faults *faults, uint32_t i) {
+    const struct node *node = world_node(faults->world, i);
+    struct node_stats stats = {.born = true};
+    if (node == NULL) {
+        return (faults->fresh >> i & 1) != 0; /* as it was when it was last looked at */
+    }
+    if (!node_is_outdated(node)) {
+        node_stats(node, &stats);
+    }
+    faults->fresh &= ~(UINT32_C(1) << i);
+    faults->fresh |= (uint32_t)!stats.born << i;
+    return !stats.born;
+}
+
+bool faults_any_unborn(struct faults *faults) {
+    bool any = false;
+    for (uint32_t i = 0; i < world_nodes(faults->world); i++) {
+        any |= faults_is_unborn(faults, i);
+    }
+    return any;
+}

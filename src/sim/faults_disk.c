@@ -228,6 +228,11 @@ void faults_operate(struct faults *faults, uint32_t node) {
         faults->command[node] = NULL;
         return;
     }
+    if (last != NULL && last->answered && last->err == RD_EREFUSED &&
+        faults->plan->members_us > 0 && !faults_is_unborn(faults, node)) {
+        faults->removes |= UINT32_C(1)
+                           << node; /* the dead one had nothing, so it has just joined */
+    }
     if ((last == NULL || last->answered) && (faults->removes >> node & 1) != 0) {
         faults->command[node] = remove_dead(faults, node);
     } else if (last == NULL || last->answered) {
@@ -259,6 +264,8 @@ static void empty_wholly(struct faults *faults, uint32_t node) {
     uint32_t nodes = world_nodes(faults->world);
     note_filled(faults);
     if (faults->emptied != 0 || any_unmounted(faults) ||
+        (faults->plan->members_us > 0 &&
+         (world_state(faults->world, node) != NODE_RUNNING || faults_any_unborn(faults))) ||
         conf->w >= (conf->n < nodes ? conf->n : nodes)) {
         return;
     }
@@ -272,6 +279,7 @@ static void empty_wholly(struct faults *faults, uint32_t node) {
     note_losses(faults, node, &before);
     store_mem_image_free(&faults->backups[node]);
     faults->emptied |= UINT32_C(1) << node;
+    faults->fresh |= UINT32_C(1) << node;
     start_later(faults, node);
 }
 

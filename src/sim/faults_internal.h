@@ -68,6 +68,13 @@ void faults_last(struct faults *faults, const struct lasting *lasting, uint64_t 
 /* Cuts machine `node` off from all others (or heals that). */
 void faults_isolate(struct faults *faults, uint32_t node, bool heals);
 
+/* True if the machine is fresh and waits to be let in; it may stand still, or be off. */
+bool faults_is_unborn(struct faults *faults, uint32_t i);
+
+/* True if any is. Two that wait and cannot reach the cluster would found one of their own, as fresh
+ * nodes do when a seed stays away. */
+bool faults_any_unborn(struct faults *faults);
+
 /* Starts the machine if it is off. A start whose disk fails is tried again, as by a supervisor. */
 void faults_start_if_off(struct faults *faults, uint32_t node);
 

@@ -12,36 +12,12 @@ static bool is_now(const struct faults *faults, uint32_t node, enum member_statu
     return view.status == status;
 }
 
-/* True if the machine is fresh and waits to be let in; it may stand still, or be off. */
-static bool is_unborn(struct faults *faults, uint32_t i) {
-    const struct node *node = world_node(faults->world, i);
-    struct node_stats stats = {.born = true};
-    if (node == NULL) {
-        return (faults->fresh >> i & 1) != 0; /* as it was when it was last looked at */
-    }
-    if (!node_is_outdated(node)) {
-        node_stats(node, &stats);
-    }
-    faults->fresh &= ~(UINT32_C(1) << i);
-    faults->fresh |= (uint32_t)!stats.born << i;
-    return !stats.born;
-}
-
-/* Two machines that wait and cannot reach the cluster would found one of their own, as fresh nodes do when a seed stays away. */
-static bool any_unborn(struct faults *faults) {
-    bool any = false;
-    for (uint32_t i = 0; i < world_nodes(faults->world); i++) {
-        any |= is_unborn(faults, i);
-    }
-    return any;
-}
-
 /* A fresh machine all of whose seeds have left the cluster would wait for ever: its operator names others. */
 static void correct_seeds(struct faults *faults) {
     for (uint32_t i = 0; i < world_nodes(faults->world); i++) {
         struct node_conf *conf = world_node_conf(faults->world, i);
         uint32_t seeds = (UINT32_C(1) << conf->seed_count) - 1;
-        if (is_unborn(faults, i) && (seeds & ~faults->leaving) == 0) {
+        if (faults_is_unborn(faults, i) && (seeds & ~faults->leaving) == 0) {
             world_crash(faults->world, i, CRASH_PROCESS);
             conf->seed_count = world_nodes(faults->world);
             faults_start_if_off(faults, i);
@@ -53,7 +29,7 @@ void faults_update_seeds(struct faults *faults) {
     uint32_t moved = world_update_seeds(faults->world);
     for (uint32_t i = 0; moved != 0 && i < world_nodes(faults->world); i++) {
         uint32_t seeds = (UINT32_C(1) << world_node_conf(faults->world, i)->seed_count) - 1;
-        if ((seeds & ~moved & ~(UINT32_C(1) << i)) == 0 && is_unborn(faults, i)) {
+        if ((seeds & ~moved & ~(UINT32_C(1) << i)) == 0 && faults_is_unborn(faults, i)) {
             world_crash(faults->world, i, CRASH_PROCESS);
             faults_start_if_off(faults, i);
         }
@@ -70,7 +46,7 @@ static bool has_run(const struct faults *faults, uint32_t node) {
 static uint32_t count_staying(struct faults *faults, uint32_t leaver) {
     uint32_t staying = 0;
     for (uint32_t i = 0; i < world_nodes(faults->world); i++) {
-        staying += i != leaver && has_run(faults, i) && !is_unborn(faults, i);
+        staying += i != leaver && has_run(faults, i) && !faults_is_unborn(faults, i);
     }
     return staying;
 }
@@ -107,7 +83,7 @@ bool faults_rejoin(struct faults *faults) {
         bool anew =
             is_now(faults, i, MEMBER_REMOVED) || (world_state(faults->world, i) == NODE_RUNNING &&
                                                   node_is_outdated(world_node(faults->world, i)));
-        if (anew && any_unborn(faults)) { /* its turn comes */
+        if (anew && faults_any_unborn(faults)) { /* its turn comes */
             if (!faults->running) {
                 correct_seeds(faults);
             }
@@ -139,7 +115,7 @@ void faults_change_members(struct faults *faults) {
             break;
         }
     }
-    if (!has_run(faults, node)) {
+    if (!has_run(faults, node) && (faults->emptied == 0 || !faults_any_unborn(faults))) {
         faults->joined |= UINT32_C(1) << node;
         faults->fresh |= UINT32_C(1) << node;
         faults->joins++;

@@ -394,7 +394,22 @@ static void draw_all(struct plan *plan, uint64_t seed, enum plan_mode mode) {
     }
 }
 
-/* Disks sync each second, or far more seldom. No other fault destroys anything. */
+/* So many nodes that N stay when one leaves and another is lost. */
+static void lose_members(struct plan *plan) {
+    struct node_conf *node = &plan->world.node;
+    uint32_t others = 0;
+    node->n = 3;
+    node->r = node->w = 2;
+    plan->late = plan->seed % 3;
+    plan->world.nodes = 5 + plan->late;
+    plan->night = NIGHT_NONE;
+    for (int i = 0; i < FAULT_KINDS; i++) {
+        others += plan->fault_weights[i];
+    }
+    plan->fault_weights[FAULT_EMPTIED] = 1 + others / 4;
+}
+
+/* Disks sync each second, or far more seldom. */
 static void sync_seldom(struct plan *plan) {
     uint32_t others = 0;
     plan->world.disk.sync_us = plan->seed % 5 < 3 ? 1000000 : 10000000;
@@ -402,7 +417,7 @@ static void sync_seldom(struct plan *plan) {
     plan->world.mixed = plan->beyond = false; /* the old release does not sync on request */
     plan->level_from = 0;
     for (int i = 0; i < FAULT_KINDS; i++) {
-        plan->fault_weights[i] = i < PLAN_DESTROYING_FAULTS ? plan->fault_weights[i] : 0;
+        plan->fault_weights[i] = i < PLAN_BEYOND_FAULTS ? plan->fault_weights[i] : 0;
         others += plan->fault_weights[i];
     }
     plan->fault_weights[FAULT_POWER] += 1 + others / 4;
@@ -413,12 +428,15 @@ void plan_draw(struct plan *plan, uint64_t seed, enum plan_mode mode) {
     static const enum plan_mode unsynced[] = {PLAN_AS_DRAWN,   PLAN_MEMBERS,  PLAN_REAPING,
                                               PLAN_MEMBERS,    PLAN_COUNTING, PLAN_TIGHT,
                                               PLAN_CONDITIONAL};
-    if (mode != PLAN_UNSYNCED) {
+    if (mode == PLAN_UNSYNCED) {
+        draw_all(plan, seed, unsynced[seed % (sizeof unsynced / sizeof *unsynced)]);
+        sync_seldom(plan);
+    } else if (mode == PLAN_CHURN) {
+        draw_all(plan, seed, PLAN_MEMBERS);
+        lose_members(plan);
+    } else {
         draw_all(plan, seed, mode);
-        return;
     }
-    draw_all(plan, seed, unsynced[seed % (sizeof unsynced / sizeof *unsynced)]);
-    sync_seldom(plan);
 }
 
 void plan_text(const struct plan *plan, struct buf *out) {

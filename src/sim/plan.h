@@ -87,6 +87,7 @@ enum plan_mode {
     PLAN_MEMBERS,     /* nodes join and leave, whatever the seed says */
     PLAN_COUNTING,    /* counters are changed while nodes are parted, whatever the seed says */
     PLAN_CONDITIONAL, /* most turns send conditional writes, whatever the seed says */
+    PLAN_CHURN,       /* machines lose their disks for good while others join and leave */
     PLAN_UNSYNCED /* one of the others without `appendfsync always`, and the power fails often */
 };
 

@@ -435,6 +435,12 @@ void scenario_tombstone_is_not_synced(struct cluster *c);
 void scenario_founder_loses_power(struct cluster *c);
 void scenario_news_outlast_the_power(struct cluster *c);
 void scenario_hint_follows_a_handover(struct cluster *c);
+void scenario_time_needs_no_sync(struct cluster *c);
+void scenario_giver_dies_for_good(struct cluster *c);
+void scenario_joiner_dies_after_asking(struct cluster *c);
+void scenario_unknown_joiner_is_replaced(struct cluster *c);
+void scenario_leaver_has_the_second_copy(struct cluster *c);
+void scenario_remove_on_a_full_disk(struct cluster *c);
 
 /* scenario_handover.c */
 void scenario_promise_meets_leftovers(struct cluster *c);

@@ -1,5 +1,6 @@
 /* Scenarios: FLUSHALL while a hint is on its way to the home replica. */
 #include <assert.h>
+#include <string.h>
 
 #include "sim/scenario.h"
 #include "sim/scenario_places.h"
@@ -81,7 +82,12 @@ void scenario_flush_beside_a_slow_fallback(struct cluster *c) {
 void scenario_flush_beside_a_failing_fallback(struct cluster *c) {
     assert(c == NULL);
     struct flushing f = begin();
-    store_mem_fail(world_disk(cluster_world(f.c), f.fallback - 1)->store, STORE_MEM_SCAN, RD_EIO,
-                   1);
+    struct store *store = world_disk(cluster_world(f.c), f.fallback - 1)->store;
+    store_mem_fail(store, STORE_MEM_SCAN, RD_EIO, UINT64_MAX);
+    struct op *op = flush(&f);
+    cluster_elapse_ms(f.c, 5000);
+    cluster_expect_true(f.c, strstr(op->text, "cannot list its hints") != NULL,
+                        "it says why it fails");
+    store_mem_fail(store, STORE_MEM_SCAN, RD_EIO, 1);
     expect_flushed(&f, flush(&f));
 }

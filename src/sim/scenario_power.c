@@ -2,6 +2,7 @@
  * not cost anything that had long been safe on other disks. */
 #include <assert.h>
 
+#include "sim/mem.h"
 #include "sim/scenario.h"
 #include "sim/scenario_places.h"
 
@@ -175,5 +176,24 @@ void scenario_hint_follows_a_handover(struct cluster *c) {
     (void)cluster_release(c);
     cluster_elapse_ms(c, 5000);
     places_expect(c, 1, "v");
+    cluster_stop(&c);
+}
+
+/* The node keeps storing its time while keys expire. A sync for each would hold up its clients. */
+void scenario_time_needs_no_sync(struct cluster *c) {
+    assert(c == NULL);
+    c = places_begin_single(1, 1);
+    struct world *world = cluster_world(c);
+    struct store *store = world_disk(world, 0)->store;
+    struct op set = {.kind = CLIENT_WRITE, .key = mem_blob("k", 1), .value = mem_blob("v", 1)};
+    store_mem_set_fsync(store, STORE_FSYNC_NO);
+    for (unsigned writes = 1; writes <= 5; writes++) {
+        set.expires_ms = world_instant(world, 0).wall_us / 1000 + 500;
+        cluster_expect_outcome(c, cluster_ask(c, &set), RD_OK);
+        cluster_elapse_ms(c, 1000);
+        cluster_expect_true(c, store_mem_unsynced(store) > writes, "nothing has been synced");
+    }
+    blob_unref(set.key);
+    blob_unref(set.value);
     cluster_stop(&c);
 }

@@ -21,6 +21,13 @@ START_TEST(holds_and_repeats) {
 }
 END_TEST
 
+START_TEST(holds_without_a_sync_of_each_commit) {
+    struct fuzz_result result;
+    fuzz_run(&(struct fuzz_order){.seed = (uint64_t)_i, .mode = PLAN_UNSYNCED}, &result);
+    ck_assert_msg(result.passed, "seed %d --unsynced: %s", _i, result.violation);
+}
+END_TEST
+
 START_TEST(differs_from_seed_to_seed) {
     struct fuzz_result first, second;
     fuzz_run(&(struct fuzz_order){.seed = 1}, &first);
@@ -49,6 +56,7 @@ int main(void) {
     tcase_add_loop_test(tcase, holds_and_repeats, 1, 1 + test_share(SEEDS));
     if (!test_is_slow()) {
         tcase_add_test(tcase, differs_from_seed_to_seed);
+        tcase_add_loop_test(tcase, holds_without_a_sync_of_each_commit, 35, 45);
     }
     tcase_add_test(tcase, is_not_changed_by_a_trace);
     suite_add_tcase(suite, tcase);

@@ -69,6 +69,19 @@ START_TEST(a_status_only_rises) {
 }
 END_TEST
 
+START_TEST(news_of_a_place_void_its_promise) {
+    struct layout heir = {0}, dead = {0};
+    struct node_id two = name(2);
+    give(&dead, 3, 1);
+    ck_assert_int_eq(layout_promise(&heir, 3, PLACES, &two), RD_OK);
+    ck_assert(tell(&heir, &dead));
+    layout_give(&heir, 3);
+    ck_assert_uint_eq(heir.hash, dead.hash);
+    layout_free(&heir);
+    layout_free(&dead);
+}
+END_TEST
+
 START_TEST(a_place_goes_when_that_is_on_disk) {
     struct layout layout = {0}, disk = {0}, other = {0};
     struct buf bytes = {0};
@@ -207,6 +220,7 @@ int main(void) {
     TCase *tcase = tcase_create("layout");
     tcase_add_test(tcase, a_status_only_rises);
     tcase_add_test(tcase, a_place_goes_when_that_is_on_disk);
+    tcase_add_test(tcase, news_of_a_place_void_its_promise);
     tcase_add_loop_test(tcase, whoever_hears_the_same_knows_the_same, 0, 20);
     tcase_add_loop_test(tcase, noise_is_refused_or_makes_sense, 0, 4);
     tcase_add_test(tcase, without_memory_it_is_told_again);
