@@ -296,7 +296,7 @@ START_TEST(waitaof_says_what_is_synced) {
 }
 END_TEST
 
-/* With `appendfsync no` nothing else syncs, so the time of a sync shows that there was one. */
+/* With `appendfsync no` a sync takes time only if it was asked for. */
 START_TEST(waitaof_syncs_each_engine) {
     static const char *const directives[] = {"appendfsync no\nstorage-engine blocks",
                                              "appendfsync no\nstorage-engine sqlite"};
@@ -305,8 +305,9 @@ START_TEST(waitaof_syncs_each_engine) {
     cluster = cluster_start(2, directives[_i]);
     client_open(&client, cluster->nodes[0].port);
     expect(&client, "+OK", "SET k v");
-    ck_assert_int_eq(node_info(&cluster->nodes[1], "store_fsync_p99_us"), 0);
+    const long long syncs = node_info(&cluster->nodes[1], "store_syncs");
     expect(&client, "[:1, :1]", "WAITAOF 1 1 0");
+    ck_assert_int_gt(node_info(&cluster->nodes[1], "store_syncs"), syncs);
     ck_assert_int_gt(node_info(&cluster->nodes[1], "store_fsync_p99_us"), 0);
     client_close(&client);
 }

@@ -657,7 +657,9 @@ bool store_sync_behind(struct store *store, uint64_t *ticket) {
 
 enum rd_err store_sync(struct store *store) {
     store_await_commit(checked(store));
-    return store->ops->sync(store);
+    const enum rd_err err = store->ops->sync(store);
+    store->stats.syncs += err == RD_OK;
+    return err;
 }
 
 void store_allow_runs(struct store *store) {

@@ -116,6 +116,7 @@ struct store_stats {
     uint64_t runs;                        /* sorted ones, of all sections; 0: the table is flat */
     uint64_t
         fsync_p99_us; /* of the last some thousand commits in mode ALWAYS, else of the syncs each second */
+    uint64_t syncs;      /* calls of store_sync that have succeeded */
     uint64_t delayed_us; /* slept by commits, because the merge was behind */
 };
 

@@ -214,6 +214,9 @@ static const struct info_field persistence_fields[] = {
     COUNTER("store_merge_rows", store.merge_rows, PLAIN, "Rows that merges have written."),
     COUNTER("store_merge_errors", store.merge_errors, PLAIN,
             "Merges that failed. The log says why."),
+    COUNTER("store_syncs", store.syncs, PLAIN,
+            "Syncs that the node has waited for in every mode: at its start, for `WAITAOF`, and "
+            "when members change."),
     GAUGE("store_fsync_p99_us", store.fsync_p99_us, MICROSECONDS,
           "The 99th percentile of the time that recent syncs took.", .metric = "store_fsync_p99"),
     COUNTER("store_delayed_us", store.delayed_us, MICROSECONDS,
