@@ -41,7 +41,7 @@ void node_tick_restored(struct node *node) {
     uint64_t joined = identity_join_restore(self->generation, highest, awaited != MEMBER_NONE);
     if (joined > self->generation) {
         /* If it came back with less than it has said, it would seem to be restored once more. */
-        if (!identity_reserve(&node->identity, joined))
+        if (node->members.count > 1 && !identity_reserve(&node->identity, joined))
             return;
         self->generation = joined;
         node_spread(node);

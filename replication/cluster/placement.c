@@ -80,6 +80,7 @@ struct roll {
     const struct layout *layout;
     const struct members *known;
     struct guests guests;
+    bool keeps_leavers; /* nobody else is left */
 };
 
 /* Notes one of them, whose places are those of `from`. */
@@ -92,7 +93,7 @@ static enum rd_err call(struct placement *made, struct roll *roll, const struct 
     if (index == MEMBER_NONE)
         return RD_ENOTFOUND;
     made->to_member[made->count++] = index;
-    if (status == LAYOUT_LEAVING || node_id_is_estate(&holder)) {
+    if ((status == LAYOUT_LEAVING && !roll->keeps_leavers) || node_id_is_estate(&holder)) {
         made->leaving = true;
         return RD_OK;
     }
@@ -103,10 +104,13 @@ static enum rd_err call(struct placement *made, struct roll *roll, const struct 
     return RD_OK;
 }
 
-/* Those that came later, but not for somebody's places. */
-static enum rd_err call_others(struct placement *made, struct roll *roll,
-                               const struct members *founders) {
+/* The founders, and those that came later, but not for somebody's places. */
+static enum rd_err call_all(struct placement *made, struct roll *roll,
+                            const struct members *founders) {
     enum rd_err err = RD_OK;
+    made->count = 0;
+    for (uint16_t i = 0; err == RD_OK && i < founders->count; i++)
+        err = call(made, roll, &founders->items[i]);
     for (size_t i = 0; err == RD_OK && i < roll->layout->member_count; i++) {
         const struct node_id *id = &roll->layout->members[i].id;
         if (members_find(founders, id) != MEMBER_NONE || successors_has_come(roll->successors, id))
@@ -142,10 +146,11 @@ static enum rd_err seat_members(struct placement *made, const struct members *fo
     enum rd_err err = guests_init(&roll.guests, most);
     if (made->to_member == NULL)
         err = RD_ENOMEM;
-    for (uint16_t i = 0; err == RD_OK && i < founders->count; i++)
-        err = call(made, &roll, &founders->items[i]);
     if (err == RD_OK)
-        err = call_others(made, &roll, founders);
+        err = call_all(made, &roll, founders);
+    roll.keeps_leavers = roll.guests.count == 0;
+    if (err == RD_OK && roll.keeps_leavers)
+        err = call_all(made, &roll, founders);
     if (err == RD_OK)
         estates_last(made, known);
     if (err == RD_OK && roll.guests.count > 0 && (layout->member_count > 0 || made->leaving))
@@ -207,9 +212,9 @@ enum rd_err placement_move(struct placement *placement, const struct successors 
             placement->homes_of[*holder] += !again;
             placement->owned += !again && *holder == MEMBER_SELF;
         }
-    placement->estates = false;
-    for (size_t i = placement->present; i < placement->count; i++)
-        placement->estates |= placement->homes_of[placement->to_member[i]] > 0;
+    placement->estates = false; /* a closed one may turn out to have been given a place */
+    for (size_t i = 0; i < placement->known; i++)
+        placement->estates |= placement->homes_of[i] > 0 && node_id_is_estate(&known->items[i].id);
     return RD_OK;
 }
 

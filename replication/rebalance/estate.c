@@ -45,39 +45,39 @@ void estates_compare_anew(struct estates *estates) {
     estates->epoch = estates->replace->birth->epoch;
 }
 
-/* The home replicas of a partition. */
-struct coverage {
-    size_t homes;
-    size_t others;  /* without this node, and without those that are being filled */
-    size_t healthy; /* of those */
-    size_t done;    /* of those: this node has compared with them */
-};
-
-static struct coverage cover(struct estates *estates, uint16_t partition) {
-    const struct replace *replace = estates->replace;
-    uint16_t homes[PREFLIST_MAX_N];
-    struct coverage counts = {.homes = placement_homes(replace->placement, partition, homes)};
-    if (estates->epoch != replace->birth->epoch)
-        estates_compare_anew(estates);
-    for (size_t i = 0; i < counts.homes; i++) {
-        if (homes[i] == MEMBER_SELF || member_is_filling(&replace->members->items[homes[i]]))
-            continue;
-        counts.others++;
-        counts.healthy += peers_healthy(replace->peers, homes[i]);
-        counts.done += has_compared(estates, partition, homes[i]);
-    }
-    return counts;
-}
-
 bool estates_covered(struct estates *estates, uint16_t partition) {
-    const struct coverage counts = cover(estates, partition);
-    return counts.done >= counts.homes - replace_w(estates->replace, counts.homes) ||
-           counts.done == counts.others;
+    uint16_t homes[PREFLIST_MAX_N];
+    size_t count = placement_homes(estates->replace->placement, partition, homes), others = 0,
+           done = 0;
+    if (estates->epoch != estates->replace->birth->epoch)
+        estates_compare_anew(estates);
+    for (size_t i = 0; i < count; i++) {
+        if (homes[i] == MEMBER_SELF ||
+            member_is_filling(&estates->replace->members->items[homes[i]]))
+            continue;
+        others++;
+        done += has_compared(estates, partition, homes[i]);
+    }
+    return done >= count - replace_w(estates->replace, count) || done == others;
 }
 
 bool estates_all_covered(struct estates *estates, uint16_t partition) {
-    const struct coverage counts = cover(estates, partition);
-    return counts.done == counts.others && counts.healthy == counts.others;
+    const struct replace *replace = estates->replace;
+    uint16_t homes[PREFLIST_MAX_N];
+    const size_t count = placement_homes(replace->placement, partition, homes);
+    bool all = true;
+    if (estates->epoch != replace->birth->epoch)
+        estates_compare_anew(estates);
+    for (size_t i = 0; i < count; i++) {
+        if (homes[i] == MEMBER_SELF || estate_is(replace->members, homes[i]))
+            continue;
+        const bool keeps_up = peers_healthy(replace->peers, homes[i]) &&
+                              !member_is_filling(&replace->members->items[homes[i]]);
+        if (!keeps_up)
+            estates->passes[homes[i]] = 0;
+        all &= keeps_up && has_compared(estates, partition, homes[i]);
+    }
+    return all;
 }
 
 void estates_close(struct estates *estates) {

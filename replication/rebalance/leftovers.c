@@ -2,10 +2,11 @@
  *
  * Invariant: a page is asked for when all rows of the last one are erased. */
 #include "replication/rebalance/leftovers.h"
-#include "base/bounds.h"
 
 #include <assert.h>
 #include <stdlib.h>
+
+#include "base/bounds.h"
 
 #define QUIET_US 10000000 /* so long nothing has moved, and all homes have been linked */
 #define LOOKED_AT 256     /* partitions in one tick */

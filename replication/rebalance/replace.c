@@ -132,7 +132,9 @@ bool replace_may(const struct replace *replace, uint16_t gone, enum replace_for 
         snprintf(reason, REPLACE_REASON_BYTES, "the cluster's list of replaced members is full");
         return false;
     }
-    uint16_t other = being_filled(replace, gone);
+    /* A rebuild may be waiting for `gone`, so a removal cannot wait for the rebuild. */
+    const bool is_rebuilt = by == REPLACE_BY_EMPTY || by == REPLACE_BY_ITSELF;
+    uint16_t other = is_rebuilt ? being_filled(replace, gone) : MEMBER_NONE;
     if (other != MEMBER_NONE) {
         text_hex(replace->members->items[other].id.bytes, NODE_ID_BYTES, hex);
         snprintf(reason, REPLACE_REASON_BYTES,

@@ -170,15 +170,16 @@ static bool find_passage(const struct transfer *transfer, uint16_t partition, ui
             out->giver = alive ? out->holder : now.heir;
             return now.heir != MEMBER_NONE;
         }
-    /* One that is too many ends at the first home that stays; an estate's at its heir (end_estates). */
+    /* One that is too many ends at the first home that stays; an estate's at its heir (end_estates).
+     * A leaver keeps its own until all who stay have one. */
     size_t first = 0;
     while (first < now.home_count &&
            !preflist_contains(now.wanted, now.wanted_count, now.homes[first]))
         first++;
-    out->ends = now.extra_count > now.missing_count && first < now.home_count &&
-                now.homes[first] == taker && !estate_is(members, now.extra[now.missing_count]);
+    out->ends = now.missing_count == 0 && now.extra_count > 0 && first < now.home_count &&
+                now.homes[first] == taker && !estate_is(members, now.extra[0]);
     if (out->ends)
-        out->giver = out->holder = now.extra[now.missing_count];
+        out->giver = out->holder = now.extra[0];
     return out->ends;
 }
 
@@ -581,7 +582,8 @@ static void move_places(struct transfer *transfer) {
             transfer->passing[p].giving != GIVING_NOT)
             lose_taker(transfer, (uint16_t)p);
     transfer->mirror.any_lost = false;
-    if (placement->estates && placement->complete && transfer->core->store_err == RD_OK &&
+    if ((placement->estates || transfer->ending_count > 0) && placement->complete &&
+        transfer->core->store_err == RD_OK &&
         !member_is_filling(&transfer->members->items[MEMBER_SELF]))
         end_estates(transfer);
     if (transfer->mirror.giving > 0)
@@ -590,7 +592,7 @@ static void move_places(struct transfer *transfer) {
         if (transfer->passing[p].taking != TAKING_NOT)
             take_on(transfer, (uint16_t)p, &boxes);
     if (placement->complete && transfer->core->store_err == RD_OK &&
-        !member_is_filling(&transfer->members->items[MEMBER_SELF]) &&
+        !member_is_filling(&transfer->members->items[MEMBER_SELF]) && transfer->closed_us == 0 &&
         transfer->looked != placement->version)
         begin_taking(transfer, &boxes);
     say_all(transfer, &boxes);
