@@ -296,6 +296,36 @@ START_TEST(a_full_key_can_be_emptied) {
 }
 END_TEST
 
+/* The second node has the head of the set and few of its pages, and then it is alone. */
+START_TEST(a_part_of_a_key_is_not_moved) {
+    struct client c;
+    struct cluster *two = cluster_start(2, "max-inline-elements 2\nhinted-handoff no\nanti-entropy "
+                                           "no\nread-quorum 1\nwrite-quorum 1\n");
+    client_open(&c, two->nodes[0].port);
+    expect(&c, ":1", "SADD {s}a first");
+    node_stop(&two->nodes[1]);
+    expect(&c, ":12", "SADD {s}a a b c d e f g h i j k l");
+    node_start(&two->nodes[1]);
+    cluster_wait(two);
+    expect(&c, ":1", "SADD {s}a last");
+    expect(&c, ":1", "WAIT 1 0");
+    client_close(&c);
+    node_stop(&two->nodes[0]);
+    cluster_wait(two);
+    client_open(&c, two->nodes[1].port);
+    expect(&c, "-NOQUORUM*", "RENAME {s}a {s}b");
+    expect(&c, "-NOQUORUM*", "SUNIONSTORE {s}a {s}a {s}b");
+    expect(&c, "-NOQUORUM*", "MOVE {s}a 1");
+    expect(&c, ":1", "SISMEMBER {s}a last");
+    node_start(&two->nodes[0]);
+    cluster_wait(two);
+    expect(&c, "+OK", "RENAME {s}a {s}b");
+    expect(&c, ":14", "SCARD {s}b");
+    client_close(&c);
+    cluster_free(&two);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("large");
     TCase *group = run_group(suite, start, stop);
@@ -305,6 +335,7 @@ int main(void) {
     tcase_add_test(run_group(suite, NULL, NULL), reads_beside_a_write_that_is_too_large);
     tcase_add_test(run_group(suite, NULL, NULL), an_element_moves_between_two_long_keys);
     tcase_add_test(run_group(suite, NULL, NULL), a_full_key_can_be_emptied);
+    tcase_add_test(run_group(suite, NULL, NULL), a_part_of_a_key_is_not_moved);
     if (!test_is_slow()) {
         tcase_add_test(run_group(suite, NULL, NULL), more_reads_than_a_link_has_room_for);
     }

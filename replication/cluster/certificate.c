@@ -46,6 +46,15 @@ bool certificate_is_gone(const struct certificate *certificate, const struct nod
            layout_is_gone(&certificate->layout, id);
 }
 
+bool certificate_awaits_any(const struct certificate *certificate) {
+    const struct layout *layout = &certificate->layout;
+    for (size_t i = 0; i < layout->member_count; i++)
+        if (layout->members[i].status == LAYOUT_LEAVING &&
+            node_id_is_estate(&layout->members[i].id))
+            return true;
+    return false;
+}
+
 bool certificate_awaits(const struct certificate *certificate, const struct node_id *id) {
     struct node_id holder = successors_holder(&certificate->successors, id);
     return node_id_is_estate(&holder) &&

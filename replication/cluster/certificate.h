@@ -59,6 +59,9 @@ bool certificate_is_gone(const struct certificate *certificate, const struct nod
  * adopted (adoption.h): nothing has been forgotten since. */
 bool certificate_awaits(const struct certificate *certificate, const struct node_id *id);
 
+/* True if that is so of any member. */
+bool certificate_awaits_any(const struct certificate *certificate);
+
 /* True if `id` came for a place that another has who came for it too: it is not said to be gone, and yet holds nothing. */
 bool certificate_lost_claim(const struct certificate *certificate, const struct node_id *id);
 

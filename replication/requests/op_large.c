@@ -33,8 +33,9 @@ void op_large_adopts(struct coordinator *co, const struct request *head) {
         co->core->sweeps.not_before_us = co->core->now.mono_us + ADOPTION_US;
 }
 
-static bool awaits_parts(const struct core *core) {
-    return core->now.mono_us < core->sweeps.not_before_us;
+static bool awaits_parts(const struct coordinator *co) {
+    return co->core->now.mono_us < co->core->sweeps.not_before_us ||
+           certificate_awaits_any(&co->birth->certificate);
 }
 
 bool op_large_is_there(const struct coordinator *co, const struct request *head) {
@@ -64,7 +65,7 @@ static enum rd_err open_one(struct coordinator *co, struct large_attempt *attemp
     const struct core *core = co->core;
     struct request *leg = attempt->legs[i];
     struct rmw *rmw = leg->rmw;
-    bool unsure = attempt->torn || attempt->unasked || awaits_parts(core);
+    bool unsure = attempt->torn || attempt->unasked || awaits_parts(co);
     struct large_setup setup = {.key = request_key(leg),
                                 .head = &rmw->basis,
                                 .elements = &rmw->elements,
@@ -184,11 +185,28 @@ static enum rd_err judge_rankings(struct coordinator *co, struct large_attempt *
     return bytes > co->core->conf.ranking_bytes ? RD_ETOOBIG : err;
 }
 
+/* True if all elements of key `i` are to be stored elsewhere, and those that were read may be only
+ * a part. The key is likely to be deleted next, and that would take the others too. */
+static bool moves_a_part(const struct coordinator *co, const struct large_attempt *attempt,
+                         size_t i) {
+    const struct elements *view = large_view(attempt->larges[i]);
+    uint32_t missing = 0;
+    if (!attempt->legs[i]->rmw->large.all ||
+        !(view->copied || (view->replaced && attempt->named > 1)))
+        return false;
+    for (size_t k = 0; k < attempt->count; k++)
+        missing |= attempt->legs[k]->rmw->missing;
+    return (uint32_t)__builtin_popcount(missing) >= co->core->conf.w ||
+           (missing != 0 && large_is_in_doubt(attempt->larges[i]));
+}
+
 static enum rd_err apply(struct coordinator *co, struct large_attempt *attempt, size_t i) {
     struct rmw_place *place = &attempt->places[i];
     struct rmw *rmw = attempt->legs[i]->rmw;
     enum kind kind = attempt->sweeps != 0 ? (enum kind)attempt->sweeps : rmw->elements.kind;
     assert(!attempt->again && attempt->larges[i] != NULL);
+    if (moves_a_part(co, attempt, i))
+        return RD_EAGAIN;
     enum rd_err err = large_apply(attempt->larges[i], place->changed);
     place->elements = &rmw->elements;
     if (!place->changed && elements_change_count(&rmw->elements) > 0) { /* it was only tidied */
@@ -234,6 +252,10 @@ const char *op_large_explain(enum rd_err *err) {
         *err = RD_ETOOLARGE;
         return "the order of this sorted set does not fit into max-order-memory: raise that, or "
                "remove members by name";
+    case RD_EAGAIN:
+        *err = RD_ENOQUORUM;
+        return "a part of this large collection may be on home replicas that are offline, so it "
+               "cannot be copied or moved now";
     case RD_EEXIST:
         return "a field or member begins with bytes that the server reserves";
     default:
@@ -287,7 +309,7 @@ static void begin_sweep(struct coordinator *co, const struct sweep *sweep) {
 
 void op_large_tick(struct coordinator *co) {
     struct sweep sweep;
-    if (co->sweeping || awaits_parts(co->core) || !sweeps_take(&co->core->sweeps, &sweep))
+    if (co->sweeping || awaits_parts(co) || !sweeps_take(&co->core->sweeps, &sweep))
         return;
     const struct resp_slice key = {sweep.key->bytes, sweep.key->len};
     enum duty duty = duty_for(co, key);

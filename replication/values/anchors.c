@@ -7,6 +7,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "base/bounds.h"
 #include "replication/values/bundle.h"
 #include "replication/values/bytes.h"
 #include "replication/values/counter.h"
@@ -164,6 +165,24 @@ bool anchors_are_shown(const struct object *object, uint64_t wall_ms) {
         if (kind == (enum kind)winner->kind)
             return true;
     return false;
+}
+
+bool anchors_expire_together(const struct object *object, uint64_t wall_ms) {
+    const struct bundle *bundle = object->bundle;
+    if (bundle == NULL || bundle->own == 0)
+        return bundle != NULL && bundle->first_ms == bundle->last_ms;
+    const struct lifetimes lifetimes = lifetimes_of(object);
+    uint64_t first_ms = UINT64_MAX, last_ms = 0;
+    struct anchor anchor;
+    struct term term;
+    enum kind kind;
+    for (struct walk walk = begin_walk(object, wall_ms); next(&walk, &anchor, &kind);) {
+        (void)term_at(object, &lifetimes, walk.left, wall_ms, &term);
+        const uint64_t ms = lifetime_ms(&lifetimes, &term.sibling);
+        first_ms = least(first_ms, ms);
+        last_ms = most(last_ms, ms);
+    }
+    return first_ms >= last_ms;
 }
 
 /* ---- writing --------------------------------------------------------------------------------- */

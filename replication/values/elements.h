@@ -110,6 +110,7 @@ struct elements {
     uint64_t writer; /* likewise: this write has seen all earlier ones with that number; 0: none */
     bool alone;      /* likewise: there is no other node, whose removal a write could meet */
     bool replaced;   /* elements_clear was called: the changes begin after it */
+    bool copied;     /* set by a command that takes them all, to be stored under another key */
     struct elements_source *source; /* borrowed: it has more of them; or NULL */
     struct score_orders *orders;    /* see score_orders_offer; or NULL */
     uint64_t key_hash;              /* for them */

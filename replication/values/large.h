@@ -123,6 +123,9 @@ void large_sweep(struct large *large);
 /* After large_apply: true if there are dead elements, or summaries that are unsure. */
 bool large_is_untidy(const struct large *large);
 
+/* Before large_apply: true if pages are not as their summaries say, or the root is missing. */
+bool large_is_in_doubt(const struct large *large);
+
 /* True if it would make a difference to have heard all home replicas: something is in doubt or
  * there twice, the pages are empty, or anchors pile up. Before large_apply it may not know yet. */
 bool large_needs_all_homes(const struct large *large);

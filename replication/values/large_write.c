@@ -229,15 +229,15 @@ static void touch(struct elements *elements) {
 }
 
 /* Makes the anchors follow what has become of the pages. They go when the pages are empty, but not
- * while a home is missing: it may have elements that have not arrived here yet. */
+ * while a home is missing: it may have elements that have not arrived here yet. Nor before there is
+ * a root, which a restore brings last. */
 static void write_anchors(struct large *large, const struct twig *root, bool adds, bool changed) {
     const struct large_setup *setup = &large->setup;
-    const struct bundle *bundle = setup->head->bundle;
     struct elements *elements = large->head.elements;
     assert(root->parent == NULL && root->object != NULL);
-    const bool empty = root->found.count == 0 && !root->found.unsure;
-    const bool everywhere =
-        setup->agreed && bundle != NULL && (bundle->own > 0 || bundle->first_ms == bundle->last_ms);
+    const bool empty =
+        root->found.count == 0 && !root->found.unsure && !object_is_empty(root->object);
+    const bool everywhere = setup->agreed && anchors_expire_together(setup->head, setup->wall_ms);
     if (adds) {
         const struct anchor anchor = {setup->writer, setup->since,
                                       setup->unasked ? 0 : setup->missing};
@@ -271,6 +271,13 @@ enum rd_err large_apply(struct large *large, bool changed) {
 
 bool large_is_untidy(const struct large *large) {
     return large->untidy;
+}
+
+bool large_is_in_doubt(const struct large *large) {
+    const enum kind kind = large->setup.kind;
+    const struct twig *root = page_kind_is_paged(kind) ? large->roots[kind] : NULL;
+    return large->anchors.count > 0 && root != NULL && root->object != NULL &&
+           (root->found.unsure || object_is_empty(root->object));
 }
 
 bool large_needs_all_homes(const struct large *large) {

@@ -146,6 +146,10 @@ static void edit_one(const struct rmw_input *in, struct resp_slice edit, struct 
     case '+':
         increment(in->elements, (struct resp_slice){edit.data + 1, edit.len - 1});
         return;
+    case '$':
+        (void)elements_put(in->elements, (struct resp_slice){edit.data + 1, edit.len - 1},
+                           resp_slice_text("1"), UINT64_C(9000000000000000));
+        return;
     case '#':
         mem_printf(&out->reply, "%u", elements_count(in->elements));
         return;

@@ -7,6 +7,7 @@
  *     >12     12 is pushed to the right end of a list, <12 to the left
  *     !       the left end of a list is popped
  *     +x      x, a digit or nothing, is incremented
+ *     $x      x gets the value 1, and an expiry of its own that never comes
  *     ~       all elements go, as by DEL
  *     ?       all values are replied; with # only their number
  *     ^       all values of a list by index, or of a sorted set by score, as ranges find them

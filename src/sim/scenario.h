@@ -58,6 +58,7 @@ void scenario_addition_without_inheritance(struct cluster *c);
 /* scenario_large.c: sets and hashes with pages, and a queue. */
 void scenario_split_meets_late_parent(struct cluster *c);
 void scenario_child_forgets_removals(struct cluster *c);
+void scenario_anchors_with_two_lifetimes(struct cluster *c);
 void scenario_same_dot_in_two_rows(struct cluster *c);
 void scenario_counter_in_two_rows(struct cluster *c);
 void scenario_fallbacks_move_a_counter(struct cluster *c);
@@ -346,6 +347,8 @@ void scenario_remove_with_the_last_word(struct cluster *c);
 
 /* scenario_adopting.c: old disks of lost nodes. */
 void scenario_adopt_a_lost_disk(struct cluster *c);
+void scenario_adopted_pages_await_their_head(struct cluster *c);
+void scenario_adopted_head_awaits_its_pages(struct cluster *c);
 void scenario_adopt_beside_silent_homes(struct cluster *c);
 void scenario_adopt_several_disks(struct cluster *c);
 void scenario_adopt_where_nothing_was_lost(struct cluster *c);
@@ -441,6 +444,12 @@ void scenario_joiner_dies_after_asking(struct cluster *c);
 void scenario_unknown_joiner_is_replaced(struct cluster *c);
 void scenario_leaver_has_the_second_copy(struct cluster *c);
 void scenario_remove_on_a_full_disk(struct cluster *c);
+void scenario_second_death_during_a_rebuild(struct cluster *c);
+void scenario_leave_during_a_rebuild(struct cluster *c);
+void scenario_leaver_compares_again(struct cluster *c);
+void scenario_leave_during_a_removal(struct cluster *c);
+void scenario_gift_to_a_closed_estate(struct cluster *c);
+void scenario_only_leavers_are_left(struct cluster *c);
 
 /* scenario_handover.c */
 void scenario_promise_meets_leftovers(struct cluster *c);

@@ -689,3 +689,23 @@ void scenario_queue_leaves_nothing(struct cluster *c) {
     expect_nothing_left(c, 60000);
     cluster_stop(&c);
 }
+
+/* One field has an expiry of its own. That says nothing of when the anchors expire. */
+void scenario_anchors_with_two_lifetimes(struct cluster *c) {
+    char key[32];
+    c = begin(5, key);
+    cluster_append(c, 1, key, "*1a=1 b=1 c=1 d=1 $a");
+    cluster_elapse_ms(c, 20);
+    shown_part(c);
+    shown_expire_in(c, 2, key, KIND_HASH, 60000);
+    cluster_append(c, 1, key, "*1e=2 f=3");
+    heal(c);
+    for (unsigned i = 0; i < 12; i++) {
+        cluster_append(c, 1, key, "*1z=4");
+        cluster_elapse_ms(c, 20);
+    }
+    cluster_append(c, 1, key, "*1-z");
+    cluster_elapse_ms(c, 60000);
+    ask(c, 1, key, "*1?", "2,3,");
+    cluster_stop(&c);
+}

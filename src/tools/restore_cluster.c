@@ -83,16 +83,23 @@ static void send_command(struct job *job, const struct sender_command *command) 
 
 /* ---- all keys -------------------------------------------------------------------------------- */
 
-/* Pages follow in a second walk: without their head a cluster takes them for dead. */
+/* Pages follow in a second walk, and their roots in a third. A cluster finds pages by their root,
+ * and takes them for dead without their head, or for empty if they are not there yet. */
 static bool is_no_page(struct transfer *transfer, struct resp_slice key) {
     struct job *job = (struct job *)transfer;
     job->has_pages = job->has_pages || page_is_key(key);
     return !page_is_key(key);
 }
 
-static bool is_page(struct transfer *transfer, struct resp_slice key) {
+static bool is_root(struct transfer *transfer, struct resp_slice key) {
+    struct resp_slice owner;
+    struct page_id id;
     (void)transfer;
-    return page_is_key(key);
+    return page_is_key(key) && page_parse(key, &owner, &id) && id.depth == 0;
+}
+
+static bool is_page(struct transfer *transfer, struct resp_slice key) {
+    return page_is_key(key) && !is_root(transfer, key);
 }
 
 static enum rd_err adopt(struct transfer *transfer, struct resp_slice key, struct object *object) {
@@ -218,6 +225,10 @@ static void send_keys(struct job *job) {
     sender_flush(&job->sender);
     if (job->has_pages || job->large.table != NULL) {
         restore_walk(job->restore, &job->sender.transfer, &walks[1]);
+    }
+    if (job->has_pages) {
+        sender_flush(&job->sender);
+        restore_walk(job->restore, &job->sender.transfer, &(struct key_taker){is_root, adopt});
     }
     large_keys_send_lists(&job->large);
 }

@@ -84,6 +84,7 @@ enum rd_err value_copy_place(const struct rmw_place *from, struct rmw_place *to)
     if (!value_collects(from->elements))
         return RD_OK;
     to->expires_ms = from->expires_ms;
+    from->elements->copied = true;
     return value_copy_elements(from->elements, to->elements);
 }
 

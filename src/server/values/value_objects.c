@@ -89,6 +89,9 @@ void value_dump(struct value_op *op) {
         return;
     }
     struct buf payload = {0};
+    if (op->value == NULL) {
+        op->elements->copied = true;
+    }
     op->err = op->value != NULL ? rdb_dump(op->value->bytes, op->value->len, &payload)
                                 : rdb_dump_elements(op->elements, &payload);
     resp_write_bulk(&op->w, buf_data(&payload), buf_len(&payload));
