@@ -350,6 +350,25 @@ void block_writer_give_back(struct block_writer *writer, const struct block_map 
     }
 }
 
+uint64_t block_writer_taken(const struct block_writer *writer) {
+    struct stat file;
+    return fstat(writer->fd, &file) == 0 ? taken_bytes(&file) : UINT64_MAX;
+}
+
+void block_writer_limit(struct block_writer *writer, const struct block_map *maps, size_t count,
+                        uint64_t bytes) {
+    struct stat file;
+    uint64_t used;
+    size_t next = 0;
+    if (fstat(writer->fd, &file) != 0 || taken_bytes(&file) <= bytes ||
+        keep_only(writer, maps, count, &used) != RD_OK) {
+        return;
+    }
+    do {
+        next = release(writer, &file, bytes > used ? bytes - used : 0, next);
+    } while (next != 0);
+}
+
 static uint64_t row_bytes_of(const struct block_map *maps, size_t count) {
     uint64_t bytes = 0;
     for (size_t i = 0; i < count; i++) {

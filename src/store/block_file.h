@@ -121,6 +121,13 @@ void block_writer_reset(struct block_writer *writer);
 /* Gives back to the disk what lies behind the last block of these maps: a merge that failed may have filled it. */
 void block_writer_cut(struct block_writer *writer, const struct block_map *maps, size_t count);
 
+/* The bytes that the file takes on disk; UINT64_MAX if that is not known. */
+uint64_t block_writer_taken(const struct block_writer *writer);
+
+/* Makes holes where these maps have no block, until the file takes about `bytes` at most. */
+void block_writer_limit(struct block_writer *writer, const struct block_map *maps, size_t count,
+                        uint64_t bytes);
+
 /* Gives back to the disk what no block of these maps has, if that is much: more than they have themselves, which is what the next merge may need, and `spare` bytes, twice. A part of it each time, if it lies in
  * many pieces. Between two merges only, when it is on disk that nothing else refers to any block. */
 void block_writer_give_back(struct block_writer *writer, const struct block_map *maps, size_t count,

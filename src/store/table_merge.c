@@ -75,12 +75,14 @@ static enum rd_err begin(struct table_writer *writer) {
                : err;
 }
 
-/* A merge that failed may have filled the disk. */
-static void take_back(struct table_writer *writer) {
+/* A merge that failed may have filled the disk, also by filling holes. The file took
+ * `taken_bytes` before it. */
+static void take_back(struct table_writer *writer, uint64_t taken_bytes) {
     struct table_extent extent;
     forget(writer);
     if (table_extent(writer->last, &extent) == RD_OK) {
         block_writer_cut(&writer->blocks, extent.maps, extent.count);
+        block_writer_limit(&writer->blocks, extent.maps, extent.count, taken_bytes);
     }
     table_extent_free(&extent);
 }
@@ -159,6 +161,7 @@ enum rd_err table_merge_rows(struct table_writer *writer, const struct mem_sorte
         return RD_EFULL;
     }
     const bool packs = atomic_load(&progress->packs);
+    const uint64_t taken_bytes = block_writer_taken(&writer->blocks);
     enum rd_err err = begin(writer);
     size_t next = 0;
     for (int i = 0; i < STORE_SPACES && err == RD_OK; i++) {
@@ -193,7 +196,7 @@ enum rd_err table_merge_rows(struct table_writer *writer, const struct mem_sorte
     }
     if (err != RD_OK) {
         writer->packs_from_us = packs ? timing_now_us() + PACK_AGAIN_US : writer->packs_from_us;
-        take_back(writer);
+        take_back(writer, taken_bytes);
         return err;
     }
     if (writer->notes.due_count > 0) {

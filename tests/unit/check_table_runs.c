@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/hash.h"
@@ -32,6 +33,7 @@ ssize_t real_write(int fd, const void *from, size_t len, off_t at) __asm__("__re
 ssize_t faulty_write(int fd, const void *from, size_t len, off_t at) __asm__("__wrap_pwrite64");
 
 ssize_t faulty_write(int fd, const void *from, size_t len, off_t at) {
+    len = len > disk_room && disk_room > 0 ? disk_room : len;
     if (len > disk_room) {
         errno = ENOSPC;
         return -1;
@@ -357,6 +359,34 @@ START_TEST(a_full_disk_puts_compactions_off) {
 }
 END_TEST
 
+static uint64_t bytes_on_disk(void) {
+    struct stat file;
+    MUST(fstat(reader.fd, &file) == 0);
+    return (uint64_t)file.st_blocks * 512;
+}
+
+/* Else a smaller merge would fit, but the catalogue could not record it. */
+START_TEST(a_merge_that_fills_the_disk_gives_its_holes_back) {
+    enum { ROOM = 200000 };
+    make_runs();
+    for (int merges = 0; merges < 3; merges++) {
+        put_share(1, 400);
+        merge();
+    }
+    do {
+        table_writer_shrink(&writer);
+    } while (!writer.shrinking.done);
+    const uint64_t before = bytes_on_disk();
+    put_share(1, 400);
+    disk_room = ROOM;
+    ck_assert_int_eq(try_merge(), RD_EFULL);
+    ck_assert_uint_lt(bytes_on_disk(), before + ROOM / 8);
+    disk_room = SIZE_MAX;
+    merge();
+    expect_all(now);
+}
+END_TEST
+
 START_TEST(a_lost_index_takes_the_older_runs_of_its_section) {
     struct table other;
     make_runs();
@@ -495,6 +525,7 @@ int main(void) {
     tcase_add_test(tcase, the_catalogue_has_a_copy_of_each_index);
     tcase_add_test(tcase, losing_all_of_a_merge_costs_only_its_rows);
     tcase_add_test(tcase, a_full_disk_puts_compactions_off);
+    tcase_add_test(tcase, a_merge_that_fills_the_disk_gives_its_holes_back);
     tcase_add_test(tcase, a_lost_index_takes_the_older_runs_of_its_section);
     tcase_add_test(tcase, a_snapshot_outlives_compactions);
     tcase_add_test(tcase, a_compaction_writes_no_long_row_again);
