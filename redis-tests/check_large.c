@@ -307,8 +307,8 @@ START_TEST(a_part_of_a_key_is_not_moved) {
     expect(&c, ":12", "SADD {s}a a b c d e f g h i j k l");
     node_start(&two->nodes[1]);
     cluster_wait(two);
-    expect(&c, ":1", "SADD {s}a last");
-    expect(&c, ":1", "WAIT 1 0");
+    expect(&c, "[*", "DYNQUORUM W 2");
+    expect_soon(&c, ":*", "SADD {s}a last");
     client_close(&c);
     node_stop(&two->nodes[0]);
     cluster_wait(two);
@@ -319,8 +319,8 @@ START_TEST(a_part_of_a_key_is_not_moved) {
     expect(&c, ":1", "SISMEMBER {s}a last");
     node_start(&two->nodes[0]);
     cluster_wait(two);
-    expect(&c, "+OK", "RENAME {s}a {s}b");
-    expect(&c, ":14", "SCARD {s}b");
+    expect_soon(&c, "+OK", "RENAME {s}a {s}b");
+    expect_soon(&c, ":14", "SCARD {s}b");
     client_close(&c);
     cluster_free(&two);
 }
