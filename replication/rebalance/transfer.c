@@ -370,7 +370,7 @@ static bool is_to_end(struct transfer *transfer, uint16_t partition, const struc
 static bool is_to_begin(struct transfer *transfer, uint16_t partition,
                         const struct differences *now, uint32_t *place) {
     if (now->home_count == 0 || now->heir != MEMBER_NONE || now->wanted_count == 0 ||
-        now->wanted[0] != MEMBER_SELF || !transfer_all_know(transfer))
+        now->wanted[0] != MEMBER_SELF || transfer->closed_us != 0 || !transfer_all_know(transfer))
         return false;
     for (size_t i = 0; i < transfer->placement->count; i++) {
         uint16_t member = transfer->placement->to_member[i];

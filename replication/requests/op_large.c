@@ -33,9 +33,8 @@ void op_large_adopts(struct coordinator *co, const struct request *head) {
         co->core->sweeps.not_before_us = co->core->now.mono_us + ADOPTION_US;
 }
 
-static bool awaits_parts(const struct coordinator *co) {
-    return co->core->now.mono_us < co->core->sweeps.not_before_us ||
-           certificate_awaits_any(&co->birth->certificate);
+static bool awaits_parts(const struct core *core) {
+    return core->now.mono_us < core->sweeps.not_before_us;
 }
 
 bool op_large_is_there(const struct coordinator *co, const struct request *head) {
@@ -65,7 +64,7 @@ static enum rd_err open_one(struct coordinator *co, struct large_attempt *attemp
     const struct core *core = co->core;
     struct request *leg = attempt->legs[i];
     struct rmw *rmw = leg->rmw;
-    bool unsure = attempt->torn || attempt->unasked || awaits_parts(co);
+    bool unsure = attempt->torn || attempt->unasked || awaits_parts(core);
     struct large_setup setup = {.key = request_key(leg),
                                 .head = &rmw->basis,
                                 .elements = &rmw->elements,
@@ -81,6 +80,7 @@ static enum rd_err open_one(struct coordinator *co, struct large_attempt *attemp
                                 .agreed = rmw->change.agreed,
                                 .alone = rmw->change.alone,
                                 .sweeps = attempt->sweeps != 0,
+                                .keeps_dead = certificate_awaits_any(&co->birth->certificate),
                                 .counts = &co->core->page_counts,
                                 .rankings = &co->core->rankings,
                                 .ranking_bytes = core->conf.ranking_bytes};
@@ -254,8 +254,8 @@ const char *op_large_explain(enum rd_err *err) {
                "remove members by name";
     case RD_EAGAIN:
         *err = RD_ENOQUORUM;
-        return "a part of this large collection may be on home replicas that are offline, so it "
-               "cannot be copied or moved now";
+        return "this large collection cannot be copied or moved now: too many of its home replicas "
+               "are offline, slow or being rebuilt";
     case RD_EEXIST:
         return "a field or member begins with bytes that the server reserves";
     default:
@@ -309,7 +309,7 @@ static void begin_sweep(struct coordinator *co, const struct sweep *sweep) {
 
 void op_large_tick(struct coordinator *co) {
     struct sweep sweep;
-    if (co->sweeping || awaits_parts(co) || !sweeps_take(&co->core->sweeps, &sweep))
+    if (co->sweeping || awaits_parts(co->core) || !sweeps_take(&co->core->sweeps, &sweep))
         return;
     const struct resp_slice key = {sweep.key->bytes, sweep.key->len};
     enum duty duty = duty_for(co, key);

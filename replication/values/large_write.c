@@ -242,7 +242,7 @@ static void write_anchors(struct large *large, const struct twig *root, bool add
         const struct anchor anchor = {setup->writer, setup->since,
                                       setup->unasked ? 0 : setup->missing};
         anchors_add(&large->anchors, &anchor, everywhere, elements);
-    } else if (empty && setup->missing == 0) {
+    } else if (empty && setup->missing == 0 && !setup->keeps_dead) {
         anchors_remove(&large->anchors, elements);
     } else if (changed && large->anchors.count > 0 &&
                (root->edited || elements_change_count(elements) > 0)) {
@@ -251,7 +251,8 @@ static void write_anchors(struct large *large, const struct twig *root, bool add
         if (elements_change_count(elements) == 0)
             touch(elements);
     }
-    large->untidy |= root->found.unsure || summary_has_dead(&root->found, &large->anchors) ||
+    large->untidy |= root->found.unsure ||
+                     (!setup->keeps_dead && summary_has_dead(&root->found, &large->anchors)) ||
                      (empty && setup->missing != 0 && large->anchors.count > 0);
 }
 
@@ -322,6 +323,6 @@ void large_sweep(struct large *large) {
     struct twig *root = twig_root(large);
     uint32_t budget = SWEPT_PAGES;
     large->untidy = large->setup.missing != 0;
-    if (root != NULL && large->setup.missing == 0)
+    if (root != NULL && large->setup.missing == 0 && !large->setup.keeps_dead)
         sweep(large, root, &budget);
 }
