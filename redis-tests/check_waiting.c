@@ -296,7 +296,7 @@ START_TEST(waitaof_says_what_is_synced) {
 }
 END_TEST
 
-/* With `appendfsync no` a sync takes time only if it was asked for. */
+/* With `appendfsync no` a node syncs only when it is asked to. */
 START_TEST(waitaof_syncs_each_engine) {
     static const char *const directives[] = {"appendfsync no\nstorage-engine blocks",
                                              "appendfsync no\nstorage-engine sqlite"};

@@ -28,7 +28,7 @@ struct identity {
     uint64_t tick_us;                     /* when this process has aged it last, or began */
     uint8_t birth_key[CONTEXT_KEY_BYTES]; /* the seal key it brings to a cluster it founds */
     uint64_t reserved;                    /* the row has no lower generation than this */
-    uint64_t flushed, synced;             /* the generations of the last rows that were */
+    uint64_t flushed, synced;             /* the generation last flushed, and last synced */
     bool dirty, durable;
     bool stored; /* the row as it was written last */
 };

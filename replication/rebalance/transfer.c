@@ -170,8 +170,8 @@ static bool find_passage(const struct transfer *transfer, uint16_t partition, ui
             out->giver = alive ? out->holder : now.heir;
             return now.heir != MEMBER_NONE;
         }
-    /* One that is too many ends at the first home that stays; an estate's at its heir (end_estates).
-     * A leaver keeps its own until all who stay have one. */
+    /* One that is too many ends at the first home that stays; an estate's at its heir
+     * (end_estates). A leaver keeps its own until all who stay have one. */
     size_t first = 0;
     while (first < now.home_count &&
            !preflist_contains(now.wanted, now.wanted_count, now.homes[first]))

@@ -145,7 +145,8 @@ static bool has_left(const struct hints *hints, const struct node_id *target) {
            layout_is_gone(&hints->peers->birth->layout, &hints->members->items[member].id);
 }
 
-/* True if a node that can be reached may be owed something, or a pass has to confirm that nobody is. */
+/* True if a node that can be reached may be owed something, or a pass has to confirm that
+ * nobody is. */
 static bool is_wanted(const struct hints *hints) {
     const struct hint_ledger *ledger = &hints->ledger;
     if (!ledger->counted || ledger->wrong)
