@@ -139,7 +139,8 @@ static_assert(offsetof(struct op_write, to.all) >= offsetof(struct op_read, home
 
 static struct request *new_request(struct coordinator *co, enum request_kind kind) {
     struct request *request = pool_take(&co->spare, sizeof(*request));
-    bool usual = kind == REQUEST_READ || kind == REQUEST_WRITE || kind == REQUEST_PARKED;
+    bool usual = kind == REQUEST_READ || kind == REQUEST_WRITE || kind == REQUEST_PARKED ||
+                 kind == REQUEST_RMW;
     if (request != NULL)
         memset(request, 0, usual ? ZEROED_BYTES : sizeof(*request));
     return request;

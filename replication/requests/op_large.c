@@ -4,12 +4,17 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "base/hash.h"
 #include "replication/requests/coordinator.h"
 #include "replication/values/anchors.h"
+#include "replication/values/bundle.h"
 #include "replication/values/large.h"
 
 /* A page that has this share of max-object-size is full. */
 #define PAGES_PER_OBJECT 64
+
+/* One in so many turns surveys its pages in any case, so that no wrong summary stays for ever. */
+#define SURVEYED_SHARE 16
 
 #define ADOPTION_US (UINT64_C(600) * 1000 * 1000)
 
@@ -57,6 +62,27 @@ void op_large_root(const struct coordinator *co, const struct request *head, str
     buf_free(&key);
 }
 
+/* ---- heads that all homes have had ----------------------------------------------------------- */
+
+static uint64_t hash_of(const struct coordinator *co, const struct request *leg) {
+    return hash_xxh64(leg->key->bytes, leg->key->len, co->rmw.secret);
+}
+
+void op_large_agreed(struct coordinator *co, const struct request *leg) {
+    const struct blob *row = leg->write.encoded;
+    if (leg->rmw->large.unique == 0 || row->bytes[0] != BUNDLE_FORMAT)
+        return; /* it is a page, or has no anchors */
+    const uint64_t hash = hash_of(co, leg);
+    co->large.agreed[hash % LARGE_HEADS_KEPT] = hash ^ bundle_row_sum(row);
+}
+
+static bool was_agreed(const struct coordinator *co, const struct request *leg) {
+    const struct bundle *bundle = leg->rmw->basis.bundle;
+    const uint64_t hash = hash_of(co, leg);
+    return bundle != NULL &&
+           co->large.agreed[hash % LARGE_HEADS_KEPT] == (hash ^ bundle_sum(bundle));
+}
+
 /* ---- before the computation ------------------------------------------------------------------ */
 
 /* Makes the large collection of named key `i`, with all its pages that have been read. */
@@ -65,6 +91,10 @@ static enum rd_err open_one(struct coordinator *co, struct large_attempt *attemp
     struct request *leg = attempt->legs[i];
     struct rmw *rmw = leg->rmw;
     bool unsure = attempt->torn || attempt->unasked || awaits_parts(core);
+    if (rmw->large.unique == 0) { /* the first attempt */
+        rmw->large.unique = rmw->elements.unique;
+        rmw->large.surveys = attempt->unasked && ++co->large.trusted % SURVEYED_SHARE == 0;
+    }
     struct large_setup setup = {.key = request_key(leg),
                                 .head = &rmw->basis,
                                 .elements = &rmw->elements,
@@ -77,7 +107,9 @@ static enum rd_err open_one(struct coordinator *co, struct large_attempt *attemp
                                 .since = attempt->stamp + 1,
                                 .missing = unsure ? UINT32_MAX : rmw->missing,
                                 .unasked = attempt->unasked,
+                                .may_trust = attempt->unasked && !rmw->large.surveys,
                                 .agreed = rmw->change.agreed,
+                                .was_agreed = attempt->unasked && was_agreed(co, leg),
                                 .alone = rmw->change.alone,
                                 .sweeps = attempt->sweeps != 0,
                                 .keeps_dead = certificate_awaits_any(&co->birth->certificate),
@@ -104,8 +136,6 @@ static enum rd_err open_one(struct coordinator *co, struct large_attempt *attemp
         large_add_page(attempt->larges[i], id, &page->basis, &page->elements);
         page->change.anchors = large_doubted_anchors(attempt->larges[i]);
     }
-    if (rmw->large.unique == 0)
-        rmw->large.unique = rmw->elements.unique;
     return err != RD_OK ? err : large_open(attempt->larges[i], rmw->large.all, rmw->large.unique);
 }
 
@@ -158,6 +188,8 @@ static void learn(const struct coordinator *co, struct large_attempt *attempt, s
         attempt->again = leg->rmw->large.overflows = true;
     if (large != NULL && large_wants_all(large))
         attempt->again = leg->rmw->large.all = true;
+    if (large != NULL && large_wants_survey(large))
+        attempt->again = leg->rmw->large.surveys = true;
 }
 
 /* RD_ELOADING: a ranking lacks more than one request should read. RD_ETOOBIG: those that are needed
@@ -208,6 +240,11 @@ static enum rd_err apply(struct coordinator *co, struct large_attempt *attempt, 
     if (moves_a_part(co, attempt, i))
         return RD_EAGAIN;
     enum rd_err err = large_apply(attempt->larges[i], place->changed);
+    if (large_wants_survey(attempt->larges[i])) {
+        assert(attempt->named == 1);
+        attempt->again = rmw->large.surveys = true;
+        return err;
+    }
     place->elements = &rmw->elements;
     if (!place->changed && elements_change_count(&rmw->elements) > 0) { /* it was only tidied */
         blob_unref(place->value);

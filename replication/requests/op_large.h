@@ -11,7 +11,8 @@
  * reading is enough: which pages are needed is first guessed from the own head and root.
  *
  * A conditional write (op_conditional.h) hears one other home. So it is computed as if all were
- * missing, which is always safe, and given up where that would leave something in doubt.
+ * missing, which is always safe, and given up where that would leave something in doubt. But once
+ * all homes have taken it they have all had its head, and the next write may remove anchors.
  *
  * This is one attempt to compute it. Nothing of it outlives the step. */
 #ifndef RD_REPLICATION_REQUESTS_OP_LARGE_H
@@ -28,8 +29,17 @@ struct request;
 struct large_turn {
     bool overflows;  /* it has no pages yet, and needs some */
     bool all;        /* a command looks at all its elements */
+    bool surveys;    /* its summaries are not to be believed (rule 6 in large.h) */
     uint64_t unique; /* so that each attempt draws the same by chance; 0: there was none */
     uint64_t loaded; /* so many members have been read into its ranking */
+};
+
+#define LARGE_HEADS_KEPT 64 /* a power of two */
+
+/* Part of the coordinator. Zeroed: nothing is known. */
+struct large_memory {
+    uint64_t agreed[LARGE_HEADS_KEPT]; /* by key: names a head that all homes have had */
+    uint32_t trusted;                  /* so many turns could have done without a survey */
 };
 
 struct large_attempt {
@@ -72,6 +82,9 @@ const char *op_large_explain(enum rd_err *err);
 
 /* Frees what it owns, when the objects have been made. */
 void op_large_free(struct large_attempt *attempt);
+
+/* All other homes have taken the conditional write of `leg`, and this node has stored it. */
+void op_large_agreed(struct coordinator *co, const struct request *leg);
 
 /* An object of an old disk or a backup is merged here. If it is a part of a large collection, the
  * other parts may come later: for some minutes nothing is concluded from their absence. */

@@ -502,6 +502,8 @@ static void close_if_complete(struct coordinator *co, struct request *request) {
     bool waits = co->core->conf.hinted_handoff || op->taken || op->delta != NULL;
     if (waits && !write_targets_complete(request))
         return;
+    if (op->taken && write_targets_all_agreed(request))
+        op_large_agreed(co, request);
     write_targets_finish(co, request, false);
     coordinator_close(co, request);
 }

@@ -514,6 +514,14 @@ bool write_targets_complete(const struct request *request) {
     return true;
 }
 
+bool write_targets_all_agreed(const struct request *request) {
+    const struct write_targets *to = &request->write.to;
+    bool all = true;
+    for (const struct write_target *home = to->all; home < to->all + to->home_count; home++)
+        all &= home->good && (home->conditional || home->member == MEMBER_SELF);
+    return all;
+}
+
 void write_targets_finish(struct coordinator *co, struct request *request, bool expired) {
     struct write_targets *to = &request->write.to;
     uint32_t left = 0;

@@ -108,6 +108,9 @@ bool write_targets_gone(struct coordinator *co, struct request *request, uint16_
 /* True if nobody is awaited any more. */
 bool write_targets_complete(const struct request *request);
 
+/* True if all homes have stored the round, and the others as a conditional write. */
+bool write_targets_all_agreed(const struct request *request);
+
 /* Nobody is waited for any more: the coordinator keeps a hint for each home that is not known to have
  * the object of an acknowledged write, or to have somebody who keeps it. `expired`: those that have
  * not answered had their time. */

@@ -226,10 +226,6 @@ struct sibling bundle_sibling(const struct bundle *bundle, const struct version 
                             .part = element->part};
 }
 
-uint64_t bundle_sum(const struct bundle *bundle) {
-    return bytes_get_u64(bundle->row->bytes + bundle->row->len - CHECKSUM_BYTES);
-}
-
 /* Finds the head of any row: it lies at `*at` and ends before `*end`. False: that is no bundle. */
 static inline bool find_head(struct resp_slice row, struct layers *layers, size_t *at,
                              size_t *end) {

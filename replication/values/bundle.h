@@ -185,8 +185,15 @@ struct sibling bundle_sibling(const struct bundle *bundle, const struct version 
 enum rd_err bundle_read(const struct bundle *bundle, const struct version *version, uint32_t index,
                         struct bundle_element *out);
 
-/* The checksum at the end of its row: names it. */
-uint64_t bundle_sum(const struct bundle *bundle);
+/* The checksum at the end of a bundle's row: names it. */
+static inline uint64_t bundle_row_sum(const struct blob *row) {
+    return bytes_get_u64(row->bytes + row->len - sizeof(uint64_t));
+}
+
+/* The same of its row. */
+static inline uint64_t bundle_sum(const struct bundle *bundle) {
+    return bundle_row_sum(bundle->row);
+}
 
 /* True if `row`, the encoding of any object, is the one that the bundle was written on. Then
  * `*version` (overwritten) is the vector of that row. */

@@ -35,6 +35,12 @@ static bool take(struct elements_source *source, struct resp_slice name) {
     return true;
 }
 
+/* False if the tree lacks the counts that drawing and scanning need. */
+static bool is_surveyed(struct large *large) {
+    large->wants_survey |= large->trusts;
+    return !large->trusts;
+}
+
 /* ---- by number ------------------------------------------------------------------------------- */
 
 /* The object that has the element with that number among those of the pages. NULL: it is wanted. */
@@ -53,6 +59,8 @@ static const struct element *pick(struct elements_source *source, uint32_t numbe
     struct large *large = large_of(source);
     struct twig *root = twig_root(large), *twig = &large->head;
     struct path path;
+    if (!is_surveyed(large))
+        return NULL;
     uint64_t all = root == NULL ? 0 : twig->left + root->left;
     uint64_t index = all == 0 ? 0 : number % all; /* with doubles the view counts more */
     if (all > 0 && index >= twig->left) {
@@ -97,6 +105,8 @@ static bool scan(struct elements_source *source, uint64_t cursor, uint64_t count
                               .last = page_width(0) - 1,
                               .enough = most(count, large->head.own / ELEMENTS_SCAN_STEPS)};
     struct twig *root = twig_root(large);
+    if (!is_surveyed(large))
+        return false;
     if (twig_may_hold(large, root))
         reach(large, root, &stretch);
     if (large_lacks_pages(large))
@@ -160,12 +170,15 @@ void large_free(struct large *large) {
 }
 
 /* The elements of the head that are not the server's. */
-static uint32_t count_head(const struct elements *elements) {
+static uint32_t count_head(const struct elements *elements, const struct bundle *bundle) {
     uint8_t name[RESERVED_BYTES + 1];
+    const struct resp_slice from = {name, RESERVED_BYTES}, to = {name, sizeof name};
+    const uint32_t count = elements_count(elements);
     reserved_begin(RESERVED_NOTHING, name);
-    return elements_count(elements) - elements_between(elements,
-                                                       (struct resp_slice){name, RESERVED_BYTES},
-                                                       (struct resp_slice){name, sizeof name});
+    if (bundle == NULL || count != bundle->count)
+        return count - elements_between(elements, from, to);
+    /* Places in the bundle are indexes, so the elements need not be listed. */
+    return count - (bundle_index_near_end(bundle, to) - bundle_index_near_end(bundle, from));
 }
 
 /* Gives the view all elements. */
@@ -187,10 +200,11 @@ enum rd_err large_open(struct large *large, bool all, uint64_t unique) {
     if (large->anchors.count > 0)
         (void)twig_need(large, root);
     elements_init(&large->view, elements->kind, unique);
-    large_survey(large); /* it keeps sums in the view */
+    if (all || !large_trust(large, root))
+        large_survey(large); /* it keeps sums in the view */
     large->view.writer = elements->writer;
     large->view.source = &large->source;
-    large->head.own = count_head(elements);
+    large->head.own = count_head(elements, bundle);
     large->head.left = large->head.own;
     uint64_t count = large->head.left + root->left;
     large->source.count = count < INT32_MAX ? (uint32_t)count : INT32_MAX;
@@ -212,6 +226,10 @@ enum rd_err large_error(const struct large *large) {
 
 bool large_wants_all(const struct large *large) {
     return large->source.wants_all;
+}
+
+bool large_wants_survey(const struct large *large) {
+    return large->wants_survey;
 }
 
 const struct resp_slice *large_wanted(const struct large *large, size_t *count) {

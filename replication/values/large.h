@@ -19,6 +19,8 @@
  *    nothing is swept, and an increment replaces nothing: neither dead siblings, nor the parts in
  *    other objects, of which another node might make one number at the same time. Any other write
  *    of a name spares the dead parts of its counter, since its reply has not counted them.
+ * 6. An attempt *surveys* the pages that it has: it counts them, and compares that with their
+ *    summaries. With `may_trust` it leaves that out for as long as nothing is unusual.
  *
  * This is one attempt to compute on such a key, with the pages that have been read so far. A
  * command that needs others goes on as if they were empty; its result is thrown away, and it is
@@ -27,7 +29,7 @@
  *     large_new; large_add_page for each; large_open
  *     ...the command, on large_view...
  *     large_apply, which changes the elements of head and pages
- *     if large_wanted has keys, or large_view's source wants all: once more; else write them */
+ *     if large_wanted has keys, or it wants all or a survey: once more; else write them */
 #ifndef RD_REPLICATION_VALUES_LARGE_H
 #define RD_REPLICATION_VALUES_LARGE_H
 
@@ -64,7 +66,9 @@ struct large_setup {
     uint64_t since;   /* above all stamps that were read, and not above those that will be given */
     uint32_t missing; /* a bit for each home replica that has not answered for some object */
     bool unasked;     /* all bits are set, but only because none has been asked yet */
-    bool agreed;      /* all of them have just this head */
+    bool may_trust;   /* summaries may be believed (rule 6) */
+    bool agreed;      /* all of them have just this head, */
+    bool was_agreed;  /* or have had it */
     bool alone;       /* the cluster has one node: increments are stored as numbers, not parts */
     bool sweeps;      /* large_sweep will be called in the place of a command */
     bool keeps_dead;  /* a lost disk may still bring anchors or pages: neither is tidied away */
@@ -99,6 +103,9 @@ struct elements *large_view(struct large *large);
 
 /* True if a command has asked the view for all elements, which it was not opened with. */
 bool large_wants_all(const struct large *large);
+
+/* True if the command, or large_apply, has to be repeated without `may_trust`. */
+bool large_wants_survey(const struct large *large);
 
 /* After the command: RD_OK, RD_ENOMEM, or RD_ETOOBIG: it needs the order of a sorted set, which
  * takes more than `ranking_bytes`. */

@@ -379,22 +379,6 @@ static void recall_own(struct large *large, struct twig *twig) {
         page_counts_keep(setup->counts, name, &twig->own_part);
 }
 
-/* Adds the summary of a child to that of its parent. `dead`: nothing of it is alive any more. */
-static void add_child(struct large *large, struct summary *to, const struct summary *child,
-                      bool dead) {
-    assert(to != child);
-    to->count += dead ? 0 : child->count;
-    to->digest += dead ? 0 : child->digest;
-    to->unsure |= child->unsure;
-    if (!summary_is_empty(child) && child->height >= to->height)
-        to->height = (uint8_t)(child->height + 1);
-    for (size_t i = 0; i < child->span_count; i++) {
-        struct span span = summary_spans(child)[i];
-        span.alive &= !dead;
-        large_note(large, summary_cover(to, &span));
-    }
-}
-
 /* Makes `found` of a page that has been read from its own elements and `found` of its children.
  * `recounts`: its own ones may have changed since it was last called. */
 static void sum_up(struct large *large, struct twig *twig, bool recounts) {
@@ -404,12 +388,12 @@ static void sum_up(struct large *large, struct twig *twig, bool recounts) {
         recall_own(large, twig);
     }
     summary_free(&twig->found);
-    add_child(large, &twig->found, &twig->own_part, false);
+    large_note(large, summary_add(&twig->found, &twig->own_part, false));
     twig->found.height = 1;
     twig->own = (uint32_t)twig->own_part.count;
     for (unsigned i = 0; i < PAGE_FAN; i++)
         if (twig->children[i] != NULL)
-            add_child(large, &twig->found, &twig->children[i]->found, false);
+            large_note(large, summary_add(&twig->found, &twig->children[i]->found, false));
     if (large->setup.missing != 0)
         twig->found.unsure |= twig->stored.unsure;
     /* Removing the summary would not conflict with one that another side writes, whose count would
@@ -487,7 +471,7 @@ struct levels {
 static void believe(struct large *large, struct twig *twig, struct levels *levels) {
     enum summary_state state = summary_state(&twig->stored, &large->anchors);
     assert(twig->object == NULL);
-    add_child(large, &twig->found, &twig->stored, state == SUMMARY_DEAD);
+    large_note(large, summary_add(&twig->found, &twig->stored, state == SUMMARY_DEAD));
     twig->found.height = twig->stored.height;
     twig->found.unsure |= state == SUMMARY_STALE;
     bool tells = large->setup.missing == 0 || twig->versions > 1 || state == SUMMARY_STALE;
@@ -523,6 +507,7 @@ static void survey(struct large *large, struct twig *twig, struct levels *levels
 void large_survey(struct large *large) {
     struct twig *root = twig_root(large);
     struct levels levels = {0};
+    large->trusts = false;
     for (struct twig *at = large->twigs; at != NULL; at = at->next) {
         summary_free(&at->stored);
         summary_free(&at->found);
@@ -539,6 +524,14 @@ uint64_t large_place(const struct large *large, struct resp_slice name) {
     return large->setup.kind == KIND_LIST ? list_pages_place(name) : page_hash(name);
 }
 
+/* The page that follows one which has been read on the path of `hash`; NULL: there is none. */
+static struct twig *next_on_path(struct large *large, struct twig *twig, uint64_t hash) {
+    if (twig->id.depth == PAGE_MOST_DEPTH)
+        return NULL;
+    const unsigned branch = page_branch(hash, twig->id.depth);
+    return large->trusts ? twig_trusted_child(large, twig, branch) : twig->children[branch];
+}
+
 bool large_path(struct large *large, struct resp_slice name, struct path *out) {
     uint64_t hash = large_place(large, name);
     struct twig *twig = large->anchors.count > 0 ? twig_root(large) : NULL;
@@ -546,8 +539,7 @@ bool large_path(struct large *large, struct resp_slice name, struct path *out) {
     out->count = 1;
     while (twig_may_hold(large, twig) && twig_need(large, twig)) {
         out->twigs[out->count++] = twig;
-        unsigned depth = twig->id.depth;
-        twig = depth < PAGE_MOST_DEPTH ? twig->children[page_branch(hash, depth)] : NULL;
+        twig = next_on_path(large, twig, hash);
     }
     if (!twig_may_hold(large, twig))
         return true;

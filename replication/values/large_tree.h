@@ -23,6 +23,7 @@ struct twig {
     struct summary own_part;  /* of that, what is in this object */
     uint32_t own;             /* living elements in this object, with those that are being added */
     uint64_t summary_digests; /* sibling_digest of the summaries in it, added up */
+    uint32_t summaries_at;    /* the place of the first of those, while large->trusts */
     bool edited;              /* its elements have been changed */
 
     uint64_t left;            /* of found.count, those that the view has not taken */
@@ -86,7 +87,9 @@ struct large {
     struct buf wanted; /* of struct resp_slice */
     struct arena bytes;
     bool untidy;
-    enum rd_err err; /* the first */
+    bool trusts;       /* the tree has not been surveyed: see large_trust.c */
+    bool wants_survey; /* that has turned out not to be enough */
+    enum rd_err err;   /* the first */
 };
 
 /* Of the source of its view. */
@@ -167,6 +170,18 @@ static inline struct holding twig_find(struct large *large, struct twig *twig,
 
 /* The name of the summary of a child. */
 struct resp_slice twig_summary_name(unsigned branch, uint8_t room[RESERVED_BYTES + 2]);
+
+/* ---- large_trust.c: without a survey --------------------------------------------------------- */
+
+/* In the place of large_survey, if that can be: fills `stored` and `found` of the pages that have
+ * been read, and of no others. Returns large->trusts. */
+bool large_trust(struct large *large, struct twig *root);
+
+/* As twig_child of a page that has been read, with its `stored` filled. */
+struct twig *twig_trusted_child(struct large *large, struct twig *twig, unsigned branch);
+
+/* In the place of twig_count of the root. */
+void large_follow_changes(struct large *large);
 
 /* ---- large_indexes.c: lists ------------------------------------------------------------------ */
 

@@ -127,7 +127,8 @@ static bool write_one(struct large *large, const struct element *change, bool re
         put(to, &sum, true);
         return to != &large->head;
     }
-    remove_from(&path, change->name, to);
+    if (holding.newest != NULL || holding.dead)
+        remove_from(&path, change->name, to);
     if (holding.newest == NULL)
         (void)elements_remove(to->elements, change->name); /* a dead one: nothing is added to it */
     bool mixed = holding.newest == to && holding.dead && twig_find(large, to, change->name).dead;
@@ -228,6 +229,15 @@ static void touch(struct elements *elements) {
         (void)elements_remove(elements, name);
 }
 
+/* True if anchors are to be removed now, since all homes have them. Until some have come together
+ * an agreement that is only remembered is not used: a write of one element is the cheapest. */
+static bool prunes_anchors(const struct large *large) {
+    const struct large_setup *setup = &large->setup;
+    const bool is_due = setup->was_agreed && anchors_count_of(&large->anchors, setup->writer) >=
+                                                 ANCHORS_MOST_UNASKED / 2;
+    return (setup->agreed || is_due) && anchors_expire_together(setup->head, setup->wall_ms);
+}
+
 /* Makes the anchors follow what has become of the pages. They go when the pages are empty, but not
  * while a home is missing: it may have elements that have not arrived here yet. Nor before there is
  * a root, which a restore brings last. */
@@ -237,7 +247,7 @@ static void write_anchors(struct large *large, const struct twig *root, bool add
     assert(root->parent == NULL && root->object != NULL);
     const bool empty =
         root->found.count == 0 && !root->found.unsure && !object_is_empty(root->object);
-    const bool everywhere = setup->agreed && anchors_expire_together(setup->head, setup->wall_ms);
+    const bool everywhere = prunes_anchors(large);
     if (adds) {
         const struct anchor anchor = {setup->writer, setup->since,
                                       setup->unasked ? 0 : setup->missing};
@@ -260,13 +270,18 @@ enum rd_err large_apply(struct large *large, bool changed) {
     large_note(large, elements_error(&large->view));
     bool adds = changed ? write_view(large) : write_doubles(large);
     struct twig *root = page_kind_is_paged(large->setup.kind) ? twig_root(large) : NULL;
-    if (root != NULL && root->object != NULL && !large_lacks_pages(large)) {
+    if (root == NULL || root->object == NULL || large_lacks_pages(large))
+        return large->err;
+    if (large->trusts)
+        large_follow_changes(large);
+    else
         twig_count(large, root);
-        write_summaries(large, root);
-        write_anchors(large, root, adds, changed);
-        if (large->setup.kind == KIND_ZSET && large->err == RD_OK)
-            large_rank_changes(large, adds);
-    }
+    if (large->wants_survey)
+        return large->err;
+    write_summaries(large, root);
+    write_anchors(large, root, adds, changed);
+    if (large->setup.kind == KIND_ZSET && large->err == RD_OK)
+        large_rank_changes(large, adds);
     return large->err;
 }
 
@@ -286,7 +301,8 @@ bool large_needs_all_homes(const struct large *large) {
     const struct twig *root = page_kind_is_paged(kind) ? large->roots[kind] : NULL;
     return root == NULL || root->found.count == 0 || root->found.unsure ||
            large->anchors.count == 0 || elements_count(&large->doubles) > 0 ||
-           anchors_count_of(&large->anchors, large->setup.writer) >= ANCHORS_MOST_UNASKED;
+           (anchors_count_of(&large->anchors, large->setup.writer) >= ANCHORS_MOST_UNASKED &&
+            !prunes_anchors(large));
 }
 
 /* ---- sweeping -------------------------------------------------------------------------------- */

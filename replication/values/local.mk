@@ -51,6 +51,7 @@ replication_values_libvalues_a_SOURCES = \
 	replication/values/large_ranks.c \
 	replication/values/large_tree.c \
 	replication/values/large_tree.h \
+	replication/values/large_trust.c \
 	replication/values/large_walk.c \
 	replication/values/large_walk.h \
 	replication/values/large_write.c \

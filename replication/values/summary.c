@@ -4,6 +4,7 @@
  * each span: writer, oldest, newest, alive (1 byte). */
 #include "replication/values/summary.h"
 
+#include <assert.h>
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
@@ -40,6 +41,22 @@ enum rd_err summary_cover(struct summary *summary, const struct span *span) {
     }
     spans[summary->span_count++] = *span;
     return RD_OK;
+}
+
+enum rd_err summary_add(struct summary *to, const struct summary *child, bool dead) {
+    enum rd_err err = RD_OK;
+    assert(to != child);
+    to->count += dead ? 0 : child->count;
+    to->digest += dead ? 0 : child->digest;
+    to->unsure |= child->unsure;
+    if (!summary_is_empty(child) && child->height >= to->height)
+        to->height = (uint8_t)(child->height + 1);
+    for (size_t i = 0; i < child->span_count && err == RD_OK; i++) {
+        struct span span = summary_spans(child)[i];
+        span.alive &= !dead;
+        err = summary_cover(to, &span);
+    }
+    return err;
 }
 
 enum summary_state summary_state(const struct summary *summary, const struct anchors *anchors) {

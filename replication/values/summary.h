@@ -2,7 +2,7 @@
  * pages below that. With them elements are counted, drawn and scanned without reading those pages.
  *
  * A summary is stored in the parent, as an element with a reserved name. It is derived from the
- * pages, and whenever these are read it is compared with them and corrected. */
+ * pages, and whenever these are surveyed (large.h) it is compared with them and corrected. */
 #ifndef RD_REPLICATION_VALUES_SUMMARY_H
 #define RD_REPLICATION_VALUES_SUMMARY_H
 
@@ -50,6 +50,10 @@ static inline bool summary_is_empty(const struct summary *summary) {
 
 /* Takes in the stamps of `span`. Error: RD_ENOMEM. */
 enum rd_err summary_cover(struct summary *summary, const struct span *span);
+
+/* Adds the summary of a child to that of its parent. `dead`: nothing of it is alive any more.
+ * Error: RD_ENOMEM. */
+enum rd_err summary_add(struct summary *to, const struct summary *child, bool dead);
 
 /* Judges it. */
 enum summary_state summary_state(const struct summary *summary, const struct anchors *anchors);

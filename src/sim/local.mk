@@ -57,6 +57,7 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/scenario_paged_turns.c \
 	src/sim/scenario_adopting.c src/sim/scenario_collections.c src/sim/scenario_siblings.c src/sim/scenario_time.c \
 	src/sim/scenario_notices.c \
+	src/sim/scenario_summaries.c \
 	src/sim/scenario_synced.c \
 	src/sim/scenario_users.c \
 	src/sim/stored.c src/sim/stored.h \

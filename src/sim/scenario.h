@@ -82,6 +82,9 @@ void scenario_queue_leaves_nothing(struct cluster *c);
 
 /* scenario_paged_turns.c: commands on pages that take one round trip. */
 void scenario_paged_write_in_one_trip(struct cluster *c);
+void scenario_anchors_wait_for_all_homes(struct cluster *c);
+void scenario_trusted_summaries_are_right(struct cluster *c);
+void scenario_wrong_summary_is_found(struct cluster *c);
 void scenario_paged_read_is_confirmed(struct cluster *c);
 void scenario_reads_unchecked(struct cluster *c);
 void scenario_each_row_for_itself(struct cluster *c);

@@ -123,24 +123,15 @@ static size_t count_anchors(struct cluster *c, const char *key) {
     return count;
 }
 
-/* Now and then a write has its copies confirmed, so that anchors can go. Nobody is ever read. */
+/* All homes have taken the write before, so anchors can go without asking anybody. */
 void scenario_paged_write_in_one_trip(struct cluster *c) {
     char key[32];
     c = begin(key);
-    const uint64_t before = shown_stats(c).conditional_writes;
     for (unsigned i = 0; i < 70; i++) {
-        keep_all(c, WIRE_READ);
-        ask(c, key, "*1c=1", "1,");
-        cluster_expect_true(c, cluster_release(c) == 0, "no replica is read");
-        cluster_expect_true(c, count_anchors(c, key) <= ANCHORS_MOST_UNASKED, "anchors stay few");
+        ask_conditionally(c, key, "*1c=1", "1,", false);
+        cluster_expect_true(c, count_anchors(c, key) < ANCHORS_MOST_UNASKED, "anchors stay few");
     }
-    cluster_expect_true(c, shown_stats(c).conditional_writes >= before + 60,
-                        "six in seven ask nobody");
-    while (count_anchors(c, key) < ANCHORS_MOST_UNASKED)
-        ask(c, key, "*1c=1", "1,");
-    ask(c, key, "*1-a", "1,"); /* it adds no anchor, and removes some all the same */
-    ask_conditionally(c, key, "*1-b", "1,", false);
-    end(c, key, "1,");
+    end(c, key, "1,1,1,");
 }
 
 /* A reply from the own copies waits until all homes have confirmed them, and is dropped if one has
@@ -306,21 +297,45 @@ void scenario_page_forgotten_in_part(struct cluster *c) {
     end(c, key, "1,1,2,");
 }
 
-/* n3 has the same copies, but refuses conditions, since a hint for another key has just arrived.
- * It is sent the changes once more, and not the long object of the key. */
+/* n3 refuses conditions for a while, since a hint for another key has just arrived. */
+static void make_n3_refuse(struct cluster *c, const char *key) {
+    char other[32];
+    cluster_key_at(c, (const unsigned[]){2, 1, 3}, 3, other);
+    cluster_lose(c, 2, 3, WIRE_WRITE, 1);
+    cluster_set(c, 2, other, "x");
+    while (shown_stats(c).hints_delivered == 0)
+        cluster_elapse_ms(c, 100);
+    hear_homes(c, key);
+}
+
+/* Who has refused a write may have had another head, though it has merged the write since. So
+ * anchors pile up, until a write has its copies confirmed. */
+void scenario_anchors_wait_for_all_homes(struct cluster *c) {
+    struct world_conf conf = conf_for(3);
+    char key[32];
+    conf.node.hinted_handoff = true;
+    c = begin_with(&conf, key);
+    make_n3_refuse(c, key);
+    for (size_t count = count_anchors(c, key); count < ANCHORS_MOST_UNASKED; count++) {
+        ask_conditionally(c, key, "*1c=1", "1,", false);
+        cluster_expect_true(c, count_anchors(c, key) == count + 1, "no anchor has gone");
+    }
+    ask(c, key, "*1-a", "1,"); /* it adds no anchor, and removes some all the same */
+    cluster_expect_true(c, count_anchors(c, key) == 1, "only the oldest is left");
+    ask_conditionally(c, key, "*1-b", "1,", false);
+    end(c, key, "1,");
+}
+
+/* n3 has the same copies, but refuses conditions. It is sent the changes once more, and not the
+ * long object of the key. */
 void scenario_refuser_is_sent_little(struct cluster *c) {
-    char key[32], other[32];
+    char key[32];
     for (unsigned late = 0; late < 2; late++) {
         struct world_conf conf = conf_for(3);
         conf.node.hinted_handoff = true;
         c = begin_with(&conf, key);
         make_head_long(c, key);
-        cluster_key_at(c, (const unsigned[]){2, 1, 3}, 3, other);
-        cluster_lose(c, 2, 3, WIRE_WRITE, 1);
-        cluster_set(c, 2, other, "x");
-        while (shown_stats(c).hints_delivered == 0)
-            cluster_elapse_ms(c, 100);
-        hear_homes(c, key);
+        make_n3_refuse(c, key);
         const uint64_t before = bytes_sent(c);
         cluster_keep(c, 3, 1, WIRE_WRITE_ANSWER, late);
         ask_conditionally(c, key, "*1c=2", "1,", false);
