@@ -91,23 +91,19 @@ static uint64_t now_us(const struct peers *peers) {
 
 /* ---- reaching members ----------------------------------------------------------------------------- */
 
-/* The one to be used of two links to a member, of which that which this node has dialled is to end.
- * If both are, the ends choose the same one. */
-static struct link *spared_link(const struct peers *peers, const struct peer *peer) {
-    const struct link *incoming = peer->incoming;
-    if (incoming == NULL)
-        return peer->outgoing;
-    bool first = node_id_compare(&peers->core->self, &incoming->theirs.node) < 0;
-    return incoming->retired_us != 0 && first ? peer->outgoing : peer->incoming;
-}
-
+/* Both ends choose the same one of two links: the one that is not to end, or else the one that the
+ * node with the lower id has dialled. Then answers carry TCP's acknowledgements, which would
+ * otherwise be as many packets again. */
 static struct link *best_link(const struct peers *peers, uint16_t member) {
     if (member >= peers->peer_count)
         return NULL;
-    const struct peer *peer = &peers->peers[member];
-    if (peer->outgoing != NULL && peer->outgoing->retired_us != 0)
-        return spared_link(peers, peer);
-    return peer->outgoing != NULL ? peer->outgoing : peer->incoming;
+    struct link *outgoing = peers->peers[member].outgoing,
+                *incoming = peers->peers[member].incoming;
+    if (outgoing == NULL || incoming == NULL)
+        return outgoing != NULL ? outgoing : incoming;
+    if ((outgoing->retired_us != 0) != (incoming->retired_us != 0))
+        return outgoing->retired_us != 0 ? incoming : outgoing;
+    return incoming->dialled_by_lower ? incoming : outgoing;
 }
 
 bool peers_reachable(const struct peers *peers, uint16_t member) {

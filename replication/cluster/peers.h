@@ -1,7 +1,7 @@
 /* Peers: dialling, links and their handshakes, and who can be reached right now.
  *
- * Each node dials one outgoing link to every other member; frames for a member go over that link, or over one that the
- * member dialled if ours is not up. A broken link is noticed at once, a silent one is pinged and
+ * Each node dials one outgoing link to every other member, so there are two. Frames go both ways
+ * over the same one, and over the other if that is not up. A broken link is noticed at once, a silent one is pinged and
  * dropped after failure-timeout; both are redialled for ever with a bounded, jittered pause. Seeds are dialled until they have been
  * met, and again whenever the member met there is out of reach. Each member is watched (failure.h): who is healthy is asked first.
  */
@@ -32,9 +32,10 @@ struct link {
     UT_hash_handle hh; /* by it: beside what a look-up compares */
     enum link_state state;
     bool outgoing;
-    uint16_t member;                       /* MEMBER_NONE until the peer has proven who it is */
-    uint32_t seed;                         /* outgoing: the seed it was dialled for, or NO_SEED */
-    struct link *prev, *next;              /* in peers.shaking */
+    bool dialled_by_lower;    /* incoming and ready: the peer's id is below this node's */
+    uint16_t member;          /* MEMBER_NONE until the peer has proven who it is */
+    uint32_t seed;            /* outgoing: the seed it was dialled for, or NO_SEED */
+    struct link *prev, *next; /* in peers.shaking */
     uint64_t heard_us, sent_us, pinged_us; /* up to here in two lines of the cache */
     uint64_t since_us;                     /* when it came up */
     uint64_t fence_start, fence_number;    /* the last fence that came over it; 0: none */

@@ -250,6 +250,8 @@ static void make_ready(struct peers *peers, struct link *link, struct peers_news
         return;
     }
     struct link *older = link->outgoing ? NULL : peer->incoming;
+    link->dialled_by_lower =
+        !link->outgoing && node_id_compare(&link->theirs.node, &peers->core->self) < 0;
     if (link->outgoing)
         peers_end_shaking(peers, link);
     link->state = LINK_READY;
