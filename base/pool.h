@@ -11,6 +11,8 @@
 #include <stdint.h>
 #include <stdlib.h>
 
+#include "base/prefetch.h"
+
 struct pool_item {
     struct pool_item *next;
 };
@@ -39,7 +41,7 @@ static inline void *pool_take(struct pool *pool, size_t size) {
     }
     pool->first = item->next;
     pool->count--;
-    __builtin_prefetch(pool->first, 1);
+    prefetch_to_write(pool->first);
     return item;
 }
 

@@ -1,6 +1,7 @@
 /* What peers say over ready links: each message goes to the protocol it belongs to. */
 #include <assert.h>
 
+#include "base/prefetch.h"
 #include "replication/core/lent.h"
 #include "replication/core/question.h"
 #include "replication/node_private.h"
@@ -232,14 +233,14 @@ static void expect_rows(const struct node *node, const struct request **requests
         const struct request *at = requests[i];
         const bool is_undecided = at->kind == REQUEST_CONDITIONAL || at->kind == REQUEST_PROPOSAL;
         if (is_undecided || at->kind == REQUEST_WRITE) { /* they are sent on, or freed */
-            __builtin_prefetch(at->write.encoded);
-            __builtin_prefetch(at->write.delta);
-            __builtin_prefetch(at->order.rmw != NULL ? at->order.rmw : at->order.value);
+            prefetch_to_read(at->write.encoded);
+            prefetch_to_read(at->write.delta);
+            prefetch_to_read(at->order.rmw != NULL ? at->order.rmw : at->order.value);
         }
         if (!is_undecided)
             continue;
-        __builtin_prefetch(at->rmw->conditional.next.bundle);
-        __builtin_prefetch(at->rmw->conditional.next.version.entries);
+        prefetch_to_read(at->rmw->conditional.next.bundle);
+        prefetch_to_read(at->rmw->conditional.next.version.entries);
         rows[found++] = request_row_name(at);
     }
     if (found > 1 && view->prefetch != NULL)

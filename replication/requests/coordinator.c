@@ -13,6 +13,7 @@
 
 #include <utlist.h>
 
+#include "base/prefetch.h"
 #include "base/touch.h"
 #include "replication/core/question.h"
 
@@ -206,7 +207,7 @@ size_t coordinator_expect(const struct coordinator *co, const uint64_t *ids, siz
             touch(out[found++] = co->slots[slot], used_bytes);
     }
     for (size_t i = 0; i < found; i++) {
-        __builtin_prefetch(out[i]->key);
+        prefetch_to_read(out[i]->key);
         if (out[i]->rmw != NULL)
             touch(out[i]->rmw, sizeof(*out[i]->rmw));
     }

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/bounds.h"
+#include "base/prefetch.h"
 #include "replication/requests/coordinator.h"
 #include "replication/values/anchors.h"
 #include "replication/values/bytes.h"
@@ -279,8 +280,8 @@ static void expect_turns(const struct coordinator *co, const uint64_t *ids, size
         const struct request *head = heads[i];
         if (head->kind != REQUEST_CONFIRM || head->rmw->unconfirmed > 1)
             continue;
-        __builtin_prefetch(head->rmw->key);
-        __builtin_prefetch(head->order.rmw);
+        prefetch_to_read(head->rmw->key);
+        prefetch_to_read(head->order.rmw);
         rows[ready++] = request_row_name(head);
     }
     if (ready > 0)

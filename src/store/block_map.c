@@ -8,6 +8,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "base/prefetch.h"
+
 #define SMALL_LIST (BLOCK_LIST_MAX / 4)
 
 void block_map_drop(struct block_map *map) {
@@ -144,8 +146,8 @@ struct block_position block_map_approach(const struct block_map *map, uint64_t p
     const struct block_ref *refs = map->lists[list]->refs;
     uint64_t behind = list + 1 < map->count ? span[1].first : refs[span->count - 1].first;
     size_t index = guess(span->first, behind, place, span->count);
-    __builtin_prefetch(&refs[index]);
-    __builtin_prefetch(&refs[index + 1]);
+    prefetch_to_read(&refs[index]);
+    prefetch_to_read(&refs[index + 1]);
     return (struct block_position){list, (uint32_t)index};
 }
 

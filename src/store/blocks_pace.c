@@ -5,6 +5,7 @@
  * nobody waits. What a commit owes is gathered until it is worth a wait, which is short and the next commit's: writers slow down, they do not stop, and whoever
  * reads goes on meanwhile.
  */
+#include "base/prefetch.h"
 #include "store/blocks_engine.h"
 
 #include <sys/statvfs.h>
@@ -62,7 +63,7 @@ static void fetch_ahead(const struct cache *cache, const struct memtable *mem, s
     row = memtable_bucket(mem, i + 2 * MOVE_STEP);
     if (row != NULL) {
         cache_fetch_bucket(cache, row->node.hash);
-        __builtin_prefetch(row->value);
+        prefetch_to_read(row->value);
     }
     row = memtable_bucket(mem, i + MOVE_STEP);
     if (row != NULL) {

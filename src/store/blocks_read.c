@@ -2,6 +2,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/prefetch.h"
 #include "base/touch.h"
 #include "replication/values/key_order.h"
 #include "store/blocks_engine.h"
@@ -199,15 +200,8 @@ static void expect_blocks(struct store_blocks *engine, const struct store_key *r
 
 /* Whoever looks into a collection waits for its head, its index, and each element of a binary
  * search, one after the other. It takes less time to fetch a small one whole. */
-static void fetch_values(struct store_blocks *engine, const struct store_key *rows,
-                         const uint64_t *places, size_t count, bool whole) {
-    const struct blob *values[STORE_PREFETCHED];
+static void fetch_whole(const struct blob *const *values, size_t count) {
     for (size_t i = 0; i < count; i++) {
-        const struct mem_row *row = engine_find(engine, &rows[i], places[i]);
-        values[i] = row != NULL ? row->value : cache_look(&engine->cache, &rows[i], places[i]);
-        __builtin_prefetch(values[i]);
-    }
-    for (size_t i = 0; whole && i < count; i++) {
         if (values[i] != NULL) {
             const size_t len = values[i]->len, last = len <= FETCHED_BYTES ? len : INDEX_BYTES;
             touch(values[i]->bytes + len - last, last);
@@ -215,7 +209,34 @@ static void fetch_values(struct store_blocks *engine, const struct store_key *ro
     }
 }
 
-/* Finding a row waits for memory twice, for its bucket and for the row; of many in a row each is asked for while the others are on their way. */
+/* A value that is shared, or has outgrown its room in a memtable, lies apart from its row. */
+static void fetch_values(struct store_blocks *engine, const struct store_key *rows,
+                         const uint64_t *places, size_t count, bool whole) {
+    const struct blob *values[STORE_PREFETCHED];
+    for (size_t i = 0; i < count; i++) {
+        const struct mem_row *row = memtable_guess(&engine_active(engine)->mem, places[i]);
+        if (row == NULL && engine->frozen) {
+            row = memtable_guess(&engine_other(engine)->mem, places[i]);
+        }
+        values[i] = row != NULL      ? row->value
+                    : engine->shares ? cache_look(&engine->cache, &rows[i], places[i])
+                                     : NULL;
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (values[i] != NULL) {
+            prefetch_to_read(values[i]);
+            prefetch_to_read((const uint8_t *)values[i] + TOUCH_LINE_BYTES);
+            prefetch_to_read((const uint8_t *)values[i] + 2 * TOUCH_LINE_BYTES);
+        }
+    }
+    if (whole && engine->shares) {
+        fetch_whole(values, count);
+    }
+}
+
+/* Finding a value waits for memory three times: for its bucket, its row and itself. Of many rows
+ * each is asked for while the others are on their way. The loops are short, since a processor looks
+ * only some hundred instructions ahead, and may wait for its page tables even to prefetch. */
 void engine_prefetch(struct store *store, const struct store_key *rows, size_t count, bool whole) {
     struct store_blocks *engine = (struct store_blocks *)store;
     const struct memtable *active = &engine->sides[engine->active].mem;
@@ -223,6 +244,8 @@ void engine_prefetch(struct store *store, const struct store_key *rows, size_t c
     uint64_t places[STORE_PREFETCHED];
     for (size_t i = 0; i < count; i++) {
         places[i] = row_place(&rows[i]);
+    }
+    for (size_t i = 0; i < count; i++) {
         memtable_fetch_bucket(active, places[i]);
         if (frozen != NULL) {
             memtable_fetch_bucket(frozen, places[i]);
@@ -236,14 +259,13 @@ void engine_prefetch(struct store *store, const struct store_key *rows, size_t c
         if (memtable_fetched(active, places[i])) {
             continue;
         }
+        memtable_fetch_second(active, places[i]);
         if (frozen != NULL) {
             memtable_fetch_row(frozen, places[i]);
         }
         cache_fetch_row(&engine->cache, places[i]);
     }
-    if (engine->shares) {
-        fetch_values(engine, rows, places, count, whole);
-    }
+    fetch_values(engine, rows, places, count, whole);
     if (count > 1) {
         expect_blocks(engine, rows, places, count);
     }

@@ -15,6 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/prefetch.h"
 #include "replication/values/key_order.h"
 #include "store/row.h"
 #include "store/shared_values.h"
@@ -115,10 +116,10 @@ void cache_fetch_bucket(const struct cache *cache, uint64_t place) {
 void cache_fetch_row(const struct cache *cache, uint64_t place) {
     const char *at = (const char *)hash_index_guess(&cache->index, place);
     if (at != NULL) {
-        __builtin_prefetch(at);
-        __builtin_prefetch(at + sizeof(struct cache_entry)); /* its key */
-        __builtin_prefetch(at - 64); /* the end of its value, which lies in front */
-        __builtin_prefetch(at - 128);
+        prefetch_to_read(at);
+        prefetch_to_read(at + sizeof(struct cache_entry)); /* its key */
+        prefetch_to_read(at - 64); /* the end of its value, which lies in front */
+        prefetch_to_read(at - 128);
     }
 }
 

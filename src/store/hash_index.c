@@ -11,6 +11,7 @@
 #include <sys/mman.h>
 
 #include "base/pages.h"
+#include "base/prefetch.h"
 
 #define SPLIT_AHEAD 8
 #define KINDS (~HASH_INDEX_ADDRESS)
@@ -60,7 +61,7 @@ static void put_first(struct hash_index *index, uint64_t *bucket, struct hash_no
 static void split(struct hash_index *index) {
     uint64_t *from = &index->buckets[index->count - index->whole];
     struct hash_node *node = hash_index_node(*from);
-    __builtin_prefetch(hash_index_node(from[SPLIT_AHEAD]), 1);
+    prefetch_to_write(hash_index_node(from[SPLIT_AHEAD]));
     *from = 0;
     index->count++;
     for (struct hash_node *next; node != NULL; node = next) {

@@ -14,6 +14,7 @@
 #include <stdint.h>
 
 #include "base/hash.h"
+#include "base/prefetch.h"
 
 struct hash_node {
     struct hash_node *next; /* in its bucket */
@@ -117,7 +118,7 @@ static inline bool hash_index_has(const struct hash_index *index, uint64_t hash,
 /* For those who look for many: begins to fetch what hash_index_guess reads. */
 static inline void hash_index_fetch(const struct hash_index *index, uint64_t hash) {
     if (index->count > 0) {
-        __builtin_prefetch(hash_index_place(index, hash), 1);
+        prefetch_to_write(hash_index_place(index, hash));
     }
 }
 

@@ -18,6 +18,7 @@
 #include <sys/mman.h>
 
 #include "base/pages.h"
+#include "base/prefetch.h"
 #include "store/row.h"
 
 #define FIRST_CHUNK_BYTES ((size_t)256 << 10)
@@ -98,11 +99,13 @@ static void chunks_free(struct mem_chunk *chunk) {
 }
 
 void memtable_let_go(struct memtable *mem, struct shared_values *out) {
+    memtable_end_puts(mem);
     *out = mem->shared;
     mem->shared = (struct shared_values){0};
 }
 
 void memtable_free(struct memtable *mem) {
+    memtable_end_puts(mem);
     shared_values_free(&mem->shared);
     chunks_free(mem->chunks);
     chunks_free(mem->spare);
@@ -171,7 +174,7 @@ bool memtable_trim(struct memtable *mem) {
 }
 
 void memtable_clear(struct memtable *mem) {
-    assert(mem->shared.count == 0);
+    assert(mem->shared.count == 0 && mem->replaced_count == 0);
     put_aside(mem);
     hash_index_clear(&mem->index, 4 * mem->count);
     for (size_t n = 0; n < mem->used_count; n++) {
@@ -280,18 +283,28 @@ void memtable_fetch_bucket(const struct memtable *mem, uint64_t place) {
 }
 
 void memtable_fetch_list(const struct memtable *mem, const struct store_key *at) {
-    __builtin_prefetch(&mem->lists[list_of(at->space, at->slot)], 1);
+    prefetch_to_write(&mem->lists[list_of(at->space, at->slot)]);
 }
 
 /* A row's head, its key, most of its value. */
 static void fetch(const void *row) {
     for (size_t at = 0; row != NULL && at < 4 * CACHE_LINE_BYTES; at += CACHE_LINE_BYTES) {
-        __builtin_prefetch((const uint8_t *)row + at, 1);
+        prefetch_to_write((const uint8_t *)row + at);
     }
 }
 
 void memtable_fetch_row(const struct memtable *mem, uint64_t place) {
     fetch(hash_index_guess(&mem->index, place));
+}
+
+void memtable_fetch_second(const struct memtable *mem, uint64_t place) {
+    const struct hash_node *first = hash_index_guess(&mem->index, place);
+    fetch(first != NULL ? first->next : NULL);
+}
+
+const struct mem_row *memtable_guess(const struct memtable *mem, uint64_t place) {
+    const struct hash_index *index = &mem->index;
+    return (const struct mem_row *)hash_index_from(index, hash_index_guess(index, place), place);
 }
 
 void memtable_fetch_ahead(const struct memtable *mem, size_t i) {
@@ -355,11 +368,26 @@ static void count_shared(struct memtable *mem, const struct blob *value, int sig
     mem->collection_bytes += value->bytes[0] == BUNDLE_FORMAT ? bytes : 0;
 }
 
-/* A shared value that this one replaces is given up at once. */
+/* The allocator waits for memory to learn the size of each. In a short loop it waits for many at
+ * once. */
+void memtable_end_puts(struct memtable *mem) {
+    for (size_t i = 0; i < mem->replaced_count; i++) {
+        blob_unref(mem->replaced[i]);
+    }
+    mem->replaced_count = 0;
+}
+
+static void give_up(struct memtable *mem, struct blob *value) {
+    count_shared(mem, value, -1);
+    mem->replaced[mem->replaced_count++] = value;
+    if (mem->replaced_count == MEMTABLE_REPLACED || value->len >= BLOB_LARGE_BYTES) {
+        memtable_end_puts(mem);
+    }
+}
+
 static void share(struct memtable *mem, struct mem_row *row, struct blob *value) {
     if (row->shares) {
-        count_shared(mem, row->value, -1);
-        blob_unref(row->value); /* if it is the same, the caller has another reference */
+        give_up(mem, row->value); /* if it is the same, the caller has another reference */
     } else {
         assert(mem->shared.count < mem->shared.cap);
         row->shared_at = (uint32_t)mem->shared.count++;
@@ -372,8 +400,7 @@ static void share(struct memtable *mem, struct mem_row *row, struct blob *value)
 }
 
 static void unshare(struct memtable *mem, struct mem_row *row) {
-    count_shared(mem, row->value, -1);
-    blob_unref(row->value);
+    give_up(mem, row->value);
     row->value = mem->shared.items[row->shared_at] = NULL;
     row->shares = false;
 }
@@ -498,7 +525,7 @@ enum rd_err memtable_sorted(const struct memtable *mem, struct mem_sorted **out)
     const size_t buckets = mem->index.count;
     for (size_t i = 0; i < buckets; i++) {
         if (i + MEMTABLE_FETCH_AHEAD < buckets) {
-            __builtin_prefetch(memtable_bucket(mem, i + MEMTABLE_FETCH_AHEAD));
+            prefetch_to_read(memtable_bucket(mem, i + MEMTABLE_FETCH_AHEAD));
         }
         for (const struct mem_row *row = memtable_bucket(mem, i); row != NULL;
              row = memtable_same_bucket(row)) {

@@ -51,6 +51,8 @@ static inline uint64_t mem_put_place(const struct mem_put *put) {
 
 struct mem_chunk;
 
+#define MEMTABLE_REPLACED 32
+
 struct memtable {
     struct hash_index index; /* of all rows */
     size_t count;
@@ -61,6 +63,8 @@ struct memtable {
     struct mem_chunk *chunks; /* owned, the one being filled first */
     struct mem_chunk *spare;  /* owned: no row lies in them yet */
     struct shared_values shared;
+    struct blob *replaced[MEMTABLE_REPLACED]; /* references, until memtable_end_puts */
+    size_t replaced_count;
     uint64_t
         spare_limit; /* for whoever owns the memtable to set: so many bytes of them are kept when it is cleared */
     uint64_t used_bytes;       /* by rows */
@@ -89,6 +93,9 @@ void memtable_stock(struct memtable *mem);
 /* Gives back to the system a piece of memory in which no row lies yet, about 2 MB; false: there is none. */
 bool memtable_trim(struct memtable *mem);
 
+/* Gives up the last few shared values that puts have replaced. */
+void memtable_end_puts(struct memtable *mem);
+
 /* Hands the references to shared values over to `*out` (overwritten), when nobody looks at the rows
  * any more. Blobs count in one thread: so the one that puts rows calls this, before another one
  * clears the memtable. */
@@ -107,6 +114,12 @@ struct mem_row *memtable_put(struct memtable *mem, const struct mem_put *put);
  * row itself, so that the processor need not wait for each. Changes nothing. */
 void memtable_fetch_bucket(const struct memtable *mem, uint64_t place);
 void memtable_fetch_row(const struct memtable *mem, uint64_t place);
+
+/* Begins to fetch the row behind that one in its bucket. */
+void memtable_fetch_second(const struct memtable *mem, uint64_t place);
+
+/* A row of that place, whose key is not compared; NULL: there is none. */
+const struct mem_row *memtable_guess(const struct memtable *mem, uint64_t place);
 
 /* And what putting a row needs besides. */
 void memtable_fetch_list(const struct memtable *mem, const struct store_key *at);

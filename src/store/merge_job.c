@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "base/prefetch.h"
 #include "store/table_salvage.h"
 #include "store/timing.h"
 
@@ -12,8 +13,8 @@
 /* Begins to bring 128 bytes closer. */
 static void fetch(const void *bytes) {
     if (bytes != NULL) {
-        __builtin_prefetch(bytes);
-        __builtin_prefetch((const uint8_t *)bytes + 64);
+        prefetch_to_read(bytes);
+        prefetch_to_read((const uint8_t *)bytes + 64);
     }
 }
 

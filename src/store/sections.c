@@ -3,6 +3,8 @@
 
 #include <stdlib.h>
 
+#include "base/prefetch.h"
+
 #define GUESSED_ROWS 8 /* of a short block that nobody has read */
 
 void sections_drop(struct sections *sections) {
@@ -135,7 +137,7 @@ uint64_t sections_stored_bytes(const struct sections *sections) {
 void section_prefetch(const struct section *section, const struct bloom_probe *probe) {
     for (unsigned n = 0; n < section->count; n++) {
         if (section->filters[n].count > 0) {
-            __builtin_prefetch(bloom_bucket(&section->filters[n], probe));
+            prefetch_to_read(bloom_bucket(&section->filters[n], probe));
         }
     }
 }

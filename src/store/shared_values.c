@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/bounds.h"
+#include "base/prefetch.h"
 
 #define RELEASE_AHEAD 8 /* values */
 
@@ -24,7 +25,7 @@ enum rd_err shared_values_reserve(struct shared_values *values, size_t more) {
 void shared_values_release(struct shared_values *values, size_t count) {
     for (count = least(count, values->count); count > 0; count--) {
         if (values->count > RELEASE_AHEAD) {
-            __builtin_prefetch(values->items[values->count - RELEASE_AHEAD], 1);
+            prefetch_to_write(values->items[values->count - RELEASE_AHEAD]);
         }
         blob_unref(values->items[--values->count]);
     }

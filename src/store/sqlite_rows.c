@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/hash.h"
+#include "base/prefetch.h"
 #include "replication/values/database.h"
 #include "replication/values/key_order.h"
 #include "store/disk.h"
@@ -316,8 +317,8 @@ enum rd_err rows_put(struct sqlite_rows *rows, const struct batch_row *batch, si
     enum rd_err err = RD_OK;
     for (size_t i = 0; i < count && err == RD_OK; i++) {
         if (i + 1 < count) {
-            __builtin_prefetch(known_of(rows, &batch[i + 1]));
-            __builtin_prefetch(batch[i + 1].now.value);
+            prefetch_to_read(known_of(rows, &batch[i + 1]));
+            prefetch_to_read(batch[i + 1].now.value);
         }
         err = put_row(rows, &batch[i], now_ms);
     }

@@ -16,6 +16,7 @@
 
 #include <utlist.h>
 
+#include "base/prefetch.h"
 #include "store/store_engine.h"
 
 #define STORE_MAGIC 0x53544f52u
@@ -321,12 +322,20 @@ static void look_again(struct store *store) {
     }
 }
 
+/* Begins to fetch what the rows first..end-1 change. */
+static void fetch_counts(const struct store *store, size_t first, size_t end) {
+    for (size_t i = first; i < end && i < store->under_way.count; i++) {
+        const struct batch_row *row = &store->under_way.rows[i];
+        prefetch_to_write(leaves_of(store, row->at.slot) + leaf_of(row->hash));
+    }
+}
+
 static void counts_update(struct store *store) {
-    enum { AHEAD = 8 }; /* leaves are fetched from memory so many rows before they change */
+    enum { AHEAD = 32 }; /* so many leaves are fetched from memory together */
     for (size_t i = 0; i < store->under_way.count; i++) {
         const struct batch_row *row = &store->under_way.rows[i];
-        if (i + AHEAD < store->under_way.count) {
-            __builtin_prefetch(leaves_of(store, row[AHEAD].at.slot) + leaf_of(row[AHEAD].hash), 1);
+        if (i % AHEAD == 0) {
+            fetch_counts(store, i, i + AHEAD);
         }
         if (row->at.space == STORE_OBJECTS) {
             store_counts_change(store, &row->at, row->hash, row->was_live, row->now.live,

@@ -323,6 +323,7 @@ static void remember(struct store_blocks *engine, const struct batch *batch) {
             loan_note_shared(engine, placed);
         }
     }
+    memtable_end_puts(mem);
 }
 
 /* The record is in the journal. */

@@ -16,6 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/prefetch.h"
 #include "replication/node_settled.h"
 #include "replication/values/object.h"
 #include "server/clients/client.h"
@@ -51,8 +52,8 @@ struct call *call_new(struct client *client, const struct resp_slice *argv, size
     if (call != NULL) {
         clients->free_calls = call->next;
         clients->free_call_count--;
-        __builtin_prefetch(call->next, 1);
-        __builtin_prefetch(call->copy, 1);
+        prefetch_to_write(call->next);
+        prefetch_to_write(call->copy);
     } else {
         call = calloc(1, sizeof(*call));
         if (call == NULL) {
