@@ -27,6 +27,7 @@
 #include <sys/timerfd.h>
 #include <unistd.h>
 
+#include "base/bounds.h"
 #include "base/hash.h"
 #include "net/volley.h"
 #include "replication/node_clock.h"
@@ -42,6 +43,7 @@
 
 #define ROUNDS_PER_TURN 8 /* before sockets are looked at again */
 #define COMPLETIONS_PER_POLL 4096
+#define EXPECTED_AT_ONCE 32 /* effects */
 #define DIAL_TIMEOUT_MS 2000
 
 struct driver {
@@ -56,6 +58,7 @@ struct driver {
     struct event *store_wake; /* NULL: completions need no waking */
     void (*on_reply)(void *arg, uint64_t tag, struct client_reply *reply);
     void (*on_glance)(void *arg, uint64_t tag, const struct client_glance *glance);
+    void (*on_expected)(void *arg, const uint64_t *tags, size_t count);
     void (*on_commit)(void *arg, uint64_t took_us);
     void (*on_level)(void *arg, enum level level);
     enum level level; /* that it was told last */
@@ -352,12 +355,30 @@ static void carry_out(struct driver *driver, const struct effect *effect) {
     }
 }
 
+/* Says which replies are among the next effects. */
+static void announce_replies(struct driver *driver, const struct effect *effects, size_t count) {
+    uint64_t tags[EXPECTED_AT_ONCE];
+    size_t found = 0;
+    for (const struct effect *at = effects; at < effects + least(count, EXPECTED_AT_ONCE); at++) {
+        if (at->kind == EFF_STORED || at->kind == EFF_REPLY) {
+            tags[found++] = at->kind == EFF_STORED ? at->stored.tag : at->reply.tag;
+        }
+    }
+    if (found > 1) {
+        driver->on_expected(driver->arg, tags, found);
+    }
+}
+
 /* Carries out what is pending; more may be pending then. */
 static void carry_out_round(struct driver *driver) {
     struct effects swap = driver->carrying;
     driver->carrying = driver->pending;
     driver->pending = swap;
     for (size_t i = 0; i < driver->carrying.count; i++) {
+        const size_t left = driver->carrying.count - i;
+        if (i % EXPECTED_AT_ONCE == 0 && left > 4 && driver->on_expected != NULL) {
+            announce_replies(driver, &driver->carrying.items[i], left);
+        }
         carry_out(driver, &driver->carrying.items[i]);
     }
     effects_clear(&driver->carrying);
@@ -598,6 +619,7 @@ enum rd_err driver_new(const struct driver_conf *conf, struct driver **out, char
     driver->large_share = conf->large_share;
     driver->on_reply = conf->on_reply;
     driver->on_glance = conf->on_glance;
+    driver->on_expected = conf->on_expected;
     driver->on_commit = conf->on_commit;
     driver->on_level = conf->on_level;
     driver->on_heard = conf->on_heard;

@@ -50,6 +50,8 @@ struct driver_conf {
     void (*on_reply)(void *arg, uint64_t tag, struct client_reply *reply);
     /* The same for a read that was answered with what memory had: borrowed during the call. */
     void (*on_glance)(void *arg, uint64_t tag, const struct client_glance *glance);
+    /* on_reply is about to be called with these tags. May be NULL. */
+    void (*on_expected)(void *arg, const uint64_t *tags, size_t count);
     /* A commit has taken so long; NULL: nobody wants to know. */
     void (*on_commit)(void *arg, uint64_t took_us);
     /* The cluster's level has risen, or is known since the start: called before the first commit that may

@@ -12,6 +12,8 @@
 #include <unistd.h>
 
 #include "base/hash.h"
+#include "base/prefetch.h"
+#include "base/touch.h"
 #include "net/tls.h"
 #include "net/volley.h"
 #include "server/allocator.h"
@@ -27,6 +29,7 @@
 #include "server/topology.h"
 #include "store/spare_memory.h"
 
+#define CALLS_IN_CACHE 160 /* while more wait for replies, the processor's cache loses them */
 #define TICK_SECONDS 1
 #define IDLE_TRIM_US 2000000
 
@@ -311,6 +314,25 @@ void clients_flush(struct clients *clients) {
         flush_dirty(clients);
     }
     follow_password(clients); /* it may have been set in between */
+}
+
+void clients_on_expected(void *arg, const uint64_t *tags, size_t count) {
+    const struct clients *clients = arg;
+    if (clients->tickets.open < CALLS_IN_CACHE) {
+        return;
+    }
+    for (size_t i = 0; i < count; i++) {
+        const struct call *call = tickets_guess(&clients->tickets, tags[i]);
+        if (call != NULL) {
+            touch(call, sizeof *call);
+        }
+    }
+    for (size_t i = 0; i < count; i++) {
+        const struct call *call = tickets_guess(&clients->tickets, tags[i]);
+        if (call != NULL) {
+            prefetch_to_write(buf_data(&call->out));
+        }
+    }
 }
 
 void clients_on_reply(void *clients, uint64_t tag, struct client_reply *reply) {

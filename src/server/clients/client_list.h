@@ -139,6 +139,9 @@ void clients_on_reply(void *clients, uint64_t tag, struct client_reply *reply);
 /* The same for a read that was answered with what memory had. */
 void clients_on_glance(void *clients, uint64_t tag, const struct client_glance *glance);
 
+/* The driver's on_expected: brings those calls into the processor's cache. */
+void clients_on_expected(void *arg, const uint64_t *tags, size_t count);
+
 /* How many connections have unfinished commands or unsent replies: 0 when a stopping server may end. */
 size_t clients_busy(const struct clients *clients);
 

@@ -34,6 +34,11 @@ void tickets_free(struct tickets *tickets);
 enum rd_err tickets_open(struct tickets *tickets, void *owner, uint32_t part, uint64_t now_us,
                          uint64_t *out);
 
+/* The owner of an open ticket, or of another one in its slot; else NULL. */
+static inline const void *tickets_guess(const struct tickets *tickets, uint64_t name) {
+    return (uint32_t)name < tickets->slot_count ? tickets->slots[(uint32_t)name].owner : NULL;
+}
+
 /* Closes the ticket `name`; returns its owner, its part and when it was opened, or NULL if there is no such ticket. */
 void *tickets_close(struct tickets *tickets, uint64_t name, uint32_t *part, uint64_t *opened_us);
 

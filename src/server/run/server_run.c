@@ -296,6 +296,7 @@ static enum rd_err make_driver(struct server *server, const struct config *confi
             .tls = config->tls_cluster ? server->tls : NULL,
             .on_reply = clients_on_reply,
             .on_glance = clients_on_glance,
+            .on_expected = clients_on_expected,
             .on_commit = on_commit,
             .on_level = on_level,
             .on_heard = delivery_on_heard,
