@@ -12,6 +12,7 @@ base_libbase_a_SOURCES = \
 	base/md5.c \
 	base/pages.c base/pages.h \
 	base/pool.h \
+	base/prefetch.h \
 	base/prng.c base/prng.h \
 	base/show.c base/show.h \
 	base/text.c base/text.h
