@@ -210,10 +210,12 @@ START_TEST(shared_values_stay_where_they_are) {
         ck_assert_ptr_eq(memtable_first(&mem, row.at.space, row.at.slot)->value, values[i]);
     }
     ck_assert(mem.used_bytes > BYTES && mem.used_bytes < 2 * BYTES); /* one replaced the other */
+    memtable_end_puts(&mem);
     ck_assert(values[0]->refs == 1 && values[1]->refs == 2);
     const struct mem_put small = {.at = row.at, .hash = row.hash, .value = "x", .value_len = 1};
     ck_assert_int_eq(memtable_reserve(&mem, memtable_room(row.at.key_len, 0, 1), 0), RD_OK);
     ck_assert_uint_eq(memtable_put(&mem, &small)->value->len, 1); /* not written over it */
+    memtable_end_puts(&mem);
     ck_assert(values[1]->refs == 1 && values[1]->len == BYTES && mem.used_bytes < 200);
     ck_assert_int_eq(memtable_reserve(&mem, memtable_room(row.at.key_len, 0, BYTES), BYTES), RD_OK);
     ck_assert_ptr_eq(memtable_put(&mem, &row)->value, values[1]);
