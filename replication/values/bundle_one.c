@@ -1,5 +1,5 @@
-/* The usual write to a bundle: one element of a short collection is put or removed, and all expire
- * together as before. See bundle.h.
+/* The usual write to a bundle: one element is put or removed, and all expire together as before.
+ * See bundle.h.
  *
  * The new head is then the old one with a few numbers changed, and nothing has to be planned. Row
  * and delta are those of bundle_write, byte for byte (tests/unit/check_bundle_one.c). */
@@ -17,17 +17,16 @@ struct one {
     struct sibling newest; /* afterwards: that of `line`, if it is put */
     struct head head;
     uint64_t deleted_stamp;
+    const struct layering *layering;
 };
 
 static bool is_usual(const struct bundle *old, const struct collection_change *change,
                      const struct counting *counting) {
     const struct elements *elements = change->elements;
     return old != NULL && !elements->replaced && elements_change_count(elements) == 1 &&
-           !bundle_is_layered(old) && layers_room(old->row->len) == 0 &&
-           change->layering.more_room == 0 && !change->names_lapsed &&
-           bundle_expires_together(old) && change->expires_ms == change->was_ms &&
-           change->expires_ms == old->last_ms && counting->added_count == 0 &&
-           !floors_may_be_in(old, 0);
+           !change->names_lapsed && bundle_expires_together(old) &&
+           change->expires_ms == change->was_ms && change->expires_ms == old->last_ms &&
+           counting->added_count == 0 && !floors_may_be_in(old, 0);
 }
 
 /* Finds the siblings that go, and makes the head that of the others. */
@@ -53,6 +52,8 @@ static void drop_old(const struct object *object, const struct elements *element
 static bool find_newest(const struct object *object, struct one *one) {
     const struct bundle *old = one->old;
     const struct bundle_edit *edit = &one->edit;
+    if (bundle_is_layered(old) || layers_room(old->row->len) + one->layering->more_room > 0)
+        return false; /* layers have their own rules for that (bundle_layers.h) */
     if (old->newest_at < edit->at || old->newest_at >= edit->at + edit->drops) {
         one->newest = old->newest;
         one->head.newest_at = old->newest_at - (old->newest_at > edit->at ? edit->drops : 0);
@@ -86,13 +87,20 @@ static void describe(const struct one *one, struct bundle_pen *pen, struct bundl
     *next = *old;
     next->refs = 1;
     next->row = pen_end(pen);
-    next->count = next->base_count = one->head.count;
+    next->count = one->head.count;
     next->names = one->head.names;
     next->newest_at = one->head.newest_at;
     next->newest = one->newest;
     next->digest = one->head.digest;
-    next->elements_at = (size_t)(pen->elements - pen->head);
-    next->index_at = (size_t)(pen->index - pen->head);
+    if (pen->appends) {
+        next->layers = pen->layers;
+        next->layers.head_end = (uint32_t)(pen->elements - next->row->bytes);
+    } else {
+        next->layers.piece_count = 0;
+        next->base_count = next->count;
+        next->elements_at = (size_t)(pen->elements - pen->head);
+        next->index_at = (size_t)(pen->index - pen->head);
+    }
     next->forerunner = 0;
     next->delta = next->times = NULL;
     for (uint32_t i = 0; i < old->ttl_count; i++) {
@@ -112,7 +120,8 @@ static enum rd_err carry_out(struct object *object, struct one *one) {
     const struct pen_order order = order_of(one, head_room(&object->version, &ttls));
     struct bundle_pen pen;
     struct bundle *next = malloc(sizeof(*next) + old->ttl_count * sizeof(next->ttls[0]));
-    const enum rd_err err = next == NULL ? RD_ENOMEM : pen_open(&pen, &order, false);
+    const enum rd_err err =
+        next == NULL ? RD_ENOMEM : pen_open(&pen, &order, pen_should_append(&order, one->layering));
     if (err != RD_OK) {
         free(next);
         return err;
@@ -141,6 +150,7 @@ enum rd_err bundle_write_one(struct object *object, const struct collection_chan
     const struct counted counted = counting_name(counting, 0);
     struct one one; /* not zeroed: each step fills in its part */
     one.old = object->bundle;
+    one.layering = &change->layering;
     one.puts = !element->removed;
     one.deleted_stamp = one.puts || stamp < object->deleted_stamp ? object->deleted_stamp : stamp;
     one.line = (struct line){.name = element->name,

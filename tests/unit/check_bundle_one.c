@@ -35,6 +35,8 @@ static void expect_same(const struct object *a, const struct object *b) {
         MUST(bundle_check(a) == RD_OK && have_same_bytes(a->bundle->delta, b->bundle->delta));
         MUST(a->bundle->forerunner == b->bundle->forerunner);
         MUST(sibling_compare(&a->bundle->newest, &b->bundle->newest) == 0);
+        MUST(resp_slice_equal(bundle_head(a->bundle), bundle_head(b->bundle)));
+        MUST(bundle_all_bytes(a->bundle) == bundle_all_bytes(b->bundle));
     }
     blob_unref(left);
     blob_unref(right);
@@ -111,7 +113,7 @@ static bool carry_out(struct object *object, const struct write *write) {
     return quick;
 }
 
-/* The bits of the number say: two writers, counters, expiry. */
+/* The bits of the number say: two writers, counters, expiry, layers. */
 START_TEST(one_element_as_any_number) {
     struct object object = {0};
     struct prng prng;
@@ -121,6 +123,7 @@ START_TEST(one_element_as_any_number) {
         struct write write;
         begin(&write, &object, 1 + prng_below(&prng, 1 + (_i & 1)), 1000 * i);
         write.elements.kind = KIND_HASH;
+        write.change.layering = (struct layering){UINT32_MAX, (_i & 8) != 0 ? 1024 : 0};
         for (int left = prng_chance(&prng, 1, 6) ? 8 : 1; left > 0; left--)
             change_one(&write.elements, &prng, (_i & 2) != 0);
         if ((_i & 4) != 0 && prng_chance(&prng, 1, 20))
@@ -187,7 +190,7 @@ END_TEST
 int main(void) {
     Suite *suite = suite_create("bundle_one");
     TCase *tcase = tcase_create("bundle_one");
-    tcase_add_loop_test(tcase, one_element_as_any_number, 0, 16);
+    tcase_add_loop_test(tcase, one_element_as_any_number, 0, 32);
     tcase_add_loop_test(tcase, a_lone_part_as_any_counter, 0, 2);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
