@@ -35,12 +35,6 @@ static bool take(struct elements_source *source, struct resp_slice name) {
     return true;
 }
 
-/* False if the tree lacks the counts that drawing and scanning need. */
-static bool is_surveyed(struct large *large) {
-    large->wants_survey |= large->trusts;
-    return !large->trusts;
-}
-
 /* ---- by number ------------------------------------------------------------------------------- */
 
 /* The object that has the element with that number among those of the pages. NULL: it is wanted. */
@@ -59,7 +53,9 @@ static const struct element *pick(struct elements_source *source, uint32_t numbe
     struct large *large = large_of(source);
     struct twig *root = twig_root(large), *twig = &large->head;
     struct path path;
-    if (!is_surveyed(large))
+    large_stop_trusting(large);
+    large->wants_survey |= large->left_is_wrong;
+    if (large->wants_survey)
         return NULL;
     uint64_t all = root == NULL ? 0 : twig->left + root->left;
     uint64_t index = all == 0 ? 0 : number % all; /* with doubles the view counts more */
@@ -105,8 +101,7 @@ static bool scan(struct elements_source *source, uint64_t cursor, uint64_t count
                               .last = page_width(0) - 1,
                               .enough = most(count, large->head.own / ELEMENTS_SCAN_STEPS)};
     struct twig *root = twig_root(large);
-    if (!is_surveyed(large))
-        return false;
+    large_stop_trusting(large);
     if (twig_may_hold(large, root))
         reach(large, root, &stretch);
     if (large_lacks_pages(large))

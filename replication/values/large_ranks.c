@@ -212,6 +212,7 @@ bool large_ranks(struct elements_source *source, struct ranks *out) {
     struct large *large = large_of(source);
     struct large_order *order = &large->order;
     const bool is_first = order->ranking == NULL;
+    large_stop_trusting(large);
     if (is_first && large->err == RD_OK)
         follow_all(large);
     if (large->err != RD_OK || order->is_behind)

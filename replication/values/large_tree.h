@@ -87,9 +87,10 @@ struct large {
     struct buf wanted; /* of struct resp_slice */
     struct arena bytes;
     bool untidy;
-    bool trusts;       /* the tree has not been surveyed: see large_trust.c */
-    bool wants_survey; /* that has turned out not to be enough */
-    enum rd_err err;   /* the first */
+    bool trusts;        /* the tree has not been surveyed: see large_trust.c */
+    bool wants_survey;  /* that has turned out not to be enough, too late */
+    bool left_is_wrong; /* it was surveyed after the view had taken elements */
+    enum rd_err err;    /* the first */
 };
 
 /* Of the source of its view. */
@@ -127,6 +128,14 @@ bool twig_term(const struct large *large, const struct twig *twig, uint32_t inde
 /* Makes `found` of the twig and of all below it what they hold now, changes included. Once after
  * large_survey. */
 void twig_count(struct large *large, struct twig *twig);
+
+/* What an element adds to the digest of a summary. */
+static inline uint64_t twig_digest(const struct twig *twig, const struct element *element) {
+    if (twig->id.kind != KIND_ZSET)
+        return page_hash(element->name);
+    const struct zset_member member = ranking_member(element->name, element->value);
+    return ranking_digest(&member);
+}
 
 /* Makes the children that a page has summaries of, and fills their `stored`. */
 void twig_read_summaries(struct large *large, struct twig *twig);
@@ -176,6 +185,9 @@ struct resp_slice twig_summary_name(unsigned branch, uint8_t room[RESERVED_BYTES
 /* In the place of large_survey, if that can be: fills `stored` and `found` of the pages that have
  * been read, and of no others. Returns large->trusts. */
 bool large_trust(struct large *large, struct twig *root);
+
+/* Surveys the tree if that has not been done: for what needs more than the paths of names. */
+void large_stop_trusting(struct large *large);
 
 /* As twig_child of a page that has been read, with its `stored` filled. */
 struct twig *twig_trusted_child(struct large *large, struct twig *twig, unsigned branch);

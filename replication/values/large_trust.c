@@ -1,4 +1,4 @@
-/* Commands that only name elements of a large set or hash, computed without a survey. See large.h.
+/* Commands that only name elements of a large collection, computed without a survey. See large.h.
  *
  * A survey reads all summaries of each page on the path, and counts its elements. Here only the
  * summary of the next page on the path is read, and believed. A write adds its changes to those
@@ -113,10 +113,16 @@ static bool believe_root(struct large *large, struct twig *root) {
 
 bool large_trust(struct large *large, struct twig *root) {
     const struct large_setup *setup = &large->setup;
-    large->trusts = setup->may_trust && (setup->kind == KIND_SET || setup->kind == KIND_HASH) &&
-                    root->object != NULL && believe_root(large, root) &&
-                    believe_children(large, root);
+    large->trusts = setup->may_trust && setup->kind != KIND_LIST && root->object != NULL &&
+                    believe_root(large, root) && believe_children(large, root);
     return large->trusts;
+}
+
+void large_stop_trusting(struct large *large) {
+    if (!large->trusts)
+        return;
+    large->left_is_wrong = elements_count(&large->taken) > 0;
+    large_survey(large);
 }
 
 struct twig *twig_trusted_child(struct large *large, struct twig *twig, unsigned branch) {
@@ -132,15 +138,14 @@ struct twig *twig_trusted_child(struct large *large, struct twig *twig, unsigned
  * dead, or is the last one of these. */
 static bool follow_change(struct large *large, struct twig *twig, const struct element *change) {
     const struct span span = {large->setup.writer, large->setup.since, large->setup.since, true};
-    const struct bundle *bundle = twig->object->bundle;
-    struct term old;
-    bool found = false;
-    const uint32_t at =
-        bundle != NULL ? elements_change_place(twig->elements, change, bundle, &found) : 0;
-    if (found && !(twig_term(large, twig, at, &old) && old.alive))
+    const struct holding old = twig_find(large, twig, change->name);
+    const bool was_there = old.newest != NULL;
+    if (old.dead)
         return false;
-    const uint64_t more = (uint64_t)!change->removed - found; /* may wrap around, and back */
-    const uint64_t digest = more * page_hash(change->name);
+    /* Both may wrap around, and back. */
+    const uint64_t more = (uint64_t)!change->removed - was_there;
+    const uint64_t digest = (change->removed ? 0 : twig_digest(twig, change)) -
+                            (was_there ? twig_digest(twig, &old.element) : 0);
     for (uint8_t height = 1; twig != NULL; twig = twig->parent, height++) {
         struct summary *summary = &twig->found;
         summary->count += more;

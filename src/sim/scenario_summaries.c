@@ -1,17 +1,19 @@
 /* Scenarios: the summaries of pages (replication/values/summary.h), which most commands believe.
- * The key is a hash whose own object takes two fields, and a page one. sim/bags.h has the orders. */
+ * The own object of the key takes two elements here, and a page one. Orders: sim/bags.h. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/bounds.h"
 #include "replication/values/counter.h"
+#include "replication/values/ranking.h"
 #include "replication/values/summary.h"
 #include "sim/mem.h"
 #include "sim/scenario.h"
 #include "sim/scenario_shown.h"
 
-static struct cluster *begin(char key[32]) {
+static struct cluster *begin(enum kind kind, char key[32]) {
+    char order[32];
     struct world_conf conf;
     cluster_conf(&conf, 3);
     conf.memory = conf.resident = true;
@@ -20,7 +22,8 @@ static struct cluster *begin(char key[32]) {
     struct cluster *c = cluster_make(&conf);
     cluster_form(c);
     shown_begin(c, key);
-    cluster_append(c, 1, key, "*1a=1 b=1");
+    (void)snprintf(order, sizeof order, "*%da=00000001 b=00000001", (int)kind);
+    cluster_append(c, 1, key, order);
     return c;
 }
 
@@ -66,6 +69,13 @@ static void expect_summary(struct cluster *c, struct resp_slice bytes,
     summary_free(&stored);
 }
 
+static uint64_t digest_of(struct page_id id, const struct term *term) {
+    if (id.kind != KIND_ZSET || reserved_is(term->name))
+        return page_hash(term->name);
+    const struct zset_member member = ranking_member(term->name, term->value);
+    return ranking_digest(&member);
+}
+
 /* Goes through a page and all below it, and compares them with their summaries. */
 static struct counted count_page(struct cluster *c, const char *key, struct page_id id) {
     struct counted all = {.oldest = UINT64_MAX};
@@ -73,7 +83,7 @@ static struct counted count_page(struct cluster *c, const char *key, struct page
     uint32_t count = 0;
     mem_must(terms_of(&ask_page(c, key, id, NULL)->object, shown_wall_ms(c), &terms, &count));
     for (const struct term *term = terms; term < terms + count; term++) {
-        struct counted part = {1, page_hash(term->name), term->sibling.stamp, 0};
+        struct counted part = {1, digest_of(id, term), term->sibling.stamp, 0};
         if (reserved_is(term->name)) {
             part = count_page(c, key, child_of(id, term->name.data[term->name.len - 1]));
             expect_summary(c, term->value, &part);
@@ -88,24 +98,31 @@ static struct counted count_page(struct cluster *c, const char *key, struct page
 }
 
 /* Fields come, change and go, also several at once, until the tree has three levels. */
-void scenario_trusted_summaries_are_right(struct cluster *c) {
-    char key[32], order[48];
+static void fill_and_count(enum kind kind) {
+    char key[32], order[64];
     struct counted all = {0};
     uint64_t fields = 0;
-    c = begin(key);
+    struct cluster *c = begin(kind, key);
     for (unsigned i = 0; i < 90; i++) {
         if (i % 3 == 2)
-            (void)snprintf(order, sizeof order, "*1-f%u", i - 2);
+            (void)snprintf(order, sizeof order, "*%d-f%u", (int)kind, i - 2);
         else
-            (void)snprintf(order, sizeof order, "*1f%u=1 g%u=1 g0=2", i, i);
+            (void)snprintf(order, sizeof order, "*%df%u=00000001 g%u=00000001 g0=%08u", (int)kind,
+                           i, i, i);
         cluster_append(c, 1, key, order);
         fields = i % 3 == 2 ? fields - 1 : fields + 2;
-        all = count_page(c, key, (struct page_id){.kind = KIND_HASH});
+        all = count_page(c, key, (struct page_id){.kind = (uint8_t)kind});
         cluster_expect_true(c, all.count == fields, "the pages have all fields");
     }
     cluster_expect_true(c, all.height > 3, "there are three levels below the root");
     cluster_expect_true(c, shown_stats(c).conditional_writes > 60, "most writes were conditional");
     cluster_stop(&c);
+}
+
+void scenario_trusted_summaries_are_right(struct cluster *c) {
+    (void)c;
+    fill_and_count(KIND_HASH);
+    fill_and_count(KIND_ZSET);
 }
 
 /* Writes the order that sets another field whose path begins like that of `name`. */
@@ -124,7 +141,7 @@ static void order_below(const char *name, char order[32]) {
 void scenario_wrong_summary_is_found(struct cluster *c) {
     const struct page_id root = {.kind = KIND_HASH};
     char key[32], order[32];
-    c = begin(key);
+    c = begin(KIND_HASH, key);
     order_below("c", order);
     cluster_append(c, 1, key, "*1c=1");
     cluster_append(c, 1, key, order);
