@@ -488,6 +488,9 @@ int main(int argc, char **argv) {
     measure(&rig, "get_cache_1", GET, 1);
     measure(&rig, "get_cache_16", GET, DEPTH);
     measure_types(&rig, "");
+    fill_hash(&rig);
+    measure(&rig, "hset_of_500_16", "HSET hash key:# @", DEPTH);
+    measure(&rig, "hget_of_500_16", "HGET hash key:#", DEPTH);
     rig_stop(&rig);
 
     snprintf(dir + len, sizeof dir - len, "/three");

@@ -244,7 +244,7 @@ static void expect_rows(const struct node *node, const struct request **requests
         rows[found++] = request_row_name(at);
     }
     if (found > 1 && view->prefetch != NULL)
-        view->prefetch(view->arg, rows, found, false);
+        view->prefetch(view->arg, rows, found, false, NULL);
 }
 
 static enum rd_err on_stored(struct node *node, uint16_t member, struct resp_slice acks) {

@@ -181,14 +181,15 @@ uint16_t node_slot(const struct node *node, const void *key, size_t len) {
     return slot_of_key(node->core.conf.partitioner, key, len);
 }
 
-void node_expect(const struct node *node, const struct resp_slice *keys, size_t count) {
+void node_expect(const struct node *node, const struct resp_slice *keys,
+                 const struct resp_slice *elements, size_t count) {
     const struct store_view *view = &node->core.view;
     struct row_name rows[ROWS_PREFETCHED];
     if (view->prefetch == NULL)
         return;
     for (size_t i = 0; i < count; i++)
         rows[i] = (struct row_name){node_slot(node, keys[i].data, keys[i].len), keys[i]};
-    view->prefetch(view->arg, rows, count, true);
+    view->prefetch(view->arg, rows, count, true, elements);
 }
 
 uint64_t node_unstored_bytes(const struct node *node) {

@@ -62,6 +62,8 @@ struct client_request {
         others; /* RMW: the other keys of a transaction, as client_reply_add_key packs them: of the slot of `key`, and all in
                                * ascending order (resp_slice_compare); borrowed; empty: there are none */
 
+    struct resp_slice element; /* RMW: a guess of the name that it looks for, inside `value` */
+
     /* RMW of one key: if nothing is changed, this client, which has waited for so long, is told when the
      * key has elements (EFF_FILLED); if something is, the one that waits behind it. In us, plus one; 0:
      * nobody waits. See awaited.h. */

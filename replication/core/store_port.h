@@ -65,8 +65,10 @@ struct store_view {
     /* True if it can be told without waiting what the object row of `key` holds; false: it has to be read (EFF_STORE_GET). */
     bool (*peek)(void *arg, uint16_t slot, struct resp_slice key, struct peeked_row *out);
     /* So many rows, at most ROWS_PREFETCHED, are going to be peeked at: memory brings them closer,
-     * all at once. NULL: it does not. `whole`: their values are read, not only their digests. */
-    void (*prefetch)(void *arg, const struct row_name *rows, size_t count, bool whole);
+     * all at once. NULL: it does not. `whole`: their values are read, not only their digests.
+     * `elements`, unless NULL: for each the name that is likely to be looked for in it, or none. */
+    void (*prefetch)(void *arg, const struct row_name *rows, size_t count, bool whole,
+                     const struct resp_slice *elements);
     /* See core_is_synced. NULL: each commit is synced. */
     bool (*sync_behind)(void *arg, uint64_t *ticket);
 };

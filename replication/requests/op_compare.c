@@ -123,7 +123,7 @@ static uint32_t take_keys(const struct core *core, struct resp_slice left, bool 
         if (count == GLANCES_MAX || !take_key(&left, &digests[count], &rows[count]))
             return 0;
     if (core->view.prefetch != NULL)
-        core->view.prefetch(core->view.arg, rows, count, whole);
+        core->view.prefetch(core->view.arg, rows, count, whole, NULL);
     return count;
 }
 
@@ -285,7 +285,7 @@ static void expect_turns(const struct coordinator *co, const uint64_t *ids, size
         rows[ready++] = request_row_name(head);
     }
     if (ready > 0)
-        view->prefetch(view->arg, rows, ready, true);
+        view->prefetch(view->arg, rows, ready, true, NULL);
 }
 
 /* Tells the turns whether their bit is set in `same`. */

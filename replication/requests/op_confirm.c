@@ -82,7 +82,7 @@ void op_confirm_run(struct compares *compares) {
     }
     co->rmw.listed_count = 0;
     if (view->prefetch != NULL && count > 1)
-        view->prefetch(view->arg, rows, count, true);
+        view->prefetch(view->arg, rows, count, true, NULL);
     for (uint32_t i = 0; i < count; i++)
         if (!heads[i]->rmw->tried && op_conditional_may_try(co, heads[i]))
             op_rmw_try_unasked(co, heads[i]);

@@ -36,9 +36,10 @@ static struct resp_slice name_of(const struct blob *key) {
 }
 
 /* Memory may bring these rows while the first of them is worked on. */
-static void expect_rows(const struct core *core, const struct row_name *rows, uint32_t count) {
+static void expect_rows(const struct core *core, const struct row_name *rows, uint32_t count,
+                        const struct resp_slice *elements) {
     if (core->view.prefetch != NULL && count > 1)
-        core->view.prefetch(core->view.arg, rows, count, true);
+        core->view.prefetch(core->view.arg, rows, count, true, elements);
 }
 
 /* ---- clients --------------------------------------------------------------------------------- */
@@ -72,6 +73,7 @@ static bool let_wait(struct write_queue *queue, const struct client_request *cli
         return false;
     assert(queue->waiting_count < WRITE_QUEUE_MAX);
     write->value = blob_ref(client->value);
+    write->element = client->element;
     write->tag = client->tag;
     write->expires_ms = client->expires_ms;
     write->op = client->op;
@@ -134,9 +136,12 @@ static bool run_alone(struct write_queue *queue, const struct waiting_write *wri
 void write_queue_run_clients(struct write_queue *queue) {
     struct row_name rows[WRITE_QUEUE_MAX];
     uint32_t count = queue->waiting_count;
-    for (uint32_t i = 0; i < count; i++)
+    struct resp_slice elements[WRITE_QUEUE_MAX];
+    for (uint32_t i = 0; i < count; i++) {
         rows[i] = (struct row_name){queue->waiting[i].slot, name_of(queue->waiting[i].key)};
-    expect_rows(queue->co->core, rows, count);
+        elements[i] = queue->waiting[i].element;
+    }
+    expect_rows(queue->co->core, rows, count, elements);
     queue->waiting_count = 0;
     for (uint32_t i = 0; i < count; i++) {
         const struct waiting_write *write = &queue->waiting[i];
@@ -221,7 +226,7 @@ static void run_peers(struct write_queue *queue) {
     uint32_t count = queue->arrived_count;
     for (uint32_t i = 0; i < count; i++)
         rows[i] = (struct row_name){queue->arrived[i].slot, name_of(queue->arrived[i].key)};
-    expect_rows(queue->co->core, rows, count);
+    expect_rows(queue->co->core, rows, count, NULL);
     queue->arrived_count = 0;
     for (uint32_t i = 0; i < count; i++) {
         struct arrived_write *write = &queue->arrived[i];

@@ -35,6 +35,7 @@ struct coordinator;
 struct waiting_write {
     uint64_t tag, since_us, expires_ms;
     struct blob *key, *value; /* references */
+    struct resp_slice element;
     enum client_op op;
     enum level level;
     uint32_t r, w;

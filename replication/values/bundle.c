@@ -130,6 +130,10 @@ void bundle_at_many(const struct bundle *bundle, uint32_t first, uint32_t count,
     }
 }
 
+const uint8_t *bundle_element_start(const struct bundle *bundle, uint32_t index) {
+    return element_start(bundle, index);
+}
+
 struct resp_slice bundle_name(const struct bundle *bundle, uint32_t index) {
     const uint8_t *at = element_start(bundle, index);
     return take_slice(&at);

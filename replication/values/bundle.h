@@ -99,6 +99,9 @@ void bundle_pair(const struct bundle *bundle, uint32_t index, struct bundle_elem
 uint32_t bundle_list(const struct bundle *bundle, uint32_t first, uint32_t count,
                      struct element *out);
 
+/* Where that element begins; it is not looked at. */
+const uint8_t *bundle_element_start(const struct bundle *bundle, uint32_t index);
+
 /* Only the name of that element. */
 struct resp_slice bundle_name(const struct bundle *bundle, uint32_t index);
 
@@ -203,6 +206,14 @@ bool bundle_follows(const struct bundle *bundle, struct resp_slice row, struct v
 uint64_t sibling_digest(const struct sibling *sibling);
 uint64_t siblings_digest(const struct object *object);
 
+/* ---- bundle_ahead.c -------------------------------------------------------------------------- */
+
+#define BUNDLE_EXPECTED 16
+
+/* Each of `count` <= BUNDLE_EXPECTED rows, which are known to be whole, is going to be searched for
+ * the name that `names` has for it. Changes nothing, and passes over rows that are no bundles. */
+void bundle_expect(const struct blob *const *rows, const struct resp_slice *names, size_t count);
+
 /* ---- bundle_make.c --------------------------------------------------------------------------- */
 
 struct collection_change;
@@ -231,8 +242,8 @@ enum rd_err bundle_write(struct object *object, const struct collection_change *
 
 /* ---- bundle_one.c ---------------------------------------------------------------------------- */
 
-/* As bundle_write, with the same result in less time, for a change of one element of a short
- * collection. RD_EAGAIN: it is not that simple, and nothing has changed. */
+/* As bundle_write, with the same result in less time, for a change of one element.
+ * RD_EAGAIN: it is not that simple, and nothing has changed. */
 enum rd_err bundle_write_one(struct object *object, const struct collection_change *change,
                              const struct counting *counting, const struct dot *dot, uint64_t stamp,
                              struct dot *last);

@@ -6,6 +6,7 @@ replication_values_libvalues_a_SOURCES = \
 	replication/values/actors.h \
 	replication/values/adoption.c \
 	replication/values/adoption.h \
+	replication/values/bundle_ahead.c \
 	replication/values/bundle.c \
 	replication/values/bundle.h \
 	replication/values/bundle_delta.c replication/values/bundle_diff.c \

@@ -134,7 +134,8 @@ enum rd_err engine_fetch(struct store *store, const struct store_key *at, uint64
 void engine_collect(struct store *store);
 bool engine_peek(struct store *store, const struct store_key *at, const struct blob **out,
                  uint64_t *digest);
-void engine_prefetch(struct store *store, const struct store_key *rows, size_t count, bool whole);
+void engine_prefetch(struct store *store, const struct store_key *rows, size_t count, bool whole,
+                     const struct resp_slice *elements);
 
 /* As store_ops. */
 enum rd_err engine_scan(struct store *store, const struct store_range *range,

@@ -109,13 +109,14 @@ static bool peek(void *arg, uint16_t slot, struct resp_slice key, struct peeked_
     return true;
 }
 
-static void prefetch(void *arg, const struct row_name *rows, size_t count, bool whole) {
+static void prefetch(void *arg, const struct row_name *rows, size_t count, bool whole,
+                     const struct resp_slice *elements) {
     struct store_key names[ROWS_PREFETCHED];
     assert(count <= ROWS_PREFETCHED);
     for (size_t i = 0; i < count; i++) {
         names[i] = object_row(rows[i].slot, rows[i].key);
     }
-    store_prefetch(arg, names, count, whole);
+    store_prefetch(arg, names, count, whole, elements);
 }
 
 static bool sync_behind(void *arg, uint64_t *ticket) {

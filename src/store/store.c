@@ -471,10 +471,11 @@ bool store_peek(struct store *store, const struct store_key *at, const struct bl
     return store->ops->peek(store, at, out, digest);
 }
 
-void store_prefetch(struct store *store, const struct store_key *rows, size_t count, bool whole) {
+void store_prefetch(struct store *store, const struct store_key *rows, size_t count, bool whole,
+                    const struct resp_slice *elements) {
     assert(count <= STORE_PREFETCHED);
     if (store->ops->prefetch != NULL) {
-        store->ops->prefetch(store, rows, count, whole);
+        store->ops->prefetch(store, rows, count, whole, elements);
     }
 }
 

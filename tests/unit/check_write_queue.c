@@ -16,7 +16,9 @@ static char key[16], other[16];
 static size_t fetched; /* rows in the last batch that memory was to bring, */
 static unsigned fetches;
 
-static void prefetch(void *arg, const struct row_name *rows, size_t count, bool whole) {
+static void prefetch(void *arg, const struct row_name *rows, size_t count, bool whole,
+                     const struct resp_slice *elements) {
+    (void)elements;
     (void)whole;
     (void)arg;
     (void)rows;
