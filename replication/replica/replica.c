@@ -10,6 +10,7 @@
 
 #include <utlist.h>
 
+#include "base/bounds.h"
 #include "base/hash.h"
 #include "replication/core/question.h"
 #include "replication/replica/replica_private.h"
@@ -584,6 +585,19 @@ static void gather_one(struct replica *replica, struct replica_gather *gather, s
     replica_admit(replica, gather->entries[index], waiter);
 }
 
+/* Has memory bring the first rows of a gather together. All are of one slot. */
+static void expect_rows(const struct replica *replica, struct blob *const *keys, size_t count) {
+    const struct core *core = replica->core;
+    struct row_name rows[ROWS_PREFETCHED];
+    if (core->view.prefetch == NULL || replica->ledger != NULL || count < 3)
+        return;
+    const uint16_t slot = slot_of_key(core->conf.partitioner, keys[0]->bytes, keys[0]->len);
+    count = least(count, ROWS_PREFETCHED);
+    for (size_t i = 0; i < count; i++)
+        rows[i] = (struct row_name){slot, {keys[i]->bytes, keys[i]->len}};
+    core->view.prefetch(core->view.arg, rows, count, true, NULL);
+}
+
 enum rd_err replica_gather(struct replica *replica, struct blob *const *keys, size_t count,
                            const struct asker *asker) {
     struct replica_gather *gather = calloc(1, sizeof(*gather) + count * sizeof(gather->entries[0]));
@@ -593,6 +607,7 @@ enum rd_err replica_gather(struct replica *replica, struct blob *const *keys, si
         return err;
     gather->asker = *asker;
     DL_APPEND(replica->gathers, gather);
+    expect_rows(replica, keys, count);
     for (size_t i = 0; i < count && err == RD_OK; i++) {
         const struct asker own = {.kind = ASKER_GATHER, .id = (uintptr_t)gather};
         struct waiter *waiter = replica_waiter(replica, REPLICA_LOADED, &own);
