@@ -240,6 +240,7 @@ static void expect_rows(const struct node *node, const struct request **requests
         if (!is_undecided)
             continue;
         prefetch_to_read(at->rmw->conditional.next.bundle);
+        prefetch_to_read(at->rmw->conditional.next.siblings);
         prefetch_to_read(at->rmw->conditional.next.version.entries);
         rows[found++] = request_row_name(at);
     }
