@@ -162,7 +162,7 @@ struct coordinator {
     struct pool spare; /* requests that have ended */
     struct syncs syncs;
     struct refusals refusals;
-    struct large_memory large;
+    struct agreed_head agreed_heads[LARGE_HEADS_KEPT];
 };
 
 /* Reserves the table of core->conf.max_requests. `rows`: requests_rows(). Error: RD_ENOMEM. */

@@ -13,8 +13,12 @@
 /* A page that has this share of max-object-size is full. */
 #define PAGES_PER_OBJECT 64
 
-/* One in so many turns surveys its pages in any case, so that no wrong summary stays for ever. */
+/* One in so many turns, by chance, surveys its pages in any case, so that no wrong summary stays
+ * for ever. */
 #define SURVEYED_SHARE 16
+
+/* A home that has lost power, and with it a head, is not sent a conditional write so soon. */
+#define AGREED_US 1000000
 
 #define ADOPTION_US (UINT64_C(600) * 1000 * 1000)
 
@@ -73,14 +77,16 @@ void op_large_agreed(struct coordinator *co, const struct request *leg) {
     if (leg->rmw->large.unique == 0 || row->bytes[0] != BUNDLE_FORMAT)
         return; /* it is a page, or has no anchors */
     const uint64_t hash = hash_of(co, leg);
-    co->large.agreed[hash % LARGE_HEADS_KEPT] = hash ^ bundle_row_sum(row);
+    co->agreed_heads[hash % LARGE_HEADS_KEPT] =
+        (struct agreed_head){hash ^ bundle_row_sum(row), co->core->now.mono_us + AGREED_US};
 }
 
 static bool was_agreed(const struct coordinator *co, const struct request *leg) {
     const struct bundle *bundle = leg->rmw->basis.bundle;
     const uint64_t hash = hash_of(co, leg);
-    return bundle != NULL &&
-           co->large.agreed[hash % LARGE_HEADS_KEPT] == (hash ^ bundle_sum(bundle));
+    const struct agreed_head *agreed = &co->agreed_heads[hash % LARGE_HEADS_KEPT];
+    return bundle != NULL && co->core->now.mono_us < agreed->until_us &&
+           agreed->name == (hash ^ bundle_sum(bundle));
 }
 
 /* ---- before the computation ------------------------------------------------------------------ */
@@ -93,7 +99,7 @@ static enum rd_err open_one(struct coordinator *co, struct large_attempt *attemp
     bool unsure = attempt->torn || attempt->unasked || awaits_parts(core);
     if (rmw->large.unique == 0) { /* the first attempt */
         rmw->large.unique = rmw->elements.unique;
-        rmw->large.surveys = attempt->unasked && ++co->large.trusted % SURVEYED_SHARE == 0;
+        rmw->large.surveys = rmw->large.unique <= UINT64_MAX / SURVEYED_SHARE;
     }
     struct large_setup setup = {.key = request_key(leg),
                                 .head = &rmw->basis,

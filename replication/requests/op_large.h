@@ -36,10 +36,10 @@ struct large_turn {
 
 #define LARGE_HEADS_KEPT 64 /* a power of two */
 
-/* Part of the coordinator. Zeroed: nothing is known. */
-struct large_memory {
-    uint64_t agreed[LARGE_HEADS_KEPT]; /* by key: names a head that all homes have had */
-    uint32_t trusted;                  /* so many turns could have done without a survey */
+/* A head that all homes have just had. The coordinator keeps some, by key. Zeroed: none. */
+struct agreed_head {
+    uint64_t name; /* made of the key and the checksum of the row */
+    uint64_t until_us;
 };
 
 struct large_attempt {

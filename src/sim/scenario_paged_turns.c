@@ -123,7 +123,8 @@ static size_t count_anchors(struct cluster *c, const char *key) {
     return count;
 }
 
-/* All homes have taken the write before, so anchors can go without asking anybody. */
+/* All homes have taken the write before, so anchors can go without asking anybody. But not after a
+ * pause, in which one of them may have lost power. */
 void scenario_paged_write_in_one_trip(struct cluster *c) {
     char key[32];
     c = begin(key);
@@ -131,6 +132,12 @@ void scenario_paged_write_in_one_trip(struct cluster *c) {
         ask_conditionally(c, key, "*1c=1", "1,", false);
         cluster_expect_true(c, count_anchors(c, key) < ANCHORS_MOST_UNASKED, "anchors stay few");
     }
+    while (count_anchors(c, key) < ANCHORS_MOST_UNASKED / 2)
+        ask(c, key, "*1c=1", "1,");
+    cluster_elapse_ms(c, 2000);
+    hear_homes(c, key);
+    ask_conditionally(c, key, "*1c=1", "1,", false);
+    cluster_expect_true(c, count_anchors(c, key) > ANCHORS_MOST_UNASKED / 2, "none has gone");
     end(c, key, "1,1,1,");
 }
 

@@ -148,7 +148,7 @@ void scenario_wrong_summary_is_found(struct cluster *c) {
     cluster_elapse_ms(c, 1000); /* new pages are swept once */
     (void)ask_page(c, key, child_of(root, page_branch(page_hash(resp_slice_text("c")), 0)), "*1-c");
     shown_expect_reply(c, cluster_append_later(c, 1, key, "*1#"), "4");
-    for (unsigned i = 0; i < 16; i++)
+    for (unsigned i = 0; i < 100; i++)
         cluster_append(c, 1, key, order);
     shown_expect_reply(c, cluster_append_later(c, 1, key, "*1#"), "3");
     cluster_stop(&c);

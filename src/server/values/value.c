@@ -250,13 +250,6 @@ enum rd_err value_take_args(struct resp_slice bytes, size_t *at, struct resp_sli
 }
 
 /* The protocol comes first. */
-struct resp_slice value_packed_arg(const struct blob *packed, const struct resp_slice *argv,
-                                   size_t index) {
-    const size_t end = 1 + (size_t)value_args_bytes(argv, index + 1);
-    assert(end <= packed->len);
-    return (struct resp_slice){packed->bytes + end - argv[index].len, argv[index].len};
-}
-
 enum rd_err value_pack(const struct resp_slice *argv, size_t argc, int proto, struct blob **out) {
     uint64_t bytes = 1 + value_args_bytes(argv, argc);
     if (argc > MOST_ARGUMENTS || bytes > UINT32_MAX) {
@@ -271,4 +264,10 @@ enum rd_err value_pack(const struct resp_slice *argv, size_t argc, int proto, st
     value_put_args(blob->bytes + 1, argv, argc);
     *out = blob;
     return RD_OK;
+}
+struct resp_slice value_packed_arg(const struct blob *packed, const struct resp_slice *argv,
+                                   size_t index) {
+    const size_t end = 1 + (size_t)value_args_bytes(argv, index + 1);
+    assert(end <= packed->len);
+    return (struct resp_slice){packed->bytes + end - argv[index].len, argv[index].len};
 }
