@@ -148,8 +148,10 @@ void scenario_wrong_summary_is_found(struct cluster *c) {
     cluster_elapse_ms(c, 1000); /* new pages are swept once */
     (void)ask_page(c, key, child_of(root, page_branch(page_hash(resp_slice_text("c")), 0)), "*1-c");
     shown_expect_reply(c, cluster_append_later(c, 1, key, "*1#"), "4");
-    for (unsigned i = 0; i < 100; i++)
+    for (unsigned i = 0; i < 100; i++) {
         cluster_append(c, 1, key, order);
+        cluster_elapse_ms(c, 5); /* all have answered, so the next write need not ask them */
+    }
     shown_expect_reply(c, cluster_append_later(c, 1, key, "*1#"), "3");
     cluster_stop(&c);
 }

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "replication/node_private.h"
 #include "tests/lib/golden.h"
 #include "tests/lib/run.h"
 
@@ -18,6 +19,25 @@ START_TEST(put_and_get) {
     cluster_elapse_ms(c, 10);
     expect_trace(c, "put_and_get.trace");
     cluster_expect_everywhere(c, key, "v1");
+    cluster_stop(&c);
+}
+END_TEST
+
+/* Of the two links of each pair, both nodes use the one that the lower id has dialled. */
+START_TEST(a_pair_uses_one_link) {
+    struct cluster *c = cluster_start(3);
+    cluster_elapse_ms(c, 3000);
+    for (unsigned i = 0; i < 3; i++) {
+        const struct node *node = world_node(cluster_world(c), i);
+        for (uint16_t member = 1; member < 3; member++) {
+            const struct peer *peer = &node->peers.peers[member];
+            const bool is_lower =
+                node_id_compare(&node->core.self, &node->members.items[member].id) < 0;
+            ck_assert(peer->outgoing != NULL && peer->incoming != NULL);
+            ck_assert_uint_eq(peers_link_to(&node->peers, member),
+                              (is_lower ? peer->outgoing : peer->incoming)->id);
+        }
+    }
     cluster_stop(&c);
 }
 END_TEST
@@ -321,6 +341,7 @@ int main(void) {
     Suite *suite = suite_create("requests");
     TCase *tcase = tcase_create("requests");
     tcase_add_test(tcase, put_and_get);
+    tcase_add_test(tcase, a_pair_uses_one_link);
     tcase_add_test(tcase, first_write);
     tcase_add_test(tcase, any_node_serves_any_key);
     tcase_add_test(tcase, delete);
