@@ -151,22 +151,8 @@ void twig_members(struct large *large, struct twig *twig, struct buf *out);
 void twig_gather(struct large *large, const struct twig *twig, uint64_t first, uint64_t last,
                  struct buf *found);
 
-/* Adds what has been gathered, and the view has not taken by name, to `into`. */
-void large_deliver(struct large *large, struct buf *found, struct elements *into);
-
-/* Looks a name up, and notes it if several objects have it. Returns how many do; 0: it is not
- * there, or unknown. */
-uint32_t large_look_up(struct large *large, struct resp_slice name, struct path *path,
-                       struct element *out);
-
 /* Fills twig->names. False: no memory. */
 bool twig_list(struct large *large, struct twig *twig);
-
-/* The number whose bits choose the path of a name. */
-uint64_t large_place(const struct large *large, struct resp_slice name);
-
-/* Finds the path of a name. False: some of its pages are wanted. */
-bool large_path(struct large *large, struct resp_slice name, struct path *out);
 
 /* Looks the name up in all objects of its path. */
 struct holding large_find(struct large *large, const struct path *path, struct resp_slice name);
@@ -194,6 +180,22 @@ struct twig *twig_trusted_child(struct large *large, struct twig *twig, unsigned
 
 /* In the place of twig_count of the root. */
 void large_follow_changes(struct large *large);
+
+/* ---- large_path.c: the path of a name -------------------------------------------------------- */
+
+/* The number whose bits choose the path of a name. */
+uint64_t large_place(const struct large *large, struct resp_slice name);
+
+/* Finds the path of a name. False: some of its pages are wanted. */
+bool large_path(struct large *large, struct resp_slice name, struct path *out);
+
+/* Adds what has been gathered, and the view has not taken by name, to `into`. */
+void large_deliver(struct large *large, struct buf *found, struct elements *into);
+
+/* Looks a name up, and notes it if several objects have it. Returns how many do; 0: it is not
+ * there, or unknown. */
+uint32_t large_look_up(struct large *large, struct resp_slice name, struct path *path,
+                       struct element *out);
 
 /* ---- large_indexes.c: lists ------------------------------------------------------------------ */
 

@@ -49,6 +49,7 @@ replication_values_libvalues_a_SOURCES = \
 	replication/values/large.c \
 	replication/values/large.h \
 	replication/values/large_indexes.c \
+	replication/values/large_path.c \
 	replication/values/large_ranks.c \
 	replication/values/large_tree.c \
 	replication/values/large_tree.h \
