@@ -11,9 +11,9 @@
 #define NAME_BYTES 32 /* memcmp reads so many at once, perhaps from the next line */
 
 struct search {
-    struct bundle outline;
     struct resp_slice name;
     uint32_t from, to;
+    struct bundle outline; /* last, since it ends in a flexible array; an outline leaves that out */
 };
 
 static uint32_t middle_of(const struct search *search) {
