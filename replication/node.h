@@ -228,8 +228,9 @@ uint32_t node_partitions(const struct node *node);
 /* The slot of a key under this node's partitioner. */
 uint16_t node_slot(const struct node *node, const void *key, size_t len);
 
-/* Requests for these keys, at most ROWS_PREFETCHED, come next: memory may bring their rows meanwhile.
- * `elements`: for each the name that it may look for in a collection, or one without data. */
+/* Requests for these keys, at most ROWS_PREFETCHED, come next: memory may bring their rows
+ * meanwhile. `elements`: for each the name that it may look for in a collection, or one without
+ * data. */
 void node_expect(const struct node *node, const struct resp_slice *keys,
                  const struct resp_slice *elements, size_t count);
 

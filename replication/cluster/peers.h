@@ -1,10 +1,11 @@
 /* Peers: dialling, links and their handshakes, and who can be reached right now.
  *
  * Each node dials one outgoing link to every other member, so there are two. Frames go both ways
- * over the same one, and over the other if that is not up. A broken link is noticed at once, a silent one is pinged and
- * dropped after failure-timeout; both are redialled for ever with a bounded, jittered pause. Seeds are dialled until they have been
- * met, and again whenever the member met there is out of reach. Each member is watched (failure.h): who is healthy is asked first.
- */
+ * over the same one, and over the other if that is not up. A broken link is noticed at once, a
+ * silent one is pinged and dropped after failure-timeout; both are redialled for ever with a
+ * bounded, jittered pause. Seeds are dialled until they have been met, and again whenever the
+ * member met there is out of reach. Each member is watched (failure.h): who is healthy is asked
+ * first. */
 #ifndef RD_REPLICATION_CLUSTER_PEERS_H
 #define RD_REPLICATION_CLUSTER_PEERS_H
 

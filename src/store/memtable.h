@@ -118,11 +118,11 @@ void memtable_fetch_row(const struct memtable *mem, uint64_t place);
 /* Begins to fetch the row behind that one in its bucket. */
 void memtable_fetch_second(const struct memtable *mem, uint64_t place);
 
-/* A row of that place, whose key is not compared; NULL: there is none. */
-const struct mem_row *memtable_guess(const struct memtable *mem, uint64_t place);
-
 /* And what putting a row needs besides. */
 void memtable_fetch_list(const struct memtable *mem, const struct store_key *at);
+
+/* A row of that place, whose key is not compared; NULL: there is none. */
+const struct mem_row *memtable_guess(const struct memtable *mem, uint64_t place);
 
 /* True if the row that was fetched so has that place: then it is most likely the one, and nobody need look elsewhere. */
 bool memtable_fetched(const struct memtable *mem, uint64_t place);

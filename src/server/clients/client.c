@@ -271,8 +271,8 @@ static void refuse_input(struct client *client) {
     dispatch_protocol_error(client, resp_command_error(&client->reader));
 }
 
-/* The keys that the connection's next commands read, as they lie in its input `in`; at most COMMANDS_AHEAD. In
- * `elements` is what follows each, as the field of an HGET does. */
+/* The keys that the connection's next commands read, as they lie in its input `in`; at most
+ * COMMANDS_AHEAD. In `elements` is what follows each, as the field of an HGET does. */
 static size_t keys_ahead(struct client *client, const struct buf *in, struct resp_slice *out,
                          struct resp_slice *elements) {
     /* Writes have their rows brought by the node. After one read more are likely to come. */
