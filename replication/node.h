@@ -292,6 +292,9 @@ void node_set_tombstone_grace(struct node *node, uint64_t grace_ms);
 /* Says what read-modify-writes compute, before the first step. Without it they are refused. `arg` is borrowed for the node's life. */
 void node_set_rmw(struct node *node, rmw_fn *rmw, void *arg);
 
+/* Optional: says which element they name. It is called with the same `arg`. */
+void node_set_rmw_element(struct node *node, rmw_element_fn *element);
+
 /* True if there is a link to each other member, and they have told what their clocks show, or the
  * cluster is not born yet: a request meets all homes that are there, and a TTL is as long as it
  * should be. */

@@ -354,3 +354,7 @@ void node_set_rmw(struct node *node, rmw_fn *rmw, void *arg) {
     node->core.rmw = rmw;
     node->core.rmw_arg = arg;
 }
+
+void node_set_rmw_element(struct node *node, rmw_element_fn *element) {
+    node->core.rmw_element = element;
+}

@@ -80,4 +80,8 @@ static inline void rmw_place_forget(struct rmw_place *place, const struct blob *
 /* On an error the output is ignored but for being released. Errors: RD_ENOMEM; RD_EREFUSED: the order is not understood here. */
 typedef enum rd_err rmw_fn(void *arg, const struct rmw_input *in, struct rmw_output *out);
 
+/* The field or member that an order on one key is about, borrowed from the order. `data` is NULL if
+ * it names none, or several. Only speed depends on it: it says which pages are read first. */
+typedef struct resp_slice rmw_element_fn(void *arg, const struct blob *order);
+
 #endif

@@ -19,11 +19,9 @@ void recent_free(struct recent *recent) {
         object_free(&recent->items[i]);
 }
 
-void recent_keep(struct recent *recent, const struct object *object) {
-    if (object->bundle == NULL || !is_worth_it(object->bundle->row->len))
-        return;
+static void keep(struct recent *recent, const struct object *object) {
     struct object *place = place_of(recent, bundle_sum(object->bundle)), copy;
-    if (place->bundle == object->bundle || object_copy(object, &copy) != RD_OK)
+    if (object_copy(object, &copy) != RD_OK)
         return;
     object_free(place);
     *place = copy;
@@ -42,6 +40,6 @@ enum rd_err recent_open(struct recent *recent, const struct peeked_row *row, str
         return object_copy(place, out);
     enum rd_err err = object_decode_whole(bytes.data, bytes.len, out);
     if (err == RD_OK)
-        recent_keep(recent, out);
+        keep(recent, out);
     return err;
 }

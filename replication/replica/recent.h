@@ -27,7 +27,4 @@ void recent_free(struct recent *recent);
  * object_decode_whole. */
 enum rd_err recent_open(struct recent *recent, const struct peeked_row *row, struct object *out);
 
-/* Keeps what `object` has, in the place of another one, if it is worth it. */
-void recent_keep(struct recent *recent, const struct object *object);
-
 #endif

@@ -166,8 +166,6 @@ static void entry_free(struct replica *replica, struct replica_entry *entry) {
         entry->first = waiter->next;
         replica_waiter_free(replica, waiter);
     }
-    if (entry->held.bundle != NULL && replica->ledger == NULL)
-        recent_keep(&replica->recent, &entry->held);
     object_free(&entry->held);
 #ifdef RD_PLANTED_BUGS
     object_free(&entry->durable);
@@ -319,9 +317,11 @@ void replica_loaded(struct replica *replica, struct replica_entry *entry, enum r
     entry->load_err = err;
     hlc_seen(&replica->core->hlc, object_newest_stamp(&entry->held));
     entry->digest = entry->stored_digest = digest != 0 ? digest : object_digest(&entry->held);
-    entry->stored_live = object_has_value(&entry->held) && !page_is_key(text_of(entry));
-    entry->oldest_anchor =
-        object_is_plain(&entry->held) ? 0 : anchors_oldest(&entry->held, 0, &entry->anchored);
+    const bool is_page = page_is_key(text_of(entry));
+    entry->stored_live = object_has_value(&entry->held) && !is_page;
+    entry->oldest_anchor = is_page || object_is_plain(&entry->held)
+                               ? 0
+                               : anchors_oldest(&entry->held, 0, &entry->anchored);
     entry->stored_due_ms = replica_due_ms(replica, &entry->held);
 }
 

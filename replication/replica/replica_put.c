@@ -129,10 +129,8 @@ static enum rd_err store_packed(struct replica *replica, struct blob *key, uint1
     entry->row = blob_ref(row);
     replica->packed_bytes += row->len + PACKED_ENTRY_BYTES;
     entry->packed_due_ms = replica_due_ms(replica, next);
-    if (next->bundle != NULL) {
+    if (next->bundle != NULL)
         entry->delta = blob_ref(next->bundle->delta);
-        recent_keep(&replica->recent, next);
-    }
     watched_touch(&replica->core->watched, key);
     replica_admit(replica, entry, waiter);
     return RD_OK;

@@ -161,9 +161,12 @@ static uint64_t due_ms(const struct replica *replica, const struct replica_entry
 static void describe_collection(struct replica *replica, struct replica_entry *entry,
                                 struct effect *effect) {
     const struct resp_slice key = {entry->key->bytes, entry->key->len};
+    if (page_is_key(key)) {
+        effect->store_put.is_live = false;
+        return;
+    }
     enum kind before = entry->anchored;
     uint64_t oldest = anchors_oldest(&entry->held, 0, &entry->anchored);
-    effect->store_put.is_live &= !page_is_key(key);
     if (entry->oldest_anchor != 0 && entry->oldest_anchor != oldest)
         sweeps_add(&replica->core->sweeps, key, before);
     entry->oldest_anchor = oldest;

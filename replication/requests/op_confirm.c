@@ -49,7 +49,7 @@ static bool ask(struct compares *compares, struct request *head, const struct ro
 /* Has the copy confirmed, or the homes read. May end the request. */
 static void confirm(struct compares *compares, struct request *head, const struct row_name *name) {
     if (!ask(compares, head, name))
-        op_rmw_read_homes(compares->co, head);
+        op_rmw_read_first(compares->co, head);
     else if (head->rmw->unconfirmed == 0)
         op_rmw_confirmed(compares->co, head);
 }

@@ -57,15 +57,6 @@ bool op_large_is_needed(const struct coordinator *co, const struct request *head
     return large_is_needed(elements, is_full ? 1 : room);
 }
 
-void op_large_root(const struct coordinator *co, const struct request *head, struct buf *keys) {
-    const struct sibling *winner = object_winner(&head->rmw->basis, co->core->now.wall_us / 1000);
-    struct buf key = {0};
-    if (op_large_is_there(co, head) &&
-        page_key(request_key(head), (struct page_id){.kind = winner->kind}, &key) == RD_OK)
-        (void)client_reply_add_key(keys, resp_slice_of(&key));
-    buf_free(&key);
-}
-
 /* ---- heads that all homes have had ----------------------------------------------------------- */
 
 static uint64_t hash_of(const struct coordinator *co, const struct request *leg) {
@@ -113,7 +104,7 @@ static enum rd_err open_one(struct coordinator *co, struct large_attempt *attemp
                                 .since = attempt->stamp + 1,
                                 .missing = unsure ? UINT32_MAX : rmw->missing,
                                 .unasked = attempt->unasked,
-                                .may_trust = attempt->unasked && !rmw->large.surveys,
+                                .may_trust = attempt->may_trust && !rmw->large.surveys,
                                 .agreed = rmw->change.agreed,
                                 .was_agreed = attempt->unasked && was_agreed(co, leg),
                                 .alone = rmw->change.alone,

@@ -50,6 +50,7 @@ struct large_attempt {
     uint8_t sweeps;   /* the kind whose dead elements are removed in the place of a command; or 0 */
     bool torn;        /* the objects kept changing while they were read */
     bool unasked;     /* they are the own copies, and no other home has been asked */
+    bool may_trust;   /* one key is named, and nothing casts doubt on its summaries so far */
     bool needs_homes; /* the result is worth less without all homes (large_needs_all_homes) */
     bool again;       /* it has to be computed again: at once, or when these have been read: */
     struct buf keys;  /* of pages, as client_reply_add_key packs them */
@@ -62,10 +63,6 @@ struct large_attempt {
  * because of what it has computed. */
 bool op_large_is_there(const struct coordinator *co, const struct request *head);
 bool op_large_is_needed(const struct coordinator *co, const struct request *head);
-
-/* If that turn has read a large collection: adds the key of its root page to a list of keys, since
- * every command needs that. Without memory it does not. */
-void op_large_root(const struct coordinator *co, const struct request *head, struct buf *keys);
 
 /* Before the order is computed: the places of large keys get the elements that commands see. If
  * `again` is set afterwards, it is not to be computed yet. Errors: RD_ENOMEM, RD_ETOOLARGE. */

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "replication/requests/first_pages.h"
 #include "replication/requests/op_multi_private.h"
 #include "replication/values/varint.h"
 
@@ -187,14 +188,15 @@ static bool follows_a_write(const struct multi *multi) {
 static void read_all(struct coordinator *co, struct multi *multi) {
     const bool confirms = !multi->has_asked && !follows_a_write(multi) &&
                           co->core->view.peek != NULL && co->rmw.listed_count < RMW_LISTED;
+    const bool announces = multi->unannounced;
     multi->has_asked = true;
-    multi->unasked = false;
+    multi->unasked = multi->unannounced = false;
     multi_enter(multi, MULTI_READING);
     if (confirms)
         co->rmw.listed[co->rmw.listed_count++] = request_id(multi->parent);
     for (size_t i = 0; i < multi->count && multi->err == RD_OK; i++) {
         struct request *leg = multi->legs[i];
-        leg->rmw->rereads = multi_has_pages(multi);
+        leg->rmw->rereads = multi_has_pages(multi) && !(i == 0 && announces);
         leg->rmw->unasked = false;
         if (confirms)
             leg->kind = REQUEST_CONFIRM;
@@ -211,7 +213,7 @@ void multi_read_again(struct coordinator *co, struct multi *multi) {
 
 void op_multi_refused(struct coordinator *co, struct multi *multi) {
     assert(multi->round == 1 && multi->err == RD_OK);
-    multi->out = false;
+    multi->out = multi->may_trust = false;
     multi->round = 0;
     multi->has_asked = true; /* they would not confirm either */
     multi_read_again(co, multi);
@@ -346,7 +348,7 @@ void multi_add_pages(struct coordinator *co, struct multi *multi, const struct b
 
 void op_multi_take_over(struct coordinator *co, struct request *head) {
     struct rmw_key *key = head->rmw->key;
-    struct buf root = {0};
+    struct buf pages = {0};
     op_write_release(head);
     head->kind = REQUEST_RMW;
     if (!key->at_home)
@@ -354,21 +356,22 @@ void op_multi_take_over(struct coordinator *co, struct request *head) {
     struct multi *multi = open_multi(co, head);
     if (multi == NULL)
         return;
-    multi->single = true;
+    multi->single = multi->may_trust = true;
+    multi->unannounced = head->rmw->unannounced;
     head->rmw->key = NULL;
     key->head = multi->legs[0];
     key->head->rmw->key = key;
     key->head->rmw->follows = head->rmw->follows;
     op_multi_arrived(co, key->head);
-    op_large_root(co, head, &root);
-    if (buf_len(&root) > 0) {
+    multi->foreseen = first_pages_find(co, head, key->batch, &pages);
+    if (buf_len(&pages) > 0) {
         take_off(co, multi);
         multi->guesses = true;
         /* Only reads repair a replica that is behind: it would get the whole head each time. */
         multi->unasked = head->rmw->unasked && co->core->now.mono_us >= co->rmw.catching_up_us;
-        multi_add_pages(co, multi, &root);
+        multi_add_pages(co, multi, &pages);
     }
-    buf_free(&root);
+    buf_free(&pages);
 }
 
 /* ---- going on -------------------------------------------------------------------------------- */

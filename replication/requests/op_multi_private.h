@@ -26,6 +26,9 @@ struct multi {
     bool is_large;         /* a key has pages, or is to get some */
     bool guesses;          /* the own copies tell the pages, before the homes are read */
     bool unasked;          /* they also give the result, which is written conditionally */
+    bool foreseen;         /* its first pages are likely to be all that it needs (first_pages.h) */
+    bool may_trust;        /* see large_attempt */
+    bool unannounced;      /* as in struct rmw */
     bool has_asked;        /* the other homes have been asked: from now on they are read */
     uint32_t readings;     /* since pages were last added */
     uint64_t digest;       /* of all that was known before the last one */

@@ -135,7 +135,8 @@ static enum rd_err attempt(struct coordinator *co, struct multi *multi, struct w
                                     .stamp = multi->stamp,
                                     .sweeps = multi->parent->rmw->sweeps,
                                     .torn = work->torn,
-                                    .unasked = multi->unasked};
+                                    .unasked = multi->unasked,
+                                    .may_trust = multi->may_trust};
     enum rd_err err = op_large_open(co, large);
     multi->is_large |= large->larges != NULL;
     if (err == RD_OK && !large->again)
@@ -224,6 +225,7 @@ static enum rd_err store(struct coordinator *co, struct multi *multi,
 
 static void enter_writing(struct multi *multi) {
     multi->out = true;
+    multi->may_trust = false;
     multi->round++;
     multi_enter(multi, MULTI_WRITING);
 }
@@ -303,6 +305,7 @@ static void read_pages(struct coordinator *co, struct multi *multi,
         multi->legs[i]->kind = REQUEST_RMW;
     }
     multi->readings = 0;
+    multi->foreseen = false;
     multi_enter(multi, MULTI_TURNS);
     multi_add_pages(co, multi, &large->keys);
 }
@@ -319,7 +322,7 @@ static bool note_known(struct multi *multi, const struct work *work) {
 /* Computes from the own copies, only to see which pages that takes, and reads them all. */
 static void guess_pages(struct coordinator *co, struct multi *multi, struct work *work) {
     multi->guesses = false;
-    if (attempt_all(co, multi, work) == RD_OK && work->large.again)
+    if (!multi->foreseen && attempt_all(co, multi, work) == RD_OK && work->large.again)
         read_pages(co, multi, &work->large);
     else
         multi_read_again(co, multi);
@@ -335,7 +338,7 @@ static void go_unasked(struct coordinator *co, struct multi *multi, struct repli
     const bool writes = compute(co, multi, work, &err);
     const bool is_sure = err == RD_OK && !work->large.needs_homes;
     multi->guesses = false;
-    multi->unasked = is_sure;
+    multi->unasked = multi->may_trust = is_sure;
     if (err == RD_OK && work->large.again) {
         read_pages(co, multi, &work->large);
         return;
@@ -388,6 +391,7 @@ static void go_on(struct coordinator *co, struct multi *multi, struct replica_en
         return;
     }
     work->torn = multi_has_pages(multi) && note_known(multi, work) && !multi->guesses;
+    multi->may_trust &= !work->torn;
     if (standing == STANDS_SETTLED || has_changed_since(multi, entries) ||
         (work->torn && multi->readings++ < MOST_READINGS)) {
         multi_read_again(co, multi);

@@ -78,20 +78,21 @@ struct rmw {
     bool adopts;                     /* if this round merges that */
     bool
         collects; /* if this round writes elements, and no string; also with `adopts`: it stays beside whatever there is */
-    struct blob *shown;         /* a reference: the string that was computed from; or NULL */
-    bool wakes;                 /* see op_rmw_sent: `elements` were what some clients wait for */
-    bool counter;               /* `basis` has the parts or floors of a string (counter.h) */
-    bool heard_all;             /* every home has answered the last reading, */
-    bool agreed;                /* and with the same */
-    bool confirmed;             /* they were not read: all have confirmed the own copy, */
-    uint64_t digest;            /* which had this digest */
-    uint32_t unconfirmed;       /* so many have yet to */
-    bool unasked;               /* nobody has been asked: what is written is conditional */
-    bool tried;                 /* that has come to nothing, */
-    bool answered;              /* but for the replies, which hold if `digest` is confirmed */
-    bool follows;               /* a turn has written the key just before */
-    bool alone;                 /* it shares no turn: see op_rmw_separate */
-    struct version met;         /* what stood beside a round's write */
+    struct blob *shown;   /* a reference: the string that was computed from; or NULL */
+    bool wakes;           /* see op_rmw_sent: `elements` were what some clients wait for */
+    bool counter;         /* `basis` has the parts or floors of a string (counter.h) */
+    bool heard_all;       /* every home has answered the last reading, */
+    bool agreed;          /* and with the same */
+    bool confirmed;       /* they were not read: all have confirmed the own copy, */
+    uint64_t digest;      /* which had this digest */
+    uint32_t unconfirmed; /* so many have yet to */
+    bool unasked;         /* nobody has been asked: what is written is conditional */
+    bool tried;           /* that has come to nothing, */
+    bool answered;        /* but for the replies, which hold if `digest` is confirmed */
+    bool unannounced;     /* no other home has heard of the turn: its next reading tells them */
+    bool follows;         /* a turn has written the key just before */
+    bool alone;           /* it shares no turn: see op_rmw_separate */
+    struct version met;   /* what stood beside a round's write */
     struct dot own[RMW_ROUNDS]; /* dots written in this turn; zeroed: it was a deletion */
     uint32_t rounds;            /* writes so far */
     uint32_t stand_ins;         /* fallbacks that counted in one of them, at most */
@@ -137,6 +138,10 @@ void op_rmw_give_up_turn(struct coordinator *co, struct request *head);
 
 /* Ends a request whose turn went well. */
 void op_rmw_finish(struct coordinator *co, struct request *request);
+
+/* Begins a turn's first reading. At the first home, which gives way to nobody, a key with pages is
+ * read together with them. May end the request. */
+void op_rmw_read_first(struct coordinator *co, struct request *head);
 
 /* The homes have been read. */
 void op_rmw_read(struct coordinator *co, struct request *head, struct object *merged);

@@ -17,11 +17,33 @@ void op_rmw_read_homes(struct coordinator *co, struct request *head) {
     op_read_start(co, head, head->order.r != 0 ? head->order.r : co->core->conf.r, false);
 }
 
+/* True if this is the key's first home, and its copy has pages. That is the basis then. */
+static bool finds_pages(struct coordinator *co, struct request *head) {
+    struct rmw *rmw = head->rmw;
+    uint16_t homes[PREFLIST_MAX_N];
+    if (rmw->multi != NULL || rmw->tried || coordinator_homes(co, head, homes) == 0 ||
+        homes[0] != MEMBER_SELF)
+        return false;
+    object_free(&rmw->basis);
+    return replica_at_hand(co->replica, request_key(head), &rmw->basis) &&
+           op_large_is_there(co, head);
+}
+
+void op_rmw_read_first(struct coordinator *co, struct request *head) {
+    if (!finds_pages(co, head)) {
+        op_rmw_read_homes(co, head);
+        return;
+    }
+    memset(&head->write, 0, sizeof(head->write));
+    head->rmw->unannounced = true;
+    op_multi_take_over(co, head);
+}
+
 /* Leaves the turn to op_confirm_run, or reads the homes. Just after a write a replica is likely
  * to be storing yet, and would not confirm. */
 static void list_or_read(struct coordinator *co, struct request *head) {
     if (head->rmw->follows || co->rmw.listed_count == RMW_LISTED) {
-        op_rmw_read_homes(co, head);
+        op_rmw_read_first(co, head);
         return;
     }
     head->kind = REQUEST_CONFIRM;

@@ -86,6 +86,26 @@ static bool next(struct walk *walk, struct anchor *out, enum kind *kind) {
     return false;
 }
 
+/* In a bundle: leaves out the anchors of `writer` that are still to come, but for the oldest. */
+static void skip_to_oldest(struct walk *walk, uint64_t writer) {
+    const struct bundle *bundle = walk->object->bundle;
+    uint8_t name[RESERVED_BYTES + 1 + 8];
+    reserved_begin(RESERVED_ANCHOR, name);
+    bytes_put_u64(name + RESERVED_BYTES + 1, writer);
+    const uint32_t at =
+        bundle_index_below(bundle, (struct resp_slice){name, sizeof name}, walk->left);
+    if (at < walk->left && bundle_name(bundle, at).len == NAME_BYTES)
+        walk->left = at + 1;
+}
+
+static void reverse(struct anchors *anchors) {
+    for (size_t i = 0; i < anchors->count / 2; i++) {
+        const struct anchor one = anchors->items[i];
+        anchors->items[i] = anchors->items[anchors->count - 1 - i];
+        anchors->items[anchors->count - 1 - i] = one;
+    }
+}
+
 static int by_writer(const void *left, const void *right) {
     const struct anchor *a = left, *b = right;
     if (a->writer != b->writer)
@@ -111,7 +131,9 @@ enum rd_err anchors_read(const struct object *object, enum kind kind, uint64_t w
         }
         out->items[out->count] = anchor;
     }
-    if (out->count > 1)
+    if (object->bundle != NULL) /* their names are in that order */
+        reverse(out);
+    else if (out->count > 1)
         qsort(out->items, out->count, sizeof *out->items, by_writer);
     return RD_OK;
 }
@@ -144,14 +166,17 @@ size_t anchors_count_of(const struct anchors *anchors, uint64_t writer) {
 uint64_t anchors_oldest(const struct object *object, uint64_t wall_ms, enum kind *kind) {
     struct anchor anchor;
     enum kind met;
-    uint64_t oldest = 0;
+    uint64_t oldest = 0, seen = 0;
     if (!may_have_one(object))
         return 0;
-    for (struct walk walk = begin_walk(object, wall_ms); next(&walk, &anchor, &met);)
+    for (struct walk walk = begin_walk(object, wall_ms); next(&walk, &anchor, &met);) {
         if (oldest == 0 || anchor.since <= oldest) {
             oldest = anchor.since;
             *kind = met;
         }
+        if (walk.all_alive && ++seen % ANCHORS_MOST_UNASKED == 0)
+            skip_to_oldest(&walk, anchor.writer);
+    }
     return oldest;
 }
 

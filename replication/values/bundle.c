@@ -55,29 +55,17 @@ static inline struct resp_slice take_slice(const uint8_t **at) {
     return slice;
 }
 
-static inline const uint8_t *start_in_base(const struct bundle *bundle, uint32_t index) {
-    const uint8_t *row = bundle->row->bytes;
-    return row + bundle->elements_at +
-           bytes_get_le32(row + bundle->index_at + (size_t)index * OFFSET_BYTES);
-}
-
-static inline const uint8_t *start_in_piece(const struct bundle *bundle,
-                                            const struct piece_of_row *piece, uint32_t index) {
-    return piece->len > 0 ? bundle->row->bytes + piece->from
-                          : start_in_base(bundle, piece->from + (index - piece->first));
-}
-
 /* Not inlined, so that plain rows pay nothing for it. */
 __attribute__((noinline)) static const uint8_t *start_in_layers(const struct bundle *bundle,
                                                                 uint32_t index) {
     const struct piece_of_row piece = bundle_piece(bundle, index);
-    return start_in_piece(bundle, &piece, index);
+    return bundle_start_in_piece(bundle, &piece, index);
 }
 
 static inline const uint8_t *element_start(const struct bundle *bundle, uint32_t index) {
     assert(index < bundle->count);
     return bundle_is_layered(bundle) ? start_in_layers(bundle, index)
-                                     : start_in_base(bundle, index);
+                                     : bundle_start_in_base(bundle, index);
 }
 
 static inline void take_pair(const uint8_t *at, struct bundle_element *out) {
@@ -126,12 +114,12 @@ void bundle_at_many(const struct bundle *bundle, uint32_t first, uint32_t count,
     while (first < last) {
         const struct piece_of_row piece = bundle_piece(bundle, first);
         for (const uint64_t end = least(piece.end, last); first < end; first++)
-            take_element(start_in_piece(bundle, &piece, first), out++);
+            take_element(bundle_start_in_piece(bundle, &piece, first), out++);
     }
 }
 
-const uint8_t *bundle_element_start(const struct bundle *bundle, uint32_t index) {
-    return element_start(bundle, index);
+struct resp_slice bundle_name_at(const uint8_t *start) {
+    return take_slice(&start);
 }
 
 struct resp_slice bundle_name(const struct bundle *bundle, uint32_t index) {
@@ -168,8 +156,8 @@ uint32_t bundle_index_within(const struct bundle *bundle, struct resp_slice name
     return search(bundle, name, from, to, &found);
 }
 
-uint32_t bundle_index_near_end(const struct bundle *bundle, struct resp_slice name) {
-    uint32_t to = bundle->count, step = 1;
+uint32_t bundle_index_below(const struct bundle *bundle, struct resp_slice name, uint32_t to) {
+    uint32_t step = 1;
     for (; step <= to && resp_slice_compare(bundle_name(bundle, to - step), name) >= 0; step *= 4)
         to -= step;
     return bundle_index_within(bundle, name, step <= to ? to - step + 1 : 0, to);
@@ -187,7 +175,7 @@ uint32_t bundle_doubles(const struct bundle *bundle, uint32_t first, uint32_t la
     while (first < last) {
         const struct piece_of_row piece = bundle_piece(bundle, first);
         for (const uint64_t end = least(piece.end, last); first < end; first++) {
-            const uint8_t *at = start_in_piece(bundle, &piece, first);
+            const uint8_t *at = bundle_start_in_piece(bundle, &piece, first);
             const struct resp_slice name = take_slice(&at);
             doubles += are_equal(before, name);
             before = name;
@@ -201,7 +189,7 @@ uint32_t bundle_next_part(const struct bundle *bundle, uint32_t first) {
         const struct piece_of_row piece = bundle_piece(bundle, first);
         for (; first < piece.end; first++) {
             struct bundle_element element;
-            take_pair(start_in_piece(bundle, &piece, first), &element);
+            take_pair(bundle_start_in_piece(bundle, &piece, first), &element);
             if (element.part)
                 return first;
         }

@@ -99,9 +99,6 @@ void bundle_pair(const struct bundle *bundle, uint32_t index, struct bundle_elem
 uint32_t bundle_list(const struct bundle *bundle, uint32_t first, uint32_t count,
                      struct element *out);
 
-/* Where that element begins; it is not looked at. */
-const uint8_t *bundle_element_start(const struct bundle *bundle, uint32_t index);
-
 /* Only the name of that element. */
 struct resp_slice bundle_name(const struct bundle *bundle, uint32_t index);
 
@@ -118,10 +115,16 @@ static inline uint32_t bundle_behind_name(const struct bundle *bundle, uint32_t 
 /* The place of the first element whose name is not below `name`; `*found`: it has that name. */
 uint32_t bundle_index(const struct bundle *bundle, struct resp_slice name, bool *found);
 
-/* The same where that place is known to be `from` to `to`, and where it is likely near the end. */
+/* The same where that place is known to be `from` to `to`; and where it is `to`, or likely a little
+ * below. */
 uint32_t bundle_index_within(const struct bundle *bundle, struct resp_slice name, uint32_t from,
                              uint32_t to);
-uint32_t bundle_index_near_end(const struct bundle *bundle, struct resp_slice name);
+uint32_t bundle_index_below(const struct bundle *bundle, struct resp_slice name, uint32_t to);
+
+/* The same where it is likely near the end. */
+static inline uint32_t bundle_index_near_end(const struct bundle *bundle, struct resp_slice name) {
+    return bundle_index_below(bundle, name, bundle->count);
+}
 
 /* How many of the elements first..last-1, one at least, have the name of the one before. */
 uint32_t bundle_doubles(const struct bundle *bundle, uint32_t first, uint32_t last);
@@ -147,6 +150,24 @@ static inline uint32_t bundle_offset(const struct bundle *bundle, uint32_t index
         return (uint32_t)(bundle->index_at - bundle->elements_at);
     return bytes_get_le32(bundle->row->bytes + bundle->index_at + (size_t)index * sizeof(uint32_t));
 }
+
+/* Where element `index` of the base begins; it is not looked at. */
+static inline const uint8_t *bundle_start_in_base(const struct bundle *bundle, uint32_t index) {
+    const uint8_t *row = bundle->row->bytes;
+    return row + bundle->elements_at +
+           bytes_get_le32(row + bundle->index_at + (size_t)index * sizeof(uint32_t));
+}
+
+/* The same of the element at `index`, which is in that piece. */
+static inline const uint8_t *bundle_start_in_piece(const struct bundle *bundle,
+                                                   const struct piece_of_row *piece,
+                                                   uint32_t index) {
+    return piece->len > 0 ? bundle->row->bytes + piece->from
+                          : bundle_start_in_base(bundle, piece->from + (index - piece->first));
+}
+
+/* The name of the element that begins there. */
+struct resp_slice bundle_name_at(const uint8_t *start);
 
 /* The bytes of the elements first..last-1: one at least, and all of one piece. */
 static inline struct resp_slice bundle_run(const struct bundle *bundle, uint32_t first,
@@ -209,6 +230,17 @@ uint64_t siblings_digest(const struct object *object);
 /* ---- bundle_ahead.c -------------------------------------------------------------------------- */
 
 #define BUNDLE_EXPECTED 16
+
+/* The arguments of a bundle_index, borrowed, and its results. */
+struct bundle_search {
+    const struct bundle *bundle;
+    struct resp_slice name;
+    uint32_t at;
+    bool found;
+};
+
+/* Does `count` <= BUNDLE_EXPECTED of them, in less time than one after the other. */
+void bundle_search_all(struct bundle_search *searches, size_t count);
 
 /* Each of `count` <= BUNDLE_EXPECTED rows, which are known to be whole, is going to be searched for
  * the name that `names` has for it. Changes nothing, and passes over rows that are no bundles. */

@@ -1,5 +1,4 @@
-/* Searches several long bundles side by side, only so that memory brings what that looks at. See
- * bundle.h.
+/* Searches several long bundles side by side. See bundle.h.
  *
  * Each step of a binary search waits for memory. Here all searches take a step before any takes
  * the next, and so wait together. */
@@ -10,50 +9,62 @@
 
 #define NAME_BYTES 32 /* memcmp reads so many at once, perhaps from the next line */
 
-struct search {
-    struct resp_slice name;
-    uint32_t from, to;
-    struct bundle outline; /* last, since it ends in a flexible array; an outline leaves that out */
+/* A search whose result is `search->at` to `to`. */
+struct open_search {
+    struct bundle_search *search;
+    uint32_t to, middle;
+    struct piece_of_row piece; /* that has the element in the middle, */
+    const uint8_t *start;      /* which begins here */
 };
 
-static uint32_t middle_of(const struct search *search) {
-    return search->from + (search->to - search->from) / 2;
+static void fetch_middle(struct open_search *open) {
+    const struct bundle *bundle = open->search->bundle;
+    open->middle = open->search->at + (open->to - open->search->at) / 2;
+    if (open->middle < open->piece.first || open->middle >= open->piece.end)
+        open->piece = bundle_piece(bundle, open->middle);
+    open->start = bundle_start_in_piece(bundle, &open->piece, open->middle);
+    prefetch_to_read(open->start);
+    prefetch_to_read(open->start + NAME_BYTES);
 }
 
 /* Returns whether the search goes on. */
-static bool step(struct search *search) {
-    const uint32_t middle = middle_of(search);
-    const int order = resp_slice_compare(bundle_name(&search->outline, middle), search->name);
+static bool step(struct open_search *open) {
+    struct bundle_search *search = open->search;
+    const int order = resp_slice_compare(bundle_name_at(open->start), search->name);
+    search->found |= order == 0;
+    if (order == 0 && search->bundle->names == search->bundle->count)
+        search->at = open->middle;
     if (order < 0)
-        search->from = middle + 1;
+        search->at = open->middle + 1;
     else
-        search->to = middle;
-    return order != 0 && search->from < search->to;
+        open->to = open->middle;
+    return search->at < open->to;
+}
+
+void bundle_search_all(struct bundle_search *searches, size_t count) {
+    struct open_search open[BUNDLE_EXPECTED];
+    assert(count <= BUNDLE_EXPECTED);
+    for (size_t i = 0; i < count; i++) {
+        searches[i].at = 0;
+        searches[i].found = false;
+        open[i] = (struct open_search){.search = &searches[i], .to = searches[i].bundle->count};
+    }
+    while (count > 0) {
+        for (size_t i = 0; i < count; i++)
+            fetch_middle(&open[i]);
+        for (size_t i = count; i > 0; i--)
+            if (!step(&open[i - 1]))
+                open[i - 1] = open[--count];
+    }
 }
 
 void bundle_expect(const struct blob *const *rows, const struct resp_slice *names, size_t count) {
-    struct search searches[BUNDLE_EXPECTED], *open[BUNDLE_EXPECTED];
-    size_t open_count = 0;
+    struct bundle outlines[BUNDLE_EXPECTED]; /* without the flexible array at their ends */
+    struct bundle_search searches[BUNDLE_EXPECTED];
+    size_t found = 0;
     assert(count <= BUNDLE_EXPECTED);
-    for (size_t i = 0; i < count; i++) {
-        struct search *search = &searches[open_count];
-        if (!bundle_outline(rows[i], &search->outline))
-            continue;
-        search->name = names[i];
-        search->from = 0;
-        search->to = search->outline.count;
-        open[open_count++] = search;
-    }
-    while (open_count > 0) {
-        size_t kept = 0;
-        for (size_t i = 0; i < open_count; i++) {
-            const uint8_t *start = bundle_element_start(&open[i]->outline, middle_of(open[i]));
-            prefetch_to_read(start);
-            prefetch_to_read(start + NAME_BYTES);
-        }
-        for (size_t i = 0; i < open_count; i++)
-            if (step(open[i]))
-                open[kept++] = open[i];
-        open_count = kept;
-    }
+    for (size_t i = 0; i < count; i++)
+        if (bundle_outline(rows[i], &outlines[i]))
+            searches[found++] = (struct bundle_search){.bundle = &outlines[i], .name = names[i]};
+    bundle_search_all(searches, found);
 }

@@ -74,6 +74,9 @@ struct piece_of_row layers_find(const uint8_t *row, const struct layers *layers,
     if (index == near.end && layers->near + 1 < to) { /* as when they are read one by one */
         from = layers->near + 1;
         to = from + 1;
+    } else if (index + 1 == near.first && layers->near > 0) { /* or from the last one back */
+        to = layers->near;
+        from = to - 1;
     }
     while (to - from > 1) {
         const uint32_t middle = from + (to - from) / 2;

@@ -8,6 +8,7 @@
 
 #include "replication/values/counter.h"
 #include "replication/values/elements_private.h"
+#include "replication/values/page.h"
 
 #define READ_AT_ONCE 64u
 #define FEW_NAMES 256u    /* of so few, no more are read at once than the smallest block takes */
@@ -89,7 +90,8 @@ static const struct element *see(struct elements *elements, uint32_t at) {
     return &elements->seen;
 }
 
-/* As bundle_index. A push goes to an end of its list, which it has just looked at. */
+/* As bundle_index. A push goes to an end of its list, which it has just looked at. Anchors and
+ * summaries are at the end. */
 static uint32_t place_of(const struct elements *elements, struct resp_slice name, bool *found) {
     const struct bundle *bundle = elements->bundle;
     if (elements->has_seen) {
@@ -101,7 +103,15 @@ static uint32_t place_of(const struct elements *elements, struct resp_slice name
         }
     }
     *found = false;
-    return bundle == NULL ? 0 : bundle_index(bundle, name, found);
+    if (bundle == NULL) {
+        return 0;
+    }
+    if (name.len < RESERVED_BYTES || name.data[0] != RESERVED_FIRST_BYTE) {
+        return bundle_index(bundle, name, found);
+    }
+    const uint32_t at = bundle_index_near_end(bundle, name);
+    *found = at < bundle->count && resp_slice_equal(bundle_name(bundle, at), name);
+    return at;
 }
 
 bool unlisted_find(struct elements *elements, struct resp_slice name, const struct element **out) {

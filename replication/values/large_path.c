@@ -2,11 +2,28 @@
  * large.h. */
 #include <stdlib.h>
 
+#include "replication/values/bundle.h"
 #include "replication/values/large_tree.h"
 #include "replication/values/list_pages.h"
 
 uint64_t large_place(const struct large *large, struct resp_slice name) {
     return large->setup.kind == KIND_LIST ? list_pages_place(name) : page_hash(name);
+}
+
+unsigned large_levels(const struct object *root, uint64_t hash) {
+    uint8_t room[RESERVED_BYTES + 2];
+    const struct resp_slice name = twig_summary_name(page_branch(hash, 0), room);
+    struct summary summary = {0};
+    struct bundle_element element;
+    bool found = false;
+    const uint32_t at = root->bundle != NULL ? bundle_index(root->bundle, name, &found) : 0;
+    if (!found)
+        return 0;
+    bundle_pair(root->bundle, at, &element);
+    (void)summary_decode(element.value, &summary); /* only its spans need memory */
+    const unsigned levels = summary.height;
+    summary_free(&summary);
+    return levels;
 }
 
 /* The page that follows one which has been read on the path of `hash`; NULL: there is none. */
@@ -44,6 +61,7 @@ uint32_t large_look_up(struct large *large, struct resp_slice name, struct path 
         return 0;
     struct holding holding = large_find(large, path, name);
     *out = holding.element;
+    large->met_dead |= holding.dead;
     if (holding.holders > 1 && elements_find(&large->doubles, name) == NULL)
         large_note(large, elements_add(&large->doubles, out->name, out->value, out->expires_ms));
     return holding.holders;

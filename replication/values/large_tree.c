@@ -129,19 +129,6 @@ bool twig_term(const struct large *large, const struct twig *twig, uint32_t inde
     return true;
 }
 
-/* The siblings of an object among which those with that name are: `*first` and up to the result. */
-static uint32_t range_of(const struct object *object, struct resp_slice name, uint32_t *first) {
-    const struct bundle *bundle = object->bundle;
-    bool found = false;
-    *first = bundle == NULL ? 0 : bundle_index(bundle, name, &found);
-    if (bundle == NULL)
-        return object->count;
-    uint32_t end = *first + found;
-    while (found && end < bundle->count && resp_slice_compare(bundle_name(bundle, end), name) == 0)
-        end++;
-    return end;
-}
-
 static int by_name(const void *a, const void *b) {
     return resp_slice_compare(*(const struct resp_slice *)a, *(const struct resp_slice *)b);
 }
@@ -546,13 +533,32 @@ static struct resp_slice add_up(struct large *large, const struct held *all, siz
     return value.data == room ? elements_keep(&large->view, room, value.len) : value;
 }
 
+/* Searches those objects of a path that are bundles; `out` has them in its order. */
+static void search_path(const struct path *path, struct resp_slice name,
+                        struct bundle_search out[BUNDLE_EXPECTED]) {
+    static_assert(PAGE_MOST_DEPTH + 2 <= BUNDLE_EXPECTED, "a path is searched at once");
+    size_t count = 0;
+    for (size_t i = 0; i < path->count; i++)
+        if (path->twigs[i]->object->bundle != NULL)
+            out[count++] =
+                (struct bundle_search){.bundle = path->twigs[i]->object->bundle, .name = name};
+    bundle_search_all(out, count);
+}
+
 struct holding large_find(struct large *large, const struct path *path, struct resp_slice name) {
     struct holding out = {0};
     struct buf living = {0};
+    struct bundle_search searches[BUNDLE_EXPECTED], *search = searches;
+    search_path(path, name, searches);
     for (size_t i = 0; i < path->count; i++) {
         struct held held = {.twig = path->twigs[i]};
         size_t before = buf_len(&living);
-        uint32_t at, end = range_of(held.twig->object, name, &at);
+        uint32_t at = 0, end = held.twig->object->count;
+        if (held.twig->object->bundle != NULL) {
+            at = search->at;
+            end = search->found ? bundle_behind_name(search->bundle, at) : at;
+            search++;
+        }
         for (; at < end; at++) {
             if (!twig_term(large, held.twig, at, &held.term) ||
                 resp_slice_compare(held.term.name, name) != 0)

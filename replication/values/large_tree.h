@@ -87,6 +87,7 @@ struct large {
     struct buf wanted; /* of struct resp_slice */
     struct arena bytes;
     bool untidy;
+    bool met_dead;      /* a name that was looked up has a dead sibling */
     bool trusts;        /* the tree has not been surveyed: see large_trust.c */
     bool wants_survey;  /* that has turned out not to be enough, too late */
     bool left_is_wrong; /* it was surveyed after the view had taken elements */

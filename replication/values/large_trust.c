@@ -138,7 +138,8 @@ struct twig *twig_trusted_child(struct large *large, struct twig *twig, unsigned
  * dead, or is the last one of these. */
 static bool follow_change(struct large *large, struct twig *twig, const struct element *change) {
     const struct span span = {large->setup.writer, large->setup.since, large->setup.since, true};
-    const struct holding old = twig_find(large, twig, change->name);
+    const struct holding old =
+        change->fresh ? (struct holding){0} : twig_find(large, twig, change->name);
     const bool was_there = old.newest != NULL;
     if (old.dead)
         return false;

@@ -62,11 +62,15 @@ static struct twig *find_room(struct large *large, const struct element *change)
     return twig;
 }
 
-static void put(struct twig *twig, const struct element *change, bool increments) {
+static void put(struct large *large, struct twig *twig, const struct element *change,
+                bool increments) {
     struct elements *elements = twig->elements;
     assert(elements != NULL && !change->removed);
-    struct resp_slice name = elements_keep(elements, change->name.data, change->name.len);
-    struct resp_slice value = elements_keep(elements, change->value.data, change->value.len);
+    /* The head keeps all bytes: each page would allocate a chunk of its own for a few. */
+    struct elements *keeper = large->head.elements;
+    struct resp_slice name = elements_keep(keeper, change->name.data, change->name.len);
+    struct resp_slice value = elements_keep(keeper, change->value.data, change->value.len);
+    large_note(large, elements_error(keeper));
     if (increments)
         (void)elements_increment(elements, name, value, change->expires_ms, change->increment);
     else
@@ -104,6 +108,11 @@ static void remove_from(const struct path *path, struct resp_slice name, const s
             mark_edited(path->twigs[i]);
 }
 
+/* True if the view has looked for the name already, and no object on its path has it. */
+static bool is_nowhere(const struct large *large, const struct element *change) {
+    return large->trusts && change->fresh && !large->met_dead;
+}
+
 /* Makes one change. Returns whether it has put an element into a page. */
 static bool write_one(struct large *large, const struct element *change, bool replaced) {
     struct path path = {.count = 0};
@@ -113,7 +122,8 @@ static bool write_one(struct large *large, const struct element *change, bool re
         remove_from(&path, change->name, NULL);
         return false;
     }
-    const struct holding holding = large_find(large, &path, change->name);
+    const struct holding holding =
+        is_nowhere(large, change) ? (struct holding){0} : large_find(large, &path, change->name);
     struct twig *to = find_place(large, change, &holding);
     if (to == NULL)
         return false;
@@ -124,15 +134,16 @@ static bool write_one(struct large *large, const struct element *change, bool re
     struct element sum = *change;
     uint8_t text[AMOUNT_TEXT_BYTES];
     if (adds_beside(large, change) && (only_there || count_in(large, to, &sum, text))) {
-        put(to, &sum, true);
+        put(large, to, &sum, true);
         return to != &large->head;
     }
     if (holding.newest != NULL || holding.dead)
         remove_from(&path, change->name, to);
-    if (holding.newest == NULL)
+    const bool was_searched = to == &large->head || to->id.depth + 1u < path.count;
+    if (holding.newest == NULL && !(was_searched && is_nowhere(large, change)))
         (void)elements_remove(to->elements, change->name); /* a dead one: nothing is added to it */
     bool mixed = holding.newest == to && holding.dead && twig_find(large, to, change->name).dead;
-    put(to, change, change->increment != NULL && only_there && !mixed);
+    put(large, to, change, change->increment != NULL && only_there && !mixed);
     return to != &large->head;
 }
 
@@ -201,7 +212,7 @@ static void write_summary(struct large *large, struct twig *twig, unsigned branc
     }
     large_note(large, summary_encode(&twig->found, &bytes));
     summary.value = resp_slice_of(&bytes);
-    put(twig->parent, &summary, false);
+    put(large, twig->parent, &summary, false);
     buf_free(&bytes);
 }
 

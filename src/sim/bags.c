@@ -210,6 +210,19 @@ enum rd_err bags_compute(const struct rmw_input *in, struct rmw_output *out) {
     return elements_error(elements);
 }
 
+struct resp_slice bags_element(void *arg, const struct blob *order) {
+    (void)arg;
+    if (!bags_is_order(order) || order->len < 3 || strchr("#?~^%!<>@", order->bytes[2]) != NULL) {
+        return (struct resp_slice){0};
+    }
+    const size_t first = strchr("-+$", order->bytes[2]) != NULL ? 3 : 2;
+    size_t end = first;
+    while (end < order->len && order->bytes[end] != '=' && order->bytes[end] != ' ') {
+        end++;
+    }
+    return (struct resp_slice){order->bytes + first, end - first};
+}
+
 void bags_text(const struct object *object, uint64_t wall_ms, struct buf *out) {
     const struct sibling *winner = object_winner(object, wall_ms);
     struct elements elements;

@@ -40,6 +40,9 @@ bool bags_is_order(const struct blob *order);
 /* Computes one, on a single key. */
 enum rd_err bags_compute(const struct rmw_input *in, struct rmw_output *out);
 
+/* As rmw_element_fn. Of several edits it names the first, so that wrong guesses are tried too. */
+struct resp_slice bags_element(void *arg, const struct blob *order);
+
 /* Appends what a reader sees of a collection at `wall_ms`: "x=12 y=13" by name, of a list "12 13"
  * by position, of a set "x y"; of a string its value. */
 void bags_text(const struct object *object, uint64_t wall_ms, struct buf *out);

@@ -9,6 +9,7 @@
 #include "base/hash.h"
 #include "replication/node_clock.h"
 #include "replication/node_users.h"
+#include "sim/bags.h"
 #include "sim/machine.h"
 #include "sim/mem.h"
 #include "sim/outages.h"
@@ -98,6 +99,7 @@ enum rd_err machine_start(struct world *world, uint32_t i) {
     store_mem_set_resident(machine->disk.store, world->conf.resident);
     node_set_store_view(machine->node, &view);
     node_set_rmw(machine->node, sums_compute, NULL);
+    node_set_rmw_element(machine->node, bags_element);
     network_listen(world->network, i, machine->conf.cluster_port, machine->life);
     machine->resumed_us = world->now_us;
     machine_step(

@@ -85,18 +85,6 @@ static enum call_progress submit(struct call *call, struct client_request *reque
     return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
 }
 
-/* The first field or member that the command is likely to name, inside its order. Behind the key
- * of ZADD and ZINCRBY stands a score. */
-static struct resp_slice first_element(const struct call *call, const struct blob *order) {
-    const uint32_t acl = call->row->acl;
-    const size_t index = (acl & COMMAND_ACL_SORTED_SET) != 0 && call->argc > 3 ? 3 : 2;
-    if ((acl & (COMMAND_ACL_HASH | COMMAND_ACL_SET | COMMAND_ACL_SORTED_SET)) == 0 ||
-        index >= call->argc) {
-        return (struct resp_slice){0};
-    }
-    return value_packed_arg(order, call->argv, index);
-}
-
 /* Has a home replica compute the command. `w`: the write quorum; 0: the connection's. */
 static enum call_progress compute_at_home(struct call *call, uint32_t w, reply_fn *on_reply) {
     struct client_request request = {
@@ -105,7 +93,10 @@ static enum call_progress compute_at_home(struct call *call, uint32_t w, reply_f
     if (err != RD_OK) {
         return call_fail(call, err, NULL);
     }
-    request.element = first_element(call, request.value);
+    if (call->row->element_at != 0) {
+        request.element =
+            value_packed_arg(request.value, call->argv, (size_t)call->row->element_at);
+    }
     call->on_reply = on_reply;
     enum call_progress progress = submit(call, &request);
     blob_unref(request.value);

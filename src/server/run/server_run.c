@@ -39,6 +39,7 @@
 #include "server/run/settings.h"
 #include "server/run/user_setup.h"
 #include "server/table/command_table.h"
+#include "server/table/value_compute.h"
 #include "server/vitals.h"
 #include "server/web/web.h"
 #include "store/aside.h"
@@ -244,6 +245,11 @@ static enum rd_err compute(void *arg, const struct rmw_input *in, struct rmw_out
     return server_compute(server, &server->commands.table, in, out);
 }
 
+static struct resp_slice element_of(void *arg, const struct blob *order) {
+    const struct server *server = arg;
+    return value_compute_element(&server->commands.table, order);
+}
+
 /* The log hears how far a store is that takes long to open or to close. */
 static bool on_store_work(void *arg, const char *what, double share) {
     struct server *server = arg;
@@ -311,6 +317,7 @@ static enum rd_err make_driver(struct server *server, const struct config *confi
     }
     if (err == RD_OK) {
         node_set_rmw(driver_node(server->driver), compute, server);
+        node_set_rmw_element(driver_node(server->driver), element_of);
     }
     if (err != RD_OK) {
         snprintf(reason, CONFIG_REASON_BYTES, "%s", why);

@@ -110,6 +110,7 @@ struct command {
     int16_t key_step;
     int16_t
         count_at; /* index of the argument that says how many keys follow it, beside first_key if that is there; 0: none does */
+    int16_t element_at; /* index of the first field or member, if no option is given; 0: none */
     uint32_t flags;
     uint32_t acl;
     const char

@@ -1,6 +1,8 @@
 /* The computation of read-modify-writes: takes the command out of its order and runs it. */
 #include "server/table/value_compute.h"
 
+#include <stdlib.h>
+
 #include "server/table/command_table.h"
 #include "server/table/key_events.h"
 #include "server/values/value_kind.h"
@@ -13,27 +15,62 @@ value_fn *command_value(const struct command *row, const struct elements *elemen
     return strings && !replaces && value_collects(elements) ? value_wrong_type : row->value;
 }
 
-enum rd_err value_compute(const struct command_table *commands, uint64_t max_bytes,
-                          const struct rmw_input *in, struct rmw_output *out) {
-    struct resp_slice *argv, room[VALUE_FEW_ARGS];
-    size_t argc, at = 1;
-    const struct resp_slice order = {in->order->bytes, in->order->len};
-    int proto = order.len == 0 ? 0 : order.data[0] & ~KEY_EVENTS_WANTED;
-    if (proto != 2 && proto != 3) {
+/* The command of an order. */
+struct unpacked {
+    const struct command *row;
+    int proto;
+    size_t argc;
+    struct resp_slice *argv, room[VALUE_FEW_ARGS]; /* for value_free_args */
+};
+
+/* Errors: as value_compute; nothing is to be freed then. */
+static inline enum rd_err unpack(const struct command_table *commands, const struct blob *packed,
+                                 struct unpacked *out) {
+    const struct resp_slice order = {packed->bytes, packed->len};
+    const struct command *parent;
+    size_t at = 1;
+    out->proto = order.len == 0 ? 0 : order.data[0] & ~KEY_EVENTS_WANTED;
+    if (out->proto != 2 && out->proto != 3) {
         return RD_EREFUSED;
     }
-    enum rd_err err = value_take_args_in(order, &at, room, &argv, &argc);
+    enum rd_err err = value_take_args_in(order, &at, out->room, &out->argv, &out->argc);
     if (err != RD_OK) {
         return err;
     }
-    const struct command *parent, *row = command_resolve(commands, argv, argc, &parent);
+    const struct command *row = command_resolve(commands, out->argv, out->argc, &parent);
     if (row == NULL || row->value == NULL || row->joint != VALUE_ALONE ||
-        !command_arity_ok(row, argc)) {
-        value_free_args(argv, room);
+        !command_arity_ok(row, out->argc)) {
+        value_free_args(out->argv, out->room);
         return RD_EREFUSED;
     }
-    struct value_op op = {.argv = argv,
-                          .argc = argc,
+    out->row = row;
+    return RD_OK;
+}
+
+struct resp_slice value_compute_element(const struct command_table *commands,
+                                        const struct blob *order) {
+    struct resp_slice element = {0};
+    struct unpacked command;
+    if (unpack(commands, order, &command) != RD_OK) {
+        return element;
+    }
+    if (command.row->element_at != 0 && command.argc == (size_t)abs(command.row->arity)) {
+        element = command.argv[command.row->element_at];
+    }
+    value_free_args(command.argv, command.room);
+    return element;
+}
+
+enum rd_err value_compute(const struct command_table *commands, uint64_t max_bytes,
+                          const struct rmw_input *in, struct rmw_output *out) {
+    struct unpacked command;
+    enum rd_err err = unpack(commands, in->order, &command);
+    if (err != RD_OK) {
+        return err;
+    }
+    const struct command *row = command.row;
+    struct value_op op = {.argv = command.argv,
+                          .argc = command.argc,
                           .name = row->name,
                           .now_ms = in->now_ms,
                           .max_bytes = max_bytes,
@@ -42,9 +79,9 @@ enum rd_err value_compute(const struct command_table *commands, uint64_t max_byt
                           .seed = in->elements != NULL ? in->elements->unique : 0,
                           .expires_ms = in->expires_ms,
                           .written_ms = in->written_ms};
-    err = value_run(command_value(row, in->elements), &op, proto, &out->reply);
+    err = value_run(command_value(row, in->elements), &op, command.proto, &out->reply);
     value_note_elements(&op);
-    value_free_args(argv, room);
+    value_free_args(command.argv, command.room);
     if (err == RD_OK) {
         out->change = op.change;
         out->value = op.next;
