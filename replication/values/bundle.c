@@ -122,6 +122,12 @@ struct resp_slice bundle_name_at(const uint8_t *start) {
     return take_slice(&start);
 }
 
+size_t bundle_actor_offset(const uint8_t *start) {
+    struct bundle_element element;
+    take_pair(start, &element);
+    return (size_t)(element.value.data + element.value.len - start);
+}
+
 struct resp_slice bundle_name(const struct bundle *bundle, uint32_t index) {
     const uint8_t *at = element_start(bundle, index);
     return take_slice(&at);

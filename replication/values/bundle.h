@@ -166,8 +166,9 @@ static inline const uint8_t *bundle_start_in_piece(const struct bundle *bundle,
                           : bundle_start_in_base(bundle, piece->from + (index - piece->first));
 }
 
-/* The name of the element that begins there. */
+/* Of the element that begins there: its name, and how many bytes stand before its actor. */
 struct resp_slice bundle_name_at(const uint8_t *start);
+size_t bundle_actor_offset(const uint8_t *start);
 
 /* The bytes of the elements first..last-1: one at least, and all of one piece. */
 static inline struct resp_slice bundle_run(const struct bundle *bundle, uint32_t first,
@@ -301,10 +302,11 @@ bool bundle_is_delta(struct resp_slice bytes);
  * object: all of it is needed), RD_EPROTO, RD_ENOMEM, RD_ETOOBIG. */
 enum rd_err bundle_patch(const struct object *old, struct resp_slice delta, struct object *out);
 
-/* The same of rows, for a delta that is known to be sound. `*out` is a new reference. */
+/* The same of rows, for a delta that bundle_delta_leads has passed. `*out` is a new reference. */
 enum rd_err bundle_patch_row(const struct blob *old, struct resp_slice delta, struct blob **out);
 
-/* True if that delta is the one between these two rows of any objects, by their checksums. */
+/* True if that delta is the one between these two rows of any objects, by their checksums, and
+ * adds no actor. The formats of journals have no delta that does. */
 bool bundle_delta_leads(const struct blob *delta, const struct blob *from, const struct blob *to);
 
 /* ---- bundle_diff.c --------------------------------------------------------------------------- */

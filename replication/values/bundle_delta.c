@@ -7,7 +7,8 @@
  *   length of the new head (all before the elements), the head
  *   steps, up to the end: how many old elements stay; twice the number of those that go then, and
  *   one more if a new one comes here; of that one the length, and what it is
- * What is left of the old elements stays. */
+ * What is left of the old elements stays. If the new head has one more actor, and is that of a
+ * plain row, they are renumbered (pen_joiner). */
 #include <assert.h>
 #include <string.h>
 
@@ -15,6 +16,7 @@
 #include "replication/values/bytes.h"
 #include "replication/values/varint.h"
 
+#define ACTORS_AT 1 /* in a head: the vector, which begins with its length */
 #define SUM_BYTES 8
 #define SUMS_END (1 + 2 * SUM_BYTES)
 #define HEAD_MOST (SUMS_END + VARINT_MAX_BYTES)
@@ -31,7 +33,9 @@ static bool ends_with(const struct blob *row, const uint8_t *sum) {
 
 bool bundle_delta_leads(const struct blob *delta, const struct blob *from, const struct blob *to) {
     assert(delta->len > SUMS_END);
-    return ends_with(from, delta->bytes + 1) && ends_with(to, delta->bytes + 1 + SUM_BYTES);
+    return ends_with(from, delta->bytes + 1) && ends_with(to, delta->bytes + 1 + SUM_BYTES) &&
+           (delta->bytes[0] == BUNDLE_LAYER_DELTA_FORMAT ||
+            from->bytes[ACTORS_AT] == to->bytes[ACTORS_AT]);
 }
 
 /* ---- making one ------------------------------------------------------------------------------ */
@@ -178,13 +182,14 @@ static bool puts_first(struct resp_slice steps) {
     return false;
 }
 
-/* True if what has come from outside is sound: the rest is as it was, under actors that are where
- * they were. */
-static bool are_sound(const struct object *old, const struct object *new, struct resp_slice steps) {
+/* True if what has come from outside is sound: the rest is as it was, under the same actors. `joins`:
+ * it has been renumbered for one more. */
+static bool are_sound(const struct object *old, const struct object *new, bool joins,
+                      struct resp_slice steps) {
     uint32_t index = 0;
     struct step step;
-    if (old->version.count != new->version.count || old->bundle->kind != new->bundle->kind ||
-        !version_descends(&new->version, &old->version))
+    if (old->version.count + joins != new->version.count ||
+        old->bundle->kind != new->bundle->kind || !version_descends(&new->version, &old->version))
         return false;
     while (steps.len > 0 && take_step(&steps, &step) == RD_OK) {
         index += (uint32_t)step.stay;
@@ -194,9 +199,26 @@ static bool are_sound(const struct object *old, const struct object *new, struct
     return true;
 }
 
-/* Makes pen->row, which the caller owns, and sets `*steps`. Errors: as bundle_patch. */
-static enum rd_err make_row(const struct bundle *old, struct resp_slice delta,
-                            struct bundle_pen *pen, struct resp_slice *steps) {
+/* Sets order->joiner if the new head has one actor more than `old`. Errors: as version_decode. */
+static enum rd_err find_joiner(const struct version *old, const uint8_t *head,
+                               struct pen_order *order) {
+    struct version now;
+    size_t taken;
+    if (order->head <= ACTORS_AT || head[ACTORS_AT] != old->count + 1)
+        return RD_OK;
+    enum rd_err err = version_decode(head + ACTORS_AT, order->head - ACTORS_AT, &now, &taken);
+    if (err != RD_OK)
+        return err;
+    order->joiner = pen_joiner(old, &now);
+    version_free(&now);
+    return RD_OK;
+}
+
+/* Makes pen->row, which the caller owns, and sets `*steps`. `version`: that of `old`; NULL: no actor
+ * joins it. Errors: as bundle_patch. */
+static enum rd_err make_row(const struct bundle *old, const struct version *version,
+                            struct resp_slice delta, struct bundle_pen *pen,
+                            struct resp_slice *steps) {
     size_t at = SUMS_END;
     uint64_t head;
     if (delta.len < at || !bundle_is_delta(delta) ||
@@ -208,7 +230,11 @@ static enum rd_err make_row(const struct bundle *old, struct resp_slice delta,
     struct pen_order order = {.old = old, .head = (size_t)head};
     if (measure(*steps, &order) != RD_OK)
         return RD_EPROTO;
-    enum rd_err err = pen_open(pen, &order, delta.data[0] == BUNDLE_LAYER_DELTA_FORMAT);
+    const bool appends = delta.data[0] == BUNDLE_LAYER_DELTA_FORMAT;
+    enum rd_err err =
+        appends || version == NULL ? RD_OK : find_joiner(version, delta.data + at, &order);
+    if (err == RD_OK)
+        err = pen_open(pen, &order, appends);
     if (err != RD_OK)
         return err;
     memcpy(pen->head, delta.data + at, (size_t)head);
@@ -229,7 +255,7 @@ static enum rd_err open_new(const struct object *old, const struct bundle_pen *p
         return err;
     const struct resp_slice head = bundle_head(new.bundle);
     if (new.bundle->count != pen->count || head.data + head.len != pen->elements ||
-        !are_sound(old, &new, steps)) {
+        !are_sound(old, &new, pen->joiner != 0, steps)) {
         version_free(&new.version);
         bundle_unref(new.bundle);
         return RD_EPROTO;
@@ -242,7 +268,7 @@ static enum rd_err open_new(const struct object *old, const struct bundle_pen *p
 enum rd_err bundle_patch(const struct object *old, struct resp_slice delta, struct object *out) {
     struct bundle_pen pen;
     struct resp_slice steps;
-    enum rd_err err = make_row(old->bundle, delta, &pen, &steps);
+    enum rd_err err = make_row(old->bundle, &old->version, delta, &pen, &steps);
     if (err != RD_OK)
         return err;
     err = open_new(old, &pen, steps, out);
@@ -255,7 +281,7 @@ enum rd_err bundle_patch_row(const struct blob *old, struct resp_slice delta, st
     struct bundle_pen pen;
     struct resp_slice steps;
     enum rd_err err =
-        make_row(bundle_outline(old, &outline) ? &outline : NULL, delta, &pen, &steps);
+        make_row(bundle_outline(old, &outline) ? &outline : NULL, NULL, delta, &pen, &steps);
     if (err == RD_OK)
         *out = pen.row;
     return err;

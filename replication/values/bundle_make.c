@@ -355,7 +355,8 @@ static struct pen_order order_of(const struct plan *plan) {
                               .head = head_room(&plan->version, &plan->ttls),
                               .bytes = base == NULL ? 0 : bundle_all_bytes(base),
                               .count = plan->kept + plan->put_count,
-                              .edits = plan->edit_count};
+                              .edits = plan->edit_count,
+                              .joiner = pen_joiner(plan->old, &plan->version)};
     for (uint32_t i = 0; i < plan->edit_count; i++) {
         const struct edit *edit = &plan->edits[i];
         struct line line = line_of(plan, edit);
@@ -414,7 +415,8 @@ bool bundle_takes(const struct object *object, const struct collection_change *c
     return base != NULL && base->kind == (uint8_t)elements->kind &&
            lapse_leaves_none(base, change, wall_ms) && base->newest.stamp < stamp &&
            (base->ttl_count == 0 || base->ttls[0].stamp < stamp) &&
-           version_find(&object->version, &dot->actor, &actor);
+           (object->version.count < PEN_MOST_ACTORS ||
+            version_find(&object->version, &dot->actor, &actor));
 }
 
 /* Notes how the new bundle comes from the old one, if that is worth it and there is memory. */

@@ -23,10 +23,20 @@ static uint64_t layer_len(const struct pen_order *order) {
     return order->head + order->new_bytes + pieces * LAYERS_PIECE_BYTES + LAYERS_END_BYTES;
 }
 
+uint32_t pen_joiner(const struct version *old, const struct version *now) {
+    uint32_t at = 0;
+    if (now->count != old->count + 1 || old->count >= PEN_MOST_ACTORS)
+        return 0;
+    while (at < old->count && actor_compare(&old->entries[at].actor, &now->entries[at].actor) == 0)
+        at++;
+    return at + 1;
+}
+
 bool pen_should_append(const struct pen_order *order, const struct layering *layering) {
     const struct bundle *old = order->old;
-    return old != NULL && layers_pay(layering, base_len_of(old), old->row->len + layer_len(order),
-                                     bundle_plain_len(order->head, order->bytes, order->count));
+    return old != NULL && order->joiner == 0 &&
+           layers_pay(layering, base_len_of(old), old->row->len + layer_len(order),
+                      bundle_plain_len(order->head, order->bytes, order->count));
 }
 
 static enum rd_err open_layer(struct bundle_pen *pen, const struct pen_order *order) {
@@ -47,7 +57,9 @@ enum rd_err pen_open(struct bundle_pen *pen, const struct pen_order *order, bool
     const uint64_t len = bundle_plain_len(order->head, order->bytes, order->count);
     if (order->count > OBJECT_MAX_ELEMENTS || len > BLOB_MAX_BYTES)
         return RD_ETOOBIG;
+    assert(!appends || order->joiner == 0);
     pen->old = order->old;
+    pen->joiner = order->joiner;
     pen->bytes = pen->count = 0;
     pen->appends = appends;
     if (appends)
@@ -128,6 +140,15 @@ __attribute__((noinline)) static void run_in_pieces(struct bundle_pen *pen, uint
     }
 }
 
+/* Gives the last `count` elements, which are old ones, the new places of their actors. */
+__attribute__((noinline)) static void renumber(struct bundle_pen *pen, uint32_t count) {
+    for (uint32_t i = pen->count - count; i < pen->count; i++) {
+        uint8_t *start = pen->elements + bytes_get_le32(pen->index + (size_t)i * OFFSET_BYTES);
+        uint8_t *actor = start + bundle_actor_offset(start);
+        *actor += *actor >= pen->joiner - 1;
+    }
+}
+
 void pen_run(struct bundle_pen *pen, uint32_t first, uint32_t last) {
     if (first == last)
         return;
@@ -135,6 +156,8 @@ void pen_run(struct bundle_pen *pen, uint32_t first, uint32_t last) {
         run_in_pieces(pen, first, last);
     else
         copy_from_base(pen, first, last - first);
+    if (pen->joiner != 0)
+        renumber(pen, last - first);
 }
 
 struct blob *pen_end(struct bundle_pen *pen) {

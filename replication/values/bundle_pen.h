@@ -13,6 +13,7 @@ struct pen_order {
     uint64_t bytes, count;    /* of all elements */
     uint64_t new_bytes;       /* of those that are not old */
     uint64_t edits;           /* at so many places old ones go, or a new one comes */
+    uint32_t joiner;          /* see pen_joiner */
 };
 
 struct bundle_pen {
@@ -21,15 +22,24 @@ struct bundle_pen {
     uint8_t *head, *elements, *index;
     uint32_t total;        /* bytes of the elements that are written or copied */
     uint32_t bytes, count; /* of those so far; `count` with those that stay under a layer */
+    uint32_t joiner;       /* as in the order */
     bool appends;          /* it writes a layer, */
     struct layers layers;  /* this one */
 };
+
+/* An actor can join a vector of fewer than so many: its length and places take one byte then. */
+#define PEN_MOST_ACTORS 127
+
+/* Elements name their actor by its place in the vector, so a new actor renumbers those behind it.
+ * Returns 1 more than the place of the actor that `now` has besides those of `old`. 0: `now` is not
+ * longer by one, or too long. */
+uint32_t pen_joiner(const struct version *old, const struct version *now);
 
 /* True if that is better written as a layer. */
 bool pen_should_append(const struct pen_order *order, const struct layering *layering);
 
 /* Makes room for a plain row, or if `appends` for a layer on the old one. The head is to be written
- * at pen->head. Errors: RD_ENOMEM, RD_ETOOBIG. */
+ * at pen->head. No layer can have a joiner. Errors: RD_ENOMEM, RD_ETOOBIG. */
 enum rd_err pen_open(struct bundle_pen *pen, const struct pen_order *order, bool appends);
 
 /* The head is written, and took `head` bytes. */
