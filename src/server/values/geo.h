@@ -4,6 +4,7 @@
 #define RD_SERVER_VALUES_GEO_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #define GEO_MAX_LONGITUDE 180.0
@@ -26,5 +27,17 @@ double geo_distance(const struct geo_point *a, const struct geo_point *b);
 /* True if `point` lies in a box around `centre`, whose sides are given in metres. */
 bool geo_in_box(const struct geo_point *centre, const struct geo_point *point, double width,
                 double height);
+
+/* The scores from `first` to before `end`. */
+struct geo_scores {
+    uint64_t first, end;
+};
+
+#define GEO_MOST_RANGES 18
+
+/* Finds the scores of all places in such a box, or in a circle that fits into it, and of some
+ * around them. Returns how many ranges these are; they ascend, and do not overlap. */
+size_t geo_cover(const struct geo_point *centre, double width, double height,
+                 struct geo_scores out[GEO_MOST_RANGES]);
 
 #endif

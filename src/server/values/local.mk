@@ -38,3 +38,6 @@ tests_unit_check_rdb_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
 check_PROGRAMS += tests/unit/check_hll
 tests_unit_check_hll_LDADD = $(TEST_LIBS) $(CLIENT_SIDE) -lm
+
+check_PROGRAMS += tests/unit/check_geo
+tests_unit_check_geo_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)

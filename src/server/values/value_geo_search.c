@@ -1,8 +1,9 @@
-/* Places near another one: GEOSEARCH, GEOSEARCHSTORE, GEORADIUS, GEORADIUSBYMEMBER. All members are
- * looked at. */
+/* Places near another one: GEOSEARCH, GEOSEARCHSTORE, GEORADIUS, GEORADIUSBYMEMBER. Only members
+ * with the scores of that area are looked at (geo_cover). */
 #include <stdlib.h>
 #include <string.h>
 
+#include "replication/values/large.h"
 #include "server/values/collection_values.h"
 #include "server/values/collections.h"
 #include "server/values/geo_value.h"
@@ -26,7 +27,7 @@ struct search {
 };
 
 struct hit {
-    uint32_t index; /* of the member */
+    struct zset_member member;
     double distance;
     struct geo_point point;
 };
@@ -200,44 +201,77 @@ static int compare_back(const void *a, const void *b) {
     return compare(b, a);
 }
 
-/* Finds all that is wanted, in its order; to be freed. NULL without memory. */
-static struct hit *find(const struct elements *elements, const struct search *search,
-                        uint32_t *count) {
-    uint32_t total = elements_count(elements), found = 0;
-    struct hit *hits = calloc((size_t)total + 1, sizeof *hits);
-    for (uint32_t i = 0; i < total && hits != NULL; i++) {
-        struct hit hit = {.index = i,
-                          .point = geo_decode((uint64_t)zset_score(elements_at(elements, i)))};
+static bool has_enough(const struct search *search, const struct buf *hits) {
+    return search->any && buf_len(hits) / sizeof(struct hit) == (uint64_t)search->count;
+}
+
+/* Appends those of the members that are in the area to `hits`. Error: RD_ENOMEM. */
+static enum rd_err sift(const struct zset_found *found, const struct search *search,
+                        struct buf *hits) {
+    enum rd_err err = RD_OK;
+    for (uint32_t i = 0; i < found->count && err == RD_OK && !has_enough(search, hits); i++) {
+        struct hit hit = {.member = found->members[i],
+                          .point = geo_decode((uint64_t)found->members[i].score)};
         hit.distance = geo_distance(&search->centre, &hit.point);
         bool inside = search->box
                           ? geo_in_box(&search->centre, &hit.point, search->width, search->height)
                           : hit.distance <= search->radius;
-        if (inside && !(search->any && found == search->count)) {
-            hits[found++] = hit;
-        }
+        err = inside ? buf_append(hits, &hit, sizeof hit) : RD_OK;
     }
-    if (hits != NULL && search->order != 0 && found > 0) {
-        qsort(hits, found, sizeof *hits, search->order > 0 ? compare : compare_back);
-    }
-    *count = search->count != 0 && search->count < found ? (uint32_t)search->count : found;
-    return hits;
+    return err;
 }
 
-static void write_hits(struct value_op *op, const struct elements *elements,
-                       const struct search *search, const struct hit *hits, uint32_t count) {
+/* Appends what is in the area to `hits`, by score. Error: RD_ENOMEM. */
+static enum rd_err find(const struct elements *elements, const struct search *search,
+                        struct buf *hits) {
+    struct geo_scores scores[GEO_MOST_RANGES];
+    const size_t count =
+        geo_cover(&search->centre, search->box ? search->width : 2 * search->radius,
+                  search->box ? search->height : 2 * search->radius, scores);
+    uint64_t looked_at = 0;
+    enum rd_err err = RD_OK;
+    for (size_t i = 0; i < count && err == RD_OK && !has_enough(search, hits); i++) {
+        const struct zset_range range = {.by = ZSET_BY_SCORE,
+                                         .least = {.score = (double)scores[i].first},
+                                         .most = {.score = (double)scores[i].end, .open = true},
+                                         .limit = -1};
+        struct zset_found found = {0};
+        err = zset_find(elements, &range, &found);
+        looked_at += found.count;
+        if (err == RD_OK && (looked_at <= LARGE_MOST_AT_ONCE || elements_have_all(elements))) {
+            err = sift(&found, search, hits);
+        }
+        zset_found_free(&found);
+        if (elements_error(elements) != RD_OK) {
+            break;
+        }
+    }
+    return err;
+}
+
+/* Puts them in the order that is wanted. Returns how many of them are. */
+static uint32_t sort_hits(const struct search *search, struct hit *hits, uint32_t count) {
+    if (search->order != 0 && count > 0) {
+        qsort(hits, count, sizeof *hits, search->order > 0 ? compare : compare_back);
+    }
+    return search->count != 0 && search->count < count ? (uint32_t)search->count : count;
+}
+
+static void write_hits(struct value_op *op, const struct search *search, const struct hit *hits,
+                       uint32_t count) {
     size_t more = (size_t)search->distances + search->hashes + search->coordinates;
     resp_write_array(&op->w, count);
     for (uint32_t i = 0; i < count; i++) {
-        const struct element *element = elements_at(elements, hits[i].index);
+        const struct zset_member *member = &hits[i].member;
         if (more > 0) {
             resp_write_array(&op->w, 1 + more);
         }
-        resp_write_bulk(&op->w, element->name.data, element->name.len);
+        resp_write_bulk(&op->w, member->name.data, member->name.len);
         if (search->distances) {
             geo_write_distance(op, hits[i].distance, search->unit);
         }
         if (search->hashes) {
-            resp_write_int(&op->w, (int64_t)zset_score(element));
+            resp_write_int(&op->w, (int64_t)member->score);
         }
         if (search->coordinates) {
             geo_write_point(op, &hits[i].point);
@@ -245,14 +279,14 @@ static void write_hits(struct value_op *op, const struct elements *elements,
     }
 }
 
-static void store_hits(struct value_op *op, const struct elements *elements,
-                       const struct search *search, const struct hit *hits, uint32_t count) {
+static void store_hits(struct value_op *op, const struct search *search, const struct hit *hits,
+                       uint32_t count) {
     struct elements result;
     elements_init(&result, KIND_ZSET, 0);
     for (uint32_t i = 0; i < count; i++) {
-        const struct element *element = elements_at(elements, hits[i].index);
-        zset_put(&result, element->name,
-                 search->stores_distance ? hits[i].distance / search->unit : zset_score(element));
+        const struct zset_member *member = &hits[i].member;
+        zset_put(&result, member->name,
+                 search->stores_distance ? hits[i].distance / search->unit : member->score);
     }
     op->err = elements_error(&result);
     if (op->err == RD_OK) {
@@ -275,14 +309,12 @@ void value_geosearch(struct value_op *op) {
         value_error(op, "ERR could not decode requested zset member");
         return;
     }
-    uint32_t count = 0;
-    struct hit *hits = empty ? calloc(1, sizeof *hits) : find(elements, &search, &count);
-    if (hits == NULL) {
-        op->err = RD_ENOMEM;
-    } else if (search.stores) {
-        store_hits(op, elements, &search, hits, count);
-    } else {
-        write_hits(op, elements, &search, hits, count);
+    struct buf found = {0};
+    op->err = empty ? RD_OK : find(elements, &search, &found);
+    if (op->err == RD_OK) {
+        struct hit *hits = (struct hit *)(void *)buf_data(&found);
+        const uint32_t count = sort_hits(&search, hits, (uint32_t)(buf_len(&found) / sizeof *hits));
+        (search.stores ? store_hits : write_hits)(op, &search, hits, count);
     }
-    free(hits);
+    buf_free(&found);
 }
