@@ -358,7 +358,7 @@ static void tick_background(struct node *node) {
     exchange_tick(&node->exchange);
     scrub_tick(&node->scrub);
     husks_tick(&node->husks);
-    op_large_tick(&node->co);
+    op_sweep_tick(&node->co);
     expirations_tick(&node->expirations);
     reap_tick(&node->reap);
 }

@@ -20,6 +20,11 @@ struct sweeps {
     uint64_t not_before_us; /* monotonic: until then pages may still arrive from a backup */
 };
 
+/* True until `not_before_us`. */
+static inline bool sweeps_await_parts(const struct sweeps *sweeps, uint64_t now_us) {
+    return now_us < sweeps->not_before_us;
+}
+
 /* Adds a key (copied) at the end, unless it is there already or there is no room. */
 void sweeps_add(struct sweeps *sweeps, struct resp_slice key, enum kind kind);
 

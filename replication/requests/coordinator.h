@@ -26,6 +26,7 @@
 #include "replication/requests/op_report.h"
 #include "replication/requests/op_rmw.h"
 #include "replication/requests/op_scan.h"
+#include "replication/requests/op_sweep.h"
 #include "replication/requests/op_sync.h"
 #include "replication/requests/op_write.h"
 #include "replication/requests/syncs.h"
@@ -44,6 +45,7 @@ enum request_kind {
     REQUEST_COUNT,
     REQUEST_SCAN,
     REQUEST_SYNC,
+    REQUEST_SWEEP,  /* asks for hints, and then becomes a transaction */
     REQUEST_RESTING /* a read-modify-write that has met RD_ELOADING, before its next try */
 };
 
@@ -103,6 +105,7 @@ struct request {
         struct op_report report;
         struct op_count count;
         struct op_scan scan;
+        struct op_sweep sweep;
         struct op_sync *sync;
     };
 };
@@ -158,7 +161,7 @@ struct coordinator {
     struct awaited awaited;
     bool checking;     /* a forward may be waiting for a home that answers */
     bool handed_over;  /* one is, and a home is there: see op_rmw_hand_over */
-    bool sweeping;     /* a request of op_large_tick is under way */
+    bool sweeping;     /* a request of op_sweep_tick is under way */
     struct pool spare; /* requests that have ended */
     struct syncs syncs;
     struct refusals refusals;

@@ -45,6 +45,8 @@ replication_requests_librequests_a_SOURCES = \
 	replication/requests/op_scan.h \
 	replication/requests/op_scan_wave.c \
 	replication/requests/op_scan_wave.h \
+	replication/requests/op_sweep.c \
+	replication/requests/op_sweep.h \
 	replication/requests/op_sync.c \
 	replication/requests/op_sync.h \
 	replication/requests/op_write.c \

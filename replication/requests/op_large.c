@@ -42,10 +42,6 @@ void op_large_adopts(struct coordinator *co, const struct request *head) {
         co->core->sweeps.not_before_us = co->core->now.mono_us + ADOPTION_US;
 }
 
-static bool awaits_parts(const struct core *core) {
-    return core->now.mono_us < core->sweeps.not_before_us;
-}
-
 bool op_large_is_there(const struct coordinator *co, const struct request *head) {
     return anchors_are_shown(&head->rmw->basis, co->core->now.wall_us / 1000);
 }
@@ -87,7 +83,8 @@ static enum rd_err open_one(struct coordinator *co, struct large_attempt *attemp
     const struct core *core = co->core;
     struct request *leg = attempt->legs[i];
     struct rmw *rmw = leg->rmw;
-    bool unsure = attempt->torn || attempt->unasked || awaits_parts(core);
+    bool unsure =
+        attempt->torn || attempt->unasked || sweeps_await_parts(&core->sweeps, core->now.mono_us);
     if (rmw->large.unique == 0) { /* the first attempt */
         rmw->large.unique = rmw->elements.unique;
         rmw->large.surveys = rmw->large.unique <= UINT64_MAX / SURVEYED_SHARE;
@@ -109,6 +106,7 @@ static enum rd_err open_one(struct coordinator *co, struct large_attempt *attemp
                                 .was_agreed = attempt->unasked && was_agreed(co, leg),
                                 .alone = rmw->change.alone,
                                 .sweeps = attempt->sweeps != 0,
+                                .hinted = attempt->hinted,
                                 .keeps_dead = certificate_awaits_any(&co->birth->certificate),
                                 .counts = &co->core->page_counts,
                                 .rankings = &co->core->rankings,
@@ -303,55 +301,6 @@ void op_large_free(struct large_attempt *attempt) {
     free(attempt->larges);
     buf_free(&attempt->keys);
     *attempt = (struct large_attempt){0};
-}
-
-/* ---- sweeping -------------------------------------------------------------------------------- */
-
-enum duty { DUTY_NONE, DUTY_LATER, DUTY_NOW };
-
-/* The first home of a key sweeps it, when all homes can be asked. */
-static enum duty duty_for(const struct coordinator *co, struct resp_slice key) {
-    uint16_t homes[PREFLIST_MAX_N], partition = node_conf_partition(&co->core->conf, key);
-    size_t count = placement_homes(co->placement, partition, homes);
-    if (count == 0 || homes[0] != MEMBER_SELF)
-        return DUTY_NONE;
-    for (size_t i = 0; i < count; i++)
-        if (!coordinator_healthy(co, homes[i]) || member_is_filling(&co->members->items[homes[i]]))
-            return DUTY_LATER;
-    bool can = coordinator_is_home(co, partition) && co->core->store_err == RD_OK &&
-               !mirror_is_closing(co->mirror, partition);
-    return can ? DUTY_NOW : DUTY_LATER;
-}
-
-static void begin_sweep(struct coordinator *co, const struct sweep *sweep) {
-    const struct requester from = {.kind = FROM_REQUEST};
-    struct request *request;
-    if (coordinator_open(co, REQUEST_RMW, &from, sweep->key->bytes, sweep->key->len, &request) !=
-        RD_OK)
-        return;
-    request->order.rmw = blob_ref(sweep->key); /* nobody computes it */
-    request->order.w = co->core->conf.w;
-    if (op_rmw_make(co, request) != RD_OK) {
-        coordinator_finish(co, request, NULL);
-        return;
-    }
-    assert(!co->sweeping);
-    request->rmw->sweeps = sweep->kind;
-    co->sweeping = true;
-    op_multi_start(co, request);
-}
-
-void op_large_tick(struct coordinator *co) {
-    struct sweep sweep;
-    if (co->sweeping || awaits_parts(co->core) || !sweeps_take(&co->core->sweeps, &sweep))
-        return;
-    const struct resp_slice key = {sweep.key->bytes, sweep.key->len};
-    enum duty duty = duty_for(co, key);
-    if (duty == DUTY_NOW)
-        begin_sweep(co, &sweep);
-    else if (duty == DUTY_LATER)
-        sweeps_add(&co->core->sweeps, key, (enum kind)sweep.kind);
-    blob_unref(sweep.key);
 }
 
 void op_large_swept(struct coordinator *co, const struct request *request, bool well) {

@@ -48,6 +48,7 @@ struct large_attempt {
     size_t named, count;
     uint64_t stamp;   /* the newest of all that was read */
     uint8_t sweeps;   /* the kind whose dead elements are removed in the place of a command; or 0 */
+    bool hinted;      /* of a sweep: a hint may still bring anchors */
     bool torn;        /* the objects kept changing while they were read */
     bool unasked;     /* they are the own copies, and no other home has been asked */
     bool may_trust;   /* one key is named, and nothing casts doubt on its summaries so far */
@@ -87,11 +88,7 @@ void op_large_agreed(struct coordinator *co, const struct request *leg);
  * other parts may come later: for some minutes nothing is concluded from their absence. */
 void op_large_adopts(struct coordinator *co, const struct request *head);
 
-/* Begins to sweep the next key that wants it (sweeps.h), unless one is under way. To be called
- * about each PEERS_TICK_US. */
-void op_large_tick(struct coordinator *co);
-
-/* Such a request ends. Unless it went `well` the key is swept again. */
+/* The request of a sweep (op_sweep.h) ends. Unless it went `well` the key is swept again. */
 void op_large_swept(struct coordinator *co, const struct request *request, bool well);
 
 #endif

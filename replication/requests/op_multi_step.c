@@ -105,9 +105,10 @@ static enum rd_err run_order(struct coordinator *co, struct multi *multi, struct
     if (multi->single) {
         const struct elements_source *source =
             work->places->elements->source; /* a command may clear it */
-        op_rmw_compute_all(co, multi->parent, multi->legs[0]->rmw->key, work->places);
+        work->large.again =
+            !op_rmw_compute_all(co, multi->parent, multi->legs[0]->rmw->key, work->places);
         if (source != NULL && source->spoiled)
-            work->large.again = op_rmw_unshare(multi->legs[0]->rmw->key);
+            work->large.again |= op_rmw_unshare(multi->legs[0]->rmw->key);
         return RD_OK;
     }
     enum rd_err err = core->rmw(core->rmw_arg, &in, &out);
@@ -134,6 +135,7 @@ static enum rd_err attempt(struct coordinator *co, struct multi *multi, struct w
                                     .count = multi->count,
                                     .stamp = multi->stamp,
                                     .sweeps = multi->parent->rmw->sweeps,
+                                    .hinted = multi->parent->rmw->hinted,
                                     .torn = work->torn,
                                     .unasked = multi->unasked,
                                     .may_trust = multi->may_trust};
@@ -145,13 +147,13 @@ static enum rd_err attempt(struct coordinator *co, struct multi *multi, struct w
     return err == RD_OK && multi->count + large->key_count > most ? RD_ETOOLARGE : err;
 }
 
-/* Attempts until there is a result, or pages have to be read. Where one of those who share the turn
- * is too much, the first goes on alone. */
+/* Attempts until there is a result, or pages have to be read. Where those who share the turn are
+ * too much together, fewer go on. */
 static enum rd_err attempt_all(struct coordinator *co, struct multi *multi, struct work *work) {
     struct rmw *first = multi->legs[0]->rmw;
     for (;;) {
         enum rd_err err = attempt(co, multi, work);
-        if (err != RD_OK && err != RD_ELOADING && op_rmw_unshare(first->key))
+        if (err != RD_OK && err != RD_ELOADING && op_rmw_share_less(first->key))
             first->large.all = false;
         else if (err != RD_OK || !work->large.again || work->large.key_count > 0)
             return err;

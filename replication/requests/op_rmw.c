@@ -72,7 +72,9 @@ static void begin_turn(struct coordinator *co, struct rmw_key *key, bool fresh) 
     struct request *head = key->waiting, *at = head->rmw->next, **end = &key->batch;
     uint32_t count = 1;
     assert(key->head == NULL && key->batch == NULL);
-    while (at != NULL && count < RMW_BATCH && may_share(at, head)) {
+    const uint32_t room = key->most_shared == 0 ? RMW_BATCH : key->most_shared;
+    key->most_shared = room < RMW_BATCH ? room + 1 : 0;
+    while (at != NULL && count < room && may_share(at, head)) {
         *end = at;
         end = &at->rmw->next;
         at = at->rmw->next;
@@ -233,8 +235,9 @@ void op_rmw_hand_over(struct coordinator *co, struct request *request) {
     co->checking = co->handed_over = true;
 }
 
-bool op_rmw_unshare(struct rmw_key *key) {
-    struct request *last = key->batch;
+/* Those of the batch from `*from` on become the first that wait. Returns whether there were any. */
+static bool send_back(struct rmw_key *key, struct request **from) {
+    struct request *last = *from;
     if (last == NULL)
         return false;
     while (last->rmw->next != NULL)
@@ -242,9 +245,24 @@ bool op_rmw_unshare(struct rmw_key *key) {
     last->rmw->next = key->waiting;
     if (key->waiting == NULL)
         key->last_waiting = last;
-    key->waiting = key->batch;
-    key->batch = NULL;
+    key->waiting = *from;
+    *from = NULL;
     return true;
+}
+
+bool op_rmw_unshare(struct rmw_key *key) {
+    return send_back(key, &key->batch);
+}
+
+bool op_rmw_share_less(struct rmw_key *key) {
+    struct request **from = &key->batch;
+    uint32_t count = 1;
+    for (const struct request *at = key->batch; at != NULL; at = at->rmw->next)
+        count++;
+    key->most_shared = count / 2;
+    for (uint32_t kept = 1; kept < key->most_shared && *from != NULL; kept++)
+        from = &(*from)->rmw->next;
+    return send_back(key, from);
 }
 
 bool op_rmw_separate(struct rmw_key *key) {

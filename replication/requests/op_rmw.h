@@ -109,7 +109,8 @@ struct rmw {
     bool here;         /* of a leg: it has come to the end of the transaction's state */
     bool rereads;      /* of a leg: the other homes have let it go first, so it waits for none */
     bool writes;       /* of a leg: it is written in this round */
-    uint8_t sweeps;    /* of a parent: it sweeps the pages of this kind (op_large.h); or 0 */
+    uint8_t sweeps;    /* of a parent: it sweeps the pages of this kind (op_sweep.h); or 0 */
+    bool hinted;       /* of that: a hint may still bring anchors (op_sweep.h) */
     uint32_t missing;  /* a bit for each home that has not answered the last reading */
     struct conditional conditional;
     struct large_turn large;
@@ -213,14 +214,19 @@ void op_rmw_read_homes(struct coordinator *co, struct request *head);
 /* Makes a request that has read its homes a write that has not loaded anything. May end it. */
 void op_rmw_open_write(struct coordinator *co, struct request *head);
 
-/* Runs the order of `first` on a place, then those that share the turn of `key` (may be NULL). */
-void op_rmw_compute_all(struct coordinator *co, struct request *first, const struct rmw_key *key,
+/* Runs the order of `first` on a place, then those that share the turn of `key` (may be NULL).
+ * False: one has failed halfway, and its changes cannot be told from those of the others. Fewer share
+ * the turn now, and are to be computed again on a fresh place. */
+bool op_rmw_compute_all(struct coordinator *co, struct request *first, struct rmw_key *key,
                         struct rmw_place *place);
 
 /* Those who share the turn of `key` wait for one of their own. Returns whether there were any. */
 bool op_rmw_unshare(struct rmw_key *key);
 
-/* The same, and each of them gets a turn to itself, so that only the one at fault is refused. */
+/* The same for half of them. The next turns of the key are as small, and grow slowly. */
+bool op_rmw_share_less(struct rmw_key *key);
+
+/* As op_rmw_unshare, and each of them gets a turn to itself, so that only the one at fault is refused. */
 bool op_rmw_separate(struct rmw_key *key);
 
 /* Ends the write, and keeps what it has met for the next reading. */

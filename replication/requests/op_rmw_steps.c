@@ -105,11 +105,24 @@ static void compute_one(struct coordinator *co, struct request *request, struct 
     rmw_place_change(place, &out, in.now_ms);
 }
 
-void op_rmw_compute_all(struct coordinator *co, struct request *first, const struct rmw_key *key,
+/* True if it has failed, and may have changed elements first. Where pages were missing (RD_EAGAIN)
+ * all is computed again in any case. */
+static bool has_spoiled(const struct request *request, const struct elements *elements) {
+    return request->rmw->err != RD_OK && request->rmw->err != RD_EAGAIN &&
+           (elements->replaced || elements_change_count(elements) > 0);
+}
+
+bool op_rmw_compute_all(struct coordinator *co, struct request *first, struct rmw_key *key,
                         struct rmw_place *place) {
     compute_one(co, first, place);
-    for (struct request *at = key != NULL ? key->batch : NULL; at != NULL; at = at->rmw->next)
+    if (key == NULL || key->batch == NULL)
+        return true;
+    bool spoiled = has_spoiled(first, place->elements);
+    for (struct request *at = key->batch; at != NULL; at = at->rmw->next) {
         compute_one(co, at, place);
+        spoiled |= has_spoiled(at, place->elements);
+    }
+    return !spoiled || op_rmw_is_out(first) || !op_rmw_share_less(key);
 }
 
 bool op_rmw_decide(const struct coordinator *co, struct request *head, const struct object *view,
@@ -159,10 +172,12 @@ enum rd_err op_rmw_compute(struct coordinator *co, struct request *head, const s
     bool first = head->rmw->rounds == 0;
     if (first && !object_is_plain(&head->rmw->basis) && op_large_is_there(co, head))
         return RD_EAGAIN;
-    enum rd_err err = op_rmw_fill_place(co, head, &place);
+    enum rd_err err;
+    while ((err = op_rmw_fill_place(co, head, &place)) == RD_OK &&
+           !op_rmw_compute_all(co, head, head->rmw->key, &place))
+        blob_unref(place.value);
     if (err != RD_OK)
         return err;
-    op_rmw_compute_all(co, head, head->rmw->key, &place);
     if (first && place.value == NULL && op_large_is_needed(co, head))
         return RD_EAGAIN;
     err = op_rmw_take_place(co, head, &place);

@@ -148,6 +148,9 @@ static const struct request_row rows[] = {
                       .review = op_sync_review,
                       .expired = op_sync_finish,
                       .release = op_sync_release},
+    [REQUEST_SWEEP] = {.read_answer = op_sweep_answer,
+                       .review = op_sweep_review,
+                       .expired = op_sweep_expired},
 };
 
 const struct request_row *requests_rows(void) {

@@ -28,8 +28,9 @@ struct rmw_key {
     enum rd_err err; /* how it ended */
     char *text;      /* owned: what the batch is told of an error; NULL: no more than `err` says */
     struct rmw_key *next_over;
-    bool wrote;   /* the turn that ended last did */
-    bool at_home; /* this node is a home of the key; else it stands in for one */
+    bool wrote;           /* the turn that ended last did */
+    bool at_home;         /* this node is a home of the key; else it stands in for one */
+    uint32_t most_shared; /* requests in the next turn; 0: RMW_BATCH */
     uint32_t deferred_count;
     struct asker *deferred; /* owned, room for RMW_DEFERRED; NULL until it is needed */
 };

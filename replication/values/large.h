@@ -72,6 +72,7 @@ struct large_setup {
     bool alone;       /* the cluster has one node: increments are stored as numbers, not parts */
     bool sweeps;      /* large_sweep will be called in the place of a command */
     bool keeps_dead;  /* a lost disk may still bring anchors or pages: neither is tidied away */
+    bool hinted;      /* so may a hint: the same, but the key stays untidy */
     struct page_counts *counts; /* NULL: each page is counted anew */
     struct rankings *rankings;
     uint64_t ranking_bytes; /* no ranking may take more */

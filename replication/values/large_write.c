@@ -14,6 +14,11 @@ static void mark_edited(struct twig *twig) {
         twig->edited = true;
 }
 
+/* True if no anchor or page can come that has not been seen. */
+static bool may_tidy(const struct large_setup *setup) {
+    return setup->missing == 0 && !setup->keeps_dead && !setup->hinted;
+}
+
 /* ---- elements -------------------------------------------------------------------------------- */
 
 /* True of an increment that must replace nothing (rule 5 in large.h). */
@@ -263,7 +268,7 @@ static void write_anchors(struct large *large, const struct twig *root, bool add
         const struct anchor anchor = {setup->writer, setup->since,
                                       setup->unasked ? 0 : setup->missing};
         anchors_add(&large->anchors, &anchor, everywhere, elements);
-    } else if (empty && setup->missing == 0 && !setup->keeps_dead) {
+    } else if (empty && may_tidy(setup)) {
         anchors_remove(&large->anchors, elements);
     } else if (changed && large->anchors.count > 0 &&
                (root->edited || elements_change_count(elements) > 0)) {
@@ -274,7 +279,7 @@ static void write_anchors(struct large *large, const struct twig *root, bool add
     }
     large->untidy |= root->found.unsure ||
                      (!setup->keeps_dead && summary_has_dead(&root->found, &large->anchors)) ||
-                     (empty && setup->missing != 0 && large->anchors.count > 0);
+                     (empty && (setup->missing != 0 || setup->hinted) && large->anchors.count > 0);
 }
 
 enum rd_err large_apply(struct large *large, bool changed) {
@@ -350,6 +355,6 @@ void large_sweep(struct large *large) {
     struct twig *root = twig_root(large);
     uint32_t budget = SWEPT_PAGES;
     large->untidy = large->setup.missing != 0;
-    if (root != NULL && large->setup.missing == 0 && !large->setup.keeps_dead)
+    if (root != NULL && may_tidy(&large->setup))
         sweep(large, root, &budget);
 }

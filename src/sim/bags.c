@@ -201,6 +201,9 @@ enum rd_err bags_compute(const struct rmw_input *in, struct rmw_output *out) {
         const uint8_t *edit = in->order->bytes + at;
         const uint8_t *space = memchr(edit, ' ', in->order->len - at);
         size_t len = space == NULL ? in->order->len - at : (size_t)(space - edit);
+        if (edit[0] == '/') {
+            return RD_ETOOLARGE;
+        }
         edit_one(in, (struct resp_slice){edit, len}, out);
         at += len + 1;
     }

@@ -96,6 +96,11 @@ void scenario_refuser_is_sent_little(struct cluster *c);
 void scenario_changes_wait_for_a_page(struct cluster *c);
 void scenario_anchor_before_the_cut(struct cluster *c);
 void scenario_too_large_fails_alone(struct cluster *c);
+void scenario_failed_order_leaves_nothing(struct cluster *c);
+void scenario_new_writer_sends_little(struct cluster *c);
+void scenario_pages_are_read_with_the_head(struct cluster *c);
+void scenario_pages_wait_for_another_turn(struct cluster *c);
+void scenario_anchor_only_in_a_hint(struct cluster *c);
 void scenario_page_forgotten_in_part(struct cluster *c);
 
 /* scenario_ordered.c: lists and sorted sets with pages. */

@@ -403,3 +403,112 @@ void scenario_anchor_before_the_cut(struct cluster *c) {
         end(c, key, "2,3,");
     }
 }
+
+/* A transaction pops a field, and then fails for the length of its reply. Others write in the same
+ * turn, before it and behind it. */
+void scenario_failed_order_leaves_nothing(struct cluster *c) {
+    char key[32];
+    for (unsigned paged = 0; paged < 2; paged++) {
+        struct world_conf conf = conf_for(3);
+        conf.node.inline_elements = paged ? 2 : 100;
+        c = begin_with(&conf, key);
+        struct op *first = cluster_append_later(c, 1, key, "*1a=2");
+        struct op *before = cluster_append_later(c, 1, key, "*1b=3");
+        struct op *failing = cluster_append_later(c, 1, key, "*1-c /");
+        struct op *behind = cluster_append_later(c, 1, key, "*1d=4 #");
+        shown_expect_reply(c, first, "1,");
+        shown_expect_reply(c, before, "1,");
+        cluster_expect_outcome(c, failing, RD_ETOOLARGE);
+        shown_expect_reply(c, behind, "4");
+        end(c, key, "2,3,1,4,");
+    }
+}
+
+/* Each restart adds an actor to head and pages, before or behind those that are there. */
+void scenario_new_writer_sends_little(struct cluster *c) {
+    char key[32];
+    c = begin(key);
+    make_head_long(c, key);
+    for (unsigned i = 0; i < 5; i++) {
+        cluster_crash(c, 1);
+        cluster_restart(c, 1);
+        heal(c, key);
+        const uint64_t before = bytes_sent(c);
+        ask(c, key, "*1c=1", "1,");
+        cluster_expect_true(c, bytes_sent(c) - before < LONG_VALUE, "only changes were sent");
+        cluster_expect_true(c, cluster_repair(c) == 0, "all have them");
+    }
+    ask(c, key, "*1#", "3");
+    cluster_stop(&c);
+}
+
+/* With n3 offline a write reads n2 first: the head, the root and the page in one round trip. */
+void scenario_pages_are_read_with_the_head(struct cluster *c) {
+    char key[32];
+    c = begin(key);
+    cluster_crash(c, 3);
+    cluster_elapse_ms(c, 8000);
+    cluster_keep(c, 1, 2, WIRE_READ, 1000);
+    struct op *write = cluster_append_later(c, 1, key, "*1c=2");
+    cluster_elapse_ms(c, 20);
+    cluster_expect_true(c, cluster_release(c) == 3, "all three are asked for at once");
+    cluster_keep(c, 1, 2, WIRE_READ, 1000);
+    shown_expect_reply(c, write, "1,");
+    cluster_expect_true(c, cluster_release(c) == 0, "nothing is read again");
+    cluster_stop(&c);
+}
+
+/* n2 cannot reach n1, and has a turn of its own. That reading of n1 has to wait for it, or both
+ * would remove the same field. */
+void scenario_pages_wait_for_another_turn(struct cluster *c) {
+    struct world_conf conf = conf_for(3);
+    char key[32];
+    conf.node.request_timeout_ms = 60000;
+    c = begin_with(&conf, key);
+    cluster_cut(c, 1, 2);
+    cluster_elapse_ms(c, 8000);
+    cluster_keep(c, 3, 2, WIRE_READ_ANSWER, 1);
+    struct op *at_n2 = cluster_append_later(c, 2, key, "*1-c");
+    cluster_elapse_ms(c, 10);
+    cluster_release(c);
+    cluster_keep(c, 2, 3, WIRE_READ, 1000);
+    cluster_heal_all(c);
+    cluster_await_up(c, 1);
+    cluster_await_up(c, 2);
+    struct op *at_n1 = cluster_append_later(c, 1, key, "*1-c");
+    cluster_elapse_ms(c, 50);
+    cluster_expect_true(c, !at_n1->answered && !at_n2->answered, "n1 waits for the turn of n2");
+    cluster_release(c);
+    shown_expect_reply(c, at_n2, "1,");
+    shown_expect_reply(c, at_n1, "");
+    end(c, key, "1,1,");
+}
+
+/* n1 adds a field, and only fallback replicas take that too. Then n1 loses its head, and with it the
+ * only anchor of that field outside their hints. They are offline, or slow to deliver. */
+void scenario_anchor_only_in_a_hint(struct cluster *c) {
+    struct world_conf conf = conf_for(5);
+    char key[32];
+    conf.node.hinted_handoff = true;
+    for (unsigned offline = 0; offline < 2; offline++) {
+        c = begin_with(&conf, key);
+        cluster_crash(c, 1);
+        cluster_restart(c, 1);
+        heal(c, key);
+        for (unsigned home = 2; home <= 3; home++)
+            cluster_isolate(c, home);
+        cluster_elapse_ms(c, 8000);
+        ask(c, key, "*1d=2", "");
+        for (unsigned fallback = 4; offline && fallback <= 5; fallback++)
+            cluster_isolate(c, fallback);
+        cluster_damage(c, 1, key);
+        for (unsigned home = 1; home <= 3; home++)
+            cluster_heal(c, home, home % 3 + 1);
+        cluster_elapse_ms(c, 8000);
+        ask(c, key, "*1#", "3");
+        cluster_elapse_ms(c, 3000);
+        heal(c, key);
+        cluster_elapse_ms(c, 20000);
+        end(c, key, "1,1,1,2,");
+    }
+}
