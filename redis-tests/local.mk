@@ -180,3 +180,6 @@ redis_tests_check_protocol_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += redis-tests/check_pipelines
 redis_tests_check_pipelines_LDADD = $(REDIS_TEST_LIBS)
+
+check_PROGRAMS += redis-tests/check_batches
+redis_tests_check_batches_LDADD = $(REDIS_TEST_LIBS)

@@ -90,6 +90,7 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/cmd_string.c \
 	src/server/commands/cmd_tracking.c \
 	src/server/commands/cmd_value.c src/server/commands/cmd_value.h \
+	src/server/commands/write_batch.c src/server/commands/write_batch.h \
 	src/server/commands/cmd_wait.c \
 	src/server/commands/cmd_xread.c src/server/commands/cmd_xread.h \
 	src/server/commands/collection_rows.c src/server/commands/collection_rows.h \

@@ -565,6 +565,27 @@ void call_run(struct call *call) {
     run_ready(clients);
 }
 
+struct call *call_follower(const struct call *call) {
+    const struct lane_claim *claim = call->claim_count == 1 ? lanes_next(call->claims) : NULL;
+    struct call *next = claim != NULL && !claim->granted ? claim->owner : NULL;
+    return next != NULL && next->claim_count == 1 && next->waiting == 1 ? next : NULL;
+}
+
+void call_take_along(struct call *follower, bool is_last) {
+    struct clients *clients = follower->clients;
+    assert(follower->parked && follower->waiting == 1);
+    follower->parked = false;
+    follower->waiting = 0;
+    follower->claims->granted = true;
+    if (!is_last) {
+        lanes_leave(&clients->lanes, follower->claims, 1, on_grant, NULL);
+        follower->claim_count = 0;
+    }
+    if (clients->observed) {
+        clients->hooks->begin(follower);
+    }
+}
+
 void call_run_settled(struct clients *clients) {
     struct call *next, *call = clients->first_unsettled;
     clients->first_unsettled = NULL;

@@ -100,11 +100,12 @@ struct call {
     bool direct;  /* it writes to the connection's output, not to `out` */
     bool parked;
     bool done;
-    uint8_t denied;  /* enum acl_reason: it has lost a right while it waited */
-    bool args_gone;  /* the command waits, and nobody has kept its arguments */
-    bool failed;     /* the reply is an error */
-    bool rejected;   /* it never ran */
-    size_t reply_at; /* where in the output the reply begins */
+    uint8_t batch_size; /* of a write_batch that begins with it, at most; 0: not known */
+    uint8_t denied;     /* enum acl_reason: it has lost a right while it waited */
+    bool args_gone;     /* the command waits, and nobody has kept its arguments */
+    bool failed;        /* the reply is an error */
+    bool rejected;      /* it never ran */
+    size_t reply_at;    /* where in the output the reply begins */
     struct buf out;
     size_t held_bytes;       /* its part of the connection's */
     size_t kept_bytes;       /* likewise: of `kept` */
@@ -201,6 +202,14 @@ void call_run(struct call *call);
 
 /* Ends a call whose error has been written and that is not to run, and runs what becomes runnable by that. */
 void call_refused(struct call *call);
+
+/* Of a call with one key: the next call in its lane, if that has one key too, and waits for nothing
+ * else. Otherwise NULL. */
+struct call *call_follower(const struct call *call);
+
+/* Begins that follower, which the caller carries out behind the calls before it. Until it ends it
+ * keeps later calls waiting if it `is_last`; otherwise it leaves its lane at once. */
+void call_take_along(struct call *follower, bool is_last);
 
 /* Ends a call that waits for something else than the node, once its reply is written. */
 void call_end(struct call *call);

@@ -105,6 +105,14 @@ size_t lanes_enter(struct lanes *lanes, struct lane_claim *claims, size_t count)
     return waiting;
 }
 
+struct lane_claim *lanes_next(const struct lane_claim *claim) {
+    struct lane_claim *next = claim->next;
+    while (next != NULL && next->hash != claim->hash) {
+        next = next->next;
+    }
+    return next;
+}
+
 static void unlink_claim(struct lane_bucket *bucket, struct lane_claim *claim) {
     struct lane_claim *before = NULL;
     struct lane_claim *at = bucket->first;

@@ -46,6 +46,9 @@ size_t lanes_unique(struct lane_claim *claims, size_t count);
 /* Queues `count` claims of one owner and returns how many of them must wait. */
 size_t lanes_enter(struct lanes *lanes, struct lane_claim *claims, size_t count);
 
+/* The claim behind this one in its lane, or NULL. */
+struct lane_claim *lanes_next(const struct lane_claim *claim);
+
 /* Takes the claims out. Calls `on_grant` for each claim of others that is granted by that; it must not change the lanes. */
 void lanes_leave(struct lanes *lanes, struct lane_claim *claims, size_t count,
                  void (*on_grant)(void *arg, void *owner), void *arg);

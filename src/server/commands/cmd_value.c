@@ -19,6 +19,7 @@
 #include "server/commands/large_list.h"
 #include "server/commands/options.h"
 #include "server/commands/reading.h"
+#include "server/commands/write_batch.h"
 #include "server/config/config.h"
 #include "server/driver.h"
 #include "server/server.h"
@@ -49,11 +50,25 @@ enum call_progress cmd_value_run(struct call *call, struct value_op *op) {
     return err != RD_OK ? call_fail(call, err, NULL) : CALL_DONE;
 }
 
-bool cmd_value_check(struct call *call) {
+/* Appends the error to `reply` if the arguments are wrong. Errors: as value_run. */
+static enum rd_err check_arguments(const struct call *call, struct buf *reply) {
     struct value_op op = make_op(call);
-    struct buf reply = {0};
     op.checking = true;
-    enum rd_err err = value_run(call->row->value, &op, call->proto, &reply);
+    return value_run(call->row->value, &op, call->proto, reply);
+}
+
+/* True of a call that cmd_value_change would send to a home replica. */
+static bool is_right_change(const struct call *call) {
+    struct buf reply = {0};
+    const bool right = call->row->run == cmd_value_change &&
+                       check_arguments(call, &reply) == RD_OK && buf_len(&reply) == 0;
+    buf_free(&reply);
+    return right;
+}
+
+bool cmd_value_check(struct call *call) {
+    struct buf reply = {0};
+    enum rd_err err = check_arguments(call, &reply);
     if (err != RD_OK) {
         call_fail(call, err, NULL);
     } else if (buf_len(&reply) > 0) {
@@ -242,5 +257,9 @@ enum call_progress cmd_value_read(struct call *call) {
 }
 
 enum call_progress cmd_value_change(struct call *call) {
-    return cmd_value_check(call) ? compute_at_home(call, 0, change_reply) : CALL_DONE;
+    if (!cmd_value_check(call)) {
+        return CALL_DONE;
+    }
+    return write_batch_begin(call, is_right_change) ? CALL_WAITS
+                                                    : compute_at_home(call, 0, change_reply);
 }
