@@ -183,3 +183,6 @@ redis_tests_check_pipelines_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += redis-tests/check_batches
 redis_tests_check_batches_LDADD = $(REDIS_TEST_LIBS)
+
+check_PROGRAMS += redis-tests/check_draws
+redis_tests_check_draws_LDADD = $(REDIS_TEST_LIBS)

@@ -445,19 +445,12 @@ const struct element *elements_at(const struct elements *elements, uint32_t inde
     return elements->source == NULL ? living_at(elements, index) : at_with_source(elements, index);
 }
 
-const struct element *elements_any(const struct elements *elements, uint32_t index) {
+const struct element *elements_drawn(const struct elements *elements, uint32_t index) {
     if (elements->source != NULL && elements->source->reach != NULL) {
         return elements_have_range(elements, index, 1) ? elements_at(elements, index) : &unknown;
     }
-    if (elements->source == NULL || index < elements->living.count) {
-        return living_at(elements, index);
-    }
-    const struct element *picked =
-        elements->source->pick(elements->source, index - elements->living.count);
-    if (picked == NULL) {
-        fail(reading(elements), RD_EAGAIN);
-    }
-    return picked != NULL ? picked : &unknown;
+    return elements->source == NULL || index < elements->living.count ? living_at(elements, index)
+                                                                      : &unknown;
 }
 
 /* The place of a name among the living. If the source has such an element, it is there now. */

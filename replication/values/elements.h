@@ -63,6 +63,7 @@ struct elements;
 struct elements_source {
     uint32_t count;    /* those that have not been taken */
     uint64_t first_ms; /* none of them expires by itself before this; 0: none does */
+    uint32_t misses;   /* so many commands have drawn what is not at hand */
     bool wants_all;    /* somebody has asked for them in the order of their names */
     bool spoiled;      /* a computation has given up, and left changes that must not be written */
 
@@ -70,9 +71,9 @@ struct elements_source {
      * False: nothing was added, since there is none, or it has been taken. */
     bool (*take)(struct elements_source *source, struct resp_slice name);
 
-    /* One of those that have not been taken, another for each number below `count`. Borrowed until
-     * the next call. NULL: it is not at hand. */
-    const struct element *(*pick)(struct elements_source *source, uint32_t number);
+    /* Draws the name of one that has not been taken; it lasts until elements_free. False: that is
+     * not at hand. NULL of a list. */
+    bool (*draw)(struct elements_source *source, uint64_t seed, struct resp_slice *name);
 
     /* Adds to `into` those of them whose page_hash is from `cursor` to `*last`, which it chooses so
      * that they are about `count`. False: they are not at hand. */
@@ -111,6 +112,7 @@ struct elements {
     bool alone;      /* likewise: there is no other node, whose removal a write could meet */
     bool replaced;   /* elements_clear was called: the changes begin after it */
     bool copied;     /* set by a command that takes them all, to be stored under another key */
+    uint32_t seeds;  /* so many have been given out */
     struct elements_source *source; /* borrowed: it has more of them; or NULL */
     struct score_orders *orders;    /* see score_orders_offer; or NULL */
     uint64_t key_hash;              /* for them */
@@ -143,9 +145,17 @@ uint32_t elements_count(const struct elements *elements);
  * change; what its slices point to stays until elements_free. */
 const struct element *elements_at(const struct elements *elements, uint32_t index);
 
-/* The same in an order of its own, which holds until the next change or elements_find: for those
- * who draw by chance. Of a large collection it reads far less. Borrowed until the next call. */
-const struct element *elements_any(const struct elements *elements, uint32_t index);
+/* For those who draw by chance, which reads far less of a large collection. `drawn`: `count` random
+ * indexes, which differ unless they `repeat`. They may be replaced, by way of `seed`. Until the
+ * next change or elements_find, elements_drawn then gives the element of each, as elements_at does. */
+void elements_draw(const struct elements *elements, uint64_t seed, uint32_t *drawn, uint32_t count,
+                   bool repeat);
+const struct element *elements_drawn(const struct elements *elements, uint32_t index);
+
+/* Another seed for each command that is computed on them, and the same ones with the same `unique`. */
+static inline uint64_t elements_next_seed(struct elements *elements) {
+    return elements->unique + elements->seeds++ * UINT64_C(0xd1342543de82ef95);
+}
 
 /* Before a loop over all elements: false if it is pointless, since the collection is large and they
  * have to be read first. Then elements_error is set, and the command will be computed again. */

@@ -23,52 +23,7 @@ static bool take(struct elements_source *source, struct resp_slice name) {
         large_note(large, buf_append(&large->order.newly_taken, &found.name, sizeof found.name));
     holders = source->rank != NULL ? holders : 1; /* the ranks count it once from now on */
     source->count -= holders < source->count ? holders : source->count;
-    for (size_t i = 0; i < path.count; i++) {
-        struct twig *twig = path.twigs[i];
-        if (twig_find(large, twig, name).newest == NULL)
-            continue;
-        free(twig->names);
-        twig->names = NULL;
-        for (; twig != NULL; twig = twig->parent)
-            twig->left -= twig->left > 0;
-    }
     return true;
-}
-
-/* ---- by number ------------------------------------------------------------------------------- */
-
-/* The object that has the element with that number among those of the pages. NULL: it is wanted. */
-static struct twig *descend(struct large *large, struct twig *twig, uint64_t *index) {
-    assert(twig != &large->head);
-    for (unsigned i = 0; twig->object != NULL && i < PAGE_FAN; i++) {
-        struct twig *child = twig->children[i];
-        if (child != NULL && *index < child->left)
-            return descend(large, child, index);
-        *index -= child != NULL ? child->left : 0;
-    }
-    return twig_need(large, twig) ? twig : NULL;
-}
-
-static const struct element *pick(struct elements_source *source, uint32_t number) {
-    struct large *large = large_of(source);
-    struct twig *root = twig_root(large), *twig = &large->head;
-    struct path path;
-    large_stop_trusting(large);
-    large->wants_survey |= large->left_is_wrong;
-    if (large->wants_survey)
-        return NULL;
-    uint64_t all = root == NULL ? 0 : twig->left + root->left;
-    uint64_t index = all == 0 ? 0 : number % all; /* with doubles the view counts more */
-    if (all > 0 && index >= twig->left) {
-        index -= twig->left;
-        twig = descend(large, root, &index);
-    }
-    if (twig == NULL || !twig_list(large, twig))
-        return NULL;
-    source->wants_all |= index >= twig->name_count;
-    return !source->wants_all && large_look_up(large, twig->names[index], &path, &large->picked) > 0
-               ? &large->picked
-               : NULL;
 }
 
 /* ---- by hash --------------------------------------------------------------------------------- */
@@ -124,11 +79,12 @@ enum rd_err large_new(const struct large_setup *setup, struct large **out) {
     struct large *large = calloc(1, sizeof *large);
     if (large == NULL)
         return RD_ENOMEM;
-    large->source = (struct elements_source){.take = take, .pick = pick, .scan = scan};
+    large->source = (struct elements_source){.take = take, .draw = large_draw, .scan = scan};
     if (setup->kind == KIND_ZSET)
         large->source.rank = large_ranks;
     if (setup->kind == KIND_LIST) {
         large->source.take = large_take_position;
+        large->source.draw = NULL;
         large->source.reach = large_reach;
         large->source.locate = large_locate;
     }
@@ -149,9 +105,7 @@ void large_free(struct large *large) {
         summary_free(&at->stored);
         summary_free(&at->found);
         summary_free(&at->own_part);
-        free(at->names);
     }
-    free(large->head.names);
     anchors_free(&large->anchors);
     elements_free(&large->view);
     elements_free(&large->taken);
@@ -200,8 +154,7 @@ enum rd_err large_open(struct large *large, bool all, uint64_t unique) {
     large->view.writer = elements->writer;
     large->view.source = &large->source;
     large->head.own = count_head(elements, bundle);
-    large->head.left = large->head.own;
-    uint64_t count = large->head.left + root->left;
+    uint64_t count = large->head.own + root->found.count;
     large->source.count = count < INT32_MAX ? (uint32_t)count : INT32_MAX;
     large->source.first_ms = bundle != NULL && bundle->own > 0 ? bundle->first_ms : 0;
     if (large->setup.kind == KIND_LIST)

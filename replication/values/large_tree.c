@@ -129,34 +129,6 @@ bool twig_term(const struct large *large, const struct twig *twig, uint32_t inde
     return true;
 }
 
-static int by_name(const void *a, const void *b) {
-    return resp_slice_compare(*(const struct resp_slice *)a, *(const struct resp_slice *)b);
-}
-
-bool twig_list(struct large *large, struct twig *twig) {
-    struct term term;
-    uint32_t count = 0;
-    if (twig->names != NULL)
-        return true;
-    assert(twig->object != NULL);
-    twig->names = malloc((twig->object->count + 1) * sizeof *twig->names);
-    if (twig->names == NULL) {
-        large_note(large, RD_ENOMEM);
-        return false;
-    }
-    for (uint32_t i = 0; i < twig->object->count; i++)
-        if (twig_term(large, twig, i, &term) && term.alive &&
-            elements_find(&large->taken, term.name) == NULL)
-            twig->names[count++] = term.name;
-    if (twig->object->bundle == NULL)
-        qsort(twig->names, count, sizeof *twig->names, by_name);
-    twig->name_count = 0;
-    for (uint32_t i = 0; i < count; i++)
-        if (i == 0 || resp_slice_compare(twig->names[i - 1], twig->names[i]) != 0)
-            twig->names[twig->name_count++] = twig->names[i];
-    return true;
-}
-
 /* ---- counting -------------------------------------------------------------------------------- */
 
 /* The member that the `count` siblings of one name in a page show; one of them is alive. */

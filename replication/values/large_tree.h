@@ -26,11 +26,8 @@ struct twig {
     uint32_t summaries_at;    /* the place of the first of those, while large->trusts */
     bool edited;              /* its elements have been changed */
 
-    uint64_t left;            /* of found.count, those that the view has not taken */
-    struct resp_slice *names; /* its own ones of those, or NULL: see twig_list */
-    uint32_t name_count;
-
     /* Of a list. */
+    uint64_t left;          /* of found.count, those that the view has not taken */
     bool taken;             /* it is a leaf that the view has taken */
     uint32_t taken_of_head; /* so many elements of the head went with the leaves below it */
 };
@@ -79,7 +76,6 @@ struct large {
     struct elements view;
     struct elements taken;   /* the names that the view has */
     struct elements doubles; /* elements that are in several objects */
-    struct element picked;
     struct window window;
     struct head_places head_places;
     uint32_t leaves; /* so many of a list have been read */
@@ -87,11 +83,10 @@ struct large {
     struct buf wanted; /* of struct resp_slice */
     struct arena bytes;
     bool untidy;
-    bool met_dead;      /* a name that was looked up has a dead sibling */
-    bool trusts;        /* the tree has not been surveyed: see large_trust.c */
-    bool wants_survey;  /* that has turned out not to be enough, too late */
-    bool left_is_wrong; /* it was surveyed after the view had taken elements */
-    enum rd_err err;    /* the first */
+    bool met_dead;     /* a name that was looked up has a dead sibling */
+    bool trusts;       /* the tree has not been surveyed: see large_trust.c */
+    bool wants_survey; /* that has turned out not to be enough, too late */
+    enum rd_err err;   /* the first */
 };
 
 /* Of the source of its view. */
@@ -152,9 +147,6 @@ void twig_members(struct large *large, struct twig *twig, struct buf *out);
 void twig_gather(struct large *large, const struct twig *twig, uint64_t first, uint64_t last,
                  struct buf *found);
 
-/* Fills twig->names. False: no memory. */
-bool twig_list(struct large *large, struct twig *twig);
-
 /* Looks the name up in all objects of its path. */
 struct holding large_find(struct large *large, const struct path *path, struct resp_slice name);
 
@@ -197,6 +189,11 @@ void large_deliver(struct large *large, struct buf *found, struct elements *into
  * there, or unknown. */
 uint32_t large_look_up(struct large *large, struct resp_slice name, struct path *path,
                        struct element *out);
+
+/* ---- large_draw.c: by chance ----------------------------------------------------------------- */
+
+/* As `draw` of struct elements_source. */
+bool large_draw(struct elements_source *source, uint64_t seed, struct resp_slice *name);
 
 /* ---- large_indexes.c: lists ------------------------------------------------------------------ */
 

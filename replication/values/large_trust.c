@@ -77,7 +77,6 @@ static bool believe_page(struct large *large, struct twig *twig) {
     if (!is_plain(large, bundle) || !find_summaries(twig))
         return false;
     twig->own = twig->summaries_at;
-    twig->left = twig->stored.count;
     large_note(large, summary_add(&twig->found, &twig->stored, false));
     twig->found.height = twig->stored.height;
     const bool is_leaf = twig->own == bundle->count;
@@ -107,7 +106,6 @@ static bool believe_root(struct large *large, struct twig *root) {
         large_note(large, summary_add(&root->found, &child, false));
         summary_free(&child);
     }
-    root->left = root->found.count;
     return root->found.count > 0 && is_sound(large, &root->found);
 }
 
@@ -119,10 +117,8 @@ bool large_trust(struct large *large, struct twig *root) {
 }
 
 void large_stop_trusting(struct large *large) {
-    if (!large->trusts)
-        return;
-    large->left_is_wrong = elements_count(&large->taken) > 0;
-    large_survey(large);
+    if (large->trusts)
+        large_survey(large);
 }
 
 struct twig *twig_trusted_child(struct large *large, struct twig *twig, unsigned branch) {

@@ -48,6 +48,7 @@ replication_values_libvalues_a_SOURCES = \
 	replication/values/lapse_times.h \
 	replication/values/large.c \
 	replication/values/large.h \
+	replication/values/large_draw.c \
 	replication/values/large_indexes.c \
 	replication/values/large_path.c \
 	replication/values/large_ranks.c \

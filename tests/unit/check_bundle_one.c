@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "base/prng.h"
-#include "replication/values/bundle.h"
+#include "replication/values/bundle_pen.h"
 #include "replication/values/collection.h"
 #include "replication/values/counter.h"
 #include "replication/values/counting.h"
@@ -138,6 +138,59 @@ START_TEST(one_element_as_any_number) {
 }
 END_TEST
 
+/* A replica makes the same row of the delta. A journal takes it only without a new actor. */
+static void expect_delta(const struct object *old, const struct object *now) {
+    const struct blob *delta = now->bundle->delta;
+    struct object patched;
+    MUST(delta != NULL);
+    MUST(bundle_patch(old, (struct resp_slice){delta->bytes, delta->len}, &patched) == RD_OK);
+    MUST(have_same_bytes(patched.bundle->row, now->bundle->row));
+    MUST(bundle_delta_leads(delta, old->bundle->row, now->bundle->row) ==
+         (old->version.count == now->version.count));
+    object_free(&patched);
+}
+
+static void expect_searches(const struct bundle *a, const struct bundle *b,
+                            struct resp_slice name) {
+    struct bundle_search searches[] = {{.bundle = a, .name = name}, {.bundle = b, .name = name}};
+    bundle_search_all(searches, 2);
+    for (size_t i = 0; i < 2; i++) {
+        bool found;
+        MUST(searches[i].at == bundle_index(searches[i].bundle, name, &found));
+        MUST(searches[i].found == found);
+    }
+}
+
+/* Each writer writes twice, until there are more than a delta can add. With layers and without. The
+ * digest has the dot of each element, so bundle_check sees a wrong actor. */
+START_TEST(a_new_writer_renumbers_the_elements) {
+    const struct increment step = increment_whole(1);
+    struct object object = {0}, old;
+    for (uint64_t i = 0; i < 2 * PEN_MOST_ACTORS + 6; i++) {
+        struct write write;
+        begin(&write, &object, 1 + (i / 2 + 50) * 7919 % 1000, 1000 * (i + 1));
+        write.elements.kind = KIND_HASH;
+        write.change.layering = (struct layering){UINT32_MAX, _i == 0 ? 0 : 8192};
+        for (long long k = 0; k < (i == 0 ? 200 : 1); k++) {
+            const struct resp_slice name = number(&write.elements, k + (long long)i * 37 % 230);
+            MUST((i % 3 == 1 ? elements_increment(&write.elements, name, name, 0, &step)
+                             : elements_put(&write.elements, name, name, 0)) == RD_OK);
+        }
+        MUST(object_copy(&object, &old) == RD_OK);
+        (void)carry_out(&object, &write);
+        MUST(object.bundle != NULL && bundle_check(&object) == RD_OK);
+        if (i > 0 && object.version.count <= PEN_MOST_ACTORS)
+            expect_delta(&old, &object);
+        if (i > 0)
+            expect_searches(old.bundle, object.bundle,
+                            elements_change_at(&write.elements, 0)->name);
+        elements_free(&write.elements);
+        object_free(&old);
+    }
+    object_free(&object);
+}
+END_TEST
+
 static void expect_value(const struct object *object, struct resp_slice value) {
     struct object shown;
     MUST(object_copy(object, &shown) == RD_OK && counter_fold_string(&shown, NOW_MS) == RD_OK);
@@ -192,6 +245,7 @@ int main(void) {
     TCase *tcase = tcase_create("bundle_one");
     tcase_add_loop_test(tcase, one_element_as_any_number, 0, 32);
     tcase_add_loop_test(tcase, a_lone_part_as_any_counter, 0, 2);
+    tcase_add_loop_test(tcase, a_new_writer_renumbers_the_elements, 0, 2);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }

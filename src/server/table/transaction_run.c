@@ -32,11 +32,11 @@ static struct rmw_place *find_place(const struct run *run, const struct resp_sli
 }
 
 /* A script that runs again is to meet the same chance. */
-static uint64_t next_seed(struct run *run, const struct elements *elements) {
+static uint64_t next_seed(struct run *run, struct elements *elements) {
     if (run->scripted != NULL) {
         return run->scripted->seed += UINT64_C(0x9e3779b97f4a7c15);
     }
-    return elements != NULL ? elements->unique : 0;
+    return elements != NULL ? elements_next_seed(elements) : 0;
 }
 
 /* Runs a command's function on one place (NULL: it has no key); the reply is in run->one. */

@@ -76,7 +76,7 @@ enum rd_err value_compute(const struct command_table *commands, uint64_t max_byt
                           .max_bytes = max_bytes,
                           .value = in->value,
                           .elements = in->elements,
-                          .seed = in->elements != NULL ? in->elements->unique : 0,
+                          .seed = in->elements != NULL ? elements_next_seed(in->elements) : 0,
                           .expires_ms = in->expires_ms,
                           .written_ms = in->written_ms};
     err = value_run(command_value(row, in->elements), &op, command.proto, &out->reply);

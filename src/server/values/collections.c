@@ -134,6 +134,14 @@ void collection_chance(const struct value_op *op, struct prng *prng) {
     prng_seed(prng, op->seed);
 }
 
+struct resp_slice collection_draw_one(const struct value_op *op) {
+    struct prng prng;
+    collection_chance(op, &prng);
+    uint32_t drawn = (uint32_t)prng_below(&prng, elements_count(op->elements));
+    elements_draw(op->elements, op->seed, &drawn, 1, false);
+    return elements_drawn(op->elements, drawn)->name;
+}
+
 bool collection_parse_draw(struct value_op *op, const char *word, struct collection_draw *out) {
     int64_t count;
     *out = (struct collection_draw){.one = op->argc == 2, .count = 1};
@@ -208,7 +216,7 @@ bool collection_values_fit(struct value_op *op, size_t first, size_t count) {
 static bool draw_fits(struct value_op *op, const uint32_t *drawn, uint32_t count) {
     uint64_t bytes = 0;
     for (uint32_t i = 0; i < count; i++) {
-        const struct element *element = elements_any(op->elements, drawn[i]);
+        const struct element *element = elements_drawn(op->elements, drawn[i]);
         bytes += element->name.len + element->value.len;
     }
     return collection_repeats_fit(op, bytes);
@@ -224,8 +232,7 @@ void collection_reply_draw(struct value_op *op, const struct collection_draw *dr
         if (total == 0) {
             resp_write_null(&op->w);
         } else {
-            struct resp_slice name =
-                elements_any(op->elements, (uint32_t)prng_below(&prng, total))->name;
+            struct resp_slice name = collection_draw_one(op);
             resp_write_bulk(&op->w, name.data, name.len);
         }
         return;
@@ -237,6 +244,7 @@ void collection_reply_draw(struct value_op *op, const struct collection_draw *dr
         op->err = RD_ENOMEM;
         return;
     }
+    elements_draw(op->elements, op->seed, drawn, count, draw->repeats);
     if (draw->repeats && !draw_fits(op, drawn, count)) {
         free(drawn);
         return;
@@ -244,7 +252,7 @@ void collection_reply_draw(struct value_op *op, const struct collection_draw *dr
     bool nested = draw->values && op->w.proto == 3;
     resp_write_array(&op->w, draw->values && !nested ? 2 * (size_t)count : count);
     for (uint32_t i = 0; i < count; i++) {
-        const struct element *element = elements_any(op->elements, drawn[i]);
+        const struct element *element = elements_drawn(op->elements, drawn[i]);
         if (nested) {
             resp_write_array(&op->w, 2);
         }

@@ -55,6 +55,9 @@ bool collection_double(struct resp_slice text, double *out);
 /* Starts the chance of this run: another computation of the same order draws the same. */
 void collection_chance(const struct value_op *op, struct prng *prng);
 
+/* The name of an element by chance; there must be one. */
+struct resp_slice collection_draw_one(const struct value_op *op);
+
 /* How many of a collection HRANDFIELD, SRANDMEMBER or ZRANDMEMBER wants, and how. */
 struct collection_draw {
     bool one;     /* no count was given: reply an element, no list of them */

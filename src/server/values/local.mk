@@ -1,7 +1,8 @@
 # What commands on collections see of a key.
 replication_values_libvalues_a_SOURCES += \
 	replication/values/elements.c replication/values/elements.h \
-	replication/values/elements_borrow.c replication/values/elements_unlisted.c replication/values/elements_private.h \
+	replication/values/elements_borrow.c replication/values/elements_draw.c \
+	replication/values/elements_unlisted.c replication/values/elements_private.h \
 	replication/values/hll.c replication/values/hll.h \
 	replication/values/position.c replication/values/position.h \
 	replication/values/score.h \

@@ -46,16 +46,29 @@ void value_object(struct value_op *op) {
     }
 }
 
-/* Of all names and values, and what is kept beside each. */
+/* Of its name and value, and what is kept beside them. */
+static size_t element_bytes(const struct element *element) {
+    return element->name.len + element->value.len + ELEMENT_OVERHEAD_BYTES;
+}
+
+/* Of all elements; of a large collection an estimate. */
 static size_t bytes_of(const struct elements *elements) {
     size_t bytes = 0, count = elements_count(elements);
-    size_t step = elements->source != NULL ? count / SAMPLED_ELEMENTS + 1 : 1; /* it is large */
-    for (size_t i = 0; i < count; i += step) {
-        const struct element *at = elements_any(elements, (uint32_t)i);
-        size_t alike = count - i < step ? count - i : step;
-        bytes += alike * (at->name.len + at->value.len + ELEMENT_OVERHEAD_BYTES);
+    uint32_t samples[SAMPLED_ELEMENTS];
+    if (elements->source == NULL) {
+        for (uint32_t i = 0; i < count; i++) {
+            bytes += element_bytes(elements_at(elements, i));
+        }
+        return bytes;
     }
-    return bytes;
+    for (size_t i = 0; i < SAMPLED_ELEMENTS; i++) {
+        samples[i] = (uint32_t)(i * count / SAMPLED_ELEMENTS);
+    }
+    elements_draw(elements, 0, samples, SAMPLED_ELEMENTS, true);
+    for (size_t i = 0; count > 0 && i < SAMPLED_ELEMENTS; i++) {
+        bytes += element_bytes(elements_drawn(elements, samples[i]));
+    }
+    return bytes * count / SAMPLED_ELEMENTS;
 }
 
 void value_memory_usage(struct value_op *op) {

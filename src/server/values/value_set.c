@@ -86,8 +86,9 @@ static void pop(struct value_op *op, struct prng *prng, uint32_t count) {
         op->err = RD_ENOMEM;
         return;
     }
+    elements_draw(op->elements, op->seed, drawn, count, false);
     for (uint32_t i = 0; i < count; i++) { /* each removal moves the others */
-        members[i] = elements_any(op->elements, drawn[i])->name;
+        members[i] = elements_drawn(op->elements, drawn[i])->name;
     }
     resp_write_set(&op->w, count);
     for (uint32_t i = 0; i < count; i++) {
@@ -121,8 +122,7 @@ void value_spop(struct value_op *op) {
     } else if (total == 0) {
         resp_write_null(&op->w);
     } else {
-        struct resp_slice member =
-            elements_any(op->elements, (uint32_t)prng_below(&prng, total))->name;
+        struct resp_slice member = collection_draw_one(op);
         write_member(op, member);
         elements_remove(op->elements, member);
     }
