@@ -88,6 +88,48 @@ START_TEST(a_write_that_is_too_large_fails_alone) {
 }
 END_TEST
 
+START_TEST(a_reserved_name_fails_alone) {
+    struct raw raw;
+    raw_open(&raw, cluster->nodes[_i].port);
+    send_numbered(
+        &raw, "SADD r %d\r\nSADD r \"\\xff\\xff\\x00redynamo\\x00\\xfe\\x01\\xfd\\x02x\"\r\n", 10);
+    for (int i = 0; i < 10; i++) {
+        raw_expect(&raw, ":1");
+        raw_expect(&raw, "-ERR *reserves*");
+    }
+    raw_command(&raw, "DEL r");
+    raw_expect(&raw, ":1");
+    raw_close(&raw);
+}
+END_TEST
+
+static const struct {
+    const char *add, *remove;
+} emptied[] = {{"RPUSH e a", "LPOP e"},          {"SADD e a", "SREM e a"},
+               {"HSET e a 1", "HDEL e a"},       {"ZADD e 1 a", "ZPOPMIN e"},
+               {"RPUSH e a", "LMPOP 1 e LEFT"},  {"RPUSH e a", "RPOPLPUSH e {e}list"},
+               {"SADD e a", "SMOVE e {e}set a"}, {"HSET e a 1", "HPEXPIREAT e 1 FIELDS 1 a"}};
+
+/* The removal undoes the addition, so no change of elements is left to tell that the key is gone. */
+START_TEST(an_emptied_key_passes_on_no_expiry) {
+    const char *add = emptied[_i / 2].add;
+    const bool multi = _i % 2 == 1;
+    char text[256];
+    struct raw raw;
+    raw_open(&raw, cluster->nodes[0].port);
+    (void)snprintf(text, sizeof text, "DEL e\r\n%s\r\n%s\r\nEXPIRE e 1000\r\n%s\r\n%s\r\n%s\r\n",
+                   multi ? "MULTI" : "PING", add, emptied[_i / 2].remove, add,
+                   multi ? "EXEC" : "PING");
+    ck_assert(raw_send(&raw, text, strlen(text)));
+    for (int i = 0; i < 7; i++) {
+        (void)raw_reply(&raw);
+    }
+    raw_command(&raw, "TTL e");
+    raw_expect(&raw, ":-1");
+    raw_close(&raw);
+}
+END_TEST
+
 /* They have all been taken, and wait for the pause, when their connection is closed. */
 START_TEST(writes_outlive_their_connection) {
     struct client other;
@@ -156,6 +198,9 @@ int main(void) {
     tcase_add_loop_test(shared, a_pipeline_takes_few_commits, 0, 3);
     tcase_add_test(shared, other_commands_keep_their_places);
     tcase_add_test(shared, a_write_that_is_too_large_fails_alone);
+    tcase_add_loop_test(shared, a_reserved_name_fails_alone, 0, 3);
+    tcase_add_loop_test(shared, an_emptied_key_passes_on_no_expiry, 0,
+                        2 * sizeof emptied / sizeof emptied[0]);
     tcase_add_test(shared, writes_outlive_their_connection);
     tcase_add_test(shared, each_write_is_shown_once);
     tcase_add_test(own, without_a_quorum_each_is_told);

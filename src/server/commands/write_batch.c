@@ -86,11 +86,15 @@ static void answer(struct write_batch *batch, enum rd_err err, const char *text,
     }
 }
 
+/* True if nothing was written, and one call alone may be the cause. */
+static bool may_go_alone(enum rd_err err) {
+    return err == RD_ETOOLARGE || err == RD_EOLDNODES || err == RD_EEXIST || err == RD_ELOADING;
+}
+
 static enum call_progress on_reply(struct call *last, uint32_t part, struct client_reply *reply) {
     struct write_batch *batch = last->state;
-    const bool may_go_alone = reply->err == RD_ETOOLARGE || reply->err == RD_EOLDNODES;
     (void)part;
-    if (batch->sent == 1 || !may_go_alone) {
+    if (batch->sent == 1 || !may_go_alone(reply->err)) {
         answer(batch, reply->err, reply->text, resp_slice_of(&reply->reply));
     }
     while (batch->ended < batch->count) {
@@ -159,9 +163,11 @@ bool write_batch_begin(struct call *first, write_batch_fits_fn *fits) {
         free(batch);
         return false;
     }
+    /* The reply brings the events of all, unless a member is too old for that. */
+    const bool last_has_events = batch->calls[batch->count - 1]->observation.on_reply != NULL;
     for (size_t i = 1; i < batch->count; i++) {
         batch->calls[i - 1]->on_reply = on_reply;
-        batch->calls[i - 1]->observation.by_hand = true; /* its events come with the last one's */
+        batch->calls[i - 1]->observation.by_hand = last_has_events;
         call_take_along(batch->calls[i], i + 1 == batch->count);
     }
     return true;

@@ -55,11 +55,10 @@ static enum rd_err apply(struct run *run, const struct command *row, const struc
     op.seed = next_seed(run, op.elements);
     /* MGET: a key that holds something else than a string counts as absent. */
     value_fn *fn = row->joint == VALUE_LISTED ? row->value : command_value(row, op.elements);
-    enum rd_err err = value_run(fn, &op, run->proto, &run->one);
+    enum rd_err err = value_run_on_key(fn, &op, run->proto, &run->one);
     if (err != RD_OK) {
         return err;
     }
-    value_note_elements(&op);
     run->work += buf_len(&run->one) + ((row->flags & COMMAND_FAST) == 0 ? value_len(&op) : 0) +
                  (op.next != NULL && op.next != op.value ? op.next->len : 0);
     if (op.change != RMW_KEEP && place != NULL) {

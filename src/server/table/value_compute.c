@@ -79,8 +79,7 @@ enum rd_err value_compute(const struct command_table *commands, uint64_t max_byt
                           .seed = in->elements != NULL ? elements_next_seed(in->elements) : 0,
                           .expires_ms = in->expires_ms,
                           .written_ms = in->written_ms};
-    err = value_run(command_value(row, in->elements), &op, command.proto, &out->reply);
-    value_note_elements(&op);
+    err = value_run_on_key(command_value(row, in->elements), &op, command.proto, &out->reply);
     value_free_args(command.argv, command.room);
     if (err == RD_OK) {
         out->change = op.change;

@@ -57,13 +57,20 @@ void value_wrong_type(struct value_op *op) {
         value_error(op, VALUE_WRONG_TYPE);
 }
 
-void value_note_elements(struct value_op *op) {
-    /* Beside a string they tell of what an earlier command of the same turn has removed. */
-    if (op->change != RMW_KEEP || op->value != NULL || op->elements == NULL ||
-        (elements_change_count(op->elements) == 0 && !op->elements->replaced))
-        return;
-    op->change = RMW_ELEMENTS;
-    op->next_expires_ms = op->expires_ms;
+static bool has_changes(const struct elements *elements) {
+    return elements != NULL && (elements_change_count(elements) > 0 || elements->replaced);
+}
+
+enum rd_err value_run_on_key(value_fn *fn, struct value_op *op, int proto, struct buf *reply) {
+    /* Removing what an earlier command of the turn has added leaves no change, but is one. */
+    const bool had_changes = has_changes(op->elements);
+    const enum rd_err err = value_run(fn, op, proto, reply);
+    /* Beside a string they tell of what an earlier command has removed. */
+    if (op->change == RMW_KEEP && op->value == NULL && (had_changes || has_changes(op->elements))) {
+        op->change = RMW_ELEMENTS;
+        op->next_expires_ms = op->expires_ms;
+    }
+    return err;
 }
 
 enum rd_err value_copy_elements(const struct elements *from, struct elements *to) {

@@ -27,9 +27,9 @@ const char *value_collection_encoding(const struct elements *elements);
 /* Replies WRONGTYPE. */
 value_fn value_wrong_type;
 
-/* Notes that the elements have changed, if they have and the function has not said anything else.
- * To be called behind value_run. */
-void value_note_elements(struct value_op *op);
+/* As value_run. Then notes in `op` that the elements have changed, if they may have and the
+ * function has not said anything else. */
+enum rd_err value_run_on_key(value_fn *fn, struct value_op *op, int proto, struct buf *reply);
 
 /* Puts copies of all elements into `to`, which must be empty, and gets the kind. Error:
  * RD_ENOMEM. */
