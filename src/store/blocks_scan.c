@@ -92,6 +92,10 @@ static enum rd_err add_memory(struct page *page, const struct mem_row *mem) {
         .is_live = mem->live,
         .due_ms = mem->due_ms,
     };
+    if (mem->shares) {
+        row.value = blob_ref(mem->value);
+        return page_add(page, &row);
+    }
     enum rd_err err = blob_new(mem->value->bytes, mem->value->len, &row.value);
     return err == RD_OK ? page_add(page, &row) : err;
 }
