@@ -363,6 +363,23 @@ static void measure_pages(struct rig *rig) {
     }
 }
 
+/* Writes to the long hash while a client listens for keys that expire. */
+static void measure_events(struct rig *rig) {
+    const int asker = rig->fd, listener = connect_to((uint16_t)rig->servers[0]->config->port);
+    static const char *const commands[] = {"CONFIG SET notify-keyspace-events Ex",
+                                           "SUBSCRIBE __keyevent@0__:expired"};
+    rig->fd = listener;
+    for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++) {
+        struct requests requests;
+        make_requests(&requests, commands[i], 0);
+        ask(rig, &requests, 0, 1);
+        free(requests.bytes);
+    }
+    rig->fd = asker;
+    measure(rig, "hset_of_500_with_events", "HSET hash key:# @", 1);
+    close(listener);
+}
+
 /* ---- the store alone ----------------------------------------------------------------------------- */
 
 static void ignore_got(void *arg, uint64_t token, enum rd_err err, struct blob *value) {
@@ -491,6 +508,7 @@ int main(int argc, char **argv) {
     fill_hash(&rig);
     measure(&rig, "hset_of_500_16", "HSET hash key:# @", DEPTH);
     measure(&rig, "hget_of_500_16", "HGET hash key:#", DEPTH);
+    measure_events(&rig);
     rig_stop(&rig);
 
     snprintf(dir + len, sizeof dir - len, "/three");
@@ -503,6 +521,7 @@ int main(int argc, char **argv) {
     measure(&rig, "three_hset_of_500", "HSET hash key:# @", 1);
     measure(&rig, "three_hget_of_500", "HGET hash key:#", 1);
     measure(&rig, "three_script_of_500", "EVAL " SCRIPT " 1 hash key:#", 1);
+    measure(&rig, "three_hset_of_500_16", "HSET hash key:# @", DEPTH);
     measure_types(&rig, "three_");
     measure_pages(&rig);
     rig_stop(&rig);

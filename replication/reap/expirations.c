@@ -14,7 +14,7 @@
 #define PAGE_BYTES 262144
 #define PATIENCE_US 10000000 /* for a page: there may have been no memory for the answer */
 #define LATE_MS 5000         /* what arrives longer after its expiry is old data that is moved */
-#define PEEKED_BYTES 16384   /* larger collections are not decoded when they are replaced */
+#define PEEKED_BYTES 16384   /* larger collections are not copied when they are replaced */
 #define MOST_FIELDS (EXPIRATIONS_MOST_POSTPONED / 2) /* leaves room for keys */
 
 void expirations_init(struct expirations *expirations, struct core *core,
@@ -169,11 +169,12 @@ static void look_at_fields(struct expirations *expirations, const struct row_nam
         postpone(expirations, row, times.next_ms);
 }
 
-/* A row that is due. An expiry at `since_ms` or before is not reported. */
+/* A row that is due. An expiry at `since_ms` or before is not reported. `known_whole`: as for
+ * object_decode_blob. */
 static void look_at_row(struct expirations *expirations, const struct row_name *row,
-                        struct blob *value, uint64_t since_ms) {
+                        struct blob *value, bool known_whole, uint64_t since_ms) {
     struct object object;
-    if (object_decode_blob(value, false, &object) != RD_OK)
+    if (object_decode_blob(value, known_whole, &object) != RD_OK)
         return;
     uint64_t at_ms = end_ms(&object);
     if (at_ms > passed_ms(expirations))
@@ -181,6 +182,12 @@ static void look_at_row(struct expirations *expirations, const struct row_name *
     else if (at_ms > since_ms)
         report(expirations, row, &object, at_ms);
     object_free(&object);
+}
+
+/* Rows in memory are not checked: each write would cost as much as its collection is long. */
+static enum rd_err open_peeked(const struct peeked_row *row, struct object *out) {
+    return row->large != NULL ? object_decode_blob(row->large, true, out)
+                              : object_decode_whole(row->bytes.data, row->bytes.len, out);
 }
 
 /* The row may be another one by now. If memory does not have it, only caches are told. */
@@ -191,8 +198,7 @@ static void look_again(struct expirations *expirations, const struct postponed *
     struct object object;
     if (view->peek == NULL || !view->peek(view->arg, row.slot, row.key, &now)) {
         notices_changed(expirations->notices, row.key, 0);
-    } else if (now.bytes.data != NULL &&
-               object_decode(now.bytes.data, now.bytes.len, &object) == RD_OK) {
+    } else if (now.bytes.data != NULL && open_peeked(&now, &object) == RD_OK) {
         look_at_fields(expirations, &row, &object, later->at_ms - 1);
         report(expirations, &row, &object, later->at_ms);
         object_free(&object);
@@ -242,8 +248,8 @@ static void look_at_old_row(struct expirations *expirations, const struct row_na
         return;
     bool plain =
         object_glance(old.bytes.data, old.bytes.len, passed_ms(expirations) + 1, &seen) == RD_OK;
-    if ((plain ? seen.found : old.bytes.len > PEEKED_BYTES) ||
-        object_decode(old.bytes.data, old.bytes.len, &object) != RD_OK)
+    if ((plain ? seen.found : old.large == NULL && old.bytes.len > PEEKED_BYTES) ||
+        open_peeked(&old, &object) != RD_OK)
         return;
     uint64_t gone_ms = end_ms(&object);
     if (gone_ms > expirations->done_ms && gone_ms <= passed_ms(expirations))
@@ -256,7 +262,7 @@ static void look_at_new_fields(struct expirations *expirations, const struct row
     struct object_glance seen;
     struct object object;
     if (object_glance(value->bytes, value->len, passed_ms(expirations), &seen) == RD_OK ||
-        object_decode_blob(value, false, &object) != RD_OK)
+        object_decode_blob(value, true, &object) != RD_OK)
         return;
     look_at_fields(expirations, row, &object, passed_ms(expirations));
     object_free(&object);
@@ -274,7 +280,7 @@ void expirations_storing(struct expirations *expirations, const struct effect *p
         look_at_new_fields(expirations, &row, put->store_put.value);
     uint64_t passed = passed_ms(expirations);
     if (put->store_put.is_live && due_ms != 0 && due_ms <= expirations->until_ms)
-        look_at_row(expirations, &row, put->store_put.value,
+        look_at_row(expirations, &row, put->store_put.value, true,
                     passed > LATE_MS ? passed - LATE_MS : 0);
 }
 
@@ -318,7 +324,7 @@ void expirations_scanned(struct expirations *expirations, uint64_t token, enum r
     for (size_t i = 0; i < count; i++) {
         const struct row_name row = {rows[i].slot, rows[i].key};
         if (rows[i].value != NULL && rows[i].is_live && rows[i].due_ms > expirations->done_ms)
-            look_at_row(expirations, &row, rows[i].value, expirations->done_ms);
+            look_at_row(expirations, &row, rows[i].value, false, expirations->done_ms);
     }
     expirations_flush(expirations);
     if (err != RD_OK || end || count == 0 || !due_walk_pass(walk, &rows[count - 1])) {
