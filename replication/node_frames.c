@@ -34,7 +34,11 @@ static void say_read_answer(struct node *node, const struct asker *asker, enum r
     msg.read_answer.err = err;
     msg.read_answer.same = is_known(asker, err, digest);
     const bool sends = err == RD_OK && !msg.read_answer.same;
-    if (sends && asker->brief && op_read_is_long(object))
+    const bool is_long = sends && op_read_is_long(object);
+    if (is_long && asker->by_digest &&
+        peers_protocol(&node->peers, asker->member) >= READ_BRIEF_SINCE)
+        msg.read_answer.digest = op_read_living_digest(object, node->core.now.wall_us / 1000);
+    if (is_long && (asker->brief || msg.read_answer.digest != 0))
         msg.read_answer.err = RD_ETOOBIG;
     else if (sends)
         msg.read_answer.object = object;
@@ -90,7 +94,8 @@ static void on_read(struct node *node, uint16_t member, const struct wire_msg *m
                           .member = member,
                           .id = msg->read.id,
                           .digest = msg->read.digest,
-                          .brief = msg->read.brief == 1};
+                          .brief = msg->read.brief == WIRE_BRIEF,
+                          .by_digest = msg->read.brief == WIRE_BY_DIGEST};
     struct blob *key;
     bool exchange = question_origin(msg->read.id) == QUESTION_EXCHANGE;
     if (exchange)
@@ -182,6 +187,8 @@ static enum rd_err on_read_answer(struct node *node, uint16_t member, const stru
         return RD_EPROTO;
     if (err != RD_OK)
         answer.err = err;
+    else if (answer.err == RD_ETOOBIG)
+        answer.withheld = msg->read_answer.digest;
     route_read_answer(node, msg->read_answer.id, &answer);
     object_free(&object);
     return RD_OK;

@@ -47,7 +47,9 @@ struct client_request {
     bool monotonic; /* READ: repair the R replicas before replying */
     bool thorough;  /* READ: compare all homes once the reply is out */
     bool brief;     /* READ: RD_ETOOBIG, if a long collection would have to travel (op_read.h) */
-    bool unpaged;   /* READ: may be RD_EAGAIN, at once, if the own copy has pages (large.h) */
+    bool
+        by_digest; /* REPLICAS, SYNC, a monotonic READ: long collections do not travel (op_read.h) */
+    bool unpaged;  /* READ: may be RD_EAGAIN, at once, if the own copy has pages (large.h) */
     struct blob *
         value; /* WRITE: borrowed (a reference is taken if kept); NULL: delete. RMW: the order, never NULL */
     bool
@@ -107,7 +109,9 @@ struct client_reply {
     bool existed;  /* WRITE delete: a reader would have seen the key before */
     struct replica_report *reports; /* REPLICAS */
     size_t report_count;
-    uint64_t number;        /* COUNT; SCAN: of the keys found; FLUSH: of those deleted */
+    /* COUNT; SCAN: of the keys found; FLUSH: of those deleted; READ by digest: unless it is 0, the
+     * digest of a living collection, in place of `object` */
+    uint64_t number;
     uint64_t cursor;        /* SCAN, FLUSH: where it goes on; 0: nowhere, it is done */
     struct blob *after_key; /* and the key that the cursor stands behind, if any: a reference */
     struct buf keys;        /* SCAN: see client_reply_next_key */

@@ -90,7 +90,7 @@ static const struct form forms[WIRE_KINDS] = {
                     NUM(read.fallback), NUM_SINCE(14, read.brief)}},
     [WIRE_READ_ANSWER] = {NAME("READ-ANSWER"),
                           {NUM(read_answer.id), NUM(read_answer.err), NUM(read_answer.same),
-                           BYTES(read_answer.object)}},
+                           BYTES(read_answer.object), NUM_SINCE(14, read_answer.digest)}},
     [WIRE_WRITE] = {NAME("WRITE"),
                     {NUM(write.id), NUM(write.round), BYTES(write.key), BYTES(write.object),
                      BYTES(write.targets), NUM(write.must), BYTES_SINCE(14, write.condition)}},

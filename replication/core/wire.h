@@ -138,6 +138,9 @@ struct wire_hello {
 /* The first protocol that has SYNC. */
 #define WIRE_SYNC_SINCE 14
 
+/* What a READ wants of a long collection: all, only RD_ETOOBIG, or that and its digest. */
+enum wire_brief { WIRE_WHOLE, WIRE_BRIEF, WIRE_BY_DIGEST };
+
 struct wire_msg {
     enum wire_kind kind;
     union {
@@ -219,13 +222,14 @@ struct wire_msg {
                 turn; /* 1: for a read-modify-write, which wants to be the only one (op_rmw.h) */
             struct resp_slice key;
             uint64_t fallback; /* 1: wanted is what the receiver keeps for others */
-            uint64_t brief;    /* 1: in the place of a long collection RD_ETOOBIG is answered */
+            uint64_t brief;    /* enum wire_brief; any other number is as WIRE_WHOLE */
         } read;
         struct {
             uint64_t id;
             uint64_t err;  /* RD_OK or RD_ENOTFOUND are good answers; RD_EOVERLOADED: ask again */
             uint64_t same; /* 1: the object has the digest that was asked with, and is not sent */
             struct resp_slice object; /* empty unless RD_OK and not the same */
+            uint64_t digest;          /* RD_ETOOBIG after WIRE_BY_DIGEST: that of the object */
         } read_answer;
         struct {
             uint64_t id; /* 0: no answer is wanted (a repair) */

@@ -56,6 +56,7 @@ struct asker {
     };
     uint64_t digest;  /* ASKER_PEER that reads: of what it holds already; 0: unknown */
     bool brief;       /* ASKER_PEER that reads: it wants no long collection */
+    bool by_digest;   /* ASKER_PEER that reads: the digest of a long collection will do */
     bool conditional; /* ASKER_PEER that writes: only if the copy has `digest` (0: there is none) */
     bool repair;      /* a merge by anti-entropy: counted if it changes the copy */
     uint64_t epoch;   /* ASKER_PEER that writes: birth->epoch when the frame came */

@@ -19,6 +19,19 @@ bool op_read_is_long(struct resp_slice row) {
     return row.len >= LONG_BYTES && row.data[0] == BUNDLE_FORMAT;
 }
 
+uint64_t op_read_living_digest(struct resp_slice row, uint64_t wall_ms) {
+    struct blob lent = {.refs = 1, .len = (uint32_t)row.len, .bytes = (uint8_t *)row.data};
+    struct object object;
+    if (object_decode_blob(&lent, true, &object) != RD_OK)
+        return 0;
+    const struct sibling *winner = object_winner(&object, wall_ms);
+    const bool lives = winner != NULL && winner->kind != KIND_STRING;
+    const uint64_t digest = lives ? object_digest(&object) : 0;
+    object_free(&object);
+    assert(lent.refs == 1);
+    return digest;
+}
+
 void op_read_release(struct request *request) {
     object_free(&request->read.merged);
 }
@@ -86,7 +99,9 @@ static bool ask_peer(struct coordinator *co, struct request *request, struct rea
     msg.read.digest = request->read.own_digest;
     msg.read.turn = request->rmw != NULL && !request->rmw->rereads;
     msg.read.fallback = home->fallback;
-    msg.read.brief = request->read.brief && asks_briefly(co, &request->read, home->member);
+    if ((request->read.brief || request->read.by_digest) &&
+        asks_briefly(co, &request->read, home->member))
+        msg.read.brief = request->read.by_digest ? WIRE_BY_DIGEST : WIRE_BRIEF;
     msg.read.key = (struct resp_slice){request->key->bytes, request->key->len};
     if (!peers_say(co->peers, home->member, &msg))
         return false;
@@ -348,7 +363,7 @@ static bool repair_all(struct coordinator *co, struct request *request) {
     struct op_read *op = &request->read;
     uint64_t digest = object_digest(&op->merged);
     struct blob *encoded = NULL;
-    bool can = true;
+    bool can = op->withheld == 0; /* else it is not known who is behind */
     for (uint8_t i = 0; can && i < op->count; i++) {
         struct read_home *home = &op->homes[i];
         bool wait = op->monotonic && home->good;
@@ -405,6 +420,22 @@ static void reply_when_repaired(struct coordinator *co, struct request *request)
 
 #define NOT_REPAIRED "a replica that was behind could not be repaired"
 
+/* R have answered, and one or more with a digest only. */
+static void finish_by_digest(struct coordinator *co, struct request *request) {
+    const struct op_read *op = &request->read;
+    for (uint8_t i = 0; i < op->count; i++)
+        if (is_behind(op, &op->homes[i], op->withheld)) {
+            coordinator_fail(co, request, RD_ETOOBIG, READ_DIGESTS_DIFFER);
+            return;
+        }
+    struct client_reply *out = coordinator_reply_new(co, RD_OK);
+    if (out != NULL) {
+        out->number = op->withheld;
+        out->stand_ins = stand_ins(op);
+    }
+    coordinator_finish(co, request, out);
+}
+
 /* R have answered. */
 static void finish(struct coordinator *co, struct request *request) {
     struct op_read *op = &request->read;
@@ -416,6 +447,10 @@ static void finish(struct coordinator *co, struct request *request) {
         struct object merged = op->merged;
         op->merged = (struct object){0};
         op_rmw_read(co, request, &merged);
+        return;
+    }
+    if (op->withheld != 0) {
+        finish_by_digest(co, request);
         return;
     }
     if (op->monotonic) {
@@ -465,7 +500,7 @@ static bool awaits_turn(const struct coordinator *co, const struct request *requ
 /* True if the good answers are enough to tell what is there: fallbacks alone cannot say that nothing
  * is. */
 static bool can_tell(const struct coordinator *co, const struct op_read *op) {
-    return op->quorum.homes.good > 0 || !object_is_empty(&op->merged) ||
+    return op->quorum.homes.good > 0 || !object_is_empty(&op->merged) || op->withheld != 0 ||
            RD_PLANTED(co->core, EMPTY_FALLBACK_NIL);
 }
 
@@ -513,6 +548,10 @@ static bool take(struct coordinator *co, struct op_read *op, struct read_home *h
                  const struct read_answer *answer) {
     struct object_merge_result result = {0};
     home->damaged = answer->err == RD_ECORRUPT;
+    if (op->by_digest && answer->withheld != 0) {
+        home->digest = op->withheld = answer->withheld;
+        return true;
+    }
     if (answer->err != RD_OK && answer->err != RD_ENOTFOUND)
         return false;
     if (answer->same) {

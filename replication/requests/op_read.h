@@ -22,6 +22,10 @@
  * to send a long one says so instead, and the read ends with RD_ETOOBIG. The client's command is
  * then computed in a turn (op_rmw.h), at the home replica from which all writes of the key come.
  * Every turn that reads a long collection repairs the replicas that are behind.
+ *
+ * WATCH, WAIT and WAITAOF only compare copies, and ask *by digest*. A replica then withholds a long
+ * collection, and answers its digest. That settles the question if all copies are equal. If not,
+ * nobody can tell which is newer: the request ends with RD_ETOOBIG, and has repaired nothing.
  */
 #ifndef RD_REPLICATION_REQUESTS_OP_READ_H
 #define RD_REPLICATION_REQUESTS_OP_READ_H
@@ -41,6 +45,7 @@ struct read_answer {
     bool same;                   /* its object has the digest it was asked with */
     const struct object *object; /* borrowed; NULL unless RD_OK and not the same */
     uint64_t digest;             /* of `object`, if it is known; else 0 */
+    uint64_t withheld;           /* RD_ETOOBIG, when asked by digest: that digest; else 0 */
 };
 
 struct read_home {
@@ -67,9 +72,10 @@ struct op_read {
     uint8_t wanted; /* R of the client; a node that stood still asks for more (quorum.needed) */
     bool monotonic, repairing;
     bool own_first; /* the own copy is being read, the others are asked behind it */
-    bool brief;
+    bool brief, by_digest;
     bool ask_all;        /* this read checks all homes */
     uint64_t own_digest; /* of the own copy; 0: none, or not read yet */
+    uint64_t withheld;   /* the last such digest that was answered; 0: none */
     uint64_t hedge_delay_us;
     struct object merged;
     /* Homes in the order in which they are asked, then fallbacks. Behind `count` they mean nothing. */
@@ -82,10 +88,17 @@ struct op_read {
 /* Nodes of an older protocol do not know brief reads, nor collections. */
 #define READ_BRIEF_SINCE 14
 
+/* The text of RD_ETOOBIG for a request by digest. */
+#define READ_DIGESTS_DIFFER "the replicas have different copies of a long collection"
+
 /* True of the row of a collection that a brief read does not want. */
 bool op_read_is_long(struct resp_slice row);
 
-/* Starts the read for a request just opened; `ask_all` and `brief` may be set. May end it at once. */
+/* The digest of such a row of this node; 0 unless readers see a collection in it at `wall_ms`. */
+uint64_t op_read_living_digest(struct resp_slice row, uint64_t wall_ms);
+
+/* Starts the read for a request just opened. `ask_all` may be set, and `brief` or, if it is
+ * monotonic, `by_digest`. May end it at once. */
 void op_read_start(struct coordinator *co, struct request *request, uint32_t r, bool monotonic);
 
 /* The reply that shows `object` (taken over, zeroed) of `key` to a client; NULL without memory. */

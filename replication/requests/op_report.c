@@ -12,9 +12,23 @@ void op_report_release(struct request *request) {
     object_free(&request->report.merged);
 }
 
+static bool digests_differ(const struct op_report *op) {
+    for (uint8_t i = 0; op->withheld != 0 && i < op->count; i++) {
+        const struct replica_report *report = &op->reply->reports[i];
+        if (report->state == REPLICA_OK && report->digest != op->withheld)
+            return true;
+    }
+    return false;
+}
+
 static void finish(struct coordinator *co, struct request *request) {
-    struct client_reply *reply = request->report.reply;
-    uint64_t digest = object_digest(&request->report.merged);
+    const struct op_report *op = &request->report;
+    if (digests_differ(op)) {
+        coordinator_fail(co, request, RD_ETOOBIG, READ_DIGESTS_DIFFER);
+        return;
+    }
+    struct client_reply *reply = op->reply;
+    uint64_t digest = op->withheld != 0 ? op->withheld : object_digest(&op->merged);
     size_t shown = 0;
     for (size_t i = 0; i < reply->report_count; i++) {
         struct replica_report report = reply->reports[i];
@@ -31,7 +45,7 @@ static void finish(struct coordinator *co, struct request *request) {
 }
 
 bool op_report_ask(struct coordinator *co, struct request *request, uint16_t member, bool home,
-                   uint64_t digest) {
+                   uint64_t digest, bool by_digest) {
     if (member == MEMBER_SELF) {
         struct asker asker = request_asker(request, 0);
         return replica_read(home ? co->replica : co->hints, request->key, &asker) == RD_OK;
@@ -41,6 +55,8 @@ bool op_report_ask(struct coordinator *co, struct request *request, uint16_t mem
     msg.read.digest = digest;
     msg.read.key = (struct resp_slice){request->key->bytes, request->key->len};
     msg.read.fallback = !home;
+    if (by_digest && peers_protocol(co->peers, member) >= READ_BRIEF_SINCE)
+        msg.read.brief = WIRE_BY_DIGEST;
     return peers_say(co->peers, member, &msg);
 }
 
@@ -50,7 +66,8 @@ static void ask_others(struct coordinator *co, struct request *request) {
     op->all_asked = true;
     for (uint8_t i = 0; i < op->count; i++)
         if (op->members[i] != MEMBER_SELF || i >= op->home_count)
-            op->awaited += op_report_ask(co, request, op->members[i], i < op->home_count, own);
+            op->awaited +=
+                op_report_ask(co, request, op->members[i], i < op->home_count, own, op->by_digest);
 }
 
 /* One of those that were waited for is not any more. */
@@ -96,7 +113,7 @@ void op_report_start(struct coordinator *co, struct request *request) {
         report->state = REPLICA_NO_ANSWER;
     }
     bool home = coordinator_is_home(co, request->partition);
-    if (!home || !op_report_ask(co, request, MEMBER_SELF, true, 0))
+    if (!home || !op_report_ask(co, request, MEMBER_SELF, true, 0, false))
         done_one(co, request);
 }
 
@@ -120,7 +137,10 @@ void op_report_answer(struct coordinator *co, struct request *request,
         report->state = answer->err == RD_OK          ? REPLICA_OK
                         : answer->err == RD_ENOTFOUND ? REPLICA_NOT_FOUND
                                                       : REPLICA_FAILED;
-        if (answer->same && op->own != NULL) {
+        if (op->by_digest && answer->withheld != 0) {
+            report->state = REPLICA_OK;
+            report->digest = op->withheld = answer->withheld;
+        } else if (answer->same && op->own != NULL) {
             report->digest = op->own->digest;
             report->siblings = op->own->siblings;
             (void)buf_append(&report->clock, buf_data(&op->own->clock), buf_len(&op->own->clock));

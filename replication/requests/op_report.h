@@ -15,6 +15,8 @@ struct op_report {
     uint16_t members[REPORT_MAX_NODES]; /* as the lines of the reply: homes, then fallbacks */
     uint8_t home_count, count, awaited;
     bool all_asked;
+    bool by_digest;                   /* see op_read.h. Lines may then lack siblings and clock */
+    uint64_t withheld;                /* as in struct op_read */
     const struct replica_report *own; /* in `reply`: what the node itself holds, if it is a home */
 };
 
@@ -24,7 +26,7 @@ void op_report_start(struct coordinator *co, struct request *request);
 /* Asks `member` what it holds of the key of any request: as a home, or else as a hint. It need not
  * send an object that has `digest` (0: none is known). True if an answer may come. */
 bool op_report_ask(struct coordinator *co, struct request *request, uint16_t member, bool home,
-                   uint64_t digest);
+                   uint64_t digest, bool by_digest);
 
 /* A replica has answered. */
 void op_report_answer(struct coordinator *co, struct request *request,

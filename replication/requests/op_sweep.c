@@ -27,7 +27,8 @@ static bool ask_fallbacks(struct coordinator *co, struct request *request) {
     bool all = true;
     msg.read.id = request_id(request);
     msg.read.key = request_key(request);
-    msg.read.fallback = msg.read.brief = 1;
+    msg.read.fallback = 1;
+    msg.read.brief = WIRE_BRIEF;
     request->sweep = (struct op_sweep){0};
     for (size_t i = homes; i < count && all; i++)
         all = list[i] != MEMBER_SELF && coordinator_healthy(co, list[i]);

@@ -21,6 +21,8 @@ struct sync_member {
 struct op_sync {
     struct object merged; /* of all answers */
     uint64_t own_digest;
+    uint64_t withheld; /* as in struct op_read */
+    bool by_digest;
     uint64_t wrote_us; /* when the write began, monotonic */
     uint64_t stage_us; /* when the stage began */
     uint32_t w;
@@ -42,7 +44,7 @@ static bool runs_since(const struct coordinator *co, uint16_t member, uint64_t a
 
 void op_sync_finish(struct coordinator *co, struct request *request) {
     const struct op_sync *op = request->sync;
-    uint64_t digest = object_digest(&op->merged), copies = 0;
+    uint64_t digest = op->withheld != 0 ? op->withheld : object_digest(&op->merged), copies = 0;
     size_t in_doubt = 0;
     for (size_t i = 0; i < op->count; i++) {
         const struct sync_member *at = &op->members[i];
@@ -64,7 +66,7 @@ static bool ask(struct coordinator *co, struct request *request, const struct sy
         return at->read && syncs_ask(co, at->member, request_id(request));
     if (op->stage != at->reads_in || !coordinator_healthy(co, at->member))
         return false;
-    return op_report_ask(co, request, at->member, home, op->own_digest);
+    return op_report_ask(co, request, at->member, home, op->own_digest, op->by_digest);
 }
 
 static void ask_all(struct coordinator *co, struct request *request) {
@@ -76,9 +78,20 @@ static void ask_all(struct coordinator *co, struct request *request) {
     }
 }
 
+static bool digests_differ(const struct op_sync *op) {
+    for (size_t i = 0; op->withheld != 0 && i < op->count; i++)
+        if (op->members[i].digest != 0 && op->members[i].digest != op->withheld)
+            return true;
+    return false;
+}
+
 /* Goes through the stages until somebody is awaited, or ends the request. */
 static void advance(struct coordinator *co, struct request *request) {
     struct op_sync *op = request->sync;
+    if (op->awaited == 0 && digests_differ(op)) {
+        coordinator_fail(co, request, RD_ETOOBIG, READ_DIGESTS_DIFFER);
+        return;
+    }
     while (op->awaited == 0 && ++op->stage < STAGES)
         ask_all(co, request);
     if (op->awaited == 0)
@@ -97,6 +110,7 @@ void op_sync_start(struct coordinator *co, struct request *request,
     }
     request->sync = op;
     op->count = count;
+    op->by_digest = client->by_digest;
     op->w = client->w != 0 ? client->w : co->core->conf.w;
     if (client->waits_us < request->started_us)
         op->wrote_us = request->started_us - client->waits_us;
@@ -129,7 +143,10 @@ void op_sync_read(struct coordinator *co, struct request *request,
     if (at == NULL)
         return;
     at->read = answer->err == RD_OK || answer->err == RD_ENOTFOUND;
-    if (answer->same) {
+    if (op->by_digest && answer->withheld != 0) {
+        at->read = true;
+        at->digest = op->withheld = answer->withheld;
+    } else if (answer->same) {
         at->digest = op->own_digest;
     } else if (answer->object != NULL) {
         at->digest = object_digest(answer->object);

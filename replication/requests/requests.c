@@ -21,12 +21,13 @@ static void read_start(struct coordinator *co, struct request *request,
                        const struct client_request *client) {
     request->read.ask_all = client->thorough;
     request->read.brief = client->brief && !client->monotonic;
+    request->read.by_digest = client->by_digest && client->monotonic;
     op_read_start(co, request, client->r != 0 ? client->r : co->core->conf.r, client->monotonic);
 }
 
 static void report_start(struct coordinator *co, struct request *request,
                          const struct client_request *client) {
-    (void)client;
+    request->report.by_digest = client->by_digest;
     op_report_start(co, request);
 }
 

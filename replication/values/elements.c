@@ -726,6 +726,14 @@ enum rd_err elements_error(const struct elements *elements) {
     return elements->err;
 }
 
+bool elements_may_expire(const struct elements *elements) {
+    bool may = elements->bundle == NULL || elements->bundle->own > 0;
+    for (uint32_t i = 0; !may && i < elements_change_count(elements); i++) {
+        may = elements_change_at(elements, i)->expires_ms != 0;
+    }
+    return may;
+}
+
 uint32_t elements_change_count(const struct elements *elements) {
     return elements->changes.count;
 }

@@ -141,6 +141,9 @@ void elements_free(struct elements *elements);
 /* How many elements there are. */
 uint32_t elements_count(const struct elements *elements);
 
+/* False if it is known without a search that none of those at hand has an expiry of its own. */
+bool elements_may_expire(const struct elements *elements);
+
 /* The element with that index, by name; asserts index < elements_count. Borrowed until the next
  * change; what its slices point to stays until elements_free. */
 const struct element *elements_at(const struct elements *elements, uint32_t index);

@@ -78,6 +78,7 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/cmd_monitor.c \
 	src/server/commands/cmd_move.c src/server/commands/cmd_move.h \
 	src/server/commands/cmd_multi.c src/server/commands/cmd_multi.h \
+	src/server/commands/digest_tries.h \
 	src/server/commands/exec_steps.c src/server/commands/exec_steps.h \
 	src/server/commands/exec_reply.c src/server/commands/exec_reply.h \
 	src/server/commands/slot_submit.c src/server/commands/slot_submit.h \

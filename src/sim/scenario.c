@@ -116,6 +116,8 @@ static const struct scenario scenarios[] = {
      scenario_deltas_outrun_a_whole_row},
     {"brief_reads_repair", "reads of a part of a long collection repair its replicas too", 0,
      scenario_brief_reads_repair},
+    {"digests_of_unequal_copies", "digests settle WATCH, WAIT and WAITAOF only if they are equal",
+     0, scenario_digests_of_unequal_copies},
     {"sweep_meets_a_new_member", "a sweep leaves the members that are added while it reads", 0,
      scenario_sweep_meets_a_new_member},
     {"forgets_that_it_was_split", "a key whose members are all in pages is not empty", 0,

@@ -70,6 +70,7 @@ void scenario_busy_collection_stretches_time(struct cluster *c);
 void scenario_fallback_is_sent_little(struct cluster *c);
 void scenario_deltas_outrun_a_whole_row(struct cluster *c);
 void scenario_brief_reads_repair(struct cluster *c);
+void scenario_digests_of_unequal_copies(struct cluster *c);
 void scenario_sweep_meets_a_new_member(struct cluster *c);
 void scenario_many_counts_in_doubt(struct cluster *c);
 void scenario_forgets_that_it_was_split(struct cluster *c);

@@ -640,6 +640,46 @@ void scenario_brief_reads_repair(struct cluster *c) {
     cluster_stop(&c);
 }
 
+static const struct op *ask_by_digest(struct cluster *c, uint32_t node, enum client_op kind,
+                                      const char *key) {
+    const struct op order = {.kind = kind,
+                             .node = node,
+                             .key = mem_blob(key, strlen(key)),
+                             .r = 3,
+                             .monotonic = true,
+                             .by_digest = true};
+    const struct op *asked = cluster_await(c, cluster_ask(c, &order));
+    blob_unref(order.key);
+    return asked;
+}
+
+/* While n3 is behind, neither its copy nor another may pass for the newest. n4 has no copy. */
+void scenario_digests_of_unequal_copies(struct cluster *c) {
+    static const enum client_op kinds[] = {CLIENT_READ, CLIENT_REPLICAS, CLIENT_SYNC};
+    char key[32];
+    struct world_conf conf = conf_for(4);
+    conf.node.anti_entropy = conf.node.hinted_handoff = conf.node.sloppy_quorum = false;
+    c = begin_long(&conf, key);
+    cluster_lose(c, 1, 3, WIRE_WRITE, 1);
+    (void)add_fields(c, key, 'a', 1);
+    for (uint32_t i = 0; i < 4 * 3; i++) {
+        cluster_expect_true(c, ask_by_digest(c, i / 3, kinds[i % 3], key)->err == RD_ETOOBIG,
+                            "unequal digests settle nothing");
+    }
+    (void)add_fields(c, key, 'b', 1);
+    cluster_elapse_ms(c, 2000);
+    const uint64_t digest = object_digest(&cluster_get(c, 1, key)->object);
+    cluster_expect_true(c, ask_by_digest(c, 3, CLIENT_READ, key)->number == digest,
+                        "equal ones are the answer");
+    cluster_expect_true(c, ask_by_digest(c, 3, CLIENT_SYNC, key)->number == 3, "all have synced");
+    const struct op *report = ask_by_digest(c, 3, CLIENT_REPLICAS, key);
+    for (size_t i = 0; i < 3; i++) {
+        cluster_expect_true(c, i < report->report_count && report->reports[i].current,
+                            "all are current");
+    }
+    cluster_stop(&c);
+}
+
 /* Had each write counted as a large value on its way (cargo.h), everybody would wait some seconds
  * longer for an answer that is lost. In the second half the hash has pages. */
 void scenario_busy_collection_stretches_time(struct cluster *c) {

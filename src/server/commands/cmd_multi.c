@@ -245,10 +245,10 @@ static void note_version(struct call *call, size_t index, struct client_reply *r
     if (call->client == NULL) {
         return;
     }
-    enum rd_err err =
-        transaction_watch(&call->client->transaction, call->argv[call->row->first_key + index],
-                          winner != NULL ? collection_version(&reply->object, winner) : 0,
-                          transaction_max_bytes(call_server(call)->config));
+    enum rd_err err = transaction_watch(
+        &call->client->transaction, call->argv[call->row->first_key + index],
+        winner != NULL ? collection_version(&reply->object, winner) : reply->number,
+        transaction_max_bytes(call_server(call)->config));
     *number = err != RD_OK ? (int64_t)err : *number;
 }
 
@@ -269,7 +269,8 @@ enum call_progress cmd_watch(struct call *call) {
     static const struct gather_plan plan = {.request = request_watched,
                                             .answer = note_version,
                                             .finish = write_watched,
-                                            .repeated = GATHER_FIRST_OF_EACH};
+                                            .repeated = GATHER_FIRST_OF_EACH,
+                                            .by_digest = true};
     if (call->client != NULL && call->client->transaction.open) {
         return call_error(call, "ERR WATCH inside MULTI is not allowed");
     }

@@ -243,7 +243,7 @@ enum call_progress cmd_value_read(struct call *call) {
     if (!cmd_value_check(call)) {
         return CALL_DONE;
     }
-    struct client_request request = begin_read(call, !large_list_is_for(call) && !is_tracked(call));
+    struct client_request request = begin_read(call, !large_list_is_for(call));
     struct client_reply reply;
     client_reply_init(&reply);
     if ((call->row->acl & COMMAND_ACL_COLLECTIONS) != 0 &&

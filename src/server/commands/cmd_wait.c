@@ -14,12 +14,14 @@
 #include "server/clients/client_list.h"
 #include "server/clock.h"
 #include "server/commands/commands.h"
+#include "server/commands/digest_tries.h"
 #include "server/commands/options.h"
 #include "server/driver.h"
 #include "server/server.h"
 
 #define FIRST_PAUSE_MS 2
 #define LONGEST_PAUSE_MS 100
+#define PART_BY_DIGEST 1
 
 struct wait {
     struct call *call;
@@ -29,6 +31,7 @@ struct wait {
     uint64_t until_us; /* UINT64_MAX: no end */
     uint64_t pause_ms;
     int64_t have;
+    struct digest_tries tries;
     enum wait_end end;           /* why it is to end with the next answer */
     bool blocked;                /* it counts in `blocked_clients` */
     bool on_disk;                /* it is a WAITAOF; the rest is for that */
@@ -46,15 +49,17 @@ static void free_wait(void *arg) {
     free(wait);
 }
 
-static enum call_progress ask(struct call *call) {
+static enum call_progress ask(struct call *call, bool by_digest) {
     struct wait *wait = call->state;
-    struct client_request request = {
-        .op = CLIENT_REPLICAS, .key = buf_data(&wait->key), .key_len = buf_len(&wait->key)};
+    struct client_request request = {.op = CLIENT_REPLICAS,
+                                     .key = buf_data(&wait->key),
+                                     .key_len = buf_len(&wait->key),
+                                     .by_digest = by_digest};
     if (wait->on_disk) {
         request.op = CLIENT_SYNC;
         request.waits_us = driver_now(call_server(call)->driver).mono_us - wait->wrote_us;
     }
-    enum rd_err err = call_submit(call, 0, &request);
+    enum rd_err err = call_submit(call, by_digest ? PART_BY_DIGEST : 0, &request);
     return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
 }
 
@@ -71,7 +76,7 @@ static void on_timer(evutil_socket_t fd, short what, void *arg) {
     struct wait *wait = arg;
     (void)fd;
     (void)what;
-    if (ask(wait->call) == CALL_DONE) {
+    if (ask(wait->call, true) == CALL_DONE) {
         call_end(wait->call);
     }
 }
@@ -86,7 +91,9 @@ static void end_wait(struct call *call, enum wait_end why) {
 
 static enum call_progress on_reply(struct call *call, uint32_t part, struct client_reply *reply) {
     struct wait *wait = call->state;
-    (void)part;
+    if (reply->err == RD_ETOOBIG && part == PART_BY_DIGEST) {
+        return ask(call, digest_tries_again(&wait->tries, clock_now().mono_us));
+    }
     int64_t have = wait->on_disk && reply->err == RD_OK ? (int64_t)reply->number : 0;
     for (size_t i = 0; reply->err == RD_OK && i < reply->report_count; i++) {
         have += reply->reports[i].home && reply->reports[i].current;
@@ -158,7 +165,7 @@ static enum call_progress begin(struct call *call, const struct wait *goal, int6
         wait->wrote_us = call->client->wrote_us;
         err = buf_append(&wait->key, buf_data(wrote) + 1, buf_len(wrote) - 1);
     }
-    return err == RD_OK ? ask(call) : call_fail(call, err, NULL);
+    return err == RD_OK ? ask(call, true) : call_fail(call, err, NULL);
 }
 
 enum call_progress cmd_wait(struct call *call) {

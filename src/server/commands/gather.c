@@ -11,7 +11,9 @@
 #include <string.h>
 
 #include "replication/values/object.h"
+#include "server/clients/client_list.h"
 #include "server/clients/keyspace.h"
+#include "server/commands/digest_tries.h"
 #include "server/commands/reading.h"
 #include "server/config/config.h"
 #include "server/server.h"
@@ -33,7 +35,8 @@ struct gather_state {
     int64_t number;
     struct blob **values; /* one per key; owned */
     size_t bytes;         /* of these */
-    enum rd_err err;      /* the first error */
+    struct digest_tries tries;
+    enum rd_err err; /* the first error */
     char text[sizeof(((struct client_reply *)0)->text)];
 };
 
@@ -81,17 +84,25 @@ static void drop_repeated(struct call *call, struct gather_state *state) {
     state->total = kept;
 }
 
+/* Makes the plan's request for a key. */
+static enum rd_err ask(struct call *call, struct gather_state *state, uint32_t part) {
+    const uint32_t index = part & ~PART_WHOLE;
+    const struct resp_slice *key = key_at(call, index);
+    struct client_request request = {.key = key->data,
+                                     .key_len = key->len,
+                                     .by_digest = state->plan->by_digest && part == index};
+    enum rd_err err = state->plan->request(call, index, &request);
+    state->writes = request.op == CLIENT_WRITE;
+    err = err != RD_OK ? err : call_submit(call, part, &request);
+    blob_unref(request.value);
+    return err;
+}
+
 /* Sends what the window allows. */
 static void send_more(struct call *call, struct gather_state *state) {
     while (state->err == RD_OK && state->sent < state->total &&
            state->sent - state->answered < GATHER_WINDOW) {
-        size_t index = state->order[state->sent];
-        const struct resp_slice *key = key_at(call, index);
-        struct client_request request = {.key = key->data, .key_len = key->len};
-        enum rd_err err = state->plan->request(call, index, &request);
-        state->writes = request.op == CLIENT_WRITE;
-        err = err != RD_OK ? err : call_submit(call, (uint32_t)index, &request);
-        blob_unref(request.value);
+        enum rd_err err = ask(call, state, (uint32_t)state->order[state->sent]);
         if (err != RD_OK) {
             state->err = err;
             return;
@@ -215,11 +226,14 @@ static void take_type(struct call *call, struct gather_state *state, uint32_t in
 
 static enum call_progress on_reply(struct call *call, uint32_t part, struct client_reply *reply) {
     struct gather_state *state = call->state;
-    const bool was_brief = state->plan->only_counts_collections && (part & PART_WHOLE) == 0;
+    const bool is_long = reply->err == RD_ETOOBIG && (part & PART_WHOLE) == 0;
     if ((part & PART_TYPE) != 0) {
         take_type(call, state, part & ~PART_TYPE, reply);
-    } else if (was_brief && reply->err == RD_ETOOBIG) {
+    } else if (is_long && state->plan->only_counts_collections) {
         note_unasked(state, ask_type(call, part));
+    } else if (is_long && state->plan->by_digest) {
+        const bool again = digest_tries_again(&state->tries, call->clients->now_us);
+        note_unasked(state, ask(call, state, again ? part : part | PART_WHOLE));
     } else {
         take_answer(call, state, part & ~PART_WHOLE, reply);
     }
@@ -244,7 +258,7 @@ enum call_progress gather(struct call *call, const struct gather_plan *plan) {
     state->total = state->keys.count;
     state->order = malloc(state->total * sizeof(*state->order));
     state->values = calloc(state->total, sizeof(struct blob *));
-    bool keep = state->total > GATHER_WINDOW || call->brief;
+    bool keep = state->total > GATHER_WINDOW || call->brief || plan->by_digest;
     if (state->order == NULL || state->values == NULL || (keep && call_keep_args(call) != RD_OK)) {
         return call_fail(call, RD_ENOMEM, NULL);
     }

@@ -38,6 +38,8 @@ struct gather_plan {
     /* True if `answer` does nothing with a collection but add 1 to `*number`. Then a home
      * replica is asked for the type of a long one, which is fetched only if that fails. */
     bool only_counts_collections;
+    /* True if its reads are monotonic, and `answer` can do with the digest of a long collection. */
+    bool by_digest;
 };
 
 /* Starts; returns what a command's function returns. `plan` is static. */

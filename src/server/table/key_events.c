@@ -341,6 +341,9 @@ uint64_t key_events_field_expiry(const struct command *row, const struct resp_sl
     if (!names_fields && elements->source != NULL) {
         return elements->source->first_ms;
     }
+    if (!names_fields && !elements_may_expire(elements)) {
+        return 0;
+    }
     size_t count = names_fields ? argc - 2 : elements_count(elements);
     uint64_t first_ms = 0;
     for (size_t i = 0; i < count; i++) {
