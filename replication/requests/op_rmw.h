@@ -7,7 +7,7 @@
  *
  * READING is an op_read of all homes in reach, WRITING an op_write whose context is what was read. One turn at a time per key: requests that come
  * meanwhile wait, and the next turn takes all of them, reads once, computes one after the other, writes once. Such a batch shares its fate.
- * Only if its write would be too large, each of them is computed again in a turn of its own.
+ * Only where one of them may be to blame for a failure are they computed again in smaller turns.
  *
  * READING is mostly left out: the write is a conditional one (op_conditional.h), or the other homes
  * only confirm the own copy (op_confirm.h).

@@ -31,35 +31,35 @@ static const struct command rows[] = {
      .value = value_geopos},
     {"georadius", cmd_value_places, -6, KEYS(1, 1, 1, "RO access"),
      .flags = WRITE | OOM | COMMAND_STORES, .acl = COMMAND_ACL_GEO, .group = "geo",
-     .since = "3.2.0", .complexity = "O(N) where N is the size of the set",
+     .since = "3.2.0", .complexity = "O(log(N)+M) for N members, of which M are near the area",
      .summary = "Replies the members around a place, or stores them.",
      .syntax = "key longitude latitude radius <unit: M|KM|FT|MI> [WITHCOORD] [WITHDIST] [WITHHASH] "
                "[COUNT count] [ANY] [order: ASC|DESC] [store: STORE key|STOREDIST key]",
      .value = value_geosearch, .joint = VALUE_PLACES},
     {"georadius_ro", cmd_value_places, -6, KEYS(1, 1, 1, "RO access"), .flags = READS,
      .acl = COMMAND_ACL_GEO, .group = "geo", .since = "3.2.10",
-     .complexity = "O(N) where N is the size of the set",
+     .complexity = "O(log(N)+M) for N members, of which M are near the area",
      .summary = "Replies the members around a place.",
      .syntax = "key longitude latitude radius <unit: M|KM|FT|MI> [WITHCOORD] [WITHDIST] [WITHHASH] "
                "[COUNT count] [ANY] [order: ASC|DESC]",
      .value = value_geosearch, .joint = VALUE_PLACES},
     {"georadiusbymember", cmd_value_places, -5, KEYS(1, 1, 1, "RO access"),
      .flags = WRITE | OOM | COMMAND_STORES, .acl = COMMAND_ACL_GEO, .group = "geo",
-     .since = "3.2.0", .complexity = "O(N) where N is the size of the set",
+     .since = "3.2.0", .complexity = "O(log(N)+M) for N members, of which M are near the area",
      .summary = "Replies the members around a member, or stores them.",
      .syntax = "key member radius <unit: M|KM|FT|MI> [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT "
                "count] [ANY] [order: ASC|DESC] [store: STORE key|STOREDIST key]",
      .value = value_geosearch, .joint = VALUE_PLACES},
     {"georadiusbymember_ro", cmd_value_places, -5, KEYS(1, 1, 1, "RO access"), .flags = READS,
      .acl = COMMAND_ACL_GEO, .group = "geo", .since = "3.2.10",
-     .complexity = "O(N) where N is the size of the set",
+     .complexity = "O(log(N)+M) for N members, of which M are near the area",
      .summary = "Replies the members around a member.",
      .syntax = "key member radius <unit: M|KM|FT|MI> [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT "
                "count] [ANY] [order: ASC|DESC]",
      .value = value_geosearch, .joint = VALUE_PLACES},
     {"geosearch", cmd_value_places, -7, KEYS(1, 1, 1, "RO access"), .flags = READS,
      .acl = COMMAND_ACL_GEO, .group = "geo", .since = "6.2.0",
-     .complexity = "O(N) where N is the size of the set",
+     .complexity = "O(log(N)+M) for N members, of which M are near the area",
      .summary = "Replies the members in a circle or a box.",
      .syntax = "key <from: FROMMEMBER member|FROMLONLAT longitude latitude> <by: BYRADIUS radius "
                "unit|BYBOX width height unit> [order: ASC|DESC] [COUNT count] [ANY] [WITHCOORD] "
@@ -67,7 +67,7 @@ static const struct command rows[] = {
      .value = value_geosearch, .joint = VALUE_PLACES},
     {"geosearchstore", cmd_value_places, -8, KEYS(1, 2, 1, "OW update"), .rest_flags = "RO access",
      .flags = WRITE | OOM, .acl = COMMAND_ACL_GEO, .group = "geo", .since = "6.2.0",
-     .complexity = "O(N) where N is the size of the set",
+     .complexity = "O(log(N)+M) for N members, of which M are near the area",
      .summary = "Stores the members in a circle or a box; replies how many these are.",
      .syntax =
          "destination source <from: FROMMEMBER member|FROMLONLAT longitude latitude> <by: BYRADIUS "
