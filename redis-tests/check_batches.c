@@ -1,5 +1,6 @@
 /* Writes of one pipeline to one key, which go together (src/server/commands/write_batch.h). That
- * their replies are those of Redis is seen by check_collections, whose commands come in pipelines. */
+ * their replies are those of Redis is seen by check_collections, whose commands come in
+ * pipelines. */
 #include <stdio.h>
 #include <string.h>
 
@@ -110,7 +111,8 @@ static const struct {
                {"RPUSH e a", "LMPOP 1 e LEFT"},  {"RPUSH e a", "RPOPLPUSH e {e}list"},
                {"SADD e a", "SMOVE e {e}set a"}, {"HSET e a 1", "HPEXPIREAT e 1 FIELDS 1 a"}};
 
-/* The removal undoes the addition, so no change of elements is left to tell that the key is gone. */
+/* The removal undoes the addition, so no change of elements is left to tell that the key is
+ * gone. */
 START_TEST(an_emptied_key_passes_on_no_expiry) {
     const char *add = emptied[_i / 2].add;
     const bool multi = _i % 2 == 1;

@@ -47,9 +47,8 @@ struct client_request {
     bool monotonic; /* READ: repair the R replicas before replying */
     bool thorough;  /* READ: compare all homes once the reply is out */
     bool brief;     /* READ: RD_ETOOBIG, if a long collection would have to travel (op_read.h) */
-    bool
-        by_digest; /* REPLICAS, SYNC, a monotonic READ: long collections do not travel (op_read.h) */
-    bool unpaged;  /* READ: may be RD_EAGAIN, at once, if the own copy has pages (large.h) */
+    bool by_digest; /* REPLICAS, SYNC, a monotonic READ: see op_read.h */
+    bool unpaged;   /* READ: may be RD_EAGAIN, at once, if the own copy has pages (large.h) */
     struct blob *
         value; /* WRITE: borrowed (a reference is taken if kept); NULL: delete. RMW: the order, never NULL */
     bool

@@ -13,9 +13,9 @@
 struct coordinator;
 struct request;
 
-/* Adds their keys to `keys`, as client_reply_add_key does: none if the basis of `head` has no pages,
- * and fewer without memory. `batch`: the requests that share its turn, or NULL. Returns true if no
- * others are likely to be needed. */
+/* Adds their keys to `keys`, as client_reply_add_key does: none if the basis of `head` has no
+ * pages, and fewer without memory. `batch`: the requests that share its turn, or NULL. Returns true
+ * if no others are likely to be needed. */
 bool first_pages_find(struct coordinator *co, const struct request *head,
                       const struct request *batch, struct buf *keys);
 

@@ -77,7 +77,7 @@ static void done_one(struct coordinator *co, struct request *request) {
     if (!op->all_asked)
         ask_others(co, request);
     assert(op->awaited > 0);
-    if (--op->awaited == 0)
+    if (--op->awaited == 0 || digests_differ(op))
         finish(co, request);
 }
 

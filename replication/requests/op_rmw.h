@@ -215,8 +215,8 @@ void op_rmw_read_homes(struct coordinator *co, struct request *head);
 void op_rmw_open_write(struct coordinator *co, struct request *head);
 
 /* Runs the order of `first` on a place, then those that share the turn of `key` (may be NULL).
- * False: one has failed halfway, and its changes cannot be told from those of the others. Fewer share
- * the turn now, and are to be computed again on a fresh place. */
+ * False: one has failed halfway, and its changes cannot be told from those of the others. Fewer
+ * share the turn now, and are to be computed again on a fresh place. */
 bool op_rmw_compute_all(struct coordinator *co, struct request *first, struct rmw_key *key,
                         struct rmw_place *place);
 
@@ -226,7 +226,8 @@ bool op_rmw_unshare(struct rmw_key *key);
 /* The same for half of them. The next turns of the key are as small, and grow slowly. */
 bool op_rmw_share_less(struct rmw_key *key);
 
-/* As op_rmw_unshare, and each of them gets a turn to itself, so that only the one at fault is refused. */
+/* As op_rmw_unshare, and each of them gets a turn to itself, so that only the one at fault is
+ * refused. */
 bool op_rmw_separate(struct rmw_key *key);
 
 /* Ends the write, and keeps what it has met for the next reading. */

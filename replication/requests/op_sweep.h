@@ -1,10 +1,11 @@
-/* A sweep: a transaction (op_large.h) of a key's first home, which removes the dead elements of some
- * pages, and corrects their summaries.
+/* A sweep: a transaction (op_large.h) of a key's first home, which removes the dead elements of
+ * some pages, and corrects their summaries.
  *
- * An element is dead if no anchor holds it. When its writer has lost the head, that anchor may be in
- * nothing but a hint (scenario anchor_only_in_a_hint). So all members that are no homes are asked
- * first. If none has a hint of the key, the homes have all anchors when they are read. Otherwise, or
- * if one cannot say, only summaries are corrected, and the key is swept again later. */
+ * An element is dead if no anchor holds it. When its writer has lost the head, that anchor may be
+ * in nothing but a hint (scenario anchor_only_in_a_hint). So all members that are no homes are
+ * asked first. If none has a hint of the key, the homes have all anchors when they are read.
+ * Otherwise, or if one cannot say, only summaries are corrected, and the key is swept again
+ * later. */
 #ifndef RD_REPLICATION_REQUESTS_OP_SWEEP_H
 #define RD_REPLICATION_REQUESTS_OP_SWEEP_H
 

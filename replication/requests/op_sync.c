@@ -88,7 +88,7 @@ static bool digests_differ(const struct op_sync *op) {
 /* Goes through the stages until somebody is awaited, or ends the request. */
 static void advance(struct coordinator *co, struct request *request) {
     struct op_sync *op = request->sync;
-    if (op->awaited == 0 && digests_differ(op)) {
+    if (digests_differ(op)) {
         coordinator_fail(co, request, RD_ETOOBIG, READ_DIGESTS_DIFFER);
         return;
     }

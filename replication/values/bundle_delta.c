@@ -182,8 +182,8 @@ static bool puts_first(struct resp_slice steps) {
     return false;
 }
 
-/* True if what has come from outside is sound: the rest is as it was, under the same actors. `joins`:
- * it has been renumbered for one more. */
+/* True if what has come from outside is sound: the rest is as it was, under the same actors.
+ * `joins`: it has been renumbered for one more. */
 static bool are_sound(const struct object *old, const struct object *new, bool joins,
                       struct resp_slice steps) {
     uint32_t index = 0;
@@ -214,8 +214,8 @@ static enum rd_err find_joiner(const struct version *old, const uint8_t *head,
     return RD_OK;
 }
 
-/* Makes pen->row, which the caller owns, and sets `*steps`. `version`: that of `old`; NULL: no actor
- * joins it. Errors: as bundle_patch. */
+/* Makes pen->row, which the caller owns, and sets `*steps`. `version`: that of `old`; NULL: no
+ * actor joins it. Errors: as bundle_patch. */
 static enum rd_err make_row(const struct bundle *old, const struct version *version,
                             struct resp_slice delta, struct bundle_pen *pen,
                             struct resp_slice *steps) {

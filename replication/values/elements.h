@@ -150,12 +150,14 @@ const struct element *elements_at(const struct elements *elements, uint32_t inde
 
 /* For those who draw by chance, which reads far less of a large collection. `drawn`: `count` random
  * indexes, which differ unless they `repeat`. They may be replaced, by way of `seed`. Until the
- * next change or elements_find, elements_drawn then gives the element of each, as elements_at does. */
+ * next change or elements_find, elements_drawn then gives the element of each, as elements_at
+ * does. */
 void elements_draw(const struct elements *elements, uint64_t seed, uint32_t *drawn, uint32_t count,
                    bool repeat);
 const struct element *elements_drawn(const struct elements *elements, uint32_t index);
 
-/* Another seed for each command that is computed on them, and the same ones with the same `unique`. */
+/* Another seed for each command that is computed on them, and the same ones with the same
+ * `unique`. */
 static inline uint64_t elements_next_seed(struct elements *elements) {
     return elements->unique + elements->seeds++ * UINT64_C(0xd1342543de82ef95);
 }

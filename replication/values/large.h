@@ -139,8 +139,8 @@ bool large_is_in_doubt(const struct large *large);
  * there twice, the pages are empty, or anchors pile up. Before large_apply it may not know yet. */
 bool large_needs_all_homes(const struct large *large);
 
-/* A guess, from the root page alone: how many pages lie below it on the path of a page_hash. At most
- * PAGE_MOST_DEPTH, and the same for all hashes of one child. */
+/* A guess, from the root page alone: how many pages lie below it on the path of a page_hash. At
+ * most PAGE_MOST_DEPTH, and the same for all hashes of one child. */
 unsigned large_levels(const struct object *root, uint64_t hash);
 
 /* True if what a command has changed in the elements of a key without pages does not fit into a

@@ -666,6 +666,11 @@ void scenario_digests_of_unequal_copies(struct cluster *c) {
         cluster_expect_true(c, ask_by_digest(c, i / 3, kinds[i % 3], key)->err == RD_ETOOBIG,
                             "unequal digests settle nothing");
     }
+    cluster_hold(c, 2, 4);
+    const struct op *early = ask_by_digest(c, 3, CLIENT_REPLICAS, key);
+    cluster_expect_true(c, early->answered_us - early->asked_us < 100000,
+                        "a silent replica is not waited for then");
+    cluster_heal_all(c);
     (void)add_fields(c, key, 'b', 1);
     cluster_elapse_ms(c, 2000);
     const uint64_t digest = object_digest(&cluster_get(c, 1, key)->object);

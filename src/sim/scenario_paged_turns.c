@@ -484,8 +484,8 @@ void scenario_pages_wait_for_another_turn(struct cluster *c) {
     end(c, key, "1,1,");
 }
 
-/* n1 adds a field, and only fallback replicas take that too. Then n1 loses its head, and with it the
- * only anchor of that field outside their hints. They are offline, or slow to deliver. */
+/* n1 adds a field, and only fallback replicas take that too. Then n1 loses its head, and with it
+ * the only anchor of that field outside their hints. They are offline, or slow to deliver. */
 void scenario_anchor_only_in_a_hint(struct cluster *c) {
     struct world_conf conf = conf_for(5);
     char key[32];

@@ -229,13 +229,6 @@ enum call_progress cmd_value_places(struct call *call) {
 
 /* ---- WATCH ------------------------------------------------------------------------------------------ */
 
-/* What is found here must be found by the reads that follow, too: else the client goes on from an older value, and EXEC finds nothing wrong. */
-static enum rd_err request_watched(struct call *call, size_t index,
-                                   struct client_request *request) {
-    request->monotonic = true;
-    return gather_request_read(call, index, request);
-}
-
 /* Notes which write made what the key holds. */
 static void note_version(struct call *call, size_t index, struct client_reply *reply,
                          int64_t *number, struct blob **values) {
@@ -266,7 +259,7 @@ static void write_watched(struct call *call, int64_t number, struct blob **value
 }
 
 enum call_progress cmd_watch(struct call *call) {
-    static const struct gather_plan plan = {.request = request_watched,
+    static const struct gather_plan plan = {.request = gather_request_read,
                                             .answer = note_version,
                                             .finish = write_watched,
                                             .repeated = GATHER_FIRST_OF_EACH,
@@ -279,6 +272,9 @@ enum call_progress cmd_watch(struct call *call) {
         call->number = call->client->transaction.failed;
         call->client->transaction.failed = true;
     }
+    /* What is found here must be found by the reads that follow, too: else the client goes on from
+     * an older value, and EXEC finds nothing wrong. Reads that are put off go by the call. */
+    call->monotonic = true;
     return call_keep_args(call) != RD_OK ? call_fail(call, RD_ENOMEM, NULL) : gather(call, &plan);
 }
 

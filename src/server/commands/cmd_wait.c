@@ -63,6 +63,11 @@ static enum call_progress ask(struct call *call, bool by_digest) {
     return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
 }
 
+static enum call_progress poll_replicas(struct wait *wait) {
+    wait->tries = (struct digest_tries){.first_us = clock_now().mono_us};
+    return ask(wait->call, true);
+}
+
 static enum call_progress reply_count(struct call *call, const struct wait *wait) {
     if (wait->on_disk) {
         resp_write_array(call_reply(call), 2);
@@ -76,7 +81,7 @@ static void on_timer(evutil_socket_t fd, short what, void *arg) {
     struct wait *wait = arg;
     (void)fd;
     (void)what;
-    if (ask(wait->call, true) == CALL_DONE) {
+    if (poll_replicas(wait) == CALL_DONE) {
         call_end(wait->call);
     }
 }
@@ -165,7 +170,7 @@ static enum call_progress begin(struct call *call, const struct wait *goal, int6
         wait->wrote_us = call->client->wrote_us;
         err = buf_append(&wait->key, buf_data(wrote) + 1, buf_len(wrote) - 1);
     }
-    return err == RD_OK ? ask(call, true) : call_fail(call, err, NULL);
+    return err == RD_OK ? poll_replicas(wait) : call_fail(call, err, NULL);
 }
 
 enum call_progress cmd_wait(struct call *call) {

@@ -254,6 +254,7 @@ enum call_progress gather(struct call *call, const struct gather_plan *plan) {
     call->on_reply = on_reply;
     call->brief = plan->only_counts_collections;
     state->plan = plan;
+    state->tries.first_us = call->clients->now_us;
     state->keys = command_keys(call->row, call->argv, call->argc);
     state->total = state->keys.count;
     state->order = malloc(state->total * sizeof(*state->order));

@@ -18,8 +18,9 @@
 #include "server/table/command_table.h"
 #include "server/table/transaction.h"
 
-/* A home replica does nothing else while it computes a batch, and some commands take milliseconds on
- * a long key. So a batch is to take this share of request-timeout, judged by the write before it. */
+/* A home replica does nothing else while it computes a batch, and some commands take milliseconds
+ * on a long key. So a batch is to take this share of request-timeout, judged by the write before
+ * it. */
 #define TIMEOUT_SHARE 32
 #define MOST_CALLS 128
 #define MOST_BYTES (64u << 10) /* of their arguments */

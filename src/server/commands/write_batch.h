@@ -1,9 +1,9 @@
 /* Writes of one pipeline to one key, sent together.
  *
  * They must take effect in their order, and would each wait for a commit and a round trip. So those
- * that wait behind each other go as one transaction (table/transaction.h), and each gets its part of
- * the reply. An error of the replicas is that of all. If the transaction is refused for what only
- * some of them may be to blame for, they are sent again one by one. */
+ * that wait behind each other go as one transaction (table/transaction.h), and each gets its part
+ * of the reply. An error of the replicas is that of all. If the transaction is refused for what
+ * only some of them may be to blame for, they are sent again one by one. */
 #ifndef RD_SERVER_COMMANDS_WRITE_BATCH_H
 #define RD_SERVER_COMMANDS_WRITE_BATCH_H
 

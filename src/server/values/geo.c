@@ -74,7 +74,8 @@ bool geo_in_box(const struct geo_point *centre, const struct geo_point *point, d
 
 /* ---- the scores of an area ------------------------------------------------------------------- */
 
-/* A *tile* is 2^n by 2^n cells, whose scores follow each other. An area has so many along a side. */
+/* A *tile* is 2^n by 2^n cells, whose scores follow each other. An area has so many along a
+ * side. */
 #define SIDE_TILES 3
 #define MARGIN 1e-5 /* degrees; more than a cell, and than any rounding */
 
@@ -91,8 +92,8 @@ static struct side side_of(double from, double to, double max) {
     return (struct side){cell_of(fmax(from, -max), max), cell_of(fmin(to, max), max)};
 }
 
-/* How many degrees east or west a place can be that is `metres` away, if neither is nearer to a pole
- * than `latitude`. It follows from the formula of geo_distance. */
+/* How many degrees east or west a place can be that is `metres` away, if neither is nearer to a
+ * pole than `latitude`. It follows from the formula of geo_distance. */
 static double longitude_reach(double latitude, double metres) {
     const double sine = sin(fmin(metres / EARTH_RADIUS, M_PI) / 2) / cos(radians(latitude));
     return sine < 1 ? degrees(2 * asin(sine)) + MARGIN : GEO_MAX_LONGITUDE;
