@@ -37,7 +37,7 @@ static const struct {
     [WIRE_LAYOUT] = {"LAYOUT", "bnn"},
     [WIRE_TRANSFER] = {"TRANSFER", "nnbb"},
     [WIRE_READ] = {"READ", "nbnnnn"},
-    [WIRE_READ_ANSWER] = {"READ-ANSWER", "nnnb"},
+    [WIRE_READ_ANSWER] = {"READ-ANSWER", "nnnbn"},
     [WIRE_WRITE] = {"WRITE", "nnbbbnb"},
     [WIRE_WRITE_ANSWER] = {"WRITE-ANSWER", "nnnnbb"},
     [WIRE_TOGETHER] = {"TOGETHER", "b"},
