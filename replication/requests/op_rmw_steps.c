@@ -109,7 +109,7 @@ static void compute_one(struct coordinator *co, struct request *request, struct 
  * all is computed again in any case. */
 static bool has_spoiled(const struct request *request, const struct elements *elements) {
     return request->rmw->err != RD_OK && request->rmw->err != RD_EAGAIN &&
-           (elements->replaced || elements_change_count(elements) > 0);
+           elements_have_changed(elements);
 }
 
 bool op_rmw_compute_all(struct coordinator *co, struct request *first, struct rmw_key *key,

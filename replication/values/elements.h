@@ -261,6 +261,11 @@ enum rd_err elements_error(const struct elements *elements);
 uint32_t elements_change_count(const struct elements *elements);
 const struct element *elements_change_at(const struct elements *elements, uint32_t index);
 
+/* True if there is such a change, or they have been cleared. False of NULL. */
+static inline bool elements_have_changed(const struct elements *elements) {
+    return elements != NULL && (elements_change_count(elements) > 0 || elements->replaced);
+}
+
 /* As bundle_index, for the name of a change; without a search where that is known. */
 uint32_t elements_change_place(const struct elements *elements, const struct element *change,
                                const struct bundle *bundle, bool *found);

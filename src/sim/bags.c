@@ -207,8 +207,7 @@ enum rd_err bags_compute(const struct rmw_input *in, struct rmw_output *out) {
         edit_one(in, (struct resp_slice){edit, len}, out);
         at += len + 1;
     }
-    bool changed = elements_change_count(elements) > 0 || elements->replaced ||
-                   out->expires_ms != in->expires_ms;
+    bool changed = elements_have_changed(elements) || out->expires_ms != in->expires_ms;
     out->change = changed && (was_there || elements_count(elements) > 0) ? RMW_ELEMENTS : RMW_KEEP;
     return elements_error(elements);
 }

@@ -193,11 +193,9 @@ static enum rd_err ask_type(struct call *call, uint32_t index) {
 }
 
 /* No later read of the call is brief, since this one may be put off and made again. */
-static enum rd_err ask_whole(struct call *call, uint32_t index) {
-    const struct resp_slice *key = key_at(call, index);
-    struct client_request request = {.op = CLIENT_READ, .key = key->data, .key_len = key->len};
+static enum rd_err ask_whole(struct call *call, struct gather_state *state, uint32_t index) {
     call->brief = false;
-    return call_submit(call, index | PART_WHOLE, &request);
+    return ask(call, state, index | PART_WHOLE);
 }
 
 /* A key for which no request could be made counts as answered. */
@@ -212,7 +210,7 @@ static void take_type(struct call *call, struct gather_state *state, uint32_t in
     const struct resp_slice type = resp_slice_of(&reply->reply);
     if (reply->err != RD_OK || !resp_slice_begins(type, "+") ||
         resp_slice_begins(type, "+string")) {
-        note_unasked(state, ask_whole(call, index));
+        note_unasked(state, ask_whole(call, state, index));
     } else if (resp_slice_begins(type, "+none")) {
         take_answer(call, state, index, reply); /* which has no object, as after a miss */
     } else {
@@ -233,7 +231,7 @@ static enum call_progress on_reply(struct call *call, uint32_t part, struct clie
         note_unasked(state, ask_type(call, part));
     } else if (is_long && state->plan->by_digest) {
         const bool again = digest_tries_again(&state->tries, call->clients->now_us);
-        note_unasked(state, ask(call, state, again ? part : part | PART_WHOLE));
+        note_unasked(state, again ? ask(call, state, part) : ask_whole(call, state, part));
     } else {
         take_answer(call, state, part & ~PART_WHOLE, reply);
     }

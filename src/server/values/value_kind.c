@@ -57,16 +57,13 @@ void value_wrong_type(struct value_op *op) {
         value_error(op, VALUE_WRONG_TYPE);
 }
 
-static bool has_changes(const struct elements *elements) {
-    return elements != NULL && (elements_change_count(elements) > 0 || elements->replaced);
-}
-
 enum rd_err value_run_on_key(value_fn *fn, struct value_op *op, int proto, struct buf *reply) {
     /* Removing what an earlier command of the turn has added leaves no change, but is one. */
-    const bool had_changes = has_changes(op->elements);
+    const bool had_changes = elements_have_changed(op->elements);
     const enum rd_err err = value_run(fn, op, proto, reply);
     /* Beside a string they tell of what an earlier command has removed. */
-    if (op->change == RMW_KEEP && op->value == NULL && (had_changes || has_changes(op->elements))) {
+    if (op->change == RMW_KEEP && op->value == NULL &&
+        (had_changes || elements_have_changed(op->elements))) {
         op->change = RMW_ELEMENTS;
         op->next_expires_ms = op->expires_ms;
     }
