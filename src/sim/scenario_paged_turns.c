@@ -459,12 +459,12 @@ void scenario_pages_are_read_with_the_head(struct cluster *c) {
 }
 
 /* n2 cannot reach n1, and has a turn of its own. That reading of n1 has to wait for it, or both
- * would remove the same field. */
-void scenario_pages_wait_for_another_turn(struct cluster *c) {
+ * would remove the same field. Only without n3 does n1 read head and pages together. */
+static void wait_for_another_turn(bool without_n3) {
     struct world_conf conf = conf_for(3);
     char key[32];
     conf.node.request_timeout_ms = 60000;
-    c = begin_with(&conf, key);
+    struct cluster *c = begin_with(&conf, key);
     cluster_cut(c, 1, 2);
     cluster_elapse_ms(c, 8000);
     cluster_keep(c, 3, 2, WIRE_READ_ANSWER, 1);
@@ -475,13 +475,25 @@ void scenario_pages_wait_for_another_turn(struct cluster *c) {
     cluster_heal_all(c);
     cluster_await_up(c, 1);
     cluster_await_up(c, 2);
+    if (without_n3) {
+        cluster_cut(c, 1, 3);
+        cluster_elapse_ms(c, 8000);
+    }
     struct op *at_n1 = cluster_append_later(c, 1, key, "*1-c");
     cluster_elapse_ms(c, 50);
     cluster_expect_true(c, !at_n1->answered && !at_n2->answered, "n1 waits for the turn of n2");
     cluster_release(c);
     shown_expect_reply(c, at_n2, "1,");
     shown_expect_reply(c, at_n1, "");
+    cluster_heal_all(c);
+    cluster_await_up(c, 1);
     end(c, key, "1,1,");
+}
+
+void scenario_pages_wait_for_another_turn(struct cluster *c) {
+    (void)c;
+    wait_for_another_turn(false);
+    wait_for_another_turn(true);
 }
 
 /* n1 adds a field, and only fallback replicas take that too. Then n1 loses its head, and with it
