@@ -1,5 +1,6 @@
 /* Scans between nodes: what peers ask this node's replica to list, and what theirs have listed. */
 #include "replication/node_private.h"
+#include "replication/requests/requests.h"
 
 /* Says how a peer's order ended. */
 static void say_answer(struct node *node, const struct scan_answer *answer) {
@@ -53,13 +54,6 @@ enum rd_err node_on_scan(struct node *node, uint16_t member, const struct wire_m
     return RD_OK;
 }
 
-/* Hands an answer to the request that waits for it. */
-static void route(struct node *node, struct scan_answer *answer) {
-    struct request *request = coordinator_find(&node->co, answer->id);
-    if (request != NULL && request->kind == REQUEST_SCAN)
-        op_scan_answer(&node->co, request, answer);
-}
-
 enum rd_err node_on_scan_answer(struct node *node, uint16_t member, const struct wire_msg *msg) {
     struct scan_answer answer = {.member = member,
                                  .id = msg->scan_answer.id,
@@ -77,7 +71,7 @@ enum rd_err node_on_scan_answer(struct node *node, uint16_t member, const struct
         err = scan_position_key(&answer.to, slot, msg->scan_answer.key);
     if (err != RD_OK)
         answer.err = err;
-    route(node, &answer);
+    requests_scan_answer(&node->co, &answer);
     scan_answer_free(&answer);
     return RD_OK;
 }
@@ -88,7 +82,7 @@ bool node_give_scans(struct node *node) {
     while (scan_jobs_next(&node->scan_jobs, &answer)) {
         any = true;
         if (answer.member == MEMBER_SELF)
-            route(node, &answer);
+            requests_scan_answer(&node->co, &answer);
         else
             say_answer(node, &answer);
         scan_answer_free(&answer);

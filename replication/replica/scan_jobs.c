@@ -158,22 +158,11 @@ enum rd_err scan_jobs_start(struct scan_jobs *jobs, const struct scan_order_for 
 
 /* Adds a row's key and object to the page. Errors: RD_ENOMEM, RD_ECORRUPT. */
 static enum rd_err add(struct scan_job *job, const struct scanned_row *row) {
-    const struct resp_slice value = {row->value->bytes, row->value->len};
+    struct resp_slice value = {row->value->bytes, row->value->len};
     const bool samples = !job->order.tombstones; /* a dispute is settled by all there is */
-    struct hint_owed owed;
-    struct object object;
-    struct buf bytes = {0};
-    if (!job->order.hints)
-        return scan_page_add(&job->page, row->key, value, samples);
-    enum rd_err err = hint_decode(value.data, value.len, &owed, &object);
-    if (err != RD_OK)
-        return err == RD_ENOMEM ? err : RD_ECORRUPT;
-    err = object_encode(&object, &bytes);
-    if (err == RD_OK)
-        err = scan_page_add(&job->page, row->key, resp_slice_of(&bytes), samples);
-    buf_free(&bytes);
-    object_free(&object);
-    return err;
+    if (job->order.hints && hint_object_bytes(row->value, &value) != RD_OK)
+        return RD_ECORRUPT;
+    return scan_page_add(&job->page, row->key, value, samples);
 }
 
 /* Takes a row; true if the answer is complete with it. */

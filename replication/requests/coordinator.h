@@ -105,7 +105,7 @@ struct request {
         struct op_report report;
         struct op_count count;
         struct op_scan scan;
-        struct op_sweep sweep;
+        struct hint_search search; /* SWEEP, MULTI */
         struct op_sync *sync;
     };
 };
@@ -119,6 +119,7 @@ struct request_row {
     void (*gathered)(struct coordinator *, struct request *, enum rd_err, struct replica_entry **);
     void (*read_answer)(struct coordinator *, struct request *, const struct read_answer *);
     void (*write_answer)(struct coordinator *, struct request *, const struct write_answer *);
+    void (*scan_answer)(struct coordinator *, struct request *, struct scan_answer *);
     void (*compared)(struct coordinator *, struct request *, bool same); /* op_compare_turn */
     void (*lost)(struct coordinator *, struct request *, uint16_t member);
     void (*gone)(struct coordinator *, struct request *, uint16_t member);

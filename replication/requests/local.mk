@@ -10,6 +10,8 @@ replication_requests_librequests_a_SOURCES = \
 	replication/requests/first_pages.h \
 	replication/requests/forwarded.c \
 	replication/requests/forwarded.h \
+	replication/requests/hint_search.c \
+	replication/requests/hint_search.h \
 	replication/requests/op_alone.c \
 	replication/requests/op_alone.h \
 	replication/requests/op_compare.c \

@@ -246,6 +246,7 @@ static enum rd_err apply(struct coordinator *co, struct large_attempt *attempt, 
         *place = (struct rmw_place){
             .elements = &rmw->elements, .expires_ms = rmw->change.was_ms, .changed = true};
     }
+    attempt->fears_hints |= large_fears_hints(attempt->larges[i]);
     if (large_is_untidy(attempt->larges[i]) && page_kind_is_paged(kind))
         sweeps_add(&co->core->sweeps, request_key(attempt->legs[i]), kind);
     return err;

@@ -48,7 +48,8 @@ struct large_attempt {
     size_t named, count;
     uint64_t stamp;   /* the newest of all that was read */
     uint8_t sweeps;   /* the kind whose dead elements are removed in the place of a command; or 0 */
-    bool hinted;      /* of a sweep: a hint may still bring anchors */
+    bool hinted;      /* a hint may still bring anchors or pages, */
+    bool fears_hints; /* and only therefore has a key kept its anchors */
     bool torn;        /* the objects kept changing while they were read */
     bool unasked;     /* they are the own copies, and no other home has been asked */
     bool may_trust;   /* one key is named, and nothing casts doubt on its summaries so far */

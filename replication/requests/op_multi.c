@@ -211,6 +211,23 @@ void multi_read_again(struct coordinator *co, struct multi *multi) {
     read_all(co, multi);
 }
 
+static void note_search(struct coordinator *co, struct request *parent, enum hints_found found) {
+    assert(parent->rmw->multi->state == MULTI_SEARCHING);
+    parent->rmw->hints = (uint8_t)found;
+    if (found != HINTS_AWAITED)
+        make_due(co, parent->rmw->multi);
+}
+
+void op_multi_searched(struct coordinator *co, struct request *parent, struct scan_answer *answer) {
+    if (parent->rmw->hints == HINTS_AWAITED)
+        note_search(co, parent, hint_search_answer(co, parent, answer));
+}
+
+void op_multi_review(struct coordinator *co, struct request *parent) {
+    if (parent->rmw->hints == HINTS_AWAITED && coordinator_waited(co, parent->started_us, 4))
+        note_search(co, parent, HINTS_MAYBE);
+}
+
 void op_multi_refused(struct coordinator *co, struct multi *multi) {
     assert(multi->round == 1 && multi->err == RD_OK);
     multi->out = multi->may_trust = false;
@@ -403,7 +420,8 @@ bool op_multi_settle(struct coordinator *co) {
         take_off(co, multi);
         if (multi->err != RD_OK)
             multi_fail(co, multi, multi->err, multi->text);
-        else if (multi->state == MULTI_TURNS && !multi_has_pages(multi))
+        else if (multi->state == MULTI_SEARCHING ||
+                 (multi->state == MULTI_TURNS && !multi_has_pages(multi)))
             read_all(co, multi);
         else if (is_answered(multi))
             multi_succeed(co, multi);

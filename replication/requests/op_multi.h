@@ -13,6 +13,9 @@
  * pages leaves even that out, and writes conditionally (op_conditional.h). One on several keys does
  * not: two homes that agree may both have half of a transaction whose rest only the third one has.
  *
+ * Where the pages of a collection come out empty, SEARCHING asks for hints (hint_search.h) and
+ * leads back to READING, once.
+ *
  * All or nothing: the own copies are gathered, so that all objects are changed in one step and stored in one commit; what leaves for a node
  * goes as one frame, TOGETHER, and is merged there in the same way. Whoever misses that is repaired key by key: by hints, reads or
  * exchanges.
@@ -33,6 +36,7 @@ struct coordinator;
 struct multi; /* a transaction; opaque */
 struct replica_entry;
 struct request;
+struct scan_answer;
 
 /* Starts it at this node, a home or one that stands in: `parent` is the request with all keys in its order. May end it at once. */
 void op_multi_start(struct coordinator *co, struct request *parent);
@@ -53,6 +57,10 @@ bool op_multi_gives_way(struct coordinator *co, struct request *leg);
 
 /* All other homes have refused its conditional write, which has been withdrawn: they are read. */
 void op_multi_refused(struct coordinator *co, struct multi *multi);
+
+/* Events of SEARCHING: a member has answered; it is time to go on without those that have not. */
+void op_multi_searched(struct coordinator *co, struct request *parent, struct scan_answer *answer);
+void op_multi_review(struct coordinator *co, struct request *parent);
 
 /* The own copies are at hand. */
 void op_multi_gathered(struct coordinator *co, struct request *parent, enum rd_err err,

@@ -6,7 +6,7 @@
 #include "replication/requests/coordinator.h"
 #include "replication/requests/op_multi.h"
 
-enum multi_state { MULTI_TURNS, MULTI_READING, MULTI_GATHERING, MULTI_WRITING };
+enum multi_state { MULTI_TURNS, MULTI_READING, MULTI_GATHERING, MULTI_SEARCHING, MULTI_WRITING };
 
 struct multi {
     struct request *parent;

@@ -117,6 +117,12 @@ static enum rd_err run_order(struct coordinator *co, struct multi *multi, struct
     return err;
 }
 
+static bool may_be_hinted(const struct coordinator *co, const struct multi *multi) {
+    const enum hints_found found = multi->parent->rmw->hints;
+    return found == HINTS_UNASKED ? multi->unasked || hint_search_is_needed(co, multi->parent)
+                                  : found != HINTS_NONE;
+}
+
 /* One attempt to compute the transaction from what the keys held without it. */
 static enum rd_err attempt(struct coordinator *co, struct multi *multi, struct work *work) {
     struct large_attempt *large = &work->large;
@@ -135,7 +141,7 @@ static enum rd_err attempt(struct coordinator *co, struct multi *multi, struct w
                                     .count = multi->count,
                                     .stamp = multi->stamp,
                                     .sweeps = multi->parent->rmw->sweeps,
-                                    .hinted = multi->parent->rmw->hinted,
+                                    .hinted = may_be_hinted(co, multi),
                                     .torn = work->torn,
                                     .unasked = multi->unasked,
                                     .may_trust = multi->may_trust};
@@ -298,17 +304,22 @@ static bool has_changed_since(const struct multi *multi, struct replica_entry **
     return false;
 }
 
-/* Keeps what is known, and reads the pages that are wanted besides. */
-static void read_pages(struct coordinator *co, struct multi *multi,
-                       const struct large_attempt *large) {
-    multi->guesses = multi->unasked || (large->descends && !multi->out);
+/* Keeps what is known, and lets the legs wait. */
+static void pause_in(struct multi *multi, enum multi_state state) {
     for (size_t i = 0; i < multi->count; i++) {
         op_rmw_keep_seen(multi->legs[i]);
         multi->legs[i]->kind = REQUEST_RMW;
     }
     multi->readings = 0;
+    multi_enter(multi, state);
+}
+
+/* Keeps what is known, and reads the pages that are wanted besides. */
+static void read_pages(struct coordinator *co, struct multi *multi,
+                       const struct large_attempt *large) {
+    multi->guesses = multi->unasked || (large->descends && !multi->out);
     multi->foreseen = false;
-    multi_enter(multi, MULTI_TURNS);
+    pause_in(multi, MULTI_TURNS);
     multi_add_pages(co, multi, &large->keys);
 }
 
@@ -354,6 +365,14 @@ static void go_unasked(struct coordinator *co, struct multi *multi, struct repli
     multi_read_again(co, multi);
 }
 
+/* False: it has been tried, or some member cannot be asked. */
+static bool begins_search(struct coordinator *co, struct multi *multi) {
+    struct rmw *rmw = multi->parent->rmw;
+    if (rmw->hints == HINTS_UNASKED && !multi->out)
+        rmw->hints = (uint8_t)hint_search_begin(co, multi->parent);
+    return rmw->hints == HINTS_AWAITED;
+}
+
 /* Computes, and writes or answers, unless more has to be read. */
 static void conclude(struct coordinator *co, struct multi *multi, struct replica_entry **entries,
                      struct work *work) {
@@ -363,6 +382,8 @@ static void conclude(struct coordinator *co, struct multi *multi, struct replica
         multi_fail_clean(co, multi, err);
     } else if (work->large.again) {
         read_pages(co, multi, &work->large);
+    } else if (work->large.fears_hints && begins_search(co, multi)) {
+        pause_in(multi, MULTI_SEARCHING);
     } else if (writes) {
         write_all(co, multi, entries, work);
     } else if (is_durable(multi, work)) {

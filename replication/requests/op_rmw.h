@@ -110,7 +110,7 @@ struct rmw {
     bool rereads;      /* of a leg: the other homes have let it go first, so it waits for none */
     bool writes;       /* of a leg: it is written in this round */
     uint8_t sweeps;    /* of a parent: it sweeps the pages of this kind (op_sweep.h); or 0 */
-    bool hinted;       /* of that: a hint may still bring anchors (op_sweep.h) */
+    uint8_t hints;     /* of a parent: enum hints_found */
     uint32_t missing;  /* a bit for each home that has not answered the last reading */
     struct conditional conditional;
     struct large_turn large;

@@ -7,53 +7,20 @@
 
 /* ---- asking for hints ------------------------------------------------------------------------ */
 
-static uint64_t bit_of(uint16_t member) {
-    assert(member < RING_MAX_MEMBERS);
-    return UINT64_C(1) << member % 64;
+static void go_on(struct coordinator *co, struct request *request, enum hints_found found) {
+    request->rmw->hints = (uint8_t)found;
+    request->kind = found == HINTS_AWAITED ? REQUEST_SWEEP : REQUEST_RMW;
+    if (found != HINTS_AWAITED)
+        op_multi_start(co, request);
 }
 
-static void go_on(struct coordinator *co, struct request *request, bool hinted) {
-    request->kind = REQUEST_RMW;
-    request->rmw->hinted = hinted;
-    op_multi_start(co, request);
-}
-
-/* Asks the members that are no homes. False: not all can be. */
-static bool ask_fallbacks(struct coordinator *co, struct request *request) {
-    uint16_t list[RING_MAX_MEMBERS];
-    const size_t homes = coordinator_homes(co, request, list);
-    const size_t count = placement_list(co->placement, request->partition, list, RING_MAX_MEMBERS);
-    struct wire_msg msg = {.kind = WIRE_READ};
-    bool all = true;
-    msg.read.id = request_id(request);
-    msg.read.key = request_key(request);
-    msg.read.fallback = 1;
-    msg.read.brief = WIRE_BRIEF;
-    request->sweep = (struct op_sweep){0};
-    for (size_t i = homes; i < count && all; i++)
-        all = list[i] != MEMBER_SELF && coordinator_healthy(co, list[i]);
-    for (size_t i = homes; i < count && all; i++) {
-        all = peers_say(co->peers, list[i], &msg);
-        request->sweep.awaited[list[i] / 64] |= bit_of(list[i]);
-        request->sweep.awaited_count++;
-    }
-    return all;
-}
-
-void op_sweep_answer(struct coordinator *co, struct request *request,
-                     const struct read_answer *answer) {
-    const uint64_t bit = bit_of(answer->member);
-    uint64_t *awaited = &request->sweep.awaited[answer->member / 64];
-    if ((*awaited & bit) == 0)
-        return;
-    *awaited &= ~bit;
-    if (--request->sweep.awaited_count == 0 || answer->err != RD_ENOTFOUND)
-        go_on(co, request, answer->err != RD_ENOTFOUND);
+void op_sweep_answer(struct coordinator *co, struct request *request, struct scan_answer *answer) {
+    go_on(co, request, hint_search_answer(co, request, answer));
 }
 
 void op_sweep_review(struct coordinator *co, struct request *request) {
     if (coordinator_waited(co, request->started_us, 2))
-        go_on(co, request, true);
+        go_on(co, request, HINTS_MAYBE);
 }
 
 void op_sweep_expired(struct coordinator *co, struct request *request) {
@@ -93,11 +60,7 @@ static void begin_sweep(struct coordinator *co, const struct sweep *sweep) {
     assert(!co->sweeping);
     request->rmw->sweeps = sweep->kind;
     co->sweeping = true;
-    const bool asked = ask_fallbacks(co, request);
-    if (asked && request->sweep.awaited_count > 0)
-        request->kind = REQUEST_SWEEP;
-    else
-        go_on(co, request, !asked);
+    go_on(co, request, hint_search_begin(co, request));
 }
 
 void op_sweep_tick(struct coordinator *co) {

@@ -110,6 +110,8 @@ static const struct request_row rows[] = {
                              .check = op_conditional_check,
                              .sends = true},
     [REQUEST_MULTI] = {.gathered = op_multi_gathered,
+                       .scan_answer = op_multi_searched,
+                       .review = op_multi_review,
                        .expired = op_multi_expired,
                        .release = op_multi_release,
                        .check = op_multi_check},
@@ -137,6 +139,7 @@ static const struct request_row rows[] = {
                        .check = op_count_check},
     [REQUEST_SCAN] = {.start = op_scan_start,
                       .write_answer = scan_deleted,
+                      .scan_answer = op_scan_answer,
                       .lost = op_scan_lost,
                       .moved = op_scan_moved,
                       .hedge = op_scan_hedge,
@@ -149,7 +152,7 @@ static const struct request_row rows[] = {
                       .review = op_sync_review,
                       .expired = op_sync_finish,
                       .release = op_sync_release},
-    [REQUEST_SWEEP] = {.read_answer = op_sweep_answer,
+    [REQUEST_SWEEP] = {.scan_answer = op_sweep_answer,
                        .review = op_sweep_review,
                        .expired = op_sweep_expired},
 };
@@ -219,6 +222,12 @@ void requests_write_answer(struct coordinator *co, uint64_t id, const struct wri
     struct request *request = coordinator_find(co, id);
     if (request != NULL && row_of(request)->write_answer != NULL)
         row_of(request)->write_answer(co, request, answer);
+}
+
+void requests_scan_answer(struct coordinator *co, struct scan_answer *answer) {
+    struct request *request = coordinator_find(co, answer->id);
+    if (request != NULL && row_of(request)->scan_answer != NULL)
+        row_of(request)->scan_answer(co, request, answer);
 }
 
 /* ---- of all ---------------------------------------------------------------------------------- */

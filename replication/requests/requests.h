@@ -21,6 +21,7 @@ struct read_answer;
 struct replica_entry;
 struct request;
 struct request_row;
+struct scan_answer;
 struct write_answer;
 
 /* Starts what a client wants that is no write: CLIENT_READ, CLIENT_REPLICAS, CLIENT_COUNT,
@@ -39,6 +40,7 @@ void requests_read_answer(struct coordinator *co, uint64_t id, const struct read
 
 /* A replica has stored what the request `id` had sent it, or has refused; this node's, too. */
 void requests_write_answer(struct coordinator *co, uint64_t id, const struct write_answer *answer);
+void requests_scan_answer(struct coordinator *co, struct scan_answer *answer);
 
 /* `member` lost a link: what it was asked may stay unanswered. */
 void requests_lost(struct coordinator *co, uint16_t member);

@@ -223,6 +223,15 @@ enum rd_err hint_decode(const void *bytes, size_t len, struct hint_owed *owed,
     return err;
 }
 
+enum rd_err hint_object_bytes(const struct blob *row, struct resp_slice *out) {
+    struct hint_owed owed = {0};
+    size_t at;
+    enum rd_err err = decode_owed(row->bytes, row->len, &owed, &at);
+    if (err == RD_OK)
+        *out = (struct resp_slice){row->bytes + at, row->len - at};
+    return err;
+}
+
 enum rd_err hint_decode_blob(struct blob *row, struct hint_owed *owed, struct object *object) {
     struct hint_owed read = {0};
     struct blob *inner = NULL;

@@ -60,6 +60,9 @@ enum rd_err hint_decode(const void *bytes, size_t len, struct hint_owed *owed,
  * table has none. */
 enum rd_err hint_decode_blob(struct blob *row, struct hint_owed *owed, struct object *object);
 
+/* The encoding of the object in a row, borrowed and not checked. Errors: RD_EPROTO, RD_ETOOBIG. */
+enum rd_err hint_object_bytes(const struct blob *row, struct resp_slice *out);
+
 /* Asserts the invariants: sorted, each once. */
 void hint_check(const struct hint_owed *owed);
 

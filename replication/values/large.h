@@ -132,6 +132,9 @@ void large_sweep(struct large *large);
 /* After large_apply: true if there are dead elements, or summaries that are unsure. */
 bool large_is_untidy(const struct large *large);
 
+/* After large_apply: true if the pages are empty, and anchors stay only because of `hinted`. */
+bool large_fears_hints(const struct large *large);
+
 /* Before large_apply: true if pages are not as their summaries say, or the root is missing. */
 bool large_is_in_doubt(const struct large *large);
 

@@ -82,7 +82,7 @@ struct large {
     struct large_order order;
     struct buf wanted; /* of struct resp_slice */
     struct arena bytes;
-    bool untidy;
+    bool untidy, fears_hints;
     bool met_dead;     /* a name that was looked up has a dead sibling */
     bool trusts;       /* the tree has not been surveyed: see large_trust.c */
     bool wants_survey; /* that has turned out not to be enough, too late */

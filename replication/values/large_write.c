@@ -255,8 +255,8 @@ static bool prunes_anchors(const struct large *large) {
 }
 
 /* Makes the anchors follow what has become of the pages. They go when the pages are empty, but not
- * while a home is missing: it may have elements that have not arrived here yet. Nor before there is
- * a root, which a restore brings last. */
+ * while a missing home or a hint may have elements that have not arrived here yet. Nor before there
+ * is a root, which a restore brings last. */
 static void write_anchors(struct large *large, const struct twig *root, bool adds, bool changed) {
     const struct large_setup *setup = &large->setup;
     struct elements *elements = large->head.elements;
@@ -277,6 +277,8 @@ static void write_anchors(struct large *large, const struct twig *root, bool add
         if (elements_change_count(elements) == 0)
             touch(elements);
     }
+    large->fears_hints = empty && !adds && large->anchors.count > 0 && setup->hinted &&
+                         setup->missing == 0 && !setup->keeps_dead;
     large->untidy |= root->found.unsure ||
                      (!setup->keeps_dead && summary_has_dead(&root->found, &large->anchors)) ||
                      (empty && (setup->missing != 0 || setup->hinted) && large->anchors.count > 0);
@@ -303,6 +305,10 @@ enum rd_err large_apply(struct large *large, bool changed) {
 
 bool large_is_untidy(const struct large *large) {
     return large->untidy;
+}
+
+bool large_fears_hints(const struct large *large) {
+    return large->fears_hints;
 }
 
 bool large_is_in_doubt(const struct large *large) {

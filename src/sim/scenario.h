@@ -102,6 +102,8 @@ void scenario_new_writer_sends_little(struct cluster *c);
 void scenario_pages_are_read_with_the_head(struct cluster *c);
 void scenario_pages_wait_for_another_turn(struct cluster *c);
 void scenario_anchor_only_in_a_hint(struct cluster *c);
+void scenario_page_only_in_a_hint(struct cluster *c);
+void scenario_last_field_asks_for_hints(struct cluster *c);
 void scenario_page_forgotten_in_part(struct cluster *c);
 
 /* scenario_ordered.c: lists and sorted sets with pages. */

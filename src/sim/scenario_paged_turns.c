@@ -496,31 +496,87 @@ void scenario_pages_wait_for_another_turn(struct cluster *c) {
     wait_for_another_turn(true);
 }
 
-/* n1 adds a field, and only fallback replicas take that too. Then n1 loses its head, and with it
- * the only anchor of that field outside their hints. They are offline, or slow to deliver. */
-void scenario_anchor_only_in_a_hint(struct cluster *c) {
+/* The first write of a restarted n1 adds the field d, and only fallback replicas take that too.
+ * They are then `offline`, or else cannot reach n2 and n3. */
+static struct cluster *begin_with_hints(bool offline, char key[32]) {
     struct world_conf conf = conf_for(5);
-    char key[32];
     conf.node.hinted_handoff = true;
+    struct cluster *c = begin_with(&conf, key);
+    cluster_crash(c, 1);
+    cluster_restart(c, 1);
+    heal(c, key);
+    for (unsigned home = 2; home <= 3; home++)
+        cluster_isolate(c, home);
+    cluster_elapse_ms(c, 8000);
+    ask(c, key, "*1d=2", "");
+    for (unsigned fallback = 4; offline && fallback <= 5; fallback++)
+        cluster_isolate(c, fallback);
+    return c;
+}
+
+static void join_homes(struct cluster *c) {
+    for (unsigned home = 1; home <= 3; home++)
+        cluster_heal(c, home, home % 3 + 1);
+    cluster_elapse_ms(c, 8000);
+}
+
+static void end_after_hints(struct cluster *c, const char *key, const char *values) {
+    cluster_elapse_ms(c, 3000);
+    heal(c, key);
+    cluster_elapse_ms(c, 20000);
+    end(c, key, values);
+}
+
+/* n1 loses its head, and with it the only anchor of d outside the hints. */
+void scenario_anchor_only_in_a_hint(struct cluster *c) {
+    char key[32];
     for (unsigned offline = 0; offline < 2; offline++) {
-        c = begin_with(&conf, key);
-        cluster_crash(c, 1);
-        cluster_restart(c, 1);
-        heal(c, key);
-        for (unsigned home = 2; home <= 3; home++)
-            cluster_isolate(c, home);
-        cluster_elapse_ms(c, 8000);
-        ask(c, key, "*1d=2", "");
-        for (unsigned fallback = 4; offline && fallback <= 5; fallback++)
-            cluster_isolate(c, fallback);
+        c = begin_with_hints(offline, key);
         cluster_damage(c, 1, key);
-        for (unsigned home = 1; home <= 3; home++)
-            cluster_heal(c, home, home % 3 + 1);
-        cluster_elapse_ms(c, 8000);
+        join_homes(c);
         ask(c, key, "*1#", "3");
-        cluster_elapse_ms(c, 3000);
-        heal(c, key);
-        cluster_elapse_ms(c, 20000);
-        end(c, key, "1,1,1,2,");
+        end_after_hints(c, key, "1,1,1,2,");
+    }
+}
+
+/* At n1: the root, and the page below it that has the field. */
+static void damage_path(struct cluster *c, const char *key, const char *field) {
+    const uint64_t hash = page_hash(resp_slice_text(field));
+    for (uint8_t depth = 0; depth <= 1; depth++) {
+        const struct page_id id = {KIND_HASH, depth, hash - hash % page_width(depth)};
+        struct buf name = {0};
+        cluster_expect_true(c, page_key(resp_slice_text(key), id, &name) == RD_OK,
+                            "there is memory");
+        cluster_damage_hidden(c, 1, resp_slice_of(&name));
+        buf_free(&name);
+    }
+}
+
+/* n1 loses the pages of d. Once c is removed the pages look empty to all homes, but the anchor of d
+ * has to stay. */
+void scenario_page_only_in_a_hint(struct cluster *c) {
+    char key[32];
+    for (unsigned offline = 0; offline < 2; offline++) {
+        c = begin_with_hints(offline, key);
+        damage_path(c, key, "d");
+        join_homes(c);
+        ask(c, key, "*1-c", "1,");
+        end_after_hints(c, key, "1,1,2,");
+    }
+}
+
+/* Without hints the key goes with its last field. If a fallback replica does not say so, the
+ * command succeeds all the same, and a sweep removes the key. */
+void scenario_last_field_asks_for_hints(struct cluster *c) {
+    const struct world_conf conf = conf_for(5);
+    char key[32];
+    for (unsigned lost = 0; lost < 2; lost++) {
+        c = begin_with(&conf, key);
+        cluster_lose(c, 5, 1, WIRE_SCAN_ANSWER, lost * 2);
+        ask(c, key, "*1-a -b -c", "1,1,1,");
+        cluster_expect_true(c, (count_anchors(c, key) > 0) == lost, "the key waits for all");
+        cluster_elapse_ms(c, 5000);
+        cluster_expect_true(c, count_anchors(c, key) == 0, "the key is gone");
+        cluster_stop(&c);
     }
 }

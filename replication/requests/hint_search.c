@@ -1,0 +1,63 @@
+/* Looking for hints in a key's slot. See hint_search.h. */
+#include "replication/requests/hint_search.h"
+
+#include <assert.h>
+
+#include "replication/requests/coordinator.h"
+
+static uint64_t bit_of(uint16_t member) {
+    assert(member < RING_MAX_MEMBERS);
+    return UINT64_C(1) << member % 64;
+}
+
+/* Asks for the first hint behind a key; NULL: for the first of the slot. */
+static bool ask(struct coordinator *co, const struct request *request, uint16_t member,
+                const struct blob *behind) {
+    struct wire_msg msg = {.kind = WIRE_SCAN};
+    msg.scan.id = request_id(request);
+    msg.scan.flags = WIRE_SCAN_HINTS;
+    msg.scan.slot = msg.scan.last_slot = request->hash_slot;
+    msg.scan.max_rows = 1;
+    if (behind != NULL) {
+        msg.scan.flags |= WIRE_SCAN_BEHIND_KEY;
+        msg.scan.key = (struct resp_slice){behind->bytes, behind->len};
+    }
+    return peers_say(co->peers, member, &msg);
+}
+
+bool hint_search_is_needed(const struct coordinator *co, const struct request *request) {
+    uint16_t list[PREFLIST_MAX_N + 1];
+    const size_t homes = coordinator_homes(co, request, list);
+    return placement_list(co->placement, request->partition, list, homes + 1) > homes;
+}
+
+enum hints_found hint_search_begin(struct coordinator *co, struct request *request) {
+    uint16_t list[RING_MAX_MEMBERS];
+    const size_t homes = coordinator_homes(co, request, list);
+    const size_t count = placement_list(co->placement, request->partition, list, RING_MAX_MEMBERS);
+    request->search = (struct hint_search){0};
+    for (size_t i = homes; i < count; i++)
+        if (list[i] == MEMBER_SELF || !coordinator_healthy(co, list[i]))
+            return HINTS_MAYBE;
+    for (size_t i = homes; i < count; i++) {
+        if (!ask(co, request, list[i], NULL))
+            return HINTS_MAYBE;
+        request->search.awaited[list[i] / 64] |= bit_of(list[i]);
+        request->search.awaited_count++;
+    }
+    return count > homes ? HINTS_AWAITED : HINTS_NONE;
+}
+
+enum hints_found hint_search_answer(struct coordinator *co, struct request *request,
+                                    const struct scan_answer *answer) {
+    const uint64_t bit = bit_of(answer->member);
+    uint64_t *awaited = &request->search.awaited[answer->member / 64];
+    if ((*awaited & bit) == 0)
+        return HINTS_AWAITED;
+    if (answer->err != RD_OK || buf_len(&answer->page) > 0)
+        return HINTS_MAYBE;
+    if (answer->to.slot <= request->hash_slot) /* it has stopped among erased rows */
+        return ask(co, request, answer->member, answer->to.key) ? HINTS_AWAITED : HINTS_MAYBE;
+    *awaited &= ~bit;
+    return --request->search.awaited_count > 0 ? HINTS_AWAITED : HINTS_NONE;
+}

@@ -1,0 +1,40 @@
+/* Asks whether a hint may still bring a part of a large collection (values/large.h).
+ *
+ * An element in a page and its anchor are stored apart, and when their writer has lost one of them,
+ * that may be in nothing but a hint. The other one then looks superfluous to all homes (scenarios
+ * anchor_only_in_a_hint, page_only_in_a_hint). So before either is removed, all members that are no
+ * homes list their hints in the key's slot. If there are none, a later reading of the homes finds
+ * all that has been acknowledged. */
+#ifndef RD_REPLICATION_REQUESTS_HINT_SEARCH_H
+#define RD_REPLICATION_REQUESTS_HINT_SEARCH_H
+
+#include "replication/replica/scan_jobs.h"
+#include "replication/values/ring.h"
+
+struct coordinator;
+struct request;
+
+enum hints_found {
+    HINTS_UNASKED,
+    HINTS_AWAITED,
+    HINTS_NONE,
+    HINTS_MAYBE /* a member has one, or cannot say */
+};
+
+/* Part of the request that asks. */
+struct hint_search {
+    uint64_t awaited[RING_MAX_MEMBERS / 64]; /* a bit for each member */
+    uint32_t awaited_count;
+};
+
+/* False if all members are homes of the request's key. */
+bool hint_search_is_needed(const struct coordinator *co, const struct request *request);
+
+/* Begins it, once for a request. Never returns HINTS_UNASKED. */
+enum hints_found hint_search_begin(struct coordinator *co, struct request *request);
+
+/* Takes an answer, while the result is HINTS_AWAITED. */
+enum hints_found hint_search_answer(struct coordinator *co, struct request *request,
+                                    const struct scan_answer *answer);
+
+#endif
