@@ -415,16 +415,26 @@ static int sync_stretch(const struct block_writer *writer, struct block_stretch 
                : sync_file_range(writer->fd, stretch.from, stretch.to - stretch.from, how);
 }
 
+/* The system may keep as much as one write brings in one large page, which it counts as written
+ * anew whenever a part has changed. So the page that the next write goes on in is left for later. */
+static struct block_stretch take_tail(struct block_stretch *written) {
+    const struct block_stretch tail = {written->to - written->to % (off_t)OUT_BYTES, written->to};
+    assert(tail.from >= written->from);
+    written->to = tail.from;
+    return tail;
+}
+
 /* The system begins to bring to disk what was written, so that the sync at the end has little left to do; but not before it is done with what it was
  * told last time, or commits that are to be on disk wait behind all that a merge writes.
  * A block that it could not write it tells of once, here, whatever the number: that sync would say that all is well. So what was written is to be written anew. */
 static enum rd_err begin_sync(struct block_writer *writer) {
+    const struct block_stretch tail = take_tail(&writer->written);
     int rc = sync_stretch(writer, writer->under_way, SYNC_FILE_RANGE_WAIT_BEFORE);
     if (rc == 0) {
         rc = sync_stretch(writer, writer->written, SYNC_FILE_RANGE_WRITE);
     }
     writer->under_way = writer->written;
-    writer->written = (struct block_stretch){0};
+    writer->written = tail;
     writer->written_bytes = 0;
     if (rc == 0) {
         return RD_OK;
@@ -437,7 +447,7 @@ static enum rd_err begin_sync(struct block_writer *writer) {
 static void note_written(struct block_writer *writer, off_t at, size_t len) {
     struct block_stretch *written = &writer->written;
     off_t end = at + (off_t)len;
-    bool first = writer->written_bytes == 0;
+    bool first = written->from == written->to;
     written->from = first || at < written->from ? at : written->from;
     written->to = first || end > written->to ? end : written->to;
     writer->written_bytes += len;
