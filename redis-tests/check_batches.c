@@ -74,6 +74,48 @@ START_TEST(other_commands_keep_their_places) {
 }
 END_TEST
 
+START_TEST(of_many_sets_few_are_written) {
+    const struct node *node = &cluster->nodes[0];
+    const long long before = node_info(node, "store_puts");
+    struct raw raw;
+    raw_open(&raw, node->port);
+    send_numbered(&raw, "SETEX plain 1000 x\r\nSET plain %d\r\n", WRITES);
+    send_numbered(&raw, "GET plain\r\nTTL plain\r\n", 1);
+    for (int i = 0; i < 2 * WRITES; i++) {
+        raw_expect(&raw, "+OK");
+    }
+    expect_numbered(&raw, "\"%d\"", WRITES);
+    raw_expect(&raw, ":-1");
+    ck_assert_int_lt(node_info(node, "store_puts") - before, WRITES / 2);
+    raw_close(&raw);
+}
+END_TEST
+
+/* Each stands behind SETs that go together, and before others. */
+static const struct {
+    const char *command, *reply;
+} among_sets[] = {{"SET p x EX 0", "-ERR invalid expire*"},
+                  {"PSETEX p soon x", "-ERR value is not*"},
+                  {"SET p x now", "-ERR syntax*"},
+                  {"SET p x GET", "\"ccc\""},
+                  {"APPEND p x", ":4"},
+                  {"EXPIRETIME p", ":9000000000"},
+                  {"SET p %040000d", "-TOOLARGE *"}};
+
+START_TEST(sets_hide_no_other_reply) {
+    char text[256];
+    struct raw raw;
+    (void)snprintf(text, sizeof text, "SET p a\r\nSET p b\r\nSET p ccc EXAT 9000000000\r\n%s\r\n",
+                   among_sets[_i].command);
+    raw_open(&raw, cluster->nodes[1].port);
+    send_numbered(&raw, text, 5);
+    for (int i = 1; i <= 5 * 4; i++) {
+        raw_expect(&raw, i % 4 == 0 ? among_sets[_i].reply : "+OK");
+    }
+    raw_close(&raw);
+}
+END_TEST
+
 /* Only the one that is too large is refused, and no other one is done twice. */
 START_TEST(a_write_that_is_too_large_fails_alone) {
     struct raw raw;
@@ -161,12 +203,17 @@ START_TEST(each_write_is_shown_once) {
     raw_command(&monitor, "MONITOR");
     raw_expect(&monitor, "+OK");
     send_numbered(&raw, "HSET seen f %d\r\nEXPIRE seen 1000\r\n", 50);
+    send_numbered(&raw, "SET seen %d\r\n", 50);
     raw_command(&raw, "DEL seen");
     for (int i = 1; i <= 50; i++) {
         raw_expect(&listener, "*\"hset\"*");
         raw_expect(&listener, "*\"expire\"*");
         expect_numbered(&monitor, "*HSET*\"%d*", i);
         raw_expect(&monitor, "*EXPIRE*");
+    }
+    for (int i = 1; i <= 50; i++) {
+        raw_expect(&listener, "*\"set\"*");
+        expect_numbered(&monitor, "*SET*\"%d*", i);
     }
     raw_expect(&listener, "*\"del\"*");
     raw_expect(&monitor, "*DEL*");
@@ -186,7 +233,8 @@ START_TEST(without_a_quorum_each_is_told) {
     node_stop(&three->nodes[2]);
     cluster_wait(three);
     send_numbered(&raw, "INCR n\r\n", WRITES);
-    for (int i = 0; i < WRITES; i++) {
+    send_numbered(&raw, "SET n %d\r\n", WRITES);
+    for (int i = 0; i < 2 * WRITES; i++) {
         raw_expect(&raw, "-NOQUORUM *");
     }
     raw_close(&raw);
@@ -199,6 +247,9 @@ int main(void) {
     TCase *shared = run_group(suite, start, stop), *own = run_group(suite, NULL, NULL);
     tcase_add_loop_test(shared, a_pipeline_takes_few_commits, 0, 3);
     tcase_add_test(shared, other_commands_keep_their_places);
+    tcase_add_test(shared, of_many_sets_few_are_written);
+    tcase_add_loop_test(shared, sets_hide_no_other_reply, 0,
+                        sizeof among_sets / sizeof among_sets[0]);
     tcase_add_test(shared, a_write_that_is_too_large_fails_alone);
     tcase_add_loop_test(shared, a_reserved_name_fails_alone, 0, 3);
     tcase_add_loop_test(shared, an_emptied_key_passes_on_no_expiry, 0,

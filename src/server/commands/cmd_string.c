@@ -4,6 +4,8 @@
 #include "server/commands/commands.h"
 #include "server/commands/options.h"
 #include "server/commands/reading.h"
+#include "server/commands/write_batch.h"
+#include "server/config/config.h"
 #include "server/driver.h"
 #include "server/server.h"
 #include "server/values/values.h"
@@ -74,63 +76,74 @@ static enum call_progress set_reply(struct call *call, uint32_t part, struct cli
     return reply->err != RD_OK ? call_fail(call, reply->err, reply->text) : call_ok(call);
 }
 
-/* Parses what follows SET's value; writes the error and returns false if it is wrong. */
-static bool parse_set(struct call *call, uint64_t *expires_ms) {
-    struct expiry_option expiry = {0};
+/* A SET, SETEX or PSETEX that does not look at what is there. */
+struct plain_set {
+    const struct resp_slice *value; /* an argument */
+    struct expiry_option expiry;
+};
+
+/* False: it has other options, or wrong ones. */
+static bool parse_set(const struct call *call, struct plain_set *out) {
+    if (call->row->value == value_setex) {
+        *out = (struct plain_set){
+            &call->argv[3], {.at = 2, .seconds = call->row->name[0] != 'p', .relative = true}};
+        return true;
+    }
+    *out = (struct plain_set){.value = &call->argv[2]};
     for (size_t i = 3; i < call->argc; i++) {
-        if (!expiry_parse(call, &i, &expiry)) {
-            call_error(call, "ERR syntax error");
+        if (!expiry_parse(call, &i, &out->expiry)) {
             return false;
         }
     }
-    return expiry_resolve(call, &expiry, expires_ms);
+    return true;
 }
 
-/* Makes `*out` the write of a value without a look at what is there, which the call then awaits.
- * Its value is a reference. False: the call has failed. */
-static bool make_write(struct call *call, const struct resp_slice *value, uint64_t expires_ms,
-                       struct client_request *out) {
+/* The value of `*out` is a new reference. Errors: as call_arg_blob. */
+static enum rd_err make_write(const struct call *call, const struct resp_slice *value,
+                              uint64_t expires_ms, struct client_request *out) {
     const struct resp_slice *key = &call->argv[1];
     *out = (struct client_request){
         .op = CLIENT_WRITE, .key = key->data, .key_len = key->len, .expires_ms = expires_ms};
-    call->on_reply = set_reply;
-    enum rd_err err = call_arg_blob(call, value, &out->value);
-    if (err == RD_OK) {
-        err = call_await(call, 0, out);
-    }
-    if (err != RD_OK) {
-        blob_unref(out->value);
-        (void)call_fail(call, err, NULL);
-    }
-    return err == RD_OK;
+    return call_arg_blob(call, value, &out->value);
+}
+
+/* One that may be too large has to be sent, or it would not be refused. */
+static bool fits_batch(const struct call *call) {
+    struct plain_set set;
+    uint64_t expires_ms;
+    return call->row->run == cmd_set && parse_set(call, &set) &&
+           expiry_time(call, &set.expiry, &expires_ms) &&
+           set.value->len <= (uint64_t)call_server(call)->config->max_object_bytes / 2;
+}
+
+static enum rd_err make_write_of_batch(const struct call *call, struct client_request *out) {
+    struct plain_set set;
+    uint64_t expires_ms = INT64_MAX; /* if it has gone beyond that since fits_batch */
+    (void)parse_set(call, &set);
+    (void)expiry_time(call, &set.expiry, &expires_ms);
+    return make_write(call, set.value, expires_ms, out);
 }
 
 enum call_progress cmd_set(struct call *call) {
+    static const struct write_batch_kind sets = {fits_batch, make_write_of_batch};
     struct client_request write;
+    struct plain_set set;
     uint64_t expires_ms = 0;
-    if (((unsigned)value_set_reads(call->argv, call->argc) | call->observation.reads_first) != 0) {
+    if (!parse_set(call, &set) || call->observation.reads_first) {
         return cmd_value_change(call);
     }
-    if (!parse_set(call, &expires_ms) || !make_write(call, &call->argv[2], expires_ms, &write)) {
+    if (set.expiry.at != 0 && !expiry_resolve(call, &set.expiry, &expires_ms)) {
         return CALL_DONE;
     }
-    driver_submit(call_server(call)->driver, &write);
-    blob_unref(write.value);
-    return CALL_WAITS;
-}
-
-enum call_progress cmd_setex(struct call *call) {
-    struct expiry_option expiry = {.at = 2, .seconds = call->row->name[0] != 'p', .relative = true};
-    struct client_request write;
-    uint64_t expires_ms = 0;
-    if (call->observation.reads_first) {
-        return cmd_value_change(call);
+    if (write_batch_begin(call, &sets)) {
+        return CALL_WAITS;
     }
-    if (!expiry_resolve(call, &expiry, &expires_ms) ||
-        !make_write(call, &call->argv[3], expires_ms, &write)) {
-        return CALL_DONE;
+    call->on_reply = set_reply;
+    enum rd_err err = make_write(call, set.value, expires_ms, &write);
+    err = err != RD_OK ? err : call_await(call, 0, &write);
+    if (err == RD_OK) {
+        driver_submit(call_server(call)->driver, &write);
     }
-    driver_submit(call_server(call)->driver, &write);
     blob_unref(write.value);
-    return CALL_WAITS;
+    return err == RD_OK ? CALL_WAITS : call_fail(call, err, NULL);
 }

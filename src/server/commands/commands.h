@@ -130,7 +130,6 @@ command_fn cmd_script_kill;
 command_fn cmd_script_load;
 command_fn cmd_select;
 command_fn cmd_set;
-command_fn cmd_setex;
 command_fn cmd_shutdown;
 command_fn cmd_slowlog_get;
 command_fn cmd_slowlog_help;

@@ -36,13 +36,14 @@ bool expiry_parse(const struct call *call, size_t *at, struct expiry_option *out
     return false;
 }
 
-bool expiry_resolve(struct call *call, const struct expiry_option *option, uint64_t *out_ms) {
+bool expiry_time(const struct call *call, const struct expiry_option *option, uint64_t *out_ms) {
     if (option->at == 0) {
         *out_ms = 0;
         return true;
     }
     int64_t time = 0;
-    if (!call_arg_i64(call, option->at, &time)) {
+    const struct resp_slice *arg = &call->argv[option->at];
+    if (text_i64((const char *)arg->data, arg->len, &time) != RD_OK) {
         return false;
     }
     int64_t now_ms = option->relative ? (int64_t)(call_time_ms(call)) : 0;
@@ -51,12 +52,19 @@ bool expiry_resolve(struct call *call, const struct expiry_option *option, uint6
         time = option->seconds ? time * 1000 : time;
         bad = time > INT64_MAX - now_ms;
     }
-    if (bad) {
-        call_errorf(call, "ERR invalid expire time in '%s' command", call->row->name);
-        return false;
+    if (!bad) {
+        *out_ms = (uint64_t)(time + now_ms);
     }
-    *out_ms = (uint64_t)(time + now_ms);
-    return true;
+    return !bad;
+}
+
+bool expiry_resolve(struct call *call, const struct expiry_option *option, uint64_t *out_ms) {
+    int64_t time = 0;
+    const bool right = expiry_time(call, option, out_ms);
+    if (!right && call_arg_i64(call, option->at, &time)) {
+        call_errorf(call, "ERR invalid expire time in '%s' command", call->row->name);
+    }
+    return right;
 }
 
 bool quorum_parse(struct call *call, size_t index, const char *what, uint32_t *out) {

@@ -22,7 +22,10 @@ uint64_t call_time_ms(const struct call *call);
  * false if it is none of them, has no time, or comes behind another of them (the same one again is taken, as in Redis). */
 bool expiry_parse(const struct call *call, size_t *at, struct expiry_option *out);
 
-/* Computes the absolute wall milliseconds, 0 without an option. On a wrong time writes Redis's error and returns false. */
+/* Computes the absolute wall milliseconds, 0 without an option. False: the time is wrong. */
+bool expiry_time(const struct call *call, const struct expiry_option *option, uint64_t *out_ms);
+
+/* The same, and writes Redis's error about a wrong time. */
 bool expiry_resolve(struct call *call, const struct expiry_option *option, uint64_t *out_ms);
 
 /* Reads argument `index` as a timeout in milliseconds, which has words of its own for what is

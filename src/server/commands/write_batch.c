@@ -26,6 +26,7 @@
 #define MOST_BYTES (64u << 10) /* of their arguments */
 
 struct write_batch {
+    const struct write_batch_kind *kind; /* static */
     size_t count;
     size_t ended;      /* so many have been answered, */
     size_t sent;       /* and so many behind those are under way */
@@ -46,14 +47,12 @@ static size_t next_size(const struct call *call, size_t count, uint64_t since_us
 
 /* ---- requests -------------------------------------------------------------------------------- */
 
-/* Sends the next `count` calls. Error: RD_ENOMEM, nothing was sent. */
-static enum rd_err send(struct call *last, size_t count) {
+static enum rd_err send_transaction(struct call *last, size_t count) {
     struct write_batch *batch = last->state;
     struct client_request request = {
         .op = CLIENT_RMW, .key = key_of(last).data, .key_len = key_of(last).len};
     struct transaction transaction = {0};
     enum rd_err err = RD_OK;
-    assert(count > 0 && batch->ended + count <= batch->count);
     for (size_t i = 0; i < count && err == RD_OK; i++) {
         const struct call *call = batch->calls[batch->ended + i];
         const enum level level = command_level(call->row, call->argv, call->argc);
@@ -62,9 +61,23 @@ static enum rd_err send(struct call *last, size_t count) {
     }
     err = err != RD_OK ? err : transaction_pack(&transaction, last->proto, &request.value);
     err = err != RD_OK ? err : keyspace_submit(last, 0, &request);
-    batch->sent = count;
     blob_unref(request.value);
     transaction_free(&transaction);
+    return err;
+}
+
+/* Sends the next `count` calls. Error: RD_ENOMEM, nothing was sent. */
+static enum rd_err send(struct call *last, size_t count) {
+    struct write_batch *batch = last->state;
+    struct client_request request = {0};
+    assert(count > 0 && batch->ended + count <= batch->count);
+    batch->sent = count;
+    if (batch->kind->overwrite == NULL) {
+        return send_transaction(last, count);
+    }
+    enum rd_err err = batch->kind->overwrite(batch->calls[batch->ended + count - 1], &request);
+    err = err != RD_OK ? err : call_submit(last, 0, &request);
+    blob_unref(request.value);
     return err;
 }
 
@@ -76,6 +89,8 @@ static void answer(struct write_batch *batch, enum rd_err err, const char *text,
         struct resp_slice own;
         if (err != RD_OK) {
             call_fail(call, err, text);
+        } else if (batch->kind->overwrite != NULL) {
+            call_ok(call);
         } else if (exec_reply_next(replies, &at, &own)) {
             resp_write_raw(call_reply(call), own.data, own.len);
         } else {
@@ -120,7 +135,7 @@ static bool goes_with(const struct call *first, const struct call *other) {
            resp_slice_equal(key_of(other), key_of(first));
 }
 
-static void collect(struct call *first, write_batch_fits_fn *fits, struct write_batch *batch) {
+static void collect(struct call *first, struct write_batch *batch) {
     uint64_t bytes = 0;
     const size_t size =
         first->batch_size != 0 ? first->batch_size : next_size(first, 1, first->begun_us);
@@ -129,7 +144,7 @@ static void collect(struct call *first, write_batch_fits_fn *fits, struct write_
     for (struct call *call = first; call != NULL && batch->count < size;
          call = call_follower(call)) {
         bytes += value_args_bytes(call->argv, call->argc);
-        if (bytes > MOST_BYTES || !fits(call) || !goes_with(first, call)) {
+        if (bytes > MOST_BYTES || !batch->kind->fits(call) || !goes_with(first, call)) {
             return;
         }
         batch->calls[batch->count++] = call;
@@ -149,7 +164,7 @@ static bool send_all(struct write_batch *batch) {
     return true;
 }
 
-bool write_batch_begin(struct call *first, write_batch_fits_fn *fits) {
+bool write_batch_begin(struct call *first, const struct write_batch_kind *kind) {
     /* Client-side caching needs to know which call has changed a key. */
     if (first->kept == NULL || call_follower(first) == NULL ||
         (first->client != NULL && first->client->tracker != NULL)) {
@@ -159,7 +174,8 @@ bool write_batch_begin(struct call *first, write_batch_fits_fn *fits) {
     if (batch == NULL) {
         return false;
     }
-    collect(first, fits, batch);
+    batch->kind = kind;
+    collect(first, batch);
     if (batch->count < 2 || !send_all(batch)) {
         free(batch);
         return false;
