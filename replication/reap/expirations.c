@@ -169,12 +169,13 @@ static void look_at_fields(struct expirations *expirations, const struct row_nam
         postpone(expirations, row, times.next_ms);
 }
 
-/* A row that is due. An expiry at `since_ms` or before is not reported. `known_whole`: as for
- * object_decode_blob. */
+/* A row that is due. An expiry at `since_ms` or before is not reported. `known_whole`: it has just
+ * been made, and not read from the store. */
 static void look_at_row(struct expirations *expirations, const struct row_name *row,
                         struct blob *value, bool known_whole, uint64_t since_ms) {
     struct object object;
-    if (object_decode_blob(value, known_whole, &object) != RD_OK)
+    if ((known_whole ? object_decode_blob(value, true, &object)
+                     : object_decode_stored(value, &object)) != RD_OK)
         return;
     uint64_t at_ms = end_ms(&object);
     if (at_ms > passed_ms(expirations))

@@ -143,7 +143,7 @@ static bool take_row(struct reap *reap, const struct scanned_row *row) {
     spend_row(reap, row);
     bool early = RD_PLANTED(reap->core, EARLY_REAP);
     if (!(drives(reap, partition) || early) || row->value == NULL ||
-        object_decode(row->value->bytes, row->value->len, &object) != RD_OK)
+        object_decode_stored(row->value, &object) != RD_OK)
         return true; /* not ours, or damaged: others see to that */
     /* A deletion's stamp may be from the future; the row knows since when it is here. */
     uint64_t gone_ms = object.count == 0 ? row->due_ms : shrink_gone_ms(&object);

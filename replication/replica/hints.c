@@ -257,7 +257,7 @@ static bool take_row(struct hints *hints, const struct scanned_row *row) {
     uint64_t bytes = row->value == NULL ? 0 : row->value->len;
     enum rd_err err = RD_ECORRUPT;
     if (row->value != NULL)
-        err = hint_decode(row->value->bytes, row->value->len, &owed, &object);
+        err = hint_decode_blob(row->value, &owed, &object);
     if (err == RD_ENOMEM)
         return false;
     bool done = true;

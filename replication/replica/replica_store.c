@@ -86,7 +86,7 @@ void replica_got(struct replica *replica, uint64_t token, enum rd_err err, struc
         err = RD_ENOTFOUND;
     if (err == RD_OK) {
         err = entry->hint != NULL ? replica_hint_loaded(entry, value)
-                                  : object_decode_blob(value, false, &entry->held);
+                                  : object_decode_stored(value, &entry->held);
         if (err == RD_EPROTO || err == RD_ETOOBIG)
             err = RD_ECORRUPT;
     }

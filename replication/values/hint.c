@@ -236,13 +236,14 @@ enum rd_err hint_decode_blob(struct blob *row, struct hint_owed *owed, struct ob
     struct hint_owed read = {0};
     struct blob *inner = NULL;
     size_t at;
-    if (!blob_has_room(row))
-        return hint_decode(row->bytes, row->len, owed, object);
+    const bool is_believed = blob_has_room(row);
     enum rd_err err = decode_owed(row->bytes, row->len, &read, &at);
     if (err == RD_OK)
-        err = blob_part(row, at, row->len - at, &inner);
+        err = is_believed ? blob_part(row, at, row->len - at, &inner)
+                          : blob_new(row->bytes + at, row->len - at, &inner);
     if (err == RD_OK)
-        err = object_decode_blob(inner, true, object);
+        err = is_believed ? object_decode_blob(inner, true, object)
+                          : object_decode_stored(inner, object);
     if (err == RD_OK)
         *owed = read;
     blob_unref(inner);

@@ -57,7 +57,7 @@ enum rd_err hint_decode(const void *bytes, size_t len, struct hint_owed *owed,
 
 /* The same, of a row from the store. One that has room (blob_has_room) is believed, and not copied:
  * hint_encode_blob has made it, or a start from the journal's patches. What a store reads from its
- * table has none. */
+ * table has none, and is checked as by object_decode_stored. */
 enum rd_err hint_decode_blob(struct blob *row, struct hint_owed *owed, struct object *object);
 
 /* The encoding of the object in a row, borrowed and not checked. Errors: RD_EPROTO, RD_ETOOBIG. */

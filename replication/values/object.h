@@ -291,6 +291,10 @@ enum rd_err object_decode_whole(const void *bytes, size_t len, struct object *ou
 /* As object_decode, or, if the bytes are `known_whole`, object_decode_whole; but large values are parts of `row`, which lives as long. */
 enum rd_err object_decode_blob(struct blob *row, bool known_whole, struct object *out);
 
+/* The same for a row of this node's store. Its checksum is verified, but the elements of a
+ * collection are not: they were, before it was stored. */
+enum rd_err object_decode_stored(struct blob *row, struct object *out);
+
 /* Decodes what a write needs that replaces all siblings: `*out` (overwritten) has the vector and the deletion stamp, but no
  * siblings; `*siblings` is how many there are, `*stamp` object_newest_stamp of the whole. For bytes that are known to be whole, and no husks.
  * Errors: RD_EPROTO (also if there are husks, or something of a collection), RD_ETOOBIG, RD_ENOMEM. */

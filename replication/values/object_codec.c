@@ -587,6 +587,10 @@ enum rd_err object_decode_blob(struct blob *row, bool known_whole, struct object
                                            : decode(row->bytes, row->len, false, row, out);
 }
 
+enum rd_err object_decode_stored(struct blob *row, struct object *out) {
+    return is_whole(row->bytes, row->len) ? object_decode_blob(row, true, out) : RD_ECORRUPT;
+}
+
 enum rd_err object_decode_past(const void *bytes, size_t len, struct object *out,
                                uint32_t *siblings, uint64_t *stamp) {
     const uint8_t *from = bytes;
