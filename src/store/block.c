@@ -1,6 +1,7 @@
 /* A block of rows; see block.h. */
 #include "store/block.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "replication/values/bytes.h"
@@ -93,13 +94,15 @@ static enum rd_err read_rest(struct block_reader *reader, unsigned flags, struct
         at += 8;
     }
     size_t left = (size_t)(reader->end - at);
-    if (key->key_len > left || key->sub_len > left - key->key_len ||
-        out->value_len > left - key->key_len - key->sub_len) {
+    if (key->key_len > left || key->sub_len > left - key->key_len) {
         return RD_ECORRUPT;
     }
     key->key = at;
     key->sub = key->sub_len == 0 ? NULL : at + key->key_len;
     out->value = at + key->key_len + key->sub_len;
+    if (out->value_len > (size_t)(reader->end - out->value)) {
+        return RD_ECORRUPT; /* block_sole_row needs no more than has been filled in */
+    }
     reader->at = out->value + out->value_len;
     return RD_OK;
 }
@@ -122,6 +125,17 @@ enum rd_err block_next(struct block_reader *reader, struct block_row *out) {
     };
     reader->at = at + HEAD_BYTES;
     return read_rest(reader, at[0], out);
+}
+
+bool block_sole_row(struct block_reader start, size_t bytes, struct block_row *out) {
+    const uint8_t *first = start.at;
+    assert((size_t)(start.end - first) <= bytes);
+    out->value = NULL;
+    (void)block_next(&start, out);
+    const bool is_sole = out->value != NULL && !out->erased &&
+                         out->value_len == bytes - (size_t)(out->value - first);
+    out->value = NULL;
+    return is_sole;
 }
 
 /* Goes past rows in front of `place`, as long as that takes no more than a look at their head; most rows of a block are only in the way. */

@@ -53,6 +53,10 @@ void block_row_write(const struct block_row *row, uint8_t *to);
 /* The next row. RD_ENOTFOUND: there are no more; RD_ECORRUPT: what is there is no row, and nothing behind it can be read. */
 enum rd_err block_next(struct block_reader *reader, struct block_row *out);
 
+/* True if a block of `bytes` has just one row, with a value, and its address lies in `start`, the
+ * beginning of the block. Then `*out` is that row, but its value is NULL. */
+bool block_sole_row(struct block_reader start, size_t bytes, struct block_row *out);
+
 /* True if block_next would read all that is left without an error. */
 bool block_is_whole(struct block_reader reader);
 

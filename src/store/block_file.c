@@ -13,6 +13,7 @@
 
 #include "base/hash.h"
 #include "store/disk.h"
+#include "store/row.h"
 
 #define OUT_BYTES ((size_t)1 << 20)
 #define PART_BYTES ((size_t)256 << 10) /* of a long block, written at a stretch */
@@ -107,6 +108,9 @@ enum rd_err block_read(int fd, const struct block_ref *ref, enum store_space spa
     const off_t at = (off_t)block_start(ref);
     const size_t len = block_stored(ref), expanded = block_is_compressed(ref) ? ref->bytes : 0;
     bool refused = false;
+    if (!wait && block_is_huge(ref)) {
+        return RD_EINCOMPLETE;
+    }
     enum rd_err err = block_room_for(room, expanded + len);
     if (err != RD_OK) {
         return err;
@@ -116,6 +120,18 @@ enum rd_err block_read(int fd, const struct block_ref *ref, enum store_space spa
         err = refused ? RD_EINCOMPLETE : read_all(fd, stored, len, at);
     }
     return err == RD_OK ? open_into(ref, space, stored, room->bytes, out) : err;
+}
+
+bool block_read_address(int fd, const struct block_ref *ref, enum store_space space,
+                        struct block_room *room, struct block_row *out) {
+    assert(block_is_huge(ref));
+    if (block_is_compressed(ref) || block_room_for(room, BLOCK_BYTES) != RD_OK ||
+        read_all(fd, room->bytes, BLOCK_BYTES, (off_t)block_start(ref)) != RD_OK) {
+        return false;
+    }
+    const struct block_reader start = {space, room->bytes, room->bytes + BLOCK_BYTES};
+    return block_sole_row(start, ref->bytes, out) && out->place == ref->first &&
+           row_place(&out->at) == ref->first;
 }
 
 void block_window_free(struct block_window *window) {

@@ -35,6 +35,11 @@ struct block_room {
 /* So much of it is worth keeping for the next block. */
 #define BLOCK_ROOM_KEPT ((size_t)1 << 20)
 
+/* True of a block that takes milliseconds to read even from the system's cache. */
+static inline bool block_is_huge(const struct block_ref *ref) {
+    return ref->bytes > BLOCK_ROOM_KEPT;
+}
+
 /* Frees what it has; it is empty then. */
 void block_room_free(struct block_room *room);
 
@@ -51,9 +56,16 @@ enum rd_err block_open(const struct block_ref *ref, enum store_space space, cons
                        struct block_room *room, struct block_reader *out);
 
 /* Reads a block of `space` from the file `fd` into `room`; `*out` reads it as long as the room is left alone. Without `wait` also RD_EINCOMPLETE: the disk would
- * have to bring it. Errors: RD_ECORRUPT (its checksum is wrong), RD_EIO, RD_ENOMEM. */
+ * have to bring it, or it is huge. Errors: RD_ECORRUPT (its checksum is wrong), RD_EIO,
+ * RD_ENOMEM. */
 enum rd_err block_read(int fd, const struct block_ref *ref, enum store_space space, bool wait,
                        struct block_room *room, struct block_reader *out);
+
+/* Reads only the beginning of a huge block, and fills `*out` as block_sole_row does. No checksum
+ * covers that, but the address has been checked against the block's place. False: the block has to
+ * be read whole. */
+bool block_read_address(int fd, const struct block_ref *ref, enum store_space space,
+                        struct block_room *room, struct block_row *out);
 
 /* A stretch of the file that was read in one go; a zeroed one is empty. */
 struct block_window {

@@ -131,6 +131,8 @@ static inline const struct mem_row *engine_find(struct store_blocks *engine,
 enum rd_err engine_get(struct store *store, const struct store_key *at, bool wait,
                        struct blob **out);
 enum rd_err engine_fetch(struct store *store, const struct store_key *at, uint64_t token);
+enum rd_err engine_fetch_huge(struct store *store, const struct store_key *at,
+                              struct scan_order *order);
 void engine_collect(struct store *store);
 bool engine_peek(struct store *store, const struct store_key *at, const struct blob **out,
                  uint64_t *digest);

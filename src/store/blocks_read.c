@@ -80,8 +80,15 @@ enum rd_err engine_fetch(struct store *store, const struct store_key *at, uint64
     uint64_t place = row_place(at);
     struct block_sources where;
     table_where(&engine->reader, at->space, place, &where);
-    return where.count == 0 ? RD_ENOTFOUND
-                            : late_ask(engine->late, at, place, &where, token, engine->settled);
+    const struct late_asker asker = {.token = token, .since = engine->settled};
+    return where.count == 0 ? RD_ENOTFOUND : late_ask(engine->late, at, place, &where, asker);
+}
+
+enum rd_err engine_fetch_huge(struct store *store, const struct store_key *at,
+                              struct scan_order *order) {
+    const struct block_sources where = {.count = 1, .refs = {order->huge.block}};
+    return late_ask(((struct store_blocks *)store)->late, at, order->huge.block.first, &where,
+                    (struct late_asker){.scan = order});
 }
 
 /* Once more, since what was read may be of yesterday. RD_EINCOMPLETE: the disk has to bring that, too. */
@@ -89,7 +96,7 @@ static enum rd_err read_again(struct store_blocks *engine, const struct late_row
                               struct blob **out) {
     struct store *store = &engine->store;
     enum rd_err err = engine_get(store, &row->at, false, out);
-    if (err == RD_EINCOMPLETE && engine_fetch(store, &row->at, row->token) != RD_OK) {
+    if (err == RD_EINCOMPLETE && engine_fetch(store, &row->at, row->asker.token) != RD_OK) {
         err = engine_get(store, &row->at, true, out);
     }
     return err;
@@ -99,7 +106,7 @@ static enum rd_err read_again(struct store_blocks *engine, const struct late_row
  * had been in the table already. The same is true of what the disk could not read, which may have taken it half a minute: the loop does not try that itself. */
 static enum rd_err take_late(struct store_blocks *engine, const struct late_row *row,
                              struct blob **out) {
-    if (row->since != engine->settled || engine_find(engine, &row->at, row->place) != NULL ||
+    if (row->asker.since != engine->settled || engine_find(engine, &row->at, row->place) != NULL ||
         cache_has(&engine->cache, &row->at, row->place)) {
         return read_again(engine, row, out);
     }
@@ -121,9 +128,11 @@ void engine_collect(struct store *store) {
     while (bytes < LATE_MOST_BYTES && (row = late_take(engine->late)) != NULL) {
         struct blob *value = NULL;
         bytes += row->found.value == NULL ? 0 : row->found.value->len;
-        enum rd_err err = take_late(engine, row, &value);
-        if (err != RD_EINCOMPLETE) {
-            store_got(store, row->token, err, value);
+        enum rd_err err;
+        if (row->asker.scan != NULL) {
+            store_scan_got(store, row->asker.scan, row->err == RD_OK ? &row->found : NULL);
+        } else if ((err = take_late(engine, row, &value)) != RD_EINCOMPLETE) {
+            store_got(store, row->asker.token, err, value);
         }
         late_row_free(row);
     }

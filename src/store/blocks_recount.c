@@ -24,7 +24,7 @@ static enum rd_err add_table(struct recount *recount, uint16_t slot) {
     struct table_scan scan;
     struct block_row row;
     uint16_t last;
-    enum rd_err err = table_scan_begin(&recount->engine->reader, &range, NULL, &scan);
+    enum rd_err err = table_scan_begin(&recount->engine->reader, &range, NULL, false, &scan);
     while (err == RD_OK || err == RD_ECORRUPT) {
         err = table_scan_next(&scan, &row, &last);
         if (err == RD_OK && engine_find(recount->engine, &row.at, row.place) == NULL) {

@@ -153,6 +153,33 @@ static enum rd_err peek_table(struct scan *scan) {
     return scan->done ? RD_OK : err;
 }
 
+/* The value of the row at hand, in a huge block. RD_EINCOMPLETE: a thread has to read it. */
+static enum rd_err take_huge(struct scan *scan, const struct block_ref *block,
+                             struct row_value *out) {
+    struct huge_row *huge = scan->page->huge;
+    if (huge->read.value != NULL && huge->block.checksum == block->checksum) {
+        *out = huge->read;
+        huge->read.value = NULL;
+        return RD_OK;
+    }
+    huge->block = *block;
+    return RD_EINCOMPLETE;
+}
+
+/* Of a due row. Errors as table_get. */
+static enum rd_err look_up(struct scan *scan, struct row_value *out) {
+    struct table *table = &scan->engine->reader;
+    struct block_sources where;
+    struct block_row sole;
+    table_where(table, STORE_OBJECTS, scan->place, &where);
+    if (scan->page->huge != NULL && where.count > 0 && block_is_huge(&where.refs[0]) &&
+        block_read_address(table->fd, &where.refs[0], STORE_OBJECTS, &table->got, &sole) &&
+        row_same(&sole.at, &scan->row.at)) {
+        return take_huge(scan, &where.refs[0], out);
+    }
+    return table_get(table, &scan->row.at, scan->place, true, out);
+}
+
 /* Adds the row at hand. Of a due one the rest is looked up; if it is not due then, the catalogue has kept what a damaged block once said. */
 static enum rd_err add_table(struct scan *scan) {
     const struct store_key *at = &scan->row.at;
@@ -162,9 +189,11 @@ static enum rd_err add_table(struct scan *scan) {
     struct row_value value = {.due_ms = scan->row.due_ms, .live = scan->row.live};
     enum rd_err err;
     if (scan->due == NULL) {
-        err = blob_new(scan->row.value, scan->row.value_len, &value.value);
+        err = scan->row.value == NULL
+                  ? take_huge(scan, scan->engine->reader.scanned.sole, &value)
+                  : blob_new(scan->row.value, scan->row.value_len, &value.value);
     } else {
-        err = table_get(&scan->engine->reader, at, scan->place, true, &value);
+        err = look_up(scan, &value);
         if (err == RD_ENOTFOUND || err == RD_ECROWDED ||
             (err == RD_OK && value.due_ms != scan->row.due_ms)) {
             blob_unref(value.value);
@@ -195,9 +224,21 @@ static bool page_full(const struct scan *scan) {
            (scan->page->count >= scan->max_rows || scan->page->bytes >= scan->max_bytes);
 }
 
+/* The page ends before the row at hand, unless it begins with it: see `scan` of store_ops. */
+static enum rd_err stop_at_huge(struct scan *scan) {
+    if (scan->page->count > 0) {
+        return RD_OK;
+    }
+    enum rd_err err = page_add_place(scan->page, &scan->row.at, 0, RD_OK);
+    return err == RD_OK ? RD_EINCOMPLETE : err;
+}
+
 /* What the disk does not give ends the scan early: the rows before it are delivered, and the next scan, which begins with it, fails. If that goes on it helps
  * to start again: then what is lost is left out. */
 static enum rd_err scan_finish(struct scan *scan, enum rd_err err) {
+    if (err == RD_EINCOMPLETE) {
+        err = stop_at_huge(scan);
+    }
     sqlite3_reset(scan->due);
     for (unsigned slot = scan->lost_first;
          scan->lost_any && scan->range->space == STORE_OBJECTS && slot <= scan->lost_last; slot++) {
@@ -276,7 +317,8 @@ enum rd_err engine_scan(struct store *store, const struct store_range *range,
         .max_rows = max_rows,
         .max_bytes = max_bytes,
     };
-    enum rd_err err = table_scan_begin(&engine->reader, range, behind, &scan.table);
+    enum rd_err err =
+        table_scan_begin(&engine->reader, range, behind, page->huge != NULL, &scan.table);
     scan.table.shows_erased = true;
     walk_begin(&scan, &engine_active(engine)->mem, behind);
     if (engine->frozen) {

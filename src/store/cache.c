@@ -268,7 +268,14 @@ void cache_add(struct cache *cache, const struct store_key *at, uint64_t place,
         return;
     }
     uint64_t bytes = piece_bytes(words_for(row->value->len), at->key_len + at->sub_len);
-    if (cache->bytes + bytes > cache->limit_bytes && !is_back(cache, place)) {
+    const bool is_long = row->value->len >= SHARED_ANY_BYTES;
+    /* A replica takes the change of a collection only if it has the rest in memory. */
+    const bool is_needed = is_long && row->value->bytes[0] == BUNDLE_FORMAT;
+    if (cache->bytes + bytes > cache->limit_bytes && !is_needed && !is_back(cache, place)) {
+        return;
+    }
+    if (is_long) {
+        cache_share(cache, at, place, row);
         return;
     }
     struct cache_entry *entry = make_entry(at, place, row->value->len);

@@ -58,7 +58,8 @@ void cache_fetch_row(const struct cache *cache, uint64_t place);
 /* As memtable_fetched. */
 bool cache_fetched(const struct cache *cache, uint64_t place);
 
-/* Offers a row that is not there; if it is taken in, the cache keeps a copy of its value. Without memory nothing happens. */
+/* Offers a row that is not there; if it is taken in, the cache keeps a copy of its value, or a
+ * reference to a long one. Without memory nothing happens. */
 void cache_add(struct cache *cache, const struct store_key *at, uint64_t place,
                const struct row_value *row);
 

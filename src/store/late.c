@@ -173,12 +173,11 @@ void late_free(struct late **late) {
 }
 
 static struct late_row *row_new(const struct store_key *at, uint64_t place,
-                                const struct block_sources *where, uint64_t token, uint64_t since) {
+                                const struct block_sources *where, struct late_asker asker) {
     struct late_row *row = malloc(sizeof *row + at->key_len + at->sub_len);
     if (row != NULL) {
         uint8_t *bytes = (uint8_t *)(row + 1);
-        *row = (struct late_row){
-            .token = token, .place = place, .since = since, .at = *at, .where = *where};
+        *row = (struct late_row){.asker = asker, .place = place, .at = *at, .where = *where};
         row->at.key = bytes;
         row->at.sub = bytes + at->key_len;
         if (at->key_len > 0) {
@@ -192,8 +191,8 @@ static struct late_row *row_new(const struct store_key *at, uint64_t place,
 }
 
 enum rd_err late_ask(struct late *late, const struct store_key *at, uint64_t place,
-                     const struct block_sources *where, uint64_t token, uint64_t since) {
-    struct late_row *row = row_new(at, place, where, token, since);
+                     const struct block_sources *where, struct late_asker asker) {
+    struct late_row *row = row_new(at, place, where, asker);
     if (row == NULL) {
         return RD_ENOMEM;
     }

@@ -16,12 +16,17 @@
 
 #define LATE_MOST_BYTES ((size_t)32 << 20)
 
+/* What the asker gets back with a row. */
+struct late_asker {
+    uint64_t token, since;
+    struct scan_order *scan; /* borrowed; NULL: it is for a get */
+};
+
 /* One row that was asked for. */
 struct late_row {
     struct late_row *next;
-    uint64_t token;
+    struct late_asker asker;
     uint64_t place;
-    uint64_t since;      /* the asker's */
     struct store_key at; /* with bytes of its own, behind this struct */
     struct block_sources where;
     enum rd_err err;        /* as table_get */
@@ -39,7 +44,7 @@ void late_free(struct late **late);
 /* Asks for the row at `at`, whose row_place is `place`, in the blocks `where`, at least one;
  * copies the address. Error: RD_ENOMEM. */
 enum rd_err late_ask(struct late *late, const struct store_key *at, uint64_t place,
-                     const struct block_sources *where, uint64_t token, uint64_t since);
+                     const struct block_sources *where, struct late_asker asker);
 
 /* The next row that has come, to be freed with late_row_free, or NULL. */
 struct late_row *late_take(struct late *late);

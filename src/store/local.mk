@@ -69,6 +69,8 @@ src_store_libstore_a_SOURCES = \
 	src/store/sqlite_shown.c src/store/sqlite_shown.h \
 	src/store/sqlite_survey.c src/store/sqlite_survey.h \
 	src/store/sqlite_synced.c src/store/sqlite_synced.h \
+	src/store/store_queue.c \
+	src/store/store_scans.c \
 	src/store/store_sqlite.c src/store/store_sqlite.h \
 	src/store/store.c src/store/store.h \
 	src/store/store_engine.h \

@@ -7,7 +7,15 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "store/block_map.h"
+#include "store/row.h"
 #include "store/types.h"
+
+/* A row that would hold up the loop, and that a thread reads for a scan which begins with it. */
+struct huge_row {
+    struct block_ref block; /* that has it; zeroed: the scan has met none */
+    struct row_value read;  /* its value is a reference; NULL: it has not been read */
+};
 
 /* A zeroed page is an empty one. */
 struct page {
@@ -15,8 +23,9 @@ struct page {
     size_t count;
     size_t cap;
     struct buf keys;
-    size_t bytes; /* of keys and values so far */
-    bool end;     /* the range is exhausted */
+    size_t bytes;          /* of keys and values so far */
+    bool end;              /* the range is exhausted */
+    struct huge_row *huge; /* borrowed while it is filled; NULL: all rows are read at once */
 };
 
 /* Appends a row: copies key and sub, takes over the reference `row->value` (on error too). Error: RD_ENOMEM. */

@@ -137,6 +137,17 @@ static enum rd_err read_alone(const struct run_scan *scan, struct run_cursor *cu
     return err;
 }
 
+/* False: the block has to be read whole. */
+static bool enter_by_address(struct run_scan *scan, unsigned i, const struct block_ref *ref) {
+    struct run_cursor *cursor = &scan->cursors[i];
+    assert(!scan->reads_ahead && scan->places[i] == ref->first);
+    cursor->held = (struct block_ref){0};
+    cursor->block = (struct block_reader){.space = scan->space};
+    cursor->is_read =
+        block_read_address(scan->fd, ref, scan->space, &cursor->window.room, &cursor->row);
+    return cursor->is_read;
+}
+
 /* Reads the block that cursor `i` stands before. Afterwards it may stand before the next one. */
 static enum rd_err enter_block(struct run_scan *scan, unsigned i) {
     struct run_cursor *cursor = &scan->cursors[i];
@@ -145,8 +156,11 @@ static enum rd_err enter_block(struct run_scan *scan, unsigned i) {
         lose_block(scan, i);
         return RD_OK;
     }
+    if (scan->leaves_huge && block_is_huge(ref) && enter_by_address(scan, i, ref)) {
+        return RD_OK;
+    }
     enum rd_err err = (scan->reads_ahead ? read_ahead : read_alone)(scan, cursor, ref);
-    scan->has_much |= ref->bytes > BLOCK_ROOM_KEPT;
+    scan->has_much |= block_is_huge(ref);
     if (err == RD_OK && !block_is_whole(cursor->block)) {
         err = RD_ECORRUPT;
     }
@@ -273,8 +287,9 @@ static void take_row(struct run_scan *scan, unsigned from, struct block_row *out
     const struct run_cursor *cursor = &scan->cursors[from];
     const struct block_ref *ref = block_map_at(cursor->map, cursor->at);
     *out = cursor->row;
-    scan->sole =
-        block_stored(ref) > BLOCK_ALONE_BYTES && ref->bytes == block_row_bytes(out) ? ref : NULL;
+    const bool is_sole = block_stored(ref) > BLOCK_ALONE_BYTES &&
+                         (out->value == NULL || ref->bytes == block_row_bytes(out));
+    scan->sole = is_sole ? ref : NULL;
     step(scan, from);
     for (unsigned i = from + 1; i < scan->count; i++) {
         if (scan->places[i] == out->place && row_same(&scan->cursors[i].row.at, &out->at)) {

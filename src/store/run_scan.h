@@ -22,10 +22,11 @@ struct run_cursor {
     struct block_ref held; /* the block in the window, unless the scan reads ahead */
 };
 
-/* Zeroed before its first use, but for the first two. */
+/* Zeroed before its first use, but for the first three. */
 struct run_scan {
     int fd;           /* of the blocks; borrowed */
     bool reads_ahead; /* for those who read whole runs */
+    bool leaves_huge; /* the row of a huge block may be shown with NULL for its value: see `sole` */
     enum store_space space;
     uint64_t first_place, last_place;
     unsigned count;

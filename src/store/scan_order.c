@@ -21,3 +21,11 @@ struct scan_order *scan_order_copy(const struct scan_order *from) {
     copy->behind.at.sub = keep(to + at->key_len, at->sub, at->sub_len);
     return copy;
 }
+
+void scan_orders_free(struct scan_order *first) {
+    for (struct scan_order *next; first != NULL; first = next) {
+        next = first->next;
+        blob_unref(first->huge.read.value);
+        free(first);
+    }
+}

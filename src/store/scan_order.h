@@ -1,4 +1,4 @@
-/* Scans that wait until a commit has ended, which they are to see; the oldest comes first. */
+/* Scans that wait: until a commit has ended, which they are to see, or for a huge row. */
 #ifndef RD_STORE_SCAN_ORDER_H
 #define RD_STORE_SCAN_ORDER_H
 
@@ -6,6 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "store/page.h"
 #include "store/row.h"
 #include "store/types.h"
 
@@ -18,9 +19,13 @@ struct scan_order {
     struct store_range range;
     bool from_start;
     struct store_due behind; /* else behind this; of a scan by address only `at` counts */
+    struct huge_row huge;
 };
 
-/* A copy with an address of its own, to be freed with free(). NULL: out of memory. */
+/* A copy with an address of its own, of one that has no huge row's value. NULL: out of memory. */
 struct scan_order *scan_order_copy(const struct scan_order *from);
+
+/* Frees a copy, and those behind it. */
+void scan_orders_free(struct scan_order *first);
 
 #endif

@@ -4,6 +4,7 @@
  *
  * 1. Every submission gets exactly one completion, delivered by store_poll in the order of submission; but rows that a disk has to bring
  *    come when they are there, and reads of single rows before a commit that a disk has still to take, and before scans that wait for that.
+ *    A scan that begins with a huge row is carried out when a thread has read that.
  * 2. live[], stats.live_keys and leaves change only with a commit that succeeded (or when an engine counts anew), live[] never below
  *    0: they rest on what the puts say of the rows before, except in slots where a damaged or lost row may belie it. --check-store compares.
  */
@@ -14,15 +15,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <utlist.h>
-
 #include "base/prefetch.h"
 #include "store/store_engine.h"
 
 #define STORE_MAGIC 0x53544f52u
 
 static void finish_commit(struct store *store, bool wait);
-static void scan_all(struct store *store);
 
 static struct store *checked(struct store *store) {
     assert(store != NULL && store->magic == STORE_MAGIC);
@@ -49,49 +47,6 @@ enum rd_err store_init(struct store *store, const struct store_ops *ops) {
 }
 
 /* ---- the queue ------------------------------------------------------------------------------------- */
-
-static struct completion *ring_at(const struct store *store, size_t i) {
-    return &store->ring[(store->ring_head + i) & (store->ring_cap - 1)];
-}
-
-const struct completion *store_waiting(const struct store *store, size_t i) {
-    assert(i < store->ring_count);
-    return ring_at(store, i);
-}
-
-void store_advance(struct store *store, size_t i, size_t to) {
-    struct completion done = *store_waiting(store, i);
-    for (; i > to; i--) {
-        *ring_at(store, i) = *ring_at(store, i - 1);
-    }
-    *ring_at(store, to) = done;
-}
-
-static void ring_grow(struct store *store) {
-    size_t cap = store->ring_cap * 2;
-    struct completion *ring = malloc(cap * sizeof *ring);
-    if (ring == NULL) {
-        fprintf(stderr, "store: out of memory with %zu answers waiting\n", store->ring_count);
-        abort();
-    }
-    for (size_t i = 0; i < store->ring_count; i++) {
-        ring[i] = *ring_at(store, i);
-    }
-    free(store->ring);
-    store->ring = ring;
-    store->ring_cap = cap;
-    store->ring_head = 0;
-}
-
-static void complete(struct store *store, struct completion done) {
-    if (store->ring_count == store->ring_cap) {
-        ring_grow(store);
-    }
-    *ring_at(store, store->ring_count++) = done;
-    if (store->hold) {
-        store->held++;
-    }
-}
 
 static void completion_release(struct completion *done) {
     if (done->kind == COMPLETION_GET) {
@@ -139,7 +94,7 @@ deliver_ready(struct store *store, const struct store_handler *handler, void *ar
     size_t ready = store->ring_count - store->held;
     size_t count = ready < max ? ready : max;
     for (size_t i = 0; i < count; i++) {
-        struct completion done = *ring_at(store, 0);
+        struct completion done = *store_ring_at(store, 0);
         store->ring_head = (store->ring_head + 1) & (store->ring_cap - 1);
         store->ring_count--;
         deliver(&done, handler, arg);
@@ -175,14 +130,12 @@ bool store_commits_cheaply(const struct store *store) {
 void store_forget(struct store *store) {
     assert(!store->polling);
     for (size_t i = 0; i < store->ring_count; i++) {
-        completion_release(ring_at(store, i));
+        completion_release(store_ring_at(store, i));
     }
     store->ring_head = store->ring_count = store->held = 0;
-    while (store->scans != NULL) {
-        struct scan_order *order = store->scans;
-        LL_DELETE(store->scans, order);
-        free(order);
-    }
+    scan_orders_free(store->scans);
+    scan_orders_free(store->huge_scans);
+    store->scans = store->huge_scans = NULL;
     store->scans_waiting = 0;
     batch_clear(&store->batch);
     batch_clear(&store->under_way);
@@ -453,15 +406,15 @@ void store_get(struct store *store, const struct store_key *at, uint64_t token) 
         }
         done.err = get_now(store, at, true, &done.value);
     }
-    complete(store, done);
+    store_complete(store, done);
 }
 
 void store_got(struct store *store, uint64_t token, enum rd_err err, struct blob *value) {
     assert(store->awaited > 0);
     store->awaited--;
     store->stats.corrupt_rows += err == RD_ECORRUPT;
-    complete(store, (struct completion){
-                        .kind = COMPLETION_GET, .token = token, .err = err, .value = value});
+    store_complete(store, (struct completion){
+                              .kind = COMPLETION_GET, .token = token, .err = err, .value = value});
 }
 
 bool store_peek(struct store *store, const struct store_key *at, const struct blob **out,
@@ -507,7 +460,7 @@ static void conclude(struct store *store, uint64_t token, enum rd_err err) {
     }
     store->stats.writable = err == RD_OK;
     batch_clear(&store->under_way);
-    complete(store, done);
+    store_complete(store, done);
 }
 
 /* Meanwhile a read may have found damage: then what the puts say of the rows before is in doubt again. */
@@ -522,7 +475,7 @@ static void finish_commit(struct store *store, bool wait) {
     if (err != RD_EINCOMPLETE) {
         store->committing = false;
         conclude(store, store->commit_token, err);
-        scan_all(store);
+        store_resume_scans(store);
     }
 }
 
@@ -555,22 +508,6 @@ void store_commit(struct store *store, uint64_t token) {
     conclude(store, token, err);
 }
 
-/* Queues what a scan found; a page that failed is dropped. */
-static void complete_scan(struct store *store, uint64_t token, enum rd_err err, struct page *page) {
-    struct completion done = {.kind = COMPLETION_SCAN, .token = token, .err = err};
-    if (err == RD_OK) {
-        page_seal(page);
-        for (size_t i = 0; i < page->count; i++) {
-            store->stats.corrupt_rows += page->rows[i].err == RD_ECORRUPT;
-        }
-        done.page = page;
-    } else if (page != NULL) {
-        page_free(page);
-        free(page);
-    }
-    complete(store, done);
-}
-
 static struct store_key cursor_key(enum store_space space, const struct store_cursor *cursor) {
     struct store_key key = {.space = space,
                             .slot = cursor->slot,
@@ -582,41 +519,10 @@ static struct store_key cursor_key(enum store_space space, const struct store_cu
     return key;
 }
 
-static void scan_now(struct store *store, const struct scan_order *order) {
-    const struct store_ops *ops = store->ops;
-    const struct store_due *behind = order->from_start ? NULL : &order->behind;
-    struct page *page = calloc(1, sizeof *page);
-    enum rd_err err = RD_ENOMEM;
-    if (page != NULL && order->due) {
-        err =
-            ops->scan_due(store, order->before_ms, behind, order->max_rows, order->max_bytes, page);
-    } else if (page != NULL) {
-        err = ops->scan(store, &order->range, behind == NULL ? NULL : &behind->at, order->max_rows,
-                        order->max_bytes, page);
-    }
-    complete_scan(store, order->token, err, page);
-}
-
-/* Others are served while a disk takes a commit, so a scan, which is to see it, is put off. Without memory for that everybody waits. */
-static void scan(struct store *store, const struct scan_order *order) {
-    struct scan_order *copy = store->committing ? scan_order_copy(order) : NULL;
-    if (copy == NULL) {
+/* Without memory to put a scan off, everybody waits for the commit. */
+static void scan(struct store *store, struct scan_order *order) {
+    while (!store_begin_scan(store, order)) {
         store_await_commit(store);
-        scan_now(store, order);
-        return;
-    }
-    LL_APPEND(store->scans, copy);
-    store->scans_waiting++;
-}
-
-/* Those that were put off until a commit has ended. */
-static void scan_all(struct store *store) {
-    while (store->scans != NULL) {
-        struct scan_order *order = store->scans;
-        LL_DELETE(store->scans, order);
-        store->scans_waiting--;
-        scan_now(store, order);
-        free(order);
     }
 }
 

@@ -764,6 +764,7 @@ static const struct store_ops blocks_ops = {
     .waits = blocks_waits,
     .is_cheap = blocks_is_cheap,
     .scan = engine_scan,
+    .fetch_huge = engine_fetch_huge,
     .scan_due = engine_scan_due,
     .look = engine_look,
     .set_fsync = engine_set_fsync,

@@ -50,12 +50,16 @@ struct store_ops {
     /* As store_commits_cheaply; NULL: no. */
     bool (*is_cheap)(const struct store *store);
     /* Fills an empty page, behind `behind` (NULL: from the start), at least one row if there is one. On error
-     * the page holds whatever it holds. */
+     * the page holds whatever it holds. With page->huge also RD_EINCOMPLETE: it has only the
+     * address of its first row, and page->huge the block. */
     enum rd_err (*scan)(struct store *store, const struct store_range *range,
                         const struct store_key *behind, size_t max_rows, size_t max_bytes,
                         struct page *page);
     enum rd_err (*scan_due)(struct store *store, uint64_t before_ms, const struct store_due *behind,
                             size_t max_rows, size_t max_bytes, struct page *page);
+    /* After that: has the row brought; store_scan_got says when it is there. RD_ENOMEM. */
+    enum rd_err (*fetch_huge)(struct store *store, const struct store_key *at,
+                              struct scan_order *order);
     /* What the object row at `at`, whose row_hash is `hash`, counts for now: `*digest` and `*live`, 0 and false if there is none or it is damaged.
      * Untouched if that cannot be known. Asked for rows of slots in doubt only. */
     void (*look)(struct store *store, const struct store_key *at, uint64_t hash, uint64_t *digest,
@@ -93,6 +97,7 @@ struct store {
     uint64_t commit_token;    /* its name */
     struct scan_order *scans; /* owned: they wait until it has ended */
     size_t scans_waiting;
+    struct scan_order *huge_scans; /* owned: they wait for a huge row */
     struct completion
         *ring; /* owned; `ring_cap` entries, a power of two; the oldest at ring_head */
     size_t ring_cap;
@@ -104,7 +109,7 @@ struct store {
     uint64_t last_ticket; /* of store_sync_behind */
     bool allows_runs;     /* see store_allow_runs */
     unsigned level; /* the highest that the folder has had, or that store_set_level was told */
-    size_t awaited; /* gets whose rows are being brought */
+    size_t awaited; /* gets and scans whose rows are being brought */
     int wake_fd;    /* readable when some of them are there; -1: there is none */
     struct store_stats stats; /* what is counted here; the engine fills in the rest */
     uint32_t live[SLOT_COUNT];
@@ -130,6 +135,24 @@ void store_await_commit(struct store *store);
 
 /* The answer to a get that was to be brought; takes the reference to `value`, NULL on error. */
 void store_got(struct store *store, uint64_t token, enum rd_err err, struct blob *value);
+
+/* The huge row of a scan has been read; NULL: it could not be. Takes a reference of its own. */
+void store_scan_got(struct store *store, struct scan_order *order, const struct row_value *row);
+
+/* Carries out a scan, or puts a copy off until the commit under way has ended, which it is to see.
+ * False: there is no memory for that, and nothing was done. */
+bool store_begin_scan(struct store *store, struct scan_order *order);
+
+/* Carries out the scans that have waited for a commit. */
+void store_resume_scans(struct store *store);
+
+/* The place of the i-th completion from the oldest on. */
+static inline struct completion *store_ring_at(const struct store *store, size_t i) {
+    return &store->ring[(store->ring_head + i) & (store->ring_cap - 1)];
+}
+
+/* Queues a completion, and takes over what it owns. */
+void store_complete(struct store *store, struct completion done);
 
 /* Drops what was not delivered and not committed, as a crash does. */
 void store_forget(struct store *store);

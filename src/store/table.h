@@ -75,9 +75,11 @@ struct table_scan {
         shows_erased; /* for the caller to set: erasures are not passed over, which may take long */
 };
 
-/* Begins in front of the range, or behind `behind`, which is not needed any longer. Errors as table_scan_next. */
+/* Begins in front of the range, or behind `behind`, which is not needed any longer.
+ * `leaves_huge`: as in struct run_scan. Errors as table_scan_next. */
 enum rd_err table_scan_begin(struct table *table, const struct store_range *range,
-                             const struct store_key *behind, struct table_scan *out);
+                             const struct store_key *behind, bool leaves_huge,
+                             struct table_scan *out);
 
 /* The next row, borrowed until the next call; RD_ENOTFOUND: there are no more. RD_ECORRUPT: a block is damaged, whose rows began in out->at.slot and
  * ended in `*last_slot` at most; the scan can go on behind it. RD_EIO, RD_ENOMEM. */

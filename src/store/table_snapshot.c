@@ -97,7 +97,7 @@ enum rd_err table_snapshot_scan(struct table_snapshot *snapshot, const struct st
                                 const struct store_key *behind, size_t max_rows, size_t max_bytes,
                                 struct page *page) {
     struct table_scan scan;
-    enum rd_err err = table_scan_begin(&snapshot->table, range, behind, &scan);
+    enum rd_err err = table_scan_begin(&snapshot->table, range, behind, false, &scan);
     scan.shows_erased = range->places;
     while (err == RD_OK && page->count < max_rows && page->bytes < max_bytes) {
         struct block_row row;

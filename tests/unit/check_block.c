@@ -222,6 +222,11 @@ START_TEST(altered_bytes) {
         (void)read_all(reader, &err);
         corrupt += err == RD_ECORRUPT;
         (void)find(reader, rows[7].at, rows[7].place);
+        struct block_row sole;
+        const size_t first = block_row_bytes(rows);
+        reader.end = altered + prng_below(&prng, first + 1);
+        MUST(!block_sole_row(reader, first, &sole) ||
+             (const uint8_t *)sole.at.key + sole.at.key_len + sole.at.sub_len <= reader.end);
         free(altered);
     }
     ck_assert_uint_gt(corrupt, 0);

@@ -137,13 +137,17 @@ START_TEST(sizes_at_the_edges) {
     rig_expect(&rig, obj("empty"), "", 0);
     rig_expect(&rig, obj("big"), big, BIG);
     rig_expect(&rig, long_key, BYTES("found"));
-    struct rig_rows rows = rig_scan(&rig, STORE_OBJECTS, 0, 16383, NULL, 10, SIZE_MAX);
-    ck_assert_uint_eq(rows.count, 3);
+    struct rig_rows rows = rig_scan(&rig, STORE_OBJECTS, 0, 16383, NULL, 2, SIZE_MAX);
+    ck_assert_uint_eq(rows.count, 2);
     ck_assert_uint_eq(rows.rows[0].key_len, BIG);
     ck_assert_mem_eq(rows.rows[0].key, big, BIG);
     ck_assert_mem_eq(rows.rows[0].sub, big, BIG / 2);
     ck_assert_uint_eq(rows.rows[1].value->len, 0); /* their places are so */
-    ck_assert_uint_eq(rows.rows[2].value->len, BIG);
+    const struct store_cursor cursor = rig_behind(&rows.rows[1]);
+    struct rig_rows rest = rig_scan(&rig, STORE_OBJECTS, 0, 16383, &cursor, 10, SIZE_MAX);
+    ck_assert(rest.count == 1 && rest.end);
+    ck_assert_uint_eq(rest.rows[0].value->len, BIG);
+    rig_rows_free(&rest);
     rig_rows_free(&rows);
     free(big);
 }

@@ -1,6 +1,7 @@
 /* store/late and store/nowait under the blocks engine: rows that a disk has to bring. Here the system says of as many pages as a test
  * wants that they are not in memory. */
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <pthread.h>
 #include <stdatomic.h>
@@ -22,7 +23,8 @@ enum { ROWS = 300, VALUE_BYTES = 300 };
 static struct rig rig;
 static pthread_t loop;
 static unsigned refused;
-static bool cold; /* no page of the table is in memory */
+static size_t loop_bytes; /* that the loop has asked files for */
+static bool cold;         /* no page of the table is in memory */
 
 ssize_t __real_preadv64v2(int fd, const struct iovec *into, int count, off_t at, int flags);
 ssize_t __wrap_preadv64v2(int fd, const struct iovec *into, int count, off_t at, int flags);
@@ -30,6 +32,7 @@ ssize_t __wrap_preadv64v2(int fd, const struct iovec *into, int count, off_t at,
 /* Only the loop's thread reads in this way. */
 ssize_t __wrap_preadv64v2(int fd, const struct iovec *into, int count, off_t at, int flags) {
     if (!cold) {
+        loop_bytes += into->iov_len;
         return __real_preadv64v2(fd, into, count, at, flags);
     }
     refused++;
@@ -54,6 +57,9 @@ ssize_t __real_pread64(int fd, void *to, size_t len, off_t at);
 ssize_t __wrap_pread64(int fd, void *to, size_t len, off_t at);
 
 ssize_t __wrap_pread64(int fd, void *to, size_t len, off_t at) {
+    if (pthread_equal(pthread_self(), loop)) {
+        loop_bytes += len;
+    }
     if (!atomic_load(&broken)) {
         return __real_pread64(fd, to, len, at);
     }
@@ -433,6 +439,116 @@ START_TEST(a_start_does_not_wait_for_slow_merges) {
 }
 END_TEST
 
+enum { HUGE_ROW = 7, HUGE_BYTES = 1500000, HUGE_DUE_MS = 5 };
+
+static void put_huge(uint8_t version) {
+    static uint8_t bytes[HUGE_BYTES];
+    const unsigned n = HUGE_ROW;
+    memset(bytes, version, sizeof bytes);
+    ck_assert_int_eq(
+        rig_put_object(&rig, key_of(&n), bytes, sizeof bytes, HUGE_DUE_MS, false, false), RD_OK);
+    ck_assert_int_eq(rig_commit(&rig), RD_OK);
+}
+
+/* One of the rows is huge, and has been merged as 'a', 'b' and 'c'. */
+static void make_huge_row(enum rig_engine engine) {
+    make_rows(engine);
+    for (int version = 'a'; version <= 'c'; version++) {
+        put_huge((uint8_t)version);
+        ck_assert_int_eq(store_blocks_merge(rig.store), RD_OK);
+    }
+    rig_reopen(&rig);
+    cold = false;
+    loop_bytes = 0;
+}
+
+static void expect_huge_first(struct rig_rows rows, uint8_t version) {
+    ck_assert(rows.err == RD_OK && rows.count > 0 && rows.rows->value->len == HUGE_BYTES);
+    ck_assert_uint_eq(rows.rows->value->bytes[HUGE_BYTES - 1], version);
+    ck_assert_uint_eq(rows.rows->due_ms, HUGE_DUE_MS);
+    rig_rows_free(&rows);
+}
+
+static void ask_from_huge(void) {
+    const struct store_range range = {STORE_OBJECTS, HUGE_ROW * 50, ROWS * 50, false};
+    store_scan(rig.store, &range, NULL, ROWS, SIZE_MAX, RIG_TOKEN);
+}
+
+/* _i: with a flat table, and with runs. */
+START_TEST(the_loop_reads_no_huge_row) {
+    const unsigned n = HUGE_ROW;
+    struct blob *value = NULL;
+    make_huge_row((enum rig_engine)_i);
+    struct rig_rows before = rig_scan(&rig, STORE_OBJECTS, 0, ROWS * 50, NULL, ROWS, SIZE_MAX);
+    ck_assert(before.count == HUGE_ROW && !before.end);
+    rig_rows_free(&before);
+    ask_from_huge();
+    struct rig_rows rest = rig_scan_answer(&rig);
+    ck_assert(rest.count == ROWS - HUGE_ROW && rest.end);
+    const struct store_cursor cursor = rig_behind(rest.rows);
+    struct rig_rows behind = rig_scan(&rig, STORE_OBJECTS, 0, ROWS * 50, &cursor, ROWS, SIZE_MAX);
+    ck_assert_uint_eq(behind.count, rest.count - 1);
+    rig_rows_free(&behind);
+    expect_huge_first(rest, 'c');
+    expect_huge_first(rig_scan_due(&rig, HUGE_DUE_MS, 1), 'c');
+    ck_assert_int_eq(rig_get(&rig, key_of(&n), &value), RD_OK);
+    ck_assert_uint_eq(value->bytes[0], 'c');
+    blob_unref(value);
+    ck_assert_uint_lt(loop_bytes, HUGE_BYTES);
+    ask_from_huge(); /* the store closes while that is on its way */
+}
+END_TEST
+
+static void on_first_byte(void *arg, uint64_t token, enum rd_err err, const struct store_row *rows,
+                          size_t count, bool end) {
+    (void)token, (void)end;
+    ck_assert(err == RD_OK && count > 0);
+    ((struct answers *)arg)->value[0] = rows->value->bytes[0];
+}
+
+/* _i: the new row is also merged before the scan goes on. */
+START_TEST(a_huge_row_is_replaced_while_it_is_read) {
+    static const struct store_handler handler = {on_get, on_commit, on_first_byte};
+    static uint8_t newer[HUGE_BYTES];
+    struct answers answers = {.value = {1}};
+    const unsigned n = HUGE_ROW;
+    make_huge_row(RIG_BLOCKS);
+    ask_from_huge();
+    ck_assert_int_eq(rig_put(&rig, key_of(&n), newer, sizeof newer), RD_OK);
+    store_commit(rig.store, 0);
+    ck_assert(_i == 0 || store_blocks_merge(rig.store) == RD_OK);
+    while (store_pending(rig.store) > 0) {
+        (void)store_poll(rig.store, &handler, &answers, 1);
+    }
+    ck_assert(answers.value[0] == 0 && answers.wrong == 0);
+}
+END_TEST
+
+/* Changes the byte at that distance from the start of the huge value. */
+static void damage_huge(off_t distance) {
+    static uint8_t file[5 * HUGE_BYTES];
+    char path[100];
+    (void)snprintf(path, sizeof path, "%s/data.blocks", rig.dir);
+    const int fd = open(path, O_RDWR | O_CLOEXEC);
+    const ssize_t len = read(fd, file, sizeof file);
+    const uint8_t *value = len > 0 ? memmem(file, (size_t)len, BYTES("cccccccccccc")) : NULL;
+    ck_assert_ptr_nonnull(value);
+    ck_assert_int_eq(pwrite(fd, "?", 1, value - file + distance), 1);
+    close(fd);
+}
+
+/* _i: in its key, or in its value. */
+START_TEST(a_scan_passes_a_damaged_huge_row) {
+    make_huge_row(RIG_SMALL);
+    damage_huge(_i == 0 ? -1 : HUGE_BYTES / 2);
+    ask_from_huge();
+    struct rig_rows rows = rig_scan_answer(&rig);
+    ck_assert(rows.err == RD_OK && rows.end);
+    ck_assert_uint_eq(rows.count, ROWS - HUGE_ROW - 1);
+    rig_rows_free(&rows);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("store, rows that a disk has to bring");
     TCase *tcase = tcase_create("late");
@@ -448,6 +564,9 @@ int main(void) {
     tcase_add_test(tcase, what_the_disk_cannot_read_stops_nobody);
     tcase_add_test(tcase, a_slow_merge_does_not_fill_the_memory);
     tcase_add_test(tcase, a_start_does_not_wait_for_slow_merges);
+    tcase_add_loop_test(tcase, the_loop_reads_no_huge_row, RIG_BLOCKS, RIG_SMALL + 1);
+    tcase_add_loop_test(tcase, a_huge_row_is_replaced_while_it_is_read, 0, 2);
+    tcase_add_loop_test(tcase, a_scan_passes_a_damaged_huge_row, 0, 2);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }

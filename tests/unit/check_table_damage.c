@@ -39,7 +39,7 @@ static void expect_but(unsigned from, unsigned end) {
     struct table_scan scan;
     struct block_row row;
     uint16_t last = 0;
-    ck_assert_int_eq(table_scan_begin(&reader, &all, NULL, &scan), RD_OK);
+    ck_assert_int_eq(table_scan_begin(&reader, &all, NULL, false, &scan), RD_OK);
     for (unsigned i = 0; i < ROWS; i++) {
         struct store_key at = address(&spots[i]);
         struct row_value value;

@@ -247,7 +247,7 @@ START_TEST(no_memory_for_a_long_row) {
         ck_assert_int_eq(oom_stop(), 1);
         ck_assert_int_eq(err, RD_ENOMEM);
     }
-    ck_assert_int_eq(table_scan_begin(&reader, &all, NULL, &scan), RD_OK);
+    ck_assert_int_eq(table_scan_begin(&reader, &all, NULL, false, &scan), RD_OK);
     oom_fail_at(1);
     enum rd_err err = table_scan_next(&scan, &(struct block_row){0}, &(uint16_t){0});
     ck_assert_int_eq(oom_stop(), 1);

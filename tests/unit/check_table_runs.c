@@ -166,7 +166,7 @@ static unsigned expect_objects(struct table *table, const struct state *model) {
     struct block_row row;
     uint16_t last;
     unsigned damaged = 0;
-    MUST(table_scan_begin(table, &objects, NULL, &scan) == RD_OK);
+    MUST(table_scan_begin(table, &objects, NULL, false, &scan) == RD_OK);
     for (unsigned i = 0; i <= ROWS; i++) {
         if (i == ROWS || (model[i].there && spots[i].at.space == STORE_OBJECTS)) {
             enum rd_err err;

@@ -149,7 +149,7 @@ static void expect_range(const struct state *model, const struct store_range *ra
     struct block_row row;
     uint16_t last;
     struct store_key cursor = address(&spots[behind % ROWS]);
-    MUST(table_scan_begin(&reader, range, behind == ROWS ? NULL : &cursor, &scan) == RD_OK);
+    MUST(table_scan_begin(&reader, range, behind == ROWS ? NULL : &cursor, false, &scan) == RD_OK);
     for (unsigned i = behind == ROWS ? 0 : behind + 1; i < ROWS; i++) {
         const struct store_key *at = &spots[i].at;
         if (model[i].there && at->space == range->space && at->slot >= range->first_slot &&

@@ -1,0 +1,118 @@
+/* When the scans of a store are carried out. See store_engine.h. */
+#include <assert.h>
+#include <stdlib.h>
+
+#include <utlist.h>
+
+#include "store/store_engine.h"
+
+/* Queues what a scan found; a page that failed is dropped. */
+static void complete_scan(struct store *store, uint64_t token, enum rd_err err, struct page *page) {
+    struct completion done = {.kind = COMPLETION_SCAN, .token = token, .err = err};
+    if (err == RD_OK) {
+        page_seal(page);
+        for (size_t i = 0; i < page->count; i++) {
+            store->stats.corrupt_rows += page->rows[i].err == RD_ECORRUPT;
+        }
+        done.page = page;
+    } else if (page != NULL) {
+        page_free(page);
+        free(page);
+    }
+    store_complete(store, done);
+}
+
+/* Errors as the engine's. */
+static enum rd_err fill(struct store *store, const struct scan_order *order, struct page *page) {
+    const struct store_due *behind = order->from_start ? NULL : &order->behind;
+    if (order->due) {
+        return store->ops->scan_due(store, order->before_ms, behind, order->max_rows,
+                                    order->max_bytes, page);
+    }
+    return store->ops->scan(store, &order->range, behind == NULL ? NULL : &behind->at,
+                            order->max_rows, order->max_bytes, page);
+}
+
+/* Lets a copy of the order wait for the row that the page names. False: out of memory. */
+static bool await_huge(struct store *store, const struct scan_order *order, struct page *page) {
+    assert(page->count == 1);
+    page_seal(page);
+    const struct store_row *row = page->rows;
+    const struct store_key at = {.space = order->due ? STORE_OBJECTS : order->range.space,
+                                 .slot = row->slot,
+                                 .key = row->key,
+                                 .key_len = row->key_len,
+                                 .sub = row->sub,
+                                 .sub_len = row->sub_len};
+    struct scan_order *copy = scan_order_copy(order);
+    if (copy == NULL || store->ops->fetch_huge(store, &at, copy) != RD_OK) {
+        scan_orders_free(copy);
+        return false;
+    }
+    LL_PREPEND(store->huge_scans, copy);
+    store->awaited++;
+    return true;
+}
+
+/* A scan waits for one huge row at most. If that was damaged, or has been replaced meanwhile, the
+ * scan reads it itself. */
+static void scan_now(struct store *store, struct scan_order *order) {
+    const bool has_waited = order->huge.block.bytes > 0;
+    struct page *page = calloc(1, sizeof *page);
+    enum rd_err err = RD_ENOMEM;
+    if (page != NULL) {
+        page->huge = &order->huge;
+        err = fill(store, order, page);
+        page->huge = NULL;
+    }
+    if (err == RD_EINCOMPLETE) {
+        const bool waits = !has_waited && await_huge(store, order, page);
+        page_free(page);
+        if (waits) {
+            free(page);
+            return;
+        }
+        err = fill(store, order, page);
+    }
+    complete_scan(store, order->token, err, page);
+}
+
+static void line_up(struct store *store, struct scan_order *copy) {
+    LL_APPEND(store->scans, copy);
+    store->scans_waiting++;
+}
+
+bool store_begin_scan(struct store *store, struct scan_order *order) {
+    if (!store->committing) {
+        scan_now(store, order);
+        return true;
+    }
+    struct scan_order *copy = scan_order_copy(order);
+    if (copy != NULL) {
+        line_up(store, copy);
+    }
+    return copy != NULL;
+}
+
+void store_resume_scans(struct store *store) {
+    while (store->scans != NULL && !store->committing) {
+        struct scan_order *order = store->scans;
+        store->scans = order->next;
+        store->scans_waiting--;
+        order->next = NULL;
+        scan_now(store, order);
+        scan_orders_free(order);
+    }
+}
+
+void store_scan_got(struct store *store, struct scan_order *order, const struct row_value *row) {
+    assert(store->awaited > 0 && store->huge_scans != NULL);
+    store->awaited--;
+    LL_DELETE(store->huge_scans, order);
+    if (row != NULL) {
+        order->huge.read = *row;
+        blob_ref(row->value);
+    }
+    line_up(store, order);
+    store_resume_scans(store);
+}
