@@ -5,6 +5,10 @@
 
 #include "replication/values/bytes.h"
 
+/* Inserted elements leave so much room between them. It can be halved 30 times before a path needs
+ * another part. */
+#define WIDEST_STEP (INT64_C(1) << 30)
+
 /* One part of a path, and where it begins. */
 struct part {
     int64_t n;
@@ -99,6 +103,17 @@ static struct resp_slice follow(struct resp_slice path, size_t keep, int64_t n, 
     return (struct resp_slice){out, keep + put_part(out + keep, n, unique)};
 }
 
+/* True if the `last` part of `path` can move by `step` towards `bound`, and leaves as much room on
+ * that side. First parts stay close together, since they choose the page. `room` is overwritten. */
+static bool has_room(struct resp_slice path, struct part last, int64_t step,
+                     struct resp_slice bound, uint64_t unique, uint8_t *room) {
+    const int64_t sign = step > 0 ? 1 : -1;
+    int64_t far;
+    return (last.at > 0 || step == sign) &&
+           !__builtin_add_overflow(last.n, 2 * step - sign, &far) &&
+           sign * resp_slice_compare(follow(path, last.at, far, unique, room), bound) < 0;
+}
+
 size_t position_between(struct resp_slice after, struct resp_slice before, uint64_t unique,
                         uint8_t *out) {
     struct part first_a, last_a, first_b, last_b;
@@ -118,16 +133,12 @@ size_t position_between(struct resp_slice after, struct resp_slice before, uint6
     if (!some_a) {
         return first_b.n > INT64_MIN ? put_part(out, first_b.n - 1, unique) : 0;
     }
-    if (last_a.n < INT64_MAX) {
-        struct resp_slice next = follow(after, last_a.at, last_a.n + 1, unique, out);
-        if (resp_slice_compare(next, before) < 0) {
-            return next.len;
+    for (int64_t step = WIDEST_STEP; step > 0; step /= 2) {
+        if (has_room(after, last_a, step, before, unique, out)) {
+            return follow(after, last_a.at, last_a.n + step, unique, out).len;
         }
-    }
-    if (last_b.n > INT64_MIN) {
-        struct resp_slice previous = follow(before, last_b.at, last_b.n - 1, unique, out);
-        if (resp_slice_compare(previous, after) > 0) {
-            return previous.len;
+        if (has_room(before, last_b, -step, after, unique, out)) {
+            return follow(before, last_b.at, last_b.n - step, unique, out).len;
         }
     }
     return follow(after, after.len, 0, unique, out).len;

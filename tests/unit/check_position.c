@@ -58,6 +58,21 @@ START_TEST(ends_stay_short) {
 }
 END_TEST
 
+/* Each goes between the last two, which is the worst case. */
+START_TEST(a_gap_can_be_halved_often) {
+    struct name pair[2], next;
+    struct prng prng;
+    prng_seed(&prng, 1);
+    pair[0].len = position_least(0, pair[0].bytes);
+    pair[1].len = position_least(1, pair[1].bytes);
+    for (int i = 0; i < 150; i++) {
+        next.len = position_between(slice(pair), slice(pair + 1), prng_u64(&prng), next.bytes);
+        MUST(next.len > 0 && next.len < 100);
+        pair[i % 2] = next;
+    }
+}
+END_TEST
+
 START_TEST(other_bytes_are_refused) {
     struct prng prng;
     int good = 0;
@@ -85,6 +100,7 @@ static Suite *make_suite(void) {
     TCase *tcase = tcase_create("position");
     tcase_add_loop_test(tcase, there_is_always_room_between, 0, test_share(50));
     tcase_add_test(tcase, ends_stay_short);
+    tcase_add_test(tcase, a_gap_can_be_halved_often);
     tcase_add_test(tcase, other_bytes_are_refused);
     suite_add_tcase(suite, tcase);
     return suite;
