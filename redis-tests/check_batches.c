@@ -74,6 +74,25 @@ START_TEST(other_commands_keep_their_places) {
 }
 END_TEST
 
+/* Two slow commands take turns, so a batch has never timed both. With W=3 each is a commit here. */
+START_TEST(slow_commands_are_timed_first) {
+    const struct node *node = &cluster->nodes[0];
+    const long long before = node_info(node, "store_puts");
+    struct raw raw;
+    raw_open(&raw, node->port);
+    raw_command(&raw, "DYNQUORUM W 3");
+    (void)raw_reply(&raw);
+    send_numbered(&raw, "RPUSH slow a b\r\nLREM slow 0 a\r\nLSET slow -1 c\r\n", 40);
+    for (int i = 1; i <= 40; i++) {
+        expect_numbered(&raw, ":%d", i + 1);
+        raw_expect(&raw, ":1");
+        raw_expect(&raw, "+OK");
+    }
+    ck_assert_int_ge(node_info(node, "store_puts") - before, 20);
+    raw_close(&raw);
+}
+END_TEST
+
 START_TEST(of_many_sets_few_are_written) {
     const struct node *node = &cluster->nodes[0];
     const long long before = node_info(node, "store_puts");
@@ -247,6 +266,7 @@ int main(void) {
     TCase *shared = run_group(suite, start, stop), *own = run_group(suite, NULL, NULL);
     tcase_add_loop_test(shared, a_pipeline_takes_few_commits, 0, 3);
     tcase_add_test(shared, other_commands_keep_their_places);
+    tcase_add_test(shared, slow_commands_are_timed_first);
     tcase_add_test(shared, of_many_sets_few_are_written);
     tcase_add_loop_test(shared, sets_hide_no_other_reply, 0,
                         sizeof among_sets / sizeof among_sets[0]);

@@ -100,12 +100,13 @@ struct call {
     bool direct;  /* it writes to the connection's output, not to `out` */
     bool parked;
     bool done;
-    uint8_t batch_size; /* of a write_batch that begins with it, at most; 0: not known */
-    uint8_t denied;     /* enum acl_reason: it has lost a right while it waited */
-    bool args_gone;     /* the command waits, and nobody has kept its arguments */
-    bool failed;        /* the reply is an error */
-    bool rejected;      /* it never ran */
-    size_t reply_at;    /* where in the output the reply begins */
+    uint8_t batch_size;   /* of a write_batch that begins with it, at most; 0: not known */
+    uint16_t batch_timed; /* 1 + command_ordinal of the slow command that this size is for; or 0 */
+    uint8_t denied;       /* enum acl_reason: it has lost a right while it waited */
+    bool args_gone;       /* the command waits, and nobody has kept its arguments */
+    bool failed;          /* the reply is an error */
+    bool rejected;        /* it never ran */
+    size_t reply_at;      /* where in the output the reply begins */
     struct buf out;
     size_t held_bytes;       /* its part of the connection's */
     size_t kept_bytes;       /* likewise: of `kept` */

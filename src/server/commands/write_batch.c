@@ -20,7 +20,7 @@
 
 /* A home replica does nothing else while it computes a batch, and some commands take milliseconds
  * on a long key. So a batch is to take this share of request-timeout, judged by the write before
- * it. */
+ * it. That tells nothing of a slow command that it did not have, so such a one ends the batch. */
 #define TIMEOUT_SHARE 32
 #define MOST_CALLS 128
 #define MOST_BYTES (64u << 10) /* of their arguments */
@@ -30,6 +30,8 @@ struct write_batch {
     size_t count;
     size_t ended;      /* so many have been answered, */
     size_t sent;       /* and so many behind those are under way */
+    size_t slow_count; /* so many are the same slow command as the last slow one, */
+    uint16_t slow;     /* which is this: see slow_number */
     uint64_t begun_us; /* monotonic */
     struct call *calls[MOST_CALLS];
 };
@@ -122,7 +124,9 @@ static enum call_progress on_reply(struct call *last, uint32_t part, struct clie
     }
     struct call *next = call_follower(last);
     if (next != NULL) {
-        next->batch_size = (uint8_t)next_size(last, batch->count, batch->begun_us);
+        const size_t timed = batch->slow != 0 ? batch->slow_count : batch->count;
+        next->batch_size = (uint8_t)next_size(last, timed, batch->begun_us);
+        next->batch_timed = batch->slow;
     }
     return CALL_DONE;
 }
@@ -135,11 +139,18 @@ static bool goes_with(const struct call *first, const struct call *other) {
            resp_slice_equal(key_of(other), key_of(first));
 }
 
+/* Names a command whose cost may grow with its key, as batch_timed does. 0: it is a quick one. */
+static uint16_t slow_number(const struct write_batch *batch, const struct call *call) {
+    return (call->row->flags & COMMAND_FAST) != 0 || batch->kind->overwrite != NULL
+               ? 0
+               : (uint16_t)(1 + command_ordinal(call->clients->commands, call->row));
+}
+
 static void collect(struct call *first, struct write_batch *batch) {
     uint64_t bytes = 0;
     const size_t size =
         first->batch_size != 0 ? first->batch_size : next_size(first, 1, first->begun_us);
-    batch->count = batch->ended = 0;
+    batch->count = batch->ended = batch->slow_count = batch->slow = 0;
     batch->begun_us = first->clients->now_us;
     for (struct call *call = first; call != NULL && batch->count < size;
          call = call_follower(call)) {
@@ -148,6 +159,15 @@ static void collect(struct call *first, struct write_batch *batch) {
             return;
         }
         batch->calls[batch->count++] = call;
+        const uint16_t slow = slow_number(batch, call);
+        if (slow == 0) {
+            continue;
+        }
+        batch->slow_count = slow == batch->slow ? batch->slow_count + 1 : 1;
+        batch->slow = slow;
+        if (slow != first->batch_timed && call != first) {
+            return;
+        }
     }
 }
 
