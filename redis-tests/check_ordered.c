@@ -233,6 +233,67 @@ START_TEST(scripts_empty_what_has_pages) {
 }
 END_TEST
 
+/* The members lie in about 300 pages. The lines of attempts that are thrown away are logged too. */
+START_TEST(a_script_finds_its_pages_at_once) {
+    struct cluster *cluster =
+        cluster_start(1, "max-inline-elements 64\nrequest-timeout 20000\nbusy-reply-threshold 0\n");
+    struct client c;
+    client_open(&c, cluster->nodes[0].port);
+    add_members(&c, "m", 1000);
+    expect(
+        &c, ":599500",
+        "EVAL \"redis.log(3, 'an attempt') local sum = 0 "
+        "for i = 0, 999 do sum = sum + redis.call('ZSCORE', 'z', 'm' .. i) end return sum\" 1 z");
+    const size_t attempts = node_log_lines(&cluster->nodes[0], "an attempt");
+    ck_assert(attempts >= 1 && attempts <= 5);
+    client_close(&c);
+    cluster_free(&cluster);
+}
+END_TEST
+
+/* Changes z at random, and compares its ranks with those of a table. */
+static const char ranking_script[] =
+    "local r, all = redis.call, {} math.randomseed(tonumber(ARGV[1])) "
+    "for step = 1, 12 do all = {} "
+    "  for i = 0, 499 do local s = r('ZSCORE', 'z', 'm' .. i) "
+    "    if s then all[#all + 1] = {s + 0, 'm' .. i} end end "
+    "  table.sort(all, function(a, b) return a[1] < b[1] or a[1] == b[1] and a[2] < b[2] end) "
+    "  local from = math.random(#all) local got = r('ZRANGE', 'z', from - 1, -1) "
+    "  for i = from, #all do assert(got[i - from + 1] == all[i][2]) end "
+    "  assert(r('ZRANK', 'z', all[from][2]) == from - 1) "
+    "  assert(r('ZPOPMIN', 'z')[1] == all[1][2] and r('ZPOPMAX', 'z')[1] == all[#all][2]) "
+    "  for i = 1, 12 do r(i > 1 and 'ZADD' or 'ZINCRBY', 'z', math.random(9), "
+    "                     'm' .. math.random(499)) end "
+    "end return 1";
+
+/* The scripts of several connections share turns. _i: 1 with pages. */
+START_TEST(ranks_follow_the_changes_of_a_turn) {
+    struct cluster *cluster = cluster_start(
+        3, _i == 0 ? "request-timeout 60000\nbusy-reply-threshold 0\n"
+                   : "request-timeout 60000\nbusy-reply-threshold 0\nmax-inline-elements 200\n");
+    struct raw raws[6];
+    struct buf line = {0};
+    struct client c;
+    client_open(&c, cluster->nodes[0].port);
+    add_members(&c, "m", 400);
+    for (size_t i = 0; i < COUNT(raws); i++) {
+        raw_open(&raws[i], cluster->nodes[0].port);
+    }
+    for (size_t i = 0; i < COUNT(raws); i++) {
+        buf_truncate(&line, 0);
+        buf_printf(&line, "EVAL \"%s\" 1 z %zu\r\n", ranking_script, i);
+        ck_assert(raw_send(&raws[i], buf_data(&line), buf_len(&line)));
+    }
+    for (size_t i = 0; i < COUNT(raws); i++) {
+        raw_expect(&raws[i], ":1");
+        raw_close(&raws[i]);
+    }
+    buf_free(&line);
+    client_close(&c);
+    cluster_free(&cluster);
+}
+END_TEST
+
 /* Together they are three times what one object may hold. */
 START_TEST(long_elements_go_into_pages) {
     struct cluster *cluster = cluster_start(1, "max-object-size 128kb\nrequest-timeout 20000\n");
@@ -297,6 +358,8 @@ int main(void) {
     tcase_add_test(tcase, same_replies_as_without_pages);
     tcase_add_test(tcase, members_that_both_sides_add_are_ranked_once);
     tcase_add_test(tcase, scripts_empty_what_has_pages);
+    tcase_add_test(tcase, a_script_finds_its_pages_at_once);
+    tcase_add_loop_test(tcase, ranks_follow_the_changes_of_a_turn, 0, 2);
     tcase_add_test(tcase, long_elements_go_into_pages);
     tcase_add_loop_test(tcase, a_script_adds_the_first_page_and_asks_for_a_rank, 0, 2);
     tcase_add_test(tcase, an_order_that_does_not_fit_is_refused);

@@ -78,6 +78,10 @@ static bool was_agreed(const struct coordinator *co, const struct request *leg) 
 
 /* ---- before the computation ------------------------------------------------------------------ */
 
+static bool peek_page(void *replica, struct resp_slice key, struct object *out) {
+    return replica_at_hand(replica, key, out);
+}
+
 /* Makes the large collection of named key `i`, with all its pages that have been read. */
 static enum rd_err open_one(struct coordinator *co, struct large_attempt *attempt, size_t i) {
     const struct core *core = co->core;
@@ -108,6 +112,8 @@ static enum rd_err open_one(struct coordinator *co, struct large_attempt *attemp
                                 .sweeps = attempt->sweeps != 0,
                                 .hinted = attempt->hinted,
                                 .keeps_dead = certificate_awaits_any(&co->birth->certificate),
+                                .peek = peek_page,
+                                .peek_arg = co->replica,
                                 .counts = &co->core->page_counts,
                                 .rankings = &co->core->rankings,
                                 .ranking_bytes = core->conf.ranking_bytes};

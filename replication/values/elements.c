@@ -367,6 +367,7 @@ void elements_free(struct elements *elements) {
     if (elements->floors != NULL) {
         floors_free(elements->floors);
     }
+    leave_order(elements);
     arena_free(&elements->bytes);
     bundle_unref(elements->bundle);
     elements_init(elements, KIND_STRING, 0);
@@ -522,8 +523,10 @@ static enum rd_err put_listed(struct elements *elements, struct resp_slice name,
                  change = locate(elements, &elements->changes, name);
     enum rd_err err = elements->err; /* where a block could not be read nothing can be put */
     if (err == RD_OK) {
-        element.origin =
-            living.found ? elements->living.blocks[living.block].items[living.at].origin : 0;
+        const struct element *old =
+            living.found ? &elements->living.blocks[living.block].items[living.at] : NULL;
+        element.origin = old != NULL ? old->origin : 0;
+        reorder(elements, old, &element);
         err = store(&elements->living, living, &element);
     }
     if (err == RD_OK) {
@@ -591,6 +594,7 @@ bool elements_remove(struct elements *elements, struct resp_slice name) {
     }
     const struct element *old = &elements->living.blocks[living.block].items[living.at];
     const struct element gone = {.name = old->name, .origin = old->origin, .removed = true};
+    reorder(elements, old, NULL);
     erase(&elements->living, living);
     if (change.found && elements->changes.blocks[change.block].items[change.at].fresh) {
         erase(&elements->changes, change);
@@ -638,7 +642,7 @@ void elements_clear(struct elements *elements) {
     elements->lost = 0;
     elements->replaced = true;
     elements->source = NULL;
-    elements->orders = NULL;
+    leave_order(elements);
 }
 
 struct resp_slice elements_keep(struct elements *elements, const void *bytes, size_t len) {
@@ -683,6 +687,18 @@ enum rd_err elements_add_all(struct elements *elements, const struct element *al
         living->count += len;
     }
     return err;
+}
+
+bool elements_follow_order(const struct elements *elements) {
+    struct elements *same = reading(elements);
+    assert(same->reordered == NULL);
+    elements_list(same);
+    same->reordered = arena_calloc(&same->bytes, 1, sizeof *same->reordered);
+    return fail(same, same->reordered == NULL ? RD_ENOMEM : RD_OK) == RD_OK;
+}
+
+void elements_note(const struct elements *elements, enum rd_err err) {
+    (void)fail(reading(elements), err);
 }
 
 void elements_hide(struct elements *elements, struct resp_slice name) {
@@ -758,5 +774,5 @@ void elements_settle(struct elements *elements) {
     free_index(&elements->changes);
     elements->changes = (struct element_index){0};
     elements->replaced = false;
-    elements->orders = NULL;
+    leave_order(elements);
 }

@@ -52,10 +52,19 @@ struct element {
 
 struct bundle;
 struct floors;
+struct rank_changes;
 struct ranks;
 struct score_orders;
 
 struct elements;
+
+/* A search of a list for a value, from one of its ends. */
+struct list_search {
+    struct resp_slice value;
+    bool back;       /* from the last element */
+    uint32_t passed; /* so many elements are behind it */
+    uint32_t left;   /* it is to look at so many more */
+};
 
 /* Where the elements of a large collection come from (large.h). They are taken from there when they
  * are asked for by name. What is not at hand counts as absent: whoever gave the source notices
@@ -65,6 +74,7 @@ struct elements_source {
     uint64_t first_ms; /* none of them expires by itself before this; 0: none does */
     uint32_t misses;   /* so many commands have drawn what is not at hand */
     bool wants_all;    /* somebody has asked for them in the order of their names */
+    bool branches;     /* set for a script: what is asked for next depends on what is shown */
     bool spoiled;      /* a computation has given up, and left changes that must not be written */
 
     /* Adds the element of that name to those that have been taken; of a list its neighbours too.
@@ -87,6 +97,10 @@ struct elements_source {
     /* Likewise. Makes `*out` the index that an element has among the taken ones. False: it is not
      * among those that were reached last. */
     bool (*locate)(struct elements_source *source, uint32_t index, uint32_t *out);
+
+    /* Likewise. Lets the search pass elements that do not have its value, and takes none. Returns
+     * how many of the next ones may have it. 0: none is left, or they are not at hand. */
+    uint32_t (*pass)(struct elements_source *source, struct list_search *search);
 
     /* Of a sorted set, else NULL. Fills `*out` (ranks.h). False: the order is not at hand. */
     bool (*rank)(struct elements_source *source, struct ranks *out);
@@ -116,6 +130,8 @@ struct elements {
     struct elements_source *source; /* borrowed: it has more of them; or NULL */
     struct score_orders *orders;    /* see score_orders_offer; or NULL */
     uint64_t key_hash;              /* for them */
+    const struct elements *forked;  /* likewise: these began as a copy of those; or NULL */
+    struct rank_changes *reordered; /* see elements_follow_order; or NULL */
     /* The rest is private to elements.c. */
     struct element_index living, changes;
     struct bundle *bundle; /* a reference: what has not been looked at yet is in there; or NULL */
@@ -232,9 +248,17 @@ const struct element *elements_taken_at(const struct elements *elements, uint32_
 void elements_borrow(struct elements *elements, struct bundle *bundle, bool all);
 
 /* Makes `*to` (overwritten) the same elements without changes, to be changed apart from `from`,
- * which has no source. It borrows their bytes, so `from` must outlive it. Free it also on error.
- * What nobody has looked at is not copied. Error: RD_ENOMEM. */
+ * which has no source. It borrows their bytes, so `from` must outlive it, and must not change
+ * while ranks are asked of it. Free it also on error. What nobody has looked at is not copied.
+ * Error: RD_ENOMEM. */
 enum rd_err elements_fork(const struct elements *from, struct elements *to);
+
+/* Of a sorted set, once: makes `reordered`, for the caller to fill with what has changed so far.
+ * From then on each put and removal is noted there. False: no memory, see elements_error. */
+bool elements_follow_order(const struct elements *elements);
+
+/* Keeps an error for elements_error; RD_OK is none. */
+void elements_note(const struct elements *elements, enum rd_err err);
 
 /* Takes an element away as if it had never been there, so that is no change. */
 void elements_hide(struct elements *elements, struct resp_slice name);

@@ -53,12 +53,12 @@ enum rd_err elements_fork(const struct elements *from, struct elements *to) {
     }
     if (from->changes.count > 0) {
         elements_list(reading(from));
-    } else { /* an order goes by the bundle and the changes */
-        to->orders = from->orders;
-        to->key_hash = from->key_hash;
     }
     if (from->bundle != NULL && from->living.count > 0) {
         elements_borrow(to, from->bundle, from->unlisted);
+        to->orders = from->orders;
+        to->key_hash = from->key_hash;
+        to->forked = from;
     }
     return fail(to, from->err != RD_OK ? from->err : copy_blocks(&from->living, &to->living));
 }

@@ -5,6 +5,7 @@
 
 #include "replication/values/bundle.h"
 #include "replication/values/elements.h"
+#include "replication/values/rank_changes.h"
 
 #define SMALLEST 8u            /* room in a block */
 #define MOST_READ_AT_ONCE 255u /* elements in a block that has not been read */
@@ -39,6 +40,23 @@ static inline struct resp_slice keep_bytes(struct elements *elements, const void
         return (struct resp_slice){(const uint8_t *)"", 0};
     }
     return (struct resp_slice){copy, len};
+}
+
+/* Notes in `reordered` that `old` becomes `now`. Either may be NULL. */
+static inline void reorder(struct elements *elements, const struct element *old,
+                           const struct element *now) {
+    if (elements->reordered != NULL) {
+        (void)fail(elements, rank_changes_replace(elements->reordered, old, now));
+    }
+}
+
+/* The kept order has nothing to do with them any more. */
+static inline void leave_order(struct elements *elements) {
+    if (elements->reordered != NULL) {
+        rank_changes_free(elements->reordered);
+    }
+    elements->reordered = NULL;
+    elements->orders = NULL;
 }
 
 /* How many elements a block has, or seems to have. */

@@ -15,12 +15,15 @@ static bool take(struct elements_source *source, struct resp_slice name) {
     if (elements_find(&large->taken, name) != NULL)
         return false;
     uint32_t holders = large_look_up(large, name, &path, &found);
+    if (path.is_cut && source->branches) {
+        large->misled |= !source->wants_all;
+        holders = large_peek(large, &path, name, &found);
+    }
     if (holders == 0 && (holders = large_guess_member(large, name, &found)) == 0)
         return false;
     large_note(large, elements_add(&large->taken, found.name, (struct resp_slice){0}, 0));
     (void)elements_add(&large->view, found.name, found.value, found.expires_ms);
-    if (source->rank != NULL)
-        large_note(large, buf_append(&large->order.newly_taken, &found.name, sizeof found.name));
+    large_rank_taken(large, &found);
     holders = source->rank != NULL ? holders : 1; /* the ranks count it once from now on */
     source->count -= holders < source->count ? holders : source->count;
     return true;
@@ -86,6 +89,7 @@ enum rd_err large_new(const struct large_setup *setup, struct large **out) {
         large->source.take = large_take_position;
         large->source.draw = NULL;
         large->source.reach = large_reach;
+        large->source.pass = large_pass;
         large->source.locate = large_locate;
     }
     large->setup = *setup;
@@ -110,9 +114,6 @@ void large_free(struct large *large) {
     elements_free(&large->view);
     elements_free(&large->taken);
     elements_free(&large->doubles);
-    buf_free(&large->order.newly_taken);
-    buf_free(&large->order.hidden);
-    buf_free(&large->order.added);
     buf_free(&large->wanted);
     arena_free(&large->bytes);
     free(large);
@@ -173,7 +174,7 @@ enum rd_err large_error(const struct large *large) {
 }
 
 bool large_wants_all(const struct large *large) {
-    return large->source.wants_all;
+    return large->source.wants_all && !large->misled;
 }
 
 bool large_wants_survey(const struct large *large) {

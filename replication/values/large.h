@@ -73,6 +73,9 @@ struct large_setup {
     bool sweeps;      /* large_sweep will be called in the place of a command */
     bool keeps_dead;  /* a lost disk may still bring anchors or pages: neither is tidied away */
     bool hinted;      /* so may a hint: the same, but the key stays untidy */
+    /* Makes `*out` the node's own copy of a page. False: it has none at hand. */
+    bool (*peek)(void *arg, struct resp_slice key, struct object *out);
+    void *peek_arg;
     struct page_counts *counts; /* NULL: each page is counted anew */
     struct rankings *rankings;
     uint64_t ranking_bytes; /* no ranking may take more */
@@ -102,7 +105,8 @@ enum rd_err large_open(struct large *large, bool all, uint64_t unique);
 /* The elements that commands see and change. */
 struct elements *large_view(struct large *large);
 
-/* True if a command has asked the view for all elements, which it was not opened with. */
+/* True if a command has asked the view for all elements, which it was not opened with. Not of a
+ * script that may have come there only because pages were missing. */
 bool large_wants_all(const struct large *large);
 
 /* True if the command, or large_apply, has to be repeated without `may_trust`. */

@@ -4,6 +4,8 @@
  * element is in one of three places: in the view, in the head, or in a page. Indexes count all. */
 #include <assert.h>
 
+#include "base/bounds.h"
+#include "replication/values/bundle.h"
 #include "replication/values/large_tree.h"
 #include "replication/values/list_pages.h"
 
@@ -96,7 +98,8 @@ void large_take_leaves(struct large *large, struct twig *twig) {
     if (twig == NULL || twig->object == NULL)
         return;
     if (list_pages_is_leaf(twig->id)) {
-        take_leaf(large, twig);
+        if (count_in_head(large, twig->id.first) < count_in_head(large, end_of(twig->id)))
+            take_leaf(large, twig);
         large->leaves++;
     }
     for (unsigned i = 0; i < PAGE_FAN && !twig->taken; i++)
@@ -193,4 +196,84 @@ bool large_reach(struct elements_source *source, uint32_t first, uint32_t count)
         read_ahead(large, &reach);
     large->window = reach.lacks ? (struct window){0} : reach.window;
     return !reach.lacks;
+}
+
+/* ---- by value -------------------------------------------------------------------------------- */
+
+/* Distances count the elements from the end at which the search began. */
+struct hunt {
+    const struct list_search *search;
+    uint64_t at, end; /* distances: of the next twig, and where the hunt ends */
+    uint64_t found;   /* how many elements the leaf at `at` has, if it may have the value */
+    bool lacks;       /* pages are wanted */
+};
+
+static bool run_has(const struct bundle *bundle, uint32_t first, uint32_t end,
+                    struct resp_slice value) {
+    struct bundle_element element;
+    for (uint32_t i = first; i < end; i++) {
+        bundle_pair(bundle, i, &element);
+        if (resp_slice_equal(element.value, value))
+            return true;
+    }
+    return false;
+}
+
+/* Looks at the bytes where they lie, dead elements included. */
+static bool may_have(const struct object *object, const struct twig *leaf,
+                     struct resp_slice value) {
+    uint8_t room[POSITION_PART_BYTES];
+    bool found;
+    if (object == NULL || object->bundle == NULL)
+        return object != NULL && object->count > 0;
+    const struct bundle *bundle = object->bundle;
+    const uint32_t first = bundle_index(bundle, list_pages_bound(leaf->id.first, room), &found);
+    const uint32_t end = bundle_index(bundle, list_pages_bound(end_of(leaf->id), room), &found);
+    return run_has(bundle, first, end, value);
+}
+
+static void hunt_in(struct large *large, struct twig *twig, uint64_t count, struct hunt *hunt);
+
+static void hunt_below(struct large *large, struct twig *twig, struct hunt *hunt) {
+    const uint64_t width = page_width(twig->id.depth + 1u);
+    for (unsigned n = 0; n < PAGE_FAN && hunt->at < hunt->end && hunt->found == 0; n++) {
+        const unsigned i = hunt->search->back ? PAGE_FAN - 1 - n : n;
+        const struct twig *child = twig->children[i];
+        const uint64_t first = twig->id.first + i * width;
+        const uint64_t count = count_at_hand(large, first + width) - count_at_hand(large, first) +
+                               (child != NULL ? child->left - child->taken_of_head : 0);
+        const uint64_t behind = hunt->at + count;
+        if (count > 0 && behind > hunt->search->passed)
+            hunt_in(large, twig_child(large, twig, i), count, hunt);
+        if (hunt->found == 0)
+            hunt->at = behind;
+    }
+}
+
+/* `count`: of the twig's elements. */
+static void hunt_in(struct large *large, struct twig *twig, uint64_t count, struct hunt *hunt) {
+    const struct resp_slice value = hunt->search->value;
+    if (twig == NULL || (twig_may_hold(large, twig) && !twig_need(large, twig))) {
+        hunt->lacks = true;
+        hunt->end = least(hunt->end, 2 * hunt->at); /* so that few attempts are needed */
+    } else if (!list_pages_is_leaf(twig->id)) {
+        hunt_below(large, twig, hunt);
+    } else if (!hunt->lacks && (twig->taken || may_have(twig->object, twig, value) ||
+                                may_have(large->head.object, twig, value))) {
+        hunt->found = count;
+    }
+}
+
+uint32_t large_pass(struct elements_source *source, struct list_search *search) {
+    struct large *large = large_of(source);
+    const uint64_t end = (uint64_t)search->passed + search->left;
+    struct hunt hunt = {.search = search, .end = end};
+    hunt_in(large, twig_root(large), 0, &hunt);
+    if (hunt.lacks) {
+        elements_note(&large->view, RD_EAGAIN);
+        return 0;
+    }
+    search->passed = (uint32_t)(hunt.found > 0 ? most(hunt.at, search->passed) : end);
+    search->left = (uint32_t)(end - search->passed);
+    return hunt.found > 0 ? (uint32_t)least(hunt.at + hunt.found, end) - search->passed : 0;
 }

@@ -43,7 +43,8 @@ bool large_path(struct large *large, struct resp_slice name, struct path *out) {
         out->twigs[out->count++] = twig;
         twig = next_on_path(large, twig, hash);
     }
-    if (!twig_may_hold(large, twig))
+    out->is_cut = twig_may_hold(large, twig);
+    if (!out->is_cut)
         return true;
     /* All levels below are asked for at once: that saves a round trip for each. */
     for (unsigned levels = twig->stored.height; levels > 1; levels--) {

@@ -1,7 +1,6 @@
 /* The order of a large sorted set: keeps its ranking (ranking.h) as its head and pages are, and
  * gives commands their ranks. See large.h. */
 #include <assert.h>
-#include <stdlib.h>
 
 #include "replication/values/bundle.h"
 #include "replication/values/large_tree.h"
@@ -27,7 +26,7 @@ static struct zset_member *members_in(const struct buf *buf, uint32_t *count) {
 }
 
 static void add_member(struct large *large, struct buf *to, const struct element *element) {
-    const struct zset_member member = ranking_member(element->name, element->value);
+    const struct zset_member member = zset_member_of(element->name, element->value);
     large_note(large, buf_append(to, &member, sizeof member));
 }
 
@@ -83,7 +82,7 @@ static bool patch_head(struct large *large) {
         if (element == NULL || reserved_is(found.name)) {
             ranking_remove(ranking, &ranking->head, found.name);
         } else {
-            const struct zset_member member = ranking_member(element->name, element->value);
+            const struct zset_member member = zset_member_of(element->name, element->value);
             large_note(large, ranking_put(ranking, &ranking->head, &member));
         }
     }
@@ -190,22 +189,33 @@ static void take_doubles(struct large *large) {
 /* ---- for commands ---------------------------------------------------------------------------- */
 
 /* What the view has taken counts as the view has it, and not as the ranking does. */
-static void hide_taken(struct large *large) {
-    struct large_order *order = &large->order;
-    const struct resp_slice *names = (const void *)buf_data(&order->newly_taken);
+static void hide(struct large *large, struct resp_slice name) {
     struct zset_member found[PAGE_MOST_DEPTH + 2];
-    for (size_t i = 0; i < buf_len(&order->newly_taken) / sizeof *names; i++) {
-        uint32_t count = ranking_find(order->ranking, names[i], found);
-        large_note(large, buf_append(&order->hidden, found, count * sizeof *found));
-    }
-    buf_truncate(&order->newly_taken, 0);
+    for (uint32_t i = ranking_find(large->order.ranking, name, found); i > 0; i--)
+        large_note(large, rank_list_add(&large->view.reordered->hidden, &found[i - 1]));
 }
 
-static const struct zset_member *in_order(const struct buf *buf, uint32_t *count) {
-    struct zset_member *members = members_in(buf, count);
-    if (*count > 1)
-        qsort(members, *count, sizeof *members, zset_member_compare);
-    return members;
+static void show(struct large *large, const struct element *element) {
+    large_note(large, rank_changes_replace(large->view.reordered, NULL, element));
+}
+
+void large_rank_taken(struct large *large, const struct element *element) {
+    if (large->view.reordered != NULL) {
+        hide(large, element->name);
+        show(large, element);
+    }
+}
+
+/* Makes view.reordered, if the view has taken or been given anything. */
+static void find_changes(struct large *large) {
+    const uint32_t shown = elements_count(&large->view) - large->source.count;
+    const uint32_t taken = elements_count(&large->taken);
+    if (shown + taken == 0 || !elements_follow_order(&large->view))
+        return;
+    for (uint32_t i = 0; i < taken; i++)
+        hide(large, elements_at(&large->taken, i)->name);
+    for (uint32_t i = 0; i < shown; i++)
+        show(large, elements_taken_at(&large->view, i));
 }
 
 bool large_ranks(struct elements_source *source, struct ranks *out) {
@@ -219,14 +229,10 @@ bool large_ranks(struct elements_source *source, struct ranks *out) {
         return false;
     if (is_first)
         take_doubles(large);
-    hide_taken(large);
-    buf_truncate(&order->added, 0);
-    for (uint32_t i = 0; i < elements_count(&large->view) - source->count; i++)
-        add_member(large, &order->added, elements_taken_at(&large->view, i));
-    out->ranking = order->ranking;
-    out->hidden = in_order(&order->hidden, &out->hidden_count);
-    out->added = in_order(&order->added, &out->added_count);
-    return large->err == RD_OK;
+    if (large->view.reordered == NULL)
+        find_changes(large);
+    *out = (struct ranks){.ranking = order->ranking, .changes = large->view.reordered};
+    return large->err == RD_OK && elements_error(&large->view) == RD_OK;
 }
 
 uint32_t large_guess_member(struct large *large, struct resp_slice name, struct element *out) {
@@ -252,7 +258,7 @@ static void repeat_changes(struct ranking *ranking, const struct twig *twig) {
     struct ranking_page *page = count > 0 ? ranking_page(ranking, twig->id) : NULL;
     for (uint32_t i = 0; page != NULL && i < count; i++) {
         const struct element *change = elements_change_at(twig->elements, i);
-        const struct zset_member member = ranking_member(change->name, change->value);
+        const struct zset_member member = zset_member_of(change->name, change->value);
         if (change->removed)
             ranking_remove(ranking, page, change->name);
         else if (!reserved_is(change->name))

@@ -135,7 +135,7 @@ bool twig_term(const struct large *large, const struct twig *twig, uint32_t inde
 static struct zset_member member_of(struct large *large, struct twig *twig,
                                     const struct term *terms, uint32_t count) {
     bool plain = count == 1 && !terms->sibling.part;
-    return ranking_member(terms->name,
+    return zset_member_of(terms->name,
                           plain ? terms->value : twig_find(large, twig, terms->name).element.value);
 }
 

@@ -36,6 +36,7 @@ struct twig {
 struct path {
     struct twig *twigs[PAGE_MOST_DEPTH + 2];
     size_t count;
+    bool is_cut; /* the pages behind these are wanted */
 };
 
 /* What the objects of a path have of one name. */
@@ -60,11 +61,9 @@ struct head_places {
 
 /* What the order of a sorted set is made of (ranks.h). */
 struct large_order {
-    struct ranking *ranking;  /* borrowed; NULL: nobody has asked for the order */
-    bool is_behind;           /* it lacks pages that have not been read, or a part of the head */
-    uint64_t loaded;          /* see struct large_loading */
-    struct buf newly_taken;   /* of struct resp_slice: by the view, and not hidden yet */
-    struct buf hidden, added; /* of struct zset_member */
+    struct ranking *ranking; /* borrowed; NULL: nobody has asked for the order */
+    bool is_behind;          /* it lacks pages that have not been read, or a part of the head */
+    uint64_t loaded;         /* see struct large_loading */
 };
 
 struct large {
@@ -83,6 +82,7 @@ struct large {
     struct buf wanted; /* of struct resp_slice */
     struct arena bytes;
     bool untidy, fears_hints;
+    bool misled;       /* a script has been shown a guess, before anybody wanted all elements */
     bool met_dead;     /* a name that was looked up has a dead sibling */
     bool trusts;       /* the tree has not been surveyed: see large_trust.c */
     bool wants_survey; /* that has turned out not to be enough, too late */
@@ -129,7 +129,7 @@ void twig_count(struct large *large, struct twig *twig);
 static inline uint64_t twig_digest(const struct twig *twig, const struct element *element) {
     if (twig->id.kind != KIND_ZSET)
         return page_hash(element->name);
-    const struct zset_member member = ranking_member(element->name, element->value);
+    const struct zset_member member = zset_member_of(element->name, element->value);
     return ranking_digest(&member);
 }
 
@@ -153,7 +153,7 @@ struct holding large_find(struct large *large, const struct path *path, struct r
 /* The same in one object, which has been read. */
 static inline struct holding twig_find(struct large *large, struct twig *twig,
                                        struct resp_slice name) {
-    return large_find(large, &(struct path){{twig}, 1}, name);
+    return large_find(large, &(struct path){.twigs = {twig}, .count = 1}, name);
 }
 
 /* The name of the summary of a child. */
@@ -190,6 +190,12 @@ void large_deliver(struct large *large, struct buf *found, struct elements *into
 uint32_t large_look_up(struct large *large, struct resp_slice name, struct path *path,
                        struct element *out);
 
+/* ---- large_peek.c: guesses ------------------------------------------------------------------- */
+
+/* As large_look_up, of a name whose path is cut. The result may be wrong. */
+uint32_t large_peek(struct large *large, const struct path *path, struct resp_slice name,
+                    struct element *out);
+
 /* ---- large_draw.c: by chance ----------------------------------------------------------------- */
 
 /* As `draw` of struct elements_source. */
@@ -200,19 +206,24 @@ bool large_draw(struct elements_source *source, uint64_t seed, struct resp_slice
 /* Fills large->head_places, before anything is taken. */
 void large_find_head_places(struct large *large);
 
-/* As `take`, `reach` and `locate` of struct elements_source. */
+/* As `take`, `reach`, `locate` and `pass` of struct elements_source. */
 bool large_take_position(struct elements_source *source, struct resp_slice name);
 bool large_reach(struct elements_source *source, uint32_t first, uint32_t count);
 bool large_locate(struct elements_source *source, uint32_t index, uint32_t *out);
+uint32_t large_pass(struct elements_source *source, struct list_search *search);
 
-/* Has the view take all leaves below a twig that have been read. A name that is in the head too
- * counts once from then on, so the length does not change under a command. */
+/* Has the view take the leaves below a twig that have been read, and that share their places with
+ * the head. A name that is in both counts once from then on, so the length does not change under a
+ * command. */
 void large_take_leaves(struct large *large, struct twig *twig);
 
 /* ---- large_ranks.c: sorted sets -------------------------------------------------------------- */
 
 /* As `rank` of struct elements_source. */
 bool large_ranks(struct elements_source *source, struct ranks *out);
+
+/* The view has taken that element. */
+void large_rank_taken(struct large *large, const struct element *element);
 
 /* For a name whose pages are wanted: fills `*out` from the ranking, so that a command which pops
  * again and again finds all its pages in one attempt. Returns how often the name is there. */

@@ -34,7 +34,7 @@ enum rd_err large_walk_new(const struct object *head, uint64_t wall_ms, struct l
         return err;
     }
     walk->large->head.children[0] = twig_root(walk->large);
-    walk->path = (struct path){{&walk->large->head}, 1};
+    walk->path = (struct path){.twigs = {&walk->large->head}, .count = 1};
     *out = walk;
     return RD_OK;
 }

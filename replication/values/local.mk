@@ -51,6 +51,7 @@ replication_values_libvalues_a_SOURCES = \
 	replication/values/large_draw.c \
 	replication/values/large_indexes.c \
 	replication/values/large_path.c \
+	replication/values/large_peek.c \
 	replication/values/large_ranks.c \
 	replication/values/large_tree.c \
 	replication/values/large_tree.h \
@@ -60,6 +61,8 @@ replication_values_libvalues_a_SOURCES = \
 	replication/values/large_write.c \
 	replication/values/list_pages.c \
 	replication/values/list_pages.h \
+	replication/values/rank_changes.c \
+	replication/values/rank_changes.h \
 	replication/values/rank_list.c \
 	replication/values/rank_list.h \
 	replication/values/ranking.c \

@@ -2,8 +2,11 @@
 #include "replication/values/rank_list.h"
 
 #include <assert.h>
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
+
+#include "replication/values/score.h"
 
 #define BLOCK 256u
 
@@ -12,6 +15,11 @@ struct rank_block {
     uint32_t count;
     uint32_t start; /* the rank of the first, while the list is numbered */
 };
+
+struct zset_member zset_member_of(struct resp_slice name, struct resp_slice value) {
+    const double score = value.len == SCORE_BYTES ? score_get(value.data) : 0;
+    return (struct zset_member){name, isnan(score) ? 0 : score};
+}
 
 int zset_member_compare(const void *a, const void *b) {
     const struct zset_member *left = a, *right = b;
@@ -162,6 +170,12 @@ const struct zset_member *rank_list_at(struct rank_list *list, uint32_t rank) {
             to = middle;
     }
     return &list->blocks[from].members[rank - list->blocks[from].start];
+}
+
+const struct zset_member *rank_list_find(struct rank_list *list, const struct zset_member *member) {
+    const uint32_t rank = rank_list_before(list, member);
+    const struct zset_member *found = rank < list->count ? rank_list_at(list, rank) : NULL;
+    return found != NULL && zset_member_compare(found, member) == 0 ? found : NULL;
 }
 
 size_t rank_list_bytes(const struct rank_list *list) {

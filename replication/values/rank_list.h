@@ -20,6 +20,9 @@ struct rank_list {
     bool numbered; /* each block knows its first rank */
 };
 
+/* The member that an element with this name and value is. A value that is no score counts as 0. */
+struct zset_member zset_member_of(struct resp_slice name, struct resp_slice value);
+
 /* Below 0, 0, above 0: `a` comes before `b`, equals it, comes behind it. Also for qsort. */
 int zset_member_compare(const void *a, const void *b);
 
@@ -41,6 +44,9 @@ uint32_t rank_list_before(struct rank_list *list, const struct zset_member *memb
 
 /* The member with `rank` < list->count. Borrowed until the next change. */
 const struct zset_member *rank_list_at(struct rank_list *list, uint32_t rank);
+
+/* One that equals `member`, borrowed likewise; or NULL. */
+const struct zset_member *rank_list_find(struct rank_list *list, const struct zset_member *member);
 
 /* The memory that it takes, without the names. */
 size_t rank_list_bytes(const struct rank_list *list);

@@ -11,7 +11,6 @@
 #include "base/hash.h"
 #include "replication/values/bundle.h"
 #include "replication/values/score.h"
-#include "replication/values/score_order.h"
 
 #define NAME_OVERHEAD_BYTES 16 /* what the allocator adds, about */
 
@@ -24,11 +23,6 @@ struct kept_ranking {
 
 static uint64_t hash_of(struct resp_slice bytes, uint64_t seed) {
     return hash_xxh64(bytes.len == 0 ? "" : (const char *)bytes.data, bytes.len, seed);
-}
-
-struct zset_member ranking_member(struct resp_slice name, struct resp_slice value) {
-    double score = zset_score(&(struct element){.value = value});
-    return (struct zset_member){name, isnan(score) ? 0 : score};
 }
 
 uint64_t ranking_digest(const struct zset_member *member) {

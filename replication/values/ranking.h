@@ -46,9 +46,6 @@ struct rankings {
     size_t bytes;               /* of all, as of their last rankings_count */
 };
 
-/* The member that an element of a sorted set is. Borrows the name. */
-struct zset_member ranking_member(struct resp_slice name, struct resp_slice value);
-
 /* What a member adds to a digest. */
 uint64_t ranking_digest(const struct zset_member *member);
 

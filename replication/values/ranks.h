@@ -1,17 +1,23 @@
-/* The order of a large sorted set as one command sees it: a ranking (ranking.h), and what the
+/* The order of a sorted set as one command sees it: the one that the node keeps, and what the
  * command, and those before it in the same turn, have made of some members. */
 #ifndef RD_REPLICATION_VALUES_RANKS_H
 #define RD_REPLICATION_VALUES_RANKS_H
 
+#include "replication/values/rank_changes.h"
 #include "replication/values/ranking.h"
+#include "replication/values/score_order.h"
 
-/* All borrowed until the elements are next changed, or asked for a name. */
+/* All borrowed until the elements are next changed, or others are asked for their ranks. */
 struct ranks {
-    struct ranking *ranking;
-    const struct zset_member *hidden; /* members of the ranking that do not count; in order */
-    const struct zset_member *added;  /* others that do; in order */
-    uint32_t hidden_count, added_count;
+    struct ranking *ranking;         /* of a set with pages; or NULL, and then: */
+    const struct score_order *order; /* that of */
+    const struct elements *elements;
+    struct rank_changes *changes; /* NULL: there are none */
 };
+
+/* Fills `*out` for any sorted set. False: the node keeps no order of it; or, with a source, that
+ * is not at hand (elements_have_ranks). */
+bool ranks_of(const struct elements *elements, struct ranks *out);
 
 /* How many members there are. */
 uint32_t ranks_count(const struct ranks *ranks);

@@ -6,13 +6,13 @@
 
 #include "base/hash.h"
 #include "replication/values/bundle.h"
-#include "replication/values/score.h"
+#include "replication/values/rank_changes.h"
 
 #define GONE UINT32_MAX
 #define MEMBERS_PER_CHANGE 8 /* with more changes it is quicker to sort all members */
 
 double zset_score(const struct element *element) {
-    return element->value.len == SCORE_BYTES ? score_get(element->value.data) : 0;
+    return zset_member_of(element->name, element->value).score;
 }
 
 int zset_item_compare(const void *a, const void *b) {
@@ -136,6 +136,7 @@ static void bring_up_to_date(struct score_order *order, struct bundle *bundle) {
     if (elements_error(&order->members) != RD_OK)
         forget(order);
     if (order->items != NULL && bundle_sum(order->members.bundle) == bundle_sum(bundle) &&
+        order->members.bundle->row->len == bundle->row->len &&
         order->members.bundle->names == bundle->names)
         return;
     elements_init(&members, KIND_ZSET, 0);
@@ -159,8 +160,6 @@ static void bring_up_to_date(struct score_order *order, struct bundle *bundle) {
 void score_orders_free(struct score_orders *orders) {
     for (size_t i = 0; i < SCORE_ORDERS_MOST; i++)
         forget(&orders->orders[i]);
-    free(orders->changed);
-    orders->changed = NULL;
 }
 
 void score_orders_offer(struct score_orders *orders, struct resp_slice key,
@@ -215,7 +214,32 @@ static struct score_order *find(struct score_orders *orders, uint64_t key_hash) 
     return NULL;
 }
 
-const struct zset_item *score_order_of(const struct elements *elements) {
+/* ---- for commands ---------------------------------------------------------------------------- */
+
+/* Gives `list` the member of that name that `from` has, if any, and not twice. */
+static enum rd_err list_once(struct rank_list *list, const struct elements *from,
+                             struct resp_slice name) {
+    const struct element *found = elements_find(from, name);
+    if (found == NULL)
+        return elements_error(from);
+    const struct zset_member member = zset_member_of(name, found->value);
+    return rank_list_find(list, &member) != NULL ? RD_OK : rank_list_add(list, &member);
+}
+
+/* Makes elements->reordered if anything has changed. Errors are kept in `elements`. */
+static void find_changes(const struct score_order *order, const struct elements *elements) {
+    for (const struct elements *at = elements; at != NULL; at = at->forked) {
+        for (uint32_t i = 0; i < elements_change_count(at); i++) {
+            const struct resp_slice name = elements_change_at(at, i)->name;
+            if (elements->reordered == NULL && !elements_follow_order(elements))
+                return;
+            elements_note(elements, list_once(&elements->reordered->hidden, &order->members, name));
+            elements_note(elements, list_once(&elements->reordered->added, elements, name));
+        }
+    }
+}
+
+const struct score_order *score_order_of(const struct elements *elements) {
     struct score_orders *orders = elements->orders;
     struct score_order *order = orders == NULL ? NULL : find(orders, elements->key_hash);
     if (order == NULL)
@@ -224,12 +248,34 @@ const struct zset_item *score_order_of(const struct elements *elements) {
     bring_up_to_date(order, elements->bundle);
     if (order->items != before)
         make_room(orders);
-    if (order->items == NULL || elements_change_count(elements) == 0)
-        return order->items;
-    struct moves moves = moves_open(&order->members, elements);
-    for (uint32_t i = 0; i < elements_change_count(elements) && !moves.failed; i++)
-        moves_add(&moves, elements_change_at(elements, i)->name);
-    free(orders->changed);
-    orders->changed = moves_close(&moves, order->items);
-    return orders->changed;
+    if (order->items != NULL && elements->reordered == NULL)
+        find_changes(order, elements);
+    return order->items != NULL && elements_error(elements) == RD_OK ? order : NULL;
+}
+
+uint32_t score_order_before(const struct score_order *order, const struct zset_member *member) {
+    const struct zset_item item = {
+        member->score, member->name.len > 0 ? elements_index(&order->members, member->name) : 0};
+    uint32_t low = 0, high = elements_count(&order->members);
+    while (low < high) {
+        const uint32_t middle = low + (high - low) / 2;
+        if (zset_item_before(&order->items[middle], &item))
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+/* The order may be forgotten before the elements are, and have another copy of their row. */
+struct zset_member score_order_at(const struct score_order *order, const struct elements *elements,
+                                  uint32_t rank) {
+    const struct bundle *bundle = order->members.bundle;
+    const struct zset_item *item = &order->items[rank];
+    if (bundle->names == bundle->count)
+        return (struct zset_member){bundle_name(elements->bundle, item->index), item->score};
+    struct resp_slice name = elements_at(&order->members, item->index)->name;
+    elements_note(elements, elements_error(&order->members));
+    name.data = elements->bundle->row->bytes + (name.len > 0 ? name.data - bundle->row->bytes : 0);
+    return (struct zset_member){name, item->score};
 }

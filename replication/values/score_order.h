@@ -9,6 +9,7 @@
 #define RD_REPLICATION_VALUES_SCORE_ORDER_H
 
 #include "replication/values/elements.h"
+#include "replication/values/rank_list.h"
 
 #define SCORE_ORDER_LEAST_MEMBERS 256
 #define SCORE_ORDERS_MOST 64
@@ -31,7 +32,6 @@ struct score_order {
 struct score_orders {
     struct score_order orders[SCORE_ORDERS_MOST];
     uint64_t uses;
-    struct zset_item *changed; /* owned: the last order that was made of changed elements */
 };
 
 /* Frees all. */
@@ -42,9 +42,17 @@ void score_orders_free(struct score_orders *orders);
 void score_orders_offer(struct score_orders *orders, struct resp_slice key,
                         struct elements *elements);
 
-/* All members as they are now, by score and then by name; borrowed until the next call. NULL: the
- * set is small or is asked for the first time, no orders were offered, or memory has run out. */
-const struct zset_item *score_order_of(const struct elements *elements);
+/* The order of their bundle, borrowed until the next call. What has changed since is in
+ * elements->reordered, if anything has. NULL: the set is small or is asked for the first time, no
+ * orders were offered, or memory has run out. */
+const struct score_order *score_order_of(const struct elements *elements);
+
+/* How many of its members come before `member`, which need not be there. */
+uint32_t score_order_before(const struct score_order *order, const struct zset_member *member);
+
+/* Its member with that rank. The name is borrowed from `elements`, whose order it is. */
+struct zset_member score_order_at(const struct score_order *order, const struct elements *elements,
+                                  uint32_t rank);
 
 /* The score of a member. */
 double zset_score(const struct element *element);

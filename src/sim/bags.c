@@ -99,7 +99,7 @@ static struct zset_member *in_order(const struct elements *elements, uint32_t *c
     }
     for (uint32_t i = 0; i < *count; i++) {
         const struct element *element = elements_at(elements, i);
-        members[i] = ranking_member(element->name, element->value);
+        members[i] = zset_member_of(element->name, element->value);
     }
     qsort(members, *count, sizeof *members, zset_member_compare);
     return members;
@@ -133,7 +133,7 @@ static void check_end(const struct elements *elements, bool last, struct rmw_out
         return;
     }
     const struct element *element = elements_find(elements, member.name);
-    if (element == NULL || ranking_member(element->name, element->value).score != member.score) {
+    if (element == NULL || zset_member_of(element->name, element->value).score != member.score) {
         mem_printf(&out->reply, BAGS_WRONG);
     }
 }

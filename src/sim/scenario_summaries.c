@@ -72,7 +72,7 @@ static void expect_summary(struct cluster *c, struct resp_slice bytes,
 static uint64_t digest_of(struct page_id id, const struct term *term) {
     if (id.kind != KIND_ZSET || reserved_is(term->name))
         return page_hash(term->name);
-    const struct zset_member member = ranking_member(term->name, term->value);
+    const struct zset_member member = zset_member_of(term->name, term->value);
     return ranking_digest(&member);
 }
 

@@ -67,21 +67,23 @@ static uint32_t sort_model(struct model *model) {
 
 /* Hides some members and adds others, as a command does, and compares all ranks. */
 static void check_ranks(struct model *model, struct prng *prng) {
-    struct zset_member hidden[ADDED], added[ADDED], got[3], *sorted = model->sorted;
-    struct ranks ranks = {.ranking = model->ranking, .hidden = hidden, .added = added};
+    struct zset_member got[3], *sorted = model->sorted;
+    struct rank_changes changes = {0};
+    struct ranks ranks = {.ranking = model->ranking, .changes = &changes};
+    const uint64_t hidden_tenths = prng_below(prng, 11);
     uint32_t count = 0;
     for (uint32_t i = 0, all = sort_model(model); i < all; i++) {
-        if (ranks.hidden_count < ADDED && prng_chance(prng, ADDED, all + ADDED)) {
-            hidden[ranks.hidden_count++] = sorted[i];
+        if (prng_chance(prng, hidden_tenths, 10)) {
+            MUST(rank_list_add(&changes.hidden, &sorted[i]) == RD_OK);
         } else {
             sorted[count++] = sorted[i];
         }
     }
     for (uint64_t i = prng_below(prng, ADDED); i > 0; i--) {
-        sorted[count++] = added[ranks.added_count++] = (struct zset_member){
-            resp_slice_text(model->names[prng_below(prng, NAMES)]), (double)prng_below(prng, 52)};
+        sorted[count] = (struct zset_member){resp_slice_text(model->names[prng_below(prng, NAMES)]),
+                                             (double)prng_below(prng, 52)};
+        MUST(rank_list_add(&changes.added, &sorted[count++]) == RD_OK);
     }
-    qsort(added, ranks.added_count, sizeof *added, zset_member_compare);
     qsort(sorted, count, sizeof *sorted, zset_member_compare);
     MUST(ranks_count(&ranks) == count);
     for (uint32_t i = 0; i < count; i++) {
@@ -91,6 +93,7 @@ static void check_ranks(struct model *model, struct prng *prng) {
         MUST(zset_member_compare(&got[some - 1], &sorted[i + some - 1]) == 0);
         MUST(ranks_before(&ranks, &sorted[i]) == zset_members_before(sorted, count, &sorted[i]));
     }
+    rank_changes_free(&changes);
 }
 
 /* It grows, and then shrinks to next to nothing. Few scores make for equal members. */

@@ -120,7 +120,11 @@ static enum rd_err need_places(struct run *run, const struct command_keys *keys,
     enum partitioner partitioner = run->tools->partitioner;
     for (size_t i = 0; i < keys->count; i++) {
         struct resp_slice key = argv[command_key(keys, i)];
-        if (has_place(run, key)) {
+        const struct rmw_place *named = named_place(run, key);
+        if (named != NULL && named->elements != NULL && named->elements->source != NULL) {
+            named->elements->source->branches = true;
+        }
+        if (named != NULL || scripted_place(run->scripted, key) != NULL) {
             continue;
         }
         const struct rmw_place *first = first_place(run);

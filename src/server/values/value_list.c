@@ -201,23 +201,51 @@ void value_ltrim(struct value_op *op) {
 
 /* ---- by value -------------------------------------------------------------------------------- */
 
-/* True if a search that has looked at `seen` elements can go on at `index`. Of a long list it reads
- * as many more as it has seen, so that few attempts are needed. */
-static bool goes_on(const struct elements *elements, uint32_t index, bool back, uint32_t seen) {
-    if (elements->source == NULL || (seen & (seen - 1)) != 0) {
-        return true;
-    }
-    if (seen > LARGE_MOST_AT_ONCE / 2) {
-        return elements_have_all(elements);
-    }
-    uint32_t rest = back ? index + 1 : elements_count(elements) - index;
-    uint32_t count = seen == 0 ? 1 : seen < rest ? seen : rest;
-    return elements_have_range(elements, back ? index + 1 - count : index, count);
+struct finder {
+    struct list_search search;
+    uint32_t at_hand; /* so many of the next elements can be looked at */
+    bool is_cut;      /* it ends early, since the list is too long */
+};
+
+/* One that looks at `count` elements. */
+static struct finder finder_for(const struct elements *elements, struct resp_slice value, bool back,
+                                uint32_t count) {
+    const bool is_cut = elements->source != NULL && count > LARGE_MOST_AT_ONCE;
+    return (struct finder){
+        .search = {.value = value, .back = back, .left = is_cut ? LARGE_MOST_AT_ONCE : count},
+        .is_cut = is_cut};
 }
 
-static bool is(const struct elements *elements, uint32_t index, struct resp_slice value) {
-    struct resp_slice own = elements_at(elements, index)->value;
-    return own.len == value.len && (own.len == 0 || memcmp(own.data, value.data, own.len) == 0);
+/* Of a list with pages only those parts are taken that may have the value. False: there are no
+ * more, or they have to be read first. */
+static bool reach_more(const struct elements *elements, struct finder *finder) {
+    struct elements_source *source = elements->source;
+    struct list_search *search = &finder->search;
+    const bool passes = source != NULL && source->pass != NULL && search->left > 0;
+    const uint32_t count = passes ? source->pass(source, search) : search->left;
+    if (search->left == 0 && finder->is_cut) {
+        (void)elements_have_all(elements); /* which is refused */
+    }
+    finder->at_hand = count;
+    const uint32_t behind = elements_count(elements) - search->passed - count;
+    return count > 0 &&
+           elements_have_range(elements, search->back ? behind : search->passed, count);
+}
+
+/* Finds the next element that has the value, and passes it. */
+static bool find_next(const struct elements *elements, struct finder *finder, uint32_t *index) {
+    struct list_search *search = &finder->search;
+    const uint32_t last = elements_count(elements) - 1;
+    while (finder->at_hand > 0 || reach_more(elements, finder)) {
+        *index = search->back ? last - search->passed : search->passed;
+        search->passed++;
+        search->left--;
+        finder->at_hand--;
+        if (resp_slice_equal(elements_at(elements, *index)->value, search->value)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 void value_lrem(struct value_op *op) {
@@ -228,18 +256,10 @@ void value_lrem(struct value_op *op) {
     }
     bool back = count < 0;
     int64_t most = count == 0 ? INT64_MAX : back ? -count : count;
-    uint32_t total = elements_count(op->elements), at = back ? total : 0;
-    for (uint32_t seen = 0; seen < total && removed < most; seen++) {
-        uint32_t index = back ? --at : at;
-        if (!goes_on(op->elements, index, back, seen)) {
-            break;
-        }
-        if (is(op->elements, index, op->argv[3])) {
-            elements_remove(op->elements, elements_at(op->elements, index)->name);
-            removed++;
-        } else if (!back) {
-            at++;
-        }
+    struct finder finder =
+        finder_for(op->elements, op->argv[3], back, elements_count(op->elements));
+    for (uint32_t at; removed < most && find_next(op->elements, &finder, &at); removed++) {
+        finder.search.passed -= elements_remove(op->elements, elements_at(op->elements, at)->name);
     }
     resp_write_int(&op->w, removed);
 }
@@ -253,14 +273,12 @@ void value_linsert(struct value_op *op) {
         return;
     }
     uint32_t total = elements_count(op->elements), at = 0;
-    while (at < total && goes_on(op->elements, at, false, at) &&
-           !is(op->elements, at, op->argv[3])) {
-        at++;
-    }
-    if (at < total && elements_error(op->elements) == RD_OK) {
+    struct finder finder = finder_for(op->elements, op->argv[3], false, total);
+    const bool found = find_next(op->elements, &finder, &at);
+    if (found && elements_error(op->elements) == RD_OK) {
         op->err = insert(op->elements, at + behind, op->argv[4]);
     }
-    resp_write_int(&op->w, total == 0 ? 0 : at == total ? -1 : (int64_t)total + 1);
+    resp_write_int(&op->w, total == 0 ? 0 : !found ? -1 : (int64_t)total + 1);
 }
 
 struct search {
@@ -314,12 +332,9 @@ void value_lpos(struct value_op *op) {
     if (list) {
         resp_write_open(&op->w, &found);
     }
-    for (uint32_t i = 0; i < most && count < wanted; i++) {
-        uint32_t index = back ? total - 1 - i : i;
-        if (!goes_on(op->elements, index, back, i)) {
-            break;
-        }
-        if (is(op->elements, index, op->argv[2]) && skip-- <= 0) {
+    struct finder finder = finder_for(op->elements, op->argv[2], back, most);
+    for (uint32_t index; count < wanted && find_next(op->elements, &finder, &index);) {
+        if (skip-- <= 0) {
             resp_write_int(&op->w, index);
             count++;
         }

@@ -213,36 +213,20 @@ static void order_part(struct zset_item *items, uint32_t total, uint32_t first, 
     qsort(items + first, count, sizeof *items, zset_item_compare);
 }
 
-/* How many of `total` members in order come before `item`. */
-static uint32_t count_before(const struct zset_item *items, uint32_t total, struct zset_item item) {
-    uint32_t low = 0, high = total;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (zset_item_before(&items[middle], &item)) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
-}
-
-static bool has_ranks(const struct elements *elements) {
-    return elements->source != NULL && elements->source->rank != NULL;
+/* How many members have to be looked at where there are no ranks. Of a set with pages none: the
+ * command is computed again when its order is at hand. */
+static uint32_t count_unranked(const struct elements *elements) {
+    return elements->source != NULL && elements->source->rank != NULL ? 0
+                                                                      : elements_count(elements);
 }
 
 uint32_t zset_rank(const struct elements *elements, struct resp_slice name, double score) {
-    if (has_ranks(elements)) {
-        struct ranks ranks;
-        const struct zset_member member = {name, score};
-        return elements_have_ranks(elements, &ranks) ? ranks_before(&ranks, &member) : 0;
+    struct ranks ranks;
+    if (ranks_of(elements, &ranks)) {
+        return ranks_before(&ranks, &(struct zset_member){name, score});
     }
     const struct zset_item own = {score, elements_index(elements, name)};
-    const struct zset_item *items = score_order_of(elements);
-    uint32_t total = elements_count(elements), below = 0;
-    if (items != NULL) {
-        return count_before(items, total, own);
-    }
+    uint32_t total = count_unranked(elements), below = 0;
     for (uint32_t i = 0; i < total; i++) {
         below +=
             zset_item_before(&(struct zset_item){zset_score(elements_at(elements, i)), i}, &own);
@@ -252,12 +236,10 @@ uint32_t zset_rank(const struct elements *elements, struct resp_slice name, doub
 
 /* All members, or those whose scores are in the range. */
 struct members {
-    const struct zset_item *items;
     uint32_t total;
-    struct zset_item
-        *own;           /* the same, owned, and in no order yet. NULL: the node has their order */
-    struct ranks ranks; /* in the place of the items, if it has a ranking: */
-    uint32_t first;     /* they are those from this rank on */
+    struct zset_item *own; /* owned, and in no order yet. NULL: the node has their order, */
+    struct ranks ranks;    /* which is this: */
+    uint32_t first;        /* they are those from this rank on */
 };
 
 /* How many members have a lower score; with `or_equal` also those that have this one. */
@@ -266,45 +248,23 @@ static uint32_t count_lower(const struct ranks *ranks, double score, bool or_equ
     return or_equal && score == INFINITY ? ranks_count(ranks) : ranks_before(ranks, &bound);
 }
 
-/* If the order is not at hand there are none. */
-static struct members take_ranked(const struct elements *elements, const struct zset_range *range) {
-    struct members all = {0};
-    if (!elements_have_ranks(elements, &all.ranks)) {
-        return (struct members){0};
-    }
-    uint32_t end = ranks_count(&all.ranks);
+static void take_ranked(const struct zset_range *range, struct members *all) {
+    uint32_t end = ranks_count(&all->ranks);
     if (range->by == ZSET_BY_SCORE) {
-        all.first = count_lower(&all.ranks, range->least.score, range->least.open);
-        end = count_lower(&all.ranks, range->most.score, !range->most.open);
+        all->first = count_lower(&all->ranks, range->least.score, range->least.open);
+        end = count_lower(&all->ranks, range->most.score, !range->most.open);
     }
-    all.total = end > all.first ? end - all.first : 0;
-    return all;
-}
-
-static struct members take_ordered(const struct zset_item *items, uint32_t total,
-                                   const struct zset_range *range) {
-    if (range->by != ZSET_BY_SCORE) {
-        return (struct members){.items = items, .total = total};
-    }
-    const struct zset_item least = {range->least.score, range->least.open ? UINT32_MAX : 0};
-    const struct zset_item most = {range->most.score, range->most.open ? 0 : UINT32_MAX};
-    uint32_t first = count_before(items, total, least);
-    return (struct members){.items = items + first,
-                            .total = count_before(items + first, total - first, most)};
+    all->total = end > all->first ? end - all->first : 0;
 }
 
 static enum rd_err take(const struct elements *elements, const struct zset_range *range,
                         struct members *out) {
-    if (has_ranks(elements)) {
-        *out = take_ranked(elements, range);
+    *out = (struct members){0};
+    if (ranks_of(elements, &out->ranks)) {
+        take_ranked(range, out);
         return RD_OK;
     }
-    const struct zset_item *ordered = score_order_of(elements);
-    uint32_t total = elements_count(elements), taken = 0;
-    if (ordered != NULL) {
-        *out = take_ordered(ordered, total, range);
-        return RD_OK;
-    }
+    uint32_t total = count_unranked(elements), taken = 0;
     struct zset_item *items = calloc((size_t)total + 1, sizeof *items);
     if (items == NULL) {
         return RD_ENOMEM;
@@ -315,19 +275,19 @@ static enum rd_err take(const struct elements *elements, const struct zset_range
             items[taken++] = (struct zset_item){.score = score, .index = i};
         }
     }
-    *out = (struct members){.items = items, .total = taken, .own = items};
+    *out = (struct members){.total = taken, .own = items};
     return RD_OK;
 }
 
 /* Fills `out` with `count` of them from `first` on, which must be in order. */
 static void copy_members(const struct elements *elements, const struct members *all, uint32_t first,
                          uint32_t count, struct zset_member *out) {
-    if (all->ranks.ranking != NULL) {
+    if (all->own == NULL) {
         ranks_copy(&all->ranks, all->first + first, count, out);
         return;
     }
     for (uint32_t i = 0; i < count; i++) {
-        const struct zset_item *item = &all->items[first + i];
+        const struct zset_item *item = &all->own[first + i];
         out[i] = (struct zset_member){elements_at(elements, item->index)->name, item->score};
     }
 }
