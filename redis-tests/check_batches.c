@@ -74,21 +74,29 @@ START_TEST(other_commands_keep_their_places) {
 }
 END_TEST
 
-/* Two slow commands take turns, so a batch has never timed both. With W=3 each is a commit here. */
+/* One RPUSH goes alone, and the next batch ends before the second LREM. Then all have been timed.
+ * With W=3 each batch is stored here at once. */
 START_TEST(slow_commands_are_timed_first) {
     const struct node *node = &cluster->nodes[0];
-    const long long before = node_info(node, "store_puts");
     struct raw raw;
     raw_open(&raw, node->port);
-    raw_command(&raw, "DYNQUORUM W 3");
+    send_numbered(&raw, "DYNQUORUM W 3\r\nRPUSH slow c\r\n", 1);
     (void)raw_reply(&raw);
-    send_numbered(&raw, "RPUSH slow a b\r\nLREM slow 0 a\r\nLSET slow -1 c\r\n", 40);
-    for (int i = 1; i <= 40; i++) {
-        expect_numbered(&raw, ":%d", i + 1);
+    raw_expect(&raw, ":1");
+    const long long before = node_info(node, "store_puts");
+    send_numbered(&raw,
+                  "RPUSH slow a\r\nRPUSH slow b\r\nLREM slow 0 a\r\nRPUSH slow b\r\n"
+                  "LSET slow -1 c\r\n",
+                  20);
+    for (int i = 1; i <= 20; i++) {
+        expect_numbered(&raw, ":%d", 2 * i);
+        expect_numbered(&raw, ":%d", 2 * i + 1);
         raw_expect(&raw, ":1");
+        expect_numbered(&raw, ":%d", 2 * i + 1);
         raw_expect(&raw, "+OK");
     }
-    ck_assert_int_ge(node_info(node, "store_puts") - before, 20);
+    const long long batches = node_info(node, "store_puts") - before;
+    ck_assert_msg(batches >= 3 && batches < 15, "%lld batches", batches);
     raw_close(&raw);
 }
 END_TEST

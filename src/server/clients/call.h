@@ -101,8 +101,8 @@ struct call {
     bool parked;
     bool done;
     uint8_t batch_size;   /* of a write_batch that begins with it, at most; 0: not known */
-    uint16_t batch_timed; /* 1 + command_ordinal of the slow command that this size is for; or 0 */
     uint8_t denied;       /* enum acl_reason: it has lost a right while it waited */
+    uint64_t batch_timed; /* a bit for each slow command that batch_size has been found with */
     bool args_gone;       /* the command waits, and nobody has kept its arguments */
     bool failed;          /* the reply is an error */
     bool rejected;        /* it never ran */

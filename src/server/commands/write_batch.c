@@ -20,7 +20,7 @@
 
 /* A home replica does nothing else while it computes a batch, and some commands take milliseconds
  * on a long key. So a batch is to take this share of request-timeout, judged by the write before
- * it. That tells nothing of a slow command that it did not have, so such a one ends the batch. */
+ * it. That tells nothing of a slow command that it did not have, so that is tried once or twice first. */
 #define TIMEOUT_SHARE 32
 #define MOST_CALLS 128
 #define MOST_BYTES (64u << 10) /* of their arguments */
@@ -28,11 +28,11 @@
 struct write_batch {
     const struct write_batch_kind *kind; /* static */
     size_t count;
-    size_t ended;      /* so many have been answered, */
-    size_t sent;       /* and so many behind those are under way */
-    size_t slow_count; /* so many are the same slow command as the last slow one, */
-    uint16_t slow;     /* which is this: see slow_number */
-    uint64_t begun_us; /* monotonic */
+    size_t ended;       /* so many have been answered, */
+    size_t sent;        /* and so many behind those are under way */
+    uint64_t slow;      /* their slow_bit, joined */
+    size_t timed_count; /* so many of them may have taken all of the time */
+    uint64_t begun_us;  /* monotonic */
     struct call *calls[MOST_CALLS];
 };
 
@@ -45,6 +45,13 @@ static size_t next_size(const struct call *call, size_t count, uint64_t since_us
     const uint64_t timeout_us = (uint64_t)call_server(call)->config->request_timeout_ms * 1000;
     const uint64_t took_us = most(call->clients->now_us, since_us + 1) - since_us;
     return (size_t)least(most(count * timeout_us / TIMEOUT_SHARE / took_us, 2), MOST_CALLS);
+}
+
+/* The bit in batch_timed of a command whose cost may grow with its key. 0: it is a quick one. */
+static uint64_t slow_bit(const struct write_batch *batch, const struct call *call) {
+    return (call->row->flags & COMMAND_FAST) != 0 || batch->kind->overwrite != NULL
+               ? 0
+               : UINT64_C(1) << command_ordinal(call->clients->commands, call->row) % 64;
 }
 
 /* ---- requests -------------------------------------------------------------------------------- */
@@ -124,8 +131,7 @@ static enum call_progress on_reply(struct call *last, uint32_t part, struct clie
     }
     struct call *next = call_follower(last);
     if (next != NULL) {
-        const size_t timed = batch->slow != 0 ? batch->slow_count : batch->count;
-        next->batch_size = (uint8_t)next_size(last, timed, batch->begun_us);
+        next->batch_size = (uint8_t)next_size(last, batch->timed_count, batch->begun_us);
         next->batch_timed = batch->slow;
     }
     return CALL_DONE;
@@ -139,35 +145,39 @@ static bool goes_with(const struct call *first, const struct call *other) {
            resp_slice_equal(key_of(other), key_of(first));
 }
 
-/* Names a command whose cost may grow with its key, as batch_timed does. 0: it is a quick one. */
-static uint16_t slow_number(const struct write_batch *batch, const struct call *call) {
-    return (call->row->flags & COMMAND_FAST) != 0 || batch->kind->overwrite != NULL
-               ? 0
-               : (uint16_t)(1 + command_ordinal(call->clients->commands, call->row));
-}
-
 static void collect(struct call *first, struct write_batch *batch) {
-    uint64_t bytes = 0;
+    uint64_t bytes = 0, tried = 0;
     const size_t size =
         first->batch_size != 0 ? first->batch_size : next_size(first, 1, first->begun_us);
-    batch->count = batch->ended = batch->slow_count = batch->slow = 0;
+    batch->count = batch->ended = 0;
     batch->begun_us = first->clients->now_us;
     for (struct call *call = first; call != NULL && batch->count < size;
          call = call_follower(call)) {
         bytes += value_args_bytes(call->argv, call->argc);
-        if (bytes > MOST_BYTES || !batch->kind->fits(call) || !goes_with(first, call)) {
+        const uint64_t untimed = slow_bit(batch, call) & ~first->batch_timed;
+        if (((tried & untimed) != 0 && batch->count > 1) || bytes > MOST_BYTES ||
+            !batch->kind->fits(call) || !goes_with(first, call)) {
             return;
         }
+        tried |= untimed;
         batch->calls[batch->count++] = call;
-        const uint16_t slow = slow_number(batch, call);
-        if (slow == 0) {
-            continue;
+    }
+}
+
+/* The rarest slow command may take all of the time. */
+static void note_slow(struct write_batch *batch) {
+    uint8_t counts[64] = {0};
+    batch->slow = 0;
+    batch->timed_count = batch->count;
+    for (size_t i = 0; i < batch->count; i++) {
+        const uint64_t bit = slow_bit(batch, batch->calls[i]);
+        batch->slow |= bit;
+        if (bit != 0) {
+            counts[__builtin_ctzll(bit)]++;
         }
-        batch->slow_count = slow == batch->slow ? batch->slow_count + 1 : 1;
-        batch->slow = slow;
-        if (slow != first->batch_timed && call != first) {
-            return;
-        }
+    }
+    for (uint64_t left = batch->slow; left != 0; left &= left - 1) {
+        batch->timed_count = least(batch->timed_count, counts[__builtin_ctzll(left)]);
     }
 }
 
@@ -200,6 +210,7 @@ bool write_batch_begin(struct call *first, const struct write_batch_kind *kind) 
         free(batch);
         return false;
     }
+    note_slow(batch);
     /* The reply brings the events of all, unless a member is too old for that. */
     const bool last_has_events = batch->calls[batch->count - 1]->observation.on_reply != NULL;
     for (size_t i = 1; i < batch->count; i++) {
