@@ -108,9 +108,6 @@ enum rd_err block_read(int fd, const struct block_ref *ref, enum store_space spa
     const off_t at = (off_t)block_start(ref);
     const size_t len = block_stored(ref), expanded = block_is_compressed(ref) ? ref->bytes : 0;
     bool refused = false;
-    if (!wait && block_is_huge(ref)) {
-        return RD_EINCOMPLETE;
-    }
     enum rd_err err = block_room_for(room, expanded + len);
     if (err != RD_OK) {
         return err;

@@ -56,8 +56,7 @@ enum rd_err block_open(const struct block_ref *ref, enum store_space space, cons
                        struct block_room *room, struct block_reader *out);
 
 /* Reads a block of `space` from the file `fd` into `room`; `*out` reads it as long as the room is left alone. Without `wait` also RD_EINCOMPLETE: the disk would
- * have to bring it, or it is huge. Errors: RD_ECORRUPT (its checksum is wrong), RD_EIO,
- * RD_ENOMEM. */
+ * have to bring it. Errors: RD_ECORRUPT (its checksum is wrong), RD_EIO, RD_ENOMEM. */
 enum rd_err block_read(int fd, const struct block_ref *ref, enum store_space space, bool wait,
                        struct block_room *room, struct block_reader *out);
 

@@ -268,13 +268,10 @@ void cache_add(struct cache *cache, const struct store_key *at, uint64_t place,
         return;
     }
     uint64_t bytes = piece_bytes(words_for(row->value->len), at->key_len + at->sub_len);
-    const bool is_long = row->value->len >= SHARED_ANY_BYTES;
-    /* A replica takes the change of a collection only if it has the rest in memory. */
-    const bool is_needed = is_long && row->value->bytes[0] == BUNDLE_FORMAT;
-    if (cache->bytes + bytes > cache->limit_bytes && !is_needed && !is_back(cache, place)) {
+    if (cache->bytes + bytes > cache->limit_bytes && !is_back(cache, place)) {
         return;
     }
-    if (is_long) {
+    if (row->value->len >= SHARED_ANY_BYTES) {
         cache_share(cache, at, place, row);
         return;
     }
@@ -297,7 +294,7 @@ void cache_share(struct cache *cache, const struct store_key *at, uint64_t place
     }
     *reference_of(entry) = blob_ref(row->value);
     entry->shares = true;
-    entry->asked = 1; /* its writer has read it */
+    entry->asked = 1; /* it has been read, if only by its writer */
     entry->digest = row->digest;
     admit(cache, entry);
 }

@@ -11,8 +11,8 @@
  * a count, the next commit. A scan is answered when that commit has ended, and sees it. Leaves are as of the last commit that has: what anybody
  * was told to be stored is in them.
  *
- * A thread also reads rows of more than a megabyte. A page ends before such a row, and the scan
- * that begins with it is carried out when it is there, as if it had been asked for only then.
+ * A page of a scan may end before a row of more than a megabyte. The scan that begins with it is
+ * carried out when a thread has read that row, as if it had been asked for only then.
  *
  * Rows are typed by space. Objects are ordered by (slot, key, sub), so that a partition, a run of slots, is one contiguous range; `sub` is empty for a
  * string and leaves room for fields and members as rows of their own. The store never looks inside a value, but guards it with a checksum.
