@@ -361,6 +361,8 @@ static void measure_pages(struct rig *rig) {
     for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
         measure(rig, paths[i].name, paths[i].command, 1);
     }
+    measure(rig, "three_zpopmax_paged_16", "ZPOPMAX large-zset", DEPTH);
+    measure(rig, "three_lrem_paged", "LREM large-list 0 absent", 1);
 }
 
 /* Writes to the long hash while a client listens for keys that expire. */
@@ -508,6 +510,7 @@ int main(int argc, char **argv) {
     fill_hash(&rig);
     measure(&rig, "hset_of_500_16", "HSET hash key:# @", DEPTH);
     measure(&rig, "hget_of_500_16", "HGET hash key:#", DEPTH);
+    measure(&rig, "set_one_key_16", "SET one @", DEPTH);
     measure_events(&rig);
     rig_stop(&rig);
 

@@ -58,6 +58,8 @@ static const char *const patterns[] = {
     "ZCOUNT {k}z $s (inf",
     "ZREMRANGEBYRANK {k}z $i $+",
     "ZREMRANGEBYSCORE {k}z $s ($+",
+    "ZINTERCARD 2 {k}z {k}z LIMIT $n",
+    "ZINTERCARD 2 {k}z {k}names LIMIT $s",
     "ZRANGESTORE {k}part {k}z $i $+",
     "ZRANGE {k}part 0 -1 WITHSCORES",
     "ZRANGEBYLEX {k}names [m$n + LIMIT $c $c",
@@ -294,6 +296,52 @@ START_TEST(ranks_follow_the_changes_of_a_turn) {
 }
 END_TEST
 
+/* More than ELEMENTS_BULK go at once. */
+START_TEST(many_elements_are_removed_at_once) {
+    static const struct exchange lines[] = {
+        {"EVAL \"for i = 1, 20000 do redis.call('RPUSH', KEYS[1], i) end\" 1 l", "nil"},
+        {"LTRIM l 9999 10000", "+OK"},
+        {"LRANGE l 0 -1", "[\"10000\", \"10001\"]"},
+        {"ZREMRANGEBYRANK z 1 -2", ":9998"},
+        {"ZRANGE z 0 -1", "[\"m0\", \"m9999\"]"}};
+    struct cluster *cluster = cluster_start(
+        3, "max-inline-elements 2000\nrequest-timeout 60000\nbusy-reply-threshold 0\n");
+    struct client c;
+    client_open(&c, cluster->nodes[0].port);
+    add_members(&c, "m", 10000);
+    PLAY(&c, lines);
+    client_close(&c);
+    cluster_free(&cluster);
+}
+END_TEST
+
+/* With one member in each, it has as many pages as a key of 500,000 has by default. */
+START_TEST(a_key_with_four_levels_of_pages_is_renamed) {
+    struct cluster *cluster = cluster_start(1, "max-inline-elements 16\nrequest-timeout 60000\n");
+    struct client c;
+    client_open(&c, cluster->nodes[0].port);
+    add_members(&c, "m", 4400);
+    expect(&c, "+OK", "RENAME z {z}new");
+    expect(&c, ":4400", "ZCARD {z}new");
+    client_close(&c);
+    cluster_free(&cluster);
+}
+END_TEST
+
+/* Such low scores are all next to one point. The search takes them in several steps. */
+START_TEST(a_search_for_any_places_finds_each_once) {
+    struct cluster *cluster = cluster_start(1, "max-inline-elements 400\nrequest-timeout 20000\n");
+    struct client c;
+    client_open(&c, cluster->nodes[0].port);
+    add_members(&c, "m", 1000);
+    expect(&c, ":900", "GEOSEARCHSTORE {z}near z FROMMEMBER m0 BYRADIUS 1 km COUNT 900 ANY");
+    expect(&c, ":900", "ZCARD {z}near");
+    expect(&c, ":1000", "GEOSEARCHSTORE {z}near z FROMMEMBER m0 BYRADIUS 1 km COUNT 5000 ANY");
+    client_close(&c);
+    cluster_free(&cluster);
+}
+END_TEST
+
 /* Together they are three times what one object may hold. */
 START_TEST(long_elements_go_into_pages) {
     struct cluster *cluster = cluster_start(1, "max-object-size 128kb\nrequest-timeout 20000\n");
@@ -360,6 +408,9 @@ int main(void) {
     tcase_add_test(tcase, scripts_empty_what_has_pages);
     tcase_add_test(tcase, a_script_finds_its_pages_at_once);
     tcase_add_loop_test(tcase, ranks_follow_the_changes_of_a_turn, 0, 2);
+    tcase_add_test(tcase, many_elements_are_removed_at_once);
+    tcase_add_test(tcase, a_key_with_four_levels_of_pages_is_renamed);
+    tcase_add_test(tcase, a_search_for_any_places_finds_each_once);
     tcase_add_test(tcase, long_elements_go_into_pages);
     tcase_add_loop_test(tcase, a_script_adds_the_first_page_and_asks_for_a_rank, 0, 2);
     tcase_add_test(tcase, an_order_that_does_not_fit_is_refused);

@@ -26,6 +26,9 @@ struct elements;
 /* So many keys a transaction has at most. Release 0.1.0 takes 256 (table/transaction.h). */
 #define RMW_MOST_KEYS 8192
 
+/* The same with their pages. Four levels of a tree are 4,369 pages, and RENAME has two trees. */
+#define RMW_MOST_OBJECTS 9000
+
 /* A key while something is computed on it. */
 struct rmw_place {
     struct resp_slice key; /* borrowed */

@@ -20,6 +20,9 @@
 /* A home that has lost power, and with it a head, is not sent a conditional write so soon. */
 #define AGREED_US 1000000
 
+/* An element of a bulk command takes as long to compute as so many bytes of cargo (cargo.h). */
+#define BULK_ELEMENT_BYTES 40
+
 #define ADOPTION_US (UINT64_C(600) * 1000 * 1000)
 
 /* A fallback replica puts nothing into pages. Its hints are delivered one by one, and an element
@@ -280,6 +283,14 @@ enum rd_err op_large_close(struct coordinator *co, struct large_attempt *attempt
     for (size_t i = attempt->named; i < attempt->count; i++)
         attempt->places[i].changed = elements_change_count(attempt->places[i].elements) > 0;
     return err != RD_OK ? err : note_wanted(attempt);
+}
+
+bool op_large_count_bulk(struct coordinator *co, const struct large_attempt *attempt) {
+    uint64_t count = 0;
+    for (size_t i = 0; i < attempt->named; i++)
+        count += large_at(attempt, i) != NULL ? large_bulk(large_at(attempt, i)) : 0;
+    coordinator_carries(co, MEMBER_SELF, count * BULK_ELEMENT_BYTES);
+    return count > 0;
 }
 
 const char *op_large_explain(enum rd_err *err) {

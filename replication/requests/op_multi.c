@@ -258,7 +258,7 @@ bool op_multi_gives_way(struct coordinator *co, struct request *leg) {
 
 /* All have read what the homes hold: now the own copies. */
 static void gather(struct coordinator *co, struct multi *multi) {
-    struct blob *keys[RMW_MOST_KEYS];
+    struct blob *keys[RMW_MOST_OBJECTS];
     struct asker asker = request_asker(multi->parent, 0);
     multi_enter(multi, MULTI_GATHERING);
     for (size_t i = 0; i < multi->count && multi->err == RD_OK; i++) {
@@ -279,7 +279,7 @@ static enum rd_err open_leg(struct coordinator *co, struct multi *multi, struct 
     const struct request *parent = multi->parent;
     const struct requester from = {.kind = FROM_REQUEST};
     struct request *leg;
-    if (multi->count == RMW_MOST_KEYS ||
+    if (multi->count == RMW_MOST_OBJECTS ||
         slot_of_key(co->core->conf.partitioner, key.data, key.len) != parent->hash_slot)
         return RD_EREFUSED;
     if (multi->count > 0 && multi->named == 0) {
@@ -312,7 +312,7 @@ static enum rd_err open_legs(struct coordinator *co, struct multi *multi,
                              const struct resp_slice *first, const struct buf *keys) {
     size_t most = multi->count + buf_len(keys) + 1; /* each key takes a byte at least */
     struct resp_slice key;
-    most = most < RMW_MOST_KEYS ? most : RMW_MOST_KEYS;
+    most = most < RMW_MOST_OBJECTS ? most : RMW_MOST_OBJECTS;
     struct request **legs = realloc(multi->legs, most * sizeof(struct request *));
     if (legs == NULL)
         return RD_ENOMEM;
@@ -437,7 +437,7 @@ void op_multi_check(const struct request *parent) {
     const struct multi *multi = parent->rmw->multi;
     size_t here = 0;
     assert(multi != NULL && multi->parent == parent && multi->err == RD_OK && !multi->due);
-    assert(multi->count > 0 && multi->count <= RMW_MOST_KEYS);
+    assert(multi->count > 0 && multi->count <= RMW_MOST_OBJECTS);
     for (size_t i = 0; i < multi->count; i++) {
         const struct request *leg = multi->legs[i];
         assert(leg != NULL && leg->rmw->multi == multi && leg->from.kind == FROM_REQUEST);

@@ -24,6 +24,7 @@ struct multi {
     bool single;           /* the order is about one key: see op_multi_take_over */
     size_t named, count;   /* legs: of the keys of the order; and with pages (op_large.h) */
     bool is_large;         /* a key has pages, or is to get some */
+    bool is_bulk;          /* computing it costs more than reading the homes */
     bool guesses;          /* the own copies tell the pages, before the homes are read */
     bool unasked;          /* they also give the result, which is written conditionally */
     bool foreseen;         /* its first pages are likely to be all that it needs (first_pages.h) */

@@ -149,7 +149,8 @@ static enum rd_err attempt(struct coordinator *co, struct multi *multi, struct w
     multi->is_large |= large->larges != NULL;
     if (err == RD_OK && !large->again)
         err = op_large_close(co, large, run_order(co, multi, work));
-    size_t most = multi->legs[0]->rmw->key->batch != NULL ? MOST_SHARED_PAGES : RMW_MOST_KEYS;
+    multi->is_bulk |= op_large_count_bulk(co, large);
+    size_t most = multi->legs[0]->rmw->key->batch != NULL ? MOST_SHARED_PAGES : RMW_MOST_OBJECTS;
     return err == RD_OK && multi->count + large->key_count > most ? RD_ETOOLARGE : err;
 }
 
@@ -317,7 +318,8 @@ static void pause_in(struct multi *multi, enum multi_state state) {
 /* Keeps what is known, and reads the pages that are wanted besides. */
 static void read_pages(struct coordinator *co, struct multi *multi,
                        const struct large_attempt *large) {
-    multi->guesses = multi->unasked || (large->descends && !multi->out);
+    multi->unasked &= !multi->is_bulk;
+    multi->guesses = multi->unasked || (large->descends && !multi->out && !multi->is_bulk);
     multi->foreseen = false;
     pause_in(multi, MULTI_TURNS);
     multi_add_pages(co, multi, &large->keys);

@@ -484,12 +484,14 @@ void op_read_repaired(struct coordinator *co, struct request *request, uint16_t 
         coordinator_fail(co, request, RD_ENOQUORUM, NOT_REPAIRED);
 }
 
-/* True if a read-modify-write has to hear more homes than R: any may have a turn of its own. */
+/* True if a read-modify-write has to hear more homes than R: any may have a turn of its own.
+ * A command on many pages can take so long that this node doubts all its peers afterwards. */
 static bool awaits_turn(const struct coordinator *co, const struct request *request) {
     for (uint8_t i = 0; request->rmw != NULL && i < request->read.home_count; i++) {
         const struct read_home *home = &request->read.homes[i];
         if (home->asked && !home->answered && !home->silent &&
-            coordinator_healthy(co, home->member))
+            (coordinator_healthy(co, home->member) ||
+             (request->rmw->rereads && peers_awaits_proof(co->peers, home->member))))
             return true;
     }
     return false;

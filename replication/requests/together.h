@@ -10,7 +10,7 @@
 #include "replication/core/wire.h"
 
 /* So many writes are in one frame at most. */
-#define TOGETHER_MOST RMW_MOST_KEYS
+#define TOGETHER_MOST RMW_MOST_OBJECTS
 
 /* Makes one frame of WRITE frames that lie one behind the other. The caller owns `*out`. Errors: as
  * wire_encode. */

@@ -154,14 +154,16 @@ static uint32_t find_block(const struct elements *elements, const struct element
                            struct resp_slice name) {
     uint32_t from = 0, to = index->block_count;
     while (to - from > 1) {
-        uint32_t middle = from + (to - from) / 2;
+        /* Many names come in their order, so the ends of the last block are tried first. */
+        uint32_t middle = from == index->near ? from + 1 : index->near;
+        middle = middle > from && middle < to ? middle : from + (to - from) / 2;
         if (resp_slice_compare(first_name(elements, &index->blocks[middle]), name) <= 0) {
             from = middle;
         } else {
             to = middle;
         }
     }
-    return from;
+    return ((struct element_index *)index)->near = from;
 }
 
 static inline struct place locate_in(struct elements *elements, const struct element_index *index,
@@ -587,11 +589,11 @@ bool elements_remove(struct elements *elements, struct resp_slice name) {
     if (unlisted_may_change(elements)) {
         return unlisted_remove(elements, name);
     }
-    struct place living = locate_living(elements, name),
-                 change = locate(elements, &elements->changes, name);
+    const struct place living = locate_living(elements, name);
     if (!living.found || elements->err != RD_OK) {
         return false;
     }
+    const struct place change = locate(elements, &elements->changes, name);
     const struct element *old = &elements->living.blocks[living.block].items[living.at];
     const struct element gone = {.name = old->name, .origin = old->origin, .removed = true};
     reorder(elements, old, NULL);

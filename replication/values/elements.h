@@ -73,6 +73,7 @@ struct elements_source {
     uint32_t count;    /* those that have not been taken */
     uint64_t first_ms; /* none of them expires by itself before this; 0: none does */
     uint32_t misses;   /* so many commands have drawn what is not at hand */
+    uint32_t bulk;     /* the most that a command has asked for at once */
     bool wants_all;    /* somebody has asked for them in the order of their names */
     bool branches;     /* set for a script: what is asked for next depends on what is shown */
     bool spoiled;      /* a computation has given up, and left changes that must not be written */
@@ -80,6 +81,9 @@ struct elements_source {
     /* Adds the element of that name to those that have been taken; of a list its neighbours too.
      * False: nothing was added, since there is none, or it has been taken. */
     bool (*take)(struct elements_source *source, struct resp_slice name);
+
+    /* True if the pages of that name are at hand. Takes nothing. */
+    bool (*expect)(struct elements_source *source, struct resp_slice name);
 
     /* Draws the name of one that has not been taken; it lasts until elements_free. False: that is
      * not at hand. NULL of a list. */
@@ -106,6 +110,9 @@ struct elements_source {
     bool (*rank)(struct elements_source *source, struct ranks *out);
 };
 
+/* A command on so many elements takes longer than some round trips. */
+#define ELEMENTS_BULK 8192
+
 /* Each step of HSCAN and its kin looks at all elements in the object of the key. So it takes this
  * share of them at least, whatever COUNT says. */
 #define ELEMENTS_SCAN_STEPS 64
@@ -116,7 +123,7 @@ struct element_index {
     struct element_block *blocks;
     uint32_t block_count, block_cap, count;
     uint32_t uncounted, surplus; /* so many blocks make `count` too high, by so much together */
-    uint32_t near; /* a guess: the block of the next element that is asked for by its number */
+    uint32_t near;               /* a guess: the block of the next element that is asked for */
 };
 
 struct elements {

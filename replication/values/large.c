@@ -29,6 +29,11 @@ static bool take(struct elements_source *source, struct resp_slice name) {
     return true;
 }
 
+static bool expect(struct elements_source *source, struct resp_slice name) {
+    struct path path;
+    return large_path(large_of(source), name, &path);
+}
+
 /* ---- by hash --------------------------------------------------------------------------------- */
 
 /* The elements whose hashes are first..last. */
@@ -82,7 +87,8 @@ enum rd_err large_new(const struct large_setup *setup, struct large **out) {
     struct large *large = calloc(1, sizeof *large);
     if (large == NULL)
         return RD_ENOMEM;
-    large->source = (struct elements_source){.take = take, .draw = large_draw, .scan = scan};
+    large->source =
+        (struct elements_source){.take = take, .expect = expect, .draw = large_draw, .scan = scan};
     if (setup->kind == KIND_ZSET)
         large->source.rank = large_ranks;
     if (setup->kind == KIND_LIST) {
@@ -137,6 +143,7 @@ static enum rd_err fill_view(struct large *large) {
     if (large->source.count > LARGE_MOST_AT_ONCE)
         return RD_ETOOLARGE;
     large->view.source = NULL;
+    large->source.bulk = large->source.count;
     (void)scan(&large->source, 0, UINT64_MAX, &large->view, &last);
     return large->err;
 }
@@ -175,6 +182,11 @@ enum rd_err large_error(const struct large *large) {
 
 bool large_wants_all(const struct large *large) {
     return large->source.wants_all && !large->misled;
+}
+
+uint32_t large_bulk(const struct large *large) {
+    const uint32_t count = (uint32_t)most(large->source.bulk, elements_change_count(&large->view));
+    return count >= ELEMENTS_BULK ? count : 0;
 }
 
 bool large_wants_survey(const struct large *large) {

@@ -109,6 +109,9 @@ struct elements *large_view(struct large *large);
  * script that may have come there only because pages were missing. */
 bool large_wants_all(const struct large *large);
 
+/* How many elements have been changed or asked for at once, if ELEMENTS_BULK or more; else 0. */
+uint32_t large_bulk(const struct large *large);
+
 /* True if the command, or large_apply, has to be repeated without `may_trust`. */
 bool large_wants_survey(const struct large *large);
 

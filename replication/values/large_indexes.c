@@ -111,7 +111,7 @@ void large_take_leaves(struct large *large, struct twig *twig) {
 /* A search for the leaves that have the indexes from `first` to before `end`. */
 struct reach {
     uint64_t first, end;
-    bool lacks; /* pages are wanted */
+    bool lacks; /* pages are wanted, so nothing more is taken */
     struct window window;
 };
 
@@ -122,6 +122,8 @@ static uint64_t count_at_hand(const struct large *large, uint64_t place) {
 
 static void reach_leaf(struct large *large, struct twig *leaf, uint64_t index,
                        struct reach *reach) {
+    if (reach->lacks)
+        return;
     if (!leaf->taken)
         take_leaf(large, leaf);
     if (reach->window.end == 0) {
@@ -176,7 +178,8 @@ bool large_locate(struct elements_source *source, uint32_t index, uint32_t *out)
 static void read_ahead(struct large *large, const struct reach *reach) {
     const uint64_t leaves = large->leaves < MOST_READ_AHEAD ? large->leaves : MOST_READ_AHEAD;
     const uint64_t more = leaves * LIST_PAGES_LEAF_MOST;
-    struct reach wider = {.first = reach->first > more ? reach->first - more : 0,
+    struct reach wider = {.lacks = true,
+                          .first = reach->first > more ? reach->first - more : 0,
                           .end = reach->end + more};
     if (leaves > 1)
         reach_into(large, twig_root(large), 0, &wider);
@@ -191,6 +194,7 @@ bool large_reach(struct elements_source *source, uint32_t first, uint32_t count)
         return elements_have_all(&large->view);
     if (large_locate(source, first, &own) && large_locate(source, first + count - 1, &own))
         return true;
+    source->bulk = (uint32_t)most(source->bulk, count);
     reach_into(large, twig_root(large), 0, &reach);
     if (reach.lacks)
         read_ahead(large, &reach);

@@ -106,10 +106,16 @@ static bool count_in(struct large *large, struct twig *twig, struct element *sum
     return true;
 }
 
+/* False of the pages of a list that have only summaries. */
+static bool may_have_own(const struct twig *twig) {
+    return twig->id.kind != KIND_LIST || list_pages_is_leaf(twig->id);
+}
+
 /* Removes a name from the objects of its path, except from `kept`. */
 static void remove_from(const struct path *path, struct resp_slice name, const struct twig *kept) {
     for (size_t i = 0; i < path->count; i++)
-        if (path->twigs[i] != kept && elements_remove(path->twigs[i]->elements, name))
+        if (path->twigs[i] != kept && may_have_own(path->twigs[i]) &&
+            elements_remove(path->twigs[i]->elements, name))
             mark_edited(path->twigs[i]);
 }
 

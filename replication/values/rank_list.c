@@ -2,11 +2,8 @@
 #include "replication/values/rank_list.h"
 
 #include <assert.h>
-#include <math.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include "replication/values/score.h"
 
 #define BLOCK 256u
 
@@ -15,11 +12,6 @@ struct rank_block {
     uint32_t count;
     uint32_t start; /* the rank of the first, while the list is numbered */
 };
-
-struct zset_member zset_member_of(struct resp_slice name, struct resp_slice value) {
-    const double score = value.len == SCORE_BYTES ? score_get(value.data) : 0;
-    return (struct zset_member){name, isnan(score) ? 0 : score};
-}
 
 int zset_member_compare(const void *a, const void *b) {
     const struct zset_member *left = a, *right = b;

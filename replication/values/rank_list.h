@@ -3,7 +3,10 @@
 #ifndef RD_REPLICATION_VALUES_RANK_LIST_H
 #define RD_REPLICATION_VALUES_RANK_LIST_H
 
+#include <math.h>
+
 #include "base/err.h"
+#include "replication/values/score.h"
 #include "resp/slice.h"
 
 struct zset_member {
@@ -21,7 +24,10 @@ struct rank_list {
 };
 
 /* The member that an element with this name and value is. A value that is no score counts as 0. */
-struct zset_member zset_member_of(struct resp_slice name, struct resp_slice value);
+static inline struct zset_member zset_member_of(struct resp_slice name, struct resp_slice value) {
+    const double score = value.len == SCORE_BYTES ? score_get(value.data) : 0;
+    return (struct zset_member){name, isnan(score) ? 0 : score};
+}
 
 /* Below 0, 0, above 0: `a` comes before `b`, equals it, comes behind it. Also for qsort. */
 int zset_member_compare(const void *a, const void *b);

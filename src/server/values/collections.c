@@ -12,6 +12,8 @@
 #include "base/text.h"
 #include "replication/values/page.h"
 
+#define MOST_VISITED_IN_STRETCHES 32768 /* then it is quicker to read all elements */
+
 #define FEW_NAMES 8 /* so few cannot multiply a value much: they are not looked up twice */
 
 #define LONGEST_DOUBLE 5120 /* digits of a double, and more than enough */
@@ -443,6 +445,35 @@ static void take_stretch(struct elements *elements, struct scan *scan, struct el
     }
     scan->beyond = (last + 1) % page_width(0);
     scan->count = INT64_MAX; /* they have been read, so all are replied */
+}
+
+/* False: `visit` has had enough. */
+static bool visit_all(const struct elements *elements, collection_visit_fn *visit, void *arg) {
+    bool goes_on = true;
+    for (uint32_t i = 0; goes_on && i < elements_count(elements); i++) {
+        goes_on = visit(arg, elements_at(elements, i)->name);
+    }
+    return goes_on;
+}
+
+void collection_visit(struct elements *elements, bool may_stop, collection_visit_fn *visit,
+                      void *arg) {
+    if (!may_stop || elements->source == NULL || elements->source->reach != NULL) {
+        (void)visit_all(elements, visit, arg);
+        return;
+    }
+    struct scan scan = {0};
+    uint32_t seen = 0;
+    bool goes_on;
+    do {
+        struct elements stretch = {0};
+        scan = (struct scan){.cursor = scan.beyond, .count = 1 + 3 * (int64_t)seen};
+        take_stretch(elements, &scan, &stretch);
+        seen += elements_count(&stretch);
+        goes_on = visit_all(&stretch, visit, arg) && scan.beyond != 0;
+        elements_note(elements, elements_error(&stretch));
+        elements_free(&stretch);
+    } while (goes_on && (seen < MOST_VISITED_IN_STRETCHES || elements_have_all(elements)));
 }
 
 void collection_scan(struct value_op *op, enum kind kind,

@@ -87,4 +87,12 @@ void collection_reply_draw(struct value_op *op, const struct collection_draw *dr
 void collection_scan(struct value_op *op, enum kind kind,
                      void (*write_value)(struct value_op *op, const struct element *element));
 
+/* Is given a name that lasts as long as its elements. Returns whether it wants more. */
+typedef bool collection_visit_fn(void *arg, struct resp_slice name);
+
+/* Visits each name once. `may_stop`: `visit` is likely to want only some, in any order. Then a
+ * collection with pages is read a part at a time. */
+void collection_visit(struct elements *elements, bool may_stop, collection_visit_fn *visit,
+                      void *arg);
+
 #endif

@@ -11,6 +11,8 @@
 #include "server/values/value_kind.h"
 #include "server/values/zset_range.h"
 
+#define FIRST_OF_ANY 256 /* members that a search with ANY looks at first */
+
 struct search {
     bool old; /* GEORADIUS and its like: the centre and the radius stand at fixed places */
     size_t member, point; /* index of the member, or of the longitude, of the centre; 0: none */
@@ -221,6 +223,29 @@ static enum rd_err sift(const struct zset_found *found, const struct search *sea
     return err;
 }
 
+/* As sift, of the members with those scores; `*looked_at` counts them. With ANY it takes more and
+ * more of them until there are enough. */
+static enum rd_err find_among(const struct elements *elements, const struct search *search,
+                              const struct geo_scores *scores, uint64_t *looked_at,
+                              struct buf *hits) {
+    struct zset_range range = {.by = ZSET_BY_SCORE,
+                               .least = {.score = (double)scores->first},
+                               .most = {.score = (double)scores->end, .open = true}};
+    enum rd_err err = RD_OK;
+    for (bool more = true; more && err == RD_OK && !has_enough(search, hits);) {
+        struct zset_found found = {0};
+        range.limit = search->any ? range.offset + FIRST_OF_ANY : -1;
+        err = zset_find(elements, &range, &found);
+        *looked_at += found.count;
+        more = err == RD_OK && (*looked_at <= LARGE_MOST_AT_ONCE || elements_have_all(elements));
+        err = more ? sift(&found, search, hits) : err;
+        more &= found.count == range.limit;
+        range.offset += found.count;
+        zset_found_free(&found);
+    }
+    return err;
+}
+
 /* Appends what is in the area to `hits`, by score. Error: RD_ENOMEM. */
 static enum rd_err find(const struct elements *elements, const struct search *search,
                         struct buf *hits) {
@@ -231,17 +256,7 @@ static enum rd_err find(const struct elements *elements, const struct search *se
     uint64_t looked_at = 0;
     enum rd_err err = RD_OK;
     for (size_t i = 0; i < count && err == RD_OK && !has_enough(search, hits); i++) {
-        const struct zset_range range = {.by = ZSET_BY_SCORE,
-                                         .least = {.score = (double)scores[i].first},
-                                         .most = {.score = (double)scores[i].end, .open = true},
-                                         .limit = -1};
-        struct zset_found found = {0};
-        err = zset_find(elements, &range, &found);
-        looked_at += found.count;
-        if (err == RD_OK && (looked_at <= LARGE_MOST_AT_ONCE || elements_have_all(elements))) {
-            err = sift(&found, search, hits);
-        }
-        zset_found_free(&found);
+        err = find_among(elements, search, &scores[i], &looked_at, hits);
         if (elements_error(elements) != RD_OK) {
             break;
         }

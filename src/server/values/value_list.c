@@ -181,8 +181,9 @@ void value_lset(struct value_op *op) {
 }
 
 static void drop_end(struct elements *elements, bool left, uint32_t count) {
+    const uint32_t first = left ? 0 : elements_count(elements) - count;
     for (count = list_have_end(elements, left, count) ? count : 0; count > 0; count--) {
-        list_pop(elements, left);
+        elements_remove(elements, elements_at(elements, first)->name); /* quickest in this order */
     }
 }
 

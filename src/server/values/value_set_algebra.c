@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "server/values/collection_values.h"
+#include "server/values/collections.h"
 #include "server/values/places.h"
 #include "server/values/value_kind.h"
 
@@ -31,6 +32,24 @@ static size_t smallest(const struct value_op *op, size_t first) {
     return least;
 }
 
+/* The arguments of combine, and the set that is being visited. */
+struct combining {
+    const struct value_op *op;
+    size_t first, own;
+    char how;
+    uint64_t limit;
+    struct elements *out;
+};
+
+static bool combine_member(void *arg, struct resp_slice member) {
+    const struct combining *c = arg;
+    if (c->how == 'u' ? elements_find(c->out, member) == NULL
+                      : fits(c->op, c->first, c->own, member, c->how == 'i')) {
+        elements_add(c->out, member, NO_VALUE, 0);
+    }
+    return elements_count(c->out) < c->limit;
+}
+
 /* Fills `out` with members that the sets from `first` on have together, `limit` of them at most.
  * `how`: 'i' in all, 'd' only in the first, 'u' in any. */
 static void combine(const struct value_op *op, size_t first, char how, uint64_t limit,
@@ -38,13 +57,10 @@ static void combine(const struct value_op *op, size_t first, char how, uint64_t 
     size_t from = how == 'i' ? smallest(op, first) : first;
     size_t to = how == 'u' ? op->place_count : from + 1;
     for (size_t i = from; i < to; i++) {
-        for (uint32_t k = 0; k < place_count(op, i) && elements_count(out) < limit; k++) {
-            struct resp_slice member = elements_at(op->places[i]->elements, k)->name;
-            bool wanted = how == 'u' ? elements_find(out, member) == NULL
-                                     : fits(op, first, i, member, how == 'i');
-            if (wanted) {
-                elements_add(out, member, NO_VALUE, 0);
-            }
+        struct combining combining = {op, first, i, how, limit, out};
+        if (place_count(op, i) > 0) {
+            collection_visit(op->places[i]->elements, limit < ELEMENTS_BULK, combine_member,
+                             &combining);
         }
     }
 }

@@ -170,17 +170,30 @@ static void join_member(const struct value_op *op, const struct join *join, size
     elements_put(out, member, elements_keep(out, bytes, sizeof bytes), 0);
 }
 
+/* The arguments of join_member. */
+struct joining {
+    const struct value_op *op;
+    const struct join *join;
+    size_t from;
+    struct elements *out;
+};
+
+static bool visit_member(void *arg, struct resp_slice member) {
+    const struct joining *j = arg;
+    if (j->from == 0 || elements_find(j->out, member) == NULL) {
+        join_member(j->op, j->join, j->from, member, j->out);
+    }
+    return j->join->limit == 0 || elements_count(j->out) < j->join->limit;
+}
+
 static void join_all(const struct value_op *op, const struct join *join, struct elements *out) {
     size_t sources = join->how == 'u' ? op->place_count - join->target : 1;
-    uint64_t limit = join->limit > 0 ? (uint64_t)join->limit : UINT64_MAX;
+    const bool may_stop = join->limit > 0 && join->limit < ELEMENTS_BULK;
     for (size_t i = 0; i < sources; i++) {
         size_t place = join->target + join->order[i];
-        const struct elements *elements = op->places[place]->elements;
-        for (uint32_t k = 0; k < place_count(op, place) && elements_count(out) < limit; k++) {
-            struct resp_slice member = elements_at(elements, k)->name;
-            if (i == 0 || elements_find(out, member) == NULL) {
-                join_member(op, join, i, member, out);
-            }
+        struct joining joining = {op, join, i, out};
+        if (place_count(op, place) > 0) {
+            collection_visit(op->places[place]->elements, may_stop, visit_member, &joining);
         }
     }
 }

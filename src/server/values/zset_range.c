@@ -487,7 +487,22 @@ void zset_write(struct value_op *op, const struct zset_found *found, bool scores
     }
 }
 
+/* Finds missing pages in far less time than it would take to remove many members in vain. */
+static bool have_pages(const struct elements *elements, const struct zset_found *found) {
+    struct elements_source *source = elements->source;
+    bool all = true;
+    source->bulk = found->count;
+    for (uint32_t i = 0; i < found->count; i++) {
+        all &= source->expect(source, found->members[i].name);
+    }
+    return all;
+}
+
 void zset_remove(struct elements *elements, const struct zset_found *found) {
+    if (elements->source != NULL && found->count >= ELEMENTS_BULK && !have_pages(elements, found)) {
+        elements_note(elements, RD_EAGAIN);
+        return;
+    }
     for (uint32_t i = 0; i < found->count; i++) {
         elements_remove(elements, found->members[i].name);
     }
