@@ -20,7 +20,8 @@
 
 /* A home replica does nothing else while it computes a batch, and some commands take milliseconds
  * on a long key. So a batch is to take this share of request-timeout, judged by the write before
- * it. That tells nothing of a slow command that it did not have, so that is tried once or twice first. */
+ * it. That tells nothing of a slow command that it did not have, so that is tried once or twice
+ * first. */
 #define TIMEOUT_SHARE 32
 #define MOST_CALLS 128
 #define MOST_BYTES (64u << 10) /* of their arguments */
