@@ -491,7 +491,7 @@ void zset_write(struct value_op *op, const struct zset_found *found, bool scores
 static bool have_pages(const struct elements *elements, const struct zset_found *found) {
     struct elements_source *source = elements->source;
     bool all = true;
-    source->bulk = found->count;
+    source->bulk = found->count > source->bulk ? found->count : source->bulk;
     for (uint32_t i = 0; i < found->count; i++) {
         all &= source->expect(source, found->members[i].name);
     }
