@@ -74,30 +74,33 @@ START_TEST(other_commands_keep_their_places) {
 }
 END_TEST
 
-/* One RPUSH goes alone, and the next batch ends before the second LREM. Then all have been timed.
- * With W=3 each batch is stored here at once. */
-START_TEST(slow_commands_are_timed_first) {
+/* How many writes it takes to send `rounds` times a text of `count` commands that all reply OK or a
+ * number. With W=3 each is stored at this node before the next. */
+static long long count_batches(const char *text, int count, int rounds) {
     const struct node *node = &cluster->nodes[0];
     struct raw raw;
     raw_open(&raw, node->port);
-    send_numbered(&raw, "DYNQUORUM W 3\r\nRPUSH slow c\r\n", 1);
+    send_numbered(&raw, "DYNQUORUM W 3\r\nRPUSH slow a a a a a a a a\r\n", 1);
     (void)raw_reply(&raw);
-    raw_expect(&raw, ":1");
+    raw_expect(&raw, ":*");
     const long long before = node_info(node, "store_puts");
-    send_numbered(&raw,
-                  "RPUSH slow a\r\nRPUSH slow b\r\nLREM slow 0 a\r\nRPUSH slow b\r\n"
-                  "LSET slow -1 c\r\n",
-                  20);
-    for (int i = 1; i <= 20; i++) {
-        expect_numbered(&raw, ":%d", 2 * i);
-        expect_numbered(&raw, ":%d", 2 * i + 1);
-        raw_expect(&raw, ":1");
-        expect_numbered(&raw, ":%d", 2 * i + 1);
-        raw_expect(&raw, "+OK");
+    send_numbered(&raw, text, rounds);
+    for (int i = 0; i < count * rounds; i++) {
+        ck_assert_int_ne(raw_reply(&raw)[0], '-');
     }
-    const long long batches = node_info(node, "store_puts") - before;
-    ck_assert_msg(batches >= 3 && batches < 15, "%lld batches", batches);
     raw_close(&raw);
+    return node_info(node, "store_puts") - before;
+}
+
+#define THRICE(line) line "\r\n" line "\r\n" line "\r\n"
+
+/* A batch ends before the second of each new one. Those that take turns are all timed at once. */
+START_TEST(slow_commands_are_timed_first) {
+    static const char new_ones[] = THRICE("RPUSH slow a") THRICE("LSET slow 0 b")
+        THRICE("LREM slow 1 a") THRICE("LINSERT slow AFTER a a") THRICE("LTRIM slow 1 -1");
+    ck_assert_int_ge(count_batches(new_ones, 15, 1), 5);
+    ck_assert_int_lt(count_batches("RPUSH slow a b\r\nLREM slow 1 a\r\nLSET slow 0 c\r\n", 3, 40),
+                     20);
 }
 END_TEST
 

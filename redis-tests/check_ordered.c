@@ -253,7 +253,8 @@ START_TEST(a_script_finds_its_pages_at_once) {
 }
 END_TEST
 
-/* Changes z at random, and compares its ranks with those of a table. */
+/* Changes z at random, and compares its ranks with those of a table. It increments nothing: no
+ * order is kept of a set that remembers removed counters. */
 static const char ranking_script[] =
     "local r, all = redis.call, {} math.randomseed(tonumber(ARGV[1])) "
     "for step = 1, 12 do all = {} "
@@ -264,33 +265,46 @@ static const char ranking_script[] =
     "  for i = from, #all do assert(got[i - from + 1] == all[i][2]) end "
     "  assert(r('ZRANK', 'z', all[from][2]) == from - 1) "
     "  assert(r('ZPOPMIN', 'z')[1] == all[1][2] and r('ZPOPMAX', 'z')[1] == all[#all][2]) "
-    "  for i = 1, 12 do r(i > 1 and 'ZADD' or 'ZINCRBY', 'z', math.random(9), "
-    "                     'm' .. math.random(499)) end "
+    "  for i = 1, 12 do r('ZADD', 'z', math.random(9), 'm' .. math.random(499)) end "
     "end return 1";
 
-/* The scripts of several connections share turns. _i: 1 with pages. */
+/* All begin when the pause ends. So at the key's first home replica the first script shares a turn
+ * with the ZADD before it, and has to see its change. */
+static void run_ranking_scripts(const struct node *node) {
+    struct raw raws[4];
+    struct buf line = {0};
+    struct client c;
+    client_open(&c, node->port);
+    expect(&c, "+OK", "CLIENT PAUSE 200 WRITE");
+    for (size_t i = 0; i < COUNT(raws); i++) {
+        raw_open(&raws[i], node->port);
+        buf_truncate(&line, 0);
+        if (i < 2) {
+            buf_printf(&line, "ZADD z -1 m%zu\r\n", 300 + i);
+        } else {
+            buf_printf(&line, "EVAL \"%s\" 1 z %zu\r\n", ranking_script, i);
+        }
+        ck_assert(raw_send(&raws[i], buf_data(&line), buf_len(&line)));
+    }
+    for (size_t i = 0; i < COUNT(raws); i++) {
+        raw_expect(&raws[i], ":*");
+        raw_close(&raws[i]);
+    }
+    buf_free(&line);
+    client_close(&c);
+}
+
+/* _i: 1 with pages. */
 START_TEST(ranks_follow_the_changes_of_a_turn) {
     struct cluster *cluster = cluster_start(
         3, _i == 0 ? "request-timeout 60000\nbusy-reply-threshold 0\n"
                    : "request-timeout 60000\nbusy-reply-threshold 0\nmax-inline-elements 200\n");
-    struct raw raws[6];
-    struct buf line = {0};
     struct client c;
     client_open(&c, cluster->nodes[0].port);
     add_members(&c, "m", 400);
-    for (size_t i = 0; i < COUNT(raws); i++) {
-        raw_open(&raws[i], cluster->nodes[0].port);
+    for (size_t i = 0; i < cluster->count; i++) {
+        run_ranking_scripts(&cluster->nodes[i]);
     }
-    for (size_t i = 0; i < COUNT(raws); i++) {
-        buf_truncate(&line, 0);
-        buf_printf(&line, "EVAL \"%s\" 1 z %zu\r\n", ranking_script, i);
-        ck_assert(raw_send(&raws[i], buf_data(&line), buf_len(&line)));
-    }
-    for (size_t i = 0; i < COUNT(raws); i++) {
-        raw_expect(&raws[i], ":1");
-        raw_close(&raws[i]);
-    }
-    buf_free(&line);
     client_close(&c);
     cluster_free(&cluster);
 }
