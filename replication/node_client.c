@@ -98,7 +98,7 @@ void node_on_client(struct node *node, const struct client_request *client) {
 
 void node_on_forward(struct node *node, uint16_t member, const struct wire_msg *msg) {
     const struct requester from = {.kind = FROM_PEER, .member = member, .id = msg->forward.id};
-    if (!forwarded_first(&node->forwarded, member, msg->forward.id)) {
+    if (!forwarded_first(&node->writes.forwarded, member, msg->forward.id)) {
         node->core.stats.late_answers++; /* it came before, and is or was answered */
         return;
     }

@@ -246,6 +246,7 @@ static void expect_rows(const struct node *node, const struct request **requests
         }
         if (!is_undecided)
             continue;
+        prefetch_to_read(at->rmw->reply.base);
         prefetch_to_read(at->rmw->conditional.next.bundle);
         prefetch_to_read(at->rmw->conditional.next.siblings);
         prefetch_to_read(at->rmw->conditional.next.version.entries);

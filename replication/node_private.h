@@ -27,7 +27,6 @@
 #include "replication/replica/hints.h"
 #include "replication/replica/replica.h"
 #include "replication/requests/coordinator.h"
-#include "replication/requests/forwarded.h"
 #include "replication/requests/op_compare.h"
 #include "replication/requests/write_queue.h"
 
@@ -100,7 +99,6 @@ struct node {
     struct together_writes *together; /* list, owned: see node_writes.c */
     uint64_t together_name;           /* the last one's */
     struct scan_jobs scan_jobs;
-    struct forwarded forwarded;
     struct acks acks;
     struct synced_answers synced_answers;
     struct budget budget; /* of all that nobody waits for */

@@ -61,10 +61,11 @@ bool node_is_counted(uint64_t id) {
     return question_origin(id) == QUESTION_REQUEST;
 }
 
-/* True of the second copy of a conditional write, which must not get another answer. */
+/* True of the second copy of a conditional write, which must not get another answer. Of those that
+ * wait in the write queue, the queue finds that out. */
 static bool is_repeated(struct node *node, uint16_t member, const struct wire_msg *msg) {
     return msg->write.condition.len > 0 &&
-           !forwarded_first(&node->forwarded, member, msg->write.id);
+           !forwarded_first(&node->writes.forwarded, member, msg->write.id);
 }
 
 bool node_refuse_unaware(struct node *node, struct link *link, const struct wire_msg *msg) {
@@ -198,8 +199,6 @@ static enum rd_err take_together(struct node *node, uint16_t member, const struc
 enum rd_err node_on_write(struct node *node, uint16_t member, const struct wire_msg *msg) {
     struct asker asker;
     struct hint_owed owed;
-    if (is_repeated(node, member, msg))
-        return RD_OK;
     if (question_origin(msg->write.id) == QUESTION_HINT)
         op_conditional_note_hint(&node->co);
     enum rd_err err = read_head(node, member, msg, &asker, &owed);
@@ -209,7 +208,7 @@ enum rd_err node_on_write(struct node *node, uint16_t member, const struct wire_
         err = write_queue_add_delta(&node->writes, msg->write.key, msg->write.object, &asker);
     else if (err == RD_OK)
         err = take_object(node, msg, &asker, &owed);
-    if (err != RD_OK && err != RD_EPROTO)
+    if (err != RD_OK && err != RD_EPROTO && !is_repeated(node, member, msg))
         write_queue_refuse(&node->writes, &asker, asker.conditional ? RD_EAGAIN : err);
     return err == RD_EPROTO ? err : RD_OK;
 }

@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/prefetch.h"
+
 void placement_free(struct placement *placement) {
     seating_free(&placement->first);
     seating_free(&placement->wanted);
@@ -272,9 +274,16 @@ size_t placement_wanted(const struct placement *placement, uint16_t partition, u
     return seating_homes(placement_seating(placement), partition, out);
 }
 
+void placement_expect(const struct placement *placement, uint16_t partition) {
+    if (placement->places != NULL)
+        prefetch_to_read(placement->places + (size_t)partition * placement->n);
+}
+
 bool placement_is_home(const struct placement *placement, uint16_t partition) {
     if (placement->places == NULL)
         return false;
+    if (placement->owned == placement->partitions)
+        return true; /* as in most small clusters: no need to wait for memory */
     const uint16_t *places = placement->places + (size_t)partition * placement->n;
     for (uint32_t i = 0; i < placement->n; i++)
         if (places[i] == MEMBER_SELF)

@@ -67,6 +67,9 @@ size_t placement_wanted(const struct placement *placement, uint16_t partition, u
 size_t placement_list(const struct placement *placement, uint16_t partition, uint16_t *out,
                       size_t max);
 
+/* The homes of `partition` are about to be asked for: has memory bring them. */
+void placement_expect(const struct placement *placement, uint16_t partition);
+
 /* True if the node itself is a home of `partition`. */
 bool placement_is_home(const struct placement *placement, uint16_t partition);
 

@@ -208,6 +208,11 @@ static uint8_t *put_field(uint8_t *at, const struct wire_msg *msg, const struct 
     memcpy(&number, (const char *)msg + field->offset, sizeof(number));
     if (field->type == FIELD_OFFER && number == 0)
         return put_bulk(at, NULL, 0);
+    if (number < 10) { /* most are */
+        at = put_head(at, '$', 1);
+        *at = (uint8_t)('0' + number);
+        return put_line_end(at + 1);
+    }
     return put_bulk(at, digits, (size_t)(digits_put(digits, number) - digits));
 }
 

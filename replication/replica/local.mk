@@ -19,6 +19,7 @@ replication_replica_libreplica_a_SOURCES = \
 	replication/replica/replica_check.c \
 	replication/replica/replica_hint.c \
 	replication/replica/replica_private.h \
+	replication/replica/replica_packed.c \
 	replication/replica/replica_put.c \
 	replication/replica/replica_replace.c \
 	replication/replica/replica_reserve.c \

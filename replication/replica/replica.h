@@ -185,6 +185,28 @@ enum rd_err replica_redeem(struct replica *replica, struct replica_entry *entry,
                            struct object *next, struct blob *row, const struct asker *asker,
                            bool binds);
 
+/* A new object that waits to be stored. It has only what storing needs, so that its siblings can be
+ * freed while the processor's cache has them. Zeroed: there is none. */
+struct replica_packed {
+    struct blob *row, *delta; /* references: its encoding, and that of its bundle or NULL */
+    uint64_t digest, due_ms;
+    uint64_t old_digest; /* of the copy that it was made of */
+};
+
+/* Frees what it owns, and zeroes it. */
+void replica_packed_free(struct replica_packed *packed);
+
+/* Frees `next`, which was made of `old` and is encoded in `row`, and keeps it in `*out`. Does
+ * nothing unless both have a value and neither pages nor an expiry. */
+void replica_pack(const struct replica *replica, const struct object *old, uint64_t old_digest,
+                  struct object *next, struct blob *row, struct replica_packed *out);
+
+/* As replica_take and replica_redeem, of such an object. It stays the caller's. */
+enum rd_err replica_take_packed(struct replica *replica, struct blob *key, uint16_t slot,
+                                const struct replica_packed *packed, const struct asker *asker);
+enum rd_err replica_redeem_packed(struct replica *replica, struct replica_entry *entry,
+                                  const struct replica_packed *packed, const struct asker *asker);
+
 /* What a write goes on from that replaces all that a copy holds. */
 struct replica_past {
     struct object object;        /* owned: the vector and the deletion stamp, no siblings */
@@ -193,6 +215,7 @@ struct replica_past {
     uint64_t hash;               /* of the key */
     uint64_t digest;             /* of its row, or of that entry's object; 0: there is none */
     uint16_t slot;
+    bool is_bare; /* see replica_past_for */
 };
 
 /* Looks at the copy of `key`, which is of `slot`, if memory has it. False, with nothing to free: it
@@ -205,12 +228,17 @@ bool replica_past(struct replica *replica, struct resp_slice key, uint16_t slot,
 bool replica_past_whole(struct replica *replica, struct resp_slice key, uint16_t slot,
                         struct replica_past *out);
 
+/* The same for replica_succeed with `sent`. Where that has a value and the copy is one string,
+ * past->object is bare: it has no sibling. */
+bool replica_past_for(struct replica *replica, struct resp_slice key, uint16_t slot,
+                      const struct object *sent, struct replica_past *out);
+
 /* As replica_put after replica_past_whole, whose object was `old`. The new one may be the same. */
 enum rd_err replica_put_whole(struct replica *replica, struct blob *key, struct replica_past *past,
                               const struct object *old, struct blob *row,
                               const struct asker *asker);
 
-/* After replica_past_whole, within the same step: takes a peer's write of `sent`, which was made of
+/* After replica_past_for, within the same step: takes a peer's write of `sent`, which was made of
  * past->object. Both are taken over, also on error. `row` is the encoding of `sent`; a reference is
  * taken. Answers as replica_merge. Errors: RD_ENOMEM; RD_EAGAIN: the write is conditional, and
  * would have to be merged. */

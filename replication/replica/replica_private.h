@@ -162,6 +162,14 @@ void replica_mark_changed(struct replica *replica, struct replica_entry *entry, 
 /* Sees to it that `held` is what the entry holds. Error: RD_ENOMEM. */
 enum rd_err replica_unpack(struct replica_entry *entry);
 
+/* ---- replica_packed.c ------------------------------------------------------------------------ */
+
+/* Stores an object with a value under a key that is not in flight, and whose row, if there is one,
+ * has a value too. That row is not read. Error: RD_ENOMEM, nothing changed. */
+enum rd_err replica_store_packed(struct replica *replica, struct blob *key, uint16_t slot,
+                                 uint64_t hash, const struct replica_packed *packed,
+                                 const struct asker *asker);
+
 /* ---- replica_store.c ------------------------------------------------------------------------- */
 
 /* As replica_peek, of a key that is known not to be in flight. */

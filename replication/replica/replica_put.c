@@ -15,9 +15,6 @@
 /* A counter has no more siblings than this, unless it has seen many restarts and partitions. */
 #define FEW_SIBLINGS 8
 
-/* What a write holds beside its row until that is stored: its key, its entry and its waiter. */
-#define PACKED_ENTRY_BYTES 400
-
 /* Reads the past of a key that is not in flight. */
 static bool past_of_row(const struct replica *replica, struct resp_slice key, uint16_t slot,
                         struct replica_past *out) {
@@ -79,8 +76,8 @@ static bool copy_of_entry(struct replica_entry *entry, struct object *out) {
            object_copy(&entry->held, out) == RD_OK;
 }
 
-bool replica_past_whole(struct replica *replica, struct resp_slice key, uint16_t slot,
-                        struct replica_past *out) {
+bool replica_past_for(struct replica *replica, struct resp_slice key, uint16_t slot,
+                      const struct object *sent, struct replica_past *out) {
     struct peeked_row row;
     *out = (struct replica_past){.slot = slot};
     out->entry = replica_find(replica, key, &out->hash);
@@ -91,8 +88,16 @@ bool replica_past_whole(struct replica *replica, struct resp_slice key, uint16_t
     if (!replica_peek_row(replica, &(struct row_name){slot, key}, &row))
         return false;
     out->digest = row.digest;
-    return row.digest == 0 ? !may_be_refused(replica, key, out)
-                           : recent_open(&replica->recent, &row, &out->object) == RD_OK;
+    if (row.digest == 0)
+        return !may_be_refused(replica, key, out);
+    out->is_bare = sent != NULL && object_has_value(sent) &&
+                   object_decode_string_past(row.bytes.data, row.bytes.len, &out->object);
+    return out->is_bare || recent_open(&replica->recent, &row, &out->object) == RD_OK;
+}
+
+bool replica_past_whole(struct replica *replica, struct resp_slice key, uint16_t slot,
+                        struct replica_past *out) {
+    return replica_past_for(replica, key, slot, NULL, out);
 }
 
 bool replica_at_hand(struct replica *replica, struct resp_slice key, struct object *out) {
@@ -107,33 +112,18 @@ bool replica_at_hand(struct replica *replica, struct resp_slice key, struct obje
            recent_open(&replica->recent, &row, out) == RD_OK;
 }
 
-/* Stores `next`, an object with a value whose encoding is `row`, under a key that is not in flight:
- * as a packed entry. The key's row, if it has one (`old_digest`), has a value too, and is not read.
- * Error: RD_ENOMEM, nothing changed. */
+/* As replica_store_packed of `next`, whose encoding is `row`. */
 static enum rd_err store_packed(struct replica *replica, struct blob *key, uint16_t slot,
                                 uint64_t hash, uint64_t old_digest, const struct object *next,
                                 struct blob *row, const struct asker *asker) {
-    struct waiter *waiter = replica_waiter(replica, REPLICA_STORED, asker);
-    struct replica_entry *entry =
-        waiter == NULL ? NULL : replica_entry_new(replica, key, slot, hash);
+    const struct replica_packed packed = {.row = row,
+                                          .delta =
+                                              next->bundle != NULL ? next->bundle->delta : NULL,
+                                          .digest = object_digest(next),
+                                          .due_ms = replica_due_ms(replica, next),
+                                          .old_digest = old_digest};
     assert(next->count > 0 && row != NULL);
-    if (entry == NULL) {
-        replica_waiter_free(replica, waiter);
-        return RD_ENOMEM;
-    }
-    entry->loaded = waiter->loaded = true;
-    entry->stored_digest = old_digest;
-    entry->stored_live = old_digest != 0;
-    replica_mark_changed(replica, entry, object_digest(next));
-    entry->packed = true;
-    entry->row = blob_ref(row);
-    replica->packed_bytes += row->len + PACKED_ENTRY_BYTES;
-    entry->packed_due_ms = replica_due_ms(replica, next);
-    if (next->bundle != NULL)
-        entry->delta = blob_ref(next->bundle->delta);
-    watched_touch(&replica->core->watched, key);
-    replica_admit(replica, entry, waiter);
-    return RD_OK;
+    return replica_store_packed(replica, key, slot, hash, &packed, asker);
 }
 
 enum rd_err replica_put(struct replica *replica, struct blob *key, struct replica_past *past,
@@ -155,7 +145,8 @@ enum rd_err replica_put(struct replica *replica, struct blob *key, struct replic
 enum rd_err replica_put_whole(struct replica *replica, struct blob *key, struct replica_past *past,
                               const struct object *old, struct blob *row,
                               const struct asker *asker) {
-    bool packs = object_has_value(&past->object) && (past->digest == 0 || object_has_value(old));
+    bool packs = object_has_value(&past->object) &&
+                 (past->digest == 0 || past->is_bare || object_has_value(old));
     if (past->entry != NULL || packs)
         return replica_put(replica, key, past, row, asker);
     /* A tombstone comes or goes, which only an entry that holds its object keeps count of. */
@@ -231,6 +222,10 @@ static bool follows_row(struct replica *replica, struct resp_slice key, uint16_t
     } else if (anchors_are_involved(key, sent) || /* see describe_collection */
                !replica_peek_row(replica, &(struct row_name){slot, key}, &row) || row.digest == 0) {
         return false;
+    } else if (sent->count == 1 && sent->bundle == NULL &&
+               object_decode_string_past(row.bytes.data, row.bytes.len, &past.object)) {
+        past.digest = row.digest;
+        good = follows(core, sent, &past.object);
     } else if (sent->bundle != NULL) {
         past.digest = row.digest;
         good = bundle_follows(sent->bundle, row.bytes, &past.object.version) &&

@@ -209,7 +209,7 @@ size_t coordinator_expect(const struct coordinator *co, const uint64_t *ids, siz
     for (size_t i = 0; i < found; i++) {
         prefetch_to_read(out[i]->key);
         if (out[i]->rmw != NULL)
-            touch(out[i]->rmw, sizeof(*out[i]->rmw));
+            touch(out[i]->rmw, RMW_ANSWERED_BYTES);
     }
     return found;
 }

@@ -2,10 +2,20 @@
 #include "replication/requests/forwarded.h"
 
 #include "base/hash.h"
+#include "base/prefetch.h"
+
+static size_t bucket_of(uint16_t member, uint64_t id) {
+    return hash_xxh64(&id, sizeof(id), member) % FORWARDED_BUCKETS;
+}
+
+void forwarded_expect(const struct forwarded *forwarded, uint16_t member, uint64_t id) {
+    const struct forwarded_bucket *bucket = &forwarded->buckets[bucket_of(member, id)];
+    prefetch_to_write(bucket);
+    prefetch_to_write(&bucket->next);
+}
 
 bool forwarded_first(struct forwarded *forwarded, uint16_t member, uint64_t id) {
-    uint64_t hash = hash_xxh64(&id, sizeof(id), member);
-    struct forwarded_bucket *bucket = &forwarded->buckets[hash % FORWARDED_BUCKETS];
+    struct forwarded_bucket *bucket = &forwarded->buckets[bucket_of(member, id)];
     for (unsigned i = 0; i < FORWARDED_DEPTH; i++)
         if (bucket->ids[i] == id && bucket->members[i] == member && id != 0)
             return false;

@@ -159,6 +159,10 @@ static void put_out(struct coordinator *co, struct request *leg, struct request 
     *next = (struct object){0};
     if (last != NULL)
         last->rmw->conditional.next_leg = leg;
+    if (leg->rmw->together == 0)
+        replica_pack(co->replica, replica_held(entry), replica_digest(entry),
+                     &leg->rmw->conditional.next, leg->write.encoded,
+                     &leg->rmw->conditional.packed);
     for (struct write_target *home = to->all + 1; home < to->all + to->home_count; home++) {
         home->asked = home->conditional = true;
         home->asked_us = co->core->now.mono_us;
@@ -208,6 +212,7 @@ static void withdraw(struct coordinator *co, struct request *head) {
         replica_release(co->replica, conditional->entry);
         conditional->entry = NULL;
         object_free(&conditional->next);
+        replica_packed_free(&conditional->packed);
         for (uint8_t i = 0; i < leg->write.to.count; i++)
             leg->write.to.all[i].asked = false;
     }
@@ -257,20 +262,29 @@ static bool would_be_torn(struct request *head) {
     return failed && next_leg(head, head) != NULL;
 }
 
+static enum rd_err redeem(struct coordinator *co, struct request *leg,
+                          struct replica_entry *entry) {
+    struct conditional *sent = &leg->rmw->conditional;
+    const struct asker asker = request_asker(leg, leg->write.round);
+    if (sent->packed.row == NULL)
+        return replica_redeem(co->replica, entry, &sent->next, leg->write.encoded, &asker,
+                              sent->next_leg != leg);
+    const enum rd_err err = replica_redeem_packed(co->replica, entry, &sent->packed, &asker);
+    replica_packed_free(&sent->packed);
+    return err;
+}
+
 /* Makes the legs ordinary writes, and stores all of them here or none. False: out of memory. */
 static bool store_here(struct coordinator *co, struct request *head, bool taken) {
     struct replica_entry *stored = NULL;
     bool all = true;
     for (struct request *leg = head; leg != NULL; leg = next_leg(head, leg)) {
-        struct conditional *conditional = &leg->rmw->conditional;
-        struct replica_entry *entry = conditional->entry;
-        const struct asker asker = request_asker(leg, leg->write.round);
-        conditional->entry = NULL;
+        struct replica_entry *entry = leg->rmw->conditional.entry;
+        leg->rmw->conditional.entry = NULL;
         leg->kind = REQUEST_WRITE;
         leg->write.sent = true;
         leg->write.taken = taken;
-        if (replica_redeem(co->replica, entry, &conditional->next, leg->write.encoded, &asker,
-                           conditional->next_leg != leg) == RD_OK)
+        if (redeem(co, leg, entry) == RD_OK)
             stored = entry;
         else
             all = false;

@@ -43,12 +43,13 @@ struct write_answer;
 
 /* Part of a turn, or of a proposal (op_propose.h). Zeroed: no conditional write is out. */
 struct conditional {
-    struct replica_entry *entry; /* the own copy, reserved; NULL: it has been withdrawn */
-    struct request *next_leg;    /* a ring of all that are written by one frame */
-    struct object next;          /* owned: what it is to become */
-    uint64_t incarnation;        /* of the dots in that */
-    uint8_t refused, failed;     /* so many homes have said no, or will not say anything */
-    uint64_t link, turn; /* of a proposal, which has only these and `next`: as in op_forward */
+    struct replica_entry *entry;  /* the own copy, reserved; NULL: it has been withdrawn */
+    struct request *next_leg;     /* a ring of all that are written by one frame */
+    struct object next;           /* owned: what it is to become, */
+    struct replica_packed packed; /* unless this has a row */
+    uint64_t incarnation;         /* of the dots in that */
+    uint8_t refused, failed;      /* so many homes have said no, or will not say anything */
+    uint64_t link, turn; /* of a proposal, which has only these and the object: as in op_forward */
 };
 
 /* ---- the first home replica ------------------------------------------------------------------ */

@@ -8,6 +8,7 @@
 #include <stddef.h>
 #include <string.h>
 
+#include "base/prefetch.h"
 #include "replication/requests/coordinator.h"
 #include "replication/values/bundle.h"
 
@@ -21,6 +22,10 @@
 
 static uint64_t *refused_until_us(struct coordinator *co, const struct request *request) {
     return &co->refusals.until_us[request->hash_slot & (REFUSALS_KEPT - 1)];
+}
+
+void op_propose_expect(const struct coordinator *co, uint16_t slot) {
+    prefetch_to_read(&co->refusals.until_us[slot & (REFUSALS_KEPT - 1)]);
 }
 
 static struct write_target *first_home(struct request *request) {
@@ -125,6 +130,8 @@ bool op_propose_start(struct coordinator *co, struct request *request) {
     }
     request->kind = REQUEST_PROPOSAL;
     rmw->conditional.next = past.object;
+    replica_pack(co->replica, &rmw->basis, past.digest, &rmw->conditional.next,
+                 request->write.encoded, &rmw->conditional.packed);
     op_rmw_sent(rmw);
     co->core->stats.proposals++;
     return true;
@@ -143,17 +150,27 @@ static void fail_unknown(struct coordinator *co, struct request *request, const 
     coordinator_fail(co, request, RD_EUNKNOWN, "%s: it may have been written", what);
 }
 
+static enum rd_err store_here(struct coordinator *co, struct request *request) {
+    struct conditional *sent = &request->rmw->conditional;
+    const struct asker asker = request_asker(request, request->write.round);
+    if (sent->packed.row == NULL)
+        return replica_take(co->replica, request->key, request->hash_slot, &sent->next,
+                            request->write.encoded, &asker);
+    const enum rd_err err =
+        replica_take_packed(co->replica, request->key, request->hash_slot, &sent->packed, &asker);
+    replica_packed_free(&sent->packed);
+    return err;
+}
+
 /* The first home replica has it on disk: the others get it as any write. */
 static void write_on(struct coordinator *co, struct request *request,
                      const struct write_answer *answer) {
     struct op_write *op = &request->write;
-    const struct asker asker = request_asker(request, op->round);
     if (!coordinator_is_home(co, request->partition)) {
         fail_unknown(co, request, "the key has moved to other replicas meanwhile");
         return;
     }
-    if (replica_take(co->replica, request->key, request->hash_slot, &request->rmw->conditional.next,
-                     op->encoded, &asker) != RD_OK) {
+    if (store_here(co, request) != RD_OK) {
         fail_unknown(co, request, "out of memory");
         return;
     }

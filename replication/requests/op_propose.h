@@ -33,6 +33,9 @@ struct refusals {
     uint64_t until_us[REFUSALS_KEPT];
 };
 
+/* That is about to be tried for a key of `slot`: has memory bring what it looks at. */
+void op_propose_expect(const struct coordinator *co, uint16_t slot);
+
 /* Proposes a client's read-modify-write that has just been opened. False: it is to be forwarded,
  * and is as it was. */
 bool op_propose_start(struct coordinator *co, struct request *request);

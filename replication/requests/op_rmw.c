@@ -29,10 +29,13 @@ enum rd_err op_rmw_make(struct coordinator *co, struct request *request) {
 
 void op_rmw_clear(struct rmw *rmw) {
     buf_free(&rmw->reply);
+    object_free(&rmw->conditional.next);
+    replica_packed_free(&rmw->conditional.packed);
+    if (rmw->spent)
+        return;
     object_free(&rmw->read);
     object_free(&rmw->basis);
     object_free(&rmw->adopted);
-    object_free(&rmw->conditional.next);
     elements_free(&rmw->elements);
     version_free(&rmw->met);
     blob_unref(rmw->shown);

@@ -62,59 +62,63 @@ struct write_order;
 #define RMW_LOOKS 4   /* and then looks so often whether that has been replaced */
 #define RMW_BATCH 256 /* requests in one turn */
 
-/* One request of this kind. Owned by it. */
+/* One request of this kind. Owned by it. All from `stand_ins` on is the head's.
+ *
+ * Hundreds wait for answers at a time, and leave the processor's cache meanwhile. So what an answer
+ * needs stands first, up to RMW_ANSWERED_BYTES. */
 struct rmw {
     struct rmw_key *key; /* borrowed; NULL: not at its home yet */
     struct request *next;
-    enum rd_err err;    /* of the computation */
-    struct buf reply;   /* of the computation */
-    bool well;          /* the head's: the turn went well, whatever its own computation says */
-    struct object read; /* the head's, like all below: what was read */
+    struct multi *multi; /* of a leg and its parent (op_multi.h); NULL: none, or it has ended */
+    uint64_t together;   /* of a leg: names the transaction, also when that has ended */
+    uint64_t issuer;     /* of a proposal: the incarnation whose dots it has; else 0 */
+    struct buf reply;    /* of the computation, */
+    enum rd_err err;     /* like this */
+    uint32_t stand_ins;  /* fallbacks that counted in one of its rounds, at most */
+    uint32_t rounds;     /* writes so far */
+    uint8_t sweeps;      /* of a parent: it sweeps the pages of this kind (op_sweep.h); or 0 */
+    bool well;           /* the turn went well, whatever its own computation says */
+    bool adopts;         /* this round merges `adopted` */
+    bool collects;       /* it writes elements, or `adopts`: that stays beside whatever there is */
+    bool undoes;         /* it only takes back what the first round wrote */
+    bool wakes;          /* see op_rmw_sent: `elements` were what some clients wait for */
+    bool spent;          /* see op_rmw_sent: nothing behind RMW_ANSWERED_BYTES owns memory */
+    bool counter;        /* `basis` has the parts or floors of a string (counter.h) */
+    bool unasked;        /* nobody has been asked: what is written is conditional */
+    bool here;           /* of a leg: it has come to the end of the transaction's state */
+    bool writes;         /* of a leg: it is written in this round */
+    uint64_t round;      /* the number of the last, on the wire */
+    struct dot own[RMW_ROUNDS]; /* dots written in this turn; zeroed: it was a deletion */
+    struct conditional conditional;
+    struct large_turn large;
+
+    struct object read; /* what was read */
     struct object basis;
     uint64_t basis_digest;    /* its object_digest, where there is only one round; 0: not known */
     struct elements elements; /* of `basis`, and what the computation has changed in them */
     struct collection_change change; /* the same as it is written, */
-    struct object adopted;           /* or what an old disk has of the key, */
-    bool adopts;                     /* if this round merges that */
-    bool
-        collects; /* if this round writes elements, and no string; also with `adopts`: it stays beside whatever there is */
-    struct blob *shown;   /* a reference: the string that was computed from; or NULL */
-    bool wakes;           /* see op_rmw_sent: `elements` were what some clients wait for */
-    bool counter;         /* `basis` has the parts or floors of a string (counter.h) */
-    bool heard_all;       /* every home has answered the last reading, */
-    bool agreed;          /* and with the same */
-    bool confirmed;       /* they were not read: all have confirmed the own copy, */
-    uint64_t digest;      /* which had this digest */
-    uint32_t unconfirmed; /* so many have yet to */
-    bool unasked;         /* nobody has been asked: what is written is conditional */
-    bool tried;           /* that has come to nothing, */
-    bool answered;        /* but for the replies, which hold if `digest` is confirmed */
-    bool unannounced;     /* no other home has heard of the turn: its next reading tells them */
-    bool follows;         /* a turn has written the key just before */
-    bool alone;           /* it shares no turn: see op_rmw_separate */
-    struct version met;   /* what stood beside a round's write */
-    struct dot own[RMW_ROUNDS]; /* dots written in this turn; zeroed: it was a deletion */
-    uint32_t rounds;            /* writes so far */
-    uint32_t stand_ins;         /* fallbacks that counted in one of them, at most */
+    struct object adopted;           /* or what an old disk has of the key */
+    struct blob *shown;              /* a reference: the string that was computed from; or NULL */
+    bool heard_all;                  /* every home has answered the last reading, */
+    bool agreed;                     /* and with the same */
+    bool confirmed;                  /* they were not read: all have confirmed the own copy, */
+    uint64_t digest;                 /* which had this digest */
+    uint32_t unconfirmed;            /* so many have yet to */
+    bool tried;                      /* a conditional write has come to nothing, */
+    bool answered;                   /* but for the replies, which hold if `digest` is confirmed */
+    bool unannounced;   /* no other home has heard of the turn: its next reading tells them */
+    bool follows;       /* a turn has written the key just before */
+    bool alone;         /* it shares no turn: see op_rmw_separate */
+    bool rereads;       /* of a leg: the other homes have let it go first, so it waits for none */
+    uint8_t hints;      /* of a parent: enum hints_found */
+    struct version met; /* what stood beside a round's write */
     uint32_t looks;
-    uint64_t writer; /* new_object_writer, once the own copy is at hand */
-    uint64_t issuer; /* of a proposal: the incarnation whose dots it has; else 0 */
-    bool
-        undoes; /* this round only takes back what the first one wrote: there is nothing to do after all */
-    uint64_t round;  /* the number of the last, on the wire */
-    uint32_t passed; /* homes (by place) that did not take it before this node stood in for them */
-    struct multi *
-        multi; /* of a leg, and of its parent: the transaction (op_multi.h); NULL: none, or it has ended */
-    uint64_t together; /* of a leg: names the transaction, also when that has ended */
-    bool here;         /* of a leg: it has come to the end of the transaction's state */
-    bool rereads;      /* of a leg: the other homes have let it go first, so it waits for none */
-    bool writes;       /* of a leg: it is written in this round */
-    uint8_t sweeps;    /* of a parent: it sweeps the pages of this kind (op_sweep.h); or 0 */
-    uint8_t hints;     /* of a parent: enum hints_found */
-    uint32_t missing;  /* a bit for each home that has not answered the last reading */
-    struct conditional conditional;
-    struct large_turn large;
+    uint32_t passed;  /* homes (by place) that did not take it before this node stood in for them */
+    uint32_t missing; /* a bit for each home that has not answered the last reading */
+    uint64_t writer;  /* new_object_writer, once the own copy is at hand */
 };
+
+#define RMW_ANSWERED_BYTES offsetof(struct rmw, read)
 
 /* True if there is something for op_rmw_settle to do. */
 static inline bool op_rmw_is_over(const struct rmw_table *table) {
@@ -275,7 +279,7 @@ enum rd_err op_rmw_fill_place(struct coordinator *co, struct request *head, stru
 enum rd_err op_rmw_take_place(const struct coordinator *co, struct request *head,
                               struct rmw_place *place);
 
-/* The round of a turn that is no leg has been sent. Elements and increments are written once, so
+/* The round of a turn that is no leg has been sent. Elements, increments and proposals are written once, so
  * what they were computed from is freed now, while the processor's cache has it. */
 void op_rmw_sent(struct rmw *rmw);
 

@@ -144,11 +144,12 @@ enum rd_err op_rmw_take_place(const struct coordinator *co, struct request *head
 
 void op_rmw_sent(struct rmw *rmw) {
     const enum kind kind = rmw->elements.kind;
-    if (!rmw->collects || rmw->adopts || kind == KIND_STREAM)
+    if ((!rmw->collects && rmw->issuer == 0) || rmw->adopts || kind == KIND_STREAM)
         return;
     rmw->wakes = (kind == KIND_LIST || kind == KIND_ZSET) && elements_count(&rmw->elements) > 0;
     elements_free(&rmw->elements);
     object_free(&rmw->basis);
     blob_unref(rmw->shown);
     rmw->shown = NULL;
+    rmw->spent = rmw->rounds == 0; /* an earlier round may have left `met` */
 }

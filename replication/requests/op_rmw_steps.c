@@ -11,7 +11,7 @@
 /* Reads the homes: at the beginning of a turn, and after a round that met something unknown. */
 void op_rmw_read_homes(struct coordinator *co, struct request *head) {
     head->kind = REQUEST_READ;
-    head->rmw->confirmed = head->rmw->unasked = false;
+    head->rmw->confirmed = head->rmw->unasked = head->rmw->spent = false;
     memset(&head->write, 0, sizeof(head->write));
     memset(&head->read, 0, sizeof(head->read));
     op_read_start(co, head, head->order.r != 0 ? head->order.r : co->core->conf.r, false);

@@ -8,12 +8,20 @@
 
 #include "base/hash.h"
 
+static uint64_t bit_of(size_t bucket) {
+    return UINT64_C(1) << bucket % 64;
+}
+
+/* Most buckets are empty, and reading one would wait for memory. */
+static struct rmw_key *first_of(const struct rmw_table *table, size_t bucket) {
+    return (table->used[bucket / 64] & bit_of(bucket)) != 0 ? table->buckets[bucket] : NULL;
+}
+
 struct rmw_key *rmw_table_find(const struct rmw_table *table, struct resp_slice name) {
     if (table->keys == NULL)
         return NULL;
     uint64_t hash = hash_xxh64(name.data, name.len, table->secret);
-    struct rmw_key *key =
-        table->in_group[hash % RMW_GROUPS] == 0 ? NULL : table->buckets[hash % RMW_BUCKETS];
+    struct rmw_key *key = first_of(table, hash % RMW_BUCKETS);
     while (key != NULL && (key->hash != hash || key->key->len != name.len ||
                            (name.len > 0 && memcmp(key->key->bytes, name.data, name.len) != 0)))
         key = key->next_in_bucket;
@@ -29,16 +37,20 @@ struct rmw_key *rmw_table_add(struct rmw_table *table, struct blob *name) {
         return NULL;
     *key = (struct rmw_key){.key = blob_ref(name),
                             .hash = hash_xxh64(name->bytes, name->len, table->secret)};
-    LL_PREPEND2(table->buckets[key->hash % RMW_BUCKETS], key, next_in_bucket);
+    const size_t bucket = key->hash % RMW_BUCKETS;
+    key->next_in_bucket = first_of(table, bucket);
+    table->buckets[bucket] = key;
+    table->used[bucket / 64] |= bit_of(bucket);
     DL_APPEND(table->keys, key);
-    table->in_group[key->hash % RMW_GROUPS]++;
     return key;
 }
 
 void rmw_table_remove(struct rmw_table *table, struct rmw_key *key) {
-    LL_DELETE2(table->buckets[key->hash % RMW_BUCKETS], key, next_in_bucket);
+    const size_t bucket = key->hash % RMW_BUCKETS;
+    LL_DELETE2(table->buckets[bucket], key, next_in_bucket);
+    if (table->buckets[bucket] == NULL)
+        table->used[bucket / 64] &= ~bit_of(bucket);
     DL_DELETE(table->keys, key);
-    table->in_group[key->hash % RMW_GROUPS]--;
     free(key->deferred);
     free(key->text);
     blob_unref(key->key);

@@ -2,6 +2,7 @@
 #include "replication/requests/write_queue.h"
 
 #include <assert.h>
+#include <string.h>
 
 #include "replication/core/lent.h"
 #include "replication/replica/new_object.h"
@@ -12,9 +13,8 @@
 #include "replication/values/slot.h"
 
 void write_queue_init(struct write_queue *queue, struct coordinator *co) {
+    memset(queue, 0, sizeof(*queue));
     queue->co = co;
-    queue->held = (struct held_replies){0};
-    queue->waiting_count = queue->arrived_count = 0;
 }
 
 void write_queue_free(struct write_queue *queue) {
@@ -44,11 +44,6 @@ static void expect_rows(const struct core *core, const struct row_name *rows, ui
 
 /* ---- clients --------------------------------------------------------------------------------- */
 
-/* True if of `homes`, of which this node is one, it is the only one. */
-static bool is_alone(const struct coordinator *co, size_t homes) {
-    return homes == 1 && (co->core->conf.n == 1 || co->members->count == 1);
-}
-
 /* Lets a plain SET, or a read-modify-write of one key, wait if this node is a home of its key.
  * False: it is not to wait. */
 static bool let_wait(struct write_queue *queue, const struct client_request *client) {
@@ -63,15 +58,18 @@ static bool let_wait(struct write_queue *queue, const struct client_request *cli
         return false;
     struct waiting_write *write = &queue->waiting[queue->waiting_count];
     write->slot = slot_of_key(core->conf.partitioner, client->key, client->key_len);
-    size_t homes =
-        coordinator_homes_with_self(co, slot_partition(write->slot, core->conf.partitions));
-    write->alone = is_alone(co, homes);
+    const uint16_t partition = slot_partition(write->slot, core->conf.partitions);
+    write->alone = core->conf.n == 1 || co->members->count == 1;
     /* where others are to be asked, and no row is in memory, it would wait for nothing */
     bool gains = write->alone || core->view.prefetch != NULL;
-    if (homes == 0 || !gains || core->store_err != RD_OK ||
+    if (!coordinator_is_home(co, partition) || !gains || core->store_err != RD_OK ||
         blob_new(client->key, client->key_len, &write->key) != RD_OK)
         return false;
     assert(queue->waiting_count < WRITE_QUEUE_MAX);
+    if (!write->alone)
+        placement_expect(co->placement, partition);
+    if (!write->alone && computed)
+        op_propose_expect(co, write->slot);
     write->value = blob_ref(client->value);
     write->element = client->element;
     write->tag = client->tag;
@@ -208,7 +206,7 @@ static enum rd_err take(struct coordinator *co, struct arrived_write *write,
     struct replica_past past;
     if (!is_delta && !asker->conditional)
         return replica_take(co->replica, write->key, write->slot, &write->sent, write->row, asker);
-    if (!replica_past_whole(co->replica, name->key, name->slot, &past))
+    if (!replica_past_for(co->replica, name->key, name->slot, &write->sent, &past))
         return RD_EAGAIN;
     enum rd_err err = RD_OK;
     if (asker->conditional && !op_conditional_holds(co, asker, name, past.digest))
@@ -230,13 +228,15 @@ static void run_peers(struct write_queue *queue) {
     queue->arrived_count = 0;
     for (uint32_t i = 0; i < count; i++) {
         struct arrived_write *write = &queue->arrived[i];
-        enum rd_err err = take(queue->co, write, &rows[i]);
+        const struct asker *asker = &write->asker;
+        const bool is_new =
+            !asker->conditional || forwarded_first(&queue->forwarded, asker->member, asker->id);
+        const enum rd_err err = is_new ? take(queue->co, write, &rows[i]) : RD_OK;
         blob_unref(write->key);
         blob_unref(write->row);
-        if (err == RD_OK)
-            continue;
         object_free(&write->sent);
-        write_queue_refuse(queue, &write->asker, err);
+        if (err != RD_OK)
+            write_queue_refuse(queue, asker, err);
     }
 }
 
@@ -246,6 +246,10 @@ static void line_up(struct write_queue *queue, const struct asker *asker) {
     struct arrived_write *write = &queue->arrived[queue->arrived_count];
     write->slot = slot_of_key(core->conf.partitioner, write->key->bytes, write->key->len);
     write->asker = *asker;
+    if (asker->conditional) {
+        forwarded_expect(&queue->forwarded, asker->member, asker->id);
+        placement_expect(queue->co->placement, slot_partition(write->slot, core->conf.partitions));
+    }
     if (++queue->arrived_count == WRITE_QUEUE_MAX || core->view.prefetch == NULL)
         run_peers(queue);
 }

@@ -24,6 +24,7 @@
 #define RD_REPLICATION_REQUESTS_WRITE_QUEUE_H
 
 #include "replication/replica/replica.h"
+#include "replication/requests/forwarded.h"
 #include "replication/requests/op_alone.h"
 
 struct client_request;
@@ -57,6 +58,7 @@ struct write_queue {
     struct waiting_write waiting[WRITE_QUEUE_MAX];
     struct arrived_write arrived[WRITE_QUEUE_MAX];
     struct held_replies held;
+    struct forwarded forwarded; /* also of conditional writes */
 };
 
 /* Starts empty. */
@@ -70,7 +72,7 @@ void write_queue_free(struct write_queue *queue);
 void write_queue_add(struct write_queue *queue, const struct client_request *client);
 
 /* Takes a peer's write of `sent` (taken over, also on error), whose encoding is `row`, to this
- * node's own copy of `key`. Error: RD_ENOMEM, and `asker` is to be told. */
+ * node's own copy of `key`. The second copy of a conditional one is ignored. Error: RD_ENOMEM, and `asker` is to be told. */
 enum rd_err write_queue_add_peer(struct write_queue *queue, struct resp_slice key,
                                  struct resp_slice row, struct object *sent,
                                  const struct asker *asker);

@@ -63,7 +63,16 @@ void increment_follow(struct increment *so_far, const struct increment *next) {
 
 /* ---- arithmetic ------------------------------------------------------------------------------ */
 
+static bool is_whole(const struct amount *amount) {
+    return amount->real == 0 && amount->rest == 0;
+}
+
 void amount_add(struct amount *amount, const struct amount *other) {
+    if (is_whole(amount) && is_whole(other)) { /* long doubles are slow */
+        const wide sum = whole_of(amount) + whole_of(other);
+        *amount = (struct amount){(uint64_t)sum, (uint64_t)(sum >> 64), 0, 0};
+        return;
+    }
     *amount = make(whole_of(amount) + whole_of(other), real_of(amount) + real_of(other));
 }
 

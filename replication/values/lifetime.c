@@ -89,6 +89,9 @@ uint64_t lifetime_of_key(const struct object *object, uint64_t wall_ms) {
 uint64_t lifetime_last_ms(const struct object *object) {
     if (object->bundle != NULL)
         return object->bundle->last_ms;
+    const struct sibling *only = object->siblings;
+    if (object->count == 1 && only->kind == KIND_STRING && only->value != NULL) /* most counters */
+        return lifetime_earlier(only->key_expires_ms, only->expires_ms);
     struct lifetimes lifetimes = lifetimes_of(object);
     uint64_t last = 1;
     for (uint32_t i = 0; i < object->count; i++) {

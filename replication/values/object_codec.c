@@ -625,6 +625,39 @@ enum rd_err object_decode_past(const void *bytes, size_t len, struct object *out
     return RD_OK;
 }
 
+/* True if what follows the vector and the deletion stamp, from `at` on, is one string with a
+ * value. */
+static bool is_one_string(const uint8_t *bytes, size_t end, size_t at) {
+    struct sibling sibling = {0};
+    uint64_t count, number;
+    if (varint_get(bytes, end, &at, &count) != RD_OK || count != 1)
+        return false;
+    if (bytes[0] == FORMAT)
+        return true;
+    if (varint_get(bytes, end, &at, &number) != RD_OK ||
+        varint_get(bytes, end, &at, &number) != RD_OK || end - at < 8)
+        return false;
+    at += 8;
+    return varint_get(bytes, end, &at, &number) == RD_OK &&
+           read_kind(bytes, end, &at, &sibling) == RD_OK && sibling.kind == KIND_STRING &&
+           varint_get(bytes, end, &at, &number) == RD_OK && !is_husk(&number);
+}
+
+bool object_decode_string_past(const void *bytes, size_t len, struct object *out) {
+    const uint8_t *from = bytes;
+    const size_t end = len - CHECKSUM_BYTES;
+    size_t at;
+    *out = (struct object){0};
+    if (len < MIN_OBJECT_BYTES || (from[0] != FORMAT && from[0] != FORMAT_KINDS) ||
+        version_decode(from + 1, end - 1, &out->version, &at) != RD_OK)
+        return false;
+    at++;
+    if (varint_get(from, end, &at, &out->deleted_stamp) == RD_OK && is_one_string(from, end, at))
+        return true;
+    object_free(out);
+    return false;
+}
+
 /* ---- glance ---------------------------------------------------------------------------------- */
 
 /* Moves *at behind the vector. */

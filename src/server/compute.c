@@ -66,14 +66,15 @@ struct transaction_tools server_tools(const struct server *server,
     };
 }
 
-enum rd_err compute_with_rights(const struct transaction_tools *tools, const struct rmw_input *in,
+enum rd_err compute_with_rights(struct transaction_tools *tools, const struct rmw_input *in,
                                 struct rmw_output *out) {
     char why[ACL_REASON_BYTES];
     struct author author = {.commands = tools->commands, .why = why};
-    struct transaction_tools checking = *tools;
-    checking.permits = permits;
-    checking.permits_arg = &author;
-    enum rd_err err = transaction_run(&checking, in, out);
+    tools->permits = permits;
+    tools->permits_arg = &author;
+    enum rd_err err = transaction_run(tools, in, out);
+    tools->permits = NULL;
+    tools->permits_arg = NULL;
     if (author.read) {
         acl_user_free(&author.user);
     }
@@ -82,6 +83,6 @@ enum rd_err compute_with_rights(const struct transaction_tools *tools, const str
 
 enum rd_err server_compute(const struct server *server, const struct command_table *commands,
                            const struct rmw_input *in, struct rmw_output *out) {
-    const struct transaction_tools tools = server_tools(server, commands);
+    struct transaction_tools tools = server_tools(server, commands);
     return compute_with_rights(&tools, in, out);
 }

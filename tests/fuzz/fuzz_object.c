@@ -75,6 +75,18 @@ static void must_have_past(const struct object *object, const uint8_t *bytes, si
         object_free(&past);
 }
 
+static void must_have_string_past(const struct object *object, const uint8_t *bytes, size_t len) {
+    struct object past;
+    const bool is_string = object_decode_string_past(bytes, len, &past);
+    if (object != NULL) {
+        assert(is_string == (object->count == 1 && object->bundle == NULL &&
+                             object->siblings->kind == KIND_STRING && !has_husks(object)));
+        assert(!is_string || (version_equal(&past.version, &object->version) &&
+                              past.deleted_stamp == object->deleted_stamp));
+    }
+    object_free(&past);
+}
+
 /* A glance reads nothing outside, and shows what a reader of the whole object sees. */
 static void must_glance(const struct object *object, const uint8_t *bytes, size_t len) {
     struct object_glance glance;
@@ -129,6 +141,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     try_hint(bytes, size);
     must_glance(NULL, bytes, size);
     must_have_past(NULL, bytes, size);
+    must_have_string_past(NULL, bytes, size);
     uint64_t digest;
     bool has_digest = object_digest_of_row(bytes, size, &digest) == RD_OK;
     if (object_decode(bytes, size, &object) == RD_OK) {
@@ -136,6 +149,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         object_check(&object);
         must_glance(&object, bytes, size);
         must_have_past(&object, bytes, size);
+        must_have_string_past(&object, bytes, size);
         must_encode_to(&object, bytes, size);
         must_absorb(&object, data[size - 1]);
         object_free(&object);
