@@ -10,10 +10,22 @@ static uint64_t bit_of(uint16_t member) {
     return UINT64_C(1) << member % 64;
 }
 
+static bool ask_self(struct coordinator *co, const struct request *request, struct blob *behind) {
+    const struct scan_order_for order = {.member = MEMBER_SELF,
+                                         .id = request_id(request),
+                                         .from = {request->hash_slot, behind},
+                                         .last_slot = request->hash_slot,
+                                         .max_rows = 1,
+                                         .hints = true};
+    return scan_jobs_start(co->scan_jobs, &order) == RD_OK;
+}
+
 /* Asks for the first hint behind a key; NULL: for the first of the slot. */
 static bool ask(struct coordinator *co, const struct request *request, uint16_t member,
-                const struct blob *behind) {
+                struct blob *behind) {
     struct wire_msg msg = {.kind = WIRE_SCAN};
+    if (member == MEMBER_SELF)
+        return ask_self(co, request, behind);
     msg.scan.id = request_id(request);
     msg.scan.flags = WIRE_SCAN_HINTS;
     msg.scan.slot = msg.scan.last_slot = request->hash_slot;
@@ -25,27 +37,22 @@ static bool ask(struct coordinator *co, const struct request *request, uint16_t 
     return peers_say(co->peers, member, &msg);
 }
 
-bool hint_search_is_needed(const struct coordinator *co, const struct request *request) {
-    uint16_t list[PREFLIST_MAX_N + 1];
-    const size_t homes = coordinator_homes(co, request, list);
-    return placement_list(co->placement, request->partition, list, homes + 1) > homes;
-}
-
 enum hints_found hint_search_begin(struct coordinator *co, struct request *request) {
     uint16_t list[RING_MAX_MEMBERS];
-    const size_t homes = coordinator_homes(co, request, list);
     const size_t count = placement_list(co->placement, request->partition, list, RING_MAX_MEMBERS);
     request->search = (struct hint_search){0};
-    for (size_t i = homes; i < count; i++)
-        if (list[i] == MEMBER_SELF || !coordinator_healthy(co, list[i]))
+    if (!placement_is_home(co->placement, request->partition))
+        return HINTS_MAYBE;
+    for (size_t i = 0; i < count; i++)
+        if (!coordinator_healthy(co, list[i]))
             return HINTS_MAYBE;
-    for (size_t i = homes; i < count; i++) {
+    for (size_t i = 0; i < count; i++) {
         if (!ask(co, request, list[i], NULL))
             return HINTS_MAYBE;
         request->search.awaited[list[i] / 64] |= bit_of(list[i]);
         request->search.awaited_count++;
     }
-    return count > homes ? HINTS_AWAITED : HINTS_NONE;
+    return HINTS_AWAITED;
 }
 
 enum hints_found hint_search_answer(struct coordinator *co, struct request *request,

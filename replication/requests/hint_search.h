@@ -2,9 +2,9 @@
  *
  * An element in a page and its anchor are stored apart, and when their writer has lost one of them,
  * that may be in nothing but a hint. The other one then looks superfluous to all homes (scenarios
- * anchor_only_in_a_hint, page_only_in_a_hint). So before either is removed, all members that are no
- * homes list their hints in the key's slot. If there are none, a later reading of the homes finds
- * all that has been acknowledged. */
+ * anchor_only_in_a_hint, page_only_in_a_hint). So before either is removed, all members list their
+ * hints in the key's slot. So do the homes, which may have been fallbacks (hint_at_a_new_home). If
+ * there are none, a later reading of the homes finds all that has been acknowledged. */
 #ifndef RD_REPLICATION_REQUESTS_HINT_SEARCH_H
 #define RD_REPLICATION_REQUESTS_HINT_SEARCH_H
 
@@ -27,10 +27,7 @@ struct hint_search {
     uint32_t awaited_count;
 };
 
-/* False if all members are homes of the request's key. */
-bool hint_search_is_needed(const struct coordinator *co, const struct request *request);
-
-/* Begins it, once for a request. Never returns HINTS_UNASKED. */
+/* Begins it, once for a request. Returns HINTS_AWAITED or HINTS_MAYBE. */
 enum hints_found hint_search_begin(struct coordinator *co, struct request *request);
 
 /* Takes an answer, while the result is HINTS_AWAITED. */

@@ -103,6 +103,7 @@ void scenario_pages_are_read_with_the_head(struct cluster *c);
 void scenario_pages_wait_for_another_turn(struct cluster *c);
 void scenario_anchor_only_in_a_hint(struct cluster *c);
 void scenario_page_only_in_a_hint(struct cluster *c);
+void scenario_hint_at_a_new_home(struct cluster *c);
 void scenario_last_field_asks_for_hints(struct cluster *c);
 void scenario_page_forgotten_in_part(struct cluster *c);
 

@@ -102,6 +102,8 @@ static const struct scenario scenarios[] = {
      scenario_pages_wait_for_another_turn},
     {"anchor_only_in_a_hint", "no sweep removes a field whose anchor a hint may bring", 0,
      scenario_anchor_only_in_a_hint},
+    {"hint_at_a_new_home", "a sweep waits for a hint whose holder has become a home replica", 0,
+     scenario_hint_at_a_new_home},
     {"page_only_in_a_hint", "no command removes an anchor whose page a hint may bring", 0,
      scenario_page_only_in_a_hint},
     {"last_field_asks_for_hints", "a key with pages goes once nobody has a hint of it", 0,

@@ -7,6 +7,7 @@
 #include "replication/values/anchors.h"
 #include "sim/mem.h"
 #include "sim/scenario.h"
+#include "sim/scenario_places.h"
 #include "sim/scenario_shown.h"
 
 #define LONG_VALUE 400000
@@ -498,8 +499,8 @@ void scenario_pages_wait_for_another_turn(struct cluster *c) {
 
 /* The first write of a restarted n1 adds the field d, and only fallback replicas take that too.
  * They are then `offline`, or else cannot reach n2 and n3. */
-static struct cluster *begin_with_hints(bool offline, char key[32]) {
-    struct world_conf conf = conf_for(5);
+static struct cluster *begin_with_hints(unsigned nodes, bool offline, char key[32]) {
+    struct world_conf conf = conf_for(nodes);
     conf.node.hinted_handoff = true;
     struct cluster *c = begin_with(&conf, key);
     cluster_crash(c, 1);
@@ -509,7 +510,7 @@ static struct cluster *begin_with_hints(bool offline, char key[32]) {
         cluster_isolate(c, home);
     cluster_elapse_ms(c, 8000);
     ask(c, key, "*1d=2", "");
-    for (unsigned fallback = 4; offline && fallback <= 5; fallback++)
+    for (unsigned fallback = 4; offline && fallback <= nodes; fallback++)
         cluster_isolate(c, fallback);
     return c;
 }
@@ -531,12 +532,34 @@ static void end_after_hints(struct cluster *c, const char *key, const char *valu
 void scenario_anchor_only_in_a_hint(struct cluster *c) {
     char key[32];
     for (unsigned offline = 0; offline < 2; offline++) {
-        c = begin_with_hints(offline, key);
+        c = begin_with_hints(5, offline, key);
         cluster_damage(c, 1, key);
         join_homes(c);
         ask(c, key, "*1#", "3");
         end_after_hints(c, key, "1,1,1,2,");
     }
+}
+
+/* The same, but n4 takes the place of a dead n2, for which it has the hint. A sweep begins as soon
+ * as n4 has been filled, before that hint has become its own copy. Other hints do not get through. */
+void scenario_hint_at_a_new_home(struct cluster *c) {
+    char key[32];
+    c = begin_with_hints(4, false, key);
+    const struct node_id dead = node_self(world_node(cluster_world(c), 1));
+    cluster_damage(c, 1, key);
+    cluster_crash(c, 2);
+    cluster_lose(c, 1, 3, WIRE_WRITE, UINT32_MAX);
+    cluster_lose(c, 1, 4, WIRE_WRITE, UINT32_MAX);
+    cluster_lose(c, 4, 1, WIRE_WRITE, UINT32_MAX);
+    cluster_lose(c, 4, 3, WIRE_WRITE, UINT32_MAX);
+    cluster_heal_all(c);
+    cluster_elapse_ms(c, 15000);
+    places_remove(c, 3, &dead, false);
+    cluster_elapse_ms(c, 30000);
+    (void)cluster_release(c); /* no more frames are lost */
+    cluster_elapse_ms(c, 20000);
+    ask(c, key, "*1?", "1,1,1,2,");
+    cluster_stop(&c);
 }
 
 /* At n1: the root, and the page below it that has the field. */
@@ -557,7 +580,7 @@ static void damage_path(struct cluster *c, const char *key, const char *field) {
 void scenario_page_only_in_a_hint(struct cluster *c) {
     char key[32];
     for (unsigned offline = 0; offline < 2; offline++) {
-        c = begin_with_hints(offline, key);
+        c = begin_with_hints(5, offline, key);
         damage_path(c, key, "d");
         join_homes(c);
         ask(c, key, "*1-c", "1,");
