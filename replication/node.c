@@ -111,7 +111,7 @@ static enum rd_err init_parts(struct node *node, const struct node_conf *conf, c
     scan_jobs_init(&node->scan_jobs, core);
     hints_init(&node->hints, &cluster, &node->replica);
     op_compare_init(&node->compares, &node->co);
-    write_queue_init(&node->writes, &node->co);
+    write_queue_init(&node->writes, &node->co, node_take_later, node);
     init_background(node, &cluster, &copies);
     node->claim.co = &node->co;
     err = birth_init(&node->birth, core, &node->members, &node->peers, conf->meta_birth, reason);

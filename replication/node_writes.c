@@ -363,25 +363,45 @@ static enum rd_err read_all(struct node *node, uint16_t member, const struct wir
     return err;
 }
 
+/* Takes `writes` over, and asks for the copies of their keys. Error: RD_ENOMEM, and they are still
+ * the caller's. */
+static enum rd_err gather(struct node *node, struct together_writes *writes,
+                          struct blob *const *keys) {
+    const struct asker asker = {.kind = ASKER_TOGETHER, .id = ++node->together_name};
+    const enum rd_err err = replica_gather(writes->hints ? &node->hints.copies : &node->replica,
+                                           keys, writes->count, &asker);
+    writes->name = asker.id;
+    if (err == RD_OK)
+        LL_PREPEND(node->together, writes);
+    return err;
+}
+
+enum rd_err node_take_later(void *arg, const struct arrived_write *write) {
+    struct together_writes *writes = calloc(1, sizeof(*writes) + sizeof(writes->items[0]));
+    if (writes == NULL)
+        return RD_ENOMEM;
+    writes->count = 1;
+    writes->conditional = write->asker.conditional;
+    writes->items[0].asker = write->asker;
+    writes->items[0].delta = blob_ref(write->row);
+    const enum rd_err err = gather(arg, writes, &write->key);
+    if (err != RD_OK)
+        writes_free(writes);
+    return err;
+}
+
 static enum rd_err take_together(struct node *node, uint16_t member, const struct wire_msg *list,
                                  size_t count) {
-    const struct asker asker = {.kind = ASKER_TOGETHER, .id = ++node->together_name};
     struct together_writes *writes = calloc(1, sizeof(*writes) + count * sizeof(writes->items[0]));
     struct blob **keys = calloc(count, sizeof(*keys));
     enum rd_err err = writes == NULL || keys == NULL ? RD_ENOMEM : RD_OK;
     if (err == RD_OK) {
-        writes->name = asker.id;
         writes->count = count;
         writes->conditional = list[0].write.condition.len > 0;
         err = read_all(node, member, list, writes, keys);
     }
-    if (err == RD_OK) {
-        LL_PREPEND(node->together, writes);
-        err = replica_gather(writes->hints ? &node->hints.copies : &node->replica, keys, count,
-                             &asker);
-        if (err != RD_OK)
-            LL_DELETE(node->together, writes);
-    }
+    if (err == RD_OK)
+        err = gather(node, writes, keys);
     for (size_t i = 0; keys != NULL && i < count; i++)
         blob_unref(keys[i]);
     free(keys);

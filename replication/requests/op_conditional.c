@@ -58,6 +58,10 @@ static bool takes_proposal(struct coordinator *co, uint16_t member, struct resp_
     return peers_is_proven(co->peers, member) && !awaited_has(&co->awaited, key);
 }
 
+bool op_conditional_is_proposal(const struct coordinator *co, const struct row_name *name) {
+    return first_home(co, slot_partition(name->slot, co->core->conf.partitions)) == MEMBER_SELF;
+}
+
 bool op_conditional_holds(struct coordinator *co, const struct asker *asker,
                           const struct row_name *name, uint64_t digest) {
     const uint16_t partition = slot_partition(name->slot, co->core->conf.partitions);

@@ -87,6 +87,9 @@ void op_conditional_note_hint(struct coordinator *co);
  * conditional write for the request. Else MEMBER_NONE. */
 uint16_t op_conditional_first_home(const struct coordinator *co, const struct request *request);
 
+/* True if a conditional write of that row can only be a proposal: this is the first home. */
+bool op_conditional_is_proposal(const struct coordinator *co, const struct row_name *name);
+
 /* True if this node, whose copy has `digest` (0: it has none), takes the write of `asker`. Its
  * condition is that digest; of a proposal, the digest XOR this node's incarnation. */
 bool op_conditional_holds(struct coordinator *co, const struct asker *asker,

@@ -12,9 +12,12 @@
 #include "replication/values/delta.h"
 #include "replication/values/slot.h"
 
-void write_queue_init(struct write_queue *queue, struct coordinator *co) {
+void write_queue_init(struct write_queue *queue, struct coordinator *co,
+                      write_queue_later_fn *later, void *later_arg) {
     memset(queue, 0, sizeof(*queue));
     queue->co = co;
+    queue->later = later;
+    queue->later_arg = later_arg;
 }
 
 void write_queue_free(struct write_queue *queue) {
@@ -198,16 +201,26 @@ static enum rd_err patch(struct coordinator *co, const struct object *old,
     return RD_OK;
 }
 
+/* True if a delta is to wait for its row. After a refusal the whole object would be sent, and the
+ * row would have to be read all the same. But a proposal is cheaply forwarded. */
+static bool waits_for_row(const struct coordinator *co, const struct arrived_write *write,
+                          const struct row_name *name) {
+    return !(write->asker.conditional && op_conditional_is_proposal(co, name)) &&
+           !replica_has_at_hand(co->replica, name);
+}
+
 /* Has the write stored. Errors: RD_ENOMEM, RD_EAGAIN. */
-static enum rd_err take(struct coordinator *co, struct arrived_write *write,
+static enum rd_err take(const struct write_queue *queue, struct arrived_write *write,
                         const struct row_name *name) {
+    struct coordinator *co = queue->co;
     const struct asker *asker = &write->asker;
     const bool is_delta = bundle_is_delta(name_of(write->row));
     struct replica_past past;
     if (!is_delta && !asker->conditional)
         return replica_take(co->replica, write->key, write->slot, &write->sent, write->row, asker);
     if (!replica_past_for(co->replica, name->key, name->slot, &write->sent, &past))
-        return RD_EAGAIN;
+        return is_delta && waits_for_row(co, write, name) ? queue->later(queue->later_arg, write)
+                                                          : RD_EAGAIN;
     enum rd_err err = RD_OK;
     if (asker->conditional && !op_conditional_holds(co, asker, name, past.digest))
         err = RD_EAGAIN;
@@ -231,7 +244,7 @@ static void run_peers(struct write_queue *queue) {
         const struct asker *asker = &write->asker;
         const bool is_new =
             !asker->conditional || forwarded_first(&queue->forwarded, asker->member, asker->id);
-        const enum rd_err err = is_new ? take(queue->co, write, &rows[i]) : RD_OK;
+        const enum rd_err err = is_new ? take(queue, write, &rows[i]) : RD_OK;
         blob_unref(write->key);
         blob_unref(write->row);
         object_free(&write->sent);

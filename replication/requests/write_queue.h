@@ -52,8 +52,14 @@ struct arrived_write {
     uint16_t slot;
 };
 
+/* Has a delta taken once its row has been read from the disk. Takes references of its own. Error:
+ * RD_ENOMEM, and the sender is still to be told. */
+typedef enum rd_err write_queue_later_fn(void *arg, const struct arrived_write *write);
+
 struct write_queue {
     struct coordinator *co; /* borrowed */
+    write_queue_later_fn *later;
+    void *later_arg;
     uint32_t waiting_count, arrived_count;
     struct waiting_write waiting[WRITE_QUEUE_MAX];
     struct arrived_write arrived[WRITE_QUEUE_MAX];
@@ -62,7 +68,8 @@ struct write_queue {
 };
 
 /* Starts empty. */
-void write_queue_init(struct write_queue *queue, struct coordinator *co);
+void write_queue_init(struct write_queue *queue, struct coordinator *co,
+                      write_queue_later_fn *later, void *later_arg);
 
 /* Frees what waits; nobody is answered. */
 void write_queue_free(struct write_queue *queue);

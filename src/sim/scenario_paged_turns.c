@@ -375,6 +375,27 @@ void scenario_changes_wait_for_a_page(struct cluster *c) {
     cluster_stop(&c);
 }
 
+/* The same of a key without pages. n3 has no row in memory at every second commit. */
+void scenario_changes_wait_for_a_row(struct cluster *c) {
+    char key[32];
+    for (uint32_t r = 2; r <= 3; r++) { /* with 3 no write is conditional */
+        struct world_conf conf = conf_for(3);
+        conf.node.inline_elements = 100;
+        conf.node.r = r;
+        c = begin_with(&conf, key);
+        make_head_long(c, key);
+        store_mem_set_resident(world_disk(cluster_world(c), 2)->store, false);
+        world_disk(cluster_world(c), 2)->slow_us = 10000;
+        const uint64_t before = bytes_sent(c);
+        for (unsigned i = 0; i < 30; i++)
+            cluster_append(c, 1, key, i % 2 == 0 ? "*1b=2" : "*1c=2");
+        cluster_elapse_ms(c, 500);
+        cluster_expect_true(c, bytes_sent(c) - before < LONG_VALUE, "only changes were sent");
+        cluster_expect_true(c, cluster_repair(c) == 0, "n3 has them");
+        cluster_stop(&c);
+    }
+}
+
 /* n3 is cut off just before a write, which therefore does not note it as missing. Its anchor must
  * outlast all the later ones, since a DEL at n3 has not seen it. */
 void scenario_anchor_before_the_cut(struct cluster *c) {
