@@ -53,7 +53,8 @@ static void init_background(struct node *node, const struct cluster *cluster,
     transfer_init(&node->transfer, cluster, copies, &node->co, &node->exchange, &node->replace);
     leftovers_init(&node->leftovers, cluster, copies);
     husks_init(&node->husks, cluster, copies);
-    expirations_init(&node->expirations, cluster->core, cluster->placement, &node->notices);
+    expirations_init(&node->expirations, cluster->core, cluster->placement, copies->own,
+                     &node->notices);
 }
 
 static enum rd_err init_self(struct node *node) {

@@ -508,6 +508,9 @@ void node_on_replica_answer(struct node *node, const struct replica_answer *answ
     case ASKER_HUSKS:
         husks_answer(&node->husks, answer);
         break;
+    case ASKER_EXPIRY:
+        expirations_loaded(&node->expirations, answer);
+        break;
     case ASKER_HINTS:
         hints_answered(&node->hints, answer->asker.id, MEMBER_SELF, answer->err);
         break;

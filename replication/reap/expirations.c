@@ -18,9 +18,11 @@
 #define MOST_FIELDS (EXPIRATIONS_MOST_POSTPONED / 2) /* leaves room for keys */
 
 void expirations_init(struct expirations *expirations, struct core *core,
-                      struct placement *placement, struct notices *notices) {
+                      struct placement *placement, struct replica *replica,
+                      struct notices *notices) {
     *expirations = (struct expirations){.core = core,
                                         .placement = placement,
+                                        .replica = replica,
                                         .notices = notices,
                                         .walk = {.user = SCAN_EXPIRATIONS}};
 }
@@ -191,19 +193,36 @@ static enum rd_err open_peeked(const struct peeked_row *row, struct object *out)
                               : object_decode_whole(row->bytes.data, row->bytes.len, out);
 }
 
-/* The row may be another one by now. If memory does not have it, only caches are told. */
+/* The object may be another one than that which was noted for `at_ms`. */
+static void look_at_noted(struct expirations *expirations, const struct row_name *row,
+                          const struct object *object, uint64_t at_ms) {
+    look_at_fields(expirations, row, object, at_ms - 1);
+    report(expirations, row, object, at_ms);
+}
+
+/* A row that memory does not have is read, if anybody wants events. Caches are told at once. */
 static void look_again(struct expirations *expirations, const struct postponed *later) {
     const struct store_view *view = &expirations->core->view;
     const struct row_name row = {later->slot, {later->key->bytes, later->key->len}};
+    const struct asker asker = {.kind = ASKER_EXPIRY, .member = MEMBER_SELF, .id = later->at_ms};
     struct peeked_row now;
     struct object object;
     if (view->peek == NULL || !view->peek(view->arg, row.slot, row.key, &now)) {
         notices_changed(expirations->notices, row.key, 0);
+        if (events_wanted(expirations) && is_first_home(expirations, row.slot))
+            (void)replica_load(expirations->replica, later->key, &asker); /* events may be lost */
     } else if (now.bytes.data != NULL && open_peeked(&now, &object) == RD_OK) {
-        look_at_fields(expirations, &row, &object, later->at_ms - 1);
-        report(expirations, &row, &object, later->at_ms);
+        look_at_noted(expirations, &row, &object, later->at_ms);
         object_free(&object);
     }
+}
+
+void expirations_loaded(struct expirations *expirations, const struct replica_answer *answer) {
+    if (answer->err != RD_OK)
+        return;
+    const struct row_name row = replica_name(answer->entry);
+    look_at_noted(expirations, &row, replica_held(answer->entry), answer->asker.id);
+    expirations_flush(expirations);
 }
 
 /* Looking at a row may note it once more, at the end of the list. */

@@ -18,6 +18,7 @@
 #include "replication/cluster/notices.h"
 #include "replication/cluster/placement.h"
 #include "replication/core/due_walk.h"
+#include "replication/replica/replica.h"
 
 #define EXPIRATIONS_REMEMBERED 256
 #define EXPIRATIONS_MOST_POSTPONED 16384 /* further ones are not reported */
@@ -33,6 +34,7 @@ struct postponed {
 struct expirations {
     struct core *core; /* all borrowed */
     struct placement *placement;
+    struct replica *replica;
     struct notices *notices;
     struct due_walk walk;
     uint64_t done_ms;   /* all that expired until then, in wall ms, has been reported; 0: unknown */
@@ -47,7 +49,8 @@ struct expirations {
 
 /* Starts; borrows the arguments. */
 void expirations_init(struct expirations *expirations, struct core *core,
-                      struct placement *placement, struct notices *notices);
+                      struct placement *placement, struct replica *replica,
+                      struct notices *notices);
 
 /* Frees what it owns. */
 void expirations_free(struct expirations *expirations);
@@ -66,6 +69,9 @@ void expirations_go_on(struct expirations *expirations);
 /* A page of a scan with SCAN_EXPIRATIONS. */
 void expirations_scanned(struct expirations *expirations, uint64_t token, enum rd_err err,
                          const struct scanned_row *rows, size_t count, bool end);
+
+/* The replica's answer to ASKER_EXPIRY. */
+void expirations_loaded(struct expirations *expirations, const struct replica_answer *answer);
 
 /* Looks at an EFF_STORE_PUT of an object that has not been carried out yet. Pushes no effect
  * itself, but may have notices_changed do so: `put` must be a copy. */

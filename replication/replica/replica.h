@@ -33,6 +33,7 @@ enum asker_kind {
     ASKER_EXCHANGE,  /* an exchange of this node: `id` names the key */
     ASKER_REAP,      /* this node's part in a round of reaping: `id` names the key */
     ASKER_HUSKS,     /* the reaper's pass over values that have expired: `id` names the page */
+    ASKER_EXPIRY,    /* the look for what has expired (expirations.h): `id` is the time */
     ASKER_HINTS,     /* a hint of this node, for itself: `id` names its delivery */
     ASKER_LEFTOVERS, /* the sweep over what is none of this node's: the same */
     ASKER_CLIENT,    /* a client that nobody else answers: `id` is its tag (write_queue.h) */

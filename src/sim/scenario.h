@@ -421,6 +421,7 @@ void scenario_caches_hear_of_repair(struct cluster *c);
 void scenario_no_cache_stays_stale(struct cluster *c);
 void scenario_event_classes_converge(struct cluster *c);
 void scenario_expiry_is_announced_once(struct cluster *c);
+void scenario_expiry_of_a_row_on_disk(struct cluster *c);
 
 /* scenario_overtaken.c: writes that arrive behind those that have replaced them. */
 void scenario_narrow_write_overtakes_a_set(struct cluster *c);

@@ -144,3 +144,30 @@ void scenario_expiry_is_announced_once(struct cluster *c) {
         }
     }
 }
+
+/* The row is due when its older sibling expires, and has to be read again for the newer one. */
+void scenario_expiry_of_a_row_on_disk(struct cluster *c) {
+    struct world_conf conf;
+    char key[32];
+    cluster_conf(&conf, NODES);
+    conf.memory = false;
+    c = cluster_make(&conf);
+    cluster_form(c);
+    cluster_key_at(c, n123, 3, key);
+    cluster_set(c, 1, "other", "v");
+    give(c, 4, NOTICE_CLASSES, 1);
+    world_give(cluster_world(c), 4, &(struct event){.kind = EV_LISTEN, .listens = true});
+    for (uint64_t seconds = 1; seconds <= 2; seconds++) {
+        struct op set = {
+            .kind = CLIENT_WRITE, .with_context = true, .key = mem_blob(key, strlen(key))};
+        set.value = set.key;
+        set.expires_ms = world_instant(cluster_world(c), 0).wall_us / 1000 + seconds * 1000;
+        cluster_expect_outcome(c, cluster_ask(c, &set), RD_OK);
+        blob_unref(set.key);
+    }
+    cluster_elapse_ms(c, 1500);
+    cluster_expect_true(c, all_expired(c) == 0, "not while the newer sibling lives");
+    cluster_elapse_ms(c, 1500);
+    cluster_expect_true(c, all_expired(c) == 1, "it is announced");
+    cluster_stop(&c);
+}
