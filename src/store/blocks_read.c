@@ -48,6 +48,9 @@ static enum rd_err read_table(struct store_blocks *engine, const struct store_ke
         engine->cold = 0;
         return RD_EINCOMPLETE;
     }
+    /* A thread reads a huge row only if the cache can keep it. Else that would be needed for each
+     * request, and none could take a short road. */
+    engine->reader.most_left_bytes = cache_most_row_bytes(&engine->cache);
     return table_get(&engine->reader, at, place, wait, out);
 }
 

@@ -75,7 +75,7 @@ static size_t words_for(size_t value_len) {
 static bool fits(const struct cache *cache, const struct store_key *at, size_t value_len) {
     return at->key_len <= UINT16_MAX && at->sub_len <= UINT16_MAX &&
            value_len <= VALUE_MOST_BYTES &&
-           at->key_len + at->sub_len + value_len <= cache->limit_bytes / 8;
+           at->key_len + at->sub_len + value_len <= cache_most_row_bytes(cache);
 }
 
 /* What an entry takes, with so many bytes of key and sub. */

@@ -34,6 +34,11 @@ struct cache {
 /* Prepares an empty cache of at most `limit_bytes`; 0: it keeps nothing. `secret`: as memtable_init. */
 void cache_init(struct cache *cache, uint64_t limit_bytes, uint64_t secret);
 
+/* No row is kept whose address and value have more bytes. */
+static inline uint64_t cache_most_row_bytes(const struct cache *cache) {
+    return cache->limit_bytes / 8;
+}
+
 /* Frees everything. A zeroed struct is fine. */
 void cache_free(struct cache *cache);
 

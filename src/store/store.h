@@ -11,7 +11,8 @@
  * a count, the next commit. A scan is answered when that commit has ended, and sees it. Leaves are as of the last commit that has: what anybody
  * was told to be stored is in them.
  *
- * A page of a scan may end before a row of more than a megabyte. The scan that begins with it is
+ * A thread also reads a row of more than a megabyte, if the cache can keep it or a scan meets it.
+ * A page of a scan may end before such a row. The scan that begins with it is
  * carried out when a thread has read that row, as if it had been asked for only then.
  *
  * Rows are typed by space. Objects are ordered by (slot, key, sub), so that a partition, a run of slots, is one contiguous range; `sub` is empty for a

@@ -194,6 +194,17 @@ void table_expect(struct table *table, enum store_space space, const uint64_t *p
 }
 
 /* Errors as table_get. */
+/* Ends the list before its first huge block of at most `most_bytes`. False: it has none. */
+static bool cut_before_huge(struct block_sources *sources, uint64_t most_bytes) {
+    for (unsigned i = 0; i < sources->count; i++) {
+        if (block_is_huge(&sources->refs[i]) && sources->refs[i].bytes <= most_bytes) {
+            sources->count = i;
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum rd_err find_row(struct table *table, const struct store_key *at, uint64_t place,
                             bool wait, struct block_row *out) {
     const struct block_ref *ref;
@@ -209,7 +220,9 @@ static enum rd_err find_row(struct table *table, const struct store_key *at, uin
     }
     struct block_sources sources;
     table_where(table, at->space, place, &sources);
-    return block_lookup(table->fd, &sources, at, place, wait, &table->got, out);
+    const bool is_cut = !wait && cut_before_huge(&sources, table->most_left_bytes);
+    const enum rd_err err = block_lookup(table->fd, &sources, at, place, wait, &table->got, out);
+    return is_cut && (err == RD_ENOTFOUND || err == RD_ECROWDED) ? RD_EINCOMPLETE : err;
 }
 
 enum rd_err table_get(struct table *table, const struct store_key *at, uint64_t place, bool wait,

@@ -27,8 +27,9 @@ struct table {
     struct sections sections;  /* if there are any, the map of objects is empty */
     struct block_batch *batch; /* what table_expect has read, of the space `expected` */
     enum store_space expected;
-    struct block_room got;   /* what table_get has */
-    struct run_scan scanned; /* what a scan stands on */
+    uint64_t most_left_bytes; /* table_get leaves huge rows up to this size to those who wait */
+    struct block_room got;    /* what table_get has */
+    struct run_scan scanned;  /* what a scan stands on */
 };
 
 /* Opens the table of `dir`, whose catalogue must be there: to SHARE it with the one that writes it, or to INSPECT it. `out` is to be closed with table_close. Errors as
@@ -62,7 +63,8 @@ void table_where(const struct table *table, enum store_space space, uint64_t pla
 void table_expect(struct table *table, enum store_space space, const uint64_t *places,
                   size_t count);
 
-/* The row at `at`, whose row_place is `place`. Without `wait` also RD_EINCOMPLETE: the disk would have to bring it. RD_ENOTFOUND, RD_ECROWDED, RD_ECORRUPT, RD_EIO, RD_ENOMEM. */
+/* The row at `at`, whose row_place is `place`. Without `wait` also RD_EINCOMPLETE: the disk would have to bring it,
+ * or see `most_left_bytes`. RD_ENOTFOUND, RD_ECROWDED, RD_ECORRUPT, RD_EIO, RD_ENOMEM. */
 enum rd_err table_get(struct table *table, const struct store_key *at, uint64_t place, bool wait,
                       struct row_value *out);
 

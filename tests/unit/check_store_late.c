@@ -32,6 +32,7 @@ ssize_t __wrap_preadv64v2(int fd, const struct iovec *into, int count, off_t at,
 /* Only the loop's thread reads in this way. */
 ssize_t __wrap_preadv64v2(int fd, const struct iovec *into, int count, off_t at, int flags) {
     if (!cold) {
+        loop_bytes += into->iov_len;
         return __real_preadv64v2(fd, into, count, at, flags);
     }
     refused++;
@@ -493,6 +494,25 @@ START_TEST(the_loop_scans_no_huge_row) {
 }
 END_TEST
 
+/* _i: 0 with a cache that would keep the row, 1 with one that is too small. */
+START_TEST(the_loop_gets_a_huge_row_only_if_the_cache_cannot) {
+    const unsigned n = HUGE_ROW;
+    struct blob *value = NULL;
+    make_huge_row(RIG_BLOCKS);
+    rig.cache_bytes = (uint64_t)HUGE_BYTES * (_i == 0 ? 16 : 4);
+    rig_reopen(&rig);
+    loop_bytes = 0;
+    ck_assert_int_eq(rig_get(&rig, key_of(&n), &value), RD_OK);
+    ck_assert_uint_eq(value->bytes[HUGE_BYTES - 1], 'c');
+    blob_unref(value);
+    ck_assert_int_eq(loop_bytes >= HUGE_BYTES, _i);
+    const struct store_key at = key_of(&n);
+    const struct blob *peeked = NULL;
+    uint64_t digest = 0;
+    ck_assert(store_peek(rig.store, &at, &peeked, &digest) && peeked->len == HUGE_BYTES);
+}
+END_TEST
+
 static void on_first_byte(void *arg, uint64_t token, enum rd_err err, const struct store_row *rows,
                           size_t count, bool end) {
     (void)token, (void)end;
@@ -559,6 +579,7 @@ int main(void) {
     tcase_add_test(tcase, a_slow_merge_does_not_fill_the_memory);
     tcase_add_test(tcase, a_start_does_not_wait_for_slow_merges);
     tcase_add_loop_test(tcase, the_loop_scans_no_huge_row, RIG_BLOCKS, RIG_SMALL + 1);
+    tcase_add_loop_test(tcase, the_loop_gets_a_huge_row_only_if_the_cache_cannot, 0, 2);
     tcase_add_loop_test(tcase, a_huge_row_is_replaced_while_it_is_read, 0, 2);
     tcase_add_loop_test(tcase, a_scan_passes_a_damaged_huge_row, 0, 2);
     suite_add_tcase(suite, tcase);
