@@ -509,6 +509,7 @@ START_TEST(an_idle_node_gives_memory_back) {
     WAIT_FOR(client_info(&c, "connected_clients") == 1);
     if (jemalloc) {
         WAIT_FOR(resident_bytes(pid) < before + much);
+        ck_assert_ptr_nonnull(strstr(ask(&c, "MEMORY MALLOC-STATS"), "Background threads: 1"));
     }
     client_close(&c);
     cluster_free(&idle);

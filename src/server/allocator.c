@@ -32,6 +32,14 @@ void allocator_keep_large(void) {
     }
 }
 
+void allocator_start_thread(void) {
+    size_t one = 1;
+    bool on = true;
+    if (mallctl != NULL && mallctl("max_background_threads", NULL, NULL, &one, sizeof one) == 0) {
+        (void)mallctl("background_thread", NULL, NULL, &on, sizeof on);
+    }
+}
+
 void allocator_give_back(void) {
     if (mallctl != NULL) {
         (void)mallctl("arena.4096.decay", NULL, NULL, NULL, 0); /* 4096: all of them */

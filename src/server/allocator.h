@@ -11,7 +11,11 @@
  * default jemalloc gives them back at once, and each new one costs thousands of page faults. */
 void allocator_keep_large(void);
 
-/* To be called each second: gives back to the system what has been free for some seconds. jemalloc looks at that only while it is
+/* To be called once. From then on a thread of jemalloc gives free memory back to the system, if
+ * one can be started. After a reply of 100 MB that would hold up the loop for milliseconds. */
+void allocator_start_thread(void);
+
+/* To be called each second, for where there is no such thread: gives back to the system what has been free for some seconds. jemalloc looks at that only while it is
  * asked for memory, so a node that has nothing to do would keep all of it. */
 void allocator_give_back(void);
 

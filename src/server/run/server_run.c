@@ -389,6 +389,7 @@ enum rd_err server_new(struct config **config, const char *executable, struct se
         return RD_ENOMEM;
     }
     allocator_keep_large();
+    allocator_start_thread();
     server->executable = executable;
     server->stop = server_stop;
     server->config = *config;
