@@ -41,20 +41,27 @@ static enum rd_err absent(struct store_blocks *engine, uint64_t place) {
     return crowded ? RD_ECROWDED : RD_ENOTFOUND;
 }
 
-/* A row of the table. Without `wait` also RD_EINCOMPLETE: it is not in memory. */
+/* What the loop reads itself. Anything else is RD_EINCOMPLETE, and left to a thread. */
+enum reads {
+    READS_QUICK,  /* what the system has in memory, but no huge row that the cache can keep */
+    READS_CACHED, /* all that the system has in memory */
+    READS_ALL
+};
+
+/* A row of the table. A thread for a row that the cache cannot keep would be needed by each of its
+ * requests, and none of them could take a short road. */
 static enum rd_err read_table(struct store_blocks *engine, const struct store_key *at,
-                              uint64_t place, bool wait, struct row_value *out) {
-    if (!wait && engine->cold == place + 1) { /* it was just peeked at */
+                              uint64_t place, enum reads reads, struct row_value *out) {
+    if (reads != READS_ALL && engine->cold == place + 1) { /* it was just peeked at */
         engine->cold = 0;
         return RD_EINCOMPLETE;
     }
-    /* A thread reads a huge row only if the cache can keep it. Else that would be needed for each
-     * request, and none could take a short road. */
-    engine->reader.most_left_bytes = cache_most_row_bytes(&engine->cache);
-    return table_get(&engine->reader, at, place, wait, out);
+    engine->reader.most_left_bytes =
+        reads == READS_QUICK ? cache_most_row_bytes(&engine->cache) : 0;
+    return table_get(&engine->reader, at, place, reads == READS_ALL, out);
 }
 
-enum rd_err engine_get(struct store *store, const struct store_key *at, bool wait,
+static enum rd_err get(struct store *store, const struct store_key *at, enum reads reads,
                        struct blob **out) {
     struct store_blocks *engine = (struct store_blocks *)store;
     uint64_t place = row_place(at);
@@ -68,7 +75,7 @@ enum rd_err engine_get(struct store *store, const struct store_key *at, bool wai
         return RD_OK;
     }
     struct row_value found;
-    enum rd_err err = read_table(engine, at, place, wait, &found);
+    enum rd_err err = read_table(engine, at, place, reads, &found);
     if (err == RD_OK) {
         cache_add(&engine->cache, at, place, &found);
         *out = found.value;
@@ -76,6 +83,11 @@ enum rd_err engine_get(struct store *store, const struct store_key *at, bool wai
         engine_note_damage(engine, at->slot);
     }
     return err == RD_ENOTFOUND ? absent(engine, place) : err;
+}
+
+enum rd_err engine_get(struct store *store, const struct store_key *at, bool wait,
+                       struct blob **out) {
+    return get(store, at, wait ? READS_ALL : READS_QUICK, out);
 }
 
 enum rd_err engine_fetch(struct store *store, const struct store_key *at, uint64_t token) {
@@ -94,11 +106,13 @@ enum rd_err engine_fetch_huge(struct store *store, const struct store_key *at,
                     (struct late_asker){.scan = order});
 }
 
-/* Once more, since what was read may be of yesterday. RD_EINCOMPLETE: the disk has to bring that, too. */
+/* Once more, since what was read may be of yesterday. A thread might be too late again, so it gets
+ * only what the disk has to bring: RD_EINCOMPLETE. */
 static enum rd_err read_again(struct store_blocks *engine, const struct late_row *row,
                               struct blob **out) {
     struct store *store = &engine->store;
-    enum rd_err err = engine_get(store, &row->at, false, out);
+    engine->cold = 0;
+    enum rd_err err = get(store, &row->at, READS_CACHED, out);
     if (err == RD_EINCOMPLETE && engine_fetch(store, &row->at, row->asker.token) != RD_OK) {
         err = engine_get(store, &row->at, true, out);
     }
@@ -145,7 +159,7 @@ void engine_collect(struct store *store) {
 static bool peek_table(struct store_blocks *engine, const struct store_key *at, uint64_t place,
                        const struct blob **out, uint64_t *digest) {
     struct row_value found = {0};
-    enum rd_err err = read_table(engine, at, place, false, &found);
+    enum rd_err err = read_table(engine, at, place, READS_QUICK, &found);
     err = err == RD_ENOTFOUND ? absent(engine, place) : err;
     if (err != RD_OK && err != RD_ENOTFOUND) {
         engine->cold = err == RD_EINCOMPLETE ? place + 1 : 0;

@@ -193,7 +193,6 @@ void table_expect(struct table *table, enum store_space space, const uint64_t *p
     block_batch_read(table->batch, wishes, wished);
 }
 
-/* Errors as table_get. */
 /* Ends the list before its first huge block of at most `most_bytes`. False: it has none. */
 static bool cut_before_huge(struct block_sources *sources, uint64_t most_bytes) {
     for (unsigned i = 0; i < sources->count; i++) {
@@ -205,6 +204,7 @@ static bool cut_before_huge(struct block_sources *sources, uint64_t most_bytes) 
     return false;
 }
 
+/* Errors as table_get. */
 static enum rd_err find_row(struct table *table, const struct store_key *at, uint64_t place,
                             bool wait, struct block_row *out) {
     const struct block_ref *ref;
