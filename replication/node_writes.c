@@ -14,6 +14,9 @@
 #include "replication/values/bytes.h"
 #include "replication/values/delta.h"
 
+/* A delta waits for its row only while fewer frames wait for theirs. */
+#define MOST_WAITING 16
+
 void node_answer_write(struct node *node, const struct asker *asker, enum rd_err err,
                        uint32_t uncovered, const struct object *object, const struct version *met) {
     struct buf vector = {0};
@@ -376,7 +379,19 @@ static enum rd_err gather(struct node *node, struct together_writes *writes,
     return err;
 }
 
+/* Each step looks at all that wait. And if the row turns out to be another one, each is followed by
+ * the whole object. */
+static bool has_room_to_wait(const struct node *node) {
+    unsigned count = 0;
+    for (const struct together_writes *at = node->together; at != NULL; at = at->next)
+        if (++count == MOST_WAITING)
+            return false;
+    return true;
+}
+
 enum rd_err node_take_later(void *arg, const struct arrived_write *write) {
+    if (!has_room_to_wait(arg))
+        return RD_EAGAIN;
     struct together_writes *writes = calloc(1, sizeof(*writes) + sizeof(writes->items[0]));
     if (writes == NULL)
         return RD_ENOMEM;

@@ -13,7 +13,8 @@
  *
  * Those that wait do so for others of their kind, so that memory brings all their rows at once: up
  * to WRITE_QUEUE_MAX, and no longer than until something else happens or the turn ends. To
- * everybody else it is as if they had come that much later.
+ * everybody else it is as if they had come that much later. Only the delta of a long collection may
+ * then go on waiting, for the disk.
  *
  * A write that has nobody to wait for but this node's disk makes no request. It is the same write
  * with those steps left out that are about others: the new object is made by new_object_make, as in
@@ -52,8 +53,8 @@ struct arrived_write {
     uint16_t slot;
 };
 
-/* Has a delta taken once its row has been read from the disk. Takes references of its own. Error:
- * RD_ENOMEM, and the sender is still to be told. */
+/* Has a delta taken once its row has been read from the disk. Takes references of its own. Errors,
+ * of which the sender is still to be told: RD_ENOMEM; RD_EAGAIN: too many wait. */
 typedef enum rd_err write_queue_later_fn(void *arg, const struct arrived_write *write);
 
 struct write_queue {
