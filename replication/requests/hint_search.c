@@ -37,10 +37,19 @@ static bool ask(struct coordinator *co, const struct request *request, uint16_t 
     return peers_say(co->peers, member, &msg);
 }
 
+bool hint_search_is_needed(const struct coordinator *co, const struct request *request) {
+    uint16_t list[PREFLIST_MAX_N + 1];
+    const size_t homes = coordinator_homes(co, request, list);
+    return co->birth->certificate.layout.member_count > 0 ||
+           placement_list(co->placement, request->partition, list, homes + 1) > homes;
+}
+
 enum hints_found hint_search_begin(struct coordinator *co, struct request *request) {
     uint16_t list[RING_MAX_MEMBERS];
     const size_t count = placement_list(co->placement, request->partition, list, RING_MAX_MEMBERS);
-    request->search = (struct hint_search){0};
+    request->search = (struct hint_search){.begun_us = co->core->now.mono_us};
+    if (!hint_search_is_needed(co, request))
+        return HINTS_NONE;
     if (!placement_is_home(co->placement, request->partition))
         return HINTS_MAYBE;
     for (size_t i = 0; i < count; i++)

@@ -25,9 +25,13 @@ enum hints_found {
 struct hint_search {
     uint64_t awaited[RING_MAX_MEMBERS / 64]; /* a bit for each member */
     uint32_t awaited_count;
+    uint64_t begun_us;
 };
 
-/* Begins it, once for a request. Returns HINTS_AWAITED or HINTS_MAYBE. */
+/* False if all members are homes of the request's key, and always have been. */
+bool hint_search_is_needed(const struct coordinator *co, const struct request *request);
+
+/* Begins it, once for a request. Never returns HINTS_UNASKED. */
 enum hints_found hint_search_begin(struct coordinator *co, struct request *request);
 
 /* Takes an answer, while the result is HINTS_AWAITED. */

@@ -224,7 +224,7 @@ void op_multi_searched(struct coordinator *co, struct request *parent, struct sc
 }
 
 void op_multi_review(struct coordinator *co, struct request *parent) {
-    if (parent->rmw->hints == HINTS_AWAITED && coordinator_waited(co, parent->started_us, 4))
+    if (parent->rmw->hints == HINTS_AWAITED && coordinator_waited(co, parent->search.begun_us, 4))
         note_search(co, parent, HINTS_MAYBE);
 }
 

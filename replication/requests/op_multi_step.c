@@ -117,6 +117,12 @@ static enum rd_err run_order(struct coordinator *co, struct multi *multi, struct
     return err;
 }
 
+static bool may_be_hinted(const struct coordinator *co, const struct multi *multi) {
+    const enum hints_found found = multi->parent->rmw->hints;
+    return found == HINTS_UNASKED ? multi->unasked || hint_search_is_needed(co, multi->parent)
+                                  : found != HINTS_NONE;
+}
+
 /* One attempt to compute the transaction from what the keys held without it. */
 static enum rd_err attempt(struct coordinator *co, struct multi *multi, struct work *work) {
     struct large_attempt *large = &work->large;
@@ -135,7 +141,7 @@ static enum rd_err attempt(struct coordinator *co, struct multi *multi, struct w
                                     .count = multi->count,
                                     .stamp = multi->stamp,
                                     .sweeps = multi->parent->rmw->sweeps,
-                                    .hinted = multi->parent->rmw->hints != HINTS_NONE,
+                                    .hinted = may_be_hinted(co, multi),
                                     .torn = work->torn,
                                     .unasked = multi->unasked,
                                     .may_trust = multi->may_trust};
