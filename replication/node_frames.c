@@ -285,6 +285,12 @@ static void on_forward_answer(struct node *node, uint16_t member, const struct w
         op_forward_answer(&node->co, request, member, msg);
 }
 
+static void on_delay(struct node *node, uint16_t member, const struct wire_msg *msg) {
+    struct request *request = coordinator_find(&node->co, msg->delay.id);
+    if (request != NULL && request->kind == REQUEST_FORWARD)
+        op_forward_delay(&node->co, request, member, msg->delay.more_ms);
+}
+
 static void on_count_answer(struct node *node, uint16_t member, const struct wire_msg *msg) {
     struct request *request = coordinator_find(&node->co, msg->count_answer.id);
     if (request != NULL && request->kind == REQUEST_COUNT)
@@ -312,6 +318,9 @@ static enum rd_err dispatch_to_clients(struct node *node, const struct link *lin
         return RD_OK;
     case WIRE_SYNC_ANSWER:
         route_sync_answer(node, msg->sync.id, link->member, msg->sync.synced == 1);
+        return RD_OK;
+    case WIRE_DELAY:
+        on_delay(node, link->member, msg);
         return RD_OK;
     case WIRE_FILLED:
         awaited_heard(&node->co.awaited, link->member, msg->awaited.key);

@@ -162,6 +162,7 @@ static const struct form forms[WIRE_KINDS] = {
     [WIRE_SYNC] = {NAME_SINCE(WIRE_SYNC_SINCE, "SYNC"), {NUM(sync.id)}},
     [WIRE_SYNC_ANSWER] = {NAME_SINCE(WIRE_SYNC_SINCE, "SYNC-ANSWER"),
                           {NUM(sync.id), NUM(sync.synced)}},
+    [WIRE_DELAY] = {NAME_SINCE(WIRE_DELAY_SINCE, "DELAY"), {NUM(delay.id), NUM(delay.more_ms)}},
 };
 
 const char *wire_name(enum wire_kind kind) {

@@ -93,6 +93,8 @@ enum wire_kind {
     /* WAITAOF (syncs.h), from 14 on */
     WIRE_SYNC,
     WIRE_SYNC_ANSWER,
+    /* a forwarded request takes longer (op_forward.h), from 14 on */
+    WIRE_DELAY,
     WIRE_KINDS
 };
 
@@ -135,8 +137,9 @@ struct wire_hello {
 #define WIRE_SCAN_TOMBSTONES 2u
 #define WIRE_SCAN_HINTS 4u
 
-/* The first protocol that has SYNC. */
+/* The first protocol that has SYNC, and DELAY. */
 #define WIRE_SYNC_SINCE 14
+#define WIRE_DELAY_SINCE 14
 
 /* What a READ wants of a long collection: all, only RD_ETOOBIG, or that and its digest. */
 enum wire_brief { WIRE_WHOLE, WIRE_BRIEF, WIRE_BY_DIGEST };
@@ -388,6 +391,10 @@ struct wire_msg {
             struct resp_slice entries; /* a roster */
             uint64_t wanted;           /* 1: no entries come; the receiver is to send all it has */
         } users;                       /* USERS, USERS-STORED */
+        struct {
+            uint64_t id;      /* of the FORWARD */
+            uint64_t more_ms; /* than request-timeout, in all */
+        } delay;
         struct {
             uint64_t id;
             uint64_t synced; /* 1: all that was stored when SYNC came is on disk */

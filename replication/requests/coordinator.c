@@ -13,6 +13,7 @@
 
 #include <utlist.h>
 
+#include "base/bounds.h"
 #include "base/prefetch.h"
 #include "base/touch.h"
 #include "replication/core/question.h"
@@ -252,12 +253,27 @@ void coordinator_carries(struct coordinator *co, uint16_t member, uint64_t bytes
         watch_carries(&co->peers->failure, &co->peers->peers[member].watch, bytes);
 }
 
+void coordinator_allow(struct coordinator *co, struct request *request, uint64_t more_ms) {
+    const struct requester *from = &request->from;
+    more_ms = least(more_ms, CARGO_MOST_US / 1000);
+    if (more_ms <= request->more_ms)
+        return;
+    request->more_ms = (uint32_t)more_ms;
+    if (from->kind != FROM_PEER || peers_protocol(co->peers, from->member) < WIRE_DELAY_SINCE)
+        return;
+    struct wire_msg msg = {.kind = WIRE_DELAY};
+    msg.delay.id = from->id;
+    msg.delay.more_ms = more_ms;
+    peers_say(co->peers, from->member, &msg);
+}
+
 bool coordinator_waits_on(struct coordinator *co, struct request *request, bool hopes) {
     uint64_t now_us = co->core->now.mono_us, since_us = request->started_us;
     uint64_t delay_us = cargo_delay_us(&co->core->cargo, since_us);
     uint64_t timeout_us = (uint64_t)co->core->conf.request_timeout_ms * 1000;
     if (request->kind == REQUEST_FORWARD)
         delay_us *= 2; /* its coordinator sends the value on, and answers in its own time */
+    delay_us = most(delay_us, (uint64_t)request->more_ms * 1000);
     if (!hopes || now_us >= since_us + timeout_us + delay_us)
         return false;
     uint64_t left_us = since_us + timeout_us + delay_us - now_us;
@@ -474,12 +490,12 @@ static size_t zone_use(const struct coordinator *co, uint16_t member, const uint
 /* Moves the first fallback from list[at] on whose zone is least in use to list[at]. */
 static void pick_by_zone(const struct coordinator *co, uint16_t *list, size_t homes, size_t at,
                          size_t count) {
-    size_t best = at, least = SIZE_MAX;
-    for (size_t i = at; i < count && least > 0; i++) {
+    size_t best = at, fewest = SIZE_MAX;
+    for (size_t i = at; i < count && fewest > 0; i++) {
         size_t use = zone_use(co, list[i], list, homes, at);
-        if (use < least) {
+        if (use < fewest) {
             best = i;
-            least = use;
+            fewest = use;
         }
     }
     uint16_t member = list[best];

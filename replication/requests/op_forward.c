@@ -282,6 +282,12 @@ void op_forward_answer(struct coordinator *co, struct request *request, uint16_t
     coordinator_finish(co, request, reply);
 }
 
+void op_forward_delay(struct coordinator *co, struct request *request, uint16_t member,
+                      uint64_t more_ms) {
+    if (!request->forward.checking && member == request->forward.member)
+        coordinator_allow(co, request, more_ms);
+}
+
 void op_forward_lost(struct coordinator *co, struct request *request, uint16_t member) {
     const struct op_forward *op = &request->forward;
     if (op->checking) {
@@ -315,12 +321,14 @@ void op_forward_review(struct coordinator *co, struct request *request) {
 
 void op_forward_expired(struct coordinator *co, struct request *request) {
     const struct op_forward *op = &request->forward;
-    if (!op->checking && coordinator_waits_on(co, request, coordinator_may_answer(co, op->member)))
-        return;
     if (op->checking) {
         fail(co, request);
         return;
     }
+    /* A home that has asked for time says nothing while it computes. */
+    if (coordinator_waits_on(co, request,
+                             request->more_ms > 0 || coordinator_may_answer(co, op->member)))
+        return;
     peers_missed(co->peers, op->member, request->started_us);
     coordinator_fail(
         co, request, RD_EUNKNOWN,

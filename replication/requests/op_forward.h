@@ -15,6 +15,8 @@
  *             +--none has--> CHECKING --one answers---+
  *                                |
  *                                +--half the time is over: a fallback, as if they were suspect
+ *
+ * A home that finds that the write takes long says so with a DELAY, which moves the deadline.
  */
 #ifndef RD_REPLICATION_REQUESTS_OP_FORWARD_H
 #define RD_REPLICATION_REQUESTS_OP_FORWARD_H
@@ -48,6 +50,10 @@ void op_forward_start(struct coordinator *co, struct request *request);
 /* The home has answered. */
 void op_forward_answer(struct coordinator *co, struct request *request, uint16_t member,
                        const struct wire_msg *msg);
+
+/* `member` says that it needs `more_ms` beyond request-timeout. */
+void op_forward_delay(struct coordinator *co, struct request *request, uint16_t member,
+                      uint64_t more_ms);
 
 /* A home that had not answered for a while has, or time has passed: looks again. To be called of those that wait for that, and of all when
  * a member has become suspect. */

@@ -294,6 +294,7 @@ static enum rd_err open_leg(struct coordinator *co, struct multi *multi, struct 
     leg->order.r = parent->order.r;
     leg->order.w = parent->order.w;
     leg->started_us = parent->started_us;
+    leg->more_ms = parent->more_ms;
     leg->silent = multi->count > 0 ? multi->legs[0]->silent : parent->silent;
     coordinator_deadline_at(co, leg, parent->deadline_us);
     err = op_rmw_make(co, leg);

@@ -10,6 +10,11 @@
 /* Commands that share a turn read so many pages together at most. */
 #define MOST_SHARED_PAGES 1024
 
+/* From so many pages on each one adds to the deadline: what reading it from the disk and writing it
+ * take on a slow machine. */
+#define MANY_PAGES 256
+#define PAGE_US 200
+
 /* Head and pages are read so often at most in order to have them as of one moment. */
 #define MOST_READINGS 3
 
@@ -123,6 +128,19 @@ static bool may_be_hinted(const struct coordinator *co, const struct multi *mult
                                   : found != HINTS_NONE;
 }
 
+/* Gives a transaction on many pages the time for them, and for its bulk. */
+static void allow_time(struct coordinator *co, const struct multi *multi, size_t pages) {
+    struct request *parent = multi->parent;
+    const uint64_t bulk_us = cargo_delay_us(&co->core->cargo, parent->started_us);
+    if (pages < MANY_PAGES && !multi->is_bulk)
+        return;
+    coordinator_allow(co, parent, (pages * PAGE_US + bulk_us) / 1000);
+    for (size_t i = 0; i < multi->count; i++)
+        coordinator_allow(co, multi->legs[i], parent->more_ms);
+    for (struct request *at = multi->legs[0]->rmw->key->batch; at != NULL; at = at->rmw->next)
+        coordinator_allow(co, at, parent->more_ms);
+}
+
 /* One attempt to compute the transaction from what the keys held without it. */
 static enum rd_err attempt(struct coordinator *co, struct multi *multi, struct work *work) {
     struct large_attempt *large = &work->large;
@@ -150,6 +168,7 @@ static enum rd_err attempt(struct coordinator *co, struct multi *multi, struct w
     if (err == RD_OK && !large->again)
         err = op_large_close(co, large, run_order(co, multi, work));
     multi->is_bulk |= op_large_count_bulk(co, large);
+    allow_time(co, multi, multi->count - multi->named + large->key_count);
     size_t most = multi->legs[0]->rmw->key->batch != NULL ? MOST_SHARED_PAGES : RMW_MOST_OBJECTS;
     return err == RD_OK && multi->count + large->key_count > most ? RD_ETOOLARGE : err;
 }

@@ -91,6 +91,8 @@ static const struct scenario scenarios[] = {
     {"changes_wait_for_a_row",
      "a replica reads a long collection from its disk, and is not sent it", 0,
      scenario_changes_wait_for_a_row},
+    {"many_pages_take_longer", "a command on many pages has more time, also where it was asked", 0,
+     scenario_many_pages_take_longer},
     {"anchor_before_the_cut", "DEL at a cut-off replica keeps an addition that never reached it", 0,
      scenario_anchor_before_the_cut},
     {"too_large_fails_alone", "who shares a turn with a write that is too large is not refused", 0,

@@ -11,6 +11,7 @@
 #include "sim/scenario_shown.h"
 
 #define LONG_VALUE 400000
+#define MANY_FIELDS 1000
 
 static uint64_t bytes_sent(struct cluster *c) {
     struct network_stats stats;
@@ -394,6 +395,32 @@ void scenario_changes_wait_for_a_row(struct cluster *c) {
         cluster_expect_true(c, cluster_repair(c) == 0, "n3 has them");
         cluster_stop(&c);
     }
+}
+
+/* n4 is no replica, and forwards the write. The replicas take a little longer than request-timeout
+ * for it, or else never get it. */
+void scenario_many_pages_take_longer(struct cluster *c) {
+    const struct world_conf conf = conf_for(4);
+    struct buf order = {0};
+    char key[32];
+    mem_printf(&order, "*1d=1");
+    for (unsigned i = 0; i < MANY_FIELDS; i++)
+        mem_printf(&order, " d%u=1", i);
+    mem_printf(&order, "%c", '\0');
+    for (unsigned arrives = 0; arrives < 2; arrives++) {
+        c = begin_with(&conf, key);
+        keep_all(c, WIRE_TOGETHER);
+        struct op *write = cluster_append_later(c, 4, key, (const char *)buf_data(&order));
+        cluster_elapse_ms(c, conf.node.request_timeout_ms + 100);
+        cluster_expect_true(c, !write->answered, "nobody has given up");
+        if (arrives)
+            (void)cluster_release(c);
+        cluster_elapse_ms(c, 1000);
+        cluster_expect_true(c, write->answered, "the extra time is short");
+        cluster_expect_outcome(c, write, arrives ? RD_OK : RD_EUNKNOWN);
+        cluster_stop(&c);
+    }
+    buf_free(&order);
 }
 
 /* n3 is cut off just before a write, which therefore does not note it as missing. Its anchor must

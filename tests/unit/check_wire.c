@@ -69,6 +69,7 @@ static const struct {
     [WIRE_CHANGED] = {"CHANGED", "b"},
     [WIRE_CLASSES] = {"CLASSES", "nn"},
     [WIRE_USERS] = {"USERS", "nbn"},
+    [WIRE_DELAY] = {"DELAY", "nn"},
     [WIRE_USERS_STORED] = {"USERS-STORED", "n"},
     [WIRE_SYNC] = {"SYNC", "n"},
     [WIRE_SYNC_ANSWER] = {"SYNC-ANSWER", "nn"},
