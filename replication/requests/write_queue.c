@@ -201,12 +201,11 @@ static enum rd_err patch(struct coordinator *co, const struct object *old,
     return RD_OK;
 }
 
-/* True if a delta is to wait for its row, which is a long one. After a refusal the whole object
+/* True if a delta is to wait for its row. After a refusal the whole object
  * would be sent, and the row would have to be read all the same. A proposal is just forwarded. */
 static bool waits_for_row(const struct coordinator *co, const struct arrived_write *write,
                           const struct row_name *name) {
-    return write->row->bytes[0] == BUNDLE_LAYER_DELTA_FORMAT &&
-           !(write->asker.conditional && op_conditional_is_proposal(co, name)) &&
+    return !(write->asker.conditional && op_conditional_is_proposal(co, name)) &&
            !replica_has_at_hand(co->replica, name);
 }
 

@@ -13,7 +13,7 @@
  *
  * Those that wait do so for others of their kind, so that memory brings all their rows at once: up
  * to WRITE_QUEUE_MAX, and no longer than until something else happens or the turn ends. To
- * everybody else it is as if they had come that much later. Only the delta of a long collection may
+ * everybody else it is as if they had come that much later. Only the delta of a collection may
  * then go on waiting, for the disk.
  *
  * A write that has nobody to wait for but this node's disk makes no request. It is the same write
