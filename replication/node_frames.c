@@ -288,7 +288,7 @@ static void on_forward_answer(struct node *node, uint16_t member, const struct w
 static void on_delay(struct node *node, uint16_t member, const struct wire_msg *msg) {
     struct request *request = coordinator_find(&node->co, msg->delay.id);
     if (request != NULL && request->kind == REQUEST_FORWARD)
-        op_forward_delay(&node->co, request, member, msg->delay.more_ms);
+        op_forward_delay(request, member, msg->delay.more_ms);
 }
 
 static void on_count_answer(struct node *node, uint16_t member, const struct wire_msg *msg) {

@@ -102,6 +102,14 @@ static void insert_deadline(struct coordinator *co, struct request *request) {
         DL_APPEND_ELEM(co->deadlines, at, request);
 }
 
+/* The same, if `at` has the same deadline. The thousands of pages of one command are moved together,
+ * and each would otherwise pass all requests that are due later. */
+static void insert_behind(struct coordinator *co, struct request *at, struct request *request) {
+    while (at->next != NULL && at->next->deadline_us == request->deadline_us)
+        at = at->next;
+    DL_APPEND_ELEM(co->deadlines, at, request);
+}
+
 static uint64_t together_of(const struct request *request) {
     return request->kind == REQUEST_WRITE && request->rmw != NULL ? request->rmw->together : 0;
 }
@@ -240,9 +248,15 @@ void coordinator_hedge_at(struct coordinator *co, struct request *request, uint6
 
 void coordinator_deadline_at(struct coordinator *co, struct request *request, uint64_t at_us) {
     assert(co->slots[request->slot] == request);
+    const bool follows =
+        co->moved != NULL && co->moved != request && co->moved->deadline_us == at_us;
     DL_DELETE(co->deadlines, request);
     request->deadline_us = at_us;
-    insert_deadline(co, request);
+    if (follows)
+        insert_behind(co, co->moved, request);
+    else
+        insert_deadline(co, request);
+    co->moved = request;
 }
 
 void coordinator_carries(struct coordinator *co, uint16_t member, uint64_t bytes) {
@@ -253,12 +267,16 @@ void coordinator_carries(struct coordinator *co, uint16_t member, uint64_t bytes
         watch_carries(&co->peers->failure, &co->peers->peers[member].watch, bytes);
 }
 
-void coordinator_allow(struct coordinator *co, struct request *request, uint64_t more_ms) {
+void coordinator_allow(struct request *request, uint64_t more_ms) {
+    request->more_ms = (uint32_t)most(request->more_ms, least(more_ms, CARGO_MOST_US / 1000));
+}
+
+void coordinator_announce_delay(struct coordinator *co, struct request *request) {
     const struct requester *from = &request->from;
-    more_ms = least(more_ms, CARGO_MOST_US / 1000);
+    const uint64_t more_ms = cargo_delay_us(&co->core->cargo, request->started_us) / 1000;
     if (more_ms <= request->more_ms)
         return;
-    request->more_ms = (uint32_t)more_ms;
+    coordinator_allow(request, more_ms);
     if (from->kind != FROM_PEER || peers_protocol(co->peers, from->member) < WIRE_DELAY_SINCE)
         return;
     struct wire_msg msg = {.kind = WIRE_DELAY};
@@ -332,6 +350,8 @@ static void close_request(struct coordinator *co, struct request *request) {
     if (request->hedge_us != 0)
         DL_DELETE2(co->hedges, request, hedge_prev, hedge_next);
     DL_DELETE(co->deadlines, request);
+    if (co->moved == request)
+        co->moved = NULL;
     co->slots[request->slot] = NULL;
     co->generations[request->slot] = (request->generation + 1) & QUESTION_NUMBER_MASK;
     co->free_slots[co->free_count++] = request->slot;

@@ -158,6 +158,7 @@ struct coordinator {
     uint32_t lingering;        /* of those in flight: answered, and open for late answers, */
     uint32_t parked;           /* or waiting for the birth of the cluster */
     struct request *deadlines; /* list, earliest first */
+    struct request *moved;     /* of those, the last whose deadline was moved; may be NULL */
     struct request *hedges;    /* list, earliest first */
     struct rmw_table rmw;
     struct awaited awaited;
@@ -206,9 +207,11 @@ void coordinator_deadline_at(struct coordinator *co, struct request *request, ui
  * own disk, or from a client. */
 void coordinator_carries(struct coordinator *co, uint16_t member, uint64_t bytes);
 
-/* Lets the request take `more_ms` longer than request-timeout, unless it may take more already. A
- * peer that has forwarded it is told to wait as long. */
-void coordinator_allow(struct coordinator *co, struct request *request, uint64_t more_ms);
+/* Lets the request take `more_ms` longer than request-timeout, unless it may take more already. */
+void coordinator_allow(struct request *request, uint64_t more_ms);
+
+/* If a peer has forwarded the request, tells it how much longer it takes here (cargo.h). */
+void coordinator_announce_delay(struct coordinator *co, struct request *request);
 
 /* To be asked when the request's deadline has come, and before anything is done about that: true if it is to go on waiting, since large values are on their way
  * (cargo.h), or it was allowed more time. Then the deadline has been moved by a bit. `hopes`: it waits for somebody who may answer; else nothing is gained by waiting. */

@@ -2,8 +2,8 @@
  *
  * An element in a page and its anchor are stored apart, and when their writer has lost one of them,
  * that may be in nothing but a hint. The other one then looks superfluous to all homes (scenarios
- * anchor_only_in_a_hint, page_only_in_a_hint). So before either is removed, all members list their
- * hints in the key's slot. So do the homes, which may have been fallbacks (hint_at_a_new_home). If
+ * anchor_only_in_a_hint, page_only_in_a_hint). So before either is removed, all members that may
+ * have been fallbacks list their hints in the key's slot, homes too (hint_at_a_new_home). If
  * there are none, a later reading of the homes finds all that has been acknowledged. */
 #ifndef RD_REPLICATION_REQUESTS_HINT_SEARCH_H
 #define RD_REPLICATION_REQUESTS_HINT_SEARCH_H

@@ -58,8 +58,12 @@ static bool takes_proposal(struct coordinator *co, uint16_t member, struct resp_
     return peers_is_proven(co->peers, member) && !awaited_has(&co->awaited, key);
 }
 
+bool op_conditional_is_first(const struct coordinator *co, uint16_t partition) {
+    return first_home(co, partition) == MEMBER_SELF;
+}
+
 bool op_conditional_is_proposal(const struct coordinator *co, const struct row_name *name) {
-    return first_home(co, slot_partition(name->slot, co->core->conf.partitions)) == MEMBER_SELF;
+    return op_conditional_is_first(co, slot_partition(name->slot, co->core->conf.partitions));
 }
 
 bool op_conditional_holds(struct coordinator *co, const struct asker *asker,

@@ -87,6 +87,9 @@ void op_conditional_note_hint(struct coordinator *co);
  * conditional write for the request. Else MEMBER_NONE. */
 uint16_t op_conditional_first_home(const struct coordinator *co, const struct request *request);
 
+/* True if this node is the first home replica of the partition. */
+bool op_conditional_is_first(const struct coordinator *co, uint16_t partition);
+
 /* True if a conditional write of that row can only be a proposal: this is the first home. */
 bool op_conditional_is_proposal(const struct coordinator *co, const struct row_name *name);
 

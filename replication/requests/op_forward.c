@@ -282,10 +282,9 @@ void op_forward_answer(struct coordinator *co, struct request *request, uint16_t
     coordinator_finish(co, request, reply);
 }
 
-void op_forward_delay(struct coordinator *co, struct request *request, uint16_t member,
-                      uint64_t more_ms) {
+void op_forward_delay(struct request *request, uint16_t member, uint64_t more_ms) {
     if (!request->forward.checking && member == request->forward.member)
-        coordinator_allow(co, request, more_ms);
+        coordinator_allow(request, more_ms);
 }
 
 void op_forward_lost(struct coordinator *co, struct request *request, uint16_t member) {

@@ -52,8 +52,7 @@ void op_forward_answer(struct coordinator *co, struct request *request, uint16_t
                        const struct wire_msg *msg);
 
 /* `member` says that it needs `more_ms` beyond request-timeout. */
-void op_forward_delay(struct coordinator *co, struct request *request, uint16_t member,
-                      uint64_t more_ms);
+void op_forward_delay(struct request *request, uint16_t member, uint64_t more_ms);
 
 /* A home that had not answered for a while has, or time has passed: looks again. To be called of those that wait for that, and of all when
  * a member has become suspect. */

@@ -224,7 +224,11 @@ void op_multi_searched(struct coordinator *co, struct request *parent, struct sc
 }
 
 void op_multi_review(struct coordinator *co, struct request *parent) {
-    if (parent->rmw->hints == HINTS_AWAITED && coordinator_waited(co, parent->search.begun_us, 4))
+    if (parent->rmw->hints != HINTS_AWAITED)
+        return;
+    const uint64_t timeout_us = core_timeout_us(co->core, parent->started_us);
+    const bool is_late = co->core->now.mono_us - parent->started_us >= timeout_us - timeout_us / 4;
+    if (is_late || coordinator_waited(co, parent->search.begun_us, 4))
         note_search(co, parent, HINTS_MAYBE);
 }
 
@@ -294,7 +298,6 @@ static enum rd_err open_leg(struct coordinator *co, struct multi *multi, struct 
     leg->order.r = parent->order.r;
     leg->order.w = parent->order.w;
     leg->started_us = parent->started_us;
-    leg->more_ms = parent->more_ms;
     leg->silent = multi->count > 0 ? multi->legs[0]->silent : parent->silent;
     coordinator_deadline_at(co, leg, parent->deadline_us);
     err = op_rmw_make(co, leg);

@@ -128,17 +128,22 @@ static bool may_be_hinted(const struct coordinator *co, const struct multi *mult
                                   : found != HINTS_NONE;
 }
 
-/* Gives a transaction on many pages the time for them, and for its bulk. */
+static void announce_delay(struct coordinator *co, struct request *list) {
+    for (struct request *at = list; at != NULL; at = at->rmw->next)
+        coordinator_announce_delay(co, at);
+}
+
+/* Gives a transaction on many pages the time for them, like a large value, and tells those who have
+ * forwarded a command on its key. A later home replica gets no time: the others hold back their
+ * conditional writes for request-timeout only (op_conditional.h). */
 static void allow_time(struct coordinator *co, const struct multi *multi, size_t pages) {
-    struct request *parent = multi->parent;
-    const uint64_t bulk_us = cargo_delay_us(&co->core->cargo, parent->started_us);
-    if (pages < MANY_PAGES && !multi->is_bulk)
+    const struct request *leg = multi->legs[0];
+    if ((pages < MANY_PAGES && !multi->is_bulk) || !op_conditional_is_first(co, leg->partition))
         return;
-    coordinator_allow(co, parent, (pages * PAGE_US + bulk_us) / 1000);
-    for (size_t i = 0; i < multi->count; i++)
-        coordinator_allow(co, multi->legs[i], parent->more_ms);
-    for (struct request *at = multi->legs[0]->rmw->key->batch; at != NULL; at = at->rmw->next)
-        coordinator_allow(co, at, parent->more_ms);
+    cargo_lasts(&co->core->cargo, co->core->now.mono_us, pages * PAGE_US);
+    coordinator_announce_delay(co, multi->parent);
+    announce_delay(co, leg->rmw->key->batch);
+    announce_delay(co, leg->rmw->key->waiting);
 }
 
 /* One attempt to compute the transaction from what the keys held without it. */

@@ -38,10 +38,17 @@ static inline void cargo_add(struct cargo *cargo, uint64_t now_us, uint64_t byte
     cargo->until_us = until_us < now_us + CARGO_MOST_US ? until_us : now_us + CARGO_MOST_US;
 }
 
+/* Work that is known by its time, not its bytes, takes `for_us` from `now_us` on. Saying so again
+ * does not add up. */
+static inline void cargo_lasts(struct cargo *cargo, uint64_t now_us, uint64_t for_us) {
+    uint64_t until_us = now_us + (for_us < CARGO_MOST_US ? for_us : CARGO_MOST_US);
+    cargo->until_us = cargo->until_us > until_us ? cargo->until_us : until_us;
+}
+
 /* Some of it has just moved, however slowly: whoever waits has patience from now on, as if he had
  * asked anew. */
 static inline void cargo_moves(struct cargo *cargo, uint64_t now_us) {
-    cargo->until_us = cargo->until_us > now_us ? cargo->until_us : now_us;
+    cargo_lasts(cargo, now_us, 0);
 }
 
 /* How much longer what was asked at `since_us` may take: from then until all has passed. */
