@@ -80,7 +80,8 @@ void write_queue_free(struct write_queue *queue);
 void write_queue_add(struct write_queue *queue, const struct client_request *client);
 
 /* Takes a peer's write of `sent` (taken over, also on error), whose encoding is `row`, to this
- * node's own copy of `key`. The second copy of a conditional one is ignored. Error: RD_ENOMEM, and `asker` is to be told. */
+ * node's own copy of `key`. The second copy of a conditional one is ignored. Error: RD_ENOMEM,
+ * and `asker` is to be told. */
 enum rd_err write_queue_add_peer(struct write_queue *queue, struct resp_slice key,
                                  struct resp_slice row, struct object *sent,
                                  const struct asker *asker);

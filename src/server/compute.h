@@ -20,8 +20,8 @@ enum rd_err server_compute(const struct server *server, const struct command_tab
 struct transaction_tools server_tools(const struct server *server,
                                       const struct command_table *commands);
 
-/* As transaction_run, with `permits` filled in meanwhile: scripts have the rights that the order names. Any
- * thread may call it. */
+/* As transaction_run, with `permits` filled in meanwhile: scripts have the rights that the order
+ * names. Any thread may call it. */
 enum rd_err compute_with_rights(struct transaction_tools *tools, const struct rmw_input *in,
                                 struct rmw_output *out);
 

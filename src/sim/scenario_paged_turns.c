@@ -589,7 +589,7 @@ void scenario_anchor_only_in_a_hint(struct cluster *c) {
 }
 
 /* The same, but n4 takes the place of a dead n2, for which it has the hint. A sweep begins as soon
- * as n4 has been filled, before that hint has become its own copy. Other hints do not get through. */
+ * as n4 has been filled, before that hint has become its own copy. Other hints are held up. */
 void scenario_hint_at_a_new_home(struct cluster *c) {
     char key[32];
     c = begin_with_hints(4, false, key);
