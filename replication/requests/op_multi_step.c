@@ -134,13 +134,14 @@ static void announce_delay(struct coordinator *co, struct request *list) {
 }
 
 /* Gives a transaction on many pages the time for them, like a large value, and tells those who have
- * forwarded a command on its key. A later home replica gets no time: the others hold back their
- * conditional writes for request-timeout only (op_conditional.h). */
+ * forwarded a command on its key. A later home replica adds none for pages: the others hold back
+ * their conditional writes for request-timeout only (op_conditional.h). */
 static void allow_time(struct coordinator *co, const struct multi *multi, size_t pages) {
     const struct request *leg = multi->legs[0];
-    if ((pages < MANY_PAGES && !multi->is_bulk) || !op_conditional_is_first(co, leg->partition))
+    if (pages < MANY_PAGES && !multi->is_bulk)
         return;
-    cargo_lasts(&co->core->cargo, co->core->now.mono_us, pages * PAGE_US);
+    if (op_conditional_is_first(co, leg->partition))
+        cargo_lasts(&co->core->cargo, co->core->now.mono_us, pages * PAGE_US);
     coordinator_announce_delay(co, multi->parent);
     announce_delay(co, leg->rmw->key->batch);
     announce_delay(co, leg->rmw->key->waiting);
@@ -173,9 +174,11 @@ static enum rd_err attempt(struct coordinator *co, struct multi *multi, struct w
     if (err == RD_OK && !large->again)
         err = op_large_close(co, large, run_order(co, multi, work));
     multi->is_bulk |= op_large_count_bulk(co, large);
-    allow_time(co, multi, multi->count - multi->named + large->key_count);
     size_t most = multi->legs[0]->rmw->key->batch != NULL ? MOST_SHARED_PAGES : RMW_MOST_OBJECTS;
-    return err == RD_OK && multi->count + large->key_count > most ? RD_ETOOLARGE : err;
+    if (multi->count + large->key_count > most)
+        return err == RD_OK ? RD_ETOOLARGE : err;
+    allow_time(co, multi, multi->count - multi->named + large->key_count);
+    return err;
 }
 
 /* Attempts until there is a result, or pages have to be read. Where those who share the turn are
