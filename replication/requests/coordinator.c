@@ -102,8 +102,8 @@ static void insert_deadline(struct coordinator *co, struct request *request) {
         DL_APPEND_ELEM(co->deadlines, at, request);
 }
 
-/* The same, if `at` has the same deadline. The thousands of pages of one command are moved together,
- * and each would otherwise pass all requests that are due later. */
+/* The same, if `at` has the same deadline. The thousands of pages of one command are moved
+ * together, and each would otherwise pass all requests that are due later. */
 static void insert_behind(struct coordinator *co, struct request *at, struct request *request) {
     while (at->next != NULL && at->next->deadline_us == request->deadline_us)
         at = at->next;
@@ -267,16 +267,12 @@ void coordinator_carries(struct coordinator *co, uint16_t member, uint64_t bytes
         watch_carries(&co->peers->failure, &co->peers->peers[member].watch, bytes);
 }
 
-void coordinator_allow(struct request *request, uint64_t more_ms) {
-    request->more_ms = (uint32_t)most(request->more_ms, least(more_ms, CARGO_MOST_US / 1000));
-}
-
 void coordinator_announce_delay(struct coordinator *co, struct request *request) {
     const struct requester *from = &request->from;
     const uint64_t more_ms = cargo_delay_us(&co->core->cargo, request->started_us) / 1000;
     if (more_ms <= request->more_ms)
         return;
-    coordinator_allow(request, more_ms);
+    request->more_ms = (uint32_t)more_ms;
     if (from->kind != FROM_PEER || peers_protocol(co->peers, from->member) < WIRE_DELAY_SINCE)
         return;
     struct wire_msg msg = {.kind = WIRE_DELAY};

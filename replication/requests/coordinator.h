@@ -93,7 +93,7 @@ struct request {
     bool replied; /* the requester has its answer; the request lives on for late answers */
     uint32_t
         silent; /* homes (by place) that have held it up: not waited for in what it does next */
-    uint32_t more_ms;            /* see coordinator_allow */
+    uint32_t more_ms;            /* beyond request-timeout: the most that a DELAY has said */
     uint64_t hedge_us;           /* READ: when more replicas are asked; 0: not wanted */
     struct request *prev, *next; /* by deadline */
     struct request *hedge_prev, *hedge_next;
@@ -207,14 +207,13 @@ void coordinator_deadline_at(struct coordinator *co, struct request *request, ui
  * own disk, or from a client. */
 void coordinator_carries(struct coordinator *co, uint16_t member, uint64_t bytes);
 
-/* Lets the request take `more_ms` longer than request-timeout, unless it may take more already. */
-void coordinator_allow(struct request *request, uint64_t more_ms);
-
 /* If a peer has forwarded the request, tells it how much longer it takes here (cargo.h). */
 void coordinator_announce_delay(struct coordinator *co, struct request *request);
 
-/* To be asked when the request's deadline has come, and before anything is done about that: true if it is to go on waiting, since large values are on their way
- * (cargo.h), or it was allowed more time. Then the deadline has been moved by a bit. `hopes`: it waits for somebody who may answer; else nothing is gained by waiting. */
+/* To be asked when the request's deadline has come, and before anything is done about that: true if
+ * it is to go on waiting, since large values are on their way (cargo.h), or it was allowed more
+ * time. Then the deadline has been moved by a bit. `hopes`: it waits for somebody who may answer;
+ * else nothing is gained by waiting. */
 bool coordinator_waits_on(struct coordinator *co, struct request *request, bool hopes);
 
 /* True if `member`, which was asked, may still answer: it is this node, or linked and not

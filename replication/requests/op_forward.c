@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/bounds.h"
 #include "replication/requests/coordinator.h"
 
 static bool was_tried(const struct op_forward *op, uint16_t member) {
@@ -284,7 +285,7 @@ void op_forward_answer(struct coordinator *co, struct request *request, uint16_t
 
 void op_forward_delay(struct request *request, uint16_t member, uint64_t more_ms) {
     if (!request->forward.checking && member == request->forward.member)
-        coordinator_allow(request, more_ms);
+        request->more_ms = (uint32_t)most(request->more_ms, least(more_ms, CARGO_MOST_US / 1000));
 }
 
 void op_forward_lost(struct coordinator *co, struct request *request, uint16_t member) {

@@ -279,8 +279,8 @@ enum rd_err op_rmw_fill_place(struct coordinator *co, struct request *head, stru
 enum rd_err op_rmw_take_place(const struct coordinator *co, struct request *head,
                               struct rmw_place *place);
 
-/* The round of a turn that is no leg has been sent. Elements, increments and proposals are written once, so
- * what they were computed from is freed now, while the processor's cache has it. */
+/* The round of a turn that is no leg has been sent. Elements, increments and proposals are written
+ * once, so what they were computed from is freed now, while the processor's cache has it. */
 void op_rmw_sent(struct rmw *rmw);
 
 /* True if what is written changes or replaces a string that is a counter. */

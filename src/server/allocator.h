@@ -15,8 +15,9 @@ void allocator_keep_large(void);
  * one can be started. After a reply of 100 MB that would hold up the loop for milliseconds. */
 void allocator_start_thread(void);
 
-/* To be called each second, for where there is no such thread: gives back to the system what has been free for some seconds. jemalloc looks at that only while it is
- * asked for memory, so a node that has nothing to do would keep all of it. */
+/* To be called each second, for where there is no such thread: gives back to the system what has
+ * been free for some seconds. jemalloc looks at that only while it is asked for memory, so a node
+ * that has nothing to do would keep all of it. */
 void allocator_give_back(void);
 
 /* How many bytes are allocated. */

@@ -1,7 +1,8 @@
 /* Rows that the disk has to bring: threads that read them from the table while the loop goes on.
  *
- * Several, since a disk serves several reads in the time of one. They also read huge rows, and start with the first
- * row that is asked for. What they find is as of the table that the asker had then: whether it is still true is for the asker to see.
+ * Several, since a disk serves several reads in the time of one. They also read huge rows, and
+ * start with the first row that is asked for. What they find is as of the table that the asker had
+ * then: whether it is still true is for the asker to see.
  * They stop while LATE_MOST_BYTES of values wait to be taken: else many large ones would pile up when the loop is busy.
  */
 #ifndef RD_STORE_LATE_H

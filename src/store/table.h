@@ -63,8 +63,9 @@ void table_where(const struct table *table, enum store_space space, uint64_t pla
 void table_expect(struct table *table, enum store_space space, const uint64_t *places,
                   size_t count);
 
-/* The row at `at`, whose row_place is `place`. Without `wait` also RD_EINCOMPLETE: the disk would have to bring it,
- * or see `most_left_bytes`. RD_ENOTFOUND, RD_ECROWDED, RD_ECORRUPT, RD_EIO, RD_ENOMEM. */
+/* The row at `at`, whose row_place is `place`. Without `wait` also RD_EINCOMPLETE: the disk would
+ * have to bring it, or see `most_left_bytes`. RD_ENOTFOUND, RD_ECROWDED, RD_ECORRUPT, RD_EIO,
+ * RD_ENOMEM. */
 enum rd_err table_get(struct table *table, const struct store_key *at, uint64_t place, bool wait,
                       struct row_value *out);
 
