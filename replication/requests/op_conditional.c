@@ -15,10 +15,6 @@
 /* Hints begin to arrive within this time after a member is back. */
 #define HINTS_BEGIN_US 3000000
 
-static uint64_t timeout_us(const struct coordinator *co) {
-    return (uint64_t)co->core->conf.request_timeout_ms * 1000;
-}
-
 /* ---- both ends ------------------------------------------------------------------------------- */
 
 static uint16_t first_home(const struct coordinator *co, uint16_t partition) {
@@ -30,18 +26,22 @@ static uint16_t first_home(const struct coordinator *co, uint16_t partition) {
 
 void op_conditional_note_turn(struct coordinator *co, uint16_t member, uint16_t partition) {
     if (member != first_home(co, partition))
-        co->rmw.contested_us = co->core->now.mono_us + timeout_us(co);
+        co->rmw.contested_us = co->core->now.mono_us;
 }
 
 void op_conditional_note_hint(struct coordinator *co) {
-    co->rmw.contested_us = co->core->now.mono_us + timeout_us(co);
+    co->rmw.contested_us = co->core->now.mono_us;
+}
+
+/* True if a request that began at `since_us` may still be running. */
+static bool may_still_run(const struct core *core, uint64_t since_us) {
+    return core->now.mono_us < since_us + core_timeout_us(core, since_us);
 }
 
 static bool may_be_contested(const struct coordinator *co) {
-    const uint64_t now_us = co->core->now.mono_us;
     const bool has_restarted = co->core->generation > 1;
-    return now_us < co->rmw.contested_us ||
-           (has_restarted && now_us < co->peers->started_us + timeout_us(co));
+    return (co->rmw.contested_us != 0 && may_still_run(co->core, co->rmw.contested_us)) ||
+           (has_restarted && may_still_run(co->core, co->peers->started_us));
 }
 
 /* True if this node is a home of the partition, and as far as it knows only the first home takes

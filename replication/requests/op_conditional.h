@@ -22,8 +22,8 @@
  *
  * A turn that another node takes for the key reads the home replicas, and then writes without a
  * condition. So a node that was read for such a turn, or has one itself, neither sends nor takes
- * conditional writes for one request-timeout. Nor does one that has just restarted, and may have
- * forgotten.
+ * conditional writes for one request-timeout, and what large values add to that (cargo.h). Nor does
+ * one that has just restarted, and may have forgotten.
  *
  * What one home replica has acknowledged together with a fallback replica, the other two lack until
  * its hint arrives. A turn that reads all homes finds it. So there are no conditional writes for

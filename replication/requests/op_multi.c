@@ -21,6 +21,10 @@ uint64_t op_multi_stamp(const struct multi *multi) {
     return multi->stamp;
 }
 
+struct request *op_multi_parent(const struct multi *multi) {
+    return multi->parent;
+}
+
 struct request *const *op_multi_legs(const struct multi *multi, size_t *count) {
     *count = multi->count;
     return multi->legs;

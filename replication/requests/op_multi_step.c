@@ -128,14 +128,9 @@ static bool may_be_hinted(const struct coordinator *co, const struct multi *mult
                                   : found != HINTS_NONE;
 }
 
-static void announce_delay(struct coordinator *co, struct request *list) {
-    for (struct request *at = list; at != NULL; at = at->rmw->next)
-        coordinator_announce_delay(co, at);
-}
-
 /* Gives a transaction on many pages the time for them, like a large value, and tells those who have
- * forwarded a command on its key. A later home replica adds none for pages: the others hold back
- * their conditional writes for request-timeout only (op_conditional.h). */
+ * forwarded a command on its keys. A later home replica adds none for pages: the others would not
+ * know that they must hold back their conditional writes for longer (op_conditional.h). */
 static void allow_time(struct coordinator *co, const struct multi *multi, size_t pages) {
     const struct request *leg = multi->legs[0];
     if (pages < MANY_PAGES && !multi->is_bulk)
@@ -143,8 +138,8 @@ static void allow_time(struct coordinator *co, const struct multi *multi, size_t
     if (op_conditional_is_first(co, leg->partition))
         cargo_lasts(&co->core->cargo, co->core->now.mono_us, pages * PAGE_US);
     coordinator_announce_delay(co, multi->parent);
-    announce_delay(co, leg->rmw->key->batch);
-    announce_delay(co, leg->rmw->key->waiting);
+    for (size_t i = 0; i < multi->named; i++)
+        op_rmw_announce_delay(co, multi->legs[i]->rmw->key);
 }
 
 /* One attempt to compute the transaction from what the keys held without it. */

@@ -93,6 +93,18 @@ static void begin_turn(struct coordinator *co, struct rmw_key *key, bool fresh) 
     op_rmw_begin(co, head, fresh);
 }
 
+static void announce_delay(struct coordinator *co, struct request *request) {
+    const struct multi *multi = request->rmw->multi;
+    coordinator_announce_delay(co, multi != NULL ? op_multi_parent(multi) : request);
+}
+
+void op_rmw_announce_delay(struct coordinator *co, const struct rmw_key *key) {
+    for (struct request *at = key->batch; at != NULL; at = at->rmw->next)
+        announce_delay(co, at);
+    for (struct request *at = key->waiting; at != NULL; at = at->rmw->next)
+        announce_delay(co, at);
+}
+
 void op_rmw_start(struct coordinator *co, struct request *request) {
     assert(request->rmw != NULL && request->rmw->key == NULL);
     if (buf_len(&request->order.others) > 0) {

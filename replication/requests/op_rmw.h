@@ -134,6 +134,9 @@ enum rd_err op_rmw_make(struct coordinator *co, struct request *request);
 /* Starts it at this node, a home: in a turn of its own, or waiting for one. May end it at once. */
 void op_rmw_start(struct coordinator *co, struct request *request);
 
+/* As coordinator_announce_delay, of all who share the key's turn or wait for one. */
+void op_rmw_announce_delay(struct coordinator *co, const struct rmw_key *key);
+
 /* Begins the turn that `head` has got. `fresh`: no turn of the key has just ended. */
 void op_rmw_begin(struct coordinator *co, struct request *head, bool fresh);
 

@@ -42,7 +42,7 @@ struct rmw_table {
     struct multi *multis;        /* list: transactions that can go on */
     uint64_t secret;             /* of the keys' hash: clients choose them */
     uint64_t computed;           /* so many places have been filled */
-    uint64_t contested_us;       /* no conditional writes until then: see op_conditional.h */
+    uint64_t contested_us;       /* when a later home's turn, or a hint, was last seen; 0: never */
     uint64_t catching_up_us;     /* until then: see write_targets_lag */
     uint64_t listed[RMW_LISTED]; /* ids of heads and transactions, for op_confirm_run */
     uint32_t listed_count;

@@ -146,6 +146,7 @@ void write_begin_forwarded(struct coordinator *co, const struct requester *from,
     blob_unref(key);
     if (request == NULL)
         return;
+    coordinator_announce_delay(co, request); /* its sender may not know what is ahead of it */
     if (request->rmw != NULL && !stands_in && !mirror_is_closing(co->mirror, request->partition))
         op_rmw_start(co, request); /* the peer has chosen this home: it is not forwarded again */
     else if (stays_here(co, request))

@@ -1,8 +1,10 @@
 /* Scenarios: turns that send a conditional write (replication/requests/op_conditional.h). Most are
  * named after what goes wrong with a simpler rule. All rows are in memory, and the key's homes are
  * n1, n2 and n3. */
+#include <stdio.h>
 #include <string.h>
 
+#include "replication/values/cargo.h"
 #include "sim/mem.h"
 #include "sim/scenario.h"
 #include "sim/scenario_shown.h"
@@ -50,6 +52,17 @@ static void keep_answers(struct cluster *c) {
 static void set_behind_n1(struct cluster *c, const char *key, const char *value) {
     cluster_lose(c, 2, 1, WIRE_WRITE, 1);
     cluster_set(c, 2, key, value);
+    cluster_elapse_ms(c, 10);
+}
+
+/* A SET that gives all requests at least one more second (cargo.h). */
+static void set_large(struct cluster *c, unsigned node, const char *key) {
+    struct op order = {.kind = CLIENT_WRITE, .node = node - 1, .key = mem_blob(key, strlen(key))};
+    mem_must(blob_alloc(CARGO_BYTES_PER_S, &order.value));
+    memset(order.value->bytes, 'x', order.value->len);
+    cluster_expect_outcome(c, cluster_ask(c, &order), RD_OK);
+    blob_unref(order.key);
+    blob_unref(order.value);
     cluster_elapse_ms(c, 10);
 }
 
@@ -169,6 +182,33 @@ void scenario_attempt_overtakes_a_turn(struct cluster *c) {
     struct op *quick = cluster_append_later(c, 1, key, "*4!");
     cluster_elapse_ms(c, 20);
     cluster_expect_true(c, cluster_release(c) > 0, "n2 has a turn");
+    cluster_elapse_ms(c, 20);
+    cluster_release(c);
+    cluster_expect_outcome(c, slow, RD_OK);
+    cluster_expect_outcome(c, quick, RD_OK);
+    cluster_expect_true(c, slow->result->bytes[0] != quick->result->bytes[0],
+                        "each is popped once");
+    cluster_stop(&c);
+}
+
+/* The same, but the write of n2 is slow behind a large value, so its turn outlasts
+ * request-timeout. */
+void scenario_attempt_overtakes_a_long_turn(struct cluster *c) {
+    char key[32], other[40];
+    c = begin(5, key);
+    cluster_del(c, 1, key);
+    cluster_append(c, 1, key, "*4>a >b >c");
+    cluster_cut(c, 4, 1);
+    snprintf(other, sizeof other, "{%s}other", key);
+    set_large(c, 2, other);
+    cluster_keep(c, 2, 1, WIRE_WRITE, 1);
+    cluster_keep(c, 2, 3, WIRE_WRITE, 1);
+    struct op *slow = cluster_append_later(c, 4, key, "*4!");
+    cluster_elapse_ms(c, 600); /* request-timeout is 500 */
+    cluster_expect_true(c, !slow->answered, "n2 still has its turn");
+    snprintf(other, sizeof other, "{%s}none", key);
+    hear_homes(c, other);
+    struct op *quick = cluster_append_later(c, 1, key, "*4!");
     cluster_elapse_ms(c, 20);
     cluster_release(c);
     cluster_expect_outcome(c, slow, RD_OK);

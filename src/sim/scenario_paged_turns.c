@@ -397,16 +397,22 @@ void scenario_changes_wait_for_a_row(struct cluster *c) {
     }
 }
 
+/* Makes `*out` an order, ending with a zero byte, that writes MANY_FIELDS pages. */
+static void order_many_pages(struct buf *out) {
+    *out = (struct buf){0};
+    mem_printf(out, "*1d=1");
+    for (unsigned i = 0; i < MANY_FIELDS; i++)
+        mem_printf(out, " d%u=1", i);
+    mem_printf(out, "%c", '\0');
+}
+
 /* n4 is no replica, and forwards the write. The replicas take a little longer than request-timeout
  * for it, or else never get it. */
 void scenario_many_pages_take_longer(struct cluster *c) {
     const struct world_conf conf = conf_for(4);
-    struct buf order = {0};
+    struct buf order;
     char key[32];
-    mem_printf(&order, "*1d=1");
-    for (unsigned i = 0; i < MANY_FIELDS; i++)
-        mem_printf(&order, " d%u=1", i);
-    mem_printf(&order, "%c", '\0');
+    order_many_pages(&order);
     for (unsigned arrives = 0; arrives < 2; arrives++) {
         c = begin_with(&conf, key);
         keep_all(c, WIRE_TOGETHER);
@@ -418,6 +424,40 @@ void scenario_many_pages_take_longer(struct cluster *c) {
         cluster_elapse_ms(c, 1000);
         cluster_expect_true(c, write->answered, "the extra time is short");
         cluster_expect_outcome(c, write, arrives ? RD_OK : RD_EUNKNOWN);
+        cluster_stop(&c);
+    }
+    buf_free(&order);
+}
+
+/* n1 has been asked for such a write. n4 forwards a command, or a transaction of two keys, which
+ * arrives before n1 has computed that write, or while it is out. */
+void scenario_forwards_wait_behind_many_pages(struct cluster *c) {
+    const struct world_conf conf = conf_for(4);
+    struct buf order;
+    char key[32], other[40];
+    const char *const keys[] = {key, other};
+    order_many_pages(&order);
+    for (unsigned variant = 0; variant < 4; variant++) {
+        const bool is_late = variant / 2 != 0;
+        const size_t count = 1 + variant % 2;
+        c = begin_with(&conf, key);
+        snprintf(other, sizeof other, "{%s}other", key);
+        cluster_await(c, cluster_get_r_later(c, 4, other, 3));
+        keep_all(c, WIRE_TOGETHER);
+        struct op *before = cluster_append_later(c, 1, key, "*1a=2");
+        struct op *write = cluster_append_later(c, 1, key, (const char *)buf_data(&order));
+        struct op *behind = is_late ? NULL : cluster_append_all_later(c, 4, keys, count, "*1e=1");
+        cluster_elapse_ms(c, 10);
+        (void)cluster_release(c);
+        keep_all(c, WIRE_TOGETHER);
+        cluster_elapse_ms(c, 20);
+        if (is_late)
+            behind = cluster_append_all_later(c, 4, keys, count, "*1e=1");
+        cluster_elapse_ms(c, conf.node.request_timeout_ms + 50);
+        (void)cluster_release(c);
+        cluster_expect_outcome(c, before, RD_OK);
+        cluster_expect_outcome(c, write, RD_OK);
+        cluster_expect_outcome(c, behind, RD_OK);
         cluster_stop(&c);
     }
     buf_free(&order);
