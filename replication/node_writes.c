@@ -14,7 +14,8 @@
 #include "replication/values/bytes.h"
 #include "replication/values/delta.h"
 
-/* A delta waits for its row only while fewer frames wait for theirs. */
+/* A delta waits for its row only while fewer frames wait for theirs. So does a transaction, if the
+ * disk hangs. */
 #define MOST_WAITING 16
 
 void node_answer_write(struct node *node, const struct asker *asker, enum rd_err err,
@@ -227,8 +228,9 @@ struct together_write {
 };
 
 struct together_writes {
-    struct together_writes *next;
+    struct together_writes *prev, *next; /* the oldest first */
     uint64_t name;
+    uint64_t since_us;
     bool hints;       /* they are kept for others */
     bool conditional; /* all are */
     size_t count;
@@ -245,7 +247,7 @@ static void writes_free(struct together_writes *writes) {
 
 void node_together_free(struct node *node) {
     struct together_writes *at, *next;
-    LL_FOREACH_SAFE(node->together, at, next)
+    DL_FOREACH_SAFE(node->together, at, next)
     writes_free(at);
     node->together = NULL;
 }
@@ -327,10 +329,10 @@ static void merge_all(struct node *node, struct together_writes *writes,
 void node_together_gathered(struct node *node, const struct replica_answer *answer) {
     struct together_writes *writes;
     assert(answer->asker.kind == ASKER_TOGETHER);
-    LL_SEARCH_SCALAR(node->together, writes, name, answer->asker.id);
+    DL_SEARCH_SCALAR(node->together, writes, name, answer->asker.id);
     if (writes == NULL)
         return;
-    LL_DELETE(node->together, writes);
+    DL_DELETE(node->together, writes);
     enum rd_err err =
         answer->err != RD_OK ? answer->err : prepare_all(node, writes, answer->entries);
     if (err != RD_OK)
@@ -374,8 +376,9 @@ static enum rd_err gather(struct node *node, struct together_writes *writes,
     const enum rd_err err = replica_gather(writes->hints ? &node->hints.copies : &node->replica,
                                            keys, writes->count, &asker);
     writes->name = asker.id;
+    writes->since_us = node->core.now.mono_us;
     if (err == RD_OK)
-        LL_PREPEND(node->together, writes);
+        DL_APPEND(node->together, writes);
     return err;
 }
 
@@ -387,6 +390,14 @@ static bool has_room_to_wait(const struct node *node) {
         if (++count == MOST_WAITING)
             return false;
     return true;
+}
+
+/* True if many frames wait, and the sender of the first has given up long ago. A busy disk gets any
+ * number of them, but one that hangs must not fill the memory, or slow down every step. */
+static bool is_clogged(const struct node *node) {
+    const struct together_writes *oldest = node->together;
+    return !has_room_to_wait(node) && node->core.now.mono_us - oldest->since_us >
+                                          2 * core_timeout_us(&node->core, oldest->since_us);
 }
 
 enum rd_err node_take_later(void *arg, const struct arrived_write *write) {
@@ -416,7 +427,7 @@ static enum rd_err take_together(struct node *node, uint16_t member, const struc
         err = read_all(node, member, list, writes, keys);
     }
     if (err == RD_OK)
-        err = gather(node, writes, keys);
+        err = is_clogged(node) ? RD_EOVERLOADED : gather(node, writes, keys);
     for (size_t i = 0; keys != NULL && i < count; i++)
         blob_unref(keys[i]);
     free(keys);

@@ -212,6 +212,7 @@ void scenario_transaction_misses_a_home(struct cluster *c);
 void scenario_transactions_overlap(struct cluster *c);
 void scenario_transaction_two_coordinators(struct cluster *c);
 void scenario_transaction_beside_set(struct cluster *c);
+void scenario_transactions_meet_a_hanging_disk(struct cluster *c);
 
 /* scenario_amnesia.c: nodes that forget, and names that must not come twice. */
 void scenario_amnesia_local(struct cluster *c);

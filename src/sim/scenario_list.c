@@ -333,6 +333,8 @@ static const struct scenario scenarios[] = {
      scenario_transaction_two_coordinators},
     {"transaction_beside_set", "a plain SET beside a transaction is seen, or replaces its part", 3,
      scenario_transaction_beside_set},
+    {"transactions_meet_a_hanging_disk", "a replica whose disk hangs does not pile them up", 3,
+     scenario_transactions_meet_a_hanging_disk},
     {"amnesia_local", "a coordinator that lost its copy does not repeat a dot", 3,
      scenario_amnesia_local},
     {"amnesia_deletion", "nor after a deletion that named an old one", 3,

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "sim/disk.h"
 #include "sim/mem.h"
 #include "sim/scenario.h"
 
@@ -172,4 +173,23 @@ void scenario_transaction_beside_set(struct cluster *c) {
         read_value(c, keys.all[1], value);
         cluster_expect_true(c, strlen(value) == delay + 1, "each is counted once");
     }
+}
+
+/* The disk of n3 hangs while transactions keep coming. n3 refuses them instead of piling them up,
+ * and gets them later. */
+void scenario_transactions_meet_a_hanging_disk(struct cluster *c) {
+    struct keys keys;
+    begin(c, &keys);
+    world_disk(cluster_world(c), 2)->slow_us = 60000000;
+    for (unsigned i = 0; i < 20; i++)
+        cluster_expect_outcome(c, cluster_append_all_later(c, 1, keys.all, KEYS, "a"), RD_OK);
+    cluster_elapse_ms(c, 1000);
+    cluster_keep(c, 3, 1, WIRE_WRITE_ANSWER, KEYS);
+    cluster_expect_outcome(c, cluster_append_all_later(c, 1, keys.all, KEYS, "b"), RD_OK);
+    cluster_expect_true(c, cluster_release(c) == KEYS, "n3 refuses all its writes at once");
+    world_disk(cluster_world(c), 2)->slow_us = 0;
+    cluster_elapse_ms(c, 200000);
+    cluster_repair(c);
+    expect_whole(c, &keys);
+    cluster_expect_stored(c, 3, keys.all[0], "{aaaaaaaaaaaaaaaaaaaab}");
 }
