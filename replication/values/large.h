@@ -18,7 +18,8 @@
  *    if head and pages are what all homes together had at one moment (`missing` is 0). Otherwise
  *    nothing is swept, and an increment replaces nothing: neither dead siblings, nor the parts in
  *    other objects, of which another node might make one number at the same time. Any other write
- *    of a name spares the dead parts of its counter, since its reply has not counted them.
+ *    of a name spares the dead parts of its counter, since its reply has not counted them. A new
+ *    element then goes to a page that has none.
  * 6. An attempt *surveys* the pages that it has: it counts them, and compares that with their
  *    summaries. With `may_trust` it leaves that out for as long as nothing is unusual.
  *

@@ -535,7 +535,9 @@ struct holding large_find(struct large *large, const struct path *path, struct r
             if (!twig_term(large, held.twig, at, &held.term) ||
                 resp_slice_compare(held.term.name, name) != 0)
                 continue;
-            out.dead |= !held.term.alive && held.twig != &large->head;
+            const bool is_dead = !held.term.alive && held.twig != &large->head;
+            out.dead |= is_dead;
+            out.dead_part |= is_dead && held.term.sibling.part;
             large_note(large, held.term.alive ? buf_append(&living, &held, sizeof held) : RD_OK);
         }
         out.holders += buf_len(&living) > before;

@@ -43,7 +43,8 @@ struct path {
 struct holding {
     struct twig *newest; /* has the newest living sibling; NULL: none is alive */
     uint32_t holders;    /* so many have a living one */
-    bool dead;           /* a page has a dead one */
+    bool dead;           /* a page has a dead one, */
+    bool dead_part;      /* and one that is part of a counter */
     struct element element;
 };
 

@@ -34,6 +34,20 @@ static bool suits(struct large *large, struct twig *twig, const struct element *
            !twig_find(large, twig, change->name).dead;
 }
 
+/* True if the view has looked for the name already, and no object on its path has it. */
+static bool is_nowhere(const struct large *large, const struct element *change) {
+    return large->trusts && change->fresh && !large->met_dead;
+}
+
+/* The same for an element that is not in that page yet. It keeps away from dead parts that would be
+ * spared: its next increment would have to go to another page, and it would count twice. */
+static bool suits_anew(struct large *large, struct twig *twig, const struct element *change) {
+    const bool may_spare =
+        twig->object != NULL && large_doubted_anchors(large) != NULL && !is_nowhere(large, change);
+    return suits(large, twig, change) &&
+           !(may_spare && twig_find(large, twig, change->name).dead_part);
+}
+
 /* True if a new element can go into a page that is not the root. */
 static bool has_room(struct large *large, struct twig *twig, const struct element *change) {
     const struct large_setup *setup = &large->setup;
@@ -42,7 +56,7 @@ static bool has_room(struct large *large, struct twig *twig, const struct elemen
     const uint32_t share = (setup->room + LARGE_PAGE_SHARE - 1) / LARGE_PAGE_SHARE;
     return twig->own < share && twig->own < LARGE_PAGE_MOST &&
            (twig->object == NULL || object_bytes(twig->object) < setup->page_bytes) &&
-           suits(large, twig, change);
+           suits_anew(large, twig, change);
 }
 
 /* The first object on the path that can take one more name. A page that has not been read is taken
@@ -59,7 +73,7 @@ static struct twig *find_room(struct large *large, const struct element *change)
         unsigned depth = twig->id.depth; /* the root has only summaries: each write changes it */
         (void)twig_need(large, twig);
         if (depth == PAGE_MOST_DEPTH)
-            return suits(large, twig, change) ? twig : &large->head;
+            return suits_anew(large, twig, change) ? twig : &large->head;
         if (depth > 0 && has_room(large, twig, change))
             break;
         twig = twig_child(large, twig, page_branch(hash, depth));
@@ -117,11 +131,6 @@ static void remove_from(const struct path *path, struct resp_slice name, const s
         if (path->twigs[i] != kept && may_have_own(path->twigs[i]) &&
             elements_remove(path->twigs[i]->elements, name))
             mark_edited(path->twigs[i]);
-}
-
-/* True if the view has looked for the name already, and no object on its path has it. */
-static bool is_nowhere(const struct large *large, const struct element *change) {
-    return large->trusts && change->fresh && !large->met_dead;
 }
 
 /* Makes one change. Returns whether it has put an element into a page. */

@@ -61,6 +61,7 @@ void scenario_child_forgets_removals(struct cluster *c);
 void scenario_anchors_with_two_lifetimes(struct cluster *c);
 void scenario_same_dot_in_two_rows(struct cluster *c);
 void scenario_counter_in_two_rows(struct cluster *c);
+void scenario_counters_of_an_earlier_life(struct cluster *c);
 void scenario_fallbacks_move_a_counter(struct cluster *c);
 void scenario_page_newer_than_its_key(struct cluster *c);
 void scenario_page_without_its_key(struct cluster *c);

@@ -190,6 +190,30 @@ void scenario_counter_in_two_rows(struct cluster *c) {
     cluster_stop(&c);
 }
 
+/* Counters are deleted with their key, set anew and incremented, three times over. Their dead parts
+ * stay in the pages, since n3 is offline. No field may get into two pages for that. */
+void scenario_counters_of_an_earlier_life(struct cluster *c) {
+    char key[32];
+    for (unsigned in_one_step = 0; in_one_step < 2; in_one_step++) {
+        c = begin(3, key);
+        cluster_crash(c, 3);
+        cluster_elapse_ms(c, 8000);
+        for (unsigned life = 0; life < 3; life++) {
+            if (!in_one_step)
+                cluster_del(c, 1, key);
+            cluster_append(c, 1, key, in_one_step ? "*1~ a=1 b=1 m=1 n=1" : "*1a=1 b=1 m=1 n=1");
+            cluster_append(c, 1, key, "*1+m +n");
+            cluster_append(c, 1, key, "*1+n");
+            ask(c, 2, key, "*1#", "4");
+        }
+        cluster_restart(c, 3);
+        heal(c);
+        ask(c, 3, key, "*1#", "4");
+        ask(c, 3, key, "*1?", "1,1,2,3,");
+        cluster_stop(&c);
+    }
+}
+
 /* Two fallback replicas have a counter in a page, and each increments it while it is cut off. They
  * write only to the key's object. If each moved the number there, only the newer would count. */
 void scenario_fallbacks_move_a_counter(struct cluster *c) {

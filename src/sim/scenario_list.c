@@ -52,6 +52,8 @@ static const struct scenario scenarios[] = {
      scenario_same_dot_in_two_rows},
     {"counter_in_two_rows", "increments of a field that two pages have add up in a partition", 0,
      scenario_counter_in_two_rows},
+    {"counters_of_an_earlier_life", "a field that is set and incremented after DEL counts once", 0,
+     scenario_counters_of_an_earlier_life},
     {"fallbacks_move_a_counter", "increments of a paged field at two fallback replicas add up", 0,
      scenario_fallbacks_move_a_counter},
     {"page_newer_than_its_key", "an increment that a turn finds without its anchor still counts", 0,
