@@ -187,5 +187,8 @@ redis_tests_check_long_keys_LDADD = $(REDIS_TEST_LIBS)
 check_PROGRAMS += redis-tests/check_batches
 redis_tests_check_batches_LDADD = $(REDIS_TEST_LIBS)
 
+check_PROGRAMS += redis-tests/check_joins
+redis_tests_check_joins_LDADD = $(REDIS_TEST_LIBS)
+
 check_PROGRAMS += redis-tests/check_draws
 redis_tests_check_draws_LDADD = $(REDIS_TEST_LIBS)

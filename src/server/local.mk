@@ -238,6 +238,7 @@ src_server_values_libservervalues_a_SOURCES = \
 	src/server/values/geo_value.h \
 	src/server/values/lcs.c src/server/values/lcs.h \
 	src/server/values/list.h \
+	src/server/values/joins.c src/server/values/joins.h \
 	src/server/values/places.c src/server/values/places.h \
 	src/server/values/rdb_collection.c src/server/values/rdb_collection.h \
 	src/server/values/rdb_packed.c src/server/values/rdb_packed.h \

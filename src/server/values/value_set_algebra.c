@@ -4,6 +4,7 @@
 
 #include "server/values/collection_values.h"
 #include "server/values/collections.h"
+#include "server/values/joins.h"
 #include "server/values/places.h"
 #include "server/values/value_kind.h"
 
@@ -13,11 +14,10 @@ static bool has(const struct value_op *op, size_t index, struct resp_slice membe
     return place_count(op, index) > 0 && elements_find(op->places[index]->elements, member) != NULL;
 }
 
-/* True if so many of the other sets have the member: all, or none. */
-static bool fits(const struct value_op *op, size_t first, size_t own, struct resp_slice member,
-                 bool wanted) {
+static bool all_have(const struct value_op *op, size_t first, size_t own,
+                     struct resp_slice member) {
     for (size_t i = first; i < op->place_count; i++) {
-        if (i != own && has(op, i, member) != wanted) {
+        if (i != own && !has(op, i, member)) {
             return false;
         }
     }
@@ -34,35 +34,49 @@ static size_t smallest(const struct value_op *op, size_t first) {
 
 /* The arguments of combine, and the set that is being visited. */
 struct combining {
-    const struct value_op *op;
+    struct value_op *op;
     size_t first, own;
     char how;
     uint64_t limit;
+    bool is_refused;
+    struct difference difference;
     struct elements *out;
 };
 
 static bool combine_member(void *arg, struct resp_slice member) {
-    const struct combining *c = arg;
-    if (c->how == 'u' ? elements_find(c->out, member) == NULL
-                      : fits(c->op, c->first, c->own, member, c->how == 'i')) {
+    struct combining *c = arg;
+    if (c->limit < ELEMENTS_BULK && !join_pay_member(c->op, c->first)) {
+        c->is_refused = true;
+        return false;
+    }
+    if (c->how == 'u'   ? elements_find(c->out, member) == NULL
+        : c->how == 'i' ? all_have(c->op, c->first, c->own, member)
+                        : difference_keeps(&c->difference, member)) {
         elements_add(c->out, member, NO_VALUE, 0);
     }
     return elements_count(c->out) < c->limit;
 }
 
 /* Fills `out` with members that the sets from `first` on have together, `limit` of them at most.
- * `how`: 'i' in all, 'd' only in the first, 'u' in any. */
-static void combine(const struct value_op *op, size_t first, char how, uint64_t limit,
+ * `how`: as in joins.h. False: an error is written, or is op->err. */
+static bool combine(struct value_op *op, size_t first, char how, uint64_t limit,
                     struct elements *out) {
-    size_t from = how == 'i' ? smallest(op, first) : first;
-    size_t to = how == 'u' ? op->place_count : from + 1;
-    for (size_t i = from; i < to; i++) {
-        struct combining combining = {op, first, i, how, limit, out};
-        if (place_count(op, i) > 0) {
-            collection_visit(op->places[i]->elements, limit < ELEMENTS_BULK, combine_member,
-                             &combining);
+    struct combining c = {.op = op, .first = first, .how = how, .limit = limit, .out = out};
+    const size_t from = how == 'i' ? smallest(op, first) : first;
+    const size_t to = how == 'u' ? op->place_count : from + 1;
+    const bool may_stop = limit < ELEMENTS_BULK;
+    if (!may_stop && !join_pay(op, first, how)) {
+        return false;
+    }
+    enum rd_err err = how == 'd' ? difference_open(op, first, &c.difference) : RD_OK;
+    for (c.own = from; c.own < to && err == RD_OK; c.own++) {
+        if (place_count(op, c.own) > 0) {
+            collection_visit(op->places[c.own]->elements, may_stop, combine_member, &c);
         }
     }
+    difference_free(&c.difference);
+    op->err = err != RD_OK ? err : elements_error(out);
+    return op->err == RD_OK && !c.is_refused;
 }
 
 static bool all_are_sets(struct value_op *op, size_t first) {
@@ -81,13 +95,12 @@ void value_set_join(struct value_op *op) {
         return;
     }
     elements_init(&found, KIND_SET, 0);
-    combine(op, stores, op->name[1], UINT64_MAX, &found);
-    op->err = elements_error(&found);
+    const bool is_whole = combine(op, stores, op->name[1], UINT64_MAX, &found);
     uint32_t count = elements_count(&found);
-    if (op->err == RD_OK && stores) {
+    if (is_whole && stores) {
         op->err = place_store(op->places[0], &found);
         resp_write_int(&op->w, count);
-    } else if (op->err == RD_OK) {
+    } else if (is_whole) {
         resp_write_set(&op->w, count);
         for (uint32_t i = 0; i < count; i++) {
             struct resp_slice member = elements_at(&found, i)->name;
@@ -126,9 +139,9 @@ void value_sintercard(struct value_op *op) {
         return;
     }
     elements_init(&found, KIND_SET, 0);
-    combine(op, 0, 'i', limit > 0 ? (uint64_t)limit : UINT64_MAX, &found);
-    op->err = elements_error(&found);
-    resp_write_int(&op->w, elements_count(&found));
+    if (combine(op, 0, 'i', limit > 0 ? (uint64_t)limit : UINT64_MAX, &found)) {
+        resp_write_int(&op->w, elements_count(&found));
+    }
     elements_free(&found);
 }
 

@@ -9,20 +9,26 @@
 #include "replication/values/score.h"
 #include "server/values/collection_values.h"
 #include "server/values/collections.h"
+#include "server/values/joins.h"
 #include "server/values/places.h"
 #include "server/values/value_kind.h"
 #include "server/values/zset_range.h"
 
 enum aggregate { SUM, MIN, MAX };
 
+struct source {
+    size_t number;  /* among the sources, as the command names them */
+    uint32_t count; /* of its members */
+};
+
 struct join {
-    size_t target;   /* keys before the first source: 1 if the result is stored */
-    char how;        /* 'u', 'i', 'd' */
-    bool counts;     /* ZINTERCARD */
-    bool scores;     /* WITHSCORES */
-    int64_t limit;   /* 0: none */
-    double *weights; /* owned; NULL: all are 1 */
-    size_t *order;   /* owned: the sources, as they are joined. It decides how sums are rounded */
+    size_t target;        /* keys before the first source: 1 if the result is stored */
+    char how;             /* 'u', 'i', 'd' */
+    bool counts;          /* ZINTERCARD */
+    bool scores;          /* WITHSCORES */
+    int64_t limit;        /* 0: none */
+    double *weights;      /* owned; NULL: all are 1 */
+    struct source *order; /* owned: as they are joined. It decides how sums are rounded */
     enum aggregate aggregate;
 };
 
@@ -132,6 +138,14 @@ static double aggregate(enum aggregate how, double a, double b) {
     }
 }
 
+static int smallest_first(const void *left, const void *right) {
+    const struct source *a = left, *b = right;
+    if (a->count != b->count) {
+        return a->count < b->count ? -1 : 1;
+    }
+    return (a->number > b->number) - (a->number < b->number);
+}
+
 /* As Redis does: the smallest first, but where all are taken from the first. Error: RD_ENOMEM. */
 static enum rd_err order_sources(const struct value_op *op, struct join *join) {
     size_t sources = op->place_count - join->target;
@@ -140,62 +154,84 @@ static enum rd_err order_sources(const struct value_op *op, struct join *join) {
         return RD_ENOMEM;
     }
     for (size_t i = 0; i < sources; i++) {
-        uint32_t count = place_count(op, join->target + i);
-        size_t at = i;
-        while (join->how != 'd' && at > 0 &&
-               place_count(op, join->target + join->order[at - 1]) > count) {
-            join->order[at] = join->order[at - 1];
-            at--;
-        }
-        join->order[at] = i;
+        join->order[i] = (struct source){i, place_count(op, join->target + i)};
+    }
+    if (join->how != 'd') {
+        qsort(join->order, sources, sizeof *join->order, smallest_first);
     }
     return RD_OK;
 }
 
-/* Adds the member to `out` if it is wanted; it was met in source number `from` of the order. */
-static void join_member(const struct value_op *op, const struct join *join, size_t from,
-                        struct resp_slice member, struct elements *out) {
-    size_t sources = op->place_count - join->target;
-    double score = 0, other;
-    score_in(op, join, join->order[from], member, &score);
-    for (size_t i = from + 1; i < sources; i++) {
-        bool there = score_in(op, join, join->order[i], member, &other);
-        if (there ? join->how == 'd' : join->how == 'i') {
-            return;
-        }
-        score = there ? aggregate(join->aggregate, score, other) : score;
-    }
-    uint8_t bytes[SCORE_BYTES];
-    score_put(bytes, score); /* shown as it is: -0 too */
-    elements_put(out, member, elements_keep(out, bytes, sizeof bytes), 0);
-}
-
-/* The arguments of join_member. */
+/* A join under way. */
 struct joining {
-    const struct value_op *op;
+    struct value_op *op;
     const struct join *join;
-    size_t from;
+    size_t source; /* the one that is being visited */
+    bool may_stop, is_refused;
+    struct difference difference;
     struct elements *out;
 };
 
-static bool visit_member(void *arg, struct resp_slice member) {
-    const struct joining *j = arg;
-    if (j->from == 0 || elements_find(j->out, member) == NULL) {
-        join_member(j->op, j->join, j->from, member, j->out);
+/* Aggregates `*score` with those in all later sources. False: one of them lacks the member. */
+static bool intersect(const struct joining *j, struct resp_slice member, double *score) {
+    for (size_t i = 1; i < j->op->place_count - j->join->target; i++) {
+        double other;
+        if (!score_in(j->op, j->join, j->join->order[i].number, member, &other)) {
+            return false;
+        }
+        *score = aggregate(j->join->aggregate, *score, other);
     }
-    return j->join->limit == 0 || elements_count(j->out) < j->join->limit;
+    return true;
 }
 
-static void join_all(const struct value_op *op, const struct join *join, struct elements *out) {
-    size_t sources = join->how == 'u' ? op->place_count - join->target : 1;
-    const bool may_stop = join->limit > 0 && join->limit < ELEMENTS_BULK;
-    for (size_t i = 0; i < sources; i++) {
-        size_t place = join->target + join->order[i];
-        struct joining joining = {op, join, i, out};
-        if (place_count(op, place) > 0) {
-            collection_visit(op->places[place]->elements, may_stop, visit_member, &joining);
-        }
+static bool visit_member(void *arg, struct resp_slice member) {
+    struct joining *j = arg;
+    const char how = j->join->how;
+    double score = 0;
+    if (j->may_stop && !join_pay_member(j->op, j->join->target)) {
+        j->is_refused = true;
+        return false;
     }
+    score_in(j->op, j->join, j->source, member, &score);
+    const struct element *known = how == 'u' ? elements_find(j->out, member) : NULL;
+    if (known != NULL) { /* its score is in bytes that `out` keeps, so it changes where it is */
+        score = aggregate(j->join->aggregate, zset_score(known), score);
+        score_put((uint8_t *)known->value.data, score);
+    } else if (how == 'u' || (how == 'i' ? intersect(j, member, &score)
+                                         : difference_keeps(&j->difference, member))) {
+        uint8_t bytes[SCORE_BYTES];
+        score_put(bytes, score); /* shown as it is: -0 too */
+        elements_put(j->out, member, elements_keep(j->out, bytes, sizeof bytes), 0);
+    }
+    return elements_error(j->out) == RD_OK &&
+           (j->join->limit == 0 || elements_count(j->out) < j->join->limit);
+}
+
+/* False: an error is written, or is op->err. */
+static bool join_all(struct value_op *op, struct join *join, struct elements *out) {
+    const size_t visited = join->how == 'u' ? op->place_count - join->target : 1;
+    struct joining j = {.op = op,
+                        .join = join,
+                        .may_stop = join->limit > 0 && join->limit < ELEMENTS_BULK,
+                        .out = out};
+    if (!j.may_stop && !join_pay(op, join->target, join->how)) {
+        return false;
+    }
+    enum rd_err err = order_sources(op, join);
+    if (err == RD_OK && join->how == 'd') {
+        err = difference_open(op, join->target, &j.difference);
+    }
+    for (size_t i = 0; i < visited && err == RD_OK; i++) {
+        j.source = join->order[i].number;
+        if (place_count(op, join->target + j.source) > 0) {
+            collection_visit(op->places[join->target + j.source]->elements, j.may_stop,
+                             visit_member, &j);
+        }
+        err = elements_error(out);
+    }
+    difference_free(&j.difference);
+    op->err = err;
+    return err == RD_OK && !j.is_refused;
 }
 
 /* Writes all members by their scores. */
@@ -224,17 +260,14 @@ void value_zset_join(struct value_op *op) {
         return;
     }
     elements_init(&found, KIND_ZSET, 0);
-    op->err = order_sources(op, &join);
-    if (op->err == RD_OK) {
-        join_all(op, &join, &found);
-        op->err = elements_error(&found);
-    }
-    if (op->err == RD_OK && stores) {
+    bool is_whole = join_all(op, &join, &found);
+    if (is_whole && stores) {
         op->err = place_store(op->places[0], &found);
+        is_whole = op->err == RD_OK;
     }
-    if (op->err == RD_OK && (stores || join.counts)) {
+    if (is_whole && (stores || join.counts)) {
         resp_write_int(&op->w, elements_count(&found));
-    } else if (op->err == RD_OK) {
+    } else if (is_whole) {
         write_members(op, &found, join.scores);
     }
     elements_free(&found);

@@ -1,0 +1,89 @@
+/* The work of joining sets. See joins.h. */
+#include "server/values/joins.h"
+
+#include <stdlib.h>
+
+#include "base/bounds.h"
+#include "replication/values/large.h"
+#include "server/values/places.h"
+
+/* Looking for one member counts as so many bytes of work. */
+#define LOOK_BYTES 64
+
+/* With fewer sources than this, merging them saves nothing. */
+#define LEAST_MERGED 5
+
+/* ---- the limit ------------------------------------------------------------------------------- */
+
+static bool pay(struct value_op *op, uint64_t looks) {
+    if (op->work_left == NULL || looks * LOOK_BYTES <= *op->work_left)
+        return value_may_work(op, looks * LOOK_BYTES);
+    value_error(op, "TOOLARGE one command, transaction or script can look at 8 million members of "
+                    "the sets that it joins: join fewer at a time");
+    return false;
+}
+
+/* True if a difference merges the source at `index`. One with pages is only asked by name. */
+static bool is_merged(const struct value_op *op, size_t first, size_t index) {
+    return op->place_count - first >= LEAST_MERGED &&
+           place_count(op, index) < place_count(op, first) &&
+           op->places[index]->elements->source == NULL;
+}
+
+bool join_pay(struct value_op *op, size_t first, char how) {
+    uint64_t visited = place_count(op, first), looks = 0;
+    for (size_t i = first; how == 'i' && i < op->place_count; i++)
+        visited = least(visited, place_count(op, i));
+    visited = least(visited, LARGE_MOST_AT_ONCE); /* a key with more has an error of its own */
+    for (size_t i = first; i < op->place_count; i++) {
+        const uint64_t count = least(place_count(op, i), LARGE_MOST_AT_ONCE);
+        const bool is_whole = how == 'u' || count == 0 || (how == 'd' && is_merged(op, first, i));
+        looks += is_whole ? count : visited;
+    }
+    return pay(op, looks);
+}
+
+bool join_pay_member(struct value_op *op, size_t first) {
+    return pay(op, op->place_count - first);
+}
+
+/* ---- differences ----------------------------------------------------------------------------- */
+
+static void merge(struct elements *into, const struct elements *from) {
+    for (uint32_t i = 0; i < elements_count(from); i++) {
+        const struct resp_slice name = elements_at(from, i)->name;
+        if (elements_find(into, name) == NULL)
+            (void)elements_add(into, name, (struct resp_slice){0}, 0);
+    }
+}
+
+enum rd_err difference_open(const struct value_op *op, size_t first, struct difference *out) {
+    elements_init(&out->merged, KIND_SET, 0);
+    out->apart_count = 0;
+    out->apart = calloc(op->place_count, sizeof(const struct elements *));
+    if (out->apart == NULL)
+        return RD_ENOMEM;
+    for (size_t i = first + 1; i < op->place_count; i++) {
+        if (place_count(op, i) == 0)
+            continue;
+        if (is_merged(op, first, i))
+            merge(&out->merged, op->places[i]->elements);
+        else
+            out->apart[out->apart_count++] = op->places[i]->elements;
+    }
+    return elements_error(&out->merged);
+}
+
+bool difference_keeps(const struct difference *difference, struct resp_slice member) {
+    if (elements_find(&difference->merged, member) != NULL)
+        return false;
+    for (size_t i = 0; i < difference->apart_count; i++)
+        if (elements_find(difference->apart[i], member) != NULL)
+            return false;
+    return true;
+}
+
+void difference_free(struct difference *difference) {
+    elements_free(&difference->merged);
+    free(difference->apart);
+}

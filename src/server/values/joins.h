@@ -1,0 +1,35 @@
+/* What unions, intersections and differences share, of sets and of sorted sets: a limit on their
+ * work, during which the node serves nobody else. Their sources are op->places from `first` on.
+ *
+ * `how` is 'u' for a union, 'i' for an intersection and 'd' for a difference. */
+#ifndef RD_SERVER_VALUES_JOINS_H
+#define RD_SERVER_VALUES_JOINS_H
+
+#include "replication/values/elements.h"
+#include "server/values/value.h"
+
+/* Takes all that the join may cost from op->work_left. False: that is too much, and the error is
+ * written. */
+bool join_pay(struct value_op *op, size_t first, char how);
+
+/* The same for one member of an intersection that may stop early. */
+bool join_pay_member(struct value_op *op, size_t first);
+
+/* The sources of a difference but for the first. The small ones are merged, so that a member is not
+ * looked for in each of them. */
+struct difference {
+    struct elements merged;        /* their names, borrowed from the sources */
+    const struct elements **apart; /* owned array: the others */
+    size_t apart_count;
+};
+
+/* Fills `*out`, which is to be freed also on error. Error: RD_ENOMEM. */
+enum rd_err difference_open(const struct value_op *op, size_t first, struct difference *out);
+
+/* True if none of them has the member. */
+bool difference_keeps(const struct difference *difference, struct resp_slice member);
+
+/* Frees what it owns. A zeroed one has nothing. */
+void difference_free(struct difference *difference);
+
+#endif
