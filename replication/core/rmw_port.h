@@ -42,6 +42,7 @@ struct rmw_place {
     uint64_t
         version; /* names the write that made what was read (dot_name); 0: there is no such key */
     struct increment increment; /* how `value` has come about since it was read */
+    uint64_t busy_us;           /* of a transaction's first place: see rmw_output */
     bool changed;
 };
 
@@ -68,6 +69,7 @@ struct rmw_output {
     uint64_t expires_ms;        /* RMW_SET, RMW_ELEMENTS: of the key; 0: never */
     struct increment increment; /* RMW_SET: if it adds, `value` is a counter's (counter.h) */
     struct buf reply;           /* for the client; opaque to the core; taken over */
+    uint64_t busy_us;           /* about how long it has taken, also on an error; 0: not long */
 };
 
 /* Makes of a place what a computation of it has said, which was not RMW_KEEP: so that the next one on the same key finds it. Takes over `out->value`. */

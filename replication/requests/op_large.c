@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "base/bounds.h"
 #include "base/hash.h"
 #include "replication/requests/coordinator.h"
 #include "replication/values/anchors.h"
@@ -22,6 +23,9 @@
 
 /* An element of a bulk command takes as long to compute as so many bytes of cargo (cargo.h). */
 #define BULK_ELEMENT_BYTES 40
+
+/* An attempt that takes so long counts as bulk too. */
+#define LONG_ATTEMPT_US 16000
 
 #define ADOPTION_US (UINT64_C(600) * 1000 * 1000)
 
@@ -286,11 +290,16 @@ enum rd_err op_large_close(struct coordinator *co, struct large_attempt *attempt
 }
 
 bool op_large_count_bulk(struct coordinator *co, const struct large_attempt *attempt) {
-    uint64_t count = 0;
-    for (size_t i = 0; i < attempt->named; i++)
-        count += large_at(attempt, i) != NULL ? large_bulk(large_at(attempt, i)) : 0;
+    uint64_t count = 0, busy_us = attempt->places->busy_us;
+    for (size_t i = 0; i < attempt->named; i++) {
+        const struct large *large = large_at(attempt, i);
+        count += large != NULL ? large_bulk(large) : 0;
+        busy_us = most(busy_us, large != NULL ? large_busy_us(large) : 0);
+    }
     coordinator_carries(co, MEMBER_SELF, count * BULK_ELEMENT_BYTES);
-    return count > 0;
+    if (busy_us >= LONG_ATTEMPT_US) /* this does not add up, so a busy node's timeouts stay short */
+        cargo_lasts(&co->core->cargo, co->core->now.mono_us, 2 * busy_us);
+    return count > 0 || busy_us >= LONG_ATTEMPT_US;
 }
 
 const char *op_large_explain(enum rd_err *err) {

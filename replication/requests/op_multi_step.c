@@ -119,6 +119,7 @@ static enum rd_err run_order(struct coordinator *co, struct multi *multi, struct
     enum rd_err err = core->rmw(core->rmw_arg, &in, &out);
     buf_free(&multi->reply);
     multi->reply = out.reply;
+    work->places->busy_us = out.busy_us;
     return err;
 }
 

@@ -96,6 +96,7 @@ static void compute_one(struct coordinator *co, struct request *request, struct 
         rmw->err = RD_ETOOLARGE;
     buf_free(&rmw->reply);
     rmw->reply = out.reply;
+    place->busy_us += out.busy_us;
     note_waiter(co, request, rmw->err == RD_OK && out.change != RMW_KEEP);
     if (rmw->err != RD_OK || out.change == RMW_KEEP) {
         blob_unref(out.value);

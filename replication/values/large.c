@@ -6,6 +6,9 @@
 #include "replication/values/bundle.h"
 #include "replication/values/large_tree.h"
 
+#define MOST_READ_AHEAD 32768 /* elements */
+#define DELIVERY_US 2         /* for one element, on a slow machine */
+
 /* ---- by name --------------------------------------------------------------------------------- */
 
 static bool take(struct elements_source *source, struct resp_slice name) {
@@ -57,6 +60,16 @@ static void reach(struct large *large, struct twig *twig, struct stretch *stretc
         stretch->last = last;
 }
 
+/* Wants the pages of more steps than have been made, so that a script which scans on needs few
+ * attempts. */
+static void read_ahead(struct large *large, const struct stretch *lacking) {
+    struct stretch wider = {.first = lacking->first,
+                            .last = page_width(0) - 1,
+                            .enough = least(2 * large->delivered, MOST_READ_AHEAD)};
+    if (large->source.branches && wider.enough > 0)
+        reach(large, twig_root(large), &wider);
+}
+
 static bool scan(struct elements_source *source, uint64_t cursor, uint64_t count,
                  struct elements *into, uint64_t *last) {
     struct large *large = large_of(source);
@@ -67,8 +80,10 @@ static bool scan(struct elements_source *source, uint64_t cursor, uint64_t count
     large_stop_trusting(large);
     if (twig_may_hold(large, root))
         reach(large, root, &stretch);
-    if (large_lacks_pages(large))
+    if (large_lacks_pages(large)) {
+        read_ahead(large, &stretch);
         return false;
+    }
     struct buf found = {0};
     twig_gather(large, &large->head, stretch.first, stretch.last, &found);
     for (const struct twig *at = large->twigs; at != NULL; at = at->next)
@@ -187,6 +202,10 @@ bool large_wants_all(const struct large *large) {
 uint32_t large_bulk(const struct large *large) {
     const uint32_t count = (uint32_t)most(large->source.bulk, elements_change_count(&large->view));
     return count >= ELEMENTS_BULK ? count : 0;
+}
+
+uint64_t large_busy_us(const struct large *large) {
+    return large->delivered * DELIVERY_US;
 }
 
 bool large_wants_survey(const struct large *large) {

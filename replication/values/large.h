@@ -113,6 +113,9 @@ bool large_wants_all(const struct large *large);
 /* How many elements have been changed or asked for at once, if ELEMENTS_BULK or more; else 0. */
 uint32_t large_bulk(const struct large *large);
 
+/* About how long it has taken to gather elements for all commands of this attempt. */
+uint64_t large_busy_us(const struct large *large);
+
 /* True if the command, or large_apply, has to be repeated without `may_trust`. */
 bool large_wants_survey(const struct large *large);
 

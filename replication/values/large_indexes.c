@@ -173,10 +173,11 @@ bool large_locate(struct elements_source *source, uint32_t index, uint32_t *out)
     return true;
 }
 
-/* Wants about as many more leaves as have been read, so that a script which goes through the list
- * one element at a time needs few attempts. */
+/* Wants about as many more leaves as have been read or taken, so that a script which goes through
+ * the list needs few attempts. */
 static void read_ahead(struct large *large, const struct reach *reach) {
-    const uint64_t leaves = large->leaves < MOST_READ_AHEAD ? large->leaves : MOST_READ_AHEAD;
+    const uint64_t leaves =
+        least(most(large->leaves, large->delivered / LIST_PAGES_LEAF_MOST), MOST_READ_AHEAD);
     const uint64_t more = leaves * LIST_PAGES_LEAF_MOST;
     struct reach wider = {.lacks = true,
                           .first = reach->first > more ? reach->first - more : 0,

@@ -96,5 +96,6 @@ void large_deliver(struct large *large, struct buf *found, struct elements *into
         if (!taken && (plain || large_look_up(large, element.name, &path, &element) > 0))
             all[kept++] = element;
     }
+    large->delivered += kept;
     large_note(large, elements_add_all(into, all, kept));
 }

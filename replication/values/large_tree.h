@@ -78,7 +78,8 @@ struct large {
     struct elements doubles; /* elements that are in several objects */
     struct window window;
     struct head_places head_places;
-    uint32_t leaves; /* so many of a list have been read */
+    uint32_t leaves;    /* so many of a list have been read */
+    uint64_t delivered; /* so many elements have been gathered for commands */
     struct large_order order;
     struct buf wanted; /* of struct resp_slice */
     struct arena bytes;

@@ -160,6 +160,9 @@ static void edit_one(const struct rmw_input *in, struct resp_slice edit, struct 
             elements_clear(in->elements);
         }
         return;
+    case '&':
+        out->busy_us = 200000;
+        return;
     case '^':
         say_in_order(in->elements, out);
         return;

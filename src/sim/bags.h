@@ -13,6 +13,7 @@
  *     ^       all values of a list by index, or of a sorted set by score, as ranges find them
  *     %       BAGS_WRONG, if the ends of a sorted set's order are not as its members are
  *     /       the computation fails with RD_ETOOLARGE, after the edits before
+ *     &       the computation says that it has taken 200 ms, as a script would
  *     @5000   the key expires at that wall time in ms; @0: never
  *
  * A value of 8 digits is a score, and such scores are in the order of these numbers.

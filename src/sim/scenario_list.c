@@ -97,6 +97,8 @@ static const struct scenario scenarios[] = {
      scenario_many_pages_take_longer},
     {"forwards_wait_behind_many_pages", "so have commands and transactions that wait for its key",
      0, scenario_forwards_wait_behind_many_pages},
+    {"long_attempts_take_longer", "so has a script that computes for long on pages", 0,
+     scenario_long_attempts_take_longer},
     {"anchor_before_the_cut", "DEL at a cut-off replica keeps an addition that never reached it", 0,
      scenario_anchor_before_the_cut},
     {"too_large_fails_alone", "who shares a turn with a write that is too large is not refused", 0,

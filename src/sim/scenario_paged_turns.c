@@ -429,8 +429,21 @@ void scenario_many_pages_take_longer(struct cluster *c) {
     buf_free(&order);
 }
 
-/* n1 has been asked for such a write. n4 forwards a command, or a transaction of two keys, which
- * arrives before n1 has computed that write, or while it is out. */
+/* The same holds for a script that has computed for long, however few its pages are. */
+void scenario_long_attempts_take_longer(struct cluster *c) {
+    const struct world_conf conf = conf_for(4);
+    char key[32];
+    c = begin_with(&conf, key);
+    keep_all(c, WIRE_TOGETHER);
+    struct op *write = cluster_append_later(c, 4, key, "*1d=2 &");
+    cluster_elapse_ms(c, conf.node.request_timeout_ms + 100);
+    (void)cluster_release(c);
+    cluster_expect_outcome(c, write, RD_OK);
+    end(c, key, "1,1,1,2,");
+}
+
+/* n1 has been asked for a write of many pages. n4 forwards a command, or a transaction of two keys,
+ * which arrives before n1 has computed that write, or while it is out. */
 void scenario_forwards_wait_behind_many_pages(struct cluster *c) {
     const struct world_conf conf = conf_for(4);
     struct buf order;

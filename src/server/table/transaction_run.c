@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "base/bounds.h"
 #include "replication/values/bytes.h"
 #include "replication/values/database.h"
 #include "server/table/command_table.h"
@@ -13,6 +14,9 @@
 #include "server/values/collection_values.h"
 #include "server/values/value_kind.h"
 #include "server/values/values.h"
+
+/* Bytes of TRANSACTION_MOST_WORK that the slowest commands, such as ZUNIONSTORE, get through. */
+#define WORK_PER_US 128
 
 static struct rmw_place *find_place(const struct run *run, const struct resp_slice *key) {
     size_t low = 0, high = run->count;
@@ -411,6 +415,7 @@ static enum rd_err run_scripts(struct run *run, enum transaction_task task,
     if (err == RD_OK || scripted.stop != SCRIPTED_GOES_ON) {
         err = scripted_answer(run, &out->reply);
     }
+    out->busy_us = scripted.cpu_us;
     scripted_free(&scripted);
     run->scripted = NULL;
     return err;
@@ -441,6 +446,7 @@ static enum rd_err run_order(const struct transaction_tools *tools, const struct
     enum rd_err err = scripted             ? run_scripts(&run, (enum transaction_task)task, in, out)
                       : in->places != NULL ? run_all(&run)
                                            : run_on_one(&run, in, out);
+    out->busy_us = most(out->busy_us, run.work / WORK_PER_US);
     buf_free(&run.one);
     return err;
 }
