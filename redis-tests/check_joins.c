@@ -69,8 +69,29 @@ START_TEST(too_much_is_refused) {
         "ZDIFF 1000", "ZINTER 1000", "ZUNION 1000", "ZUNIONSTORE out 1000", "ZINTERCARD 1000"};
     expect(&client, "+OK", "SET out kept");
     for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++)
-        expect(&client, "-TOOLARGE *8 million*", "%s%s", commands[i], repeated("s", 1000));
+        expect(&client, "-TOOLARGE *5 million*", "%s%s", commands[i], repeated("s", 1000));
     expect(&client, "\"kept\"", "GET out");
+}
+END_TEST
+
+START_TEST(long_members_count_for_more) {
+    static const char script[] = "local keys = {} for i = 1, ARGV[2] do keys[i] = 'long' end "
+                                 "return redis.pcall(ARGV[1], #keys, unpack(keys))";
+    expect(&client, ":1", "EVAL \"return redis.call('SADD', 'long', string.rep('x', 2^22))\" 0");
+    expect(&client, ":1", "EVAL \"%s\" 0 SINTERCARD 10", script);
+    expect(&client, "-TOOLARGE *", "EVAL \"%s\" 0 SINTERCARD 6000", script);
+    expect(&client, "-TOOLARGE *", "EVAL \"%s\" 0 ZINTER 6000", script);
+}
+END_TEST
+
+/* Infinity times 0 counts as 0, except in the later sources of an intersection. */
+START_TEST(scores_that_are_no_numbers) {
+    expect(&client, ":1", "ZADD a 5 m");
+    expect(&client, ":1", "ZADD b inf m");
+    expect(&client, "[\"m\", \"5\"]", "ZUNION 2 a b WEIGHTS 1 0 WITHSCORES");
+    expect(&client, "[\"m\", \"5\"]", "ZINTER 2 b a WEIGHTS 0 1 WITHSCORES");
+    expect(&client, "[\"m\", \"0\"]", "ZINTER 2 a b WEIGHTS 1 0 WITHSCORES");
+    expect(&client, "[\"m\", \"5\"]", "ZINTER 2 a b WEIGHTS 1 0 AGGREGATE MIN WITHSCORES");
 }
 END_TEST
 
@@ -83,11 +104,11 @@ START_TEST(little_work_on_many_members_is_done) {
 }
 END_TEST
 
-/* Each command counts as five million looks, though the first look at each member settles it. */
+/* Each command counts as three million looks, though the first look at each member settles it. */
 START_TEST(the_work_of_a_transaction_adds_up) {
     expect(&client, "+OK", "MULTI");
     for (int i = 0; i < 2; i++)
-        expect(&client, "+QUEUED", "SDIFF s s%s", repeated("s", 500));
+        expect(&client, "+QUEUED", "SDIFF s s%s", repeated("s", 300));
     expect(&client, "[[], -TOOLARGE *]", "EXEC");
 }
 END_TEST
@@ -102,5 +123,7 @@ int main(void) {
         tcase_add_test(groups[i], little_work_on_many_members_is_done);
         tcase_add_test(groups[i], the_work_of_a_transaction_adds_up);
     }
+    tcase_add_test(groups[0], long_members_count_for_more);
+    tcase_add_test(groups[0], scores_that_are_no_numbers);
     return run_tests(suite);
 }

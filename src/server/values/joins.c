@@ -7,8 +7,11 @@
 #include "replication/values/large.h"
 #include "server/values/places.h"
 
-/* Looking for one member counts as so many bytes of work. */
-#define LOOK_BYTES 64
+/* Looking for one member counts as so many bytes of work: a transaction has 5 million looks. */
+#define LOOK_BYTES 107
+
+/* Comparing a long member counts as one more look for each so many of its bytes. */
+#define COMPARED_BYTES 4096
 
 /* With fewer sources than this, merging them saves nothing. */
 #define LEAST_MERGED 5
@@ -18,7 +21,7 @@
 static bool pay(struct value_op *op, uint64_t looks) {
     if (op->work_left == NULL || looks * LOOK_BYTES <= *op->work_left)
         return value_may_work(op, looks * LOOK_BYTES);
-    value_error(op, "TOOLARGE one command, transaction or script can look at 8 million members of "
+    value_error(op, "TOOLARGE one command, transaction or script can look at 5 million members of "
                     "the sets that it joins: join fewer at a time");
     return false;
 }
@@ -30,48 +33,61 @@ static bool is_merged(const struct value_op *op, size_t first, size_t index) {
            op->places[index]->elements->source == NULL;
 }
 
+/* A key with pages is not visited beyond LARGE_MOST_AT_ONCE: that is an error of its own. */
+static uint64_t most_visited(const struct value_op *op, size_t index) {
+    const uint64_t count = place_count(op, index);
+    const bool has_pages = count > 0 && op->places[index]->elements->source != NULL;
+    return has_pages ? least(count, LARGE_MOST_AT_ONCE) : count;
+}
+
 bool join_pay(struct value_op *op, size_t first, char how) {
-    uint64_t visited = place_count(op, first), looks = 0;
+    uint64_t visited = most_visited(op, first), looks = 0;
     for (size_t i = first; how == 'i' && i < op->place_count; i++)
-        visited = least(visited, place_count(op, i));
-    visited = least(visited, LARGE_MOST_AT_ONCE); /* a key with more has an error of its own */
+        visited = least(visited, most_visited(op, i));
     for (size_t i = first; i < op->place_count; i++) {
-        const uint64_t count = least(place_count(op, i), LARGE_MOST_AT_ONCE);
+        const uint64_t count = most_visited(op, i);
         const bool is_whole = how == 'u' || count == 0 || (how == 'd' && is_merged(op, first, i));
         looks += is_whole ? count : visited;
     }
     return pay(op, looks);
 }
 
-bool join_pay_member(struct value_op *op, size_t first) {
-    return pay(op, op->place_count - first);
+bool join_pay_member(struct value_op *op, size_t sources, struct resp_slice member, bool is_paid) {
+    const uint64_t each = member.len / COMPARED_BYTES + !is_paid;
+    return each == 0 || pay(op, sources * each);
 }
 
 /* ---- differences ----------------------------------------------------------------------------- */
 
-static void merge(struct elements *into, const struct elements *from) {
+static bool merge(struct value_op *op, struct elements *into, const struct elements *from) {
     for (uint32_t i = 0; i < elements_count(from); i++) {
         const struct resp_slice name = elements_at(from, i)->name;
+        if (!join_pay_member(op, 1, name, true))
+            return false;
         if (elements_find(into, name) == NULL)
             (void)elements_add(into, name, (struct resp_slice){0}, 0);
     }
+    op->err = elements_error(into);
+    return op->err == RD_OK;
 }
 
-enum rd_err difference_open(const struct value_op *op, size_t first, struct difference *out) {
+bool difference_open(struct value_op *op, size_t first, struct difference *out) {
     elements_init(&out->merged, KIND_SET, 0);
     out->apart_count = 0;
     out->apart = calloc(op->place_count, sizeof(const struct elements *));
-    if (out->apart == NULL)
-        return RD_ENOMEM;
+    if (out->apart == NULL) {
+        op->err = RD_ENOMEM;
+        return false;
+    }
     for (size_t i = first + 1; i < op->place_count; i++) {
         if (place_count(op, i) == 0)
             continue;
-        if (is_merged(op, first, i))
-            merge(&out->merged, op->places[i]->elements);
-        else
+        if (!is_merged(op, first, i))
             out->apart[out->apart_count++] = op->places[i]->elements;
+        else if (!merge(op, &out->merged, op->places[i]->elements))
+            return false;
     }
-    return elements_error(&out->merged);
+    return true;
 }
 
 bool difference_keeps(const struct difference *difference, struct resp_slice member) {

@@ -12,8 +12,9 @@
  * written. */
 bool join_pay(struct value_op *op, size_t first, char how);
 
-/* The same for one member of an intersection that may stop early. */
-bool join_pay_member(struct value_op *op, size_t first);
+/* The same before a member is looked for in so many sources. `is_paid`: join_pay has been called,
+ * so only a long member costs more. An intersection that may stop early pays only here. */
+bool join_pay_member(struct value_op *op, size_t sources, struct resp_slice member, bool is_paid);
 
 /* The sources of a difference but for the first. The small ones are merged, so that a member is not
  * looked for in each of them. */
@@ -23,8 +24,8 @@ struct difference {
     size_t apart_count;
 };
 
-/* Fills `*out`, which is to be freed also on error. Error: RD_ENOMEM. */
-enum rd_err difference_open(const struct value_op *op, size_t first, struct difference *out);
+/* Fills `*out`, which is to be freed in any case. False: an error is written, or is op->err. */
+bool difference_open(struct value_op *op, size_t first, struct difference *out);
 
 /* True if none of them has the member. */
 bool difference_keeps(const struct difference *difference, struct resp_slice member);

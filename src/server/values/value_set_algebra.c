@@ -45,7 +45,8 @@ struct combining {
 
 static bool combine_member(void *arg, struct resp_slice member) {
     struct combining *c = arg;
-    if (c->limit < ELEMENTS_BULK && !join_pay_member(c->op, c->first)) {
+    const size_t sources = c->how == 'u' ? 1 : c->op->place_count - c->first;
+    if (!join_pay_member(c->op, sources, member, c->limit >= ELEMENTS_BULK)) {
         c->is_refused = true;
         return false;
     }
@@ -68,14 +69,14 @@ static bool combine(struct value_op *op, size_t first, char how, uint64_t limit,
     if (!may_stop && !join_pay(op, first, how)) {
         return false;
     }
-    enum rd_err err = how == 'd' ? difference_open(op, first, &c.difference) : RD_OK;
-    for (c.own = from; c.own < to && err == RD_OK; c.own++) {
+    c.is_refused = how == 'd' && !difference_open(op, first, &c.difference);
+    for (c.own = from; c.own < to && !c.is_refused; c.own++) {
         if (place_count(op, c.own) > 0) {
             collection_visit(op->places[c.own]->elements, may_stop, combine_member, &c);
         }
     }
     difference_free(&c.difference);
-    op->err = err != RD_OK ? err : elements_error(out);
+    op->err = op->err != RD_OK ? op->err : elements_error(out);
     return op->err == RD_OK && !c.is_refused;
 }
 

@@ -111,19 +111,23 @@ static bool all_have_members(struct value_op *op, size_t first) {
 
 /* ---- joining --------------------------------------------------------------------------------- */
 
-/* The weighted score of the member in that source; false: it is not there. */
+/* The weighted score of an element of that source. Infinity times 0 is no number. */
+static double weigh(const struct value_op *op, const struct join *join, size_t source,
+                    const struct element *element) {
+    const bool is_set = op->places[join->target + source]->elements->kind == KIND_SET;
+    return (is_set ? 1 : zset_score(element)) * (join->weights != NULL ? join->weights[source] : 1);
+}
+
+/* The same of a member; false: it is not there. */
 static bool score_in(const struct value_op *op, const struct join *join, size_t source,
                      struct resp_slice member, double *out) {
     const struct elements *elements = op->places[join->target + source]->elements;
     const struct element *element =
         value_collects(elements) ? elements_find(elements, member) : NULL;
-    if (element == NULL) {
-        return false;
+    if (element != NULL) {
+        *out = weigh(op, join, source, element);
     }
-    double score = elements->kind == KIND_SET ? 1 : zset_score(element);
-    score *= join->weights != NULL ? join->weights[source] : 1;
-    *out = isnan(score) ? 0 : score; /* nothing of infinity */
-    return true;
+    return element != NULL;
 }
 
 static double aggregate(enum aggregate how, double a, double b) {
@@ -184,15 +188,15 @@ static bool intersect(const struct joining *j, struct resp_slice member, double 
     return true;
 }
 
-static bool visit_member(void *arg, struct resp_slice member) {
-    struct joining *j = arg;
+/* Takes in a member of the source that is being visited. False: no more are wanted. */
+static bool take_member(struct joining *j, struct resp_slice member, double score) {
     const char how = j->join->how;
-    double score = 0;
-    if (j->may_stop && !join_pay_member(j->op, j->join->target)) {
+    const size_t sources = how == 'u' ? 1 : j->op->place_count - j->join->target;
+    if (!join_pay_member(j->op, sources, member, !j->may_stop)) {
         j->is_refused = true;
         return false;
     }
-    score_in(j->op, j->join, j->source, member, &score);
+    score = isnan(score) ? 0 : score; /* as in Redis, not in the later sources of `intersect` */
     const struct element *known = how == 'u' ? elements_find(j->out, member) : NULL;
     if (known != NULL) { /* its score is in bytes that `out` keeps, so it changes where it is */
         score = aggregate(j->join->aggregate, zset_score(known), score);
@@ -207,6 +211,28 @@ static bool visit_member(void *arg, struct resp_slice member) {
            (j->join->limit == 0 || elements_count(j->out) < j->join->limit);
 }
 
+/* ZINTERCARD needs no scores. */
+static bool count_member(void *arg, struct resp_slice member) {
+    return take_member(arg, member, 0);
+}
+
+static void visit_source(struct joining *j) {
+    struct elements *elements = j->op->places[j->join->target + j->source]->elements;
+    if (j->join->counts) {
+        collection_visit(elements, j->may_stop, count_member, j);
+        return;
+    }
+    if (!elements_have_all(elements)) {
+        return;
+    }
+    for (uint32_t i = 0; i < elements_count(elements); i++) {
+        const struct element *at = elements_at(elements, i);
+        if (!take_member(j, at->name, weigh(j->op, j->join, j->source, at))) {
+            return;
+        }
+    }
+}
+
 /* False: an error is written, or is op->err. */
 static bool join_all(struct value_op *op, struct join *join, struct elements *out) {
     const size_t visited = join->how == 'u' ? op->place_count - join->target : 1;
@@ -217,21 +243,18 @@ static bool join_all(struct value_op *op, struct join *join, struct elements *ou
     if (!j.may_stop && !join_pay(op, join->target, join->how)) {
         return false;
     }
-    enum rd_err err = order_sources(op, join);
-    if (err == RD_OK && join->how == 'd') {
-        err = difference_open(op, join->target, &j.difference);
-    }
-    for (size_t i = 0; i < visited && err == RD_OK; i++) {
+    op->err = order_sources(op, join);
+    j.is_refused =
+        op->err != RD_OK || (join->how == 'd' && !difference_open(op, join->target, &j.difference));
+    for (size_t i = 0; i < visited && !j.is_refused && op->err == RD_OK; i++) {
         j.source = join->order[i].number;
         if (place_count(op, join->target + j.source) > 0) {
-            collection_visit(op->places[join->target + j.source]->elements, j.may_stop,
-                             visit_member, &j);
+            visit_source(&j);
         }
-        err = elements_error(out);
+        op->err = elements_error(out);
     }
     difference_free(&j.difference);
-    op->err = err;
-    return err == RD_OK && !j.is_refused;
+    return op->err == RD_OK && !j.is_refused;
 }
 
 /* Writes all members by their scores. */
