@@ -14,8 +14,7 @@
 #include "replication/values/bytes.h"
 #include "replication/values/delta.h"
 
-/* A delta waits for its row only while fewer frames wait for theirs. So does a transaction, if the
- * disk hangs. */
+/* A delta waits for its row only while fewer frames wait for theirs. See also is_clogged. */
 #define MOST_WAITING 16
 
 void node_answer_write(struct node *node, const struct asker *asker, enum rd_err err,
@@ -427,7 +426,7 @@ static enum rd_err take_together(struct node *node, uint16_t member, const struc
         err = read_all(node, member, list, writes, keys);
     }
     if (err == RD_OK)
-        err = is_clogged(node) ? RD_EOVERLOADED : gather(node, writes, keys);
+        err = is_clogged(node) ? RD_EIO : gather(node, writes, keys);
     for (size_t i = 0; keys != NULL && i < count; i++)
         blob_unref(keys[i]);
     free(keys);

@@ -62,6 +62,11 @@ bool op_conditional_is_first(const struct coordinator *co, uint16_t partition) {
     return first_home(co, partition) == MEMBER_SELF;
 }
 
+bool op_conditional_may_overtake(const struct coordinator *co, uint16_t partition) {
+    const uint16_t first = first_home(co, partition);
+    return first != MEMBER_SELF && first != MEMBER_NONE && peers_healthy(co->peers, first);
+}
+
 bool op_conditional_is_proposal(const struct coordinator *co, const struct row_name *name) {
     return op_conditional_is_first(co, slot_partition(name->slot, co->core->conf.partitions));
 }

@@ -22,8 +22,8 @@
  *
  * A turn that another node takes for the key reads the home replicas, and then writes without a
  * condition. So a node that was read for such a turn, or has one itself, neither sends nor takes
- * conditional writes for one request-timeout, and what large values add to that (cargo.h). Nor does
- * one that has just restarted, and may have forgotten.
+ * conditional writes for one request-timeout, and what its own cargo adds to that (cargo.h). Nor
+ * does one that has just restarted, and may have forgotten.
  *
  * What one home replica has acknowledged together with a fallback replica, the other two lack until
  * its hint arrives. A turn that reads all homes finds it. So there are no conditional writes for
@@ -89,6 +89,10 @@ uint16_t op_conditional_first_home(const struct coordinator *co, const struct re
 
 /* True if this node is the first home replica of the partition. */
 bool op_conditional_is_first(const struct coordinator *co, uint16_t partition);
+
+/* True if another node is the first home replica, and online. It holds back its conditional writes
+ * for a turn of this node, but does not know if that turn is given more time. */
+bool op_conditional_may_overtake(const struct coordinator *co, uint16_t partition);
 
 /* True if a conditional write of that row can only be a proposal: this is the first home. */
 bool op_conditional_is_proposal(const struct coordinator *co, const struct row_name *name);

@@ -256,8 +256,10 @@ static enum rd_err apply(struct coordinator *co, struct large_attempt *attempt, 
     place->elements = &rmw->elements;
     if (!place->changed && elements_change_count(&rmw->elements) > 0) { /* it was only tidied */
         blob_unref(place->value);
-        *place = (struct rmw_place){
-            .elements = &rmw->elements, .expires_ms = rmw->change.was_ms, .changed = true};
+        *place = (struct rmw_place){.elements = &rmw->elements,
+                                    .expires_ms = rmw->change.was_ms,
+                                    .busy_us = place->busy_us,
+                                    .changed = true};
     }
     attempt->fears_hints |= large_fears_hints(attempt->larges[i]);
     if (large_is_untidy(attempt->larges[i]) && page_kind_is_paged(kind))
@@ -289,6 +291,16 @@ enum rd_err op_large_close(struct coordinator *co, struct large_attempt *attempt
     return err != RD_OK ? err : note_wanted(attempt);
 }
 
+/* Keeps a request from running out of time by its own computing. Cargo delays all requests of the
+ * node, so this begins only when a quarter of the time is gone. */
+static void allow_for(struct coordinator *co, const struct request *leg, uint64_t busy_us) {
+    struct core *core = co->core;
+    const uint64_t used_us = core->now.mono_us - leg->started_us + busy_us;
+    if (used_us >= (uint64_t)core->conf.request_timeout_ms * 1000 / 4 &&
+        !op_conditional_may_overtake(co, leg->partition))
+        cargo_lasts(&core->cargo, core->now.mono_us, 2 * busy_us);
+}
+
 bool op_large_count_bulk(struct coordinator *co, const struct large_attempt *attempt) {
     uint64_t count = 0, busy_us = attempt->places->busy_us;
     for (size_t i = 0; i < attempt->named; i++) {
@@ -297,8 +309,8 @@ bool op_large_count_bulk(struct coordinator *co, const struct large_attempt *att
         busy_us = most(busy_us, large != NULL ? large_busy_us(large) : 0);
     }
     coordinator_carries(co, MEMBER_SELF, count * BULK_ELEMENT_BYTES);
-    if (busy_us >= LONG_ATTEMPT_US) /* this does not add up, so a busy node's timeouts stay short */
-        cargo_lasts(&co->core->cargo, co->core->now.mono_us, 2 * busy_us);
+    if (busy_us >= LONG_ATTEMPT_US)
+        allow_for(co, attempt->legs[0], busy_us);
     return count > 0 || busy_us >= LONG_ATTEMPT_US;
 }
 

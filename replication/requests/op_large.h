@@ -75,7 +75,7 @@ enum rd_err op_large_open(struct coordinator *co, struct large_attempt *attempt)
  * is needed, and this request has read its share of that. */
 enum rd_err op_large_close(struct coordinator *co, struct large_attempt *attempt, enum rd_err err);
 
-/* Then: if it is about very many elements or was slow, extends deadlines and returns true. */
+/* Then: extends deadlines and returns true if the attempt was slow, or about very many elements. */
 bool op_large_count_bulk(struct coordinator *co, const struct large_attempt *attempt);
 
 /* The sentence for a client about an error that has to do with pages, or NULL. `*err` becomes the

@@ -60,8 +60,8 @@ static void reach(struct large *large, struct twig *twig, struct stretch *stretc
         stretch->last = last;
 }
 
-/* Wants the pages of more steps than have been made, so that a script which scans on needs few
- * attempts. */
+/* Wants the pages of twice as many elements as a script has been shown, so that one which scans on
+ * needs few attempts. */
 static void read_ahead(struct large *large, const struct stretch *lacking) {
     struct stretch wider = {.first = lacking->first,
                             .last = page_width(0) - 1,

@@ -39,8 +39,8 @@ static bool is_nowhere(const struct large *large, const struct element *change) 
     return large->trusts && change->fresh && !large->met_dead;
 }
 
-/* The same for an element that is not in that page yet. It keeps away from dead parts that would be
- * spared: its next increment would have to go to another page, and it would count twice. */
+/* As `suits`, for an element that is not in that page yet. It keeps away from dead parts that would
+ * be spared: its next increment would have to go to another page, and it would count twice. */
 static bool suits_anew(struct large *large, struct twig *twig, const struct element *change) {
     const bool may_spare =
         twig->object != NULL && large_doubted_anchors(large) != NULL && !is_nowhere(large, change);

@@ -429,17 +429,28 @@ void scenario_many_pages_take_longer(struct cluster *c) {
     buf_free(&order);
 }
 
-/* The same holds for a script that has computed for long, however few its pages are. */
+/* The same holds for a script that has computed for long, however few its pages are. n2 gives it
+ * more time only if n1 is offline: else n1 could overtake it with a conditional write. */
 void scenario_long_attempts_take_longer(struct cluster *c) {
+    enum { AT_N1, N1_OFFLINE, N1_UNSEEN };
     const struct world_conf conf = conf_for(4);
     char key[32];
-    c = begin_with(&conf, key);
-    keep_all(c, WIRE_TOGETHER);
-    struct op *write = cluster_append_later(c, 4, key, "*1d=2 &");
-    cluster_elapse_ms(c, conf.node.request_timeout_ms + 100);
-    (void)cluster_release(c);
-    cluster_expect_outcome(c, write, RD_OK);
-    end(c, key, "1,1,1,2,");
+    for (unsigned variant = AT_N1; variant <= N1_UNSEEN; variant++) {
+        c = begin_with(&conf, key);
+        if (variant == N1_OFFLINE)
+            cluster_crash(c, 1);
+        else if (variant == N1_UNSEEN)
+            cluster_cut(c, 4, 1);
+        cluster_elapse_ms(c, 10);
+        keep_all(c, WIRE_TOGETHER);
+        cluster_keep(c, 2, 1, WIRE_TOGETHER, 1000);
+        cluster_keep(c, 2, 3, WIRE_TOGETHER, 1000);
+        struct op *write = cluster_append_later(c, 4, key, "*1d=2 &");
+        cluster_elapse_ms(c, conf.node.request_timeout_ms + 100);
+        (void)cluster_release(c);
+        cluster_expect_outcome(c, write, variant == N1_UNSEEN ? RD_EUNKNOWN : RD_OK);
+        cluster_stop(&c);
+    }
 }
 
 /* n1 has been asked for a write of many pages. n4 forwards a command, or a transaction of two keys,

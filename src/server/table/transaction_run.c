@@ -15,8 +15,8 @@
 #include "server/values/value_kind.h"
 #include "server/values/values.h"
 
-/* Bytes of TRANSACTION_MOST_WORK that the slowest commands, such as ZUNIONSTORE, get through. */
-#define WORK_PER_US 128
+/* The slowest commands, such as ZUNIONSTORE, do so many bytes of work in a microsecond. */
+#define WORK_PER_US 256
 
 static struct rmw_place *find_place(const struct run *run, const struct resp_slice *key) {
     size_t low = 0, high = run->count;
