@@ -8,12 +8,12 @@
 #include "replication/values/elements.h"
 #include "server/values/value.h"
 
-/* Takes all that the join may cost from op->work_left. False: that is too much, and the error is
- * written. */
-bool join_pay(struct value_op *op, size_t first, char how);
+/* Takes all that the join may cost from op->work_left. If it `may_stop` early, that is only the cost
+ * of beginning. False: it is too much, and the error is written. */
+bool join_pay(struct value_op *op, size_t first, char how, bool may_stop);
 
-/* The same before a member is looked for in so many sources. `is_paid`: join_pay has been called,
- * so only a long member costs more. An intersection that may stop early pays only here. */
+/* The same before a member is looked for in so many sources. `is_paid`: join_pay has covered that,
+ * so only a long member costs more. */
 bool join_pay_member(struct value_op *op, size_t sources, struct resp_slice member, bool is_paid);
 
 /* The sources of a difference but for the first. The small ones are merged, so that a member is not

@@ -66,7 +66,7 @@ static bool combine(struct value_op *op, size_t first, char how, uint64_t limit,
     const size_t from = how == 'i' ? smallest(op, first) : first;
     const size_t to = how == 'u' ? op->place_count : from + 1;
     const bool may_stop = limit < ELEMENTS_BULK;
-    if (!may_stop && !join_pay(op, first, how)) {
+    if (!join_pay(op, first, how, may_stop)) {
         return false;
     }
     c.is_refused = how == 'd' && !difference_open(op, first, &c.difference);

@@ -240,7 +240,7 @@ static bool join_all(struct value_op *op, struct join *join, struct elements *ou
                         .join = join,
                         .may_stop = join->limit > 0 && join->limit < ELEMENTS_BULK,
                         .out = out};
-    if (!j.may_stop && !join_pay(op, join->target, join->how)) {
+    if (!join_pay(op, join->target, join->how, j.may_stop)) {
         return false;
     }
     op->err = order_sources(op, join);
