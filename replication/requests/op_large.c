@@ -24,9 +24,6 @@
 /* An element of a bulk command takes as long to compute as so many bytes of cargo (cargo.h). */
 #define BULK_ELEMENT_BYTES 40
 
-/* An attempt that takes so long counts as bulk too. */
-#define LONG_ATTEMPT_US 16000
-
 #define ADOPTION_US (UINT64_C(600) * 1000 * 1000)
 
 /* A fallback replica puts nothing into pages. Its hints are delivered one by one, and an element
@@ -291,27 +288,20 @@ enum rd_err op_large_close(struct coordinator *co, struct large_attempt *attempt
     return err != RD_OK ? err : note_wanted(attempt);
 }
 
-/* Keeps a request from running out of time by its own computing. Cargo delays all requests of the
- * node, so this begins only when a quarter of the time is gone. */
-static void allow_for(struct coordinator *co, const struct request *leg, uint64_t busy_us) {
-    struct core *core = co->core;
-    const uint64_t used_us = core->now.mono_us - leg->started_us + busy_us;
-    if (used_us >= (uint64_t)core->conf.request_timeout_ms * 1000 / 4 &&
-        !op_conditional_may_overtake(co, leg->partition))
-        cargo_lasts(&core->cargo, core->now.mono_us, 2 * busy_us);
+bool op_large_count_bulk(struct coordinator *co, const struct large_attempt *attempt) {
+    uint64_t count = 0;
+    for (size_t i = 0; i < attempt->named; i++)
+        count += large_at(attempt, i) != NULL ? large_bulk(large_at(attempt, i)) : 0;
+    coordinator_carries(co, MEMBER_SELF, count * BULK_ELEMENT_BYTES);
+    return count > 0;
 }
 
-bool op_large_count_bulk(struct coordinator *co, const struct large_attempt *attempt) {
-    uint64_t count = 0, busy_us = attempt->places->busy_us;
-    for (size_t i = 0; i < attempt->named; i++) {
-        const struct large *large = large_at(attempt, i);
-        count += large != NULL ? large_bulk(large) : 0;
-        busy_us = most(busy_us, large != NULL ? large_busy_us(large) : 0);
-    }
-    coordinator_carries(co, MEMBER_SELF, count * BULK_ELEMENT_BYTES);
-    if (busy_us >= LONG_ATTEMPT_US)
-        allow_for(co, attempt->legs[0], busy_us);
-    return count > 0 || busy_us >= LONG_ATTEMPT_US;
+uint64_t op_large_busy_us(const struct large_attempt *attempt) {
+    uint64_t busy_us = attempt->places->busy_us;
+    for (size_t i = 0; i < attempt->named; i++)
+        if (large_at(attempt, i) != NULL)
+            busy_us = most(busy_us, large_busy_us(large_at(attempt, i)));
+    return busy_us;
 }
 
 const char *op_large_explain(enum rd_err *err) {

@@ -75,8 +75,11 @@ enum rd_err op_large_open(struct coordinator *co, struct large_attempt *attempt)
  * is needed, and this request has read its share of that. */
 enum rd_err op_large_close(struct coordinator *co, struct large_attempt *attempt, enum rd_err err);
 
-/* Then: extends deadlines and returns true if the attempt was slow, or about very many elements. */
+/* Then: if it is about very many elements, lets deadlines allow for that, and returns true. */
 bool op_large_count_bulk(struct coordinator *co, const struct large_attempt *attempt);
+
+/* About how long the attempt has taken; 0: not long. */
+uint64_t op_large_busy_us(const struct large_attempt *attempt);
 
 /* The sentence for a client about an error that has to do with pages, or NULL. `*err` becomes the
  * error that the client gets. */

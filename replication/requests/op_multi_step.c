@@ -15,6 +15,9 @@
 #define MANY_PAGES 256
 #define PAGE_US 200
 
+/* An attempt that takes so long counts as bulk. */
+#define LONG_ATTEMPT_US 16000
+
 /* Head and pages are read so often at most in order to have them as of one moment. */
 #define MOST_READINGS 3
 
@@ -143,6 +146,20 @@ static void allow_time(struct coordinator *co, const struct multi *multi, size_t
         op_rmw_announce_delay(co, multi->legs[i]->rmw->key);
 }
 
+/* Keeps a transaction from running out of time by its own computing. Cargo delays all requests of
+ * the node, so this begins only when a quarter of the time is gone. */
+static void allow_for_computing(struct coordinator *co, struct multi *multi, uint64_t busy_us) {
+    struct core *core = co->core;
+    const struct request *leg = multi->legs[0];
+    const uint64_t used_us = core->now.mono_us - leg->started_us + busy_us;
+    if (busy_us < LONG_ATTEMPT_US)
+        return;
+    multi->is_bulk = true;
+    if (used_us >= (uint64_t)core->conf.request_timeout_ms * 1000 / 4 &&
+        !op_conditional_may_overtake(co, leg->partition))
+        cargo_lasts(&core->cargo, core->now.mono_us, 2 * busy_us);
+}
+
 /* One attempt to compute the transaction from what the keys held without it. */
 static enum rd_err attempt(struct coordinator *co, struct multi *multi, struct work *work) {
     struct large_attempt *large = &work->large;
@@ -170,6 +187,7 @@ static enum rd_err attempt(struct coordinator *co, struct multi *multi, struct w
     if (err == RD_OK && !large->again)
         err = op_large_close(co, large, run_order(co, multi, work));
     multi->is_bulk |= op_large_count_bulk(co, large);
+    allow_for_computing(co, multi, op_large_busy_us(large));
     size_t most = multi->legs[0]->rmw->key->batch != NULL ? MOST_SHARED_PAGES : RMW_MOST_OBJECTS;
     if (multi->count + large->key_count > most)
         return err == RD_OK ? RD_ETOOLARGE : err;

@@ -8,8 +8,8 @@
 #include "replication/values/elements.h"
 #include "server/values/value.h"
 
-/* Takes all that the join may cost from op->work_left. If it `may_stop` early, that is only the cost
- * of beginning. False: it is too much, and the error is written. */
+/* Takes all that the join may cost from op->work_left. If it `may_stop` early, that is only the
+ * cost of beginning. False: it is too much, and the error is written. */
 bool join_pay(struct value_op *op, size_t first, char how, bool may_stop);
 
 /* The same before a member is looked for in so many sources. `is_paid`: join_pay has covered that,
