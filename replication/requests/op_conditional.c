@@ -252,6 +252,7 @@ static void fail_unknown(struct coordinator *co, struct request *head) {
 }
 
 static void read_instead(struct coordinator *co, struct request *head) {
+    assert(head != NULL);
     withdraw(co, head);
     co->core->stats.conditional_refusals++;
     for (struct request *leg = head; leg != NULL; leg = next_leg(head, leg))

@@ -79,6 +79,7 @@ static struct element *items_of(struct elements *elements, const struct element_
         count_blocks(elements, number, number + 1);
     }
     uint32_t len = block_len(index, number), cap = SMALLEST;
+    assert(len > 0); /* invariant 1 */
     while (cap <= len) {
         cap *= 2;
     }
@@ -110,8 +111,12 @@ void elements_read_blocks(const struct elements *elements) {
 /* True if only a part of a block should be read. Blocks of a short collection are short already. */
 static inline bool is_to_be_carved(const struct elements *elements,
                                    const struct element_index *index, uint32_t number) {
-    return index->blocks[number].items == NULL && block_len(index, number) > 2 * SMALLEST &&
-           elements->carved < MOST_CARVED && elements->bundle->names == elements->bundle->count;
+    if (index->blocks[number].items != NULL) {
+        return false;
+    }
+    assert(elements->bundle != NULL); /* invariant 2 */
+    return block_len(index, number) > 2 * SMALLEST && elements->carved < MOST_CARVED &&
+           elements->bundle->names == elements->bundle->count;
 }
 
 /* Gives element `at` of such a block, and the one before, a short block of their own, and returns
@@ -514,6 +519,7 @@ static enum rd_err store(struct element_index *index, struct place place,
     if (!place.found) {
         return insert(index, place, element);
     }
+    assert(index->blocks[place.block].items != NULL);
     index->blocks[place.block].items[place.at] = *element;
     return RD_OK;
 }
@@ -525,6 +531,7 @@ static enum rd_err put_listed(struct elements *elements, struct resp_slice name,
                  change = locate(elements, &elements->changes, name);
     enum rd_err err = elements->err; /* where a block could not be read nothing can be put */
     if (err == RD_OK) {
+        assert(!living.found || elements->living.blocks != NULL);
         const struct element *old =
             living.found ? &elements->living.blocks[living.block].items[living.at] : NULL;
         element.origin = old != NULL ? old->origin : 0;
@@ -580,6 +587,7 @@ enum rd_err elements_increment(struct elements *elements, struct resp_slice name
     enum rd_err err = put_listed(elements, name, value, expires_ms);
     if (err == RD_OK) {
         place = locate(elements, &elements->changes, name);
+        assert(place.found && elements->changes.blocks != NULL);
         elements->changes.blocks[place.block].items[place.at].increment = all;
     }
     return err;

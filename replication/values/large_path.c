@@ -1,5 +1,6 @@
 /* The path of a name through the tree of a large collection, and what is found on it. See
  * large.h. */
+#include <assert.h>
 #include <stdlib.h>
 
 #include "replication/values/bundle.h"
@@ -40,12 +41,14 @@ bool large_path(struct large *large, struct resp_slice name, struct path *out) {
     out->twigs[0] = &large->head;
     out->count = 1;
     while (twig_may_hold(large, twig) && twig_need(large, twig)) {
+        assert(twig != NULL);
         out->twigs[out->count++] = twig;
         twig = next_on_path(large, twig, hash);
     }
     out->is_cut = twig_may_hold(large, twig);
     if (!out->is_cut)
         return true;
+    assert(twig != NULL);
     /* All levels below are asked for at once: that saves a round trip for each. */
     for (unsigned levels = twig->stored.height; levels > 1; levels--) {
         if (twig->id.depth == PAGE_MOST_DEPTH ||
