@@ -167,6 +167,13 @@ void scenario_write_beside_an_attempt(struct cluster *c) {
     end(c, key, "y x");
 }
 
+static void expect_popped_once(struct cluster *c, struct op *slow, struct op *quick) {
+    cluster_expect_outcome(c, slow, RD_OK);
+    cluster_expect_outcome(c, quick, RD_OK);
+    cluster_expect_true(c, slow->result->bytes[0] != quick->result->bytes[0],
+                        "each is popped once");
+}
+
 /* n4 has lost sight of n1, so its pop goes to n2, which has read n1 and n3 and not written yet. */
 void scenario_attempt_overtakes_a_turn(struct cluster *c) {
     char key[32];
@@ -184,10 +191,7 @@ void scenario_attempt_overtakes_a_turn(struct cluster *c) {
     cluster_expect_true(c, cluster_release(c) > 0, "n2 has a turn");
     cluster_elapse_ms(c, 20);
     cluster_release(c);
-    cluster_expect_outcome(c, slow, RD_OK);
-    cluster_expect_outcome(c, quick, RD_OK);
-    cluster_expect_true(c, slow->result->bytes[0] != quick->result->bytes[0],
-                        "each is popped once");
+    expect_popped_once(c, slow, quick);
     cluster_stop(&c);
 }
 
@@ -211,10 +215,7 @@ void scenario_attempt_overtakes_a_long_turn(struct cluster *c) {
     struct op *quick = cluster_append_later(c, 1, key, "*4!");
     cluster_elapse_ms(c, 20);
     cluster_release(c);
-    cluster_expect_outcome(c, slow, RD_OK);
-    cluster_expect_outcome(c, quick, RD_OK);
-    cluster_expect_true(c, slow->result->bytes[0] != quick->result->bytes[0],
-                        "each is popped once");
+    expect_popped_once(c, slow, quick);
     cluster_stop(&c);
 }
 

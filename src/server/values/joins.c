@@ -24,8 +24,9 @@
 static bool pay(struct value_op *op, uint64_t looks) {
     if (op->work_left == NULL || looks * LOOK_BYTES <= *op->work_left)
         return value_may_work(op, looks * LOOK_BYTES);
-    value_error(op, "TOOLARGE one command, transaction or script can look at 5 million members of "
-                    "the sets that it joins: join fewer at a time");
+    value_error(op, "TOOLARGE unions, intersections and differences can look at 5 million members "
+                    "in one command, transaction or script. This command has changed nothing: "
+                    "combine fewer or smaller sets at a time");
     return false;
 }
 
@@ -45,10 +46,15 @@ static uint64_t most_visited(const struct value_op *op, size_t index) {
     return has_pages(op, index) ? least(count, LARGE_MOST_AT_ONCE) : count;
 }
 
-bool join_pay(struct value_op *op, size_t first, char how, bool may_stop) {
+size_t join_first_visited(const struct value_op *op, size_t first, char how) {
     size_t from = first;
     for (size_t i = first; how == 'i' && i < op->place_count; i++)
         from = place_count(op, i) < place_count(op, from) ? i : from;
+    return from;
+}
+
+bool join_pay(struct value_op *op, size_t first, char how, bool may_stop) {
+    const size_t from = join_first_visited(op, first, how);
     if (may_stop)
         return pay(op, has_pages(op, from) ? SCAN_LOOKS : 0);
     const uint64_t visited = most_visited(op, from);

@@ -8,6 +8,9 @@
 #include "replication/values/elements.h"
 #include "server/values/value.h"
 
+/* The place of the source that a join goes through first: of an intersection the smallest. */
+size_t join_first_visited(const struct value_op *op, size_t first, char how);
+
 /* Takes all that the join may cost from op->work_left. If it `may_stop` early, that is only the
  * cost of beginning. False: it is too much, and the error is written. */
 bool join_pay(struct value_op *op, size_t first, char how, bool may_stop);

@@ -24,14 +24,6 @@ static bool all_have(const struct value_op *op, size_t first, size_t own,
     return true;
 }
 
-static size_t smallest(const struct value_op *op, size_t first) {
-    size_t least = first;
-    for (size_t i = first + 1; i < op->place_count; i++) {
-        least = place_count(op, i) < place_count(op, least) ? i : least;
-    }
-    return least;
-}
-
 /* The arguments of combine, and the set that is being visited. */
 struct combining {
     struct value_op *op;
@@ -63,7 +55,7 @@ static bool combine_member(void *arg, struct resp_slice member) {
 static bool combine(struct value_op *op, size_t first, char how, uint64_t limit,
                     struct elements *out) {
     struct combining c = {.op = op, .first = first, .how = how, .limit = limit, .out = out};
-    const size_t from = how == 'i' ? smallest(op, first) : first;
+    const size_t from = join_first_visited(op, first, how);
     const size_t to = how == 'u' ? op->place_count : from + 1;
     const bool may_stop = limit < ELEMENTS_BULK;
     if (!join_pay(op, first, how, may_stop)) {
