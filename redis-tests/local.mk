@@ -190,5 +190,8 @@ redis_tests_check_batches_LDADD = $(REDIS_TEST_LIBS)
 check_PROGRAMS += redis-tests/check_joins
 redis_tests_check_joins_LDADD = $(REDIS_TEST_LIBS)
 
+check_PROGRAMS += redis-tests/check_bounds
+redis_tests_check_bounds_LDADD = $(REDIS_TEST_LIBS)
+
 check_PROGRAMS += redis-tests/check_draws
 redis_tests_check_draws_LDADD = $(REDIS_TEST_LIBS)

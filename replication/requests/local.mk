@@ -55,6 +55,8 @@ replication_requests_librequests_a_SOURCES = \
 	replication/requests/op_write.h \
 	replication/requests/op_write_targets.c \
 	replication/requests/op_write_targets.h \
+	replication/requests/page_waves.c \
+	replication/requests/page_waves.h \
 	replication/requests/requests.c \
 	replication/requests/requests.h \
 	replication/requests/rmw_table.c \

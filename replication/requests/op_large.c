@@ -7,6 +7,7 @@
 #include "base/bounds.h"
 #include "base/hash.h"
 #include "replication/requests/coordinator.h"
+#include "replication/requests/page_waves.h"
 #include "replication/values/anchors.h"
 #include "replication/values/bundle.h"
 #include "replication/values/large.h"
@@ -24,6 +25,9 @@
 /* An element of a bulk command takes as long to compute as so many bytes of cargo (cargo.h). */
 #define BULK_ELEMENT_BYTES 40
 
+/* Pages are read ahead only if a wave has room for so many. */
+#define LEAST_WAVE_AHEAD 256
+
 #define ADOPTION_US (UINT64_C(600) * 1000 * 1000)
 
 /* A fallback replica puts nothing into pages. Its hints are delivered one by one, and an element
@@ -32,7 +36,8 @@ static uint32_t room_of(const struct coordinator *co, const struct request *head
     bool internal =
         database_of(request_key(head)) == DATABASE_SCRIPTS; /* they are read as a whole */
     bool stands_in = head->kind == REQUEST_WRITE && head->write.standing_in;
-    return stands_in || internal ? 0 : co->core->conf.inline_elements;
+    bool is_long = head->key->len > LARGE_KEY_MOST_BYTES;
+    return stands_in || internal || is_long ? 0 : co->core->conf.inline_elements;
 }
 
 /* A head that has half of max-object-size is full, however few its elements are. */
@@ -86,6 +91,40 @@ static bool peek_page(void *replica, struct resp_slice key, struct object *out) 
     return replica_at_hand(replica, key, out);
 }
 
+/* True if leg `k` is a page of `key`; then `*id` is filled. */
+static bool is_page_of(const struct large_attempt *attempt, size_t k, struct resp_slice key,
+                       struct page_id *id) {
+    struct resp_slice owner;
+    return page_parse(request_key(attempt->legs[k]), &owner, id) && resp_slice_equal(owner, key);
+}
+
+static bool is_laden(const struct coordinator *co, const struct large_attempt *attempt) {
+    return attempt->page_bytes >= PAGE_WAVES_MOST / 2 * co->core->conf.max_object_bytes;
+}
+
+static size_t next_wave(const struct coordinator *co, const struct large_attempt *attempt,
+                        const struct large_setup *setup) {
+    struct page_sample sample = {0};
+    struct page_id id;
+    for (size_t k = attempt->named; k < attempt->count; k++)
+        if (is_page_of(attempt, k, setup->key, &id))
+            page_sample_add(&sample, id, &attempt->legs[k]->rmw->basis);
+    return page_wave_size(&co->core->conf, &sample, setup->head, setup->kind);
+}
+
+static void add_pages(struct large_attempt *attempt, struct large *large, struct resp_slice key) {
+    for (size_t k = attempt->named; k < attempt->count; k++) {
+        struct rmw *page = attempt->legs[k]->rmw;
+        struct page_id id;
+        /* counters keep their parts: each has the stamp of its anchor */
+        page->change.agreed = page->change.may_ask = false;
+        if (!is_page_of(attempt, k, key, &id))
+            continue;
+        large_add_page(large, id, &page->basis, &page->elements);
+        page->change.anchors = large_doubted_anchors(large);
+    }
+}
+
 /* Makes the large collection of named key `i`, with all its pages that have been read. */
 static enum rd_err open_one(struct coordinator *co, struct large_attempt *attempt, size_t i) {
     const struct core *core = co->core;
@@ -116,6 +155,7 @@ static enum rd_err open_one(struct coordinator *co, struct large_attempt *attemp
                                 .sweeps = attempt->sweeps != 0,
                                 .hinted = attempt->hinted,
                                 .keeps_dead = certificate_awaits_any(&co->birth->certificate),
+                                .laden = is_laden(co, attempt),
                                 .peek = peek_page,
                                 .peek_arg = co->replica,
                                 .counts = &co->core->page_counts,
@@ -128,20 +168,13 @@ static enum rd_err open_one(struct coordinator *co, struct large_attempt *attemp
     for (size_t k = attempt->named; k < attempt->count; k++)
         setup.missing |= attempt->legs[k]->rmw->missing;
     assert(i < attempt->named && attempt->named <= attempt->count);
-    enum rd_err err = large_new(&setup, &attempt->larges[i]);
-    for (size_t k = attempt->named; k < attempt->count && err == RD_OK; k++) {
-        struct rmw *page = attempt->legs[k]->rmw;
-        struct resp_slice owner;
-        struct page_id id;
-        /* counters keep their parts: each has the stamp of its anchor */
-        page->change.agreed = page->change.may_ask = false;
-        if (!page_parse(request_key(attempt->legs[k]), &owner, &id) ||
-            resp_slice_compare(owner, setup.key) != 0)
-            continue;
-        large_add_page(attempt->larges[i], id, &page->basis, &page->elements);
-        page->change.anchors = large_doubted_anchors(attempt->larges[i]);
-    }
-    return err != RD_OK ? err : large_open(attempt->larges[i], rmw->large.all, rmw->large.unique);
+    rmw->large.wave = next_wave(co, attempt, &setup);
+    setup.long_pages = rmw->large.wave < LEAST_WAVE_AHEAD;
+    const enum rd_err err = large_new(&setup, &attempt->larges[i]);
+    if (err != RD_OK)
+        return err;
+    add_pages(attempt, attempt->larges[i], setup.key);
+    return large_open(attempt->larges[i], rmw->large.all, rmw->large.unique);
 }
 
 /* Notes the pages that are wanted. */
@@ -151,9 +184,9 @@ static enum rd_err note_wanted(struct large_attempt *attempt) {
         size_t count = 0;
         const struct resp_slice *keys =
             attempt->larges[i] != NULL ? large_wanted(attempt->larges[i], &count) : NULL;
-        for (size_t k = 0; k < count && err == RD_OK; k++)
-            err = client_reply_add_key(&attempt->keys, keys[k]);
-        attempt->key_count += count;
+        if (count > 0 && err == RD_OK)
+            err = page_wave_choose(keys, count, attempt->legs[i]->rmw->large.wave, &attempt->keys,
+                                   &attempt->key_count);
         attempt->descends |= count > 0 && attempt->legs[i]->rmw->elements.kind == KIND_LIST;
     }
     attempt->again |= attempt->key_count > 0;
@@ -163,6 +196,8 @@ static enum rd_err note_wanted(struct large_attempt *attempt) {
 enum rd_err op_large_open(struct coordinator *co, struct large_attempt *attempt) {
     enum rd_err err = RD_OK;
     rankings_trim(&co->core->rankings, co->core->conf.ranking_bytes); /* none is in use now */
+    for (size_t k = attempt->named; k < attempt->count; k++)
+        attempt->page_bytes += object_bytes(&attempt->legs[k]->rmw->basis);
     for (size_t i = 0; i < attempt->named && err == RD_OK; i++) {
         struct request *leg = attempt->legs[i];
         if (attempt->sweeps == 0 && !leg->rmw->large.overflows && !op_large_is_there(co, leg))
@@ -213,7 +248,7 @@ static enum rd_err judge_rankings(struct coordinator *co, struct large_attempt *
         const struct large_loading loading = large_loading(large);
         turn->loaded += loading.members;
         bytes += loading.bytes;
-        if (!loading.goes_on || turn->loaded < LARGE_LOADED_AT_ONCE)
+        if (!loading.goes_on || turn->loaded < (is_laden(co, attempt) ? 1 : LARGE_LOADED_AT_ONCE))
             continue;
         if (op_large_is_there(co, attempt->legs[i])) /* else the sweep would free the ranking */
             sweeps_add(&co->core->sweeps, request_key(attempt->legs[i]), KIND_ZSET);
@@ -302,6 +337,13 @@ uint64_t op_large_busy_us(const struct large_attempt *attempt) {
         if (large_at(attempt, i) != NULL)
             busy_us = most(busy_us, large_busy_us(large_at(attempt, i)));
     return busy_us;
+}
+
+bool op_large_is_overladen(const struct coordinator *co, const struct large_attempt *attempt,
+                           bool is_shared) {
+    const uint64_t waves = is_shared ? 1 : PAGE_WAVES_MOST;
+    return attempt->key_count > 0 && attempt->sweeps == 0 &&
+           attempt->page_bytes >= waves * co->core->conf.max_object_bytes;
 }
 
 const char *op_large_explain(enum rd_err *err) {

@@ -32,6 +32,7 @@ struct large_turn {
     bool surveys;    /* its summaries are not to be believed (rule 6 in large.h) */
     uint64_t unique; /* so that each attempt draws the same by chance; 0: there was none */
     uint64_t loaded; /* so many members have been read into its ranking */
+    size_t wave;     /* see page_wave_size */
 };
 
 #define LARGE_HEADS_KEPT 64 /* a power of two */
@@ -57,6 +58,7 @@ struct large_attempt {
     bool again;       /* it has to be computed again: at once, or when these have been read: */
     struct buf keys;  /* of pages, as client_reply_add_key packs them */
     size_t key_count;
+    uint64_t page_bytes;   /* of those that have been read */
     bool descends;         /* these will name more pages, which the own copies can tell */
     struct large **larges; /* private: for each named key, or NULL; NULL: none is large */
 };
@@ -80,6 +82,11 @@ bool op_large_count_bulk(struct coordinator *co, const struct large_attempt *att
 
 /* About how long the attempt has taken; 0: not long. */
 uint64_t op_large_busy_us(const struct large_attempt *attempt);
+
+/* True if it wants more pages, and has as many bytes of them as it may have (page_waves.h). A turn
+ * that `is_shared` may have less, so that one of its commands can go on alone. */
+bool op_large_is_overladen(const struct coordinator *co, const struct large_attempt *attempt,
+                           bool is_shared);
 
 /* The sentence for a client about an error that has to do with pages, or NULL. `*err` becomes the
  * error that the client gets. */

@@ -81,7 +81,9 @@ void multi_fail(struct coordinator *co, struct multi *multi, enum rd_err err, co
 
 void multi_fail_clean(struct coordinator *co, struct multi *multi, enum rd_err err) {
     char text[sizeof(multi->text)];
-    const char *why = multi->is_large ? op_large_explain(&err) : NULL;
+    const char *why = err == RD_ETOOLARGE ? multi->why : NULL;
+    if (why == NULL && multi->is_large)
+        why = op_large_explain(&err);
     snprintf(text, sizeof(text), "%s; nothing was written", why != NULL ? why : rd_err_text(err));
     multi_fail(co, multi, err, text);
 }

@@ -21,18 +21,19 @@ struct multi {
     struct buf reply;
     enum rd_err err; /* of a leg that has ended */
     char text[sizeof(((struct client_reply *)0)->text)];
-    bool single;           /* the order is about one key: see op_multi_take_over */
-    size_t named, count;   /* legs: of the keys of the order; and with pages (op_large.h) */
-    bool is_large;         /* a key has pages, or is to get some */
-    bool is_bulk;          /* computing it costs more than reading the homes */
-    bool guesses;          /* the own copies tell the pages, before the homes are read */
-    bool unasked;          /* they also give the result, which is written conditionally */
-    bool foreseen;         /* its first pages are likely to be all that it needs (first_pages.h) */
-    bool may_trust;        /* see large_attempt */
-    bool unannounced;      /* as in struct rmw */
-    bool has_asked;        /* the other homes have been asked: from now on they are read */
-    uint32_t readings;     /* since pages were last added */
-    uint64_t digest;       /* of all that was known before the last one */
+    const char *why;     /* what an RD_ETOOLARGE of the last attempt means; NULL: nothing special */
+    bool single;         /* the order is about one key: see op_multi_take_over */
+    size_t named, count; /* legs: of the keys of the order; and with pages (op_large.h) */
+    bool is_large;       /* a key has pages, or is to get some */
+    bool is_bulk;        /* computing it costs more than reading the homes */
+    bool guesses;        /* the own copies tell the pages, before the homes are read */
+    bool unasked;        /* they also give the result, which is written conditionally */
+    bool foreseen;       /* its first pages are likely to be all that it needs (first_pages.h) */
+    bool may_trust;      /* see large_attempt */
+    bool unannounced;    /* as in struct rmw */
+    bool has_asked;      /* the other homes have been asked: from now on they are read */
+    uint32_t readings;   /* since pages were last added */
+    uint64_t digest;     /* of all that was known before the last one */
     struct request **legs; /* owned array, in the order of the keys; NULL: it has ended */
 };
 

@@ -26,6 +26,10 @@
 #define MOST_OBJECTS_WRITTEN 3
 #define MOST_BYTES_WRITTEN (UINT64_C(512) << 20)
 
+#define TOO_MUCH_WRITTEN                                                                           \
+    "an object would have too many elements or be larger than max-object-size, or all that "       \
+    "change would be larger than three times that"
+
 /* ---- computing ------------------------------------------------------------------------------- */
 
 /* What one step works with: a place for each key. Nothing of it outlives the step. */
@@ -122,6 +126,7 @@ static enum rd_err run_order(struct coordinator *co, struct multi *multi, struct
     enum rd_err err = core->rmw(core->rmw_arg, &in, &out);
     buf_free(&multi->reply);
     multi->reply = out.reply;
+    multi->why = err == RD_ETOOLARGE ? RMW_TOO_MUCH : NULL;
     work->places->busy_us = out.busy_us;
     return err;
 }
@@ -172,6 +177,7 @@ static enum rd_err attempt(struct coordinator *co, struct multi *multi, struct w
         multi->stamp = newest > multi->stamp ? newest : multi->stamp;
     }
     op_large_free(large);
+    multi->why = NULL;
     *large = (struct large_attempt){.legs = multi->legs,
                                     .places = work->places,
                                     .named = multi->named,
@@ -188,8 +194,9 @@ static enum rd_err attempt(struct coordinator *co, struct multi *multi, struct w
         err = op_large_close(co, large, run_order(co, multi, work));
     multi->is_bulk |= op_large_count_bulk(co, large);
     allow_for_computing(co, multi, op_large_busy_us(large));
-    size_t most = multi->legs[0]->rmw->key->batch != NULL ? MOST_SHARED_PAGES : RMW_MOST_OBJECTS;
-    if (multi->count + large->key_count > most)
+    const bool is_shared = multi->legs[0]->rmw->key->batch != NULL;
+    if (multi->count + large->key_count > (is_shared ? MOST_SHARED_PAGES : RMW_MOST_OBJECTS) ||
+        op_large_is_overladen(co, large, is_shared))
         return err == RD_OK ? RD_ETOOLARGE : err;
     allow_time(co, multi, multi->count - multi->named + large->key_count);
     return err;
@@ -248,11 +255,12 @@ static enum rd_err plan(struct coordinator *co, struct multi *multi, struct repl
             continue;
         err = op_write_plan(co, leg, entries[i], &work->next[i]);
         const uint64_t planned = err == RD_OK ? leg->write.encoded->len : 0;
-        bytes += planned;
+        bytes += planned + leg->key->len;
         string_bytes += leg->rmw->collects ? 0 : planned;
         if (bytes > all || string_bytes > one)
             err = RD_ETOOLARGE;
     }
+    multi->why = err == RD_ETOOLARGE && multi->is_large ? TOO_MUCH_WRITTEN : NULL;
     return err;
 }
 

@@ -196,7 +196,8 @@ struct client_reply *op_rmw_reply(struct coordinator *co, struct request *reques
         out->reply = rmw->reply;
         rmw->reply = (struct buf){0};
     } else if (out != NULL) {
-        snprintf(out->text, sizeof(out->text), "%s; nothing was written", rd_err_text(rmw->err));
+        snprintf(out->text, sizeof(out->text), "%s; nothing was written",
+                 rmw->too_much ? RMW_TOO_MUCH : rd_err_text(rmw->err));
     }
     return out;
 }

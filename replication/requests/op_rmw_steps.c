@@ -92,6 +92,7 @@ static void compute_one(struct coordinator *co, struct request *request, struct 
                                  .written_ms = place->written_ms,
                                  .version = place->version};
     rmw->err = core->rmw(core->rmw_arg, &in, &out);
+    rmw->too_much = rmw->err == RD_ETOOLARGE;
     if (rmw->err == RD_OK && out.change == RMW_SET && out.value->len > core->conf.max_object_bytes)
         rmw->err = RD_ETOOLARGE;
     buf_free(&rmw->reply);

@@ -322,8 +322,8 @@ static void refuse(struct coordinator *co, struct request *request, enum rd_err 
                          co->core->conf.max_siblings);
     else if (err == RD_ETOOLARGE && computes(request) && request->rmw->collects)
         coordinator_fail(co, request, err,
-                         "a collection can have %d elements, and max-object-size bytes with all "
-                         "that is kept beside them; nothing was written",
+                         "the object of this key would be larger than max-object-size, or have "
+                         "more than %d elements; nothing was written",
                          COLLECTION_MOST);
     else
         coordinator_fail(co, request, err, "%s; nothing was written", rd_err_text(err));

@@ -450,6 +450,7 @@ at_with_source(const struct elements *elements, uint32_t index) {
 }
 
 const struct element *elements_at(const struct elements *elements, uint32_t index) {
+    reading(elements)->effort.looks++;
     return elements->source == NULL ? living_at(elements, index) : at_with_source(elements, index);
 }
 
@@ -656,6 +657,7 @@ void elements_clear(struct elements *elements) {
 }
 
 struct resp_slice elements_keep(struct elements *elements, const void *bytes, size_t len) {
+    elements->effort.bytes += len;
     return keep_bytes(elements, bytes, len);
 }
 

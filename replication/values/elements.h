@@ -126,6 +126,12 @@ struct element_index {
     uint32_t near;               /* a guess: the block of the next element that is asked for */
 };
 
+/* What commands have cost, so that a transaction can limit that. They may zero it. */
+struct elements_effort {
+    uint64_t looks; /* at elements, by index */
+    uint64_t bytes; /* that elements_keep has copied */
+};
+
 struct elements {
     enum kind kind;  /* KIND_STRING: a string is there, and no elements. Free while it has none */
     uint64_t unique; /* given from outside: no other write has it. For positions of lists */
@@ -139,6 +145,7 @@ struct elements {
     uint64_t key_hash;              /* for them */
     const struct elements *forked;  /* likewise: these began as a copy of those; or NULL */
     struct rank_changes *reordered; /* see elements_follow_order; or NULL */
+    struct elements_effort effort;
     /* The rest is private to elements.c. */
     struct element_index living, changes;
     struct bundle *bundle; /* a reference: what has not been looked at yet is in there; or NULL */

@@ -8,6 +8,7 @@
 
 #define MOST_READ_AHEAD 32768 /* elements */
 #define DELIVERY_US 2         /* for one element, on a slow machine */
+#define SCAN_LOOKS 2          /* what a scan costs for each element of the head */
 
 /* ---- by name --------------------------------------------------------------------------------- */
 
@@ -66,7 +67,7 @@ static void read_ahead(struct large *large, const struct stretch *lacking) {
     struct stretch wider = {.first = lacking->first,
                             .last = page_width(0) - 1,
                             .enough = least(2 * large->delivered, MOST_READ_AHEAD)};
-    if (large->source.branches && wider.enough > 0)
+    if (large->source.branches && wider.enough > 0 && !large->setup.long_pages)
         reach(large, twig_root(large), &wider);
 }
 
@@ -85,6 +86,7 @@ static bool scan(struct elements_source *source, uint64_t cursor, uint64_t count
         return false;
     }
     struct buf found = {0};
+    large->view.effort.looks += (uint64_t)SCAN_LOOKS * large->head.own;
     twig_gather(large, &large->head, stretch.first, stretch.last, &found);
     for (const struct twig *at = large->twigs; at != NULL; at = at->next)
         if (at->object != NULL)

@@ -45,6 +45,9 @@
 #define LARGE_PAGE_SHARE 16
 #define LARGE_PAGE_MOST 512
 
+/* A longer key gets no pages, since each of them repeats it. */
+#define LARGE_KEY_MOST_BYTES 4096
+
 /* One request reads about so many members into the ranking of a sorted set. */
 #define LARGE_LOADED_AT_ONCE 4096
 
@@ -74,6 +77,8 @@ struct large_setup {
     bool sweeps;      /* large_sweep will be called in the place of a command */
     bool keeps_dead;  /* a lost disk may still bring anchors or pages: neither is tidied away */
     bool hinted;      /* so may a hint: the same, but the key stays untidy */
+    bool laden;       /* its pages take much memory: no more are recounted or swept */
+    bool long_pages;  /* none is read ahead */
     /* Makes `*out` the node's own copy of a page. False: it has none at hand. */
     bool (*peek)(void *arg, struct resp_slice key, struct object *out);
     void *peek_arg;

@@ -433,7 +433,9 @@ static void believe(struct large *large, struct twig *twig, struct levels *level
     twig->found.height = twig->stored.height;
     twig->found.unsure |= state == SUMMARY_STALE;
     bool tells = large->setup.missing == 0 || twig->versions > 1 || state == SUMMARY_STALE;
-    if (twig->found.unsure && tells && levels->pages[twig->id.depth] < MOST_RECOUNTED) {
+    const bool has_room = levels->pages[twig->id.depth] < MOST_RECOUNTED &&
+                          (!large->setup.laden || large->setup.sweeps);
+    if (twig->found.unsure && tells && has_room) {
         levels->pages[twig->id.depth]++;
         (void)twig_need(large, twig);
     }

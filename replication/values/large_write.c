@@ -356,7 +356,7 @@ static void sweep_page(struct large *large, struct twig *twig) {
 
 /* Goes depth first, so that each sweep empties some pages for good. */
 static void sweep(struct large *large, struct twig *twig, uint32_t *budget) {
-    if (twig->object == NULL && *budget == 0)
+    if (twig->object == NULL && (*budget == 0 || large->setup.laden))
         return;
     *budget -= *budget > 0;
     if (!twig_need(large, twig)) {

@@ -102,6 +102,7 @@ void scenario_long_attempts_take_longer(struct cluster *c);
 void scenario_forwards_wait_behind_many_pages(struct cluster *c);
 void scenario_anchor_before_the_cut(struct cluster *c);
 void scenario_too_large_fails_alone(struct cluster *c);
+void scenario_long_pages_come_in_waves(struct cluster *c);
 void scenario_failed_order_leaves_nothing(struct cluster *c);
 void scenario_new_writer_sends_little(struct cluster *c);
 void scenario_pages_are_read_with_the_head(struct cluster *c);

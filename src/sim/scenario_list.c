@@ -103,6 +103,8 @@ static const struct scenario scenarios[] = {
      scenario_anchor_before_the_cut},
     {"too_large_fails_alone", "who shares a turn with a write that is too large is not refused", 0,
      scenario_too_large_fails_alone},
+    {"long_pages_come_in_waves", "a command may read only so many bytes of pages", 0,
+     scenario_long_pages_come_in_waves},
     {"failed_order_leaves_nothing", "what fails in a shared turn is not written with the others", 0,
      scenario_failed_order_leaves_nothing},
     {"new_writer_sends_little", "the first write of a restarted node is sent as a delta", 0,

@@ -290,6 +290,39 @@ void scenario_too_large_fails_alone(struct cluster *c) {
     }
 }
 
+/* The fields have seven times max-object-size. Who asks for all of them is refused, but not those
+ * who share that turn. Once they are deleted, sweeps get through them. */
+void scenario_long_pages_come_in_waves(struct cluster *c) {
+    struct world_conf conf = conf_for(3);
+    struct buf order = {0};
+    char key[32];
+    conf.node.max_object_bytes = 16000;
+    conf.node.anti_entropy = conf.node.hinted_handoff = true;
+    conf.node.tombstone_grace_ms = 0;
+    c = begin_with(&conf, key);
+    for (unsigned i = 0; i < 100; i++) {
+        buf_truncate(&order, 0);
+        mem_printf(&order, "*1f%u=%01000u%c", i, i, '\0');
+        cluster_append(c, 1, key, (const char *)buf_data(&order));
+    }
+    buf_free(&order);
+    struct op *first = cluster_append_later(c, 1, key, "*1d=1");
+    struct op *before = cluster_append_later(c, 1, key, "*1e=1");
+    struct op *all = cluster_append_later(c, 1, key, "*1?");
+    struct op *behind = cluster_append_later(c, 1, key, "*1g=1");
+    cluster_expect_outcome(c, first, RD_OK);
+    cluster_expect_outcome(c, before, RD_OK);
+    cluster_expect_outcome(c, all, RD_ETOOLARGE);
+    cluster_expect_outcome(c, behind, RD_OK);
+    shown_expect_reply(c, cluster_append_later(c, 2, key, "*1#"), "106");
+    cluster_del(c, 2, key);
+    cluster_del(c, 2, "other");
+    for (unsigned tries = 0; tries < 40 && shown_traces_left(c) > 0; tries++)
+        cluster_elapse_ms(c, 5000);
+    cluster_expect_true(c, shown_traces_left(c) == 0, "no page is left on any disk");
+    cluster_stop(&c);
+}
+
 /* n1 has forgotten an emptied page, and n3 has yet to. So the next write of that page meets dots of
  * n1 that its own copy lacks. */
 void scenario_page_forgotten_in_part(struct cluster *c) {

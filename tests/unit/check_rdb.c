@@ -11,6 +11,7 @@
 #include "base/prng.h"
 #include "server/values/list.h"
 #include "server/values/rdb_string.h"
+#include "server/values/rdb_types.h"
 #include "server/values/zset_range.h"
 #include "tests/lib/run.h"
 #include "tests/unit/must.h"
@@ -213,12 +214,56 @@ START_TEST(damaged_files_do_no_harm) {
 }
 END_TEST
 
+/* Appends a string in LZF: `head`, whose last `period` bytes are repeated for 264 * `runs` bytes,
+ * then a byte 0xff. */
+static void put_repeated(struct buf *out, struct resp_slice head, uint8_t period, uint32_t runs) {
+    const uint8_t compressed = 0xc3, head_len = (uint8_t)(head.len - 1), last[] = {0, 0xff};
+    const uint8_t run[] = {0xe0, 255, (uint8_t)(period - 1)};
+    MUST(buf_append(out, &compressed, 1) == RD_OK &&
+         rdb_put_count(out, 1 + head.len + runs * sizeof run + sizeof last) == RD_OK &&
+         rdb_put_count(out, head.len + (uint64_t)runs * 264 + 1) == RD_OK &&
+         buf_append(out, &head_len, 1) == RD_OK && buf_append(out, head.data, head.len) == RD_OK);
+    for (uint32_t i = 0; i < runs; i++)
+        MUST(buf_append(out, run, sizeof run) == RD_OK);
+    MUST(buf_append(out, last, sizeof last) == RD_OK);
+}
+
+/* Frees the payload. Returns how many elements had been read when it was refused. */
+static uint32_t expect_too_large(struct buf *payload) {
+    struct elements elements;
+    elements_init(&elements, KIND_STRING, 1);
+    MUST(rdb_close(payload, 0) == RD_OK);
+    ck_assert_int_eq(rdb_restore_for_client(resp_slice_of(payload), 16 << 20, &elements),
+                     RD_ETOOLARGE);
+    const uint32_t count = elements_count(&elements);
+    elements_free(&elements);
+    buf_free(payload);
+    return count;
+}
+
+/* A list of 7.9 million ones in 180 KB, and one of 60 elements of 15.8 MB in 11 MB. */
+START_TEST(what_unpacks_to_too_much_is_refused) {
+    const uint32_t runs = 60000;
+    uint8_t listpack[] = {0, 0, 0, 0, 0xff, 0xff, 1, 1};
+    struct buf payload = {0};
+    rdb_put_le(listpack, sizeof listpack + (uint64_t)runs * 264 + 1, 4);
+    MUST(buf_append(&payload, (const uint8_t[]){RDB_LIST_LISTPACKS, 1, 2}, 3) == RD_OK);
+    put_repeated(&payload, (struct resp_slice){listpack, sizeof listpack}, 2, runs);
+    ck_assert_uint_eq(expect_too_large(&payload), VALUE_MOST_STORED);
+    MUST(buf_append(&payload, (const uint8_t[]){RDB_LIST, 60}, 2) == RD_OK);
+    for (int i = 0; i < 60; i++)
+        put_repeated(&payload, text("a"), 1, runs);
+    ck_assert_uint_eq(expect_too_large(&payload), 16);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("rdb");
     TCase *tcase = tcase_create("collections");
     tcase_add_loop_test(tcase, they_come_back, KIND_HASH, KIND_LIST + 1);
     tcase_add_test(tcase, packed_ones_are_read);
     tcase_add_test(tcase, what_cannot_be_is_refused);
+    tcase_add_test(tcase, what_unpacks_to_too_much_is_refused);
     tcase_add_loop_test(tcase, lies_do_no_harm, 0, 29);
     tcase_add_loop_test(tcase, damaged_files_do_no_harm, 0, 4);
     tcase_set_timeout(tcase, 120);

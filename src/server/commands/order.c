@@ -227,6 +227,11 @@ static enum call_progress fail(struct call *call, enum rd_err err, const char *t
     return conclude(call, &(struct outcome){.err = err, .text = text});
 }
 
+/* The computation has failed at this node. */
+static enum call_progress fail_computing(struct call *call, enum rd_err err) {
+    return fail(call, err, err == RD_ETOOLARGE ? RMW_TOO_MUCH "; nothing was written" : NULL);
+}
+
 /* `error`: a whole reply. */
 static enum call_progress give_up(struct call *call, const char *error) {
     return conclude(call, &(struct outcome){.reply = resp_slice_text(error), .stopped = true});
@@ -451,7 +456,7 @@ static enum call_progress compute_here(struct call *call, const struct transacti
         err = server_compute(call_server(call), call->clients->commands, &in, &out);
     }
     enum call_progress progress =
-        err != RD_OK ? fail(call, err, NULL) : take_answer(call, resp_slice_of(&out.reply));
+        err != RD_OK ? fail_computing(call, err) : take_answer(call, resp_slice_of(&out.reply));
     blob_unref(packed);
     buf_free(&out.reply);
     return progress;
@@ -529,7 +534,7 @@ static void on_worker_end(void *arg) {
             ? give_up(call, "-ERR the script was stopped: this node is shutting down. Nothing was "
                             "written\r\n")
         : order->killed       ? give_up(call, "-ERR Script killed by user with SCRIPT KILL...\r\n")
-        : result.err != RD_OK ? fail(call, result.err, NULL)
+        : result.err != RD_OK ? fail_computing(call, result.err)
                               : take_answer(call, result.answer);
     if (progress == CALL_DONE) {
         call_end(call);

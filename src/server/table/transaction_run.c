@@ -18,6 +18,11 @@
 /* The slowest commands, such as ZUNIONSTORE, do so many bytes of work in a microsecond. */
 #define WORK_PER_US 256
 
+/* A look at an element counts as so many bytes of work. Commands on several keys also sort or copy
+ * what they look at. */
+#define LOOK_BYTES 8
+#define JOINT_LOOK_BYTES 64
+
 static struct rmw_place *find_place(const struct run *run, const struct resp_slice *key) {
     size_t low = 0, high = run->count;
     if (run->one_place) {
@@ -33,6 +38,17 @@ static struct rmw_place *find_place(const struct run *run, const struct resp_sli
         high = order < 0 ? high : middle;
     }
     return run->scripted == NULL ? NULL : scripted_place(run->scripted, *key);
+}
+
+/* The work that a command has done on `elements`, which may be NULL. Each look costs `look_bytes`,
+ * except in a script: the time of that has a limit of its own. */
+static uint64_t take_effort(const struct run *run, struct elements *elements, uint64_t look_bytes) {
+    if (elements == NULL) {
+        return 0;
+    }
+    const struct elements_effort effort = elements->effort;
+    elements->effort = (struct elements_effort){0};
+    return effort.bytes + (run->in_script ? 0 : effort.looks * look_bytes);
 }
 
 /* A script that runs again is to meet the same chance. */
@@ -65,6 +81,10 @@ static enum rd_err apply(struct run *run, const struct command *row, const struc
     }
     run->work += buf_len(&run->one) + ((row->flags & COMMAND_FAST) == 0 ? value_len(&op) : 0) +
                  (op.next != NULL && op.next != op.value ? op.next->len : 0);
+    if (op.elements != NULL) {
+        op.elements->effort.looks += op.looks;
+        run->work += take_effort(run, op.elements, LOOK_BYTES);
+    }
     if (op.change != RMW_KEEP && place != NULL) {
         const struct rmw_output out = {.change = op.change,
                                        .value = op.next,
@@ -136,12 +156,15 @@ static enum rd_err apply_to_all(struct run *run, const struct command *row,
                   ? scripted_sort(run, &op)
                   : value_run(row->value, &op, run->proto, &run->one);
     }
+    uint64_t effort = 0;
     for (size_t i = 0; i < keys.count && err == RD_OK; i++) { /* pages may have been missing */
+        effort += take_effort(run, places[i]->elements, JOINT_LOOK_BYTES);
         err = places[i]->elements != NULL ? elements_error(places[i]->elements) : RD_OK;
     }
-    run->work += allowed - work_left;
+    run->work += most(allowed - work_left, effort); /* joins have paid beforehand */
     free(places);
-    return err != RD_OK ? err : buf_append(run->reply, buf_data(&run->one), buf_len(&run->one));
+    err = err != RD_OK ? err : buf_append(run->reply, buf_data(&run->one), buf_len(&run->one));
+    return err != RD_OK ? err : transaction_check_limits(run);
 }
 
 static enum rd_err run_unwatched(struct run *run, const struct resp_slice *argv, size_t argc) {
@@ -443,6 +466,7 @@ static enum rd_err run_order(const struct transaction_tools *tools, const struct
                       .at = 1,
                       .proto = (int)proto,
                       .reply = &out->reply};
+    (void)take_effort(&run, in->elements, 0); /* that of others who share the turn */
     enum rd_err err = scripted             ? run_scripts(&run, (enum transaction_task)task, in, out)
                       : in->places != NULL ? run_all(&run)
                                            : run_on_one(&run, in, out);

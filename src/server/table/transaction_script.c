@@ -92,6 +92,7 @@ static enum rd_err add_guess(struct run *run, struct resp_slice key) {
         }
         scripted->guesses = grown;
     }
+    run->work += key.len;
     struct guess *guess = malloc(sizeof *guess + key.len);
     if (guess == NULL) {
         return RD_ENOMEM;
@@ -219,8 +220,9 @@ static enum rd_err keep_arguments(struct run *run, const struct command *row,
     }
     for (size_t i = 0; i < argc; i++) {
         copy[i] = elements_keep(first->elements, (*argv)[i].data, (*argv)[i].len);
-        run->work += copy[i].len;
     }
+    run->work += first->elements->effort.bytes; /* the command may be about another key */
+    first->elements->effort.bytes = 0;
     *argv = *kept = copy;
     return elements_error(first->elements);
 }
@@ -232,7 +234,9 @@ static enum rd_err run_apart(struct run *run, const struct resp_slice *argv, siz
     int client_proto = run->proto;
     run->reply = reply;
     run->proto = proto;
+    run->in_script = true;
     enum rd_err err = run->command(run, argv, argc);
+    run->in_script = false;
     run->reply = whole;
     run->proto = client_proto;
     return err;

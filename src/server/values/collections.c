@@ -164,11 +164,6 @@ bool collection_parse_draw(struct value_op *op, const char *word, struct collect
     }
     out->repeats = count < 0;
     out->count = (uint64_t)(count < 0 ? -count : count);
-    if (out->repeats && out->count > COLLECTION_MOST_REPEATS) {
-        value_errorf(op, "TOOLARGE a reply has at most %u elements that may repeat",
-                     COLLECTION_MOST_REPEATS);
-        return false;
-    }
     return true;
 }
 
@@ -239,6 +234,11 @@ void collection_reply_draw(struct value_op *op, const struct collection_draw *dr
         }
         return;
     }
+    if (total > 0 && draw->repeats && draw->count > COLLECTION_MOST_REPEATS) {
+        value_errorf(op, "TOOLARGE a reply has at most %u elements that may repeat",
+                     COLLECTION_MOST_REPEATS);
+        return;
+    }
     uint32_t count = draw->count < total || draw->repeats ? (uint32_t)draw->count : total;
     count = total == 0 ? 0 : count;
     uint32_t *drawn = collection_draw(&prng, total, draw->repeats, count);
@@ -275,6 +275,7 @@ void collection_reply_draw(struct value_op *op, const struct collection_draw *dr
 /* How long matching may hold up everybody else, as of SCAN. */
 #define MATCH_STEPS 2000000
 #define MATCH_STEPS_PER_BYTE 16
+#define MATCH_STEPS_PER_LOOK 12 /* so many take as long as a look at an element */
 
 struct scan {
     uint64_t cursor;
@@ -389,7 +390,6 @@ static uint64_t *find_page(const struct elements *elements, const struct scan *s
 
 /* 1: yes, 0: no, -1: it takes too long. */
 static int is_wanted(const struct scan *scan, const struct element *element, size_t *steps) {
-    *steps += MATCH_STEPS_PER_BYTE * element->name.len;
     return !scan->match
                ? 1
                : text_glob_within((const char *)scan->pattern.data, scan->pattern.len,
@@ -414,7 +414,9 @@ static void write_page(struct value_op *op, const struct scan *scan, const uint6
         if (places[i] > end || (places[i] < scan->cursor && total > AT_ONCE)) {
             continue;
         }
+        const size_t allowed = steps += MATCH_STEPS_PER_BYTE * element->name.len;
         int wanted = is_wanted(scan, element, &steps);
+        op->looks += (allowed - steps) / MATCH_STEPS_PER_LOOK;
         if (wanted < 0) {
             resp_writer_cancel(&op->w);
             value_error(op, "ERR matching this pattern takes too long");

@@ -4,6 +4,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "base/bounds.h"
 #include "base/text.h"
 #include "server/values/collections.h"
 #include "server/values/list.h"
@@ -14,6 +15,9 @@
 
 /* The pieces of a long list: a single element, or a listpack of some. */
 enum { NODE_PLAIN = 1, NODE_PACKED = 2 };
+
+/* A client's payload may unpack to so much, or to its own length. */
+#define MOST_UNPACKED_BYTES (UINT64_C(256) << 20)
 
 bool rdb_collects(struct resp_slice payload) {
     return payload.len > 0 && payload.data[0] != 0;
@@ -89,7 +93,8 @@ enum rd_err rdb_dump_elements(struct elements *elements, struct buf *out) {
 
 struct restore {
     struct rdb_reader r;
-    uint64_t max_bytes; /* of one string */
+    uint64_t max_bytes;                 /* of one string */
+    uint64_t most_elements, room_bytes; /* of all together; the bytes count down */
     struct elements *elements;
     uint8_t type;
     uint64_t earliest_ms; /* of RDB_HASH_TIMED */
@@ -100,6 +105,8 @@ struct restore {
 static enum rd_err add(const struct restore *restore, struct resp_slice name,
                        struct resp_slice value, double score) {
     struct elements *elements = restore->elements;
+    if (elements_count(elements) == restore->most_elements)
+        return RD_ETOOLARGE;
     if (elements->kind == KIND_LIST)
         return list_push(elements, false, name);
     if (elements_find(elements, name) != NULL || isnan(score) || restore->expires_ms > INT64_MAX)
@@ -113,7 +120,11 @@ static enum rd_err add(const struct restore *restore, struct resp_slice name,
 
 /* The next string, kept for the elements. */
 static enum rd_err read_text(struct restore *restore, struct resp_slice *out) {
-    return rdb_read_kept(&restore->r, restore->max_bytes, restore->elements, out);
+    const enum rd_err err = rdb_read_kept(&restore->r, restore->max_bytes, restore->elements, out);
+    if (err != RD_OK || out->len > restore->room_bytes)
+        return err != RD_OK ? err : RD_ETOOLARGE;
+    restore->room_bytes -= out->len;
+    return RD_OK;
 }
 
 /* A score of a plain sorted set: 8 bytes, or of old ones a length and text. */
@@ -265,15 +276,31 @@ static enum rd_err read_type(struct restore *restore, uint8_t type) {
     }
 }
 
-enum rd_err rdb_restore_elements(struct resp_slice payload, uint64_t max_bytes,
-                                 struct elements *elements) {
-    struct restore restore = {.max_bytes = max_bytes, .elements = elements};
-    enum rd_err err = rdb_open(payload.data, payload.len, &restore.r, &restore.type);
-    if (err == RD_OK && restore.type == RDB_HASH_TIMED_VALKEY &&
+static enum rd_err read_payload(struct restore *restore, struct resp_slice payload) {
+    enum rd_err err = rdb_open(payload.data, payload.len, &restore->r, &restore->type);
+    if (err == RD_OK && restore->type == RDB_HASH_TIMED_VALKEY &&
         rdb_version(payload.data, payload.len) < RDB_VERSION_VALKEY)
         err = RD_EPROTO; /* candidates for Redis 7.4 used that number for another form */
     if (err == RD_OK)
-        err = read_type(&restore, restore.type);
-    bool whole = restore.r.left == 0 && elements_count(elements) > 0;
+        err = read_type(restore, restore->type);
+    bool whole = restore->r.left == 0 && elements_count(restore->elements) > 0;
     return err == RD_OK && !whole ? RD_EPROTO : err;
+}
+
+enum rd_err rdb_restore_elements(struct resp_slice payload, uint64_t max_bytes,
+                                 struct elements *elements) {
+    struct restore restore = {.max_bytes = max_bytes,
+                              .most_elements = UINT64_MAX,
+                              .room_bytes = UINT64_MAX,
+                              .elements = elements};
+    return read_payload(&restore, payload);
+}
+
+enum rd_err rdb_restore_for_client(struct resp_slice payload, uint64_t max_bytes,
+                                   struct elements *elements) {
+    struct restore restore = {.max_bytes = max_bytes,
+                              .most_elements = VALUE_MOST_STORED,
+                              .room_bytes = most(MOST_UNPACKED_BYTES, payload.len),
+                              .elements = elements};
+    return read_payload(&restore, payload);
 }

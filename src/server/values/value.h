@@ -20,6 +20,9 @@
 #include "resp/slice.h"
 #include "resp/writer.h"
 
+/* One command stores so many elements at most that are not among its arguments. */
+#define VALUE_MOST_STORED (UINT64_C(1) << 21)
+
 struct value_op {
     const struct resp_slice *argv; /* the whole command; borrowed */
     size_t argc;
@@ -40,6 +43,8 @@ struct value_op {
     struct elements *
         elements; /* what it holds if it is no string: of commands on collections, which change it where it stands. Borrowed */
     uint64_t seed; /* of what is left to chance; the same when the same order is computed again */
+
+    uint64_t looks; /* what it has done beside the effort of its elements, in the same unit */
 
     struct resp_writer w;
     enum rmw_change change;

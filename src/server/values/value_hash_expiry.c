@@ -5,6 +5,8 @@
 #include "server/values/collection_values.h"
 #include "server/values/collections.h"
 
+#define LATEST_MS ((INT64_C(1) << 46) - 1) /* Redis lets no field expire later */
+
 /* ---- arguments ------------------------------------------------------------------------------- */
 
 /* What stands behind the key: options, and FIELDS with their number. */
@@ -48,7 +50,7 @@ static bool parse_time(struct value_op *op, size_t index, bool seconds, bool rel
     }
     bool fits = !seconds || time <= INT64_MAX / 1000;
     time = seconds && fits ? time * 1000 : time;
-    if (!fits || time > INT64_MAX - base) {
+    if (!fits || time > LATEST_MS - base) {
         value_errorf(op, "ERR invalid expire time in '%s' command", op->name);
         return false;
     }

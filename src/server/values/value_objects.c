@@ -170,7 +170,7 @@ static bool parse_ttl(struct value_op *op, bool absolute, uint64_t *out) {
 static enum rd_err restore_elements(struct value_op *op, uint64_t expires_ms) {
     struct elements fresh;
     elements_init(&fresh, KIND_STRING, op->seed);
-    enum rd_err err = rdb_restore_elements(op->argv[3], op->max_bytes, &fresh);
+    enum rd_err err = rdb_restore_for_client(op->argv[3], op->max_bytes, &fresh);
     if (err == RD_OK && op->elements == NULL)
         err = RD_EREFUSED;
     if (err == RD_OK) {

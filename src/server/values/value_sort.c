@@ -351,11 +351,13 @@ static void count_lookups(struct value_op *op, const struct sorting *sorting, ui
     for (size_t at = 2; next_pattern(op->argv, op->argc, &at); at++) {
         lookups += value_arg_is(op, at - 1, "get") && find_star(op->argv[at]) != NULL ? count : 0;
     }
+    const uint64_t most_values =
+        sorting->stores ? VALUE_MOST_STORED : SORT_MOST_BYTES / sizeof(struct resp_slice);
     if (sorting->others != NULL) {
         sorting->others->lookups = lookups;
     }
     if ((sorting->others != NULL && lookups > sorting->others->most_lookups) ||
-        count * sorting->gets > SORT_MOST_BYTES / sizeof(struct resp_slice)) {
+        count * sorting->gets > most_values) {
         op->err = RD_ETOOLARGE;
     }
 }

@@ -12,6 +12,9 @@
 
 #define LONGEST_BOUND 512 /* digits of a bound */
 
+/* Of the members that one command takes from the order of a sorted set with pages. */
+#define MOST_RANKED_BYTES (UINT64_C(256) << 20)
+
 /* ---- members --------------------------------------------------------------------------------- */
 
 void zset_put(struct elements *elements, struct resp_slice member, double score) {
@@ -451,6 +454,14 @@ static bool settle_doubles(const struct elements *elements, const struct ranks *
     return elements->source->count < untaken;
 }
 
+static uint64_t name_bytes(const struct zset_found *found) {
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < found->count; i++) {
+        bytes += found->members[i].name.len;
+    }
+    return bytes;
+}
+
 enum rd_err zset_find(const struct elements *elements, const struct zset_range *range,
                       struct zset_found *out) {
     struct ranks ranks;
@@ -458,6 +469,10 @@ enum rd_err zset_find(const struct elements *elements, const struct zset_range *
     while (err == RD_OK && settle_doubles(elements, &ranks, out)) {
         zset_found_free(out);
         err = find_once(elements, range, out, &ranks);
+    }
+    if (err == RD_OK && ranks.ranking != NULL && name_bytes(out) > MOST_RANKED_BYTES) {
+        zset_found_free(out);
+        return RD_ETOOLARGE;
     }
     for (uint32_t i = 0; err == RD_OK && range->reverse && i < out->count / 2; i++) {
         const struct zset_member moved = out->members[i];

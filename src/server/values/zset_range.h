@@ -59,8 +59,8 @@ enum zset_by zset_by_of(const char *name);
  * and from which end. `*scores`: WITHSCORES. On failure writes the error and returns false. */
 bool zset_parse_range(struct value_op *op, size_t first, struct zset_range *range, bool *scores);
 
-/* Finds what is in the range. `*out` (overwritten) is to be freed with zset_found_free. Error:
- * RD_ENOMEM. */
+/* Finds what is in the range. `*out` (overwritten) is to be freed with zset_found_free. Errors:
+ * RD_ENOMEM; RD_ETOOLARGE: the key has pages, and those members have more than 256 MB. */
 enum rd_err zset_find(const struct elements *elements, const struct zset_range *range,
                       struct zset_found *out);
 void zset_found_free(struct zset_found *found);

@@ -1,0 +1,149 @@
+/* Short commands that would make a node copy, read or compare without end. Each is refused and
+ * changes nothing, while the same in small steps works. One node, whose objects have 8 MB at most,
+ * or 1 MB with pages from 64 elements on. */
+#include "redis-tests/lib/client.h"
+#include "redis-tests/lib/cluster.h"
+#include "redis-tests/lib/run.h"
+
+#define PATIENT "request-timeout 60000\nbusy-reply-threshold 0\nscript-time-limit 60000\n"
+#define TOO_MUCH "-TOOLARGE one command, transaction or script cannot *; nothing was written"
+#define TOO_MANY_PAGES "-TOOLARGE that is too much of a large collection *"
+
+static struct cluster *cluster;
+static struct client client;
+
+static void connect_to_node(void) {
+    client_open(&client, cluster->nodes[0].port);
+    expect(&client, "+OK", "SELECT 1");
+}
+
+static void start_without_pages(void) {
+    cluster = cluster_start(1, PATIENT "max-object-size 8mb\n");
+    connect_to_node();
+}
+
+static void start_with_pages(void) {
+    cluster = cluster_start(1, PATIENT "max-object-size 1mb\nmax-inline-elements 64\n");
+    connect_to_node();
+}
+
+static void stop(void) {
+    client_close(&client);
+    cluster_free(&cluster);
+}
+
+/* Runs the command `times` in one transaction, after a write that must not stay. */
+static void expect_too_much(int times, const char *command) {
+    expect(&client, "+OK", "MULTI");
+    expect(&client, "+QUEUED", "SET witness written");
+    for (int i = 0; i < times; i++)
+        expect(&client, "+QUEUED", "%s", command);
+    expect(&client, TOO_MUCH, "EXEC");
+    expect(&client, "nil", "GET witness");
+}
+
+/* Calls redis.call with `arguments` for each i from `first` to `last`. */
+static void loop(const char *reply, int first, int last, const char *arguments) {
+    expect(&client, reply, "EVAL \"for i = %d, %d do redis.call(%s) end\" 0", first, last,
+           arguments);
+}
+
+START_TEST(copies_add_up) {
+    loop("nil", 1, 1, "'SADD', 'long', ('x'):rep(2^22)");
+    loop("nil", 1, 3, "'COPY', 'long', 'copy', 'REPLACE'");
+    expect_too_much(200, "COPY long copy REPLACE");
+    loop(TOO_MUCH, 1, 200, "'SUNIONSTORE', 'out', 'long'");
+    expect(&client, ":0", "EXISTS out");
+}
+END_TEST
+
+/* A script may do it, since its time is limited. */
+START_TEST(sorts_add_up) {
+    loop("nil", 1, 20000, "'SADD', 'numbers', i");
+    expect_too_much(500, "SORT numbers BY nosort LIMIT 0 1");
+    loop("nil", 1, 500, "'SORT', 'numbers', 'BY', 'nosort', 'LIMIT', 0, 1");
+    expect(&client, TOO_MUCH,
+           "EVAL \"local gets = {} for i = 1, 210, 2 do gets[i] = 'GET' gets[i + 1] = '#' end "
+           "return redis.call('SORT', 'numbers', 'STORE', 'out', unpack(gets))\" 0");
+}
+END_TEST
+
+START_TEST(patterns_add_up) {
+    loop("nil", 1, 1, "'HSET', 'hash', ('a'):rep(2^20), 1");
+    expect_too_much(100, "HSCAN hash 0 MATCH *a?a?a?a?a?a?a?a?a?a?a?a?b");
+}
+END_TEST
+
+/* Only a hash with pages is said to be a hashtable at this size. */
+START_TEST(a_long_key_gets_no_pages) {
+    static const char script[] = "local key = ('k'):rep(ARGV[1]) "
+                                 "for i = 1, 100 do redis.call('HSET', key, i, i) end "
+                                 "return redis.call('OBJECT', 'ENCODING', key)";
+    for (int run = 0; run < 2; run++) { /* the first makes the keys */
+        expect(&client, run == 0 ? "*" : "\"hashtable\"", "EVAL \"%s\" 0 4000", script);
+        expect(&client, "\"listpack\"", "EVAL \"%s\" 0 5000", script);
+    }
+}
+END_TEST
+
+/* Adds 8 MB in elements of 2 KB. */
+static void fill(const char *arguments) {
+    for (int first = 0; first < 4000; first += 200)
+        loop("nil", first, first + 199, arguments);
+}
+
+START_TEST(a_list_of_long_elements_is_read_in_parts) {
+    fill("'RPUSH', 'list', i .. ('x'):rep(2000)");
+    expect(&client, TOO_MANY_PAGES, "LRANGE list 0 -1");
+    expect(&client, TOO_MANY_PAGES, "RENAME list other");
+    expect(&client, TOO_MANY_PAGES, "LPOS list none");
+    expect(&client, ":1000", "EVAL \"return #redis.call('LRANGE', 'list', 2000, 2999)\" 0");
+    for (int i = 0; i < 7; i++)
+        expect(&client, "+OK", "LTRIM list 500 -1");
+    expect(&client, "\"3500x*", "LINDEX list 0");
+    expect(&client, "+OK", "RENAME list other");
+}
+END_TEST
+
+/* The order is read in several requests, since one could not hold its pages. */
+START_TEST(a_sorted_set_of_long_members_has_ranks) {
+    start_with_pages();
+    fill("'ZADD', 'board', i, i .. ('x'):rep(2000)");
+    client_close(&client);
+    node_stop(&cluster->nodes[0]);
+    node_start(&cluster->nodes[0]);
+    cluster_wait(cluster);
+    connect_to_node();
+    expect(&client, "[\"3000x*", "ZRANGE board 3000 3000");
+    expect(&client, TOO_MANY_PAGES, "DUMP board");
+    expect(&client, "-TOOLARGE *max-object-size*",
+           "EVAL \"return redis.call('ZADD', 'board', 1, ('y'):rep(2^20))\" 0");
+    expect(&client, ":4000", "ZCARD board");
+    stop();
+}
+END_TEST
+
+START_TEST(extreme_numbers_get_the_replies_of_redis) {
+    expect(&client, "[]", "SRANDMEMBER none -2147483648");
+    expect(&client, ":1", "HSET hash f 1");
+    expect(&client, "[:1]", "HPEXPIREAT hash 70368744177663 FIELDS 1 f");
+    expect(&client, "-ERR invalid expire time in 'hpexpireat' command",
+           "HPEXPIREAT hash 70368744177664 FIELDS 1 f");
+    expect(&client, "-ERR invalid expire time in 'hgetex' command",
+           "HGETEX hash EX 70368744177 FIELDS 1 f");
+}
+END_TEST
+
+int main(void) {
+    Suite *suite = suite_create("bounds");
+    TCase *group = run_group(suite, start_without_pages, stop);
+    tcase_add_test(group, copies_add_up);
+    tcase_add_test(group, sorts_add_up);
+    tcase_add_test(group, patterns_add_up);
+    tcase_add_test(group, extreme_numbers_get_the_replies_of_redis);
+    group = run_group(suite, start_with_pages, stop);
+    tcase_add_test(group, a_long_key_gets_no_pages);
+    tcase_add_test(group, a_list_of_long_elements_is_read_in_parts);
+    tcase_add_test(run_group(suite, NULL, NULL), a_sorted_set_of_long_members_has_ranks);
+    return run_tests(suite);
+}
