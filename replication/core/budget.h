@@ -64,6 +64,12 @@ static inline void budget_work(struct budget *budget, uint32_t us) {
     budget->slice_us -= us;
 }
 
+/* Work goes on that was begun when `left_us` of a slice were left. It has these, whatever others
+ * have taken meanwhile. */
+static inline void budget_keep_up(struct budget *budget, int64_t left_us) {
+    budget->slice_us = budget->slice_us > left_us ? budget->slice_us : left_us;
+}
+
 /* A client is served. */
 static inline void budget_note_client(struct budget *budget, uint64_t now_us) {
     budget->clients_until_us = now_us + BUDGET_CLIENTS_US;

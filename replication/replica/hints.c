@@ -167,6 +167,7 @@ static void ask_page(struct hints *hints) {
     uint32_t room = budget_has_clients(hints->budget, now_us(hints))
                         ? LEAST_ROWS
                         : flow_width(&hints->flow) + LEAST_ROWS;
+    hints->slice_us = hints->budget->slice_us;
     budget_work(hints->budget, LEAST_ROWS * BUDGET_ROW_US);
     assert(hints->passing && !hints->scanning && !hints->at_end);
     struct effect *effect = effects_push(hints->core->effects, EFF_STORE_SCAN);
@@ -301,8 +302,10 @@ void hints_scanned(struct hints *hints, uint64_t number, enum rd_err err,
         return;
     }
     size_t i = 0;
+    budget_keep_up(hints->budget, hints->slice_us); /* or the page would be read again and again */
     while (i < count && take_row(hints, &rows[i]))
         i++;
+    budget_work(hints->budget, LEAST_ROWS * BUDGET_ROW_US); /* budget_keep_up has given it back */
     hints->at_end = end && i == count;
     pump(hints);
 }

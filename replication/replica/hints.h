@@ -46,6 +46,7 @@ struct hints {
     struct hint_ledger ledger;
     bool passing, scanning; /* a pass is under way; a page of it has been asked for */
     uint64_t scan;          /* number of the newest page */
+    int64_t slice_us;       /* what was left of the budget's slice when that was asked for */
     bool at_end;            /* no row is behind those that were met */
     uint64_t next_pass_us;
     struct delivery window[HINTS_WINDOW];
