@@ -39,6 +39,10 @@ tests_unit_check_handoff_SOURCES = tests/unit/check_handoff.c $(NODE_RIG) $(NODE
 tests_unit_check_handoff_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 tests_unit_check_handoff_LDFLAGS = $(OOM_LDFLAGS)
 
+check_PROGRAMS += tests/unit/check_hint_pace
+tests_unit_check_hint_pace_SOURCES = tests/unit/check_hint_pace.c $(NODE_RIG)
+tests_unit_check_hint_pace_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+
 check_PROGRAMS += tests/unit/check_node_time
 tests_unit_check_node_time_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 tests_unit_check_node_time_LDFLAGS = $(OOM_LDFLAGS)

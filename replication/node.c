@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "replication/node_private.h"
 #include "replication/requests/op_confirm.h"
+#include "replication/requests/op_renew.h"
 #include "replication/requests/requests.h"
 #include "replication/requests/together.h"
 #include "replication/requests/write_begin.h"
@@ -158,6 +159,7 @@ void node_free(struct node **node) {
     reap_free(&at->reap);
     husks_free(&at->husks);
     sweeps_free(&at->core.sweeps);
+    renewals_free(&at->core.renewals);
     score_orders_free(&at->core.score_orders);
     rankings_trim(&at->core.rankings, 0);
     page_counts_free(&at->core.page_counts);
@@ -360,6 +362,7 @@ static void tick_background(struct node *node) {
     scrub_tick(&node->scrub);
     husks_tick(&node->husks);
     op_sweep_tick(&node->co);
+    op_renew_tick(&node->co);
     expirations_tick(&node->expirations);
     reap_tick(&node->reap);
 }

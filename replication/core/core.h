@@ -9,6 +9,7 @@
 #include "replication/core/effects.h"
 #include "replication/core/node_conf.h"
 #include "replication/core/node_stats.h"
+#include "replication/core/renewals.h"
 #include "replication/core/rmw_port.h"
 #include "replication/core/store_port.h"
 #include "replication/core/sweeps.h"
@@ -62,6 +63,7 @@ struct core {
     rmw_element_fn *rmw_element; /* likewise */
     void *rmw_arg;
     struct sweeps sweeps;
+    struct renewals renewals;
     struct score_orders score_orders;
     struct rankings rankings;
     struct page_counts page_counts;

@@ -123,6 +123,7 @@ static enum rd_err store_packed(struct replica *replica, struct blob *key, uint1
                                           .due_ms = replica_due_ms(replica, next),
                                           .old_digest = old_digest};
     assert(next->count > 0 && row != NULL);
+    replica_note_lifetimes(replica, (struct resp_slice){key->bytes, key->len}, next);
     return replica_store_packed(replica, key, slot, hash, &packed, asker);
 }
 

@@ -165,6 +165,7 @@ static void describe_collection(struct replica *replica, struct replica_entry *e
         effect->store_put.is_live = false;
         return;
     }
+    replica_note_lifetimes(replica, key, &entry->held);
     enum kind before = entry->anchored;
     uint64_t oldest = anchors_oldest(&entry->held, 0, &entry->anchored);
     if (entry->oldest_anchor != 0 && entry->oldest_anchor != oldest)

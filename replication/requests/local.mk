@@ -36,6 +36,8 @@ replication_requests_librequests_a_SOURCES = \
 	replication/requests/op_propose.h \
 	replication/requests/op_read.c \
 	replication/requests/op_read.h \
+	replication/requests/op_renew.c \
+	replication/requests/op_renew.h \
 	replication/requests/op_report.c \
 	replication/requests/op_report.h \
 	replication/requests/op_rmw.c \

@@ -162,6 +162,9 @@ void op_rmw_ended(struct coordinator *co, struct request *request,
         op_multi_lost(co, request, reply);
     else if (request->rmw->sweeps != 0)
         op_large_swept(co, request, reply != NULL && reply->err == RD_OK);
+    else if (request->rmw->renews && reply != NULL &&
+             (reply->err == RD_ENOQUORUM || reply->err == RD_EUNKNOWN))
+        renewals_add(&co->core->renewals, request_key(request));
     request->rmw->key = NULL;
     if (key == NULL)
         return;

@@ -77,6 +77,7 @@ struct rmw {
     uint32_t stand_ins;  /* fallbacks that counted in one of its rounds, at most */
     uint32_t rounds;     /* writes so far */
     uint8_t sweeps;      /* of a parent: it sweeps the pages of this kind (op_sweep.h); or 0 */
+    bool renews;         /* it has no order, and only writes the expiry again (op_renew.h) */
     bool too_much;       /* `err` is the computation's own RD_ETOOLARGE */
     bool well;           /* the turn went well, whatever its own computation says */
     bool adopts;         /* this round merges `adopted` */

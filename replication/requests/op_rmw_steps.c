@@ -5,6 +5,7 @@
 #include "replication/requests/coordinator.h"
 #include "replication/requests/op_rmw.h"
 #include "replication/values/adoption.h"
+#include "replication/values/lifetime.h"
 
 /* ---- beginning ------------------------------------------------------------------------------- */
 
@@ -59,7 +60,8 @@ void op_rmw_begin(struct coordinator *co, struct request *head, bool fresh) {
         head->kind = REQUEST_WRITE;
         memset(&head->write, 0, sizeof(head->write));
         op_write_start(co, head);
-    } else if (head->order.adopts || !head->rmw->key->at_home || co->core->view.peek == NULL) {
+    } else if (head->order.adopts || head->rmw->renews || !head->rmw->key->at_home ||
+               co->core->view.peek == NULL) {
         op_rmw_read_homes(co, head);
     } else if ((!fresh || head->from.kind == FROM_CLIENT) && op_conditional_may_try(co, head)) {
         /* memory has brought its row already */
@@ -166,11 +168,33 @@ static enum rd_err judge_adoption(struct coordinator *co, struct request *head,
     return buf_append(&rmw->reply, &answer, 1);
 }
 
+/* Computes a renewal as an EXPIRE from the earliest time of an element to the latest. Error:
+ * RD_ENOMEM. */
+static enum rd_err compute_renewal(struct coordinator *co, struct request *head, bool *writes) {
+    struct rmw *rmw = head->rmw;
+    const uint64_t early_ms = lifetime_early_ms(&rmw->basis, co->core->now.wall_us / 1000);
+    struct rmw_place place;
+    rmw->err = rmw->heard_all ? RD_OK : RD_ENOQUORUM;
+    if (rmw->err != RD_OK || early_ms == 0)
+        return RD_OK;
+    enum rd_err err = op_rmw_fill_place(co, head, &place);
+    if (err != RD_OK)
+        return err;
+    rmw->change.was_ms = early_ms;
+    place.expires_ms = lifetime_last_ms(&rmw->basis);
+    place.changed = true;
+    err = op_rmw_take_place(co, head, &place);
+    *writes = err == RD_OK && rmw->collects;
+    return err;
+}
+
 enum rd_err op_rmw_compute(struct coordinator *co, struct request *head, const struct object *view,
                            bool *writes) {
     struct rmw_place place;
     if (head->order.adopts)
         return judge_adoption(co, head, view, writes);
+    if (head->rmw->renews)
+        return compute_renewal(co, head, writes);
     bool first = head->rmw->rounds == 0;
     if (first && !object_is_plain(&head->rmw->basis) && op_large_is_there(co, head))
         return RD_EAGAIN;

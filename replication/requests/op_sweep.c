@@ -29,10 +29,7 @@ void op_sweep_expired(struct coordinator *co, struct request *request) {
 
 /* ---- beginning ------------------------------------------------------------------------------- */
 
-enum duty { DUTY_NONE, DUTY_LATER, DUTY_NOW };
-
-/* The first home of a key sweeps it, when all homes can be asked. */
-static enum duty duty_for(const struct coordinator *co, struct resp_slice key) {
+enum duty op_sweep_duty(const struct coordinator *co, struct resp_slice key) {
     uint16_t homes[PREFLIST_MAX_N], partition = node_conf_partition(&co->core->conf, key);
     size_t count = placement_homes(co->placement, partition, homes);
     if (count == 0 || homes[0] != MEMBER_SELF)
@@ -69,7 +66,7 @@ void op_sweep_tick(struct coordinator *co) {
         !sweeps_take(&co->core->sweeps, &sweep))
         return;
     const struct resp_slice key = {sweep.key->bytes, sweep.key->len};
-    enum duty duty = duty_for(co, key);
+    enum duty duty = op_sweep_duty(co, key);
     if (duty == DUTY_NOW)
         begin_sweep(co, &sweep);
     else if (duty == DUTY_LATER)

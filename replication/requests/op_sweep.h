@@ -8,6 +8,11 @@
 
 #include "replication/requests/hint_search.h"
 
+enum duty { DUTY_NONE, DUTY_LATER, DUTY_NOW };
+
+/* Whether this node is to tidy a key: its first home does that, when all homes can be asked. */
+enum duty op_sweep_duty(const struct coordinator *co, struct resp_slice key);
+
 /* Begins to sweep the next key that wants it (sweeps.h), unless one is under way. To be called
  * about each PEERS_TICK_US. */
 void op_sweep_tick(struct coordinator *co);

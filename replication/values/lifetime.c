@@ -2,6 +2,7 @@
 #include "replication/values/lifetime.h"
 
 #include "replication/values/bundle.h"
+#include "replication/values/floors.h"
 #include "replication/values/varint.h"
 
 struct lifetimes lifetimes_of(const struct object *object) {
@@ -84,6 +85,51 @@ uint64_t lifetime_of_key(const struct object *object, uint64_t wall_ms) {
             return sibling->kind == KIND_STRING ? sibling->expires_ms : sibling->key_expires_ms;
     }
     return 0;
+}
+
+/* Of an object without a bundle, as first_ms of one; 0 also unless its siblings are the elements of
+ * one collection without expiries of their own, or one counter. */
+static uint64_t first_of_spread(const struct object *object) {
+    const struct lifetimes lifetimes = lifetimes_of(object);
+    const struct sibling *one = NULL;
+    uint64_t first_ms = 0;
+    uint32_t bases = 0;
+    for (const struct sibling *at = object->siblings; at < object->siblings + object->count; at++) {
+        if (!sibling_is_floors(at))
+            first_ms = lifetime_earlier(first_ms, lifetime_ms(&lifetimes, at));
+        if (at->kind == KIND_TTL)
+            continue;
+        one = one != NULL ? one : at;
+        bases += at->kind == KIND_STRING && !at->part;
+        if (at->kind != one->kind || at->value == NULL || bases > 1 ||
+            (at->kind != KIND_STRING && at->expires_ms != 0))
+            return 0;
+    }
+    return one != NULL ? first_ms : 0;
+}
+
+/* The expiry that a client has last given the key. That of an ordinary string is in its value, also
+ * where an increment is newer. */
+static uint64_t intended_ms(const struct object *object, uint64_t wall_ms) {
+    const struct sibling *base = NULL;
+    bool has_expire = false;
+    for (uint32_t i = 0; object->bundle == NULL && i < object->count; i++) {
+        const struct sibling *at = &object->siblings[i];
+        base = at->kind == KIND_STRING && !at->part ? at : base;
+        has_expire |= at->kind == KIND_TTL && !sibling_is_floors(at);
+    }
+    return base != NULL && !has_expire ? base->expires_ms : lifetime_of_key(object, wall_ms);
+}
+
+uint64_t lifetime_early_ms(const struct object *object, uint64_t wall_ms) {
+    const struct bundle *bundle = object->bundle;
+    if (object->count < 2 || (bundle != NULL && bundle->own > 0))
+        return 0;
+    const uint64_t first_ms = bundle != NULL ? bundle->first_ms : first_of_spread(object);
+    if (first_ms == 0 || expiry_passed(first_ms, wall_ms))
+        return 0;
+    const uint64_t last_ms = lifetime_last_ms(object);
+    return first_ms != last_ms && last_ms == intended_ms(object, wall_ms) ? first_ms : 0;
 }
 
 uint64_t lifetime_last_ms(const struct object *object) {

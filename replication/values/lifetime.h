@@ -8,6 +8,9 @@
  * an element that turns up late does not escape. A field may have an expiry of its own
  * (`expires_ms`) beside that; the earlier one counts.
  *
+ * That inherited expiry may be too early, if the key was prolonged meanwhile. A replica that sees
+ * this has the EXPIRE written again (requests/op_renew.h).
+ *
  * The strings of a counter (counter.h) go by EXPIREs in the same way; `expires_ms` is the expiry
  * that their key had.
  *
@@ -44,6 +47,12 @@ bool lifetime_is_over(const struct lifetimes *lifetimes, const struct sibling *s
 /* The expiry of the whole collection, as TTL shows it at `wall_ms` and as a new element takes it
  * over; 0: never. */
 uint64_t lifetime_of_key(const struct object *object, uint64_t wall_ms);
+
+/* When the first element expires, if it was written beside a PERSIST or a later EXPIRE, whose time
+ * is lifetime_last_ms. Else 0. Also 0 where writing that time again would do more than prolong it:
+ * something has expired, outlives the key, has an expiry of its own, or is a conflict that a write
+ * would settle. */
+uint64_t lifetime_early_ms(const struct object *object, uint64_t wall_ms);
 
 /* When the last sibling that can be read expires; 0: one never does. 1: nothing is left that says
  * when, as where only EXPIREs are. */

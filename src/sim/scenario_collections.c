@@ -125,6 +125,63 @@ void scenario_late_expire_kills_the_new_life(struct cluster *c) {
     shown_expect_in_the_end(c, key, "new=1 z=1");
 }
 
+/* One side gives the key a later expiry, or none. The other writes, and knows only the old one. */
+static void write_beside_a_prolongation(struct cluster *c, const char *key, uint64_t ms) {
+    cluster_append(c, 1, key, "*1a=1 b=1 c=1");
+    shown_expire_in(c, 1, key, KIND_HASH, 30000);
+    cluster_elapse_ms(c, 20);
+    shown_part(c);
+    shown_expire_in(c, 2, key, KIND_HASH, ms);
+    cluster_append(c, 1, key, "*1b=2 +c x=1");
+}
+
+/* Those writes last as long as the key, with and without pages. But what has expired before the
+ * partition is over stays gone. */
+void scenario_additions_keep_the_old_expiry(struct cluster *c) {
+    struct world_conf conf;
+    char key[32];
+    cluster_conf(&conf, 5);
+    for (unsigned variant = 0; variant < 5; variant++) {
+        const bool persists = variant % 2 == 0, heals_late = variant == 4;
+        conf.node.inline_elements = variant / 2 == 1 ? 2 : 100;
+        c = cluster_make(&conf);
+        cluster_form(c);
+        shown_begin(c, key);
+        write_beside_a_prolongation(c, key, persists ? 0 : 90000);
+        cluster_elapse_ms(c, heals_late ? 31000 : 0);
+        cluster_heal_all(c);
+        cluster_elapse_ms(c, 40000);
+        shown_expect_reply(c, cluster_append_later(c, 3, key, "*1?"),
+                           heals_late ? "1,1," : "1,2,2,1,");
+        cluster_elapse_ms(c, 60000);
+        shown_expect_reply(c, cluster_append_later(c, 3, key, "*1#"),
+                           heals_late ? "2"
+                           : persists ? "4"
+                                      : "0");
+        cluster_stop(&c);
+    }
+}
+
+/* n1 meets such writes while n3, cut off, makes the key persistent. To write the expiry again
+ * without asking n3 would overrule that. */
+void scenario_renewal_overrules_a_persist(struct cluster *c) {
+    char key[32];
+    shown_begin(c, key);
+    write_beside_a_prolongation(c, key, 90000);
+    cluster_elapse_ms(c, 100);
+    cluster_cut(c, 3, 2);
+    shown_expire_in(c, 3, key, KIND_HASH, 0);
+    cluster_heal_all(c);
+    cluster_isolate(c, 3);
+    cluster_isolate(c, 5);
+    cluster_elapse_ms(c, 3000);
+    shown_expect_by(c, 1, key, 2, "a=1 b=2 c=2 x=1");
+    cluster_elapse_ms(c, 3000);
+    cluster_heal_all(c);
+    cluster_elapse_ms(c, 100000);
+    shown_expect_in_the_end(c, key, "a=1 b=2 c=2 x=1");
+}
+
 /* Both sides push to both ends: all is there, in the same order everywhere. */
 void scenario_twins(struct cluster *c) {
     char key[32];

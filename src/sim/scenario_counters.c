@@ -204,6 +204,28 @@ void scenario_expire_takes_what_it_saw(struct cluster *c) {
     tell_twice(c, expire_takes_what_it_saw);
 }
 
+/* One side gives the key a later expiry. The increment of the other side gets that too. */
+static void increment_keeps_the_old_expiry(const struct tale *t) {
+    for (unsigned has_counted = 0; has_counted < 2; has_counted++) {
+        set(t, 1, has_counted ? "5" : "6");
+        if (has_counted)
+            order(t, 1, "+1");
+        expire_in(t, 1, 60000);
+        shown_part(t->c);
+        expire_in(t, 2, 200000);
+        order(t, 1, "+10");
+        expect(t, "16");
+        cluster_elapse_ms(t->c, 60000);
+        expect(t, "16");
+        cluster_elapse_ms(t->c, 140000);
+        expect(t, "");
+    }
+}
+
+void scenario_increment_keeps_the_old_expiry(struct cluster *c) {
+    tell_twice(c, increment_keeps_the_old_expiry);
+}
+
 /* The first home starts again and again. In the end the counter is deleted, and leaves no row. */
 static void a_part_for_each_start(const struct tale *t) {
     struct world *world = cluster_world(t->c);
