@@ -50,10 +50,11 @@ static uint64_t last_expiry_ms(const struct object *object) {
 /* When the next value expires; if none is there that will, last_expiry_ms. The elements of a collection go together. */
 static uint64_t next_expiry_ms(const struct object *object) {
     uint64_t next = 0;
+    const struct sibling *only = object->count == 1 ? object->siblings : NULL;
+    if (only != NULL && only->kind == KIND_STRING && (!only->part || only->value != NULL))
+        return only->expires_ms;
     if (!object_is_plain(object))
         return last_expiry_ms(object);
-    if (object->count == 1)
-        return object->siblings[0].expires_ms;
     for (uint32_t i = 0; i < object->count; i++)
         if (object->siblings[i].value != NULL)
             next = lifetime_earlier(next, object->siblings[i].expires_ms);

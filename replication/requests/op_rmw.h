@@ -100,20 +100,20 @@ struct rmw {
     struct elements elements; /* of `basis`, and what the computation has changed in them */
     struct collection_change change; /* the same as it is written, */
     struct object adopted;           /* or what an old disk has of the key */
-    struct blob *shown;              /* a reference: the string that was computed from; or NULL */
-    bool heard_all;                  /* every home has answered the last reading, */
-    bool agreed;                     /* and with the same */
-    bool confirmed;                  /* they were not read: all have confirmed the own copy, */
-    uint64_t digest;                 /* which had this digest */
-    uint32_t unconfirmed;            /* so many have yet to */
-    bool tried;                      /* a conditional write has come to nothing, */
-    bool answered;                   /* but for the replies, which hold if `digest` is confirmed */
-    bool unannounced;   /* no other home has heard of the turn: its next reading tells them */
-    bool follows;       /* a turn has written the key just before */
-    bool alone;         /* it shares no turn: see op_rmw_separate */
-    bool rereads;       /* of a leg: the other homes have let it go first, so it waits for none */
-    uint8_t hints;      /* of a parent: enum hints_found */
-    struct version met; /* what stood beside a round's write */
+    struct blob *shown;   /* a reference: the string that was read, then its new sum; or NULL */
+    bool heard_all;       /* every home has answered the last reading, */
+    bool agreed;          /* and with the same */
+    bool confirmed;       /* they were not read: all have confirmed the own copy, */
+    uint64_t digest;      /* which had this digest */
+    uint32_t unconfirmed; /* so many have yet to */
+    bool tried;           /* a conditional write has come to nothing, */
+    bool answered;        /* but for the replies, which hold if `digest` is confirmed */
+    bool unannounced;     /* no other home has heard of the turn: its next reading tells them */
+    bool follows;         /* a turn has written the key just before */
+    bool alone;           /* it shares no turn: see op_rmw_separate */
+    bool rereads;         /* of a leg: the other homes have let it go first, so it waits for none */
+    uint8_t hints;        /* of a parent: enum hints_found */
+    struct version met;   /* what stood beside a round's write */
     uint32_t looks;
     uint32_t passed;  /* homes (by place) that did not take it before this node stood in for them */
     uint32_t missing; /* a bit for each home that has not answered the last reading */

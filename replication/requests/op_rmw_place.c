@@ -18,8 +18,36 @@ static uint64_t unique_number(struct coordinator *co) {
     return co->core->actors.incarnation ^ ++co->rmw.computed * UINT64_C(0x9e3779b97f4a7c15);
 }
 
+static void show_string(struct rmw *rmw, const struct object *object, const struct sibling *winner,
+                        struct rmw_place *out) {
+    out->version = collection_version(object, winner);
+    out->value = blob_ref(winner->value);
+    out->expires_ms = rmw->change.was_ms = winner->expires_ms;
+    rmw->shown = blob_ref(winner->value);
+}
+
+/* The same of a basis that is the one part of a counter. Folds it without copying the object. */
+static enum rd_err show_lone_part(struct rmw *rmw, const struct part *part, struct rmw_place *out) {
+    struct object folded = rmw->basis;
+    struct sibling only = folded.siblings[0];
+    const enum rd_err err = counter_fold_part(part, &only);
+    if (err != RD_OK)
+        return err;
+    folded.siblings = &only;
+    show_string(rmw, &folded, &only, out);
+    blob_unref(only.value);
+    return RD_OK;
+}
+
 /* Fills the place with the string that `basis` shows, which may be a counter. */
 static enum rd_err fill_string(struct rmw *rmw, uint64_t now_ms, struct rmw_place *out) {
+    struct part part;
+    if (rmw->basis.count == 1 && !rmw->counter) {
+        show_string(rmw, &rmw->basis, rmw->basis.siblings, out);
+        return RD_OK;
+    }
+    if (counter_lone_part(&rmw->basis, now_ms, &part))
+        return show_lone_part(rmw, &part, out);
     struct object folded = {0};
     struct object *object = rmw->counter ? &folded : &rmw->basis;
     enum rd_err err = rmw->counter ? object_copy(&rmw->basis, &folded) : RD_OK;
@@ -28,12 +56,8 @@ static enum rd_err fill_string(struct rmw *rmw, uint64_t now_ms, struct rmw_plac
     if (err == RD_OK)
         err = hll_join_siblings(object, now_ms);
     const struct sibling *winner = err == RD_OK ? object_winner(object, now_ms) : NULL;
-    if (winner != NULL) {
-        out->version = collection_version(object, winner);
-        out->value = blob_ref(winner->value);
-        out->expires_ms = rmw->change.was_ms = winner->expires_ms;
-        rmw->shown = blob_ref(winner->value);
-    }
+    if (winner != NULL)
+        show_string(rmw, object, winner, out);
     object_free(&folded);
     return err;
 }
@@ -104,13 +128,14 @@ static void take_counter(struct rmw *rmw, struct rmw_place *place) {
     elements->kind = KIND_STRING;
     elements->replaced = place->increment.from != INCREMENT_FROM_READ;
     if (place->increment.adds) {
-        struct resp_slice value = elements_keep(elements, place->value->bytes, place->value->len);
+        const struct resp_slice value = {place->value->bytes, place->value->len};
         (void)elements_increment(elements, (struct resp_slice){value.data, 0}, value, 0,
                                  &place->increment);
     }
     rmw->collects = place->changed =
         place->increment.adds || place->expires_ms != rmw->change.was_ms;
-    blob_unref(place->value);
+    blob_unref(rmw->shown);
+    rmw->shown = place->value; /* the elements borrow it */
     place->value = NULL;
 }
 

@@ -310,8 +310,7 @@ bool counter_lone_part(const struct object *object, uint64_t wall_ms, struct par
            part_read((struct resp_slice){only->value->bytes, only->value->len}, out);
 }
 
-/* Makes the only sibling the value that its part shows. Error: RD_ENOMEM, nothing changed. */
-static enum rd_err fold_lone(struct sibling *only, const struct part *part) {
+enum rd_err counter_fold_part(const struct part *part, struct sibling *only) {
     struct counter counter = {.parts = 1, .shown = part->shown, .total = part->total};
     uint8_t room[AMOUNT_TEXT_BYTES];
     struct blob *shown;
@@ -320,7 +319,6 @@ static enum rd_err fold_lone(struct sibling *only, const struct part *part) {
     enum rd_err err = blob_new(value.data, value.len, &shown);
     if (err != RD_OK)
         return err;
-    blob_unref(only->value);
     only->value = shown;
     only->part = false;
     only->summed = true;
@@ -329,8 +327,12 @@ static enum rd_err fold_lone(struct sibling *only, const struct part *part) {
 
 enum rd_err counter_fold_string(struct object *object, uint64_t wall_ms) {
     struct part part;
-    if (counter_lone_part(object, wall_ms, &part))
-        return fold_lone(object->siblings, &part);
+    if (counter_lone_part(object, wall_ms, &part)) {
+        struct blob *old = object->siblings[0].value;
+        const enum rd_err err = counter_fold_part(&part, object->siblings);
+        blob_unref(err == RD_OK ? old : NULL);
+        return err;
+    }
     if (!counter_is_string(object))
         return RD_OK;
     const struct sibling *winner = object_winner(object, wall_ms);

@@ -117,4 +117,8 @@ enum rd_err counter_fold_elements(struct object *object, uint64_t wall_ms);
  * `wall_ms`. `*out` is that part then, and borrows from the object. */
 bool counter_lone_part(const struct object *object, uint64_t wall_ms, struct part *out);
 
+/* Makes the sibling of such a part what a reader sees. Its value is a new reference then, and the
+ * old one stays the caller's. Error: RD_ENOMEM, nothing changed. */
+enum rd_err counter_fold_part(const struct part *part, struct sibling *only);
+
 #endif

@@ -568,15 +568,16 @@ enum rd_err elements_increment(struct elements *elements, struct resp_slice name
     if (!increment->adds) {
         return elements_put(elements, name, value, expires_ms);
     }
+    if (unlisted_may_change(elements)) {
+        elements->increment = (struct increment){0};
+        increment_follow(&elements->increment, increment);
+        unlisted_put(elements, name, value, expires_ms);
+        elements->change.increment = &elements->increment;
+        return RD_OK;
+    }
     struct increment *all = arena_calloc(&elements->bytes, 1, sizeof *all);
     if (all == NULL) {
         return fail(elements, RD_ENOMEM);
-    }
-    if (unlisted_may_change(elements)) {
-        increment_follow(all, increment);
-        unlisted_put(elements, name, value, expires_ms);
-        elements->change.increment = all;
-        return RD_OK;
     }
     struct place place = locate(elements, &elements->changes, name);
     if (place.found) {

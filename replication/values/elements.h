@@ -157,7 +157,8 @@ struct elements {
     /* Until the indexes are made (elements_unlisted.c) they have only their counts: */
     bool unlisted, has_seen;
     uint32_t change_at;          /* where the name of `change` is in the bundle, or would be */
-    struct element seen, change; /* last, since they are not zeroed */
+    struct element seen, change; /* last, since they are not zeroed, */
+    struct increment increment;  /* like this one of `change` */
 };
 
 /* Makes `*elements` (overwritten) an empty collection. Nothing is allocated. */

@@ -258,7 +258,7 @@ enum call_progress cmd_value_read(struct call *call) {
 
 enum call_progress cmd_value_change(struct call *call) {
     static const struct write_batch_kind changes = {.fits = is_right_change};
-    if (!cmd_value_check(call)) {
+    if (call->argc > 2 && !cmd_value_check(call)) { /* a key alone is never wrong */
         return CALL_DONE;
     }
     return write_batch_begin(call, &changes) ? CALL_WAITS : compute_at_home(call, 0, change_reply);
