@@ -361,6 +361,31 @@ START_TEST(large_collections_go_in_pieces) {
 }
 END_TEST
 
+/* The source refuses DUMP of these keys, and the first steps that the tool tries. */
+START_TEST(long_elements_are_read_in_smaller_steps) {
+    struct cluster *source =
+        cluster_start(1, "max-object-size 1mb\nmax-inline-elements 640\nrequest-timeout 20000\n");
+    struct client from;
+    start(1, "request-timeout 20000\n");
+    client_open(&from, source->nodes[0].port);
+    for (int first = 0; first < 4000; first += 20)
+        expect(&from, "nil",
+               "EVAL \"for i = %d, %d do local long = i .. ('x'):rep(2000) "
+               "redis.call('RPUSH', KEYS[1], long) redis.call('HSET', KEYS[2], i, long) end\" "
+               "2 {a}list {a}hash",
+               first, first + 19);
+    expect(&from, "-TOOLARGE *", "LRANGE {a}list 0 4999");
+    expect(&from, "-TOOLARGE *", "HSCAN {a}hash 0 COUNT 5000");
+    run_tool(DONE, "import --from 127.0.0.1:%d --to 127.0.0.1:%d", source->nodes[0].port, port);
+    expect(&client, ":4000", "LLEN {a}list");
+    expect(&client, "\"3999x*", "LINDEX {a}list -1");
+    expect(&client, ":4000", "HLEN {a}hash");
+    client_close(&from);
+    cluster_free(&source);
+    finish();
+}
+END_TEST
+
 START_TEST(errors_repeat_no_password) {
     static const char *const calls[] = {"--pass=SECRET export",
                                         "restore b --to 127.0.0.1:1 --pass=SECRET",
@@ -465,6 +490,7 @@ int main(void) {
     tcase_add_test(own, a_source_without_pexpiretime_prolongs_no_key);
     tcase_add_test(own, an_export_has_the_expiries_of_fields);
     tcase_add_test(own, large_collections_go_in_pieces);
+    tcase_add_test(own, long_elements_are_read_in_smaller_steps);
     tcase_add_test(own, errors_repeat_no_password);
     tcase_add_test(own, with_tls_and_a_password);
     tcase_add_test(own, it_waits_for_a_quorum);

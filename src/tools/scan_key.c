@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "replication/values/page.h"
 #include "server/values/collections.h"
@@ -12,9 +13,8 @@
 #include "server/values/zset_range.h"
 #include "tools/transfer.h"
 
-#define SCAN_COUNT "5000"
-#define RANGE_COUNT 5000
-#define TIMES_WORDS 4 /* of HPEXPIRETIME, before the fields */
+#define FIRST_STEP 5000 /* elements */
+#define TIMES_WORDS 4   /* of HPEXPIRETIME, before the fields */
 #define ANY_COUNT SIZE_MAX
 #define NO_FIELD (-2) /* in its reply */
 
@@ -23,12 +23,23 @@ struct scan {
     struct resp_slice name;
     struct elements elements;
     char cursor[64];
+    uint32_t step; /* so many elements are asked for at once */
     char *reason;
 };
 
 static bool fail(struct scan *scan, const char *reason) {
     snprintf(scan->reason, SCAN_KEY_REASON_BYTES, "%s", reason);
     return false;
+}
+
+/* After a failure: true if the server has refused so many long elements. The step is smaller then. */
+static bool may_ask_for_less(struct scan *scan) {
+    if (scan->step == 1 || strncmp(scan->reason, "TOOLARGE ", strlen("TOOLARGE ")) != 0) {
+        return false;
+    }
+    scan->step = (scan->step + 3) / 4;
+    scan->reason[0] = '\0';
+    return true;
 }
 
 /* Returns the reply if it is an array of `items`; else NULL, with the reason. */
@@ -99,9 +110,10 @@ static bool take_members(struct scan *scan, const struct reply *found) {
 static bool take_page(struct scan *scan) {
     const enum kind kind = scan->elements.kind;
     const char *command = kind == KIND_HASH ? "HSCAN" : kind == KIND_SET ? "SSCAN" : "ZSCAN";
+    char step[TRANSFER_NUMBER_BYTES];
     const struct resp_slice words[] = {resp_slice_text(command), scan->name,
                                        resp_slice_text(scan->cursor), resp_slice_text("COUNT"),
-                                       resp_slice_text(SCAN_COUNT)};
+                                       transfer_number(step, scan->step)};
     const struct reply *reply = ask(scan, sizeof words / sizeof words[0], words, 2);
     if (reply == NULL) {
         return false;
@@ -121,11 +133,18 @@ static bool take_page(struct scan *scan) {
 }
 
 static bool take_pages(struct scan *scan) {
-    bool is_read = take_page(scan);
-    while (is_read && strcmp(scan->cursor, "0") != 0) {
-        is_read = take_page(scan);
+    for (bool more = true; more;) {
+        char from[sizeof scan->cursor];
+        memcpy(from, scan->cursor, sizeof from);
+        if (take_page(scan)) {
+            more = strcmp(scan->cursor, "0") != 0;
+        } else if (may_ask_for_less(scan)) {
+            memcpy(scan->cursor, from, sizeof from);
+        } else {
+            return false;
+        }
     }
-    return is_read;
+    return true;
 }
 
 /* Each range begins with the last element of the one before. If that is another one, the indexes
@@ -136,8 +155,11 @@ static bool take_ranges(struct scan *scan) {
         char first[TRANSFER_NUMBER_BYTES], last[TRANSFER_NUMBER_BYTES];
         const struct resp_slice words[] = {resp_slice_text("LRANGE"), scan->name,
                                            transfer_number(first, count - known),
-                                           transfer_number(last, count + RANGE_COUNT - 1)};
+                                           transfer_number(last, count + scan->step - 1)};
         const struct reply *found = ask(scan, sizeof words / sizeof words[0], words, ANY_COUNT);
+        if (found == NULL && may_ask_for_less(scan)) {
+            continue;
+        }
         if (found == NULL) {
             return false;
         }
@@ -151,14 +173,14 @@ static bool take_ranges(struct scan *scan) {
                 return fail(scan, rd_err_text(RD_ENOMEM));
             }
         }
-        more = found->count == known + RANGE_COUNT;
+        more = found->count == known + scan->step;
     }
     return true;
 }
 
 bool scan_key(struct connection *connection, struct resp_slice name, struct buf *payload,
               char reason[SCAN_KEY_REASON_BYTES]) {
-    struct scan scan = {.connection = connection, .name = name, .cursor = "0"};
+    struct scan scan = {.connection = connection, .name = name, .cursor = "0", .step = FIRST_STEP};
     const struct resp_slice words[] = {resp_slice_text("TYPE"), name};
     scan.reason = reason;
     connection_send(connection, 2, words);
