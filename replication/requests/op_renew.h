@@ -6,7 +6,7 @@
  * that the key has, so it brings back nothing that has expired.
  *
  * It is newer than all EXPIREs before it, and would overrule one that it has not seen. So it is
- * written only if all homes have answered. */
+ * written only if all homes have answered. One that is only in hints is overruled all the same. */
 #ifndef RD_REPLICATION_REQUESTS_OP_RENEW_H
 #define RD_REPLICATION_REQUESTS_OP_RENEW_H
 

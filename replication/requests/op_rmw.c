@@ -316,7 +316,10 @@ static void hand_over_waiting(struct coordinator *co, struct rmw_key *key) {
         *at = request->rmw->next;
         request->rmw->next = NULL;
         request->rmw->key = NULL;
-        op_rmw_hand_over(co, request);
+        if (request->rmw->renews) /* it has no order that could be forwarded */
+            coordinator_fail(co, request, RD_EREFUSED, "the key has moved to other replicas");
+        else
+            op_rmw_hand_over(co, request);
     }
 }
 

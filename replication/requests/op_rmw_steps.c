@@ -174,7 +174,7 @@ static enum rd_err compute_renewal(struct coordinator *co, struct request *head,
     struct rmw *rmw = head->rmw;
     const uint64_t early_ms = lifetime_early_ms(&rmw->basis, co->core->now.wall_us / 1000);
     struct rmw_place place;
-    rmw->err = rmw->heard_all ? RD_OK : RD_ENOQUORUM;
+    rmw->err = rmw->heard_all || early_ms == 0 ? RD_OK : RD_ENOQUORUM;
     if (rmw->err != RD_OK || early_ms == 0)
         return RD_OK;
     enum rd_err err = op_rmw_fill_place(co, head, &place);

@@ -117,6 +117,9 @@ struct elements_source {
  * share of them at least, whatever COUNT says. */
 #define ELEMENTS_SCAN_STEPS 64
 
+/* It hashes their names too, which takes as long as so many looks (struct elements_effort). */
+#define ELEMENTS_SCAN_LOOKS 8
+
 /* Elements by name, in blocks, so that one more costs little among millions. Private to
  * elements.c. */
 struct element_index {

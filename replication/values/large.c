@@ -8,7 +8,6 @@
 
 #define MOST_READ_AHEAD 32768 /* elements */
 #define DELIVERY_US 2         /* for one element, on a slow machine */
-#define SCAN_LOOKS 2          /* what a scan costs for each element of the head */
 
 /* ---- by name --------------------------------------------------------------------------------- */
 
@@ -74,9 +73,9 @@ static void read_ahead(struct large *large, const struct stretch *lacking) {
 static bool scan(struct elements_source *source, uint64_t cursor, uint64_t count,
                  struct elements *into, uint64_t *last) {
     struct large *large = large_of(source);
-    struct stretch stretch = {.first = cursor,
-                              .last = page_width(0) - 1,
-                              .enough = most(count, large->head.own / ELEMENTS_SCAN_STEPS)};
+    const uint64_t fewest = large->setup.long_pages ? 1 : large->head.own / ELEMENTS_SCAN_STEPS;
+    struct stretch stretch = {
+        .first = cursor, .last = page_width(0) - 1, .enough = most(count, fewest)};
     struct twig *root = twig_root(large);
     large_stop_trusting(large);
     if (twig_may_hold(large, root))
@@ -86,7 +85,7 @@ static bool scan(struct elements_source *source, uint64_t cursor, uint64_t count
         return false;
     }
     struct buf found = {0};
-    large->view.effort.looks += (uint64_t)SCAN_LOOKS * large->head.own;
+    large->view.effort.looks += (uint64_t)ELEMENTS_SCAN_LOOKS * large->head.own;
     twig_gather(large, &large->head, stretch.first, stretch.last, &found);
     for (const struct twig *at = large->twigs; at != NULL; at = at->next)
         if (at->object != NULL)

@@ -77,8 +77,8 @@ struct large_setup {
     bool sweeps;      /* large_sweep will be called in the place of a command */
     bool keeps_dead;  /* a lost disk may still bring anchors or pages: neither is tidied away */
     bool hinted;      /* so may a hint: the same, but the key stays untidy */
-    bool laden;       /* its pages take much memory: no more are recounted or swept */
-    bool long_pages;  /* none is read ahead */
+    bool laden;      /* its pages take much memory: no more are swept, or recounted for a command */
+    bool long_pages; /* no more are read than a command asks for */
     /* Makes `*out` the node's own copy of a page. False: it has none at hand. */
     bool (*peek)(void *arg, struct resp_slice key, struct object *out);
     void *peek_arg;

@@ -108,17 +108,17 @@ static uint64_t first_of_spread(const struct object *object) {
     return one != NULL ? first_ms : 0;
 }
 
-/* The expiry that a client has last given the key. That of an ordinary string is in its value, also
- * where an increment is newer. */
-static uint64_t intended_ms(const struct object *object, uint64_t wall_ms) {
-    const struct sibling *base = NULL;
-    bool has_expire = false;
-    for (uint32_t i = 0; object->bundle == NULL && i < object->count; i++) {
-        const struct sibling *at = &object->siblings[i];
-        base = at->kind == KIND_STRING && !at->part ? at : base;
-        has_expire |= at->kind == KIND_TTL && !sibling_is_floors(at);
-    }
-    return base != NULL && !has_expire ? base->expires_ms : lifetime_of_key(object, wall_ms);
+/* True if a client has given the key that expiry: by the newest EXPIRE, or else with the value of a
+ * string. An element that has it may only have inherited it. */
+static bool is_intended(const struct object *object, uint64_t ms) {
+    const struct lifetimes lifetimes = lifetimes_of(object);
+    for (uint32_t i = 0; i < lifetimes.count; i++)
+        if (!sibling_is_floors(lifetimes.ttls[i]))
+            return lifetimes.ttls[i]->key_expires_ms == ms;
+    for (uint32_t i = 0; object->bundle == NULL && i < object->count; i++)
+        if (object->siblings[i].kind == KIND_STRING && !object->siblings[i].part)
+            return object->siblings[i].expires_ms == ms;
+    return false;
 }
 
 uint64_t lifetime_early_ms(const struct object *object, uint64_t wall_ms) {
@@ -129,7 +129,7 @@ uint64_t lifetime_early_ms(const struct object *object, uint64_t wall_ms) {
     if (first_ms == 0 || expiry_passed(first_ms, wall_ms))
         return 0;
     const uint64_t last_ms = lifetime_last_ms(object);
-    return first_ms != last_ms && last_ms == intended_ms(object, wall_ms) ? first_ms : 0;
+    return first_ms != last_ms && is_intended(object, last_ms) ? first_ms : 0;
 }
 
 uint64_t lifetime_last_ms(const struct object *object) {

@@ -222,8 +222,26 @@ static void increment_keeps_the_old_expiry(const struct tale *t) {
     }
 }
 
+/* A rate limiter's increment replaces the EXPIRE before it, and takes over its time. A later
+ * increment on the other side has no expiry, but is no PERSIST. */
+static void increment_prolongs_nothing(const struct tale *t) {
+    shown_part(t->c);
+    order(t, 1, "+1");
+    expire_in(t, 1, 60000);
+    order(t, 1, "+99");
+    order(t, 2, "+1");
+    expect(t, "101");
+    cluster_elapse_ms(t->c, 60000);
+    expect(t, "1");
+}
+
+static void increments_beside_expiries(const struct tale *t) {
+    increment_keeps_the_old_expiry(t);
+    increment_prolongs_nothing(t);
+}
+
 void scenario_increment_keeps_the_old_expiry(struct cluster *c) {
-    tell_twice(c, increment_keeps_the_old_expiry);
+    tell_twice(c, increments_beside_expiries);
 }
 
 /* The first home starts again and again. In the end the counter is deleted, and leaves no row. */

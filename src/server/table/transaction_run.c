@@ -20,7 +20,7 @@
 
 /* A look at an element counts as so many bytes of work. Commands on several keys also sort or copy
  * what they look at. */
-#define LOOK_BYTES 8
+#define LOOK_BYTES 2
 #define JOINT_LOOK_BYTES 64
 
 static struct rmw_place *find_place(const struct run *run, const struct resp_slice *key) {

@@ -275,7 +275,7 @@ void collection_reply_draw(struct value_op *op, const struct collection_draw *dr
 /* How long matching may hold up everybody else, as of SCAN. */
 #define MATCH_STEPS 2000000
 #define MATCH_STEPS_PER_BYTE 16
-#define MATCH_STEPS_PER_LOOK 12 /* so many take as long as a look at an element */
+#define MATCH_STEPS_PER_LOOK 3 /* so many take as long as a look at an element */
 
 struct scan {
     uint64_t cursor;
@@ -406,6 +406,7 @@ static void write_page(struct value_op *op, const struct scan *scan, const uint6
     for (uint32_t i = 0; i < total; i++) {
         next = places[i] > end && (next == 0 || places[i] < next) ? places[i] : next;
     }
+    op->looks += (uint64_t)ELEMENTS_SCAN_LOOKS * total;
     resp_write_array(&op->w, 2);
     resp_write_textf(&op->w, "%llu", (unsigned long long)next);
     resp_write_open(&op->w, &found);
