@@ -275,7 +275,7 @@ static void count_bundle(struct large *large, struct twig *twig) {
         const uint32_t at = elements_change_place(twig->elements, change, bundle, &found);
         count_run(large, twig, from, at);
         from = at + found;
-        if (found) {
+        if (found && (change->increment != NULL || large_doubted_anchors(large) != NULL)) {
             const struct term old = term_of(large, twig, at);
             count_if_left(large, twig, change, &old);
         }

@@ -345,17 +345,19 @@ bool large_needs_all_homes(const struct large *large) {
 /* ---- sweeping -------------------------------------------------------------------------------- */
 
 static void sweep_page(struct large *large, struct twig *twig) {
+    const struct bundle *bundle = twig->object->bundle;
+    const bool has_names_once = bundle != NULL && bundle->names == bundle->count;
     struct term term;
     assert(large->setup.sweeps && large->setup.missing == 0);
     for (uint32_t i = 0; i < twig->object->count; i++)
         if (twig_term(large, twig, i, &term) && !term.alive &&
-            twig_find(large, twig, term.name).newest == NULL &&
+            (has_names_once || twig_find(large, twig, term.name).newest == NULL) &&
             elements_remove(twig->elements, term.name))
             mark_edited(twig);
 }
 
-/* Goes depth first, so that each sweep empties some pages for good. */
-static void sweep(struct large *large, struct twig *twig, uint32_t *budget) {
+/* Wants the pages to be swept. Goes depth first, so that each sweep empties some for good. */
+static void choose_pages(struct large *large, struct twig *twig, uint32_t *budget) {
     if (twig->object == NULL && (*budget == 0 || large->setup.laden))
         return;
     *budget -= *budget > 0;
@@ -363,19 +365,29 @@ static void sweep(struct large *large, struct twig *twig, uint32_t *budget) {
         *budget = twig->stored.height > 1 ? 0 : *budget; /* its children come first */
         return;
     }
-    sweep_page(large, twig);
     for (unsigned i = 0; i < PAGE_FAN; i++) {
         struct twig *child = twig->children[i];
         if (child != NULL &&
             (child->object != NULL || summary_has_dead(&child->stored, &large->anchors)))
-            sweep(large, child, budget);
+            choose_pages(large, child, budget);
     }
+}
+
+static void sweep_all(struct large *large, struct twig *twig) {
+    if (twig == NULL || twig->object == NULL)
+        return;
+    sweep_page(large, twig);
+    for (unsigned i = 0; i < PAGE_FAN; i++)
+        sweep_all(large, twig->children[i]);
 }
 
 void large_sweep(struct large *large) {
     struct twig *root = twig_root(large);
     uint32_t budget = SWEPT_PAGES;
     large->untidy = large->setup.missing != 0;
-    if (root != NULL && may_tidy(&large->setup))
-        sweep(large, root, &budget);
+    if (root == NULL || !may_tidy(&large->setup))
+        return;
+    choose_pages(large, root, &budget);
+    if (!large_lacks_pages(large)) /* else it is computed again */
+        sweep_all(large, root);
 }
