@@ -377,6 +377,13 @@ static void next_slice(struct node *node) {
     }
 }
 
+static void read_on(struct node *node) {
+    node->budget.read_on_us = UINT64_MAX;
+    exchange_read_on(&node->exchange);
+    if (has_background(node))
+        scrub_tick(&node->scrub);
+}
+
 static void settle_links(struct node *node) {
     for (struct peers_news news = {0}; peers_settle(&node->peers, &news);
          news = (struct peers_news){0})
@@ -440,6 +447,8 @@ static void on_timer(struct node *node) {
     }
     if (budget_due_us(&node->budget) <= now)
         next_slice(node);
+    if (node->budget.read_on_us <= now)
+        read_on(node);
     if (reap_slice_us(&node->reap) <= now && has_background(node))
         reap_slice(&node->reap);
     if (husks_slice_us(&node->husks) <= now && has_background(node))
@@ -761,6 +770,8 @@ uint64_t node_deadline_us(const struct node *node) {
         due = node->synced_answers.due_us;
     if (budget_due_us(&node->budget) < due)
         due = budget_due_us(&node->budget);
+    if (node->budget.read_on_us < due)
+        due = node->budget.read_on_us;
     if (reap_slice_us(&node->reap) < due && has_background(node))
         due = reap_slice_us(&node->reap);
     if (husks_slice_us(&node->husks) < due && has_background(node))

@@ -13,6 +13,7 @@
 void budget_init(struct budget *budget, uint64_t rate, uint64_t now_us) {
     *budget = (struct budget){.rate = rate, .allowed = rate, .filled_us = now_us};
     budget->tokens = (int64_t)(rate / 1000 * BUDGET_BURST_MS + 1);
+    budget->read_on_us = UINT64_MAX;
 }
 
 void budget_set_rate(struct budget *budget, uint64_t rate) {

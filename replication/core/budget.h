@@ -9,6 +9,9 @@
  *    commits back until its merge has caught up, which is as if the slice came later.
  * 3. What is owed is done in proportion all the same: while a member waits for its data, a slice makes up for its delay, so that the background
  *    has a quarter of the time whatever the clients do, and the rate keeps a larger part.
+ * 4. A long scan pauses between its pages, with or without clients. A store answers at once with
+ *    what it has in memory. If each page asked for the next, the node would read all that the
+ *    bucket holds before it looks at its sockets again. So a timer asks, which is due at once.
  */
 #ifndef RD_REPLICATION_CORE_BUDGET_H
 #define RD_REPLICATION_CORE_BUDGET_H
@@ -38,6 +41,7 @@ struct budget {
     int64_t slice_us;          /* what is left of this slice; may be overdrawn */
     uint64_t next_slice_us;    /* the next one is not before this */
     bool held;                 /* somebody waits for it */
+    uint64_t read_on_us;       /* when scans that have paused go on; UINT64_MAX: none has */
     /* Set by the node: */
     bool owed;          /* a member waits for what is done */
     uint64_t commit_us; /* since when the store has a commit to take; 0: it has none */
@@ -68,6 +72,11 @@ static inline void budget_work(struct budget *budget, uint32_t us) {
  * have taken meanwhile. */
 static inline void budget_keep_up(struct budget *budget, int64_t left_us) {
     budget->slice_us = budget->slice_us > left_us ? budget->slice_us : left_us;
+}
+
+/* A scan has taken a page and wants the next. The node calls all that scan at `read_on_us`. */
+static inline void budget_pause_scan(struct budget *budget, uint64_t now_us) {
+    budget->read_on_us = now_us;
 }
 
 /* A client is served. */

@@ -546,6 +546,7 @@ static void check_lane(const struct exchange_session *s, const struct exchange_l
     }
     assert(s->phase == EXCHANGE_LIST && lane->leaves != 0);
     assert((lane->differing & ~lane->leaves) == 0);
+    assert(!lane->paused || (!lane->own_page && !lane->mine.end));
     assert(!lane->awaiting || lane->again_us == 0); /* it is asked again when it has not been */
     for (const struct exchange_lane *other = s->lanes; other < lane; other++)
         assert(!other->busy || other->slot != lane->slot);

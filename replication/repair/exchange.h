@@ -100,6 +100,9 @@ void exchange_free(struct exchange *x);
 /* Goes on with what is under way and begins what is due; to be called about each PEERS_TICK_US, while the cluster is born. */
 void exchange_tick(struct exchange *x);
 
+/* Asks for the next page of each scan that has paused (budget_pause_scan). */
+void exchange_read_on(struct exchange *x);
+
 /* A link of `member` has become ready: it may have missed something. */
 void exchange_met(struct exchange *x, uint16_t member);
 

@@ -70,6 +70,7 @@ struct exchange_lane {
     uint64_t asked; /* the id of the question that is awaited: a link may break behind it, */
                     /* and an answer to an earlier one come late */
     uint64_t own_token;
+    bool paused;       /* the own scan goes on in exchange_read_on */
     uint64_t since_us; /* when the peer was asked */
     uint64_t again_us; /* the peer had no room for the scan: when to ask again; 0: it had */
     uint8_t refusals;  /* how often it had none, one after the other, up to MOST_DOUBLED */

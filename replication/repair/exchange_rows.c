@@ -8,7 +8,7 @@
 #include "replication/values/key_order.h"
 
 #define PAGE_ROWS SCAN_MAX_ROWS
-#define PAGE_BYTES 1048576
+#define PAGE_BYTES 262144
 #define MAX_LISTED 65536             /* of one slot: so many are compared before more are listed */
 #define OWN_PAGE (UINT64_C(1) << 55) /* in tokens: a page for this node's own session */
 #define ROW_COST 32
@@ -243,7 +243,7 @@ static void serve_page(struct exchange *x, struct exchange_serve *serve, enum rd
         exchange_serve_clear(serve);
         answer_rows(x, serve->member, serve->id, err, end, last, &out);
     } else if (err == RD_OK && !end && (err = go_behind(&serve->paused, last)) == RD_OK) {
-        sum_on(x, serve);
+        budget_pause_scan(x->budget, x->core->now.mono_us);
     } else {
         answer_sums(x, serve, err, end, last);
     }
@@ -415,6 +415,8 @@ static bool may_be_large(const struct exchange *x, uint16_t slot) {
 static void run_lane(struct exchange *x, struct exchange_lane *lane) {
     struct exchange_session *s = x->session;
     uint64_t now_us = x->core->now.mono_us;
+    if (lane->paused)
+        return;
     if (is_summing(lane) && !lane->own_page && !lane->mine.end)
         ask_own(x, lane, lane->own_after); /* the budget had held it up */
     if (lane->busy && lane->again_us != 0) {
@@ -559,13 +561,27 @@ static void own_page(struct exchange *x, struct exchange_lane *lane, enum rd_err
     err = err != RD_OK ? err : take_own_rows(x, lane, rows, count, end);
     if (err == RD_OK && !lane->mine.end) {
         err = go_behind(&lane->own_after, rows[count - 1].key);
-        bool may = is_summing(lane) ? budget_open_to_peers(x->budget, x->core->now.mono_us)
-                                    : lane->mine.count < MAX_LISTED;
-        if (err == RD_OK && may)
-            ask_own(x, lane, lane->own_after);
+        lane->paused = true;
+        budget_pause_scan(x->budget, x->core->now.mono_us);
     }
     if (err != RD_OK)
         exchange_end(x, false);
+    exchange_run(x);
+}
+
+static void read_lane_on(struct exchange *x, struct exchange_lane *lane) {
+    lane->paused = false;
+    bool may = is_summing(lane) ? budget_open_to_peers(x->budget, x->core->now.mono_us)
+                                : lane->mine.count < MAX_LISTED;
+    if (may)
+        ask_own(x, lane, lane->own_after);
+}
+
+void exchange_read_on(struct exchange *x) {
+    exchange_serve_on(x);
+    for (unsigned i = 0; x->session != NULL && i < EXCHANGE_LANES; i++)
+        if (x->session->lanes[i].paused)
+            read_lane_on(x, &x->session->lanes[i]);
     exchange_run(x);
 }
 

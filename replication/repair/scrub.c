@@ -10,8 +10,8 @@
 #include "replication/values/page.h"
 
 #define PAGE_ROWS 128
-#define PAGE_BYTES 65536 /* several pages may be read in one turn of the loop */
-#define PAGE_US 40       /* of processor time that a page takes, besides its rows */
+#define PAGE_BYTES 65536
+#define PAGE_US 40 /* of processor time that a page takes, besides its rows */
 #define MAX_TRIES 8
 #define WALK_PAUSE_US                                                                              \
     1000000 /* between two slots of the walk: a round takes hours, and costs nothing that shows */
@@ -118,7 +118,7 @@ void scrub_tick(struct scrub *scrub) {
     if (scrub->busy || scrub->mends != 0 || scrub->mending || core->view.leaves == NULL ||
         core->store_err != RD_OK || !budget_open(scrub->budget, core->now.mono_us))
         return;
-    if (scrub->after != NULL) { /* in the middle of a slot, held back by the budget */
+    if (scrub->after != NULL) { /* in the middle of a slot, behind a pause */
         ask_page(scrub);
         return;
     }
@@ -237,7 +237,7 @@ void scrub_scanned(struct scrub *scrub, uint64_t token, enum rd_err err,
     } else if (blob_new(rows[count - 1].key.data, rows[count - 1].key.len, &scrub->after) ==
                    RD_OK &&
                budget_open(scrub->budget, scrub->core->now.mono_us)) {
-        ask_page(scrub);
+        budget_pause_scan(scrub->budget, scrub->core->now.mono_us);
     }
 }
 

@@ -1,7 +1,9 @@
 /* replication/exchange* and scrub: one node of two that share all partitions; the test plays the other one, which has one row at the most. */
+#include <stdio.h>
 #include <string.h>
 
 #include "base/hash.h"
+#include "replication/node_private.h"
 #include "replication/reap/reap_pack.h"
 #include "replication/repair/exchange_private.h"
 #include "replication/values/bytes.h"
@@ -178,9 +180,22 @@ static void answer(struct wire_msg *ask) {
     }
 }
 
+static size_t scans_of(enum scan_user user) {
+    size_t count = 0;
+    for (size_t i = 0; i < rig.scan_count; i++)
+        count += rig.scans[i].token >> SCAN_USER_SHIFT == user;
+    return count;
+}
+
+/* How many pages of a slot were asked for by the step that took the page before. */
+static unsigned chained_pages;
+
 static void scan_all(void) {
-    while (rig.scan_count > 0)
+    while (rig.scan_count > 0) {
+        const size_t others = rig.scan_count - 1;
         rig_scanned(&rig, RD_OK);
+        chained_pages += rig.scan_count > others && rig.scans[others].after_key != NULL;
+    }
 }
 
 /* Lets the node go on until it has nothing more to compare or count, or the time is up. */
@@ -403,6 +418,51 @@ START_TEST(questions_are_answered) {
 }
 END_TEST
 
+static void fill_slot(unsigned rows) {
+    for (unsigned i = 0; i < rows; i++) {
+        char key[16];
+        snprintf(key, sizeof key, "{k}%u", i);
+        rig_put_object(&rig, key, "A1 | A1@5=a");
+    }
+    rig_count_leaves(&rig, &ours);
+    chained_pages = 0;
+}
+
+/* Clients get their turn between two pages: only a timer asks for the next. */
+START_TEST(sums_for_a_peer_pause_between_pages) {
+    struct wire_msg ask = {.kind = WIRE_ROWS, .rows = {.leaves = UINT16_MAX, .sums = 1}};
+    struct slot_sums sums = {0};
+    unsigned rows = 0;
+    ask.rows.slot = slot_of_key(rig.conf.partitioner, "k", 1);
+    fill_slot(4 * SCAN_MAX_ROWS);
+    rig_say(&rig, PEER, &ask);
+    for (unsigned page = 0; page < 4; page++) {
+        ck_assert_uint_eq(scans_of(SCAN_EXCHANGE), 1);
+        scan_all();
+        rig_elapse(&rig, 0);
+    }
+    ck_assert_uint_eq(chained_pages, 0);
+    const struct wire_msg answer = rig_take(&rig, PEER, WIRE_ROWS_ANSWER);
+    ck_assert_int_eq(slot_sums_add(&sums, answer.rows_answer.rows), RD_OK);
+    for (unsigned part = 0; part < SLOT_PARTS; part++)
+        rows += sums.counts[part];
+    ck_assert(answer.rows_answer.end == 1 && rows == 4 * SCAN_MAX_ROWS);
+}
+END_TEST
+
+/* Of a slot that is listed at once, and of one that is summed up first. */
+START_TEST(own_scans_pause_between_pages) {
+    const unsigned rows = _i == 0 ? 1000 : 3000;
+    fill_slot(rows);
+    ck_assert_uint_eq(node_repair(rig.node, UINT32_MAX), 1);
+    for (unsigned i = 0; i < 200 && asked[WIRE_READ] + asked[WIRE_WRITE] == 0; i++)
+        play(50);
+    ck_assert_uint_eq(chained_pages, 0);
+    ck_assert_uint_eq(rig.node->exchange.session->key_count, rows);
+    ck_assert_uint_eq(asked[WIRE_ROWS], _i + 1);
+}
+END_TEST
+
 /* Asks for what is under a node above partitions, with the hash of somebody who has nothing;
  * returns how many nodes came, and the last that differs from nothing. */
 static size_t descend(const struct tree_node *from, struct tree_node *differs) {
@@ -457,6 +517,21 @@ START_TEST(a_leaf_that_has_drifted_is_set_right) {
     ck_assert_uint_eq(asked[WIRE_READ] + asked[WIRE_WRITE], 0);
     *rig_leaf(&rig, &ours, "k") ^= 77; /* the store has done as it was told */
     compare();
+    ck_assert_uint_eq(rig_stats(&rig).leaves_mended, 1);
+}
+END_TEST
+
+START_TEST(the_scrub_pauses_between_pages) {
+    fill_slot(1000);
+    *rig_leaf(&rig, &ours, "{k}0") ^= 77;
+    scrub_want(&rig.node->scrub, slot_of_key(rig.conf.partitioner, "k", 1));
+    rig_elapse(&rig, 50);
+    while (rig.scan_count > 0) { /* no time passes */
+        scan_all();
+        rig_elapse(&rig, 0);
+    }
+    rig_settle(&rig);
+    ck_assert_uint_eq(chained_pages, 0);
     ck_assert_uint_eq(rig_stats(&rig).leaves_mended, 1);
 }
 END_TEST
@@ -574,6 +649,8 @@ int main(void) {
     tcase_add_test(tcase, a_broken_exchange_begins_again);
     tcase_add_test(tcase, an_answer_to_the_last_process_means_nothing);
     tcase_add_test(tcase, questions_are_answered);
+    tcase_add_test(tcase, sums_for_a_peer_pause_between_pages);
+    tcase_add_loop_test(tcase, own_scans_pause_between_pages, 0, 2);
     tcase_add_test(tcase, roots_are_a_tree_too);
     suite_add_tcase(suite, tcase);
     TCase *old = tcase_create("older releases");
@@ -585,6 +662,7 @@ int main(void) {
     TCase *scrub = tcase_create("scrub");
     tcase_add_checked_fixture(scrub, setup, teardown);
     tcase_add_test(scrub, a_leaf_that_has_drifted_is_set_right);
+    tcase_add_test(scrub, the_scrub_pauses_between_pages);
     tcase_add_test(scrub, a_correction_says_what_to_add);
     tcase_add_test(scrub, a_leaf_that_moves_is_counted_again);
     tcase_add_test(scrub, a_damaged_row_is_fetched);

@@ -116,6 +116,7 @@ START_TEST(erased_rows_are_passed_in_steps) {
     leaves[1] ^= 0xabcd;
     begin(&token);
     scrub_scanned(&scrub, token, RD_OK, &place, 1, false);
+    scrub_tick(&scrub);
     ck_assert_uint_eq(effects.count, 1);
     ck_assert(effects.items[0].store_scan.places);
     ck_assert_mem_eq(effects.items[0].store_scan.after_key->bytes, "1x", 2);
@@ -202,6 +203,7 @@ START_TEST(pages_add_up) {
     uint64_t token;
     begin(&token);
     scrub_scanned(&scrub, token, RD_OK, rows, 1, false);
+    scrub_tick(&scrub);
     token = scan_asked();
     ck_assert_uint_ne(token, 0);
     scrub_scanned(&scrub, token, RD_OK, rows + 1, 1, true);
