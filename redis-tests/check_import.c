@@ -361,6 +361,23 @@ START_TEST(large_collections_go_in_pieces) {
 }
 END_TEST
 
+/* Redis compresses this list to a few KB. One of 2 million elements can stay below 256 KB, and
+ * RESTORE would refuse it. */
+START_TEST(a_compressed_collection_goes_in_pieces) {
+    struct client redis;
+    int redis_port = proc_port();
+    start(1, "request-timeout 20000\n");
+    pid_t pid = start_redis(redis_port, "SYNC", &redis);
+    expect(&redis, "nil",
+           "EVAL \"for i = 1, 3000 do redis.call('RPUSH', 'list', ('x'):rep(99)) end\" 0");
+    run_tool(DONE, "import --from 127.0.0.1:%d --to 127.0.0.1:%d", redis_port, port);
+    expect(&client, ":3000", "LLEN list");
+    expect(&client, "*cmdstat_rpush:calls=1,*", "INFO commandstats");
+    stop_redis(pid, &redis);
+    finish();
+}
+END_TEST
+
 /* The source refuses DUMP of these keys, and the first steps that the tool tries. */
 START_TEST(long_elements_are_read_in_smaller_steps) {
     struct cluster *source =
@@ -490,6 +507,7 @@ int main(void) {
     tcase_add_test(own, a_source_without_pexpiretime_prolongs_no_key);
     tcase_add_test(own, an_export_has_the_expiries_of_fields);
     tcase_add_test(own, large_collections_go_in_pieces);
+    tcase_add_test(own, a_compressed_collection_goes_in_pieces);
     tcase_add_test(own, long_elements_are_read_in_smaller_steps);
     tcase_add_test(own, errors_repeat_no_password);
     tcase_add_test(own, with_tls_and_a_password);

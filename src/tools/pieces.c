@@ -9,6 +9,7 @@
 #include "server/values/rdb_types.h"
 
 #define PIECE_BYTES ((size_t)256 << 10) /* a piece ends with the element that exceeds this */
+#define MOST_COMPRESSED 100             /* LZF makes a string less than so many times shorter */
 
 bool pieces_are_due(struct resp_slice payload) {
     static const uint8_t types[] = {RDB_SET,
@@ -28,7 +29,11 @@ bool pieces_are_due(struct resp_slice payload) {
                                     RDB_LIST_ZIPLIST,
                                     RDB_LIST_ZIPLISTS,
                                     RDB_LIST_LISTPACKS};
-    return payload.len > PIECE_BYTES && memchr(types, payload.data[0], sizeof types) != NULL;
+    if (payload.len <= PIECE_BYTES / MOST_COMPRESSED ||
+        memchr(types, payload.data[0], sizeof types) == NULL) {
+        return false;
+    }
+    return payload.len > PIECE_BYTES || rdb_unpacks_beyond(payload, PIECE_BYTES);
 }
 
 /* A piece should write few pages, so elements with similar hashes go together. The ranges of hashes

@@ -32,7 +32,7 @@ static bool fail(struct scan *scan, const char *reason) {
     return false;
 }
 
-/* After a failure: true if the server has refused so many long elements. The step is smaller then. */
+/* After a failure: true if the server has refused a step as too large. The next one is smaller. */
 static bool may_ask_for_less(struct scan *scan) {
     if (scan->step == 1 || strncmp(scan->reason, "TOOLARGE ", strlen("TOOLARGE ")) != 0) {
         return false;

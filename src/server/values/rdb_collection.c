@@ -304,3 +304,15 @@ enum rd_err rdb_restore_for_client(struct resp_slice payload, uint64_t max_bytes
                               .elements = elements};
     return read_payload(&restore, payload);
 }
+
+bool rdb_unpacks_beyond(struct resp_slice payload, uint64_t bytes) {
+    struct elements elements;
+    elements_init(&elements, KIND_STRING, 0);
+    struct restore restore = {.max_bytes = UINT64_MAX,
+                              .most_elements = UINT64_MAX,
+                              .room_bytes = bytes,
+                              .elements = &elements};
+    const enum rd_err err = read_payload(&restore, payload);
+    elements_free(&elements);
+    return err == RD_ETOOLARGE;
+}

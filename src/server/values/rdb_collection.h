@@ -30,4 +30,8 @@ enum rd_err rdb_restore_elements(struct resp_slice payload, uint64_t max_bytes,
 enum rd_err rdb_restore_for_client(struct resp_slice payload, uint64_t max_bytes,
                                    struct elements *elements);
 
+/* True if the strings of a collection's payload have more than `bytes` once they are unpacked.
+ * Needs memory for that much and one more string. */
+bool rdb_unpacks_beyond(struct resp_slice payload, uint64_t bytes);
+
 #endif
