@@ -10,6 +10,8 @@
 
 #include "base/prng.h"
 #include "server/values/list.h"
+#include "server/values/rdb_packed.h"
+#include "server/values/rdb_stream.h"
 #include "server/values/rdb_string.h"
 #include "server/values/rdb_types.h"
 #include "server/values/zset_range.h"
@@ -257,6 +259,44 @@ START_TEST(what_unpacks_to_too_much_is_refused) {
 }
 END_TEST
 
+/* Ten entries, all deleted, each with a value of `value`. */
+static enum rd_err read_deleted_entries(const char *value, uint64_t all_bytes) {
+    static const uint8_t id[16];
+    static const uint64_t head[] = {0, 10, 1, 7, 0}; /* live, deleted, one field named 7, end */
+    struct rdb_listpack node = {0};
+    struct buf payload = {0};
+    struct elements elements;
+    for (size_t i = 0; i < sizeof head / sizeof *head; i++)
+        rdb_listpack_number(&node, head[i]);
+    for (uint64_t i = 1; i <= 10; i++) {
+        rdb_listpack_number(&node, RDB_ENTRY_DELETED | RDB_ENTRY_SAME_FIELDS);
+        rdb_listpack_number(&node, i);
+        rdb_listpack_number(&node, 0);
+        rdb_listpack_string(&node, text(value));
+        rdb_listpack_number(&node, 4);
+    }
+    MUST(rdb_put_count(&payload, 1) == RD_OK && rdb_put_count(&payload, sizeof id) == RD_OK &&
+         buf_append(&payload, id, sizeof id) == RD_OK &&
+         rdb_listpack_end(&node, &payload) == RD_OK &&
+         buf_append(&payload, (const uint8_t[]){0, 10, 0, 0}, 4) == RD_OK); /* length, id, groups */
+    struct rdb_reader reader = {buf_data(&payload), buf_len(&payload)};
+    elements_init(&elements, KIND_STRING, 1);
+    const enum rd_err err = rdb_read_stream(&reader, RDB_STREAM_5, 1 << 20, all_bytes, &elements);
+    elements_free(&elements);
+    buf_free(&payload);
+    return err;
+}
+
+/* The first has 55 items in 130 bytes, the second as many in 650. */
+START_TEST(deleted_entries_of_a_stream_count) {
+    static const char fifty[] = "xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx";
+    ck_assert_int_eq(read_deleted_entries("", 500), RD_OK);
+    ck_assert_int_eq(read_deleted_entries("", 400), RD_ETOOLARGE);
+    ck_assert_int_eq(read_deleted_entries(fifty, 700), RD_OK);
+    ck_assert_int_eq(read_deleted_entries(fifty, 500), RD_ETOOLARGE);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("rdb");
     TCase *tcase = tcase_create("collections");
@@ -264,6 +304,7 @@ int main(void) {
     tcase_add_test(tcase, packed_ones_are_read);
     tcase_add_test(tcase, what_cannot_be_is_refused);
     tcase_add_test(tcase, what_unpacks_to_too_much_is_refused);
+    tcase_add_test(tcase, deleted_entries_of_a_stream_count);
     tcase_add_loop_test(tcase, lies_do_no_harm, 0, 29);
     tcase_add_loop_test(tcase, damaged_files_do_no_harm, 0, 4);
     tcase_set_timeout(tcase, 120);

@@ -249,7 +249,8 @@ static enum rd_err read_type(struct restore *restore, uint8_t type) {
                                     [RDB_HASH_TIMED] = KIND_HASH,
                                     [RDB_HASH_TIMED_LISTPACK] = KIND_HASH};
     if (rdb_is_stream(type))
-        return rdb_read_stream(&restore->r, type, restore->max_bytes, restore->elements);
+        return rdb_read_stream(&restore->r, type, restore->max_bytes, restore->room_bytes,
+                               restore->elements);
     if (type >= sizeof kinds || kinds[type] == KIND_STRING)
         return RD_EPROTO;
     restore->elements->kind = (enum kind)kinds[type];

@@ -25,10 +25,11 @@
  * RD_ENOMEM, RD_ECORRUPT (an entry is damaged). */
 enum rd_err rdb_put_stream(struct elements *elements, struct buf *out);
 
-/* Reads one of that type into `elements`, which must be empty. `max_bytes`: of one string. Errors:
- * RD_EPROTO, RD_ENOMEM, RD_ETOOLARGE (unpacked it is many times `max_bytes`). */
+/* Reads one of that type into `elements`, which must be empty. `max_bytes`: of one string;
+ * `all_bytes`: of all, once they are unpacked. Errors: RD_EPROTO, RD_ENOMEM, RD_ETOOLARGE (it has
+ * more than that, or its entries would take many times `max_bytes`). */
 enum rd_err rdb_read_stream(struct rdb_reader *r, uint8_t type, uint64_t max_bytes,
-                            struct elements *elements);
+                            uint64_t all_bytes, struct elements *elements);
 
 /* Passes over what XADD IDMP remembers; false if it is not all there. */
 bool rdb_skip_producers(struct rdb_reader *r);

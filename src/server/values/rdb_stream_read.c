@@ -12,11 +12,15 @@
  * so a small payload could unpack to a huge stream. This many times max_bytes is the limit. */
 #define MOST_GROWTH 16
 
+/* An item of a listpack takes memory, however short it is. There may be one for so many bytes. */
+#define ITEM_BYTES 8
+
 struct reader {
     struct rdb_reader *r;
     uint8_t type;
     uint64_t max_bytes;
-    uint64_t room_bytes; /* that the stream may still take */
+    uint64_t room_bytes;          /* that the stream may still take */
+    uint64_t unpack_bytes, items; /* that may still be read: deleted entries take memory too */
     struct elements *elements;
     struct stream_state state;
     enum rd_err err; /* the first one */
@@ -44,6 +48,13 @@ static bool demand(struct reader *reader, bool condition) {
     return is_fine(reader);
 }
 
+/* Takes from what a limit has left; returns whether all is well so far. */
+static bool take(struct reader *reader, uint64_t *left, uint64_t amount) {
+    note(reader, amount <= *left ? RD_OK : RD_ETOOLARGE);
+    *left -= is_fine(reader) ? amount : 0;
+    return is_fine(reader);
+}
+
 static uint64_t read_count(struct reader *reader) {
     uint64_t count = 0;
     return demand(reader, rdb_read_count(reader->r, &count)) ? count : 0;
@@ -54,6 +65,7 @@ static struct resp_slice read_string(struct reader *reader) {
     if (is_fine(reader)) {
         note(reader, rdb_read_kept(reader->r, reader->max_bytes, reader->elements, &string));
     }
+    take(reader, &reader->unpack_bytes, string.len);
     return string;
 }
 
@@ -78,8 +90,9 @@ static uint64_t read_time(struct reader *reader) {
 
 static struct resp_slice next_string(struct reader *reader, struct node *node) {
     struct resp_slice string = {0};
-    enum rd_err err =
-        is_fine(reader) ? rdb_packed_next(&node->packed, reader->elements, &string) : RD_OK;
+    enum rd_err err = take(reader, &reader->items, 1)
+                          ? rdb_packed_next(&node->packed, reader->elements, &string)
+                          : RD_OK;
     note(reader, err == RD_ENOTFOUND ? RD_EPROTO : err);
     return err == RD_OK ? string : (struct resp_slice){0};
 }
@@ -101,9 +114,7 @@ static struct resp_slice *next_fields(struct reader *reader, struct node *node, 
 
 /* Takes from the bytes that the stream may have; returns whether all is well so far. */
 static bool spend(struct reader *reader, uint64_t bytes) {
-    note(reader, bytes <= reader->room_bytes ? RD_OK : RD_ETOOLARGE);
-    reader->room_bytes -= is_fine(reader) ? bytes : 0;
-    return is_fine(reader);
+    return take(reader, &reader->room_bytes, bytes);
 }
 
 static void add_entry(struct reader *reader, struct stream_id id, const struct resp_slice *strings,
@@ -265,11 +276,13 @@ bool rdb_skip_producers(struct rdb_reader *r) {
 }
 
 enum rd_err rdb_read_stream(struct rdb_reader *r, uint8_t type, uint64_t max_bytes,
-                            struct elements *elements) {
+                            uint64_t all_bytes, struct elements *elements) {
     struct reader reader = {.r = r,
                             .type = type,
                             .max_bytes = max_bytes,
                             .room_bytes = MOST_GROWTH * max_bytes,
+                            .unpack_bytes = all_bytes,
+                            .items = all_bytes / ITEM_BYTES,
                             .elements = elements,
                             .state = stream_state(elements)};
     elements->kind = KIND_STREAM;
