@@ -253,21 +253,24 @@ START_TEST(a_script_finds_its_pages_at_once) {
 }
 END_TEST
 
-/* Each step needs the reply of the one before. Of the list a third is in the object of its key. */
+/* Each step needs the reply of the one before. Of the list a third is in the object of its key.
+ * In the last run its elements are long, so that its pages come in waves. */
 START_TEST(a_script_that_goes_through_a_key_needs_few_attempts) {
     static const char *const loops[] = {
         "local at = '0' repeat local r = redis.call('ZSCAN', KEYS[1], at) "
         "at, n = r[1], n + #r[2] / 2 until at == '0' return n\" 1 z",
         "repeat local r = redis.call('LRANGE', KEYS[1], n, n + 99) n = n + #r until #r == 0 "
         "return n\" 1 l"};
-    static const size_t most_attempts[] = {20, 8};
+    static const size_t most_attempts[] = {20, 8, 8};
     struct cluster *cluster = cluster_start(
         1, "max-inline-elements 4000\nrequest-timeout 20000\nbusy-reply-threshold 0\n");
     struct client c;
     client_open(&c, cluster->nodes[0].port);
     add_members(&c, "m", 12000);
-    expect(&c, "nil", "EVAL \"for i = 1, 12000 do redis.call('RPUSH', KEYS[1], i) end\" 1 l");
-    expect(&c, ":12000", "EVAL \"redis.log(3, 'an attempt') local n = 0 %s", loops[_i]);
+    expect(&c, "nil",
+           "EVAL \"for i = 1, 12000 do redis.call('RPUSH', KEYS[1], i .. ('x'):rep(%d)) end\" 1 l",
+           _i == 2 ? 1200 : 0);
+    expect(&c, ":12000", "EVAL \"redis.log(3, 'an attempt') local n = 0 %s", loops[_i > 0]);
     const size_t attempts = node_log_lines(&cluster->nodes[0], "an attempt");
     ck_assert_uint_ge(attempts, 1);
     ck_assert_uint_le(attempts, most_attempts[_i]);
@@ -444,7 +447,7 @@ int main(void) {
     tcase_add_test(tcase, members_that_both_sides_add_are_ranked_once);
     tcase_add_test(tcase, scripts_empty_what_has_pages);
     tcase_add_test(tcase, a_script_finds_its_pages_at_once);
-    tcase_add_loop_test(tcase, a_script_that_goes_through_a_key_needs_few_attempts, 0, 2);
+    tcase_add_loop_test(tcase, a_script_that_goes_through_a_key_needs_few_attempts, 0, 3);
     tcase_add_loop_test(tcase, ranks_follow_the_changes_of_a_turn, 0, 2);
     tcase_add_test(tcase, many_elements_are_removed_at_once);
     tcase_add_test(tcase, a_key_with_four_levels_of_pages_is_renamed);

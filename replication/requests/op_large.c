@@ -25,9 +25,6 @@
 /* An element of a bulk command takes as long to compute as so many bytes of cargo (cargo.h). */
 #define BULK_ELEMENT_BYTES 40
 
-/* Pages are read ahead only if a wave has room for so many. */
-#define LEAST_WAVE_AHEAD 256
-
 #define ADOPTION_US (UINT64_C(600) * 1000 * 1000)
 
 /* A fallback replica puts nothing into pages. Its hints are delivered one by one, and an element
@@ -168,8 +165,7 @@ static enum rd_err open_one(struct coordinator *co, struct large_attempt *attemp
     for (size_t k = attempt->named; k < attempt->count; k++)
         setup.missing |= attempt->legs[k]->rmw->missing;
     assert(i < attempt->named && attempt->named <= attempt->count);
-    rmw->large.wave = next_wave(co, attempt, &setup);
-    setup.long_pages = rmw->large.wave < LEAST_WAVE_AHEAD;
+    setup.wave = rmw->large.wave = next_wave(co, attempt, &setup);
     const enum rd_err err = large_new(&setup, &attempt->larges[i]);
     if (err != RD_OK)
         return err;

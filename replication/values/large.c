@@ -66,14 +66,15 @@ static void read_ahead(struct large *large, const struct stretch *lacking) {
     struct stretch wider = {.first = lacking->first,
                             .last = page_width(0) - 1,
                             .enough = least(2 * large->delivered, MOST_READ_AHEAD)};
-    if (large->source.branches && wider.enough > 0 && !large->setup.long_pages)
+    if (large->source.branches && wider.enough > 0 && !large->setup.laden)
         reach(large, twig_root(large), &wider);
 }
 
 static bool scan(struct elements_source *source, uint64_t cursor, uint64_t count,
                  struct elements *into, uint64_t *last) {
     struct large *large = large_of(source);
-    const uint64_t fewest = large->setup.long_pages ? 1 : large->head.own / ELEMENTS_SCAN_STEPS;
+    /* Each step looks through the head, so steps are long. But a page may have only one element. */
+    const uint64_t fewest = least(large->head.own / ELEMENTS_SCAN_STEPS, large->setup.wave);
     struct stretch stretch = {
         .first = cursor, .last = page_width(0) - 1, .enough = most(count, fewest)};
     struct twig *root = twig_root(large);

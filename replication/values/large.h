@@ -77,8 +77,8 @@ struct large_setup {
     bool sweeps;      /* large_sweep will be called in the place of a command */
     bool keeps_dead;  /* a lost disk may still bring anchors or pages: neither is tidied away */
     bool hinted;      /* so may a hint: the same, but the key stays untidy */
-    bool laden;      /* its pages take much memory: no more are swept, or recounted for a command */
-    bool long_pages; /* no more are read than a command asks for */
+    bool laden;       /* its pages take much memory: only those that are needed are read */
+    size_t wave;      /* so many pages are read at a time */
     /* Makes `*out` the node's own copy of a page. False: it has none at hand. */
     bool (*peek)(void *arg, struct resp_slice key, struct object *out);
     void *peek_arg;

@@ -182,7 +182,7 @@ static void read_ahead(struct large *large, const struct reach *reach) {
     struct reach wider = {.lacks = true,
                           .first = reach->first > more ? reach->first - more : 0,
                           .end = reach->end + more};
-    if (leaves > 1 && !large->setup.long_pages)
+    if (leaves > 1 && !large->setup.laden)
         reach_into(large, twig_root(large), 0, &wider);
 }
 
