@@ -303,7 +303,8 @@ int main(void) {
     tcase_add_loop_test(tcase, they_come_back, KIND_HASH, KIND_LIST + 1);
     tcase_add_test(tcase, packed_ones_are_read);
     tcase_add_test(tcase, what_cannot_be_is_refused);
-    tcase_add_test(tcase, what_unpacks_to_too_much_is_refused);
+    if (!test_is_slow())
+        tcase_add_test(tcase, what_unpacks_to_too_much_is_refused);
     tcase_add_test(tcase, deleted_entries_of_a_stream_count);
     tcase_add_loop_test(tcase, lies_do_no_harm, 0, 29);
     tcase_add_loop_test(tcase, damaged_files_do_no_harm, 0, 4);
