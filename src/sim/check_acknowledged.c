@@ -8,8 +8,8 @@ void check_acknowledged(struct judge *judge, const struct judged_key *key, const
         const struct op *op = write->op;
         bool counts = op->answered && op->err == RD_OK && op->value != NULL &&
                       op->expires_ms == 0 &&
-                      losses_count(judge->losses, workload_key_number(op->key), op->asked_us,
-                                   JUDGE_NEVER) < write->w;
+                      losses_count_with(judge->losses, workload_key_number(op->key), op->asked_us,
+                                        op->outages) < write->w;
         if (counts && write->removable_us == JUDGE_NEVER && !judge_shows(&last->object, write)) {
             judge_violated(
                 judge,

@@ -54,3 +54,10 @@ uint32_t losses_count(const struct losses *losses, uint32_t key, uint64_t since_
     }
     return count;
 }
+
+uint32_t losses_count_with(const struct losses *losses, uint32_t key, uint64_t since_us,
+                           uint64_t others) {
+    const uint64_t further = others & ~losers(losses, key, since_us, UINT64_MAX);
+    return losses_count(losses, key, since_us, UINT64_MAX) +
+           (uint32_t)__builtin_popcountll(further);
+}

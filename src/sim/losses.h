@@ -45,4 +45,8 @@ void losses_end_shrinking(struct losses *losses, uint64_t to_us);
 uint32_t losses_count(const struct losses *losses, uint32_t key, uint64_t since_us,
                       uint64_t until_us);
 
+/* The same until the end, together with the machines that have a bit in `others`. */
+uint32_t losses_count_with(const struct losses *losses, uint32_t key, uint64_t since_us,
+                           uint64_t others);
+
 #endif

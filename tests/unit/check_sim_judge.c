@@ -258,6 +258,12 @@ START_TEST(fewer_than_w_robbed_machines_excuse_nothing) {
     add_value((struct op){.w = 1}, 10, 20, RD_OK);
     losses_add(&losses, 0, 1, 30);
     FINE(in_the_end(ACKNOWLEDGED, NULL, NULL));
+    set(10, 20)->outages = 1 << 1; /* machine 1 lost power before it had synced */
+    losses_add(&losses, 0, 1, 30);
+    SAYS(in_the_end(ACKNOWLEDGED, NULL, NULL), "lost");
+    set(10, 20)->outages = 1 << 1;
+    losses_add(&losses, 0, 2, 30);
+    FINE(in_the_end(ACKNOWLEDGED, NULL, NULL));
 }
 END_TEST
 
