@@ -85,8 +85,8 @@ static inline void rmw_place_forget(struct rmw_place *place, const struct blob *
 /* What a client is told if the computation says RD_ETOOLARGE. */
 #define RMW_TOO_MUCH "one command, transaction or script cannot do or reply that much: split it up"
 
-/* On an error the output is ignored but for being released. Errors: RD_ENOMEM; RD_EREFUSED: the order is not understood here;
- * RD_ETOOLARGE: it asks for too much. */
+/* On an error the output is ignored but for being released. Errors: RD_ENOMEM; RD_EREFUSED: the
+ * order is not understood here; RD_ETOOLARGE: it asks for too much. */
 typedef enum rd_err rmw_fn(void *arg, const struct rmw_input *in, struct rmw_output *out);
 
 /* The field or member that an order on one key is about, borrowed from the order. `data` is NULL if
