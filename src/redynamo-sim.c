@@ -223,13 +223,12 @@ static bool tell(const struct scenario *scenario) {
 }
 
 static int scenario_command(const char *name) {
-    size_t count;
-    const struct scenario *list = scenario_list(&count);
+    const size_t count = scenario_count();
     const struct scenario *only = scenario_find(name);
     unsigned passed = 0, failed = 0;
     if (strcmp(name, "list") == 0) {
         for (size_t i = 0; i < count; i++) {
-            printf("%-28s  %s\n", list[i].name, list[i].what);
+            printf("%-28s  %s\n", scenario_at(i)->name, scenario_at(i)->what);
         }
         return 0;
     }
@@ -237,8 +236,8 @@ static int scenario_command(const char *name) {
         return wrong("unknown scenario", name);
     }
     for (size_t i = 0; i < count; i++) {
-        if (only == NULL || only == &list[i]) {
-            *(tell(&list[i]) ? &passed : &failed) += 1;
+        if (only == NULL || only == scenario_at(i)) {
+            *(tell(scenario_at(i)) ? &passed : &failed) += 1;
         }
     }
     printf("%u passed, %u failed\n", passed, failed);

@@ -10,6 +10,9 @@
  *     SUSPECT --a prompt answer, a new link--> UP          SUSPECT --no sign of life in failure-timeout--> DOWN
  *     DOWN --a sign of life--> SUSPECT                     DOWN --a new link--> UP
  *
+ * The link meant here is the one that requests go over. A new spare link is only a sign of life,
+ * and its end only a reason for doubt.
+ *
  * A sign of life is anything it says itself, or an answer that another node passes on: who lives but cannot be reached
  * from here, or answers late, stays suspect and never becomes down. A lost frame costs a probe, no suspicion.
  *

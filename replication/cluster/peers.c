@@ -21,6 +21,7 @@
 #define MEET_PATIENCE_US 10000000
 #define SAID_US 10000000 /* in so long no more than SAID_MOST refusals are worth a line */
 #define SAID_MOST 20
+#define SHARED_LINK_SINCE 14 /* before that protocol a node sends over the link it has dialled */
 
 enum rd_err peers_init(struct peers *peers, struct core *core, struct members *members,
                        const struct node_address *seeds, size_t seed_count) {
@@ -128,6 +129,12 @@ uint64_t peers_link_to(const struct peers *peers, uint16_t member) {
 uint64_t peers_protocol(const struct peers *peers, uint16_t member) {
     const struct link *link = best_link(peers, member);
     return link != NULL ? link->protocol : 0;
+}
+
+bool peers_is_shared(struct peers *peers, uint64_t link) {
+    const struct link *found = peers_link(peers, link);
+    return found != NULL && found->dialled_by_lower && found->retired_us == 0 &&
+           found->protocol >= SHARED_LINK_SINCE;
 }
 
 bool peers_never_left(const struct peers *peers, uint64_t link, uint64_t turn) {
@@ -313,12 +320,15 @@ static void forget(struct peers *peers, struct link *link) {
     if (link->state == LINK_READY && member < peers->peer_count) {
         struct peer *peer = &peers->peers[member];
         bool idle = peers_is_idle(peers, link); /* its end says nothing about the member */
-        if (!idle && (peer->outgoing == link || peer->incoming == link))
-            watch_lost(&peers->failure, &peer->watch);
+        const bool was_in_use = !idle && (peer->outgoing == link || peer->incoming == link);
         if (peer->outgoing == link)
             peer->outgoing = NULL;
         if (peer->incoming == link)
             peer->incoming = NULL;
+        if (was_in_use && peers_is_shared(peers, peers_link_to(peers, member)))
+            watch_doubted(&peers->failure, &peer->watch); /* it was only the spare one */
+        else if (was_in_use)
+            watch_lost(&peers->failure, &peer->watch);
         peers->lost_count += !idle && !peer->lost;
         peer->lost = peer->lost || !idle;
     }

@@ -33,10 +33,10 @@ struct link {
     UT_hash_handle hh; /* by it: beside what a look-up compares */
     enum link_state state;
     bool outgoing;
-    bool dialled_by_lower;    /* incoming and ready: the peer's id is below this node's */
-    uint16_t member;          /* MEMBER_NONE until the peer has proven who it is */
-    uint32_t seed;            /* outgoing: the seed it was dialled for, or NO_SEED */
-    struct link *prev, *next; /* in peers.shaking */
+    bool dialled_by_lower;                 /* ready: the node with the lower id has dialled it */
+    uint16_t member;                       /* MEMBER_NONE until the peer has proven who it is */
+    uint32_t seed;                         /* outgoing: the seed it was dialled for, or NO_SEED */
+    struct link *prev, *next;              /* in peers.shaking */
     uint64_t heard_us, sent_us, pinged_us; /* up to here in two lines of the cache */
     uint64_t since_us;                     /* when it came up */
     uint64_t fence_start, fence_number;    /* the last fence that came over it; 0: none */
@@ -278,6 +278,10 @@ uint64_t peers_protocol(const struct peers *peers, uint16_t member);
 
 /* The link over which a frame for `member` goes now; 0: none. */
 uint64_t peers_link_to(const struct peers *peers, uint16_t member);
+
+/* True if `link` stands, and its other end sends over it too: then no answer to what was asked over
+ * it can be lost with the member's other link. */
+bool peers_is_shared(struct peers *peers, uint64_t link);
 
 /* True if what was given to `link` in turn `turn` has provably not left this node: the link broke before that turn was over. */
 bool peers_never_left(const struct peers *peers, uint64_t link, uint64_t turn);

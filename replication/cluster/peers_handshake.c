@@ -251,7 +251,7 @@ static void make_ready(struct peers *peers, struct link *link, struct peers_news
     }
     struct link *older = link->outgoing ? NULL : peer->incoming;
     link->dialled_by_lower =
-        !link->outgoing && node_id_compare(&link->theirs.node, &peers->core->self) < 0;
+        link->outgoing != (node_id_compare(&link->theirs.node, &peers->core->self) < 0);
     if (link->outgoing)
         peers_end_shaking(peers, link);
     link->state = LINK_READY;
@@ -270,7 +270,10 @@ static void make_ready(struct peers *peers, struct link *link, struct peers_news
     /* There is a cluster. Until its certificate arrives this node must not act as if there were
      * none, or it would answer nil for that cluster's keys. */
     peers->outcast |= peers->birth == NULL && link->theirs.born;
-    watch_linked(&peers->failure, &peer->watch, link->since_us);
+    if (peers_link_to(peers, member) == link->id)
+        watch_linked(&peers->failure, &peer->watch, link->since_us);
+    else /* requests go over the other link, which may still be stalled after a partition */
+        watch_heard(&peers->failure, &peer->watch);
     *news = (struct peers_news){.change = PEERS_READY, .member = member, .link = link->id};
 }
 

@@ -526,23 +526,36 @@ void network_break(struct network *network, uint32_t a, uint32_t b, uint64_t now
     }
 }
 
+static void stall(struct network *network, size_t i, uint32_t from, uint64_t now_us,
+                  uint64_t for_us, bool broken) {
+    for (unsigned side = 0; side < 2; side++) {
+        struct end *end = &network->connections[i].ends[side];
+        if (!end->open) {
+            continue;
+        }
+        if (broken && end->node == from) {
+            uint64_t at_us = now_us < end->up_us ? end->up_us : now_us;
+            push(network, NETWORK_DOWN, at_us, from, end->life, link_of(i, side), 0, NULL);
+            continue;
+        }
+        end->stalled_us = now_us + for_us;
+        end->last_us = end->last_us < end->stalled_us ? end->stalled_us : end->last_us;
+    }
+}
+
 void network_stall(struct network *network, uint32_t from, uint32_t to, uint64_t now_us,
                    uint64_t for_us, bool broken) {
+    for (size_t i = network->first_alive; i < network->connection_count; i++)
+        if (joins(&network->connections[i], from, to))
+            stall(network, i, from, now_us, for_us, broken);
+}
+
+void network_stall_dialled(struct network *network, uint32_t dialler, uint32_t from, uint32_t to,
+                           uint64_t now_us, uint64_t for_us, bool broken) {
     for (size_t i = network->first_alive; i < network->connection_count; i++) {
-        struct connection *connection = &network->connections[i];
-        for (unsigned side = 0; side < 2 && joins(connection, from, to); side++) {
-            struct end *end = &connection->ends[side];
-            if (!end->open) {
-                continue;
-            }
-            if (broken && end->node == from) {
-                uint64_t at_us = now_us < end->up_us ? end->up_us : now_us;
-                push(network, NETWORK_DOWN, at_us, from, end->life, link_of(i, side), 0, NULL);
-                continue;
-            }
-            end->stalled_us = now_us + for_us;
-            end->last_us = end->last_us < end->stalled_us ? end->stalled_us : end->last_us;
-        }
+        const struct connection *connection = &network->connections[i];
+        if (joins(connection, from, to) && connection->ends[0].node == dialler)
+            stall(network, i, from, now_us, for_us, broken);
     }
 }
 

@@ -123,6 +123,10 @@ enum network_path network_path(const struct network *network, uint32_t from, uin
 void network_stall(struct network *network, uint32_t from, uint32_t to, uint64_t now_us,
                    uint64_t for_us, bool broken);
 
+/* The same, of only those that `dialler`, one of the two, has dialled. */
+void network_stall_dialled(struct network *network, uint32_t dialler, uint32_t from, uint32_t to,
+                           uint64_t now_us, uint64_t for_us, bool broken);
+
 /* When the last frame that is under way over an open connection may arrive. */
 uint64_t network_last_us(const struct network *network);
 

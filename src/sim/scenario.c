@@ -1,14 +1,30 @@
 /* Finding a scenario, and running it. See scenario.h. */
 #include "sim/scenario.h"
 
+#include <assert.h>
 #include <string.h>
 
-const struct scenario *scenario_find(const char *name) {
+size_t scenario_count(void) {
+    size_t core, types;
+    scenario_list_core(&core);
+    scenario_list_types(&types);
+    return core + types;
+}
+
+const struct scenario *scenario_at(size_t i) {
     size_t count;
-    const struct scenario *list = scenario_list(&count);
-    for (size_t i = 0; i < count; i++) {
-        if (strcmp(list[i].name, name) == 0) {
-            return &list[i];
+    const struct scenario *core = scenario_list_core(&count);
+    assert(i < scenario_count());
+    if (i < count)
+        return &core[i];
+    i -= count;
+    return &scenario_list_types(&count)[i];
+}
+
+const struct scenario *scenario_find(const char *name) {
+    for (size_t i = 0; i < scenario_count(); i++) {
+        if (strcmp(scenario_at(i)->name, name) == 0) {
+            return scenario_at(i);
         }
     }
     return NULL;

@@ -17,8 +17,15 @@ struct scenario {
     void (*tell)(struct cluster *c);
 };
 
-/* All of them, in the order in which they are best read. Static storage. */
-const struct scenario *scenario_list(size_t *count);
+/* The two lists that they are kept in. Static storage. */
+const struct scenario *scenario_list_core(size_t *count);
+const struct scenario *scenario_list_types(size_t *count);
+
+/* How many there are in both lists. */
+size_t scenario_count(void);
+
+/* Number `i` of those, in the order in which they are best read. */
+const struct scenario *scenario_at(size_t i);
 
 /* The one of that name, or NULL. */
 const struct scenario *scenario_find(const char *name);
@@ -250,6 +257,10 @@ void scenario_slow_coordinator(struct cluster *c);
 void scenario_wiped_beside_a_cut_under_load(struct cluster *none);
 void scenario_overload_latch(struct cluster *c);
 void scenario_disk_full_or_readonly(struct cluster *c);
+
+/* scenario_links.c: one of the two links between two nodes fails. */
+void scenario_new_link_beside_a_stalled_one(struct cluster *c);
+void scenario_spare_link_breaks(struct cluster *c);
 
 /* scenario_cuts.c: networks that are cut without a word. */
 void scenario_cut_under_load(struct cluster *c);

@@ -56,33 +56,31 @@ static bool is_large(const char *name) {
 }
 
 START_TEST(holds) {
-    size_t count;
-    const struct scenario *list = scenario_list(&count);
+    const size_t count = scenario_count();
     ck_assert_int_lt(_i, (int)count);
-    if (test_is_slow() && is_large(list[_i].name)) {
-        printf("%s: told without sanitizers only, and in the long run\n", list[_i].name);
+    if (test_is_slow() && is_large(scenario_at((size_t)_i)->name)) {
+        printf("%s: told without sanitizers only, and in the long run\n",
+               scenario_at((size_t)_i)->name);
         return;
     }
-    scenario_tell(&list[_i], compare);
+    scenario_tell(scenario_at((size_t)_i), compare);
 }
 END_TEST
 
 START_TEST(are_found_by_name) {
-    size_t count;
-    const struct scenario *list = scenario_list(&count);
+    const size_t count = scenario_count();
     for (size_t i = 0; i < sizeof large / sizeof *large; i++) {
         ck_assert_ptr_nonnull(scenario_find(large[i]));
     }
     for (size_t i = 0; i < count; i++) {
-        ck_assert_ptr_eq(scenario_find(list[i].name), &list[i]);
+        ck_assert_ptr_eq(scenario_find(scenario_at(i)->name), scenario_at(i));
     }
     ck_assert_ptr_null(scenario_find("nothing_of_the_kind"));
 }
 END_TEST
 
 int main(void) {
-    size_t count;
-    scenario_list(&count);
+    const size_t count = scenario_count();
     Suite *suite = suite_create("scenarios");
     TCase *tcase = tcase_create("scenarios");
     tcase_set_timeout(tcase, 120);

@@ -1,0 +1,64 @@
+/* Scenarios: one of the two links between two nodes fails, and the other does not. That is usual
+ * after a partition, since TCP tries each connection again at times of its own. */
+#include "sim/scenario.h"
+
+#include "replication/node.h"
+#include "sim/scenario_clients.h"
+
+#define MS UINT64_C(1000)
+
+static const unsigned n123[] = {1, 2, 3};
+
+/* Both nodes send over the shared link. The spare one only has pings. */
+enum which_link { LINK_SHARED, LINK_SPARE };
+
+/* Stalls a link between n1 and n4. `broken`: n4 sees it end. */
+static void stall(struct cluster *c, enum which_link which, uint64_t for_ms, bool broken) {
+    struct world *world = cluster_world(c);
+    const struct node_id n1 = node_self(world_node(world, 0));
+    const struct node_id n4 = node_self(world_node(world, 3));
+    const uint32_t dialler = (node_id_compare(&n1, &n4) < 0) == (which == LINK_SHARED) ? 0 : 3;
+    network_stall_dialled(world_network(world), dialler, 3, 0, world_now_us(world), for_ms * MS,
+                          broken);
+}
+
+/* Picks a key whose writes n4 forwards to n1. */
+static void begin(struct cluster *c, char key[32]) {
+    cluster_key_at(c, n123, 3, key);
+    cluster_set(c, 1, key, "");
+    cluster_elapse_ms(c, 1000);
+}
+
+/* The new link shows that n1 lives, but what n4 sends would still go into the stalled one. */
+void scenario_new_link_beside_a_stalled_one(struct cluster *c) {
+    char key[32];
+    begin(c, key);
+    stall(c, LINK_SHARED, 3500, false);
+    cluster_elapse_ms(c, 500);
+    stall(c, LINK_SPARE, 0, true);
+    for (unsigned i = 0; i < 50; i++) {
+        cluster_elapse_ms(c, 20);
+        cluster_expect_outcome(c, cluster_append_later(c, 4, key, "x"), RD_OK);
+    }
+    cluster_elapse_ms(c, 4000);
+    cluster_expect_true(c, cluster_state(c, 4, 1) == MEMBER_UP, "it is up when the link moves");
+}
+
+static struct op *forward_and_break(struct cluster *c, const char *key, enum which_link which) {
+    network_set_slow(world_network(cluster_world(c)), 0, 10 * MS);
+    struct op *forwarded = cluster_append_later(c, 4, key, "x");
+    cluster_elapse_ms(c, 30);
+    cluster_expect_true(c, !forwarded->answered, "the write is under way");
+    stall(c, which, 0, true);
+    return cluster_await(c, forwarded);
+}
+
+void scenario_spare_link_breaks(struct cluster *c) {
+    char key[32];
+    begin(c, key);
+    cluster_expect_true(c, forward_and_break(c, key, LINK_SPARE)->err == RD_OK,
+                        "no answer can have been on the spare link");
+    cluster_elapse_ms(c, 2000);
+    cluster_expect_true(c, forward_and_break(c, key, LINK_SHARED)->err == RD_EUNKNOWN,
+                        "the answer may have been on the shared link");
+}
