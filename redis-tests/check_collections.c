@@ -26,7 +26,7 @@ struct pair {
     struct raw redis, ours;
     int port, proto;
     pid_t pid;
-    bool old; /* the redis-server is older than 7.2: it writes floating-point numbers otherwise */
+    bool old; /* the redis-server is older than 7.2 */
     bool redis_8;
     uint64_t step; /* of random_stream */
 };
@@ -139,15 +139,14 @@ static int compare_texts(const void *a, const void *b) {
     return strcmp(*(char *const *)a, *(char *const *)b);
 }
 
-/* Appends a scalar; `rounded`: floating-point numbers in one spelling. */
-static void write_scalar(struct buf *out, const struct resp_value *value, bool rounded,
-                         bool shape) {
+/* Appends a scalar. Floating-point numbers get one spelling, since releases differ in that. */
+static void write_scalar(struct buf *out, const struct resp_value *value, bool shape) {
     char text[64], *rest = text;
     buf_printf(out, "%c", value->marker);
     if (shape && (value->type == RESP_BULK || value->type == RESP_DOUBLE)) {
         return;
     }
-    if (rounded && value->text.len > 0 && value->text.len < sizeof text) {
+    if (value->text.len > 0 && value->text.len < sizeof text) {
         memcpy(text, value->text.data, value->text.len);
         text[value->text.len] = '\0';
         double number = strtod(text, &rest);
@@ -162,10 +161,10 @@ static void write_scalar(struct buf *out, const struct resp_value *value, bool r
 /* Appends a reply as text in which what is left open stands in one order. `group`: so many
  * children of the aggregate at `depth` belong together. */
 static void write_value(struct buf *out, const struct resp_value *value, int depth, uint32_t group,
-                        bool rounded, bool shape) {
+                        bool shape) {
     const struct resp_value *child = value + 1;
     if (value->count == 0) {
-        write_scalar(out, value, rounded, shape);
+        write_scalar(out, value, shape);
         return;
     }
     char **texts = calloc(value->count + 1, sizeof *texts);
@@ -174,7 +173,7 @@ static void write_value(struct buf *out, const struct resp_value *value, int dep
     for (uint32_t i = 0; i < value->count;) {
         struct buf text = {0};
         for (uint32_t k = 0; k < step && i < value->count; k++, i++, child += child->span) {
-            write_value(&text, child, depth - 1, group, rounded, shape);
+            write_value(&text, child, depth - 1, group, shape);
             buf_printf(&text, " ");
         }
         texts[count++] = strdup(show_text(&text));
@@ -203,7 +202,7 @@ static bool is_loose_field(const struct pair *pair, const struct resp_value *val
         }
     }
     /* Later releases count these two in another way after entries were removed. */
-    return pair->redis_8 && value->type == RESP_BULK &&
+    return !pair->old && value->type == RESP_BULK &&
            (resp_slice_begins(value->text, "lag") ||
             resp_slice_begins(value->text, "entries-read"));
 }
@@ -214,7 +213,7 @@ static void write_timeless(const struct pair *pair, struct buf *out,
                            const struct resp_value *value) {
     const struct resp_value *child = value + 1;
     if (value->count == 0) {
-        write_scalar(out, value, false, false);
+        write_scalar(out, value, false);
         return;
     }
     buf_printf(out, "%c[", value->marker);
@@ -248,7 +247,7 @@ static char *canonical(const struct pair *pair, const uint8_t *bytes, size_t len
     if (freedom == TIMES) {
         write_timeless(pair, &out, root);
     } else {
-        write_value(&out, root, depth, freedom == PAIRS || freedom == PAGE_PAIRS ? 2 : 1, pair->old,
+        write_value(&out, root, depth, freedom == PAIRS || freedom == PAGE_PAIRS ? 2 : 1,
                     freedom >= CHANCE);
     }
     char *text = strdup(show_text(&out));
@@ -263,6 +262,11 @@ static bool begins(const char *text, const char *with) {
     return strncasecmp(text, with, strlen(with)) == 0;
 }
 
+static bool names_field_expiry(const char *line) {
+    return begins(line, "hexpire") || begins(line, "hpe") || begins(line, "hgetdel") ||
+           begins(line, "hgetex") || begins(line, "hsetex");
+}
+
 /* What differs on purpose. */
 static bool is_excused(const struct pair *pair, const char *line, const char *redis,
                        const char *own) {
@@ -274,9 +278,14 @@ static bool is_excused(const struct pair *pair, const char *line, const char *re
      * and 7.0 words one of XREAD otherwise. */
     bool other_error = (begins(line, "geo") || begins(line, "lcs") || begins(line, "xread")) &&
                        redis[0] == '-' && own[0] == '-';
+    /* Of a wrong type and wrong arguments it names the type, where fields expire. */
+    other_error |= names_field_expiry(line) && begins(redis, "-WRONGTYPE") && own[0] == '-';
     bool other_keys = strstr(own, "denied in cluster mode") != NULL;
     /* Redis compares names up to a zero byte only. */
     bool zeros = begins(line, "sort") && strstr(redis, "\\x00") != NULL;
+    /* Redis 8 no longer sorts an empty element as 0, nor takes a negative cursor. */
+    newer |= pair->redis_8 &&
+             (strstr(redis, "into double") != NULL || strstr(redis, "invalid cursor") != NULL);
     return newer || other_error || other_keys || zeros ||
            (times && llabs(strtoll(redis + 1, NULL, 10) - strtoll(own + 1, NULL, 10)) < 60);
 }
@@ -430,7 +439,8 @@ static size_t compare_window(struct pair *pair, struct prng *prng) {
     size_t wrong = 0, count = 0;
     bool pops = false;
     while (count < WINDOW && !pops) {
-        random_collection(prng, &lines[count]);
+        const bool expiry = pair->redis_8 && prng_chance(prng, 1, 8);
+        (expiry ? random_field_expiry : random_collection)(prng, &lines[count]);
         pops = begins((const char *)buf_data(&lines[count]), "spop ");
         count += !pops;
     }

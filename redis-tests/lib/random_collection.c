@@ -3,7 +3,8 @@
  *
  * Places: %h %s %z %l %t a key, mostly with a hash, set, sorted set, list, stream; %e id of an
  * entry; %r bound of ids; %f field or member; %v value; %g longitude and latitude; %i integer; %n
- * small integer; %d floating-point number; %b bound of a score; %x bound of a name; %p pattern */
+ * small integer; %d floating-point number; %b bound of a score; %x bound of a name; %p pattern;
+ * %T a time long past or far ahead, in seconds */
 #include "redis-tests/lib/random_collection.h"
 
 #include <stdbool.h>
@@ -231,6 +232,24 @@ static const char *const templates[] = {
     "EXPIRE %l -1",
 };
 
+/* Of Redis 8. */
+static const char *const expiry_templates[] = {"HEXPIREAT %h %T FIELDS 2 %f %f",
+                                               "HEXPIREAT %h %T NX FIELDS 1 %f",
+                                               "HEXPIREAT %h %T XX FIELDS 2 %f %f",
+                                               "HEXPIREAT %h %T GT FIELDS 2 %f %f",
+                                               "HEXPIREAT %h %T LT FIELDS 2 %f %f",
+                                               "HPEXPIREAT %h %T000 FIELDS 1 %f",
+                                               "HEXPIRE %h 0 FIELDS 1 %f",
+                                               "HEXPIRETIME %h FIELDS 3 %f %f %f",
+                                               "HPEXPIRETIME %h FIELDS 2 %f %f",
+                                               "HPERSIST %h FIELDS 2 %f %f",
+                                               "HGETDEL %h FIELDS 2 %f %f",
+                                               "HGETEX %h EXAT %T FIELDS 2 %f %f",
+                                               "HGETEX %h PERSIST FIELDS 1 %f",
+                                               "HSETEX %h EXAT %T FIELDS 2 %f %v %f %i",
+                                               "HSETEX %h FXX KEEPTTL FIELDS 1 %f %v",
+                                               "HSETEX %h FNX EXAT %T FIELDS 1 %f %v"};
+
 /* Of random_stream. %k: a recent id; %a: the next one; %G: a group; %c: a consumer. The idle times
  * are none or an hour, so that no reply depends on the clock. */
 static const char *const stream_templates[] = {
@@ -325,6 +344,7 @@ static const char *const ids[] = {"1-1", "1-*", "2-*",  "5",   "3-7", "7-0", "0-
                                   "8-*", "0-0", "12-*", "9-9", "4-2", "abc", "6-x", "11"};
 static const char *const id_bounds[] = {"-",   "+",    "2",  "(3-7", "(5",
                                         "0-0", "10-3", "(-", "7-",   "4-1"};
+static const char *const times[] = {"0", "1", "8888888888", "9999999999", "9999999999"};
 static const char *const patterns[] = {"*", "a*", "?", "[a-c]", "*b*", "\"\"", "nothing"};
 static const char *const spoilers[] = {
     "x",    "0",        "-1",      "WITHSCORES", "LIMIT",
@@ -367,6 +387,9 @@ static void fill(struct prng *prng, char place, uint64_t step, struct buf *out) 
         break;
     case 'p':
         text = ANY(patterns);
+        break;
+    case 'T':
+        text = ANY(times);
         break;
     case 'G':
         text = ANY(groups);
@@ -421,6 +444,10 @@ static void make(struct prng *prng, const char *template, uint64_t step, struct 
 
 void random_collection(struct prng *prng, struct buf *out) {
     make(prng, ANY(templates), 0, out);
+}
+
+void random_field_expiry(struct prng *prng, struct buf *out) {
+    make(prng, ANY(expiry_templates), 0, out);
 }
 
 void random_stream(struct prng *prng, uint64_t step, bool redis_8, struct buf *out) {

@@ -11,6 +11,9 @@
  * few, so that commands meet. */
 void random_collection(struct prng *prng, struct buf *out);
 
+/* The same for HEXPIRE and its family, as Redis 8 has them. */
+void random_field_expiry(struct prng *prng, struct buf *out);
+
 /* The same for streams with consumer groups. `step` counts the commands, so that ids keep growing.
  * `redis_8`: also commands and options that came with that release. */
 void random_stream(struct prng *prng, uint64_t step, bool redis_8, struct buf *out);

@@ -27,8 +27,8 @@
 #define MOST_BYTES_WRITTEN (UINT64_C(512) << 20)
 
 #define TOO_MUCH_WRITTEN                                                                           \
-    "an object would have too many elements or be larger than max-object-size, or all that "       \
-    "change would be larger than three times that"
+    "a key would have too many elements or exceed max-object-size, or the changed keys together "  \
+    "would exceed three times that size"
 
 /* ---- computing ------------------------------------------------------------------------------- */
 

@@ -259,6 +259,7 @@ src_server_values_libservervalues_a_SOURCES = \
 	src/server/values/value_geo_search.c \
 	src/server/values/value_hash.c \
 	src/server/values/value_hash_expiry.c \
+	src/server/values/shown_order.c src/server/values/shown_order.h \
 	src/server/values/value_kind.c src/server/values/value_kind.h \
 	src/server/values/value_list.c \
 	src/server/values/value_list_move.c \

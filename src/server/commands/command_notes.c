@@ -180,9 +180,9 @@ static const struct command_note notes[] = {
     {"randomkey", "Keys in crowded slots come less often."},
     {"rename", "Writes the new key, then deletes what was read of the old one: not one atomic "
                "step. What is written "
-               "to the old key meanwhile stays there. The keys may be in different slots. A "
-               "collection moves in "
-               "one step, between keys of one slot. In a database above 0 all is one step."},
+               "to the old key meanwhile stays there. The keys of a string may be in different "
+               "slots. A collection moves in one step, and its keys need one slot (`-CROSSSLOT`). "
+               "In a database above 0 any keys will do, and all is one step."},
     {"renamenx", "As `RENAME`. The new key is set by one read-modify-write: two that run at the "
                  "same time cannot "
                  "both succeed, unless a partition keeps their nodes apart."},

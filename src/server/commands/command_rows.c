@@ -244,8 +244,8 @@ static const struct command memory_subcommands[] = {
 static const struct command object_subcommands[] = {
     {"object|encoding", cmd_value_read, 3, KEYS(2, 2, 1, "RO"), .flags = READS,
      .acl = COMMAND_ACL_KEYSPACE, .group = "generic", .since = "2.2.3", .complexity = "O(1)",
-     .summary = "Replies how Redis would hold the value: int, embstr or raw.", .syntax = "key",
-     .tips = "nondeterministic_output", .value = value_object},
+     .summary = "Replies how Redis would hold the value, such as int, raw or listpack.",
+     .syntax = "key", .tips = "nondeterministic_output", .value = value_object},
     {"object|freq", cmd_value_read, 3, KEYS(2, 2, 1, "RO"), .flags = READS,
      .acl = COMMAND_ACL_KEYSPACE, .group = "generic", .since = "4.0.0", .complexity = "O(1)",
      .summary = "Replies an error: accesses are not counted by key.", .syntax = "key",

@@ -11,6 +11,7 @@
 #include "base/bounds.h"
 #include "base/text.h"
 #include "replication/values/page.h"
+#include "server/values/shown_order.h"
 
 #define MOST_VISITED_IN_STRETCHES 32768 /* then it is quicker to read all elements */
 
@@ -130,6 +131,17 @@ bool collection_double(struct resp_slice text, double *out) {
     return true;
 }
 
+void collection_write_members(struct value_op *op, const struct elements *set) {
+    const uint32_t count = elements_count(set);
+    struct shown_order order;
+    shown_order_find(set, &order);
+    resp_write_set(&op->w, count);
+    for (uint32_t i = 0; i < count; i++) {
+        const struct resp_slice member = elements_at(set, shown_order_index(&order, i))->name;
+        resp_write_bulk(&op->w, member.data, member.len);
+    }
+}
+
 /* ---- chance ---------------------------------------------------------------------------------- */
 
 void collection_chance(const struct value_op *op, struct prng *prng) {
@@ -149,6 +161,10 @@ bool collection_parse_draw(struct value_op *op, const char *word, struct collect
     *out = (struct collection_draw){.one = op->argc == 2, .count = 1};
     if (out->one) {
         return true;
+    }
+    if (word == NULL && op->argc > 3) {
+        value_error(op, "ERR syntax error");
+        return false;
     }
     if (!collection_arg_range(op, 2, -INT64_MAX, INT64_MAX, NULL, &count)) {
         return false;
@@ -191,7 +207,7 @@ uint32_t *collection_draw(struct prng *prng, uint32_t total, bool repeats, uint3
 
 bool collection_repeats_fit(struct value_op *op, uint64_t bytes) {
     if (bytes > COLLECTION_MOST_REPEATED_BYTES) {
-        value_errorf(op, "TOOLARGE a reply whose elements may repeat has at most %u bytes",
+        value_errorf(op, "TOOLARGE the reply would have more than %u bytes: ask for fewer elements",
                      COLLECTION_MOST_REPEATED_BYTES);
     }
     return bytes <= COLLECTION_MOST_REPEATED_BYTES;
@@ -235,7 +251,7 @@ void collection_reply_draw(struct value_op *op, const struct collection_draw *dr
         return;
     }
     if (total > 0 && draw->repeats && draw->count > COLLECTION_MOST_REPEATS) {
-        value_errorf(op, "TOOLARGE a reply has at most %u elements that may repeat",
+        value_errorf(op, "TOOLARGE a negative count can ask for %u elements at most: ask for fewer",
                      COLLECTION_MOST_REPEATS);
         return;
     }
@@ -400,6 +416,7 @@ static void write_page(struct value_op *op, const struct scan *scan, const uint6
                        uint64_t end,
                        void (*write_value)(struct value_op *, const struct element *)) {
     struct resp_deferred found;
+    struct shown_order order;
     uint64_t next = scan->beyond;
     size_t steps = MATCH_STEPS;
     uint32_t total = elements_count(op->elements);
@@ -410,7 +427,9 @@ static void write_page(struct value_op *op, const struct scan *scan, const uint6
     resp_write_array(&op->w, 2);
     resp_write_textf(&op->w, "%llu", (unsigned long long)next);
     resp_write_open(&op->w, &found);
-    for (uint32_t i = 0; i < total; i++) {
+    shown_order_find(op->elements, &order);
+    for (uint32_t k = 0; k < total; k++) {
+        const uint32_t i = shown_order_index(&order, k);
         const struct element *element = elements_at(op->elements, i);
         if (places[i] > end || (places[i] < scan->cursor && total > AT_ONCE)) {
             continue;

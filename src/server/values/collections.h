@@ -17,6 +17,9 @@
 #define COLLECTION_MOST_REPEATS (1u << 20)
 #define COLLECTION_MOST_REPEATED_BYTES (256u << 20)
 
+/* Writes all members of `set`, which must be at hand, as a set. */
+void collection_write_members(struct value_op *op, const struct elements *set);
+
 /* True if a reply may have so many bytes of elements that may repeat; else writes the error. */
 bool collection_repeats_fit(struct value_op *op, uint64_t bytes);
 

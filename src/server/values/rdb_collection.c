@@ -91,10 +91,14 @@ enum rd_err rdb_dump_elements(struct elements *elements, struct buf *out) {
 
 /* ---- reading --------------------------------------------------------------------------------- */
 
-struct restore {
-    struct rdb_reader r;
+struct limits {
     uint64_t max_bytes;                 /* of one string */
     uint64_t most_elements, room_bytes; /* of all together; the bytes count down */
+};
+
+struct restore {
+    struct rdb_reader r;
+    struct limits limits;
     struct elements *elements;
     uint8_t type;
     uint64_t earliest_ms; /* of RDB_HASH_TIMED */
@@ -105,7 +109,7 @@ struct restore {
 static enum rd_err add(const struct restore *restore, struct resp_slice name,
                        struct resp_slice value, double score) {
     struct elements *elements = restore->elements;
-    if (elements_count(elements) == restore->most_elements)
+    if (elements_count(elements) == restore->limits.most_elements)
         return RD_ETOOLARGE;
     if (elements->kind == KIND_LIST)
         return list_push(elements, false, name);
@@ -120,10 +124,11 @@ static enum rd_err add(const struct restore *restore, struct resp_slice name,
 
 /* The next string, kept for the elements. */
 static enum rd_err read_text(struct restore *restore, struct resp_slice *out) {
-    const enum rd_err err = rdb_read_kept(&restore->r, restore->max_bytes, restore->elements, out);
-    if (err != RD_OK || out->len > restore->room_bytes)
+    const enum rd_err err =
+        rdb_read_kept(&restore->r, restore->limits.max_bytes, restore->elements, out);
+    if (err != RD_OK || out->len > restore->limits.room_bytes)
         return err != RD_OK ? err : RD_ETOOLARGE;
-    restore->room_bytes -= out->len;
+    restore->limits.room_bytes -= out->len;
     return RD_OK;
 }
 
@@ -249,8 +254,8 @@ static enum rd_err read_type(struct restore *restore, uint8_t type) {
                                     [RDB_HASH_TIMED] = KIND_HASH,
                                     [RDB_HASH_TIMED_LISTPACK] = KIND_HASH};
     if (rdb_is_stream(type))
-        return rdb_read_stream(&restore->r, type, restore->max_bytes, restore->room_bytes,
-                               restore->elements);
+        return rdb_read_stream(&restore->r, type, restore->limits.max_bytes,
+                               restore->limits.room_bytes, restore->elements);
     if (type >= sizeof kinds || kinds[type] == KIND_STRING)
         return RD_EPROTO;
     restore->elements->kind = (enum kind)kinds[type];
@@ -277,7 +282,9 @@ static enum rd_err read_type(struct restore *restore, uint8_t type) {
     }
 }
 
-static enum rd_err read_payload(struct restore *restore, struct resp_slice payload) {
+static enum rd_err read_payload(struct resp_slice payload, struct limits limits,
+                                struct elements *elements) {
+    struct restore *restore = &(struct restore){.limits = limits, .elements = elements};
     enum rd_err err = rdb_open(payload.data, payload.len, &restore->r, &restore->type);
     if (err == RD_OK && restore->type == RDB_HASH_TIMED_VALKEY &&
         rdb_version(payload.data, payload.len) < RDB_VERSION_VALKEY)
@@ -290,30 +297,20 @@ static enum rd_err read_payload(struct restore *restore, struct resp_slice paylo
 
 enum rd_err rdb_restore_elements(struct resp_slice payload, uint64_t max_bytes,
                                  struct elements *elements) {
-    struct restore restore = {.max_bytes = max_bytes,
-                              .most_elements = UINT64_MAX,
-                              .room_bytes = UINT64_MAX,
-                              .elements = elements};
-    return read_payload(&restore, payload);
+    return read_payload(payload, (struct limits){max_bytes, UINT64_MAX, UINT64_MAX}, elements);
 }
 
 enum rd_err rdb_restore_for_client(struct resp_slice payload, uint64_t max_bytes,
                                    struct elements *elements) {
-    struct restore restore = {.max_bytes = max_bytes,
-                              .most_elements = VALUE_MOST_STORED,
-                              .room_bytes = most(MOST_UNPACKED_BYTES, payload.len),
-                              .elements = elements};
-    return read_payload(&restore, payload);
+    const uint64_t room = most(MOST_UNPACKED_BYTES, payload.len);
+    return read_payload(payload, (struct limits){max_bytes, VALUE_MOST_STORED, room}, elements);
 }
 
 bool rdb_unpacks_beyond(struct resp_slice payload, uint64_t bytes) {
     struct elements elements;
     elements_init(&elements, KIND_STRING, 0);
-    struct restore restore = {.max_bytes = UINT64_MAX,
-                              .most_elements = UINT64_MAX,
-                              .room_bytes = bytes,
-                              .elements = &elements};
-    const enum rd_err err = read_payload(&restore, payload);
+    const enum rd_err err =
+        read_payload(payload, (struct limits){UINT64_MAX, UINT64_MAX, bytes}, &elements);
     elements_free(&elements);
     return err == RD_ETOOLARGE;
 }

@@ -27,7 +27,8 @@ enum rd_err rdb_put_stream(struct elements *elements, struct buf *out);
 
 /* Reads one of that type into `elements`, which must be empty. `max_bytes`: of one string;
  * `all_bytes`: of all, once they are unpacked. Errors: RD_EPROTO, RD_ENOMEM, RD_ETOOLARGE (it has
- * more than that, or its entries would take many times `max_bytes`). */
+ * more than that, or its entries would take many times `max_bytes`), RD_ETOOBIG (the name of a
+ * group or consumer is too long). */
 enum rd_err rdb_read_stream(struct rdb_reader *r, uint8_t type, uint64_t max_bytes,
                             uint64_t all_bytes, struct elements *elements);
 

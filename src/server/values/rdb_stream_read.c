@@ -193,7 +193,7 @@ static void read_state(struct reader *reader) {
 
 static struct resp_slice read_name(struct reader *reader) {
     const struct resp_slice name = read_string(reader);
-    note(reader, name.len <= GROUP_NAME_MOST_BYTES ? RD_OK : RD_ETOOLARGE);
+    note(reader, name.len <= GROUP_NAME_MOST_BYTES ? RD_OK : RD_ETOOBIG);
     return name;
 }
 

@@ -84,10 +84,14 @@ bool stream_arg_bound(struct value_op *op, size_t index, bool low, struct stream
     return true;
 }
 
+void stream_refuse_name(struct value_op *op) {
+    value_errorf(op, "ERR the name of a group or consumer can have at most %d bytes",
+                 GROUP_NAME_MOST_BYTES);
+}
+
 bool stream_arg_name(struct value_op *op, size_t index) {
     if (op->argv[index].len > GROUP_NAME_MOST_BYTES) {
-        value_errorf(op, "ERR the name of a group or consumer can have at most %d bytes",
-                     GROUP_NAME_MOST_BYTES);
+        stream_refuse_name(op);
     }
     return !op->replied;
 }

@@ -33,6 +33,9 @@ bool stream_arg_bound(struct value_op *op, size_t index, bool low, struct stream
 /* Checks that argument `index` is not too long for the name of a new group or consumer. */
 bool stream_arg_name(struct value_op *op, size_t index);
 
+/* Writes the error for such a name that is too long. */
+void stream_refuse_name(struct value_op *op);
+
 /* Checks that the key holds a stream, and not nothing. */
 bool stream_is_there(struct value_op *op);
 

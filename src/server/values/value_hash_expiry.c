@@ -54,7 +54,7 @@ static bool parse_time(struct value_op *op, size_t index, bool seconds, bool rel
         value_errorf(op, "ERR invalid expire time in '%s' command", op->name);
         return false;
     }
-    *out = (uint64_t)(time + base);
+    *out = time + base == 0 ? 1 : (uint64_t)(time + base); /* 0 would mean never */
     return true;
 }
 
@@ -99,6 +99,10 @@ static bool take_word(const struct value_op *op, size_t at, struct fields *out) 
 static bool take_fields(struct value_op *op, size_t *at, size_t step, struct fields *out) {
     bool expires = op->name[1] == 'e' || op->name[1] == 'p';
     int64_t count;
+    if (expires && *at + 2 >= op->argc) {
+        value_error(op, "ERR FIELDS requires at least numfields and one field argument");
+        return false;
+    }
     if (*at + 1 == op->argc ||
         !collection_arg_range(op, *at + 1, 1, INT64_MAX,
                               expires ? "ERR Parameter `numFields` should be greater than 0"

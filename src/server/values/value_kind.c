@@ -4,10 +4,12 @@
 #include "base/text.h"
 
 /* Above these Redis's default configuration changes from the compact form to the large one. */
-#define COMPACT_COUNT 128
+#define COMPACT_MOST 512 /* fields of a hash, or integers of a set */
+#define COMPACT_MEMBERS 128
 #define COMPACT_BYTES 64
 #define COMPACT_LIST_BYTES 8192
-#define INTSET_COUNT 512
+
+#define LISTPACK_EMPTY_BYTES 7
 
 const char *value_kind_name(enum kind kind) {
     static const char *const names[] = {
@@ -22,34 +24,57 @@ const char *value_type_name(const struct blob *value, const struct elements *ele
     return value_collects(elements) ? value_kind_name(elements->kind) : "none";
 }
 
-static bool is_integer(struct resp_slice text) {
+static bool parse_integer(struct resp_slice text, int64_t *out) {
+    return text_i64((const char *)text.data, text.len, out) == RD_OK;
+}
+
+/* What an element takes in one of Redis's listpacks, with the lengths before and behind it. */
+static size_t packed_bytes(struct resp_slice text) {
+    static const unsigned bits[] = {13, 16, 24, 32};
     int64_t number;
-    return text_i64((const char *)text.data, text.len, &number) == RD_OK;
+    if (!parse_integer(text, &number))
+        return text.len + (text.len < 64 ? 2 : text.len < 126 ? 3 : text.len < 4096 ? 4 : 7);
+    if (number >= 0 && number < 128)
+        return 2;
+    for (size_t i = 0; i < sizeof bits / sizeof *bits; i++)
+        if (number >= -(INT64_C(1) << (bits[i] - 1)) && number < INT64_C(1) << (bits[i] - 1))
+            return 3 + i;
+    return 10;
+}
+
+/* As if the elements had been pushed one by one: Redis adds the bare length of a new one. */
+static bool is_compact_list(const struct elements *list) {
+    const uint32_t count = elements_count(list);
+    size_t bytes = LISTPACK_EMPTY_BYTES;
+    for (uint32_t i = 0; i < count && bytes <= COMPACT_LIST_BYTES; i++) {
+        const struct resp_slice value = elements_at(list, i)->value;
+        bytes += i + 1 < count ? packed_bytes(value) : value.len;
+    }
+    return bytes <= COMPACT_LIST_BYTES;
 }
 
 const char *value_collection_encoding(const struct elements *elements) {
+    const char *const large = elements->kind == KIND_ZSET ? "skiplist" : "hashtable";
     if (elements->kind == KIND_STREAM)
         return "stream";
-    if (elements->source != NULL && elements->kind == KIND_LIST)
-        return "quicklist";
-    if (elements->source != NULL)
-        return elements->kind == KIND_ZSET ? "skiplist" : "hashtable";
-    uint32_t count = elements_count(elements);
-    bool short_ones = true, integers = true;
-    size_t bytes = 0;
-    for (uint32_t i = 0; i < count && (i <= INTSET_COUNT || bytes <= COMPACT_LIST_BYTES); i++) {
-        const struct element *at = elements_at(elements, i);
-        short_ones &= at->name.len <= COMPACT_BYTES && at->value.len <= COMPACT_BYTES;
-        integers &= is_integer(at->name);
-        bytes += at->value.len + 2;
-    }
     if (elements->kind == KIND_LIST)
-        return bytes <= COMPACT_LIST_BYTES ? "listpack" : "quicklist";
-    if (elements->kind == KIND_SET && integers && count <= INTSET_COUNT)
+        return elements->source == NULL && is_compact_list(elements) ? "listpack" : "quicklist";
+    const uint32_t count = elements_count(elements);
+    if (elements->source != NULL || count > COMPACT_MOST)
+        return large;
+    bool short_ones = true, integers = true, timed = false;
+    for (uint32_t i = 0; i < count; i++) {
+        const struct element *at = elements_at(elements, i);
+        int64_t number;
+        short_ones &= at->name.len <= COMPACT_BYTES && at->value.len <= COMPACT_BYTES;
+        integers &= parse_integer(at->name, &number);
+        timed |= at->expires_ms != 0;
+    }
+    if (elements->kind == KIND_SET && integers)
         return "intset";
-    if (short_ones && count <= COMPACT_COUNT)
-        return "listpack";
-    return elements->kind == KIND_ZSET ? "skiplist" : "hashtable";
+    if (!short_ones || (elements->kind != KIND_HASH && count > COMPACT_MEMBERS))
+        return large;
+    return timed ? "listpackex" : "listpack";
 }
 
 void value_wrong_type(struct value_op *op) {

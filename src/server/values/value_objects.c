@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "server/values/rdb_collection.h"
 #include "server/values/rdb_string.h"
+#include "server/values/stream_text.h"
 #include "server/values/value_kind.h"
 #include "server/values/values.h"
 
@@ -206,6 +207,8 @@ void value_restore(struct value_op *op) {
         value_error(op, "ERR DUMP payload version or checksum are wrong");
     } else if (err == RD_EPROTO) {
         value_error(op, "ERR Bad data format");
+    } else if (err == RD_ETOOBIG && collects) {
+        stream_refuse_name(op);
     } else if (err != RD_OK) {
         op->err = err;
     } else {

@@ -33,11 +33,7 @@ void value_smembers(struct value_op *op) {
     if (value_checked(op) || !collection_is(op, KIND_SET) || !elements_have_all(op->elements)) {
         return;
     }
-    uint32_t count = elements_count(op->elements);
-    resp_write_set(&op->w, count);
-    for (uint32_t i = 0; i < count; i++) {
-        write_member(op, elements_at(op->elements, i)->name);
-    }
+    collection_write_members(op, op->elements);
 }
 
 void value_srandmember(struct value_op *op) {

@@ -94,11 +94,7 @@ void value_set_join(struct value_op *op) {
         op->err = place_store(op->places[0], &found);
         resp_write_int(&op->w, count);
     } else if (is_whole) {
-        resp_write_set(&op->w, count);
-        for (uint32_t i = 0; i < count; i++) {
-            struct resp_slice member = elements_at(&found, i)->name;
-            resp_write_bulk(&op->w, member.data, member.len);
-        }
+        collection_write_members(op, &found);
     }
     elements_free(&found);
 }

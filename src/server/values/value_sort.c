@@ -28,6 +28,7 @@ struct item {
     struct resp_slice text;
     struct resp_slice weight; /* data is NULL if BY has found none */
     double number;
+    uint32_t tie; /* orders items of equal weight, with ALPHA */
 };
 
 /* ---- patterns -------------------------------------------------------------------------------- */
@@ -203,14 +204,14 @@ static int compare_names(const void *a, const void *b) {
     return resp_slice_compare(((const struct item *)a)->text, ((const struct item *)b)->text);
 }
 
-/* Those without a weight come first. */
+/* Those without a weight come first. Equal ones keep their order, also with DESC. */
 static int compare_weights(const void *a, const void *b) {
     const struct item *left = a, *right = b;
     int order = (left->weight.data != NULL) - (right->weight.data != NULL);
     if (left->weight.data != NULL && right->weight.data != NULL) {
         order = resp_slice_compare(left->weight, right->weight);
     }
-    return order != 0 ? order : compare_names(a, b);
+    return order != 0 ? order : (left->tie > right->tie) - (left->tie < right->tie);
 }
 
 static int compare_numbers(const void *a, const void *b) {
@@ -252,6 +253,7 @@ static struct item *take(struct value_op *op, const struct elements *elements,
         if (items[i].text.len == 0) {
             items[i].text = resp_slice_text(""); /* not to be taken for nothing */
         }
+        items[i].tie = sorting->descending ? total - i : i;
         items[i].weight = sorting->by == NULL || sorting->unsorted
                               ? items[i].text
                               : look_up(op, sorting, *sorting->by, items[i].text);
