@@ -104,9 +104,9 @@ START_TEST(one_field_is_read_600_times) {
     }
     client_open(&c, cluster->nodes[0].port);
     expect(&c, ":1", "EVAL \"return redis.call('hset', 'h', 'f', ('v'):rep(500000))\" 1 h");
-    expect(&c, "-TOOLARGE *may repeat*", "HMGET h%.*s", (int)buf_len(&fields),
+    expect(&c, "-TOOLARGE *ask for fewer*", "HMGET h%.*s", (int)buf_len(&fields),
            (const char *)buf_data(&fields));
-    expect(&c, "-TOOLARGE *may repeat*", "HGETEX h EX 100 FIELDS 600%.*s", (int)buf_len(&fields),
+    expect(&c, "-TOOLARGE *ask for fewer*", "HGETEX h EX 100 FIELDS 600%.*s", (int)buf_len(&fields),
            (const char *)buf_data(&fields));
     expect(&c, "[:-1]", "HTTL h FIELDS 1 f");
     buf_free(&fields);
@@ -123,7 +123,7 @@ START_TEST(one_entry_is_claimed_600_times) {
     client_open(&c, cluster->nodes[0].port);
     expect(&c, "\"1-0\"", "EVAL \"return redis.call('xadd', 'x', 1, 'f', ('v'):rep(500000))\" 1 x");
     expect(&c, "+OK", "XGROUP CREATE x g 0");
-    expect(&c, "-TOOLARGE *may repeat*", "XCLAIM x g ann 0%.*s FORCE", (int)buf_len(&ids),
+    expect(&c, "-TOOLARGE *ask for fewer*", "XCLAIM x g ann 0%.*s FORCE", (int)buf_len(&ids),
            (const char *)buf_data(&ids));
     expect(&c, "[:0, *", "XPENDING x g");
     expect(&c, "[\"1-0\", \"1-0\"]", "XCLAIM x g ann 0 1 1 FORCE JUSTID");
