@@ -296,26 +296,44 @@ START_TEST(a_full_key_can_be_emptied) {
 }
 END_TEST
 
-/* The second node has the head of the set and few of its pages, and then it is alone. */
-START_TEST(a_part_of_a_key_is_not_moved) {
-    struct client c;
+/* The second node has the head of {s}a and few of its pages, and then it is alone. The set has 14
+ * members. `c` is opened at that node. */
+static struct cluster *start_with_a_part(struct client *c) {
     struct cluster *two = cluster_start(2, "max-inline-elements 2\nhinted-handoff no\nanti-entropy "
                                            "no\nread-quorum 1\nwrite-quorum 1\n");
-    client_open(&c, two->nodes[0].port);
-    expect(&c, ":1", "SADD {s}a first");
+    client_open(c, two->nodes[0].port);
+    expect(c, ":1", "SADD {s}a first");
     node_stop(&two->nodes[1]);
-    expect(&c, ":12", "SADD {s}a a b c d e f g h i j k l");
+    expect(c, ":12", "SADD {s}a a b c d e f g h i j k l");
     node_start(&two->nodes[1]);
     cluster_wait(two);
-    expect(&c, "[*", "DYNQUORUM W 2");
-    expect_soon(&c, ":*", "SADD {s}a last");
-    client_close(&c);
+    expect(c, "[*", "DYNQUORUM W 2");
+    expect_soon(c, ":*", "SADD {s}a last");
+    client_close(c);
     node_stop(&two->nodes[0]);
     cluster_wait(two);
-    client_open(&c, two->nodes[1].port);
+    client_open(c, two->nodes[1].port);
+    return two;
+}
+
+START_TEST(a_part_of_a_key_is_not_moved) {
+    struct client c;
+    struct cluster *two = start_with_a_part(&c);
     expect(&c, "-NOQUORUM*", "RENAME {s}a {s}b");
     expect(&c, "-NOQUORUM*", "SUNIONSTORE {s}a {s}a {s}b");
     expect(&c, "-NOQUORUM*", "MOVE {s}a 1");
+    expect(&c, "-NOQUORUM*", "SUNIONSTORE {s}a {s}a");
+    expect(&c, "-NOQUORUM*", "SORT {s}a ALPHA STORE {s}a");
+    expect(&c, "-NOQUORUM*", "EVAL \"%s\" 1 {s}a",
+           "redis.call('SMEMBERS', KEYS[1]) return redis.call('DEL', KEYS[1])");
+    expect(&c, "+OK", "MULTI");
+    expect(&c, "+QUEUED", "SSCAN {s}a 0 COUNT 100");
+    expect(&c, "+QUEUED", "DEL {s}a");
+    expect(&c, "-NOQUORUM*", "EXEC");
+    expect(&c, "+OK", "WATCH {s}a");
+    expect(&c, "+OK", "MULTI");
+    expect(&c, "+QUEUED", "DEL {s}a");
+    expect(&c, "-NOQUORUM*", "EXEC");
     expect(&c, ":1", "SISMEMBER {s}a last");
     node_start(&two->nodes[0]);
     cluster_wait(two);
@@ -323,6 +341,43 @@ START_TEST(a_part_of_a_key_is_not_moved) {
     expect_soon(&c, ":14", "SCARD {s}b");
     client_close(&c);
     cluster_free(&two);
+}
+END_TEST
+
+/* The set looks empty, but it is not: what is put in its place must take nothing away. */
+START_TEST(a_key_that_looks_empty_is_added_to) {
+    static const char *const commands[] = {"RENAMENX {s}b {s}a", "COPY {s}b {s}a",
+                                           "SUNIONSTORE {s}a {s}b"};
+    struct client c;
+    struct cluster *two = start_with_a_part(&c);
+    expect(&c, ":1", "SADD {s}b new");
+    expect(&c, "[*", "SPOP {s}a 100");
+    expect(&c, ":1", "%s", commands[_i]);
+    node_start(&two->nodes[0]);
+    cluster_wait(two);
+    expect_soon(&c, ":1", "SISMEMBER {s}a new");
+    expect_soon(&c, "[*:1*", "SMISMEMBER {s}a a b c d e f g h i j k l");
+    client_close(&c);
+    cluster_free(&two);
+}
+END_TEST
+
+/* The copy is larger than one object, and has few elements. */
+START_TEST(long_elements_are_copied_into_pages) {
+    static const char *const commands[] = {"SADD", "RPUSH"}, *const counts[] = {"SCARD", "LLEN"};
+    struct client c;
+    struct cluster *one = cluster_start(1, "max-object-size 1mb\n");
+    client_open(&c, one->nodes[0].port);
+    expect(&c, ":700", "EVAL \"%s\" 1 {s}a %s",
+           "for i = 1, 700 do redis.call(ARGV[1], KEYS[1], i .. string.rep('.', 2000)) end "
+           "return 700",
+           commands[_i]);
+    expect(&c, "+OK", "RENAME {s}a {s}b");
+    expect(&c, ":700", "%s {s}b", counts[_i]);
+    expect(&c, ":700", "SORT {s}b ALPHA STORE {s}a");
+    expect(&c, ":700", "LLEN {s}a");
+    client_close(&c);
+    cluster_free(&one);
 }
 END_TEST
 
@@ -336,6 +391,8 @@ int main(void) {
     tcase_add_test(run_group(suite, NULL, NULL), an_element_moves_between_two_long_keys);
     tcase_add_test(run_group(suite, NULL, NULL), a_full_key_can_be_emptied);
     tcase_add_test(run_group(suite, NULL, NULL), a_part_of_a_key_is_not_moved);
+    tcase_add_loop_test(run_group(suite, NULL, NULL), a_key_that_looks_empty_is_added_to, 0, 3);
+    tcase_add_loop_test(run_group(suite, NULL, NULL), long_elements_are_copied_into_pages, 0, 2);
     if (!test_is_slow()) {
         tcase_add_test(run_group(suite, NULL, NULL), more_reads_than_a_link_has_room_for);
     }

@@ -37,10 +37,21 @@ static uint32_t room_of(const struct coordinator *co, const struct request *head
     return stands_in || internal || is_long ? 0 : co->core->conf.inline_elements;
 }
 
-/* A head that has half of max-object-size is full, however few its elements are. */
+/* A head that has so many bytes is full, however few its elements are. */
+static uint64_t head_bytes(const struct coordinator *co) {
+    return co->core->conf.max_object_bytes / 2;
+}
+
+/* True if it is full in that way before the last of the command's changes. */
 static bool is_heavy(const struct coordinator *co, const struct request *head) {
     const struct object *basis = &head->rmw->basis;
-    return basis->bundle != NULL && object_bytes(basis) > co->core->conf.max_object_bytes / 2;
+    const struct elements *elements = &head->rmw->elements;
+    uint64_t bytes = basis->bundle != NULL && !elements->replaced ? object_bytes(basis) : 0;
+    for (uint32_t i = 0; i + 1 < elements_change_count(elements); i++) {
+        const struct element *change = elements_change_at(elements, i);
+        bytes += change->fresh ? large_element_bytes(change) : 0;
+    }
+    return bytes > head_bytes(co);
 }
 
 void op_large_adopts(struct coordinator *co, const struct request *head) {
@@ -55,7 +66,7 @@ bool op_large_is_there(const struct coordinator *co, const struct request *head)
 bool op_large_is_needed(const struct coordinator *co, const struct request *head) {
     const struct elements *elements = &head->rmw->elements;
     const uint32_t room = room_of(co, head);
-    const bool is_full = room > 0 && !elements->replaced && is_heavy(co, head);
+    const bool is_full = room > 0 && is_heavy(co, head);
     return large_is_needed(elements, is_full ? 1 : room);
 }
 
@@ -139,7 +150,7 @@ static enum rd_err open_one(struct coordinator *co, struct large_attempt *attemp
                                 .kind = rmw->elements.kind,
                                 .wall_ms = core->now.wall_us / 1000,
                                 .room = room_of(co, leg),
-                                .heavy = is_heavy(co, leg),
+                                .head_bytes = head_bytes(co),
                                 .page_bytes = core->conf.max_object_bytes / PAGES_PER_OBJECT,
                                 .writer = core->actors.incarnation,
                                 .since = attempt->stamp + 1,
@@ -253,14 +264,13 @@ static enum rd_err judge_rankings(struct coordinator *co, struct large_attempt *
     return bytes > co->core->conf.ranking_bytes ? RD_ETOOBIG : err;
 }
 
-/* True if all elements of key `i` are to be stored elsewhere, and those that were read may be only
- * a part. The key is likely to be deleted next, and that would take the others too. */
+/* True if the elements of key `i` may be on their way elsewhere, and those that were read may be
+ * only a part. Deleting the key, now or next, would take the others too. */
 static bool moves_a_part(const struct coordinator *co, const struct large_attempt *attempt,
                          size_t i) {
     const struct elements *view = large_view(attempt->larges[i]);
     uint32_t missing = 0;
-    if (!attempt->legs[i]->rmw->large.all ||
-        !(view->copied || (view->replaced && attempt->named > 1)))
+    if (!(view->copied || view->consumed) || !op_large_is_there(co, attempt->legs[i]))
         return false;
     for (size_t k = 0; k < attempt->count; k++)
         missing |= attempt->legs[k]->rmw->missing;
@@ -353,8 +363,9 @@ const char *op_large_explain(enum rd_err *err) {
                "remove members by name";
     case RD_EAGAIN:
         *err = RD_ENOQUORUM;
-        return "this large collection cannot be copied or moved now: too many of its home replicas "
-               "are offline, slow or being rebuilt";
+        return "this large collection cannot be copied, moved, or read and replaced now: too many "
+               "of "
+               "its home replicas are offline, slow or being rebuilt";
     case RD_EEXIST:
         return "a field or member begins with bytes that the server reserves";
     default:

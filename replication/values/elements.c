@@ -652,6 +652,7 @@ void elements_clear(struct elements *elements) {
     elements->living = elements->changes = (struct element_index){0};
     elements->unlisted = false;
     elements->lost = 0;
+    elements->consumed |= elements->examined && !elements->replaced;
     elements->replaced = true;
     elements->source = NULL;
     leave_order(elements);

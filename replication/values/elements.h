@@ -142,6 +142,8 @@ struct elements {
     bool alone;      /* likewise: there is no other node, whose removal a write could meet */
     bool replaced;   /* elements_clear was called: the changes begin after it */
     bool copied;     /* set by a command that takes them all, to be stored under another key */
+    bool examined;   /* set by any command that works on them as a collection */
+    bool consumed;   /* elements_clear came after that: they may have gone elsewhere first */
     uint32_t seeds;  /* so many have been given out */
     struct elements_source *source; /* borrowed: it has more of them; or NULL */
     struct score_orders *orders;    /* see score_orders_offer; or NULL */

@@ -35,6 +35,7 @@
 #define RD_REPLICATION_VALUES_LARGE_H
 
 #include "base/buf.h"
+#include "replication/values/elements.h"
 #include "replication/values/object.h"
 #include "replication/values/page.h"
 
@@ -64,8 +65,8 @@ struct large_setup {
     enum kind kind;            /* whose pages are looked at */
     uint64_t wall_ms;
     uint32_t room;       /* how many elements the head takes; 0: all that are written */
-    bool heavy;          /* it takes no more, since they are long */
-    uint64_t page_bytes; /* nor does a page that has so many bytes, unless it is of a list */
+    uint64_t head_bytes; /* it takes no more once it has more bytes than this, */
+    uint64_t page_bytes; /* nor does a page that has so many, unless it is of a list */
     uint64_t writer;     /* the incarnation in the dots that will be given out */
     uint64_t since;   /* above all stamps that were read, and not above those that will be given */
     uint32_t missing; /* a bit for each home replica that has not answered for some object */
@@ -161,6 +162,11 @@ bool large_needs_all_homes(const struct large *large);
 /* A guess, from the root page alone: how many pages lie below it on the path of a page_hash. At
  * most PAGE_MOST_DEPTH, and the same for all hashes of one child. */
 unsigned large_levels(const struct object *root, uint64_t hash);
+
+/* About what a new element adds to an object, with its dot, stamp and lengths. */
+static inline uint64_t large_element_bytes(const struct element *element) {
+    return element->name.len + element->value.len + 24;
+}
 
 /* True if what a command has changed in the elements of a key without pages does not fit into a
  * head with that room, and is to be computed again with pages. */

@@ -22,6 +22,7 @@ struct twig {
     struct summary found;     /* of itself and all below, as far as they have been read */
     struct summary own_part;  /* of that, what is in this object */
     uint32_t own;             /* living elements in this object, with those that are being added */
+    uint64_t added_bytes;     /* of the latter */
     uint64_t summary_digests; /* sibling_digest of the summaries in it, added up */
     uint32_t summaries_at;    /* the place of the first of those, while large->trusts */
     bool edited;              /* its elements have been changed */

@@ -48,14 +48,19 @@ static bool suits_anew(struct large *large, struct twig *twig, const struct elem
            !(may_spare && twig_find(large, twig, change->name).dead_part);
 }
 
+/* About how many bytes the object has, with the elements that are being added. */
+static uint64_t bytes_of(const struct twig *twig) {
+    const bool keeps_old = twig->object != NULL && !twig->elements->replaced;
+    return (keeps_old ? object_bytes(twig->object) : 0) + twig->added_bytes;
+}
+
 /* True if a new element can go into a page that is not the root. */
 static bool has_room(struct large *large, struct twig *twig, const struct element *change) {
     const struct large_setup *setup = &large->setup;
     if (setup->kind == KIND_LIST)
         return list_pages_is_leaf(twig->id);
     const uint32_t share = (setup->room + LARGE_PAGE_SHARE - 1) / LARGE_PAGE_SHARE;
-    return twig->own < share && twig->own < LARGE_PAGE_MOST &&
-           (twig->object == NULL || object_bytes(twig->object) < setup->page_bytes) &&
+    return twig->own < share && twig->own < LARGE_PAGE_MOST && bytes_of(twig) < setup->page_bytes &&
            suits_anew(large, twig, change);
 }
 
@@ -64,7 +69,8 @@ static bool has_room(struct large *large, struct twig *twig, const struct elemen
 static struct twig *find_room(struct large *large, const struct element *change) {
     const struct large_setup *setup = &large->setup;
     if (!page_kind_is_paged(setup->kind) ||
-        (large->anchors.count == 0 && large->head.own < setup->room && !setup->heavy))
+        (large->anchors.count == 0 && large->head.own < setup->room &&
+         bytes_of(&large->head) <= setup->head_bytes))
         return &large->head;
     assert(setup->room > 0);
     uint64_t hash = large_place(large, change->name);
@@ -148,6 +154,7 @@ static bool write_one(struct large *large, const struct element *change, bool re
     if (to == NULL)
         return false;
     to->own += holding.newest == NULL;
+    to->added_bytes += holding.newest == NULL ? large_element_bytes(change) : 0;
     if (to->object == NULL)
         return false;
     bool only_there = holding.newest == NULL || (holding.newest == to && holding.holders == 1);
@@ -173,7 +180,6 @@ static void begin_anew(struct large *large) {
     large->untidy = large->anchors.count > 0;
     anchors_free(&large->anchors);
     large->head.own = 0;
-    large->setup.heavy = false;
     large->head.edited = true;
     large->setup.kind = large->view.kind;
     if (page_kind_is_paged(large->setup.kind))

@@ -156,6 +156,7 @@ static void edit_one(const struct rmw_input *in, struct resp_slice edit, struct 
     case '?':
     case '~':
         say_all(in->elements, out);
+        in->elements->examined |= edit.data[0] == '?';
         if (edit.data[0] == '~') {
             elements_clear(in->elements);
         }

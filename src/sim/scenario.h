@@ -258,6 +258,9 @@ void scenario_wiped_beside_a_cut_under_load(struct cluster *none);
 void scenario_overload_latch(struct cluster *c);
 void scenario_disk_full_or_readonly(struct cluster *c);
 
+/* scenario_paged_parts.c: a replica has only a part of a key with pages. */
+void scenario_drain_of_a_part(struct cluster *c);
+
 /* scenario_links.c: one of the two links between two nodes fails. */
 void scenario_new_link_beside_a_stalled_one(struct cluster *c);
 void scenario_spare_link_breaks(struct cluster *c);

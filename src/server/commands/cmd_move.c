@@ -168,8 +168,11 @@ static enum call_progress write_copy(struct call *call) {
     if (err == RD_OK) {
         err = compose(call, move, winner, &transaction);
     }
-    enum call_progress progress = err != RD_OK ? call_fail(call, err, "nothing was written")
-                                               : multi_submit(call, STEP_WRITE, &transaction);
+    const char *why = err == RD_ETOOLARGE ? "only a key of at most max-object-size can go to "
+                                            "another database; nothing was written"
+                                          : "nothing was written";
+    enum call_progress progress =
+        err != RD_OK ? call_fail(call, err, why) : multi_submit(call, STEP_WRITE, &transaction);
     transaction_free(&transaction);
     return progress;
 }

@@ -196,6 +196,7 @@ static enum rd_err take_place(const struct record *record, bool changes, struct 
         place->changed = true;
     }
     if (changes && (flags & (IS_REPLACED | HAS_VALUE)) != 0) {
+        place->elements->examined = true; /* the script had them all */
         elements_clear(place->elements);
     }
     if (record->elements.len > 0) {

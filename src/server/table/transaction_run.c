@@ -247,6 +247,8 @@ static enum rd_err check_watched(struct run *run, bool *same) {
             err = RD_EREFUSED;
         } else if (bytes_get_u64(pair[1].data) != place->version) {
             *same = false;
+        } else if (place->elements != NULL) {
+            place->elements->examined = true; /* the client has most likely read it */
         }
         free(pair);
     }
@@ -330,6 +332,7 @@ static enum rd_err run_on_one(struct run *run, const struct rmw_input *in, struc
 
 /* Does to `to` what was done to a copy of it. */
 static enum rd_err repeat_changes(const struct elements *from, struct elements *to) {
+    to->examined |= from->consumed;
     if (from->replaced) {
         elements_clear(to);
     }
@@ -375,6 +378,9 @@ static enum rd_err run_scripts_on_one(struct run *run, const struct rmw_input *i
         source->spoiled |= err != RD_OK || scripted_is_void(run->scripted);
     } else if (err == RD_OK && place.changed && in->elements != NULL) {
         err = repeat_changes(&copy, in->elements);
+    }
+    if (copy.copied && in->elements != NULL) {
+        in->elements->copied = true;
     }
     place.elements = in->elements;
     if (err == RD_OK && place.changed) {

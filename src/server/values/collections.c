@@ -24,6 +24,7 @@ static bool is_of_kind(const struct blob *string, struct elements *elements, enu
         return false;
     }
     elements->kind = kind;
+    elements->examined = true;
     return true;
 }
 

@@ -108,10 +108,12 @@ enum rd_err value_copy_elements(const struct elements *from, struct elements *to
 }
 
 enum rd_err value_copy_place(const struct rmw_place *from, struct rmw_place *to) {
-    value_clear_place(to);
-    value_put(to, from->value != NULL ? blob_ref(from->value) : NULL, from->expires_ms);
-    if (!value_collects(from->elements))
+    if (!value_collects(from->elements)) {
+        value_clear_place(to);
+        value_put(to, from->value != NULL ? blob_ref(from->value) : NULL, from->expires_ms);
         return RD_OK;
+    }
+    value_make_room(to);
     to->expires_ms = from->expires_ms;
     from->elements->copied = true;
     return value_copy_elements(from->elements, to->elements);
@@ -121,4 +123,14 @@ void value_clear_place(struct rmw_place *place) {
     value_put(place, NULL, 0);
     if (place->elements != NULL)
         elements_clear(place->elements);
+}
+
+void value_clear_for_others(struct elements *elements) {
+    if (elements->source == NULL || elements_count(elements) > 0)
+        elements_clear(elements);
+}
+
+void value_make_room(struct rmw_place *place) {
+    value_put(place, NULL, 0);
+    value_clear_for_others(place->elements);
 }

@@ -175,7 +175,7 @@ static enum rd_err restore_elements(struct value_op *op, uint64_t expires_ms) {
     if (err == RD_OK && op->elements == NULL)
         err = RD_EREFUSED;
     if (err == RD_OK) {
-        elements_clear(op->elements);
+        value_clear_for_others(op->elements);
         err = value_copy_elements(&fresh, op->elements);
         op->change = RMW_ELEMENTS;
         op->next_expires_ms = expires_ms;

@@ -317,7 +317,7 @@ static void store(struct value_op *op, struct resp_slice *values, size_t count) 
     for (size_t i = 0; i < count; i++) { /* they may lie in the same place */
         values[i] = elements_keep(to, values[i].data, values[i].len);
     }
-    value_clear_place(place);
+    value_make_room(place);
     to->kind = KIND_LIST;
     for (size_t i = 0; i < count && op->err == RD_OK; i++) {
         op->err = list_push(to, false, values[i]);
@@ -376,6 +376,7 @@ static void sort(struct value_op *op, struct sorting *sorting) {
         return;
     }
     uint32_t total = elements_count(elements);
+    from->elements->examined = true;
     if (total > 0 && elements->kind == KIND_SET && sorting->unsorted && sorting->stores) {
         sorting->unsorted = false; /* so that each time the same comes of it */
         sorting->by_name = true;

@@ -1,0 +1,42 @@
+/* Scenarios: a replica has the newest object of a key with pages, but older pages. The own object
+ * of the key takes two elements here, and a page one. Orders: sim/bags.h. */
+#include "sim/scenario.h"
+#include "sim/scenario_shown.h"
+
+/* n3 misses the addition of d and e, and read repair brings it only the object of the key. Then it
+ * reaches nobody but the fallback replica n4. */
+static struct cluster *begin_with_a_part(char key[32]) {
+    struct world_conf conf;
+    cluster_conf(&conf, 5);
+    conf.node.inline_elements = 2;
+    conf.node.anti_entropy = conf.node.trace = false;
+    struct cluster *c = cluster_make(&conf);
+    cluster_form(c);
+    shown_begin(c, key);
+    cluster_append(c, 1, key, "*2a b c");
+    cluster_elapse_ms(c, 100);
+    for (unsigned node = 3; node <= 5; node++)
+        cluster_isolate(c, node);
+    cluster_elapse_ms(c, 3000);
+    cluster_append(c, 1, key, "*2d e");
+    cluster_heal(c, 2, 3);
+    cluster_elapse_ms(c, 3000);
+    cluster_get(c, 3, key);
+    cluster_elapse_ms(c, 100);
+    cluster_cut(c, 2, 3);
+    cluster_heal(c, 3, 4);
+    cluster_elapse_ms(c, 3000);
+    return c;
+}
+
+/* Deleting the key would take the anchor of d and e, which the client has not been shown. */
+void scenario_drain_of_a_part(struct cluster *c) {
+    char key[32];
+    c = begin_with_a_part(key);
+    shown_expect_reply(c, cluster_append_later(c, 3, key, "*2?"), "a,b,c,");
+    cluster_expect_outcome(c, cluster_append_later(c, 3, key, "*2? ~"), RD_ENOQUORUM);
+    cluster_heal_all(c);
+    cluster_elapse_ms(c, 6000);
+    shown_expect_reply(c, cluster_append_later(c, 3, key, "*2?"), "a,b,c,d,e,");
+    cluster_stop(&c);
+}
