@@ -296,11 +296,13 @@ START_TEST(a_full_key_can_be_emptied) {
 }
 END_TEST
 
+#define TWO_ON_THEIR_OWN                                                                           \
+    "max-inline-elements 2\nhinted-handoff no\nanti-entropy no\nread-quorum 1\nwrite-quorum 1\n"
+
 /* The second node has the head of {s}a and few of its pages, and then it is alone. The set has 14
  * members. `c` is opened at that node. */
 static struct cluster *start_with_a_part(struct client *c) {
-    struct cluster *two = cluster_start(2, "max-inline-elements 2\nhinted-handoff no\nanti-entropy "
-                                           "no\nread-quorum 1\nwrite-quorum 1\n");
+    struct cluster *two = cluster_start(2, TWO_ON_THEIR_OWN);
     client_open(c, two->nodes[0].port);
     expect(c, ":1", "SADD {s}a first");
     node_stop(&two->nodes[1]);
@@ -362,6 +364,31 @@ START_TEST(a_key_that_looks_empty_is_added_to) {
 }
 END_TEST
 
+/* Each node changes the field while the other is stopped. Then it is read, which merges copies. */
+START_TEST(a_write_outlives_a_concurrent_expiry) {
+    struct client c;
+    struct cluster *two = cluster_start(2, TWO_ON_THEIR_OWN);
+    client_open(&c, two->nodes[0].port);
+    expect(&c, "[*", "DYNQUORUM W 2");
+    expect(&c, ":2", "HSET h a 1 b 1");
+    expect(&c, ":1", "HSET h f old");
+    expect(&c, "[*", "DYNQUORUM W 1");
+    node_stop(&two->nodes[1]);
+    expect_soon(&c, ":0", "HSET h f new");
+    client_close(&c);
+    node_stop(&two->nodes[0]);
+    node_start(&two->nodes[1]);
+    client_open(&c, two->nodes[1].port);
+    expect_soon(&c, "[:1]", "HPEXPIRE h 2000 FIELDS 1 f");
+    node_start(&two->nodes[0]);
+    cluster_wait(two);
+    expect(&c, "[*", "DYNQUORUM R 2");
+    expect_soon(&c, "\"new\"", "HGET h f");
+    client_close(&c);
+    cluster_free(&two);
+}
+END_TEST
+
 /* The copy is larger than one object, and has few elements. */
 START_TEST(long_elements_are_copied_into_pages) {
     static const char *const commands[] = {"SADD", "RPUSH"}, *const counts[] = {"SCARD", "LLEN"};
@@ -391,6 +418,7 @@ int main(void) {
     tcase_add_test(run_group(suite, NULL, NULL), an_element_moves_between_two_long_keys);
     tcase_add_test(run_group(suite, NULL, NULL), a_full_key_can_be_emptied);
     tcase_add_test(run_group(suite, NULL, NULL), a_part_of_a_key_is_not_moved);
+    tcase_add_test(run_group(suite, NULL, NULL), a_write_outlives_a_concurrent_expiry);
     tcase_add_loop_test(run_group(suite, NULL, NULL), a_key_that_looks_empty_is_added_to, 0, 3);
     tcase_add_loop_test(run_group(suite, NULL, NULL), long_elements_are_copied_into_pages, 0, 2);
     if (!test_is_slow()) {

@@ -264,18 +264,27 @@ static enum rd_err judge_rankings(struct coordinator *co, struct large_attempt *
     return bytes > co->core->conf.ranking_bytes ? RD_ETOOBIG : err;
 }
 
+static uint32_t count_missing(const struct large_attempt *attempt) {
+    uint32_t missing = 0;
+    for (size_t k = 0; k < attempt->count; k++)
+        missing |= attempt->legs[k]->rmw->missing;
+    return (uint32_t)__builtin_popcount(missing);
+}
+
+/* True if a write may be in the object of its key here, and not in its pages. */
+static bool may_lack_pages(const struct coordinator *co, const struct large_attempt *attempt) {
+    return count_missing(attempt) >= co->core->conf.w;
+}
+
 /* True if the elements of key `i` may be on their way elsewhere, and those that were read may be
  * only a part. Deleting the key, now or next, would take the others too. */
 static bool moves_a_part(const struct coordinator *co, const struct large_attempt *attempt,
                          size_t i) {
     const struct elements *view = large_view(attempt->larges[i]);
-    uint32_t missing = 0;
     if (!(view->copied || view->consumed) || !op_large_is_there(co, attempt->legs[i]))
         return false;
-    for (size_t k = 0; k < attempt->count; k++)
-        missing |= attempt->legs[k]->rmw->missing;
-    return (uint32_t)__builtin_popcount(missing) >= co->core->conf.w ||
-           (missing != 0 && large_is_in_doubt(attempt->larges[i]));
+    return may_lack_pages(co, attempt) ||
+           (count_missing(attempt) > 0 && large_is_in_doubt(attempt->larges[i]));
 }
 
 static enum rd_err apply(struct coordinator *co, struct large_attempt *attempt, size_t i) {
@@ -291,6 +300,8 @@ static enum rd_err apply(struct coordinator *co, struct large_attempt *attempt, 
         attempt->again = rmw->large.surveys = true;
         return err;
     }
+    if (large_rewrites_a_sum(attempt->larges[i]) && may_lack_pages(co, attempt))
+        return RD_EAGAIN;
     place->elements = &rmw->elements;
     if (!place->changed && elements_change_count(&rmw->elements) > 0) { /* it was only tidied */
         blob_unref(place->value);
@@ -363,9 +374,8 @@ const char *op_large_explain(enum rd_err *err) {
                "remove members by name";
     case RD_EAGAIN:
         *err = RD_ENOQUORUM;
-        return "this large collection cannot be copied, moved, or read and replaced now: too many "
-               "of "
-               "its home replicas are offline, slow or being rebuilt";
+        return "this large collection cannot be moved or rewritten now: too many of its home "
+               "replicas are offline, slow or being rebuilt";
     case RD_EEXIST:
         return "a field or member begins with bytes that the server reserves";
     default:

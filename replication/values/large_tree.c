@@ -549,6 +549,11 @@ struct holding large_find(struct large *large, const struct path *path, struct r
         struct held *all = (struct held *)(void *)buf_data(&living);
         qsort(all, count, sizeof *all, newest_first);
         bool plain = count == 1 && !all->term.sibling.part;
+        for (size_t i = 0; i < count; i++)
+            out.has_part |= all[i].term.sibling.part;
+        for (size_t i = 1; i < count; i++)
+            out.outlived |= all[i].term.sibling.expires_ms != all->term.sibling.expires_ms &&
+                            (out.has_part || all->term.sibling.expires_ms != 0);
         out.newest = all->twig;
         out.element = (struct element){.name = all->term.name,
                                        .value = plain ? all->term.value : add_up(large, all, count),

@@ -46,6 +46,8 @@ struct holding {
     uint32_t holders;    /* so many have a living one */
     bool dead;           /* a page has a dead one, */
     bool dead_part;      /* and one that is part of a counter */
+    bool has_part;       /* a living one is that */
+    bool outlived;       /* the value would change when some of them expire, and not others */
     struct element element;
 };
 
@@ -84,7 +86,7 @@ struct large {
     struct large_order order;
     struct buf wanted; /* of struct resp_slice */
     struct arena bytes;
-    bool untidy, fears_hints;
+    bool untidy, fears_hints, rewrites_a_sum;
     bool misled;       /* a script has been shown a guess, before anybody wanted all elements */
     bool met_dead;     /* a name that was looked up has a dead sibling */
     bool trusts;       /* the tree has not been surveyed: see large_trust.c */

@@ -157,6 +157,8 @@ static bool write_one(struct large *large, const struct element *change, bool re
     to->added_bytes += holding.newest == NULL ? large_element_bytes(change) : 0;
     if (to->object == NULL)
         return false;
+    large->rewrites_a_sum |= holding.holders > 1 && holding.has_part && change->increment == NULL &&
+                             resp_slice_equal(change->value, holding.element.value);
     bool only_there = holding.newest == NULL || (holding.newest == to && holding.holders == 1);
     struct element sum = *change;
     uint8_t text[AMOUNT_TEXT_BYTES];
@@ -204,11 +206,17 @@ static bool write_view(struct large *large) {
 }
 
 /* Leaves one copy of the elements that were met in several objects. That is a write of them, so it
- * waits until all homes have answered: then no removal is under way elsewhere. */
+ * waits until all homes have answered: then no removal is under way elsewhere. Copies that expire
+ * at different times stay, since one copy could have only one of the times. */
 static bool write_doubles(struct large *large) {
     bool adds = false;
-    for (uint32_t i = 0; large->setup.missing == 0 && i < elements_count(&large->doubles); i++)
-        adds |= write_one(large, elements_at(&large->doubles, i), false);
+    for (uint32_t i = 0; large->setup.missing == 0 && i < elements_count(&large->doubles); i++) {
+        const struct element *doubled = elements_at(&large->doubles, i);
+        struct path path;
+        if (large_path(large, doubled->name, &path) &&
+            !large_find(large, &path, doubled->name).outlived)
+            adds |= write_one(large, doubled, false);
+    }
     return adds;
 }
 
@@ -326,6 +334,10 @@ enum rd_err large_apply(struct large *large, bool changed) {
 
 bool large_is_untidy(const struct large *large) {
     return large->untidy;
+}
+
+bool large_rewrites_a_sum(const struct large *large) {
+    return large->rewrites_a_sum;
 }
 
 bool large_fears_hints(const struct large *large) {

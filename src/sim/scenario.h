@@ -260,6 +260,7 @@ void scenario_disk_full_or_readonly(struct cluster *c);
 
 /* scenario_paged_parts.c: a replica has only a part of a key with pages. */
 void scenario_drain_of_a_part(struct cluster *c);
+void scenario_moved_counter_is_not_rewritten(struct cluster *c);
 
 /* scenario_links.c: one of the two links between two nodes fails. */
 void scenario_new_link_beside_a_stalled_one(struct cluster *c);

@@ -51,6 +51,8 @@ static const struct scenario scenarios[] = {
      0, scenario_removal_in_a_page_without_its_key},
     {"drain_of_a_part", "who may lack pages does not read a key and then delete it", 0,
      scenario_drain_of_a_part},
+    {"moved_counter_is_not_rewritten", "nor does it store a sum that an old page has raised", 0,
+     scenario_moved_counter_is_not_rewritten},
     {"paged_write_sends_little", "a write to a large set sends what it changes, in one frame", 0,
      scenario_paged_write_sends_little},
     {"paged_write_in_one_trip", "writes to a collection with pages ask nobody first", 0,
