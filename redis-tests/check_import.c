@@ -378,6 +378,25 @@ START_TEST(a_compressed_collection_goes_in_pieces) {
 }
 END_TEST
 
+/* Together these fields do not fit into the first piece. */
+START_TEST(many_fields_with_expiries_go_in_pieces) {
+    struct cluster *source = cluster_start(1, "request-timeout 20000\n");
+    struct client from;
+    start(1, "request-timeout 20000\nproto-max-bulk-len 9mb\n");
+    client_open(&from, source->nodes[0].port);
+    expect(&from, "nil",
+           "EVAL \"for i = 1, 10 do redis.call('HSETEX', KEYS[1], 'PXAT', '4102444800000', "
+           "'FIELDS', 1, i, ('x'):rep(1e6)) end\" 1 hash");
+    run_tool(DONE, "import --from 127.0.0.1:%d --to 127.0.0.1:%d", source->nodes[0].port, port);
+    for (int field = 1; field <= 10; field++) {
+        expect(&client, "[:4102444800000]", "HPEXPIRETIME hash FIELDS 1 %d", field);
+    }
+    client_close(&from);
+    cluster_free(&source);
+    finish();
+}
+END_TEST
+
 /* The source refuses DUMP of these keys, and the first steps that the tool tries. */
 START_TEST(long_elements_are_read_in_smaller_steps) {
     struct cluster *source =
@@ -508,6 +527,7 @@ int main(void) {
     tcase_add_test(own, an_export_has_the_expiries_of_fields);
     tcase_add_test(own, large_collections_go_in_pieces);
     tcase_add_test(own, a_compressed_collection_goes_in_pieces);
+    tcase_add_test(own, many_fields_with_expiries_go_in_pieces);
     tcase_add_test(own, long_elements_are_read_in_smaller_steps);
     tcase_add_test(own, errors_repeat_no_password);
     tcase_add_test(own, with_tls_and_a_password);

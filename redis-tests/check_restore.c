@@ -385,6 +385,66 @@ START_TEST(large_collections_are_restored) {
 }
 END_TEST
 
+/* The backup has f and m in pages, and the cluster in the objects of their keys. After the merge
+ * they are in both. */
+START_TEST(elements_in_two_objects_are_restored_as_they_were_shown) {
+    struct cluster *c = begin(1, 1, "max-inline-elements 2\n");
+    struct cluster *other = cluster_start(1, "max-inline-elements 2\n");
+    const int port = other->nodes[0].port;
+    static const struct exchange paged[] = {{"HSET h a 1 b 1", ":2"},
+                                            {"HSET h f old g old", ":2"},
+                                            {"ZADD z 1 a 1 b", ":2"},
+                                            {"ZADD z 9 m", ":1"}};
+    static const struct exchange newer[] = {{"HSETEX h PXAT 4102444800000 FIELDS 1 f new", ":1"},
+                                            {"ZADD z 3 m", ":1"}};
+    static const struct exchange shown[] = {
+        {"HMGET h f g", "[\"new\", \"old\"]"},
+        {"HPEXPIRETIME h FIELDS 2 f g", "[:4102444800000, :-1]"},
+        {"ZSCORE z m", "\"3\""}};
+    play(c->nodes, paged, COUNT(paged));
+    back_up(c, "keys: 2,");
+    play(other->nodes, newer, COUNT(newer));
+    tool(0, "Restored 2 keys", "restore 0 --to 127.0.0.1:%d --merge", port);
+    tool(0, "keys: 2,", "backup merged --from 127.0.0.1:%d", port);
+    play(other->nodes, shown, COUNT(shown));
+    tool(0, "Restored 2 keys", "restore merged --to 127.0.0.1:%d --prefix '' --replace", port);
+    play(other->nodes, shown, COUNT(shown));
+    cluster_free(&other);
+    cluster_free(&c);
+}
+END_TEST
+
+static bool has_been_sent_objects(int port) {
+    return proc_run(NULL, "redis-cli -p %d info commandstats | grep -q adopt", port) == 0;
+}
+
+/* Pages without the object of their key would be removed for good. */
+START_TEST(what_a_cluster_cannot_take_is_left_out_whole) {
+    struct cluster *c = begin(1, 1, "max-inline-elements 4\ndatabases 32\n");
+    struct cluster *other = cluster_start(1, "proto-max-bulk-len 1mb\n");
+    const int port = other->nodes[0].port;
+    static const struct exchange writes[] = {
+        {"EVAL \"for i = 1, 4 do redis.call('HSET', KEYS[1], i, ('x'):rep(3e5)) "
+         "redis.call('HSET', KEYS[2], i, ('x'):rep(3e5)) end\" 2 {a}paged {a}plain",
+         "nil"},
+        {"HSET {a}paged a 1 b 2", ":2"},
+        {"SELECT 20", "+OK"},
+        {"SET far away", "+OK"}};
+    play(c->nodes, writes, COUNT(writes));
+    back_up(c, "keys: 3,");
+    tool(3, "db 20 key \"far\": the cluster has fewer", "restore 0 --to 127.0.0.1:%d", port);
+    ck_assert(!has_been_sent_objects(port));
+    tool(0, "Restored 1 key.", "restore 0 --to 127.0.0.1:%d --only {a}plain --as x", port);
+    say(other->nodes, "HLEN x", ":4");
+    say(other->nodes, "CONFIG SET proto-max-bulk-len 16mb", "+OK");
+    tool(3, "Restored 2 keys", "restore 0 --to 127.0.0.1:%d --merge", port);
+    say(other->nodes, "HLEN {a}paged", ":6");
+    ck_assert(has_been_sent_objects(port));
+    cluster_free(&other);
+    cluster_free(&c);
+}
+END_TEST
+
 /* ---- one moment ------------------------------------------------------------------------------ */
 
 /* The writer's keys are written one after the other, all over the ring: the backup must have the
@@ -565,6 +625,8 @@ int main(void) {
     tcase_add_test(own, backups_of_several_nodes_are_merged);
     tcase_add_test(own, keys_are_restored_beside_the_living_data);
     tcase_add_test(own, large_collections_are_restored);
+    tcase_add_test(own, elements_in_two_objects_are_restored_as_they_were_shown);
+    tcase_add_test(own, what_a_cluster_cannot_take_is_left_out_whole);
     tcase_add_loop_test(own, a_backup_under_load_shows_one_moment, 0, 2);
     tcase_add_test(own, an_interrupted_backup_spoils_nothing);
     tcase_add_test(own, a_backup_goes_on_without_a_snapshot);

@@ -149,7 +149,7 @@ void large_sweep(struct large *large);
 /* After large_apply: true if there are dead elements, or summaries that are unsure. */
 bool large_is_untidy(const struct large *large);
 
-/* After large_apply: true if a counter with parts in several objects was written anew with the value
+/* After large_apply: true if a counter that lies in several objects was written anew with the value
  * that they show together, as by HEXPIRE. A page that is behind makes that too high. */
 bool large_rewrites_a_sum(const struct large *large);
 

@@ -18,6 +18,7 @@ src_redynamo_tools_SOURCES += $(BACKUP_RUNS) \
 	src/tools/backup.h src/tools/backup_check.c src/tools/backup_files.c \
 	src/tools/restore.h src/tools/restore_cluster.c src/tools/restore_dir.c \
 	src/tools/restore_checks.c src/tools/restore_checks.h \
+	src/tools/restore_doubles.c src/tools/restore_doubles.h \
 	src/tools/restore_large.c src/tools/restore_large.h \
 	src/tools/restore_walk.c src/tools/restore_walk.h \
 	src/tools/tool_backup.c src/tools/tool_restore.c

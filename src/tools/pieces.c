@@ -9,6 +9,8 @@
 #include "server/values/rdb_types.h"
 
 #define PIECE_BYTES ((size_t)256 << 10) /* a piece ends with the element that exceeds this */
+#define TIMED_BYTES ((size_t)8 << 20)   /* half of the default proto-max-bulk-len */
+#define TIMED_FIELD_BYTES 16            /* lengths and time */
 #define MOST_COMPRESSED 100             /* LZF makes a string less than so many times shorter */
 
 bool pieces_are_due(struct resp_slice payload) {
@@ -85,12 +87,19 @@ enum rd_err pieces_first(struct pieces *pieces, struct buf *payload) {
     enum rd_err err = pieces->elements->kind == KIND_LIST ? RD_OK : sort(pieces);
     elements_init(&first, pieces->elements->kind, 0);
     pieces->next = piece_end(pieces);
-    for (uint32_t i = 0; err == RD_OK && i < elements_count(pieces->elements); i++) {
+    uint32_t i = 0;
+    for (size_t bytes = 0; err == RD_OK && i < elements_count(pieces->elements); i++) {
         const struct element *element = element_at(pieces, i);
-        if (i < pieces->next || element->expires_ms != 0) {
-            err = elements_add(&first, element->name, element->value, element->expires_ms);
+        if (i >= pieces->next && element->expires_ms == 0) {
+            continue;
         }
+        bytes += element->name.len + element->value.len + TIMED_FIELD_BYTES;
+        if (i >= pieces->next && bytes > TIMED_BYTES) {
+            break;
+        }
+        err = elements_add(&first, element->name, element->value, element->expires_ms);
     }
+    pieces->timed_end = pieces->next_time = i;
     err = err == RD_OK ? rdb_dump_elements(&first, payload) : err;
     elements_free(&first);
     return err;
@@ -113,6 +122,22 @@ static size_t add_words(struct pieces *pieces, size_t count, const struct elemen
     return count;
 }
 
+/* Puts the next HPEXPIREAT into `words`, and returns how many they are; 2: there is none. */
+static size_t next_field_time(struct pieces *pieces) {
+    while (pieces->next_time < elements_count(pieces->elements)) {
+        const struct element *field = element_at(pieces, pieces->next_time++);
+        if (field->expires_ms != 0) {
+            pieces->words[0] = resp_slice_text("HPEXPIREAT");
+            pieces->words[2] = transfer_number(pieces->time, field->expires_ms);
+            pieces->words[3] = resp_slice_text("FIELDS");
+            pieces->words[4] = resp_slice_text("1");
+            pieces->words[5] = field->name;
+            return 6;
+        }
+    }
+    return 2;
+}
+
 size_t pieces_next(struct pieces *pieces) {
     static const char *const commands[] = {
         [KIND_HASH] = "HSET", [KIND_SET] = "SADD", [KIND_ZSET] = "ZADD", [KIND_LIST] = "RPUSH"};
@@ -123,11 +148,12 @@ size_t pieces_next(struct pieces *pieces) {
     while (count == 2 && pieces->next < elements_count(pieces->elements)) {
         for (uint32_t end = piece_end(pieces); pieces->next < end; pieces->next++) {
             const struct element *element = element_at(pieces, pieces->next);
-            if (element->expires_ms == 0) {
+            if (element->expires_ms == 0 || pieces->next >= pieces->timed_end) {
                 count = add_words(pieces, count, element);
             }
         }
     }
+    count = count == 2 ? next_field_time(pieces) : count;
     if (count == 2 && pieces->expires_ms != 0 && !pieces->has_ended) {
         pieces->has_ended = true;
         words[0] = resp_slice_text("PEXPIREAT");

@@ -2,8 +2,9 @@
  * node for longer than its request-timeout.
  *
  * The first piece is a payload for RESTORE, which leaves an existing key alone unless told not to.
- * It also has all fields that expire. The others are HSET, SADD, ZADD or RPUSH. PEXPIREAT comes
- * last, because these would make the key anew, without its expiry, if that has passed meanwhile. */
+ * It also has fields that expire, as many as are sure to fit. The others are HSET, SADD, ZADD or
+ * RPUSH, and then an HPEXPIREAT for each remaining field that expires. PEXPIREAT comes last,
+ * because these would make the key anew, without its expiry, if that has passed meanwhile. */
 #ifndef RD_TOOLS_PIECES_H
 #define RD_TOOLS_PIECES_H
 
@@ -19,6 +20,8 @@ struct pieces {
     uint64_t expires_ms;             /* since 1970; 0: never */
     const struct elements *elements; /* borrowed */
     uint32_t next;                   /* the first element that is in no piece yet */
+    uint32_t timed_end;              /* fields before this that expire are in the first piece */
+    uint32_t next_time;              /* the first field whose expiry may still have to be set */
     uint64_t *order; /* owned: indices of the elements in the low halves; NULL: by name */
     bool has_ended;
     char time[TRANSFER_NUMBER_BYTES];

@@ -4,7 +4,9 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "replication/values/database.h"
 #include "store/disk.h"
+#include "tools/transfer.h"
 
 /* ---- the backups ----------------------------------------------------------------------------- */
 
@@ -95,20 +97,39 @@ static const struct reply *ask(struct connection *connection, const char *comman
     return reply;
 }
 
-/* DBSIZE is exact for database 0; INFO has all databases, but only what this node holds of them. */
-static enum rd_err check_empty(struct connection *connection, char *reason) {
-    const struct reply *reply = ask(connection, "DBSIZE", NULL, reason);
-    bool has_keys = reply != NULL && reply->integer > 0;
-    if (reply != NULL && !has_keys) {
-        reply = ask(connection, "INFO", "keyspace", reason);
-        has_keys = reply != NULL && strstr((const char *)reply->text.data, ":keys=") != NULL;
+uint64_t restore_count_databases(struct connection *connection) {
+    uint64_t count = DATABASE_SCRIPTS;
+    const struct reply *reply = connection_call(connection, "CONFIG", "GET", "databases", NULL);
+    if (reply != NULL && reply->count == 2) {
+        (void)text_u64((const char *)reply->items[1].text.data, reply->items[1].text.len, &count);
     }
+    return count;
+}
+
+static bool select_database(struct connection *connection, uint32_t database) {
+    char number[TRANSFER_NUMBER_BYTES];
+    (void)transfer_number(number, database);
+    const struct reply *reply = connection_call(connection, "SELECT", number, NULL);
+    return reply != NULL && reply->type != REPLY_ERROR;
+}
+
+/* INFO has only what one node holds, so each database is asked too, as far as SELECT allows. */
+static enum rd_err check_empty(struct connection *connection, char *reason) {
+    const struct reply *reply = ask(connection, "INFO", "keyspace", reason);
+    bool has_keys = reply != NULL && strstr((const char *)reply->text.data, ":keys=") != NULL;
+    for (uint32_t i = 0; reply != NULL && !has_keys && (i == 0 || select_database(connection, i));
+         i++) {
+        reply = ask(connection, "DBSIZE", NULL, reason);
+        has_keys = reply != NULL && reply->integer > 0;
+    }
+    const bool is_known = reply != NULL;
+    (void)select_database(connection, 0);
     if (has_keys) {
         return disk_say(RD_ECONF, reason,
                         "the cluster is not empty; --merge adds the backups to what it has, and "
                         "completes a restore that was interrupted");
     }
-    return reply == NULL ? RD_ECONF : RD_OK;
+    return is_known ? RD_OK : RD_ECONF;
 }
 
 enum rd_err restore_check_cluster(const struct restore *restore, struct connection *connection,

@@ -10,6 +10,9 @@
  * stderr if some do not. */
 enum rd_err restore_check_backups(const struct restore *restore, char reason[STORE_REASON_BYTES]);
 
+/* How many databases the cluster has; as many as there can be, if it does not tell. */
+uint64_t restore_count_databases(struct connection *connection);
+
 /* The cluster may be given all keys: it is another one than that of the backups, and empty unless
  * restore->merge. */
 enum rd_err restore_check_cluster(const struct restore *restore, struct connection *connection,

@@ -28,14 +28,30 @@ struct job {
     const struct restore *restore;
     bool has_pages; /* the first walk over all keys has passed some */
     struct large_keys large;
-    struct buf name;    /* of the key at hand, as it is to be */
-    struct buf payload; /* of it */
-    uint64_t kept;      /* keys that the cluster has already, or has deleted */
+    struct elements incomplete; /* of all keys: those of which an object was left out */
+    uint64_t databases;         /* so many the cluster has */
+    struct buf name;            /* of the key at hand, as it is to be */
+    struct buf payload;         /* of it */
+    uint64_t kept;              /* keys that the cluster has already, or has deleted */
 };
+
+static void note_incomplete(struct job *job, struct resp_slice key) {
+    struct resp_slice owner;
+    struct page_id id;
+    owner = page_is_key(key) && page_parse(key, &owner, &id) ? owner : key;
+    if (elements_find(&job->incomplete, owner) == NULL &&
+        elements_add(&job->incomplete, elements_keep(&job->incomplete, owner.data, owner.len),
+                     (struct resp_slice){0}, 0) != RD_OK) {
+        transfer_fail(&job->sender.transfer, "%s", rd_err_text(RD_ENOMEM));
+    }
+}
 
 /* `name`: the word of a command that names the key. */
 static void leave_out(struct job *job, struct resp_slice name, const char *reason) {
     const struct restore *restore = job->restore;
+    if (restore->name == NULL) {
+        note_incomplete(job, name);
+    }
     transfer_leave_key(&job->sender.transfer,
                        restore->name == NULL ? database_of(name) : restore->database,
                        database_shown(name), reason);
@@ -91,21 +107,34 @@ static bool is_no_page(struct transfer *transfer, struct resp_slice key) {
     return !page_is_key(key);
 }
 
-static bool is_root(struct transfer *transfer, struct resp_slice key) {
+/* The depth of a page that is to be sent; else -1. Once a key is incomplete no more of it is sent:
+ * the cluster would remove those pages for good, and a later --merge could not bring them back. */
+static int depth_of(const struct job *job, struct resp_slice key) {
     struct resp_slice owner;
     struct page_id id;
-    (void)transfer;
-    return page_is_key(key) && page_parse(key, &owner, &id) && id.depth == 0;
+    const bool is_due = page_is_key(key) && page_parse(key, &owner, &id) &&
+                        elements_find(&job->incomplete, owner) == NULL;
+    return is_due ? (int)id.depth : -1;
+}
+
+static bool is_root(struct transfer *transfer, struct resp_slice key) {
+    return depth_of((const struct job *)transfer, key) == 0;
 }
 
 static bool is_page(struct transfer *transfer, struct resp_slice key) {
-    return page_is_key(key) && !is_root(transfer, key);
+    return depth_of((const struct job *)transfer, key) > 0;
 }
 
 static enum rd_err adopt(struct transfer *transfer, struct resp_slice key, struct object *object) {
     struct job *job = (struct job *)transfer;
     const struct node_id *from = &job->restore->backups[0].node;
     struct blob *row = NULL;
+    if (database_of(key) >= job->databases && database_of(key) != DATABASE_SCRIPTS) {
+        if (object_winner(object, timing_wall_ms()) != NULL && !page_is_key(key)) {
+            leave_out(job, key, "the cluster has fewer databases; raise its setting databases");
+        }
+        return RD_OK;
+    }
     buf_reset(&job->payload, KEPT_BYTES);
     enum rd_err err = object_encode_blob(object, &row);
     err = err == RD_OK ? adoption_pack(from, true, false, row, &job->payload) : err;
@@ -157,6 +186,22 @@ static enum rd_err dump(const struct object *object, const struct sibling *winne
     return err;
 }
 
+static enum rd_err write_in_pieces(struct job *job, const struct object *object,
+                                   const struct sibling *winner, uint64_t now_ms) {
+    struct elements elements;
+    struct pieces pieces = {.name = resp_slice_of(&job->name),
+                            .expires_ms = lifetime_of_key(object, now_ms),
+                            .elements = &elements};
+    enum pieces_state state = PIECES_UNSENT;
+    enum rd_err err = collection_read(object, winner, now_ms, 0, &elements);
+    if (err == RD_OK) {
+        err = sender_add_pieces(&job->sender, &pieces, &state);
+        pieces_free(&pieces);
+        elements_free(&elements);
+    }
+    return err;
+}
+
 static enum rd_err write_anew(struct transfer *transfer, struct resp_slice key,
                               struct object *object) {
     struct job *job = (struct job *)transfer;
@@ -173,6 +218,10 @@ static enum rd_err write_anew(struct transfer *transfer, struct resp_slice key,
     }
     buf_reset(&job->payload, KEPT_BYTES);
     err = dump(object, winner, now_ms, &job->payload);
+    if (err == RD_OK && buf_len(&job->payload) > job->sender.bulk_bytes &&
+        page_kind_is_paged((enum kind)winner->kind)) {
+        return write_in_pieces(job, object, winner, now_ms);
+    }
     if (err == RD_OK) {
         const struct transfer_key dumped = {.name = resp_slice_of(&job->name),
                                             .expires_ms = winner->kind == KIND_STRING
@@ -196,6 +245,15 @@ static enum rd_err write_page(struct transfer *transfer, struct resp_slice key,
     return large_keys_take_page(&((struct job *)transfer)->large, key, page);
 }
 
+static bool has_doubles(struct transfer *transfer, struct resp_slice key) {
+    return large_keys_want_again(&((struct job *)transfer)->large, key);
+}
+
+static enum rd_err keep_doubles(struct transfer *transfer, struct resp_slice key,
+                                struct object *object) {
+    return large_keys_take_again(&((struct job *)transfer)->large, key, object);
+}
+
 /* ---- the whole ------------------------------------------------------------------------------- */
 
 static enum rd_err prepare(struct job *job, char *reason) {
@@ -205,6 +263,7 @@ static enum rd_err prepare(struct job *job, char *reason) {
         return disk_say(RD_ECLOSED, reason, "%s", job->sender.transfer.error);
     }
     if (restore->name == NULL) {
+        job->databases = restore_count_databases(job->sender.connection);
         return restore_check_cluster(restore, job->sender.connection, reason);
     }
     (void)transfer_number(number, restore->database);
@@ -230,7 +289,11 @@ static void send_keys(struct job *job) {
         sender_flush(&job->sender);
         restore_walk(job->restore, &job->sender.transfer, &(struct key_taker){is_root, adopt});
     }
-    large_keys_send_lists(&job->large);
+    if (large_keys_find_doubles(&job->large)) {
+        restore_walk(job->restore, &job->sender.transfer,
+                     &(struct key_taker){has_doubles, keep_doubles});
+    }
+    large_keys_finish(&job->large);
 }
 
 static enum tool_status conclude(struct job *job) {
@@ -263,6 +326,7 @@ enum rd_err restore_cluster(const struct restore *restore, enum tool_status *sta
     if (err != RD_OK) {
         return err;
     }
+    elements_init(&job.incomplete, KIND_SET, 0);
     err = prepare(&job, reason);
     if (err == RD_OK) {
         send_keys(&job);
@@ -272,6 +336,7 @@ enum rd_err restore_cluster(const struct restore *restore, enum tool_status *sta
         *status = conclude(&job);
     }
     large_keys_free(&job.large);
+    elements_free(&job.incomplete);
     buf_free(&job.name);
     buf_free(&job.payload);
     return err;

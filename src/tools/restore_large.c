@@ -14,6 +14,7 @@
 #include "replication/values/lifetime.h"
 #include "replication/values/packed.h"
 #include "replication/values/page.h"
+#include "tools/restore_doubles.h"
 
 struct large_key {
     UT_hash_handle hh;
@@ -22,7 +23,8 @@ struct large_key {
     uint64_t wall_ms, expires_ms;
     struct anchors anchors;
     enum pieces_state state;
-    struct elements list; /* of a list: its elements so far */
+    struct elements list;   /* of a list: its elements so far */
+    struct doubles doubles; /* of a hash or sorted set */
 };
 
 static enum rd_err send_elements(struct sender *sender, struct large_key *key,
@@ -40,7 +42,9 @@ static enum rd_err take_elements(struct sender *sender, struct large_key *key,
                                  const struct elements *elements) {
     struct elements *list = &key->list;
     if (key->kind != KIND_LIST) {
-        return send_elements(sender, key, elements);
+        const enum rd_err err =
+            key->kind == KIND_SET ? RD_OK : doubles_note(&key->doubles, elements);
+        return err == RD_OK ? send_elements(sender, key, elements) : err;
     }
     for (uint32_t i = 0; i < elements_count(elements) && elements_error(list) == RD_OK; i++) {
         const struct element *at = elements_at(elements, i);
@@ -55,22 +59,6 @@ static enum rd_err take_elements(struct sender *sender, struct large_key *key,
     return err;
 }
 
-void large_keys_send_lists(struct large_keys *keys) {
-    struct transfer *transfer = &keys->sender->transfer;
-    for (struct large_key *key = keys->table; key != NULL; key = key->hh.next) {
-        const struct resp_slice stored = {key->stored->bytes, key->stored->len};
-        bool due = key->kind == KIND_LIST && key->state == PIECES_UNSENT;
-        enum rd_err err = due && transfer_goes_on(transfer)
-                              ? send_elements(keys->sender, key, &key->list)
-                              : RD_OK;
-        if (err != RD_OK) {
-            transfer_leave_key(transfer, database_of(stored), database_shown(stored),
-                               rd_err_text(err));
-        }
-        elements_free(&key->list);
-    }
-}
-
 /* ---- heads ----------------------------------------------------------------------------------- */
 
 static void free_key(struct large_key *key) {
@@ -78,6 +66,7 @@ static void free_key(struct large_key *key) {
     blob_unref(key->name);
     anchors_free(&key->anchors);
     elements_free(&key->list);
+    doubles_free(&key->doubles);
     free(key);
 }
 
@@ -112,6 +101,8 @@ enum rd_err large_keys_take_head(struct large_keys *keys, struct resp_slice key,
                                 .wall_ms = wall_ms,
                                 .expires_ms = lifetime_of_key(head, wall_ms)};
     elements_init(&large->list, KIND_LIST, 0);
+    large->doubles =
+        (struct doubles){.kind = large->kind, .anchors = &large->anchors, .wall_ms = wall_ms};
     enum rd_err err = blob_new(key.data, key.len, &large->stored);
     err = err == RD_OK ? blob_new(name.data, name.len, &large->name) : err;
     err = err == RD_OK ? anchors_read(head, large->kind, wall_ms, &large->anchors) : err;
@@ -174,4 +165,64 @@ enum rd_err large_keys_take_page(struct large_keys *keys, struct resp_slice key,
     err = err == RD_OK ? take_elements(keys->sender, owner, &living) : err;
     elements_free(&living);
     return err;
+}
+
+/* ---- in the end ------------------------------------------------------------------------------ */
+
+static bool has_doubles(const struct large_key *key) {
+    return key != NULL && key->state == PIECES_WRITTEN && doubles_are_there(&key->doubles);
+}
+
+bool large_keys_find_doubles(struct large_keys *keys) {
+    bool any = false;
+    for (struct large_key *key = keys->table; key != NULL; key = key->hh.next) {
+        doubles_find(&key->doubles);
+        any |= has_doubles(key);
+    }
+    return any;
+}
+
+static struct large_key *key_of_object(const struct large_keys *keys, struct resp_slice stored) {
+    struct large_key *key = NULL;
+    if (page_is_key(stored)) {
+        return owner_of(keys, stored);
+    }
+    HASH_FIND(hh, keys->table, stored.data, (unsigned)stored.len, key);
+    return key;
+}
+
+bool large_keys_want_again(const struct large_keys *keys, struct resp_slice key) {
+    return has_doubles(key_of_object(keys, key));
+}
+
+enum rd_err large_keys_take_again(struct large_keys *keys, struct resp_slice key,
+                                  const struct object *object) {
+    struct large_key *owner = key_of_object(keys, key);
+    assert(owner != NULL);
+    return doubles_keep(&owner->doubles, object, !page_is_key(key));
+}
+
+static enum rd_err send_doubles(struct sender *sender, struct large_key *key) {
+    struct elements resolved;
+    elements_init(&resolved, key->kind, 0);
+    enum rd_err err = doubles_resolve(&key->doubles, &resolved);
+    err = err == RD_OK ? send_elements(sender, key, &resolved) : err;
+    elements_free(&resolved);
+    return err;
+}
+
+void large_keys_finish(struct large_keys *keys) {
+    struct transfer *transfer = &keys->sender->transfer;
+    for (struct large_key *key = keys->table; key != NULL && transfer_goes_on(transfer);
+         key = key->hh.next) {
+        const struct resp_slice stored = {key->stored->bytes, key->stored->len};
+        enum rd_err err = has_doubles(key) ? send_doubles(keys->sender, key) : RD_OK;
+        if (key->kind == KIND_LIST && key->state == PIECES_UNSENT) {
+            err = send_elements(keys->sender, key, &key->list);
+        }
+        if (err != RD_OK) {
+            transfer_leave_key(transfer, database_of(stored), database_shown(stored),
+                               rd_err_text(err));
+        }
+    }
 }

@@ -1,6 +1,7 @@
 /* Writes large collections (replication/values/large.h) anew. The backups have the head of such
  * a key and its pages in no useful order, so one walk gives the heads, a second the pages. A
- * list is kept in memory until then, since it can only be written in its order. */
+ * list is kept in memory until then, since it can only be written in its order. A third walk
+ * is needed only if a field or member was in several objects (restore_doubles.h). */
 #ifndef RD_TOOLS_RESTORE_LARGE_H
 #define RD_TOOLS_RESTORE_LARGE_H
 
@@ -28,8 +29,19 @@ bool large_keys_want(const struct large_keys *keys, struct resp_slice key);
 enum rd_err large_keys_take_page(struct large_keys *keys, struct resp_slice key,
                                  struct object *page);
 
-/* When all pages have been taken: sends the lists, and tells the transfer of those that fail. */
-void large_keys_send_lists(struct large_keys *keys);
+/* When all pages have been taken: true if some objects are to be offered again. */
+bool large_keys_find_doubles(struct large_keys *keys);
+
+/* True if `key` is that of such a head or page. */
+bool large_keys_want_again(const struct large_keys *keys, struct resp_slice key);
+
+/* Takes it. Error: RD_ENOMEM. */
+enum rd_err large_keys_take_again(struct large_keys *keys, struct resp_slice key,
+                                  const struct object *object);
+
+/* In the end: sends the lists, and the right values of what was in several objects. Tells the
+ * transfer of the keys that fail. */
+void large_keys_finish(struct large_keys *keys);
 
 /* Forgets all keys. */
 void large_keys_free(struct large_keys *keys);

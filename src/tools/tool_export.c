@@ -4,6 +4,8 @@
  * Redis and Valkey do not read each other's payloads of hashes whose fields expire. Such a hash is
  * written as a plain one, followed by HPEXPIREAT, which both have. */
 #include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -12,6 +14,7 @@
 #include "tools/pieces.h"
 
 #define WRITE_BYTES 65536
+#define REDIS_DATABASES 16 /* by default */
 
 struct export {
     struct transfer transfer; /* first */
@@ -49,6 +52,12 @@ static void put_restore(struct export *export, const struct transfer_key *key) {
     char number[TRANSFER_NUMBER_BYTES];
     struct resp_slice words[TRANSFER_MOST_WORDS] = {resp_slice_text("SELECT")};
     if (key->db != export->db) {
+        if (key->db >= REDIS_DATABASES) {
+            fprintf(stderr,
+                    "Database %" PRIu64 " has keys. Give Redis more databases than that before you "
+                    "load them: else they overwrite keys of another database.\n",
+                    key->db);
+        }
         export->db = key->db;
         words[1] = transfer_number(number, key->db);
         put_command(export, 2, words);
