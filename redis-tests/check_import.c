@@ -382,11 +382,11 @@ END_TEST
 START_TEST(many_fields_with_expiries_go_in_pieces) {
     struct cluster *source = cluster_start(1, "request-timeout 20000\n");
     struct client from;
-    start(1, "request-timeout 20000\nproto-max-bulk-len 9mb\n");
+    start(1, "request-timeout 20000\nproto-max-bulk-len 1mb\n");
     client_open(&from, source->nodes[0].port);
     expect(&from, "nil",
            "EVAL \"for i = 1, 10 do redis.call('HSETEX', KEYS[1], 'PXAT', '4102444800000', "
-           "'FIELDS', 1, i, ('x'):rep(1e6)) end\" 1 hash");
+           "'FIELDS', 1, i, ('x'):rep(2e5)) end\" 1 hash");
     run_tool(DONE, "import --from 127.0.0.1:%d --to 127.0.0.1:%d", source->nodes[0].port, port);
     for (int field = 1; field <= 10; field++) {
         expect(&client, "[:4102444800000]", "HPEXPIRETIME hash FIELDS 1 %d", field);

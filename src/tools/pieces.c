@@ -9,7 +9,6 @@
 #include "server/values/rdb_types.h"
 
 #define PIECE_BYTES ((size_t)256 << 10) /* a piece ends with the element that exceeds this */
-#define TIMED_BYTES ((size_t)8 << 20)   /* half of the default proto-max-bulk-len */
 #define TIMED_FIELD_BYTES 16            /* lengths and time */
 #define MOST_COMPRESSED 100             /* LZF makes a string less than so many times shorter */
 
@@ -82,7 +81,7 @@ static uint32_t piece_end(const struct pieces *pieces) {
     return end;
 }
 
-enum rd_err pieces_first(struct pieces *pieces, struct buf *payload) {
+enum rd_err pieces_first(struct pieces *pieces, uint64_t bulk_bytes, struct buf *payload) {
     struct elements first;
     enum rd_err err = pieces->elements->kind == KIND_LIST ? RD_OK : sort(pieces);
     elements_init(&first, pieces->elements->kind, 0);
@@ -94,7 +93,7 @@ enum rd_err pieces_first(struct pieces *pieces, struct buf *payload) {
             continue;
         }
         bytes += element->name.len + element->value.len + TIMED_FIELD_BYTES;
-        if (i >= pieces->next && bytes > TIMED_BYTES) {
+        if (i >= pieces->next && bytes > bulk_bytes / 2) {
             break;
         }
         err = elements_add(&first, element->name, element->value, element->expires_ms);

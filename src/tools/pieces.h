@@ -32,9 +32,9 @@ struct pieces {
 /* True if the payload is that of a collection that is to go in pieces. */
 bool pieces_are_due(struct resp_slice payload);
 
-/* Appends the first piece to `payload`; there must be an element. It is not needed for a key that
- * is there already. Error: RD_ENOMEM. */
-enum rd_err pieces_first(struct pieces *pieces, struct buf *payload);
+/* Appends the first piece to `payload`; there must be an element. `bulk_bytes`: the receiver's
+ * proto-max-bulk-len. It is not needed for a key that is there already. Error: RD_ENOMEM. */
+enum rd_err pieces_first(struct pieces *pieces, uint64_t bulk_bytes, struct buf *payload);
 
 /* Puts the next command into `words`, and returns how many they are; 0: there is no more. */
 size_t pieces_next(struct pieces *pieces);

@@ -24,7 +24,7 @@ static enum rd_err send_first(struct sender *sender, struct pieces *pieces,
     char time[TRANSFER_NUMBER_BYTES];
     struct buf payload = {0};
     struct sender_command command = {.kind = RESTORES_KEY};
-    enum rd_err err = pieces_first(pieces, &payload);
+    enum rd_err err = pieces_first(pieces, sender->bulk_bytes, &payload);
     *state = PIECES_REFUSED;
     if (err == RD_OK && buf_len(&payload) > sender->bulk_bytes) {
         err = RD_ETOOLARGE;

@@ -14,7 +14,8 @@
 #include "tools/pieces.h"
 
 #define WRITE_BYTES 65536
-#define REDIS_DATABASES 16 /* by default */
+#define BULK_BYTES ((uint64_t)16 << 20) /* Redynamo takes that by default, and Redis more */
+#define REDIS_DATABASES 16              /* by default */
 
 struct export {
     struct transfer transfer; /* first */
@@ -118,7 +119,7 @@ static enum rd_err put_pieces(struct export *export, struct transfer_key key) {
     struct buf first = {0};
     elements_init(&elements, KIND_STRING, 0);
     enum rd_err err = rdb_restore_elements(key.payload, TRANSFER_MOST_STRING_BYTES, &elements);
-    err = err == RD_OK ? pieces_first(&pieces, &first) : err;
+    err = err == RD_OK ? pieces_first(&pieces, BULK_BYTES, &first) : err;
     key.payload = resp_slice_of(&first);
     err = err == RD_OK ? put_whole(export, &key) : err;
     for (size_t count; err == RD_OK && (count = pieces_next(&pieces)) > 0;) {
