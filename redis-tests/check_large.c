@@ -319,6 +319,9 @@ static struct cluster *start_with_a_part(struct client *c) {
 }
 
 START_TEST(a_part_of_a_key_is_not_moved) {
+    static const char *const reads[] = {"SSCAN {s}a 0 COUNT 100", "SDIFF {s}a {s}b",
+                                        "ZUNIONSTORE {s}b 1 {s}a", "ZDIFF 1 {s}a",
+                                        "SORT {s}a ALPHA"};
     struct client c;
     struct cluster *two = start_with_a_part(&c);
     expect(&c, "-NOQUORUM*", "RENAME {s}a {s}b");
@@ -328,10 +331,12 @@ START_TEST(a_part_of_a_key_is_not_moved) {
     expect(&c, "-NOQUORUM*", "SORT {s}a ALPHA STORE {s}a");
     expect(&c, "-NOQUORUM*", "EVAL \"%s\" 1 {s}a",
            "redis.call('SMEMBERS', KEYS[1]) return redis.call('DEL', KEYS[1])");
-    expect(&c, "+OK", "MULTI");
-    expect(&c, "+QUEUED", "SSCAN {s}a 0 COUNT 100");
-    expect(&c, "+QUEUED", "DEL {s}a");
-    expect(&c, "-NOQUORUM*", "EXEC");
+    for (size_t i = 0; i < sizeof reads / sizeof *reads; i++) {
+        expect(&c, "+OK", "MULTI");
+        expect(&c, "+QUEUED", "%s", reads[i]);
+        expect(&c, "+QUEUED", "DEL {s}a");
+        expect(&c, "-NOQUORUM*", "EXEC");
+    }
     expect(&c, "+OK", "WATCH {s}a");
     expect(&c, "+OK", "MULTI");
     expect(&c, "+QUEUED", "DEL {s}a");
@@ -389,6 +394,21 @@ START_TEST(a_write_outlives_a_concurrent_expiry) {
 }
 END_TEST
 
+/* The newer sibling has expired, so the key is absent, though it still has the older one. */
+START_TEST(a_hidden_string_is_no_element) {
+    static const struct exchange steps[] = {{"DYNSET k old", "\"*"}, {"DYNSET k new PX 1", "\"*"}};
+    struct client c;
+    struct cluster *one = cluster_start(1, "max-inline-elements 2\n");
+    client_open(&c, one->nodes[0].port);
+    PLAY(&c, steps);
+    expect_soon(&c, ":0", "EXISTS k");
+    expect(&c, ":4", "RPUSH k a b c d");
+    expect(&c, ":4", "LLEN k");
+    client_close(&c);
+    cluster_free(&one);
+}
+END_TEST
+
 /* The copy is larger than one object, and has few elements. */
 START_TEST(long_elements_are_copied_into_pages) {
     static const char *const commands[] = {"SADD", "RPUSH"}, *const counts[] = {"SCARD", "LLEN"};
@@ -419,6 +439,7 @@ int main(void) {
     tcase_add_test(run_group(suite, NULL, NULL), a_full_key_can_be_emptied);
     tcase_add_test(run_group(suite, NULL, NULL), a_part_of_a_key_is_not_moved);
     tcase_add_test(run_group(suite, NULL, NULL), a_write_outlives_a_concurrent_expiry);
+    tcase_add_test(run_group(suite, NULL, NULL), a_hidden_string_is_no_element);
     tcase_add_loop_test(run_group(suite, NULL, NULL), a_key_that_looks_empty_is_added_to, 0, 3);
     tcase_add_loop_test(run_group(suite, NULL, NULL), long_elements_are_copied_into_pages, 0, 2);
     if (!test_is_slow()) {

@@ -122,7 +122,9 @@ static bool any_term(const struct large *large, const struct twig *twig, uint32_
 
 bool twig_term(const struct large *large, const struct twig *twig, uint32_t index,
                struct term *out) {
-    if (!any_term(large, twig, index, out) || reserved_is(out->name))
+    /* An absent key has the kind of strings, and may have one that an expired one hides. */
+    if (large->setup.kind == KIND_STRING || !any_term(large, twig, index, out) ||
+        reserved_is(out->name))
         return false;
     if (twig != &large->head)
         out->alive = anchors_hold(&large->anchors, &out->sibling);

@@ -102,7 +102,7 @@ static bool all_have_members(struct value_op *op, size_t first) {
     for (size_t i = first; i < op->place_count; i++) {
         const struct elements *elements = op->places[i]->elements;
         bool set = value_collects(elements) && elements->kind == KIND_SET;
-        if (!set && !place_is(op, i, KIND_ZSET)) {
+        if (!place_is(op, i, set ? KIND_SET : KIND_ZSET)) {
             return false;
         }
     }
