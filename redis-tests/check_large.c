@@ -404,6 +404,7 @@ START_TEST(a_hidden_string_is_no_element) {
     expect_soon(&c, ":0", "EXISTS k");
     expect(&c, ":4", "RPUSH k a b c d");
     expect(&c, ":4", "LLEN k");
+    expect(&c, "-WRONGTYPE *", "PFCOUNT k");
     client_close(&c);
     cluster_free(&one);
 }

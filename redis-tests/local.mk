@@ -184,6 +184,9 @@ redis_tests_check_pipelines_LDADD = $(REDIS_TEST_LIBS)
 check_PROGRAMS += redis-tests/check_long_keys
 redis_tests_check_long_keys_LDADD = $(REDIS_TEST_LIBS)
 
+check_PROGRAMS += redis-tests/check_two_types
+redis_tests_check_two_types_LDADD = $(REDIS_TEST_LIBS)
+
 check_PROGRAMS += redis-tests/check_batches
 redis_tests_check_batches_LDADD = $(REDIS_TEST_LIBS)
 

@@ -150,11 +150,22 @@ static bool is_about_elements(const struct rmw *rmw, const struct rmw_place *pla
            (elements_count(elements) > 0 && rmw->change.expires_ms != rmw->change.was_ms);
 }
 
+/* True if the collection was emptied and then used as another kind, of which the key may have
+ * hidden elements from a conflict. A bundle has only one kind. */
+static bool changes_its_kind(const struct coordinator *co, const struct rmw *rmw) {
+    if (rmw->basis.bundle != NULL || rmw->basis.count < 2)
+        return false;
+    const struct sibling *winner = object_winner(&rmw->basis, co->core->now.wall_us / 1000);
+    return winner != NULL && winner->kind != KIND_STRING && winner->kind != rmw->elements.kind;
+}
+
 enum rd_err op_rmw_take_place(const struct coordinator *co, struct request *head,
                               struct rmw_place *place) {
     struct rmw *rmw = head->rmw;
     bool there = place->value != NULL || elements_count(&rmw->elements) > 0;
     rmw->change.expires_ms = there ? place->expires_ms : 0;
+    if (place->changed && changes_its_kind(co, rmw))
+        rmw->elements.replaced = true;
     rmw->collects = is_about_elements(rmw, place);
     if (is_about_counter(co, rmw, place) && elements_error(&rmw->elements) == RD_OK)
         take_counter(rmw, place);

@@ -194,6 +194,19 @@ static enum rd_err add_elements(struct draft *draft, const struct dot *dot, uint
     return RD_OK;
 }
 
+/* True of an EXPIRE that is about something else than the string that is incremented. A string
+ * shows its own expiry, but a counter would show that one, and take it over. */
+static bool is_foreign(const struct draft *draft, const struct sibling *ttl) {
+    const struct sibling *old = draft->object->siblings;
+    if (draft->change->elements->kind != KIND_STRING ||
+        ttl->key_expires_ms == draft->change->was_ms)
+        return false;
+    for (uint32_t i = 0; i < draft->object->count; i++)
+        if (stays(draft, &old[i]) && lifetime_covers(ttl, &old[i].dot))
+            return false;
+    return true;
+}
+
 /* Appends what stays of the old siblings: EXPIREs only with an element that they may be about, and
  * until there is a newer one. */
 static void keep_others(struct draft *draft) {
@@ -204,11 +217,12 @@ static void keep_others(struct draft *draft) {
         draft->keeps_elements = stays(draft, &old[i]);
     bool keeps_ttls = draft->keeps_elements && change->expires_ms == change->was_ms;
     for (uint32_t i = 0; i < draft->object->count; i++) {
-        bool kept =
-            sibling_is_floors(&old[i]) ? counting_keeps(draft->counting, &old[i].dot)
-            : old[i].kind == KIND_TTL
-                ? keeps_ttls && !lifetime_is_over(&draft->lifetimes, &old[i], draft->wall_ms)
-                : stays(draft, &old[i]);
+        bool kept = sibling_is_floors(&old[i]) ? counting_keeps(draft->counting, &old[i].dot)
+                    : old[i].kind == KIND_TTL
+                        ? keeps_ttls &&
+                              !lifetime_is_over(&draft->lifetimes, &old[i], draft->wall_ms) &&
+                              !is_foreign(draft, &old[i])
+                        : stays(draft, &old[i]);
         if (kept)
             to[draft->kept++] = old[i];
     }

@@ -35,6 +35,10 @@ static bool covers(const struct blob *vector, const struct dot *dot) {
     return false;
 }
 
+bool lifetime_covers(const struct sibling *ttl, const struct dot *dot) {
+    return covers(ttl->value, dot);
+}
+
 uint64_t lifetime_ms(const struct lifetimes *lifetimes, const struct sibling *sibling) {
     if (sibling->kind == KIND_TTL)
         return sibling->key_expires_ms;

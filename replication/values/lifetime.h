@@ -37,6 +37,9 @@ static inline uint64_t lifetime_earlier(uint64_t a, uint64_t b) {
 /* Looks them up. */
 struct lifetimes lifetimes_of(const struct object *object);
 
+/* True if the writer of that EXPIRE had seen the dot. */
+bool lifetime_covers(const struct sibling *ttl, const struct dot *dot);
+
 /* When `sibling` expires, in wall ms; 0: never. Of a KIND_TTL: the time that it sets. */
 uint64_t lifetime_ms(const struct lifetimes *lifetimes, const struct sibling *sibling);
 

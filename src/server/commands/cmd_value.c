@@ -120,6 +120,9 @@ static enum call_progress compute_at_home(struct call *call, uint32_t w, reply_f
 
 /* The same for a command that only reads, but needs pages. */
 static enum call_progress read_at_home(struct call *call) {
+    if (call->row->joint == VALUE_PLACES) { /* PFCOUNT: only a transaction can compute it there */
+        return cmd_value_places(call);
+    }
     return compute_at_home(call, 1, change_reply);
 }
 
