@@ -351,6 +351,12 @@ static enum call_progress on_taken(struct blocking *blocking, const struct clien
         hand_on(blocking);
         return fail(blocking, answer->err, answer->text);
     }
+    if (answer->err == RD_EUNKNOWN && !blocking->is_move && !is_there(blocking)) {
+        log_line(call_server(blocking->call)->log, LOG_WARNING,
+                 "%s may have taken an element for a client that has disconnected: it may be lost "
+                 "(%s). BLMOVE would have left it in a list",
+                 blocking->call->row->name, answer->text);
+    }
     if (answer->err == RD_EUNKNOWN || (answer->err != RD_OK && !blocking->waits)) {
         return fail(blocking, answer->err, answer->text);
     }
@@ -410,6 +416,12 @@ static enum call_progress on_given_back(struct blocking *blocking,
                                         const struct client_reply *answer) {
     static const struct timeval pause = {.tv_sec = GIVE_BACK_PAUSE_S};
     struct call *call = blocking->call;
+    if (answer->err == RD_OK && resp_slice_begins(cmd_value_reply(answer), "-")) {
+        log_line(call_server(call)->log, LOG_WARNING,
+                 "%s took an element for a client that had just disconnected, and could not put it "
+                 "back, since the key has another type now: the element is lost",
+                 call->row->name);
+    }
     if (answer->err == RD_OK) {
         resp_write_null_array(call_reply(call));
         return CALL_DONE;
