@@ -200,6 +200,14 @@ static enum rd_err note_wanted(struct large_attempt *attempt) {
     return err;
 }
 
+static void sweep(const struct coordinator *co, const struct large_attempt *attempt, size_t i) {
+    const struct request *leg = attempt->legs[i];
+    large_sweep(attempt->larges[i]);
+    if (attempt->sweeps == KIND_ZSET && leg->rmw->elements.kind == KIND_ZSET &&
+        op_large_is_there(co, leg))
+        large_sweep_doubles(attempt->larges[i]);
+}
+
 enum rd_err op_large_open(struct coordinator *co, struct large_attempt *attempt) {
     enum rd_err err = RD_OK;
     rankings_trim(&co->core->rankings, co->core->conf.ranking_bytes); /* none is in use now */
@@ -215,7 +223,7 @@ enum rd_err op_large_open(struct coordinator *co, struct large_attempt *attempt)
         if (err == RD_OK)
             attempt->places[i].elements = large_view(attempt->larges[i]);
         if (err == RD_OK && attempt->sweeps != 0)
-            large_sweep(attempt->larges[i]);
+            sweep(co, attempt, i);
     }
     return err != RD_OK ? err : note_wanted(attempt);
 }
@@ -252,6 +260,9 @@ static enum rd_err judge_rankings(struct coordinator *co, struct large_attempt *
             continue;
         if (large_error(large) != RD_OK)
             return large_error(large);
+        if (attempt->sweeps == 0 && large_may_have_doubles(large) &&
+            op_large_is_there(co, attempt->legs[i]))
+            sweeps_add(&co->core->sweeps, request_key(attempt->legs[i]), KIND_ZSET);
         const struct large_loading loading = large_loading(large);
         turn->loaded += loading.members;
         bytes += loading.bytes;

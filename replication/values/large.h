@@ -146,6 +146,13 @@ const struct anchors *large_doubted_anchors(const struct large *large);
 /* In the place of a command: removes the dead elements of some pages. large_apply follows. */
 void large_sweep(struct large *large);
 
+/* After large_sweep, of a sorted set that has not expired: has large_apply leave one copy of some
+ * members that its ranking has twice (rule 2). */
+void large_sweep_doubles(struct large *large);
+
+/* After the command: true if it has used a ranking that may have such members. */
+bool large_may_have_doubles(const struct large *large);
+
 /* After large_apply: true if there are dead elements, or summaries that are unsure. */
 bool large_is_untidy(const struct large *large);
 

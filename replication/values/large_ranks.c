@@ -1,6 +1,7 @@
 /* The order of a large sorted set: keeps its ranking (ranking.h) as its head and pages are, and
  * gives commands their ranks. See large.h. */
 #include <assert.h>
+#include <stdlib.h>
 
 #include "replication/values/bundle.h"
 #include "replication/values/large_tree.h"
@@ -12,6 +13,13 @@
 
 /* One command corrects the scores of so many names that are in several objects. */
 #define MOST_DOUBLES 32
+
+/* A sweep corrects so many, and stores them. */
+#define SWEPT_DOUBLES 128
+
+/* A command that has met so many more, one after the other, has the pages of so many read. */
+#define CHASED_DOUBLES 4
+#define EXPECTED_DOUBLES 2048
 
 /* Each change moves half of the head's members. Beyond so many it is quicker to go through all. */
 #define MOST_PATCHED 128
@@ -181,9 +189,45 @@ static void follow_all(struct large *large) {
 
 /* Neither score of a name that is in several objects need be right. The view adds them up. */
 static void take_doubles(struct large *large) {
-    struct resp_slice names[MOST_DOUBLES];
-    for (uint32_t i = ranking_doubled(large->order.ranking, names, MOST_DOUBLES); i > 0; i--)
+    struct resp_slice names[SWEPT_DOUBLES];
+    const uint32_t most = large->setup.sweeps ? SWEPT_DOUBLES : MOST_DOUBLES;
+    for (uint32_t i = ranking_doubled(large->order.ranking, names, most); i > 0; i--)
         (void)elements_find(&large->view, names[i - 1]);
+}
+
+/* Correcting the lowest member can make another such name the lowest, and so on. Reading the pages
+ * of each in a round trip of its own would take longer than a request may. */
+static void expect_doubles(struct large *large) {
+    if (large->order.expects_doubles ||
+        elements_count(&large->doubles) < MOST_DOUBLES + CHASED_DOUBLES || large->setup.sweeps)
+        return;
+    struct resp_slice *names = malloc(EXPECTED_DOUBLES * sizeof *names);
+    struct path path;
+    large->order.expects_doubles = true;
+    if (names == NULL)
+        return; /* it only takes longer */
+    for (uint32_t i = ranking_doubled(large->order.ranking, names, EXPECTED_DOUBLES); i > 0; i--)
+        (void)large_path(large, names[i - 1], &path);
+    free(names);
+}
+
+bool large_may_have_doubles(const struct large *large) {
+    return large->order.ranking != NULL &&
+           (ranking_may_have_doubles(large->order.ranking) || large_is_in_doubt(large));
+}
+
+/* Summaries are corrected first: while they are in doubt the ranking might never catch up. */
+void large_sweep_doubles(struct large *large) {
+    const struct large_setup *setup = &large->setup;
+    struct ranks ranks;
+    assert(setup->sweeps && setup->kind == KIND_ZSET);
+    if (setup->missing != 0 || large->err != RD_OK || large_is_in_doubt(large) ||
+        large_lacks_pages(large) || rankings_find(setup->rankings, setup->key, false) == NULL)
+        return;
+    (void)large_ranks(&large->source, &ranks);
+    if (large->err == RD_ETOOBIG) /* the rest of the sweep needs no order */
+        large->err = RD_OK;
+    large->untidy |= elements_count(&large->doubles) > 0;
 }
 
 /* ---- for commands ---------------------------------------------------------------------------- */
@@ -242,6 +286,8 @@ uint32_t large_guess_member(struct large *large, struct resp_slice name, struct 
     if (order->ranking == NULL || order->is_behind || !large_lacks_pages(large))
         return 0;
     const uint32_t count = ranking_find(order->ranking, name, found);
+    if (count > 1)
+        expect_doubles(large);
     if (count > 0) {
         score_put(score, found->score);
         *out = (struct element){.name = found->name,

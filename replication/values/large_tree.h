@@ -67,6 +67,7 @@ struct head_places {
 struct large_order {
     struct ranking *ranking; /* borrowed; NULL: nobody has asked for the order */
     bool is_behind;          /* it lacks pages that have not been read, or a part of the head */
+    bool expects_doubles;    /* the pages of names that are there twice are wanted */
     uint64_t loaded;         /* see struct large_loading */
 };
 

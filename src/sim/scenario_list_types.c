@@ -150,6 +150,8 @@ static const struct scenario scenarios[] = {
     {"order_follows_a_merge",
      "the order of a sorted set in memory follows what the other side has written", 0,
      scenario_order_follows_a_merge},
+    {"doubled_members_are_swept", "members that lie in two pages are merged in the background", 0,
+     scenario_doubled_members_are_swept},
     {"order_is_read_in_steps",
      "a home reads the order of a large sorted set while its clients wait", 0,
      scenario_order_is_read_in_steps},

@@ -160,3 +160,31 @@ void scenario_order_is_read_in_steps(struct cluster *c) {
     buf_free(&all);
     cluster_stop(&c);
 }
+
+static void add_members(struct cluster *c, unsigned node, const char *key, char letter) {
+    for (unsigned first = 0; first < 300; first += 50) {
+        struct buf order = {0}, reply = {0};
+        for (unsigned i = first; i < first + 50; i++) {
+            mem_printf(&order, "%s%c%u=%08u", i == first ? "*3" : " ", letter, i, i);
+        }
+        ask_made(c, node, key, &order, &reply);
+    }
+}
+
+/* Both sides add the same members, one of them to deeper pages. A command corrects only some. */
+void scenario_doubled_members_are_swept(struct cluster *c) {
+    char key[32];
+    assert(c == NULL);
+    c = begin(2, key);
+    ask(c, 1, key, "*3a=00000001 b=00000002 c=00000003", "");
+    cluster_elapse_ms(c, 100);
+    shown_part(c);
+    add_members(c, 1, key, 'm');
+    add_members(c, 2, key, 'f');
+    add_members(c, 2, key, 'm');
+    heal(c);
+    ask(c, 1, key, "*3%", "");
+    cluster_elapse_ms(c, 5000);
+    ask(c, 1, key, "*3#", "603");
+    cluster_stop(&c);
+}
