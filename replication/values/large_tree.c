@@ -480,6 +480,13 @@ void large_survey(struct large *large) {
         survey(large, root, &levels);
 }
 
+bool large_is_in_doubt(const struct large *large) {
+    const enum kind kind = large->setup.kind;
+    const struct twig *root = page_kind_is_paged(kind) ? large->roots[kind] : NULL;
+    return large->anchors.count > 0 && root != NULL && root->object != NULL &&
+           (root->found.unsure || object_is_empty(root->object));
+}
+
 /* ---- names ----------------------------------------------------------------------------------- */
 
 /* A living sibling, and the object that has it. */

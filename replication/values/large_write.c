@@ -344,13 +344,6 @@ bool large_fears_hints(const struct large *large) {
     return large->fears_hints;
 }
 
-bool large_is_in_doubt(const struct large *large) {
-    const enum kind kind = large->setup.kind;
-    const struct twig *root = page_kind_is_paged(kind) ? large->roots[kind] : NULL;
-    return large->anchors.count > 0 && root != NULL && root->object != NULL &&
-           (root->found.unsure || object_is_empty(root->object));
-}
-
 bool large_needs_all_homes(const struct large *large) {
     const enum kind kind = large->setup.kind;
     const struct twig *root = page_kind_is_paged(kind) ? large->roots[kind] : NULL;

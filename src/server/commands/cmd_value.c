@@ -120,9 +120,6 @@ static enum call_progress compute_at_home(struct call *call, uint32_t w, reply_f
 
 /* The same for a command that only reads, but needs pages. */
 static enum call_progress read_at_home(struct call *call) {
-    if (call->row->joint == VALUE_PLACES) { /* PFCOUNT: only a transaction can compute it there */
-        return cmd_value_places(call);
-    }
     return compute_at_home(call, 1, change_reply);
 }
 
@@ -185,7 +182,7 @@ static enum call_progress read_reply(struct call *call, uint32_t part, struct cl
         return CALL_WAITS;
     }
     const struct sibling *winner = reading_winner(call, reply);
-    if (paged && !lists) {
+    if (paged && !lists && call->row->joint != VALUE_PLACES) { /* PFCOUNT needs only the type */
         return read_at_home(call);
     }
     op.seed = driver_now(call_server(call)->driver).mono_us ^
