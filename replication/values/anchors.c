@@ -192,8 +192,9 @@ bool anchors_are_shown(const struct object *object, uint64_t wall_ms) {
     return false;
 }
 
-bool anchors_expire_together(const struct object *object, uint64_t wall_ms) {
+bool anchors_find_expiry(const struct object *object, uint64_t wall_ms, uint64_t *expires_ms) {
     const struct bundle *bundle = object->bundle;
+    *expires_ms = bundle != NULL ? bundle->last_ms : 0;
     if (bundle == NULL || bundle->own == 0)
         return bundle != NULL && bundle->first_ms == bundle->last_ms;
     const struct lifetimes lifetimes = lifetimes_of(object);
@@ -207,6 +208,7 @@ bool anchors_expire_together(const struct object *object, uint64_t wall_ms) {
         first_ms = least(first_ms, ms);
         last_ms = most(last_ms, ms);
     }
+    *expires_ms = last_ms;
     return first_ms >= last_ms;
 }
 

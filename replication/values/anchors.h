@@ -67,8 +67,15 @@ static inline bool anchors_are_involved(struct resp_slice key, const struct obje
  * are only a part of it. */
 bool anchors_are_shown(const struct object *object, uint64_t wall_ms);
 
-/* True if those that are alive at `wall_ms` are sure to expire at the same time, or never. */
-bool anchors_expire_together(const struct object *object, uint64_t wall_ms);
+/* True if those that are alive at `wall_ms` are sure to expire at the same time. Then that is put
+ * into `*expires_ms`; 0: never. */
+bool anchors_find_expiry(const struct object *object, uint64_t wall_ms, uint64_t *expires_ms);
+
+/* The same, without the time. */
+static inline bool anchors_expire_together(const struct object *object, uint64_t wall_ms) {
+    uint64_t expires_ms;
+    return anchors_find_expiry(object, wall_ms, &expires_ms);
+}
 
 /* Adds `anchor` to the elements of the key, which have `anchors`, and removes those that are not
  * needed any more. `everywhere`: all home replicas have these, and they expire together. Errors are

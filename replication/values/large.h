@@ -150,7 +150,8 @@ void large_sweep(struct large *large);
  * members that its ranking has twice (rule 2). */
 void large_sweep_doubles(struct large *large);
 
-/* After the command: true if it has used a ranking that may have such members. */
+/* After the command: true if it has used a ranking that may have such members, and they can be
+ * merged. */
 bool large_may_have_doubles(const struct large *large);
 
 /* After large_apply: true if there are dead elements, or summaries that are unsure. */

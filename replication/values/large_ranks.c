@@ -211,19 +211,29 @@ static void expect_doubles(struct large *large) {
     free(names);
 }
 
+static bool may_merge_doubles(const struct large *large) {
+    return anchors_expire_together(large->setup.head, large->setup.wall_ms);
+}
+
 bool large_may_have_doubles(const struct large *large) {
-    return large->order.ranking != NULL &&
+    return large->order.ranking != NULL && may_merge_doubles(large) &&
            (ranking_may_have_doubles(large->order.ranking) || large_is_in_doubt(large));
 }
 
-/* Summaries are corrected first: while they are in doubt the ranking might never catch up. */
+/* Summaries are corrected first: while they are in doubt the ranking might never catch up. A hint
+ * may have a removal, which a merged member would outlive. */
 void large_sweep_doubles(struct large *large) {
     const struct large_setup *setup = &large->setup;
     struct ranks ranks;
     assert(setup->sweeps && setup->kind == KIND_ZSET);
     if (setup->missing != 0 || large->err != RD_OK || large_is_in_doubt(large) ||
-        large_lacks_pages(large) || rankings_find(setup->rankings, setup->key, false) == NULL)
+        large_lacks_pages(large) || !may_merge_doubles(large) ||
+        rankings_find(setup->rankings, setup->key, false) == NULL)
         return;
+    if (setup->hinted) {
+        large->untidy = true;
+        return;
+    }
     (void)large_ranks(&large->source, &ranks);
     if (large->err == RD_ETOOBIG) /* the rest of the sweep needs no order */
         large->err = RD_OK;

@@ -516,6 +516,23 @@ static struct resp_slice add_up(struct large *large, const struct held *all, siz
     return value.data == room ? elements_keep(&large->view, room, value.len) : value;
 }
 
+/* True if the value may change when only some of the siblings expire: by their own times, or by the
+ * key's, which sides of a partition can have set differently. */
+static bool expire_apart(const struct large *large, const struct held *all, size_t count,
+                         bool has_part) {
+    const uint64_t own_ms = all->term.sibling.expires_ms;
+    uint64_t key_ms;
+    bool apart = !anchors_find_expiry(large->head.object, large->setup.wall_ms, &key_ms);
+    for (size_t i = 0; i < count && !apart; i++) {
+        struct sibling sibling = all[i].term.sibling;
+        apart = sibling.expires_ms != own_ms && (has_part || own_ms != 0);
+        sibling.expires_ms = 0;
+        if (all[i].twig == &large->head)
+            apart |= lifetime_ms(&large->head.lifetimes, &sibling) != key_ms;
+    }
+    return apart;
+}
+
 /* Searches those objects of a path that are bundles; `out` has them in its order. */
 static void search_path(const struct path *path, struct resp_slice name,
                         struct bundle_search out[BUNDLE_EXPECTED]) {
@@ -560,9 +577,7 @@ struct holding large_find(struct large *large, const struct path *path, struct r
         bool plain = count == 1 && !all->term.sibling.part;
         for (size_t i = 0; i < count; i++)
             out.has_part |= all[i].term.sibling.part;
-        for (size_t i = 1; i < count; i++)
-            out.outlived |= all[i].term.sibling.expires_ms != all->term.sibling.expires_ms &&
-                            (out.has_part || all->term.sibling.expires_ms != 0);
+        out.outlived = out.holders > 1 && expire_apart(large, all, count, out.has_part);
         out.newest = all->twig;
         out.element = (struct element){.name = all->term.name,
                                        .value = plain ? all->term.value : add_up(large, all, count),

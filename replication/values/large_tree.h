@@ -47,7 +47,7 @@ struct holding {
     bool dead;           /* a page has a dead one, */
     bool dead_part;      /* and one that is part of a counter */
     bool has_part;       /* a living one is that */
-    bool outlived;       /* the value would change when some of them expire, and not others */
+    bool outlived;       /* several have it, and the value may change when only some expire */
     struct element element;
 };
 

@@ -125,6 +125,7 @@ void scenario_backlog_in_pages(struct cluster *c);
 void scenario_long_list_on_both_sides(struct cluster *c);
 void scenario_order_follows_a_merge(struct cluster *c);
 void scenario_doubled_members_are_swept(struct cluster *c);
+void scenario_doubled_members_expire_apart(struct cluster *c);
 void scenario_order_is_read_in_steps(struct cluster *c);
 
 /* scenario_counters.c: increments that add up. */

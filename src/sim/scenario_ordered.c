@@ -161,30 +161,73 @@ void scenario_order_is_read_in_steps(struct cluster *c) {
     cluster_stop(&c);
 }
 
-static void add_members(struct cluster *c, unsigned node, const char *key, char letter) {
-    for (unsigned first = 0; first < 300; first += 50) {
+/* ---- members that lie in two pages ----------------------------------------------------------- */
+
+#define DOUBLED 300
+
+static void add_members(struct cluster *c, unsigned node, const char *key, char letter,
+                        unsigned lowest) {
+    for (unsigned first = 0; first < DOUBLED; first += 50) {
         struct buf order = {0}, reply = {0};
         for (unsigned i = first; i < first + 50; i++) {
-            mem_printf(&order, "%s%c%u=%08u", i == first ? "*3" : " ", letter, i, i);
+            mem_printf(&order, "%s%c%u=%08u", i == first ? "*3" : " ", letter, i, lowest + i);
         }
         ask_made(c, node, key, &order, &reply);
     }
 }
 
-/* Both sides add the same members, one of them to deeper pages. A command corrects only some. */
-void scenario_doubled_members_are_swept(struct cluster *c) {
-    char key[32];
-    assert(c == NULL);
-    c = begin(2, key);
+/* Both sides add the same members: `first` to deeper pages, then `second` with higher scores. */
+static struct cluster *add_on_both_sides(char key[32], unsigned first, unsigned second) {
+    struct cluster *c = begin(2, key);
     ask(c, 1, key, "*3a=00000001 b=00000002 c=00000003", "");
     cluster_elapse_ms(c, 100);
     shown_part(c);
-    add_members(c, 1, key, 'm');
-    add_members(c, 2, key, 'f');
-    add_members(c, 2, key, 'm');
+    add_members(c, first, key, 'f', 0);
+    add_members(c, first, key, 'm', 0);
+    add_members(c, second, key, 'm', 1000);
+    return c;
+}
+
+/* A command corrects only some of them. */
+void scenario_doubled_members_are_swept(struct cluster *c) {
+    char key[32];
+    assert(c == NULL);
+    c = add_on_both_sides(key, 2, 1);
     heal(c);
     ask(c, 1, key, "*3%", "");
     cluster_elapse_ms(c, 5000);
     ask(c, 1, key, "*3#", "603");
     cluster_stop(&c);
+}
+
+static void expire_one_side(unsigned unaware, unsigned expiring, bool reads_before) {
+    char key[32];
+    struct buf order = {0}, reply = {0};
+    struct cluster *c = add_on_both_sides(key, unaware, expiring);
+    const uint64_t lifetime_ms = 15000, end_ms = shown_wall_ms(c) + lifetime_ms;
+    shown_expire_in(c, expiring, key, KIND_ZSET, lifetime_ms);
+    heal(c);
+    if (reads_before) {
+        ask(c, 1, key, "*3%", "");
+    }
+    assert(shown_wall_ms(c) < end_ms);
+    cluster_elapse_ms(c, end_ms - shown_wall_ms(c) + 100);
+    ask(c, 1, key, "*3%", "");
+    cluster_elapse_ms(c, 3000);
+    ask(c, 1, key, "*3#", "600");
+    for (unsigned i = 0; i < DOUBLED; i++) {
+        mem_printf(&order, "%s-m%u", i == 0 ? "*3" : " ", i);
+        mem_printf(&reply, "%08u,", i);
+    }
+    ask_made(c, 1, key, &order, &reply);
+    cluster_stop(&c);
+}
+
+/* One side has given the key an expiry. One copy for both would have the wrong time or score. */
+void scenario_doubled_members_expire_apart(struct cluster *c) {
+    assert(c == NULL);
+    expire_one_side(1, 2, false);
+    expire_one_side(2, 1, false);
+    expire_one_side(1, 2, true);
+    expire_one_side(2, 1, true);
 }
