@@ -7,6 +7,7 @@
 #include "replication/values/bundle.h"
 #include "replication/values/counting.h"
 #include "replication/values/page.h"
+#include "replication/values/stream.h"
 
 /* The next dot of a fallback: it goes on as the actor that its hint names, as long as nobody has
  * seen more of that one than the hint holds; else as a new one (scenarios
@@ -111,13 +112,28 @@ static void spoil(const struct core *core, struct object *object) {
 #endif
 
 /* True if an element is put that is not the server's own, as anchors and summaries are. */
-static bool puts_for_a_client(const struct elements *elements) {
+static bool puts_for_a_client(const struct elements *elements, bool only_new) {
     for (uint32_t i = 0; i < elements_change_count(elements); i++) {
         const struct element *change = elements_change_at(elements, i);
-        if (!change->removed && !reserved_is(change->name))
+        if (!change->removed && (change->fresh || !only_new) && !reserved_is(change->name))
             return true;
     }
     return false;
+}
+
+/* True if consumers only note their progress, which they must do to empty a full stream. */
+static bool works_off_a_stream(const struct elements *elements) {
+    return elements->kind == KIND_STREAM && !stream_has_grown(elements) &&
+           stream_first(elements) <= COLLECTION_MOST - STREAM_BACKLOG_MOST;
+}
+
+/* `object`: with the changes of `elements`. */
+static bool is_too_large(const struct core *core, const struct object *object,
+                         const struct elements *elements) {
+    const uint32_t count = object->bundle != NULL ? object->bundle->names : object->count;
+    const bool is_long = object_bytes(object) > core->conf.max_object_bytes;
+    return (is_long || count > COLLECTION_MOST) && puts_for_a_client(elements, !is_long) &&
+           !works_off_a_stream(elements);
 }
 
 /* Changes elements. What only removes some, or sets the key's expiry, is never refused. */
@@ -135,9 +151,7 @@ static enum rd_err write_elements(struct core *core, const struct change *change
         object_keep_newest(object);
     if (err != RD_OK || change->again || dot->counter == 0)
         return err;
-    uint32_t count = object->bundle != NULL ? object->bundle->names : object->count;
-    bool large = count > COLLECTION_MOST || object_bytes(object) > core->conf.max_object_bytes;
-    return large && puts_for_a_client(change->elements->elements) ? RD_ETOOLARGE : RD_OK;
+    return is_too_large(core, object, change->elements->elements) ? RD_ETOOLARGE : RD_OK;
 }
 
 /* Old dots stay; whoever writes the key from now on has a later stamp than these. */

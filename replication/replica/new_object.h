@@ -31,7 +31,7 @@ struct change {
 };
 
 /* So many elements a collection has at most, since all of them are in one object that travels
- * whole. What two sides of a partition have added may be more; then it takes removals only. */
+ * whole. What two sides of a partition have added may be more; then it takes no new ones. */
 #define COLLECTION_MOST 131072
 
 /* Makes the new object out of `object`, which is all that is known of the key; where the change

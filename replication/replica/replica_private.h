@@ -5,6 +5,7 @@
 
 #include "replication/replica/replica.h"
 #include "replication/replica/shrink.h"
+#include "replication/values/hll.h"
 #include "replication/values/lifetime.h"
 
 /* What a waiter wants of a hint: that it is owed to more nodes, or, once delivered, to one less. */
@@ -249,11 +250,12 @@ enum rd_err replica_hint_row(struct replica *replica, struct replica_entry *entr
 /* The entry's row could not be stored: nobody knows what it is until it has been read again. */
 void replica_hint_failed(struct replica *replica, struct replica_entry *entry);
 
-/* `object` is being stored: notes its key if an element would expire before it. */
+/* `object` is being stored: notes its key if a part of its value would expire before it. */
 static inline void replica_note_lifetimes(const struct replica *replica, struct resp_slice key,
                                           const struct object *object) {
     struct core *core = replica->core;
-    if (object->count > 1 && lifetime_early_ms(object, core->now.wall_us / 1000) != 0)
+    if (object->count > 1 && (lifetime_early_ms(object, core->now.wall_us / 1000) != 0 ||
+                              hll_expires_in_part(object, core->now.wall_us / 1000)))
         renewals_add(&core->renewals, key);
 }
 

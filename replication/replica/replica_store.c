@@ -196,6 +196,8 @@ static void describe_row(struct replica *replica, struct replica_entry *entry, u
     effect->store_put.is_live = entry->packed || object_has_value(&entry->held);
     if (entry->oldest_anchor != 0 || !object_is_plain(&entry->held))
         describe_collection(replica, entry, effect);
+    else
+        replica_note_lifetimes(replica, replica_name(entry).key, &entry->held);
     entry->stored_due_ms = effect->store_put.due_ms;
     count_tombstone(tombstones, effect->store_put.new_digest, effect->store_put.is_live,
                     entry->stored_due_ms, 1);

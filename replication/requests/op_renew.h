@@ -3,7 +3,8 @@
  *
  * An element that was written beside a PERSIST, or a later EXPIRE, has the expiry from before
  * (lifetime.h). It would go while its key lives on. A renewal is an ordinary EXPIRE to the time
- * that the key has, so it brings back nothing that has expired.
+ * that the key has, so it brings back nothing that has expired. Of a HyperLogLog it writes
+ * the union of the siblings instead.
  *
  * It is newer than all EXPIREs before it, and would overrule one that it has not seen. So it is
  * written only if all homes have answered. One that is only in hints is overruled all the same. */

@@ -5,6 +5,7 @@
 #include "replication/requests/coordinator.h"
 #include "replication/requests/op_rmw.h"
 #include "replication/values/adoption.h"
+#include "replication/values/hll.h"
 #include "replication/values/lifetime.h"
 
 /* ---- beginning ------------------------------------------------------------------------------- */
@@ -188,14 +189,35 @@ static enum rd_err compute_renewal(struct coordinator *co, struct request *head,
     return err;
 }
 
+/* Computes the renewal of a HyperLogLog: its siblings become one. Like any write of a string that
+ * may take a second round. Error: RD_ENOMEM. */
+static enum rd_err compute_union(struct coordinator *co, struct request *head,
+                                 const struct object *view, bool *writes) {
+    struct rmw *rmw = head->rmw;
+    struct rmw_place place;
+    rmw->err = rmw->heard_all || rmw->rounds > 0 ? RD_OK : RD_ENOQUORUM;
+    if (rmw->err != RD_OK)
+        return RD_OK;
+    enum rd_err err = op_rmw_fill_place(co, head, &place);
+    if (err != RD_OK)
+        return err;
+    place.changed = place.value != NULL && hll_is(place.value);
+    rmw_place_forget(&place, place.value);
+    err = op_rmw_take_place(co, head, &place);
+    *writes = err == RD_OK && op_rmw_decide(co, head, view, place.changed);
+    return err;
+}
+
 enum rd_err op_rmw_compute(struct coordinator *co, struct request *head, const struct object *view,
                            bool *writes) {
     struct rmw_place place;
     if (head->order.adopts)
         return judge_adoption(co, head, view, writes);
-    if (head->rmw->renews)
-        return compute_renewal(co, head, writes);
     bool first = head->rmw->rounds == 0;
+    if (head->rmw->renews)
+        return first && !hll_expires_in_part(&head->rmw->basis, co->core->now.wall_us / 1000)
+                   ? compute_renewal(co, head, writes)
+                   : compute_union(co, head, view, writes);
     if (first && !object_is_plain(&head->rmw->basis) && op_large_is_there(co, head))
         return RD_EAGAIN;
     enum rd_err err;

@@ -168,6 +168,21 @@ static bool holds_one(const struct sibling *sibling, uint64_t wall_ms) {
            hll_is(sibling->value);
 }
 
+bool hll_expires_in_part(const struct object *object, uint64_t wall_ms) {
+    if (object->count < 2 || object->bundle != NULL || !holds_one(&object->siblings[0], wall_ms)) {
+        return false;
+    }
+    const uint64_t key_ms = object->siblings[0].expires_ms;
+    for (uint32_t i = 1; i < object->count; i++) {
+        const uint64_t own_ms = object->siblings[i].expires_ms;
+        if (own_ms != 0 && (key_ms == 0 || own_ms < key_ms) &&
+            holds_one(&object->siblings[i], wall_ms)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 enum rd_err hll_join_several(struct object *object, uint64_t wall_ms) {
     if (object->bundle != NULL || !holds_one(&object->siblings[0], wall_ms)) {
         return RD_OK;

@@ -48,6 +48,9 @@ enum rd_err hll_encode(const struct hll *hll, struct blob **out);
 uint8_t hll_dense_get(const struct blob *value, size_t index);
 void hll_dense_set(struct blob *value, size_t index, uint8_t rank);
 
+/* True if hll_join_siblings would take in a sibling that expires before the newest one. */
+bool hll_expires_in_part(const struct object *object, uint64_t wall_ms);
+
 /* For hll_join_siblings. */
 enum rd_err hll_join_several(struct object *object, uint64_t wall_ms);
 

@@ -38,6 +38,10 @@ struct stream_id {
 #define STREAM_FIRST ((struct stream_id){0, 1})
 #define STREAM_LAST ((struct stream_id){UINT64_MAX, UINT64_MAX})
 
+/* Entries of a stream that nobody trims. Pending entries take room in the key, too, so this is
+ * below its limit of elements: consumers can still work the backlog off. */
+#define STREAM_BACKLOG_MOST 120000
+
 struct stream_run {
     uint64_t tag;          /* in each of its entries */
     uint64_t writer;       /* who may continue it; 0: nobody */
@@ -136,6 +140,10 @@ struct stream_state stream_state(struct elements *elements);
 
 /* Replaces it. */
 void stream_set_state(struct elements *elements, const struct stream_state *state);
+
+/* Has nobody continue the runs of a copy. It might replace its original one day, of which groups
+ * have delivered later entries of these runs. */
+void stream_end_runs(struct elements *elements);
 
 /* ---- notes, for stream_group.c ------------------------------ */
 

@@ -150,6 +150,11 @@ void scenario_acknowledgements_converge(struct cluster *c);
 void scenario_rewind_beside_a_reader(struct cluster *c);
 void scenario_an_entry_wakes_all(struct cluster *c);
 
+/* scenario_merged.c: what both sides have written is more than one write could have made. */
+void scenario_merged_stream_is_worked_off(struct cluster *c);
+void scenario_merged_hash_takes_updates(struct cluster *c);
+void scenario_union_keeps_the_old_expiry(struct cluster *c);
+
 /* scenario_rmw.c: read-modify-writes. */
 void scenario_rmw_on_a_stale_home(struct cluster *c);
 void scenario_rmw_two_coordinators(struct cluster *c);

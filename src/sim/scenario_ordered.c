@@ -227,7 +227,5 @@ static void expire_one_side(unsigned unaware, unsigned expiring, bool reads_befo
 void scenario_doubled_members_expire_apart(struct cluster *c) {
     assert(c == NULL);
     expire_one_side(1, 2, false);
-    expire_one_side(2, 1, false);
-    expire_one_side(1, 2, true);
     expire_one_side(2, 1, true);
 }

@@ -15,6 +15,7 @@
 #include "server/values/rdb_collection.h"
 #include "server/values/rdb_string.h"
 #include "server/values/stream_text.h"
+#include "server/values/value_kind.h"
 #include "tests/lib/run.h"
 #include "tests/unit/must.h"
 
@@ -396,6 +397,44 @@ START_TEST(a_full_stream_leaves_room_for_its_consumers) {
 }
 END_TEST
 
+/* As COPY with REPLACE does it. */
+static void put_back(struct side *side, const struct object *copy) {
+    const struct actor actor = {side->actor, 0};
+    struct dot dot = {actor, version_get(&side->object.version, &actor) + 1}, last;
+    struct elements from, to;
+    const uint64_t now_ms = ++side->now_ms;
+    MUST(collection_read(copy, object_winner(copy, now_ms), now_ms, 1, &from) == RD_OK);
+    MUST(collection_read(&side->object, object_winner(&side->object, now_ms), now_ms, 2, &to) ==
+         RD_OK);
+    MUST(value_copy_place(&(struct rmw_place){.elements = &from},
+                          &(struct rmw_place){.elements = &to}) == RD_OK);
+    MUST(collection_write(&side->object, &(struct collection_change){.elements = &to}, &dot, now_ms,
+                          now_ms, &last) == RD_OK);
+    elements_free(&from);
+    elements_free(&to);
+}
+
+/* The other side's cursor stays, and has gone beyond the id that is added to the copy. */
+START_TEST(an_old_copy_begins_a_new_run) {
+    struct side a = {.actor = 1, .now_ms = 1000}, b = {.actor = 2, .now_ms = 2000};
+    struct object copy = {0};
+    run(&a, "XGROUP CREATE s g 0 MKSTREAM");
+    run(&a, "XADD s 1-0 f old");
+    MUST(object_copy(&a.object, &copy) == RD_OK);
+    run(&a, "XADD s 5-0 f dropped");
+    run(&a, "XREADGROUP GROUP g c NOACK STREAMS s >");
+    meet(&a, &b);
+    put_back(&a, &copy);
+    run(&a, "XADD s 3-0 f new");
+    run(&b, "XREADGROUP GROUP g d STREAMS s >");
+    meet(&a, &b);
+    ck_assert_ptr_nonnull(strstr(run(&b, "XREADGROUP GROUP g d STREAMS s >"), "3-0"));
+    object_free(&copy);
+    free_side(&a);
+    free_side(&b);
+}
+END_TEST
+
 START_TEST(names_of_groups_and_consumers_have_a_limit) {
     static const struct {
         const char *before, *behind;
@@ -459,6 +498,7 @@ static Suite *make_suite(void) {
     tcase_add_test(tcase, damaged_dumps_do_no_harm);
     tcase_add_test(tcase, entries_of_one_write_share_a_run);
     tcase_add_test(tcase, a_full_stream_leaves_room_for_its_consumers);
+    tcase_add_test(tcase, an_old_copy_begins_a_new_run);
     tcase_add_test(tcase, names_of_groups_and_consumers_have_a_limit);
     tcase_add_test(tcase, ids_are_read_as_redis_does);
     suite_add_tcase(suite, tcase);

@@ -2,6 +2,7 @@
 #include "server/values/value_kind.h"
 
 #include "base/text.h"
+#include "replication/values/stream.h"
 
 /* Above these Redis's default configuration changes from the compact form to the large one. */
 #define COMPACT_MOST 512 /* fields of a hash, or integers of a set */
@@ -116,7 +117,11 @@ enum rd_err value_copy_place(const struct rmw_place *from, struct rmw_place *to)
     value_make_room(to);
     to->expires_ms = from->expires_ms;
     from->elements->copied = true;
-    return value_copy_elements(from->elements, to->elements);
+    const enum rd_err err = value_copy_elements(from->elements, to->elements);
+    if (err != RD_OK || to->elements->kind != KIND_STREAM)
+        return err;
+    stream_end_runs(to->elements);
+    return elements_error(to->elements);
 }
 
 void value_clear_place(struct rmw_place *place) {

@@ -220,10 +220,6 @@ void value_xtrim(struct value_op *op) {
 
 /* ---- adding ------------------------------ */
 
-/* Entries of a stream that nobody trims. Pending entries take room in the key, too, so this is
- * below its limit of elements: consumers can still work the backlog off. */
-#define BACKLOG_MOST 120000
-
 /* Makes `addition->id` the one that the entry gets; or writes the error. */
 static bool choose_id(struct value_op *op, struct stream_id last, struct addition *addition) {
     struct stream_id *id = &addition->id;
@@ -256,7 +252,7 @@ void value_xadd(struct value_op *op) {
         resp_write_null(&op->w);
         return;
     }
-    if (addition.trim.by == TRIM_NOT && stream_length(op->elements) >= BACKLOG_MOST) {
+    if (addition.trim.by == TRIM_NOT && stream_length(op->elements) >= STREAM_BACKLOG_MOST) {
         value_error(op, "TOOLARGE the stream is full: trim it, or give XADD a MAXLEN; nothing was "
                         "written");
         return;
