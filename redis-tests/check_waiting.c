@@ -1,5 +1,6 @@
 /* Clients that wait for elements, over real nodes: what is added anywhere reaches who waits
  * anywhere, whoever dies meanwhile, and nothing gets lost on the way. */
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -196,6 +197,62 @@ START_TEST(a_node_that_stops_lets_its_clients_go) {
 }
 END_TEST
 
+static void begin_stop(const struct node *node) {
+    ck_assert_int_eq(kill(node->pid, SIGTERM), 0);
+    WAIT_FOR(node_log_lines(node, "Stopping:") > 0);
+}
+
+/* The connection ends because nothing is left to do, and not at the deadline of the stop. */
+static void end_stop(struct node *node, struct raw *waiter) {
+    raw_expect(waiter, "closed");
+    raw_close(waiter);
+    ck_assert_int_eq(proc_wait(node->pid), 0);
+    node->pid = 0;
+    ck_assert_uint_eq(node_log_lines(node, "did not finish"), 0);
+}
+
+/* The other nodes are suspended, so the BLPOP still stands behind the INCR when the signal comes. */
+START_TEST(a_wait_that_has_not_begun_ends_too) {
+    static const char pipeline[] = "PING\r\nINCR number\r\nBLPOP list 0\r\n";
+    struct raw waiter;
+    raw_open(&waiter, cluster->nodes[0].port);
+    raw_command(&waiter, "SET number 0");
+    raw_expect(&waiter, "+OK");
+    node_pause(&cluster->nodes[1]);
+    node_pause(&cluster->nodes[2]);
+    ck_assert(raw_send(&waiter, pipeline, strlen(pipeline)));
+    raw_expect(&waiter, "+PONG");
+    begin_stop(&cluster->nodes[0]);
+    node_resume(&cluster->nodes[1]);
+    node_resume(&cluster->nodes[2]);
+    raw_expect(&waiter, ":1");
+    end_stop(&cluster->nodes[0], &waiter);
+}
+END_TEST
+
+/* The element is longer than what a socket holds. */
+START_TEST(a_node_that_stops_sends_what_it_has_taken) {
+    enum { ELEMENT_BYTES = 8 << 20 };
+    struct node *node = &cluster->nodes[0];
+    struct raw waiter;
+    struct client other;
+    size_t len;
+    client_open(&other, node->port);
+    expect(&other, ":1", "EVAL \"return redis.call('RPUSH', KEYS[1], ('x'):rep(%d))\" 1 long",
+           ELEMENT_BYTES);
+    client_close(&other);
+    raw_open(&waiter, node->port);
+    raw_command(&waiter, "BLPOP long 0");
+    raw_command(&waiter, "BLPOP none 0");
+    await_blocked(0, 1);
+    begin_stop(node);
+    (void)raw_reply(&waiter);
+    (void)raw_bytes(&waiter, &len);
+    ck_assert_uint_gt(len, ELEMENT_BYTES);
+    end_stop(node, &waiter);
+}
+END_TEST
+
 /* ---- a queue of jobs ------------------------------ */
 
 static void begin_work(struct raw *worker, int i) {
@@ -373,6 +430,8 @@ int main(void) {
     tcase_add_test(tcase, groups_work_in_transactions_and_scripts);
     tcase_add_test(tcase, a_dead_home_is_not_noticed);
     tcase_add_test(tcase, a_node_that_stops_lets_its_clients_go);
+    tcase_add_test(tcase, a_wait_that_has_not_begun_ends_too);
+    tcase_add_test(tcase, a_node_that_stops_sends_what_it_has_taken);
     tcase_add_test(tcase, no_job_is_lost_when_workers_go);
     tcase_add_test(tcase, waitaof_says_what_is_synced);
     tcase_add_loop_test(tcase, waitaof_syncs_each_engine, 0, 2);

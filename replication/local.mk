@@ -20,6 +20,8 @@ replication_libreplication_a_SOURCES = \
 	replication/node_remove.c \
 	replication/node_restored.c \
 	replication/node_scan.c \
+	replication/node_stop.c \
+	replication/node_stop.h \
 	replication/node_settled.c \
 	replication/node_settled.h \
 	replication/node_state.c \

@@ -433,6 +433,7 @@ static void on_timer(struct node *node) {
         notices_tick(&node->notices);
         users_tick(&node->users);
         awaited_tick(&node->co.awaited);
+        node_tick_stop(node);
         claim_tick(&node->claim);
         node_tell_removed(node);
         node_say_store_is_well(node);

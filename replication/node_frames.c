@@ -322,6 +322,10 @@ static enum rd_err dispatch_to_clients(struct node *node, const struct link *lin
     case WIRE_DELAY:
         on_delay(node, link->member, msg);
         return RD_OK;
+    case WIRE_STOPPING:
+    case WIRE_STOPPING_ANSWER:
+        node_on_stopping(node, link->member, msg);
+        return RD_OK;
     case WIRE_FILLED:
         awaited_heard(&node->co.awaited, link->member, msg->awaited.key);
         return RD_OK;

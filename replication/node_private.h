@@ -128,6 +128,8 @@ struct node {
     struct applicant applicants[APPLICANTS];
     struct claim claim;
     struct removals removals;
+    bool stops;         /* see node_stop.h */
+    uint64_t worked_us; /* when it has last had a request since */
 };
 
 /* Whether the node was started on a disk that takes no writes: its peers must not see it before its generation is stored. */
@@ -260,6 +262,12 @@ void node_gossip_with(struct node *node, uint16_t member);
 void node_on_gossip(struct node *node, uint16_t member, uint64_t hash);
 enum rd_err node_on_digest(struct node *node, uint16_t member, struct resp_slice lines);
 enum rd_err node_on_entries(struct node *node, uint16_t member, const struct wire_msg *msg);
+
+/* Tells the members that this node stops, if it does; to be called about each PEERS_TICK_US. */
+void node_tick_stop(struct node *node);
+
+/* A peer's STOPPING or STOPPING-ANSWER (node_stop.c). */
+void node_on_stopping(struct node *node, uint16_t member, const struct wire_msg *msg);
 
 /* The clocks show `now`: sets what time it is for this step (node_clock.c). Notices when they have
  * leapt, as behind a pause of the whole machine. */

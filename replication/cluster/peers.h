@@ -80,6 +80,8 @@ struct peer {                         /* by member index */
     struct latency latency; /* of its answers to reads */
     bool old_copy;          /* let in with an old copy of its disk */
     bool vacant;            /* its address answers as another, empty node */
+    bool stops;             /* its process has said that it is about to (node_stop.h) */
+    bool lets_go;           /* it has answered this node's STOPPING */
     struct watch watch;
     enum watch_state said; /* the state that the log has heard of */
     uint64_t checked_us;   /* when peers_check_on probed it last */
@@ -249,6 +251,12 @@ bool peers_reachable(const struct peers *peers, uint16_t member);
 /* The predicate for routing: `member` is reachable, and nothing speaks against its answering at
  * once (never true of the node itself). Who is not healthy is asked last, or replaced. */
 bool peers_healthy(const struct peers *peers, uint16_t member);
+
+/* True if `member` is healthy, and not about to stop: it may be given a write whose outcome only it
+ * would know. */
+static inline bool peers_stays(const struct peers *peers, uint16_t member) {
+    return peers_healthy(peers, member) && !peers->peers[member].stops;
+}
 
 /* To be called first in each step: notices that this node is late, or stood still for a while. Then
  * links that were silent meanwhile get their time anew, and all peers are probed. */

@@ -262,8 +262,10 @@ static void make_ready(struct peers *peers, struct link *link, struct peers_news
     }
     if (older != NULL)
         peers_close(peers, older);
-    if (peer->process != link->theirs.process)
+    if (peer->process != link->theirs.process) {
         peer->met_us = now_us(peers);
+        peer->stops = peer->lets_go = false;
+    }
     peer->process = link->theirs.process;
     peer->vacant = false;
     peers->copied = false;

@@ -163,6 +163,9 @@ static const struct form forms[WIRE_KINDS] = {
     [WIRE_SYNC_ANSWER] = {NAME_SINCE(WIRE_SYNC_SINCE, "SYNC-ANSWER"),
                           {NUM(sync.id), NUM(sync.synced)}},
     [WIRE_DELAY] = {NAME_SINCE(WIRE_DELAY_SINCE, "DELAY"), {NUM(delay.id), NUM(delay.more_ms)}},
+    [WIRE_STOPPING] = {NAME_SINCE(WIRE_STOPPING_SINCE, "STOPPING"), {NUM(stopping.process)}},
+    [WIRE_STOPPING_ANSWER] = {NAME_SINCE(WIRE_STOPPING_SINCE, "STOPPING-ANSWER"),
+                              {NUM(stopping.process)}},
 };
 
 const char *wire_name(enum wire_kind kind) {

@@ -95,6 +95,9 @@ enum wire_kind {
     WIRE_SYNC_ANSWER,
     /* a forwarded request takes longer (op_forward.h), from 14 on */
     WIRE_DELAY,
+    /* a node is about to stop (node_stop.h), from 14 on */
+    WIRE_STOPPING,
+    WIRE_STOPPING_ANSWER,
     WIRE_KINDS
 };
 
@@ -137,9 +140,10 @@ struct wire_hello {
 #define WIRE_SCAN_TOMBSTONES 2u
 #define WIRE_SCAN_HINTS 4u
 
-/* The first protocol that has SYNC, and DELAY. */
+/* The first protocol that has SYNC, DELAY, and STOPPING. */
 #define WIRE_SYNC_SINCE 14
 #define WIRE_DELAY_SINCE 14
+#define WIRE_STOPPING_SINCE 14
 
 /* What a READ wants of a long collection: all, only RD_ETOOBIG, or that and its digest. */
 enum wire_brief { WIRE_WHOLE, WIRE_BRIEF, WIRE_BY_DIGEST };
@@ -395,6 +399,9 @@ struct wire_msg {
             uint64_t id;      /* of the FORWARD */
             uint64_t more_ms; /* than request-timeout, in all */
         } delay;
+        struct {
+            uint64_t process; /* that stops, as in its handshake */
+        } stopping;           /* STOPPING, STOPPING-ANSWER */
         struct {
             uint64_t id;
             uint64_t synced; /* 1: all that was stored when SYNC came is on disk */

@@ -94,7 +94,7 @@ static bool is_just_back(const struct coordinator *co, uint16_t member) {
 /* A write that nobody answers has an unknown outcome, so it goes only to those who have just
  * answered something. */
 static bool will_answer(const struct coordinator *co, uint16_t member) {
-    return peers_healthy(co->peers, member) && peers_answers(co->peers, member) &&
+    return peers_stays(co->peers, member) && peers_answers(co->peers, member) &&
            peers_protocol(co->peers, member) >= CONDITIONS_SINCE &&
            !member_is_filling(&co->members->items[member]);
 }

@@ -134,7 +134,7 @@ static bool keeps_order(const struct coordinator *co, const struct request *requ
 }
 
 static bool may_take(const struct coordinator *co, const struct request *request, uint16_t home) {
-    return peers_healthy(co->peers, home) && !was_tried(&request->forward, home) &&
+    return peers_stays(co->peers, home) && !was_tried(&request->forward, home) &&
            !member_is_filling(&co->members->items[home]);
 }
 

@@ -280,6 +280,17 @@ bool requests_wake(struct coordinator *co) {
     return true;
 }
 
+bool requests_depend_on(const struct coordinator *co, uint16_t member) {
+    for (struct request *at = co->deadlines; at != NULL; at = at->next) {
+        if (at->kind == REQUEST_FORWARD && !at->forward.checking && at->forward.member == member)
+            return true;
+        if ((at->kind == REQUEST_PROPOSAL || at->kind == REQUEST_CONDITIONAL) &&
+            write_targets_find(at, member, at->write.round) != NULL)
+            return true;
+    }
+    return false;
+}
+
 uint32_t requests_parked(const struct coordinator *co) {
     uint32_t parked = 0;
     for (const struct request *at = co->deadlines; at != NULL; at = at->next)

@@ -59,6 +59,9 @@ void requests_review(struct coordinator *co, bool all);
  * were any. */
 bool requests_wake(struct coordinator *co);
 
+/* True if the outcome of a write would be unknown without an answer of `member`. */
+bool requests_depend_on(const struct coordinator *co, uint16_t member);
+
 /* How many writes wait for the birth of the cluster. */
 uint32_t requests_parked(const struct coordinator *co);
 

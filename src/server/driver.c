@@ -33,6 +33,7 @@
 #include "replication/node_clock.h"
 #include "replication/node_lend.h"
 #include "replication/node_level.h"
+#include "replication/node_stop.h"
 #include "replication/node_users.h"
 #include "server/clock.h"
 #include "server/large_share.h"
@@ -677,7 +678,7 @@ void driver_refuse_remote_peers(struct driver *driver, bool refuse) {
 
 void driver_stop_listening(struct driver *driver) {
     links_stop(driver->links);
-    node_clock_save(driver->node);
+    node_begin_stop(driver->node);
     driver->stepped = true;
 }
 

@@ -126,8 +126,8 @@ struct instant driver_now(const struct driver *driver);
 /* Carries out all that the steps since the last turn asked for. Returns true if nothing is left to do before the next event. */
 bool driver_turn(struct driver *driver);
 
-/* No new peers and no new dials from now on; what is in flight goes on. The time is stored for the
- * next start. */
+/* No new peers and no new dials from now on; what is in flight goes on. The members are told
+ * (node_stop.h), and the time is stored for the next start. */
 void driver_stop_listening(struct driver *driver);
 
 /* For queries (node_stats, node_member, node_seal...) and node_set_quorum; never for node_step. Borrowed. */

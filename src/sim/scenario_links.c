@@ -1,9 +1,12 @@
-/* Scenarios: one of the two links between two nodes fails, and the other does not. That is usual
- * after a partition, since TCP tries each connection again at times of its own. */
+/* Scenarios: links end while writes rest on them. One of the two links between two nodes fails, and
+ * the other does not: that is usual after a partition, since TCP tries each connection again at
+ * times of its own. Or a node stops. */
 #include "sim/scenario.h"
 
 #include "replication/node.h"
+#include "replication/node_stop.h"
 #include "sim/scenario_clients.h"
+#include "sim/scenario_shown.h"
 
 #define MS UINT64_C(1000)
 
@@ -61,4 +64,52 @@ void scenario_spare_link_breaks(struct cluster *c) {
     cluster_elapse_ms(c, 2000);
     cluster_expect_true(c, forward_and_break(c, key, LINK_SHARED)->err == RD_EUNKNOWN,
                         "the answer may have been on the shared link");
+}
+
+#define WRITES_MOST 256
+
+/* A client of each other node appends to the key, until `node` may end. Returns how often. */
+static size_t append_beside_a_stop(struct cluster *c, const char *key, unsigned node) {
+    struct node *stopping = world_node(cluster_world(c), node - 1);
+    struct op *ops[WRITES_MOST];
+    size_t count = 0;
+    for (unsigned ms = 0; ms < 20 || !node_may_end(stopping); ms++) {
+        cluster_expect_true(c, count < WRITES_MOST, "the others let it go soon");
+        ops[count++] = cluster_append_later(c, 1 + (node + ms % 4) % 5, key, "x");
+        if (ms == 19)
+            node_begin_stop(stopping);
+        cluster_elapse_ms(c, 1);
+    }
+    cluster_crash(c, node);
+    for (size_t i = 0; i < count; i++)
+        cluster_expect_outcome(c, ops[i], RD_OK);
+    return count;
+}
+
+/* Each home replica in turn. */
+void scenario_clean_stop_fails_no_write(struct cluster *c) {
+    char key[32];
+    size_t count = 0;
+    struct world_conf conf;
+    cluster_conf(&conf, 5);
+    conf.memory = conf.resident = true; /* so that writes are proposed, and conditional */
+    c = cluster_make(&conf);
+    cluster_form(c);
+    begin(c, key);
+    for (unsigned node = 1; node <= 3; node++) {
+        network_set_slow(world_network(cluster_world(c)), node - 1, 2 * MS);
+        count += append_beside_a_stop(c, key, node);
+        network_set_slow(world_network(cluster_world(c)), node - 1, 0);
+        cluster_restart(c, node);
+        cluster_await_up(c, node);
+        cluster_elapse_ms(c, 5000);
+    }
+    const struct object *read = &cluster_get(c, 4, key)->object;
+    cluster_expect_true(c, read->count == 1 && read->siblings[0].value->len == count,
+                        "each write has taken effect once");
+    const uint64_t before = shown_stats(c).conditional_writes;
+    for (unsigned i = 0; i < 3; i++)
+        cluster_append(c, 1, key, "x");
+    cluster_expect_true(c, shown_stats(c).conditional_writes > before, "all are relied on again");
+    cluster_stop(&c);
 }

@@ -225,6 +225,8 @@ static const struct scenario scenarios[] = {
      scenario_new_link_beside_a_stalled_one},
     {"spare_link_breaks", "a write fails only with the link that it was forwarded over", 4,
      scenario_spare_link_breaks},
+    {"clean_stop_fails_no_write", "a node that stops has the others turn to other home replicas", 0,
+     scenario_clean_stop_fails_no_write},
     {"wiped_beside_a_cut_under_load", "nor where a disk is lost beside the cut", 0,
      scenario_wiped_beside_a_cut_under_load},
     {"overload_latch", "an overloaded node serves again within a second of the load's end", 0,

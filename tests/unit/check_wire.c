@@ -73,6 +73,8 @@ static const struct {
     [WIRE_USERS_STORED] = {"USERS-STORED", "n"},
     [WIRE_SYNC] = {"SYNC", "n"},
     [WIRE_SYNC_ANSWER] = {"SYNC-ANSWER", "nn"},
+    [WIRE_STOPPING] = {"STOPPING", "n"},
+    [WIRE_STOPPING_ANSWER] = {"STOPPING-ANSWER", "n"},
 };
 
 static const char *const numbers[] = {"0", "1", "10", "4294967296", "18446744073709551615"};

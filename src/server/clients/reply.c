@@ -43,11 +43,10 @@ enum call_progress call_wait_ended(struct call *call, enum wait_end why) {
     if (why == WAIT_ENDS_ERROR) {
         return call_error(call, "UNBLOCKED client unblocked via CLIENT UNBLOCK");
     }
-    if (why == WAIT_ENDS_STOP && call->client != NULL) {
-        call->client->doomed = true; /* it finds another node */
-        client_touch(call->client);
+    struct resp_writer *reply = call_reply(call);
+    if (why != WAIT_ENDS_STOP) { /* else the connection ends behind its earlier replies */
+        resp_write_null_array(reply);
     }
-    resp_write_null_array(call_reply(call));
     return CALL_DONE;
 }
 

@@ -549,6 +549,9 @@ enum call_progress cmd_blocking(struct call *call) {
     if (is_move && !cmd_value_one_slot(call, &call->argv[1], &call->argv[2])) {
         return call_error(call, EXEC_ONE_SLOT);
     }
+    if (call_server(call)->stopping) { /* it has waited behind another command */
+        return call_wait_ended(call, WAIT_ENDS_STOP);
+    }
     struct blocking *blocking = calloc(1, sizeof(*blocking));
     if (blocking == NULL) {
         return call_fail(call, RD_ENOMEM, NULL);

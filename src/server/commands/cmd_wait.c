@@ -113,7 +113,7 @@ static enum call_progress on_reply(struct call *call, uint32_t part, struct clie
     uint64_t now_us = clock_now().mono_us;
     bool enough = wait->have >= wait->wanted && (wait->has_local || !wait->wants_local);
     if (enough || now_us >= wait->until_us || wait->end != WAIT_GOES_ON || call->client == NULL ||
-        call->client->ended) { /* nobody may be there to end it */
+        call->client->ended || call_server(call)->stopping) { /* nobody may be there to end it */
         return reply_count(call, wait);
     }
     call->clients->blocked += !wait->blocked;

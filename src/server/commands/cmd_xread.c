@@ -326,6 +326,9 @@ enum call_progress cmd_xread(struct call *call) {
             return call_error(call, EXEC_ONE_SLOT);
         }
     }
+    if (call_server(call)->stopping) { /* it has waited behind another command */
+        return call_wait_ended(call, WAIT_ENDS_STOP);
+    }
     struct waiting *waiting = calloc(1, sizeof *waiting);
     if (waiting == NULL) {
         return call_fail(call, RD_ENOMEM, NULL);

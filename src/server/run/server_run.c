@@ -18,6 +18,7 @@
 #include "net/socket.h"
 #include "net/tls.h"
 #include "net/volley.h"
+#include "replication/node_stop.h"
 #include "replication/node_users.h"
 #include "server/allocator.h"
 #include "server/clients/access.h"
@@ -100,9 +101,7 @@ static void on_users(void *arg, const struct users_view *users) {
 }
 
 static bool nothing_in_flight(struct server *server) {
-    struct node_stats stats;
-    node_stats(driver_node(server->driver), &stats);
-    return stats.requests_in_flight == 0 && clients_busy(server->clients) == 0;
+    return node_may_end(driver_node(server->driver)) && clients_busy(server->clients) == 0;
 }
 
 /* Who comes before there are links to the others would be told that these cannot be reached. */

@@ -1,0 +1,60 @@
+/* Both ends of a clean stop. See node_stop.h. */
+#include "replication/node_stop.h"
+
+#include <assert.h>
+
+#include "replication/node_private.h"
+#include "replication/requests/requests.h"
+
+/* From the end of the last request on. */
+#define PATIENCE_US 1000000
+
+/* ---- the node that stops --------------------------------------------------------------------- */
+
+void node_begin_stop(struct node *node) {
+    assert(!node->stepping);
+    node->stops = true;
+    node->worked_us = node->next_tick_us = node->core.now.mono_us;
+    node_clock_save(node);
+}
+
+static bool is_awaited(const struct node *node, uint16_t member) {
+    return peers_protocol(&node->peers, member) >= WIRE_STOPPING_SINCE &&
+           !node->peers.peers[member].lets_go;
+}
+
+void node_tick_stop(struct node *node) {
+    const struct wire_msg msg = {.kind = WIRE_STOPPING, .stopping.process = node->core.process};
+    if (!node->stops)
+        return;
+    if (node->co.in_flight > 0)
+        node->worked_us = node->core.now.mono_us;
+    for (uint16_t member = MEMBER_SELF + 1; member < node->peers.peer_count; member++)
+        if (is_awaited(node, member))
+            (void)peers_say(&node->peers, member, &msg);
+}
+
+bool node_may_end(const struct node *node) {
+    bool awaits = false;
+    assert(node->stops);
+    for (uint16_t member = MEMBER_SELF + 1; member < node->peers.peer_count; member++)
+        awaits |= is_awaited(node, member) && peers_healthy(&node->peers, member);
+    return node->co.in_flight == 0 && node->compares.reads == 0 &&
+           (!awaits || node->core.now.mono_us - node->worked_us >= PATIENCE_US);
+}
+
+/* ---- frames ---------------------------------------------------------------------------------- */
+
+void node_on_stopping(struct node *node, uint16_t member, const struct wire_msg *msg) {
+    struct peer *peer = &node->peers.peers[member];
+    const uint64_t process = msg->stopping.process;
+    if (msg->kind == WIRE_STOPPING_ANSWER) {
+        peer->lets_go |= node->stops && process == node->core.process;
+        return;
+    }
+    peer->stops |= process == peer->process;
+    if (!requests_depend_on(&node->co, member))
+        (void)peers_say(
+            &node->peers, member,
+            &(struct wire_msg){.kind = WIRE_STOPPING_ANSWER, .stopping.process = process});
+}
