@@ -7,6 +7,9 @@
 #include "replication/requests/requests.h"
 #include "replication/requests/write_begin.h"
 
+/* The links of a node that starts come up within this time of each other. */
+#define MEETING_US 300000
+
 /* True of a node that takes no more requests since it leaves, and may still have the only copy of
  * a write. It does not answer -REMOVED, upon which operators empty its dir. */
 static bool leaves_with_hints(const struct node *node) {
@@ -96,46 +99,76 @@ void node_on_client(struct node *node, const struct client_request *client) {
         requests_start(&node->co, client);
 }
 
-void node_on_forward(struct node *node, uint16_t member, const struct wire_msg *msg) {
-    const struct requester from = {.kind = FROM_PEER, .member = member, .id = msg->forward.id};
-    if (!forwarded_first(&node->writes.forwarded, member, msg->forward.id)) {
-        node->core.stats.late_answers++; /* it came before, and is or was answered */
-        return;
+/* True if this node has only just met `sender`, and not yet all homes of the partition. One of them
+ * may still take turns in its place, and neither would know of the other's. */
+static bool is_meeting_homes(const struct node *node, uint16_t sender, uint16_t partition) {
+    const struct peers *peers = &node->peers;
+    uint16_t homes[PREFLIST_MAX_N];
+    if (node->core.now.mono_us - peers->peers[sender].met_us >= MEETING_US)
+        return false;
+    bool lacks = false;
+    for (size_t i = placement_homes(&node->placement, partition, homes); i > 0; i--) {
+        const uint16_t home = homes[i - 1];
+        lacks |= home != MEMBER_SELF && home < peers->peer_count && peers->peers[home].met_us == 0;
     }
+    return lacks;
+}
+
+/* True if a forwarded write cannot be coordinated here; then its sender has been told. */
+static bool turns_away(struct node *node, const struct requester *from,
+                       const struct wire_msg *msg) {
+    const uint16_t member = from->member;
     if (!peers_is_proven(&node->peers, member)) {
         coordinator_turn_away(
-            &node->co, &from, RD_EAGAIN,
+            &node->co, from, RD_EAGAIN,
             "the replica was suspended and cannot tell how old the write is; nothing was written");
-        return;
+        return true;
     }
     if (node->birth.state != BIRTH_BORN) {
-        coordinator_turn_away(&node->co, &from, RD_ECLUSTERDOWN,
+        coordinator_turn_away(&node->co, from, RD_ECLUSTERDOWN,
                               "the replica does not know yet that the cluster has been founded");
-        return;
+        return true;
     }
     uint16_t partition = node_conf_partition(&node->core.conf, msg->forward.key);
     bool stands_in = (msg->forward.flags & WIRE_FORWARD_STAND_IN) != 0;
     if ((!stands_in || node_has_left(node)) && !placement_is_home(&node->placement, partition)) {
         node_tell_homes(node, member, partition, partition);
         coordinator_turn_away(
-            &node->co, &from, RD_EREFUSED,
+            &node->co, from, RD_EREFUSED,
             "the node that it was forwarded to is not a replica of the key; nothing was written");
-        return;
+        return true;
     }
     if (node->core.store_err != RD_OK) {
         char text[128];
         snprintf(text, sizeof(text), "the disk rejects writes (%s); nothing was written",
                  rd_err_text(node->core.store_err));
-        coordinator_turn_away(&node->co, &from, node->core.store_err, text);
-        return;
+        coordinator_turn_away(&node->co, from, node->core.store_err, text);
+        return true;
     }
     bool is_rmw = (msg->forward.flags & WIRE_FORWARD_RMW) != 0;
-    bool adopts = is_rmw && (msg->forward.flags & WIRE_FORWARD_ADOPT) != 0;
     if (is_rmw && (node->core.rmw == NULL || (msg->forward.flags & WIRE_FORWARD_DELETE) != 0)) {
-        coordinator_turn_away(&node->co, &from, RD_EREFUSED,
+        coordinator_turn_away(&node->co, from, RD_EREFUSED,
                               "this node does not know this operation");
+        return true;
+    }
+    if (is_rmw && !stands_in && is_meeting_homes(node, member, partition)) {
+        coordinator_turn_away(&node->co, from, RD_ENOQUORUM,
+                              "the replica has just started; nothing was written");
+        return true;
+    }
+    return false;
+}
+
+void node_on_forward(struct node *node, uint16_t member, const struct wire_msg *msg) {
+    const struct requester from = {.kind = FROM_PEER, .member = member, .id = msg->forward.id};
+    if (!forwarded_first(&node->writes.forwarded, member, msg->forward.id)) {
+        node->core.stats.late_answers++; /* it came before, and is or was answered */
         return;
     }
+    if (turns_away(node, &from, msg))
+        return;
+    bool is_rmw = (msg->forward.flags & WIRE_FORWARD_RMW) != 0;
+    bool adopts = is_rmw && (msg->forward.flags & WIRE_FORWARD_ADOPT) != 0;
     struct client_request client = {
         .op = adopts   ? CLIENT_ADOPT
               : is_rmw ? CLIENT_RMW
@@ -159,6 +192,7 @@ void node_on_forward(struct node *node, uint16_t member, const struct wire_msg *
         coordinator_turn_away(&node->co, &from, RD_ENOMEM, rd_err_text(RD_ENOMEM));
         return;
     }
-    write_begin_forwarded(&node->co, &from, &client, stands_in);
+    write_begin_forwarded(&node->co, &from, &client,
+                          (msg->forward.flags & WIRE_FORWARD_STAND_IN) != 0);
     blob_unref(client.value);
 }

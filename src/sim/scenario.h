@@ -273,6 +273,7 @@ void scenario_moved_counter_is_not_rewritten(struct cluster *c);
 void scenario_new_link_beside_a_stalled_one(struct cluster *c);
 void scenario_spare_link_breaks(struct cluster *c);
 void scenario_clean_stop_fails_no_write(struct cluster *c);
+void scenario_home_returns_link_by_link(struct cluster *c);
 
 /* scenario_cuts.c: networks that are cut without a word. */
 void scenario_cut_under_load(struct cluster *c);

@@ -1,7 +1,9 @@
 /* Scenarios: links end while writes rest on them. One of the two links between two nodes fails, and
  * the other does not: that is usual after a partition, since TCP tries each connection again at
- * times of its own. Or a node stops. */
+ * times of its own. Or a node stops, and comes back. */
 #include "sim/scenario.h"
+
+#include <stdio.h>
 
 #include "replication/node.h"
 #include "replication/node_stop.h"
@@ -112,4 +114,37 @@ void scenario_clean_stop_fails_no_write(struct cluster *c) {
         cluster_append(c, 1, key, "x");
     cluster_expect_true(c, shown_stats(c).conditional_writes > before, "all are relied on again");
     cluster_stop(&c);
+}
+
+#define POPS 40
+
+/* n1 is back, and has its link to n3 before that to n2. If n3 left the key to n1 at once, while n2
+ * still takes turns itself, neither of these two would know of the other's. */
+void scenario_home_returns_link_by_link(struct cluster *c) {
+    char key[32], order[8];
+    bool popped[POPS] = {false};
+    shown_begin(c, key);
+    for (unsigned i = 0; i < POPS; i++) {
+        snprintf(order, sizeof order, "*4>%c", 'A' + i);
+        cluster_append(c, 1, key, order);
+    }
+    cluster_crash(c, 1);
+    cluster_cut(c, 1, 2);
+    cluster_elapse_ms(c, 1000);
+    cluster_restart(c, 1);
+    while (cluster_state(c, 3, 1) != MEMBER_UP)
+        cluster_elapse_ms(c, 1);
+    for (unsigned i = 0; i < POPS / 2; i++) {
+        if (i == 4)
+            cluster_heal(c, 1, 2);
+        struct op *pops[] = {cluster_append_later(c, 3, key, "*4!"), NULL};
+        cluster_elapse_ms(c, i % 3);
+        pops[1] = cluster_append_later(c, 2, key, "*4!");
+        for (unsigned k = 0; k < 2; k++) {
+            cluster_expect_outcome(c, pops[k], RD_OK);
+            bool *was = &popped[pops[k]->result->bytes[0] - 'A'];
+            cluster_expect_true(c, !*was, "each element is popped once");
+            *was = true;
+        }
+    }
 }

@@ -227,6 +227,8 @@ static const struct scenario scenarios[] = {
      scenario_spare_link_breaks},
     {"clean_stop_fails_no_write", "a node that stops has the others turn to other home replicas", 0,
      scenario_clean_stop_fails_no_write},
+    {"home_returns_link_by_link", "it takes no turn before it has met the other home replicas", 5,
+     scenario_home_returns_link_by_link},
     {"wiped_beside_a_cut_under_load", "nor where a disk is lost beside the cut", 0,
      scenario_wiped_beside_a_cut_under_load},
     {"overload_latch", "an overloaded node serves again within a second of the load's end", 0,
