@@ -85,10 +85,33 @@ START_TEST(told_to_leave_and_killed) {
 }
 END_TEST
 
+START_TEST(waiting_clients_are_told) {
+    static const char *const commands[] = {"BLPOP list 0", "BLPOP list 0", "BZPOPMIN board 0",
+                                           "XREAD BLOCK 0 STREAMS log $"};
+    enum { WAITERS = sizeof commands / sizeof *commands };
+    struct cluster *c = cluster_start(3, FEW);
+    struct node *leaver = &c->nodes[2];
+    struct raw waiters[WAITERS];
+    ask_node(leaver, "SADD a b", ":1");
+    for (size_t i = 0; i < WAITERS; i++) {
+        raw_open(&waiters[i], leaver->port);
+        raw_command(&waiters[i], commands[i]);
+    }
+    WAIT_FOR(node_info(leaver, "blocked_clients") == WAITERS);
+    ask_node(leaver, "DYNCLUSTER LEAVE", "+OK");
+    for (size_t i = 0; i < WAITERS; i++) {
+        ck_assert_ptr_nonnull(strstr(raw_reply(&waiters[i]), "REMOVED"));
+        raw_close(&waiters[i]);
+    }
+    cluster_free(&c);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("leaving");
     TCase *own = run_group(suite, NULL, NULL);
     tcase_add_loop_test(own, killed_when_it_says_so, 0, 2);
     tcase_add_test(own, told_to_leave_and_killed);
+    tcase_add_test(own, waiting_clients_are_told);
     return run_tests(suite);
 }

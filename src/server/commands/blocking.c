@@ -347,7 +347,7 @@ static enum call_progress deliver(struct blocking *blocking, struct resp_slice r
 static enum call_progress on_taken(struct blocking *blocking, const struct client_reply *answer) {
     struct wait_line *line = blocking->waiter->line;
     struct resp_slice reply = cmd_value_reply(answer);
-    if (answer->err == RD_ETOOLARGE) { /* that does not pass, and would hold up the line for good */
+    if (answer->err == RD_ETOOLARGE || answer->err == RD_EREMOVED) { /* these do not pass */
         hand_on(blocking);
         return fail(blocking, answer->err, answer->text);
     }
@@ -386,6 +386,11 @@ static enum call_progress on_taken(struct blocking *blocking, const struct clien
 static enum call_progress on_looked(struct blocking *blocking, const struct client_reply *answer) {
     struct wait_line *line = blocking->waiter->line;
     const struct resp_slice reply = resp_slice_of(&answer->reply);
+    if (answer->err == RD_EREMOVED) {
+        line->covered = false;
+        hand_on(blocking);
+        return fail(blocking, answer->err, answer->text);
+    }
     if (answer->err != RD_OK || blocking->end != WAIT_GOES_ON) {
         return go_on(blocking);
     }
