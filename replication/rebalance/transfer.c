@@ -461,7 +461,7 @@ static void take_on(struct transfer *transfer, uint16_t partition, struct outbox
     }
     if (passing->taking == TAKING_OPEN) {
         if (exchange_filled(transfer->exchange, member) < passing->taken) {
-            exchange_ask(transfer->exchange, member);
+            exchange_ask_giver(transfer->exchange, member);
             return;
         }
         if (!has_synced(transfer, passing))
@@ -628,7 +628,7 @@ static void hear(struct transfer *transfer, uint16_t member, uint16_t partition,
         passing->is_last_sync = false;
         passing->taken = exchange_begun(transfer->exchange, member) + 1;
         passing->their_number = msg->transfer.number;
-        exchange_ask(transfer->exchange, member);
+        exchange_ask_giver(transfer->exchange, member);
         break;
     case TRANSFER_FILLED:
         if (gives && passing->giving == GIVING_OPEN && passing->number == msg->transfer.number)

@@ -155,12 +155,10 @@ static bool fills_from(const struct exchange *x, uint16_t member) {
     return false;
 }
 
-bool exchange_ask(struct exchange *x, uint16_t member) {
-    if (x->core->view.leaves == NULL || !grow_pairs(x) || member >= x->pair_count ||
-        !shares_any(x, UINT32_MAX, member))
+static bool ask(struct exchange *x, uint16_t member, bool fills) {
+    if (x->core->view.leaves == NULL || !grow_pairs(x) || member >= x->pair_count)
         return false;
     struct exchange_pair *pair = &x->pairs[member];
-    bool fills = fills_from(x, member);
     bool running =
         x->session != NULL && x->session->member == member && (x->session->fills || !fills);
     pair->urgent |= !fills;
@@ -169,6 +167,14 @@ bool exchange_ask(struct exchange *x, uint16_t member) {
         pair->next_us = x->core->now.mono_us;
     }
     return true;
+}
+
+bool exchange_ask(struct exchange *x, uint16_t member) {
+    return shares_any(x, UINT32_MAX, member) && ask(x, member, fills_from(x, member));
+}
+
+void exchange_ask_giver(struct exchange *x, uint16_t member) {
+    (void)ask(x, member, true);
 }
 
 uint64_t exchange_passes(const struct exchange *x, uint16_t member) {

@@ -117,6 +117,10 @@ unsigned exchange_repair(struct exchange *x, uint32_t partition);
  * there is nothing to exchange with it. */
 bool exchange_ask(struct exchange *x, uint16_t member);
 
+/* The same of a member that is known to give this node a place. It looks at no partition, so it can
+ * be called for each. */
+void exchange_ask_giver(struct exchange *x, uint16_t member);
+
 /* How many exchanges with `member` driven by this node have come to their end and left nothing out. */
 uint64_t exchange_passes(const struct exchange *x, uint16_t member);
 
