@@ -596,24 +596,6 @@ static void on_turn_end(struct node *node) {
     commit->store_commit.sync = batch.sync;
 }
 
-/* Notes whether the store takes writes. While it does not, the node coordinates none: each would
- * leave a burnt dot, and an actor that never ends, in the vectors of the other replicas. */
-static void note_store(struct node *node, enum rd_err err) {
-    struct core *core = &node->core;
-    if (err != RD_OK && core->store_err == RD_OK)
-        node->next_probe_us = core->now.mono_us;
-    if (err != RD_OK && !node->store_said) {
-        effects_log(core->effects, LOG_WARNING,
-                    "Local storage rejects writes (%s). Until it recovers this node coordinates no "
-                    "writes; other nodes do",
-                    rd_err_text(err));
-        node->store_said = true;
-    }
-    if (err != RD_OK)
-        node->store_failed_us = core->now.mono_us;
-    core->store_err = err;
-}
-
 static void on_stored(struct node *node, uint64_t token, enum rd_err err, bool synced) {
     struct open_batch batch = node->batch;
     assert(batch.token == token);
@@ -626,7 +608,7 @@ static void on_stored(struct node *node, uint64_t token, enum rd_err err, bool s
         birth_stored(&node->birth, batch.birth_row, err == RD_OK && (synced || !batch.birth_syncs));
     if (batch.leaves)
         scrub_stored(&node->scrub);
-    note_store(node, err == RD_OK && batch.sync && !synced ? RD_EIO : err);
+    node_note_store(node, err == RD_OK && batch.sync && !synced ? RD_EIO : err);
     if (batch.users)
         users_stored(&node->users, err == RD_OK);
     replica_stored(&node->replica, token, err);

@@ -99,12 +99,12 @@ void node_on_client(struct node *node, const struct client_request *client) {
         requests_start(&node->co, client);
 }
 
-/* True if this node has only just met `sender`, and not yet all homes of the partition. One of them
- * may still take turns in its place, and neither would know of the other's. */
-static bool is_meeting_homes(const struct node *node, uint16_t sender, uint16_t partition) {
+/* True if this node has only just had its first link, and none yet to a home of the partition. That
+ * one may still take turns in its place, and neither would know of the other's. */
+static bool is_meeting_homes(const struct node *node, uint16_t partition) {
     const struct peers *peers = &node->peers;
     uint16_t homes[PREFLIST_MAX_N];
-    if (node->core.now.mono_us - peers->peers[sender].met_us >= MEETING_US)
+    if (node->core.now.mono_us - peers->first_met_us >= MEETING_US)
         return false;
     bool lacks = false;
     for (size_t i = placement_homes(&node->placement, partition, homes); i > 0; i--) {
@@ -151,7 +151,7 @@ static bool turns_away(struct node *node, const struct requester *from,
                               "this node does not know this operation");
         return true;
     }
-    if (is_rmw && !stands_in && is_meeting_homes(node, member, partition)) {
+    if (is_rmw && !stands_in && is_meeting_homes(node, partition)) {
         coordinator_turn_away(&node->co, from, RD_ENOQUORUM,
                               "the replica has just started; nothing was written");
         return true;

@@ -116,6 +116,7 @@ struct node {
     struct open_batch batch;
     bool
         store_said; /* the log has heard that the store takes no writes, and not that it does again */
+    bool store_flaps;         /* since then it has taken one, and been full again */
     uint64_t store_failed_us; /* when it last took none */
     uint64_t next_probe_us; /* while the store takes no writes: when to see whether it does again */
     uint64_t next_tick_us, next_gossip_us;
@@ -137,6 +138,10 @@ bool node_is_stuck(const struct node *node);
 
 /* Whether it has given away all it had, to members who stay or to a successor. */
 bool node_has_left(const struct node *node);
+
+/* Notes how a commit has ended. While the store takes no writes the node coordinates none: each
+ * would leave a burnt dot, and an actor that never ends, in the vectors of the other replicas. */
+void node_note_store(struct node *node, enum rd_err err);
 
 /* Says that the store takes writes again, once it has done so for a while. */
 void node_say_store_is_well(struct node *node);

@@ -2,10 +2,38 @@
 #include "replication/node_private.h"
 
 #define STORE_CALM_US 10000000 /* without a failure: a full disk takes a small write now and then */
+#define STORE_FULL_US 3000000  /* see stays_full */
 #define CLOCK_TOLD_US 500000   /* after a link came up: a peer tells its clock with its next tick */
 
 bool node_is_stuck(const struct node *node) {
     return !node->identity.durable && node->core.store_err != RD_OK;
+}
+
+/* A full disk that has taken a small commit and failed again is not believed at once any more: the
+ * next write would fail too, which another node could have coordinated. */
+static bool stays_full(const struct node *node) {
+    return node->store_flaps && node->members.count > 1 &&
+           node->core.now.mono_us < node->store_failed_us + STORE_FULL_US;
+}
+
+void node_note_store(struct node *node, enum rd_err err) {
+    struct core *core = &node->core;
+    if (err == RD_OK) {
+        core->store_err = stays_full(node) ? core->store_err : RD_OK;
+        return;
+    }
+    if (core->store_err == RD_OK) {
+        node->next_probe_us = core->now.mono_us;
+        node->store_flaps = node->store_said && err == RD_EFULL;
+    }
+    if (!node->store_said)
+        effects_log(core->effects, LOG_WARNING,
+                    "Local storage rejects writes (%s). Until it recovers this node coordinates no "
+                    "writes; other nodes do",
+                    rd_err_text(err));
+    node->store_said = true;
+    node->store_failed_us = core->now.mono_us;
+    core->store_err = err;
 }
 
 void node_say_store_is_well(struct node *node) {

@@ -135,9 +135,10 @@ struct peers {
     uint32_t seed_count;
     uint64_t next_dial;
     uint64_t started_us;
-    uint64_t tended_us;   /* when links were last looked at */
-    uint64_t closed_turn; /* the last in which this node itself closed a link */
-    bool outcast;         /* it has met a founded cluster, and is not its member yet */
+    uint64_t first_met_us; /* when its first link was ready; 0: none has been */
+    uint64_t tended_us;    /* when links were last looked at */
+    uint64_t closed_turn;  /* the last in which this node itself closed a link */
+    bool outcast;          /* it has met a founded cluster, and is not its member yet */
     bool
         was_outcast; /* the same, to a former process of it: it founds nothing before it has met all its seeds */
     bool copied; /* another process with this id was met at a peer, and no link came up since */

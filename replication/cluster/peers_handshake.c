@@ -266,6 +266,8 @@ static void make_ready(struct peers *peers, struct link *link, struct peers_news
         peer->met_us = now_us(peers);
         peer->stops = peer->lets_go = false;
     }
+    if (peers->first_met_us == 0)
+        peers->first_met_us = now_us(peers);
     peer->process = link->theirs.process;
     peer->vacant = false;
     peers->copied = false;

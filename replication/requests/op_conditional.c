@@ -27,6 +27,8 @@ static uint16_t first_home(const struct coordinator *co, uint16_t partition) {
 void op_conditional_note_turn(struct coordinator *co, uint16_t member, uint16_t partition) {
     if (member != first_home(co, partition))
         co->rmw.contested_us = co->core->now.mono_us;
+    if (!coordinator_healthy(co, member))
+        co->rmw.doubted_us[partition % RMW_DOUBTED] = co->core->now.mono_us;
 }
 
 void op_conditional_note_hint(struct coordinator *co) {

@@ -484,14 +484,18 @@ void op_read_repaired(struct coordinator *co, struct request *request, uint16_t 
         coordinator_fail(co, request, RD_ENOQUORUM, NOT_REPAIRED);
 }
 
-/* True if a read-modify-write has to hear more homes than R: any may have a turn of its own.
- * A command on many pages can take so long that this node doubts all its peers afterwards. */
+/* True if a read-modify-write has to hear more homes than R: any may have a turn of its own. That
+ * goes for those too that this node doubts only because it has stood still itself, and for suspects
+ * that are seen to take turns (scenario home_wakes_up). */
 static bool awaits_turn(const struct coordinator *co, const struct request *request) {
     for (uint8_t i = 0; request->rmw != NULL && i < request->read.home_count; i++) {
         const struct read_home *home = &request->read.homes[i];
-        if (home->asked && !home->answered && !home->silent &&
-            (coordinator_healthy(co, home->member) ||
-             (request->rmw->rereads && peers_awaits_proof(co->peers, home->member))))
+        if (!home->asked || home->answered)
+            continue;
+        const uint64_t doubted_us = co->rmw.doubted_us[request->partition % RMW_DOUBTED];
+        if ((!home->silent && coordinator_healthy(co, home->member)) ||
+            peers_awaits_proof(co->peers, home->member) ||
+            (doubted_us != 0 && !coordinator_waited(co, doubted_us, 2)))
             return true;
     }
     return false;

@@ -607,7 +607,8 @@ void op_write_answer(struct coordinator *co, struct request *request,
     }
     peers_served_since(co->peers, answer->member, target->asked_us);
     enum rd_err err = answer->err;
-    if (err == RD_EAGAIN && write_targets_send_again(co, request, target))
+    if ((err == RD_EAGAIN && write_targets_send_again(co, request, target)) ||
+        (err == RD_EREFUSED && write_targets_repeat(co, request, target)))
         return;
     if (answer->member == MEMBER_SELF && err != RD_OK && !op->taken) {
         /* a node that cannot keep its own dot must not vouch for the write */

@@ -372,6 +372,18 @@ bool write_targets_send_again(struct coordinator *co, struct request *request,
     return target->whole || send_all_again(co, request->rmw->together, target->member);
 }
 
+bool write_targets_repeat(struct coordinator *co, struct request *request,
+                          struct write_target *target) {
+    if (target->refused || target->member == MEMBER_SELF ||
+        co->birth->certificate.successors.count == 0)
+        return false;
+    target->refused = true;
+    if (request->rmw != NULL && request->rmw->together != 0)
+        return write_targets_send_again(co, request, target);
+    target->whole = false;
+    return send_again(co, request, target);
+}
+
 bool write_targets_lag(struct coordinator *co, struct request *request) {
     const uint64_t until_us =
         request->started_us + (uint64_t)co->core->conf.request_timeout_ms * 1000 / 2;

@@ -39,6 +39,7 @@ struct write_target {
     uint8_t home;     /* a fallback: the place of the home that it stands for */
     bool whole;       /* it was sent the whole object after what had changed */
     bool conditional; /* it was sent a conditional write, and has not refused that */
+    bool refused;     /* it has said RD_EREFUSED once */
     bool has_number;
     uint32_t number; /* in the quorum */
     uint64_t asked_us;
@@ -72,6 +73,11 @@ void write_targets_send(struct coordinator *co, struct request *request);
  * Without a round it has no object. The caller owns `*out`. Errors: as wire_encode. */
 enum rd_err write_targets_conditional_frame(const struct request *request, uint64_t condition,
                                             struct blob **out);
+
+/* A replica has said RD_EREFUSED. It does so until both nodes know who has been replaced, which
+ * they do by now: so it is sent the write once more. False: it is not. */
+bool write_targets_repeat(struct coordinator *co, struct request *request,
+                          struct write_target *target);
 
 /* A replica has refused a condition, or does not have the object before a delta: sends it the write
  * without the condition, or all of the new object. In a transaction the same goes for the other

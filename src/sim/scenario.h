@@ -274,6 +274,8 @@ void scenario_new_link_beside_a_stalled_one(struct cluster *c);
 void scenario_spare_link_breaks(struct cluster *c);
 void scenario_clean_stop_fails_no_write(struct cluster *c);
 void scenario_home_returns_link_by_link(struct cluster *c);
+void scenario_home_waits_only_at_its_start(struct cluster *c);
+void scenario_home_wakes_up(struct cluster *c);
 
 /* scenario_cuts.c: networks that are cut without a word. */
 void scenario_cut_under_load(struct cluster *c);
@@ -313,6 +315,7 @@ void scenario_cursor_restart(struct cluster *c);
 
 /* scenario_disks.c: disks that are cut short, put back, or not there for a while. */
 void scenario_lease_crash(struct cluster *c);
+void scenario_full_disk_takes_a_probe(struct cluster *c);
 void scenario_backup_keeps_siblings(struct cluster *c);
 void scenario_merge_replayed_after_crash(struct cluster *c);
 void scenario_unmounted_disk(struct cluster *c);
@@ -346,6 +349,7 @@ void scenario_counts_for_nothing_until_filled(struct cluster *c);
 void scenario_join_from_stale_source(struct cluster *c);
 void scenario_acknowledged_by_a_lost_disk(struct cluster *c);
 void scenario_late_acknowledgement(struct cluster *c);
+void scenario_replacement_fails_no_write(struct cluster *c);
 void scenario_prune_false_concurrency(struct cluster *c);
 
 /* scenario_replaced.c: machines that die for good, and others that take their places by command. */

@@ -197,3 +197,30 @@ void scenario_unmounted_disk(struct cluster *c) {
     cluster_set(c, 3, key, "v2");
     cluster_expect_everywhere(c, key, "v2");
 }
+
+/* ---- full_disk_takes_a_probe ----------------------------------------------------------------- */
+
+/* Each write fails on the disk of the first home, and each probe behind it fits. */
+void scenario_full_disk_takes_a_probe(struct cluster *c) {
+    char key[32];
+    unsigned failed = 0;
+    cluster_key_at(c, n123, 3, key);
+    cluster_append(c, 1, key, "x");
+    struct store *store = world_disk(cluster_world(c), 0)->store;
+    for (unsigned i = 0; i < 40; i++) {
+        cluster_elapse_ms(c, 200);
+        store_mem_fail(store, STORE_MEM_COMMIT, RD_EFULL, 1);
+        failed += cluster_await(c, cluster_append_later(c, 1 + i % 3, key, "x"))->err != RD_OK;
+    }
+    cluster_expect_true(c, failed <= 2, "the other homes take over");
+    store_mem_fail(store, STORE_MEM_COMMIT, RD_EFULL, 0);
+    cluster_elapse_ms(c, 5000);
+    cluster_isolate(c, 1);
+    struct op *alone = cluster_ask(c, &(struct op){.kind = CLIENT_WRITE,
+                                                   .key = mem_blob(key, strlen(key)),
+                                                   .value = mem_blob("y", 1),
+                                                   .w = 1});
+    blob_unref(alone->key);
+    blob_unref(alone->value);
+    cluster_expect_outcome(c, alone, RD_OK); /* it coordinates again */
+}

@@ -116,35 +116,88 @@ void scenario_clean_stop_fails_no_write(struct cluster *c) {
     cluster_stop(&c);
 }
 
+/* ---- a home returns -------------------------------------------------------------------------- */
+
 #define POPS 40
 
-/* n1 is back, and has its link to n3 before that to n2. If n3 left the key to n1 at once, while n2
- * still takes turns itself, neither of these two would know of the other's. */
-void scenario_home_returns_link_by_link(struct cluster *c) {
-    char key[32], order[8];
-    bool popped[POPS] = {false};
-    shown_begin(c, key);
+static void push_all(struct cluster *c, const char *key) {
+    char order[8];
     for (unsigned i = 0; i < POPS; i++) {
         snprintf(order, sizeof order, "*4>%c", 'A' + i);
         cluster_append(c, 1, key, order);
     }
+}
+
+/* Pops at two nodes, `apart_us` after each other. `popped`: by element. */
+static void pop_at_two(struct cluster *c, const char *key, const unsigned nodes[2],
+                       uint64_t apart_us, bool popped[POPS]) {
+    struct op *pops[] = {cluster_append_later(c, nodes[0], key, "*4!"), NULL};
+    world_elapse(cluster_world(c), apart_us);
+    pops[1] = cluster_append_later(c, nodes[1], key, "*4!");
+    for (unsigned k = 0; k < 2; k++) {
+        cluster_expect_outcome(c, pops[k], RD_OK);
+        bool *was = &popped[pops[k]->result->bytes[0] - 'A'];
+        cluster_expect_true(c, !*was, "each element is popped once");
+        *was = true;
+    }
+}
+
+static void restart_for(struct cluster *c, unsigned node, unsigned other) {
+    cluster_restart(c, node);
+    while (cluster_state(c, other, node) != MEMBER_UP)
+        cluster_elapse_ms(c, 1);
+}
+
+/* n1 is back, and has its link to n3 before that to n2. If n3 left the key to n1 at once, while n2
+ * still takes turns itself, neither of these two would know of the other's. */
+void scenario_home_returns_link_by_link(struct cluster *c) {
+    char key[32];
+    bool popped[POPS] = {false};
+    shown_begin(c, key);
+    push_all(c, key);
     cluster_crash(c, 1);
     cluster_cut(c, 1, 2);
     cluster_elapse_ms(c, 1000);
-    cluster_restart(c, 1);
-    while (cluster_state(c, 3, 1) != MEMBER_UP)
-        cluster_elapse_ms(c, 1);
+    restart_for(c, 1, 3);
     for (unsigned i = 0; i < POPS / 2; i++) {
         if (i == 4)
             cluster_heal(c, 1, 2);
-        struct op *pops[] = {cluster_append_later(c, 3, key, "*4!"), NULL};
-        cluster_elapse_ms(c, i % 3);
-        pops[1] = cluster_append_later(c, 2, key, "*4!");
-        for (unsigned k = 0; k < 2; k++) {
-            cluster_expect_outcome(c, pops[k], RD_OK);
-            bool *was = &popped[pops[k]->result->bytes[0] - 'A'];
-            cluster_expect_true(c, !*was, "each element is popped once");
-            *was = true;
-        }
+        pop_at_two(c, key, (const unsigned[]){3, 2}, i % 3 * MS, popped);
+    }
+}
+
+/* n1 and n2 have run for a while, and never met n3. They do not wait for it again because n4 is
+ * new to them, or n4 would compute in their place. */
+void scenario_home_waits_only_at_its_start(struct cluster *c) {
+    char key[32];
+    bool popped[POPS] = {false};
+    shown_begin(c, key);
+    push_all(c, key);
+    for (unsigned node = 1; node <= 4; node++)
+        cluster_crash(c, node);
+    cluster_restart(c, 1);
+    cluster_restart(c, 2);
+    cluster_elapse_ms(c, 3000);
+    restart_for(c, 4, 1);
+    cluster_elapse_ms(c, 50);
+    const uint64_t before = shown_stats(c).requests_forwarded;
+    for (unsigned i = 0; i < POPS / 2; i++)
+        pop_at_two(c, key, (const unsigned[]){4, 1}, i * 100, popped);
+    cluster_expect_true(c, shown_stats(c).requests_forwarded - before == POPS / 2, "n1 takes them");
+}
+
+/* n1 was suspended. It takes turns again at once, while n2 still has it for suspect. */
+void scenario_home_wakes_up(struct cluster *c) {
+    char key[32];
+    bool popped[POPS] = {false};
+    shown_begin(c, key);
+    push_all(c, key);
+    for (unsigned i = 0; i < POPS / 2; i++) {
+        world_pause(cluster_world(c), 0);
+        cluster_elapse_ms(c, 2500);
+        cluster_expect_true(c, cluster_state(c, 2, 1) == MEMBER_SUSPECT, "n2 doubts it");
+        world_resume(cluster_world(c), 0);
+        pop_at_two(c, key, (const unsigned[]){1 + i % 2, 2 - i % 2}, i / 2 * 100, popped);
+        cluster_elapse_ms(c, 2000);
     }
 }

@@ -542,6 +542,30 @@ void scenario_late_acknowledgement(struct cluster *c) {
     cluster_stop(&c);
 }
 
+/* ---- replacement_fails_no_write -------------------------------------------------------------- */
+
+#define WRITES_BESIDE 300
+
+/* n1 and n2 refuse each other's writes until both know who has the places of n3. */
+void scenario_replacement_fails_no_write(struct cluster *c) {
+    struct op *ops[WRITES_BESIDE];
+    char key[32];
+    cluster_set(c, 1, "k", "v");
+    cluster_crash(c, 3);
+    cluster_wipe(c, 3);
+    cluster_elapse_ms(c, 1000);
+    cluster_restart(c, 3);
+    for (unsigned i = 0; i < WRITES_BESIDE; i++) {
+        snprintf(key, sizeof key, "k%u", i);
+        ops[i] = (i % 4 < 2 ? cluster_set_later : cluster_append_later)(c, 1 + i % 2, key, "v");
+        world_elapse(cluster_world(c), 400);
+    }
+    cluster_expect_true(c, places_status(c, 1, 3) != MEMBER_REMOVED, "it has been let in");
+    for (unsigned i = 0; i < WRITES_BESIDE; i++) {
+        cluster_expect_outcome(c, ops[i], RD_OK);
+    }
+}
+
 /* ---- prune_false_concurrency ----------------------------------------------------------------- */
 
 #define ROUNDS 20
