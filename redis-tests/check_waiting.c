@@ -211,7 +211,7 @@ static void end_stop(struct node *node, struct raw *waiter) {
     ck_assert_uint_eq(node_log_lines(node, "did not finish"), 0);
 }
 
-/* The other nodes are suspended, so the BLPOP still stands behind the INCR when the signal comes. */
+/* The other nodes are suspended, so the signal comes while the BLPOP stands behind the INCR. */
 START_TEST(a_wait_that_has_not_begun_ends_too) {
     static const char pipeline[] = "PING\r\nINCR number\r\nBLPOP list 0\r\n";
     struct raw waiter;

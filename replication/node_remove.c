@@ -170,6 +170,9 @@ void node_on_leave(struct node *node, const struct client_request *client) {
     if (node->removals.count == REMOVALS_MAX)
         answer(node, client->tag, RD_EREFUSED,
                "too many such commands are waiting for this node's disk: try again later");
+    else if (node->birth.state != BIRTH_BORN)
+        answer(node, client->tag, RD_EREFUSED,
+               "this node belongs to no founded cluster yet, so it has nothing to hand over");
     else if (node_leave(node) != RD_OK)
         answer(node, client->tag, RD_EREFUSED,
                "there is no other member that could take over its data");

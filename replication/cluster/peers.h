@@ -80,7 +80,7 @@ struct peer {                         /* by member index */
     struct latency latency; /* of its answers to reads */
     bool old_copy;          /* let in with an old copy of its disk */
     bool vacant;            /* its address answers as another, empty node */
-    bool stops;             /* its process has said that it is about to (node_stop.h) */
+    bool stops;             /* its process has said STOPPING (node_stop.h) */
     bool lets_go;           /* it has answered this node's STOPPING */
     struct watch watch;
     enum watch_state said; /* the state that the log has heard of */

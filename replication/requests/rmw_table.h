@@ -11,9 +11,9 @@ struct multi;
 struct request;
 
 #define RMW_BUCKETS 4096 /* a power of two; max_requests bounds the keys in them */
-#define RMW_DOUBTED 256
-#define RMW_LISTED 16   /* turns that wait for each other's rows to come from memory */
-#define RMW_DEFERRED 32 /* peers' reads that wait for the end of a turn */
+#define RMW_LISTED 16    /* turns that wait for each other's rows to come from memory */
+#define RMW_DEFERRED 32  /* peers' reads that wait for the end of a turn */
+#define RMW_DOUBTED 256  /* partitions for which the turns of suspect members are noted apart */
 
 /* A key that has a turn, or whose turn has just ended. */
 struct rmw_key {
@@ -44,7 +44,7 @@ struct rmw_table {
     uint64_t secret;          /* of the keys' hash: clients choose them */
     uint64_t computed;        /* so many places have been filled */
     uint64_t contested_us;    /* when a later home's turn, or a hint, was last seen; 0: never */
-    uint64_t doubted_us[RMW_DOUBTED]; /* when a suspect's was, by partition modulo that; 0: never */
+    uint64_t doubted_us[RMW_DOUBTED]; /* when a suspect last had one, by partition; 0: never */
     uint64_t catching_up_us;          /* until then: see write_targets_lag */
     uint64_t listed[RMW_LISTED];      /* ids of heads and transactions, for op_confirm_run */
     uint32_t listed_count;
