@@ -64,12 +64,12 @@ START_TEST(a_full_disk_coordinates_nothing) {
 END_TEST
 
 /* It takes one write, and the next one not, again and again: the log hears of it once, and not that all is well. */
-START_TEST(a_nearly_full_disk_fills_no_log) {
+START_TEST(a_fickle_disk_fills_no_log) {
     unsigned lines = 0;
     for (int i = 0; i < 30; i++) {
         char key[16];
         snprintf(key, sizeof(key), "k%d", i);
-        refuse(key, RD_EFULL);
+        refuse(key, RD_EIO);
         rig_turn_end(&rig);
         rig_committed(&rig, RD_OK); /* it has looked again */
         rig_elapse(&rig, 100);
@@ -81,6 +81,20 @@ START_TEST(a_nearly_full_disk_fills_no_log) {
     ck_assert(!rig_logged(&rig, "Local storage accepts writes again"));
     rig_elapse(&rig, 10000);
     ck_assert(rig_logged(&rig, "Local storage accepts writes again"));
+}
+END_TEST
+
+START_TEST(a_disk_that_is_full_again_is_believed_later) {
+    for (int i = 0; i < 2; i++) {
+        refuse(i == 0 ? "k" : "l", RD_EFULL);
+        rig_turn_end(&rig);
+        rig_committed(&rig, RD_OK); /* an empty commit has fitted */
+        ck_assert_int_eq(rig.node->core.store_err, i == 0 ? RD_OK : RD_EFULL);
+        rig_drop_frames(&rig);
+    }
+    rig_elapse(&rig, 3000);
+    rig_settle(&rig);
+    ck_assert_int_eq(rig.node->core.store_err, RD_OK);
 }
 END_TEST
 
@@ -169,7 +183,8 @@ int main(void) {
     TCase *tcase = tcase_create("node_disk");
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, a_full_disk_coordinates_nothing);
-    tcase_add_test(tcase, a_nearly_full_disk_fills_no_log);
+    tcase_add_test(tcase, a_fickle_disk_fills_no_log);
+    tcase_add_test(tcase, a_disk_that_is_full_again_is_believed_later);
     tcase_add_test(tcase, a_disk_that_takes_writes_again_is_noticed);
     tcase_add_test(tcase, a_node_that_starts_on_a_full_disk_waits_for_room);
     tcase_add_test(tcase, news_of_members_wait_for_room);

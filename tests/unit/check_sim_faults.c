@@ -183,6 +183,7 @@ static void expect_all_well(void) {
             ck_assert(i == k || network_path(world_network(world), i, k) == PATH_OPEN);
         }
     }
+    world_elapse(world, 4 * SECOND_US); /* until a disk that was full is believed again */
     struct op request = {
         .kind = CLIENT_WRITE, .key = workload_key(0), .value = mem_blob("w1.", 3), .w = 3};
     struct op *op = world_ask(world, &request);

@@ -323,8 +323,8 @@ static void end_reply(struct call *call) {
         }
         return;
     }
-    const uint8_t *reply = buf_data(out) + call->reply_at;
     size_t len = buf_len(out) - call->reply_at;
+    const uint8_t *reply = len > 0 ? buf_data(out) + call->reply_at : NULL;
     if (call->client != NULL) {
         learn(call->client, len);
     }
