@@ -211,10 +211,15 @@ static void end_stop(struct node *node, struct raw *waiter) {
     ck_assert_uint_eq(node_log_lines(node, "did not finish"), 0);
 }
 
-/* The other nodes are suspended, so the signal comes while the BLPOP stands behind the INCR. */
+static const struct {
+    const char *command, *reply; /* NULL: none */
+} endless[] = {{"BLPOP list 0", NULL}, {"XREAD BLOCK 0 STREAMS feed $", NULL}, {"WAIT 9 0", ":"}};
+
+/* The other nodes are suspended, so the signal comes while the wait stands behind the INCR. */
 START_TEST(a_wait_that_has_not_begun_ends_too) {
-    static const char pipeline[] = "PING\r\nINCR number\r\nBLPOP list 0\r\n";
+    char pipeline[96];
     struct raw waiter;
+    (void)snprintf(pipeline, sizeof pipeline, "PING\r\nINCR number\r\n%s\r\n", endless[_i].command);
     raw_open(&waiter, cluster->nodes[0].port);
     raw_command(&waiter, "SET number 0");
     raw_expect(&waiter, "+OK");
@@ -226,6 +231,9 @@ START_TEST(a_wait_that_has_not_begun_ends_too) {
     node_resume(&cluster->nodes[1]);
     node_resume(&cluster->nodes[2]);
     raw_expect(&waiter, ":1");
+    if (endless[_i].reply != NULL) {
+        ck_assert_int_eq(raw_reply(&waiter)[0], endless[_i].reply[0]);
+    }
     end_stop(&cluster->nodes[0], &waiter);
 }
 END_TEST
@@ -430,7 +438,8 @@ int main(void) {
     tcase_add_test(tcase, groups_work_in_transactions_and_scripts);
     tcase_add_test(tcase, a_dead_home_is_not_noticed);
     tcase_add_test(tcase, a_node_that_stops_lets_its_clients_go);
-    tcase_add_test(tcase, a_wait_that_has_not_begun_ends_too);
+    tcase_add_loop_test(tcase, a_wait_that_has_not_begun_ends_too, 0,
+                        sizeof endless / sizeof endless[0]);
     tcase_add_test(tcase, a_node_that_stops_sends_what_it_has_taken);
     tcase_add_test(tcase, no_job_is_lost_when_workers_go);
     tcase_add_test(tcase, waitaof_says_what_is_synced);

@@ -139,6 +139,9 @@ bool node_is_stuck(const struct node *node);
 /* Whether it has given away all it had, to members who stay or to a successor. */
 bool node_has_left(const struct node *node);
 
+/* How many requests it has not finished, of its own clients and forwarded ones. */
+uint64_t node_in_flight(const struct node *node);
+
 /* Notes how a commit has ended. While the store takes no writes the node coordinates none: each
  * would leave a burnt dot, and an actor that never ends, in the vectors of the other replicas. */
 void node_note_store(struct node *node, enum rd_err err);

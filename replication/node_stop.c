@@ -39,7 +39,7 @@ bool node_may_end(const struct node *node) {
     assert(node->stops);
     for (uint16_t member = MEMBER_SELF + 1; member < node->peers.peer_count; member++)
         awaits |= is_awaited(node, member) && peers_healthy(&node->peers, member);
-    return node->co.in_flight == 0 && node->compares.reads == 0 &&
+    return node_in_flight(node) == 0 &&
            (!awaits || node->core.now.mono_us - node->worked_us >= PATIENCE_US);
 }
 

@@ -12,6 +12,10 @@ struct node_id node_self(const struct node *node) {
     return node->core.self;
 }
 
+uint64_t node_in_flight(const struct node *node) {
+    return node->co.in_flight + node->compares.reads;
+}
+
 /* The members shown: those that count, which before birth are all that said who they are. */
 size_t node_member_count(const struct node *node) {
     return node->members.count;
@@ -227,7 +231,7 @@ void node_stats(const struct node *node, struct node_stats *out) {
     int64_t tombstones = node->core.tombstones.count;
     out->tombstones = tombstones > 0 ? (uint64_t)tombstones : 0;
     out->expiring_ms = node->reap.expiring.mean_ms;
-    out->requests_in_flight = node->co.in_flight + node->compares.reads;
+    out->requests_in_flight = node_in_flight(node);
     out->keys_in_flight = node->replica.entry_count + node->hints.copies.entry_count;
     out->hints_pending = 0;
     for (size_t i = 0; i < node->hints.ledger.target_count; i++)

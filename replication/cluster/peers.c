@@ -131,10 +131,17 @@ uint64_t peers_protocol(const struct peers *peers, uint16_t member) {
     return link != NULL ? link->protocol : 0;
 }
 
-bool peers_is_shared(struct peers *peers, uint64_t link) {
+/* True if `link` stands, and its other end sends over it too: then no answer to what was asked over
+ * it can be lost with the member's other link. */
+static bool is_shared(struct peers *peers, uint64_t link) {
     const struct link *found = peers_link(peers, link);
     return found != NULL && found->dialled_by_lower && found->retired_us == 0 &&
            found->protocol >= SHARED_LINK_SINCE;
+}
+
+bool peers_can_answer(struct peers *peers, uint64_t link, uint64_t turn) {
+    return (turn == peers->core->turns && peers_link(peers, link) != NULL) ||
+           is_shared(peers, link);
 }
 
 bool peers_never_left(const struct peers *peers, uint64_t link, uint64_t turn) {
@@ -325,7 +332,7 @@ static void forget(struct peers *peers, struct link *link) {
             peer->outgoing = NULL;
         if (peer->incoming == link)
             peer->incoming = NULL;
-        if (was_in_use && peers_is_shared(peers, peers_link_to(peers, member)))
+        if (was_in_use && is_shared(peers, peers_link_to(peers, member)))
             watch_doubted(&peers->failure, &peer->watch); /* it was only the spare one */
         else if (was_in_use)
             watch_lost(&peers->failure, &peer->watch);

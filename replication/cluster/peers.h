@@ -288,9 +288,9 @@ uint64_t peers_protocol(const struct peers *peers, uint16_t member);
 /* The link over which a frame for `member` goes now; 0: none. */
 uint64_t peers_link_to(const struct peers *peers, uint16_t member);
 
-/* True if `link` stands, and its other end sends over it too: then no answer to what was asked over
- * it can be lost with the member's other link. */
-bool peers_is_shared(struct peers *peers, uint64_t link);
+/* A member has lost a link. True if it was another one than `link`, and the answer to what was
+ * given to `link` in turn `turn` cannot have been on it. */
+bool peers_can_answer(struct peers *peers, uint64_t link, uint64_t turn);
 
 /* True if what was given to `link` in turn `turn` has provably not left this node: the link broke before that turn was over. */
 bool peers_never_left(const struct peers *peers, uint64_t link, uint64_t turn);

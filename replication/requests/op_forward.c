@@ -294,11 +294,8 @@ void op_forward_lost(struct coordinator *co, struct request *request, uint16_t m
         op_forward_review(co, request);
         return;
     }
-    if (member != op->member)
+    if (member != op->member || peers_can_answer(co->peers, op->link, op->turn))
         return;
-    if ((op->turn == co->core->turns && peers_link(co->peers, op->link) != NULL) ||
-        peers_is_shared(co->peers, op->link))
-        return; /* another link broke, and no answer can have been on it */
     if (!peers_never_left(co->peers, op->link, op->turn))
         coordinator_fail(co, request, RD_EUNKNOWN,
                          "the connection to the replica that handled the write broke before it "

@@ -204,9 +204,8 @@ void op_propose_answer(struct coordinator *co, struct request *request,
 void op_propose_lost(struct coordinator *co, struct request *request, uint16_t member) {
     const struct conditional *sent = &request->rmw->conditional;
     if (member != first_home(request)->member ||
-        (sent->turn == co->core->turns && peers_link(co->peers, sent->link) != NULL) ||
-        peers_is_shared(co->peers, sent->link))
-        return; /* another link broke, and no answer can have been on it */
+        peers_can_answer(co->peers, sent->link, sent->turn))
+        return;
     if (peers_never_left(co->peers, sent->link, sent->turn))
         forward(co, request);
     else

@@ -207,25 +207,27 @@ static bool is_foreign(const struct draft *draft, const struct sibling *ttl) {
     return true;
 }
 
-/* Appends what stays of the old siblings: EXPIREs only with an element that they may be about, and
- * until there is a newer one. */
+/* An EXPIRE stays only with an element that it may be about, and until there is a newer one. */
+static bool ttl_stays(const struct draft *draft, const struct sibling *ttl) {
+    return draft->keeps_elements && draft->change->expires_ms == draft->change->was_ms &&
+           !lifetime_is_over(&draft->lifetimes, ttl, draft->wall_ms) && !is_foreign(draft, ttl);
+}
+
+static bool is_kept(const struct draft *draft, const struct sibling *old) {
+    if (sibling_is_floors(old))
+        return counting_keeps(draft->counting, &old->dot);
+    return old->kind == KIND_TTL ? ttl_stays(draft, old) : stays(draft, old);
+}
+
+/* Appends what stays of the old siblings. */
 static void keep_others(struct draft *draft) {
-    const struct collection_change *change = draft->change;
     struct sibling *to = &draft->siblings[1 + draft->put_count];
     const struct sibling *old = draft->object->siblings;
     for (uint32_t i = 0; i < draft->object->count && !draft->keeps_elements; i++)
         draft->keeps_elements = stays(draft, &old[i]);
-    bool keeps_ttls = draft->keeps_elements && change->expires_ms == change->was_ms;
-    for (uint32_t i = 0; i < draft->object->count; i++) {
-        bool kept = sibling_is_floors(&old[i]) ? counting_keeps(draft->counting, &old[i].dot)
-                    : old[i].kind == KIND_TTL
-                        ? keeps_ttls &&
-                              !lifetime_is_over(&draft->lifetimes, &old[i], draft->wall_ms) &&
-                              !is_foreign(draft, &old[i])
-                        : stays(draft, &old[i]);
-        if (kept)
+    for (uint32_t i = 0; i < draft->object->count; i++)
+        if (is_kept(draft, &old[i]))
             to[draft->kept++] = old[i];
-    }
 }
 
 /* Adds an EXPIRE if elements stay whose key has another expiry now; those that have been put carry

@@ -358,10 +358,8 @@ void stream_set_state(struct elements *elements, const struct stream_state *stat
     stream_replace_notes(elements, NO_GROUP, NOTE_STATE, (struct resp_slice){value, len});
 }
 
-void stream_end_runs(struct elements *elements) {
-    const struct stream_state state = stream_state(elements);
-    for (uint32_t i = 0; i < state.run_count; i++) {
-        state.runs[i].writer = 0;
+void stream_end_runs(struct stream_state *state) {
+    for (uint32_t i = 0; i < state->run_count; i++) {
+        state->runs[i].writer = 0;
     }
-    stream_set_state(elements, &state);
 }

@@ -141,9 +141,8 @@ struct stream_state stream_state(struct elements *elements);
 /* Replaces it. */
 void stream_set_state(struct elements *elements, const struct stream_state *state);
 
-/* Has nobody continue the runs of a copy. It might replace its original one day, of which groups
- * have delivered later entries of these runs. */
-void stream_end_runs(struct elements *elements);
+/* Has nobody continue these runs: the next entry begins a new one. */
+void stream_end_runs(struct stream_state *state);
 
 /* ---- notes, for stream_group.c ------------------------------ */
 

@@ -452,6 +452,7 @@ void server_free(struct server **server) {
         return;
     }
     stop_listening(s);
+    clients_free(&s->clients); /* first: the calls that end with them use what follows */
     heap_free(&s->heap);
     vitals_free(&s->vitals);
     script_engine_free(s->scripts);
@@ -460,7 +461,6 @@ void server_free(struct server **server) {
     free(s->order_lanes);
     expiry_free(&s->expiry);
     buf_free(&s->doors);
-    clients_free(&s->clients);
     driver_free(&s->driver);
     struct event *const events[] = {s->sigterm, s->sigint, s->stop_deadline};
     for (size_t i = 0; i < sizeof events / sizeof events[0]; i++) {

@@ -120,7 +120,10 @@ enum rd_err value_copy_place(const struct rmw_place *from, struct rmw_place *to)
     const enum rd_err err = value_copy_elements(from->elements, to->elements);
     if (err != RD_OK || to->elements->kind != KIND_STREAM)
         return err;
-    stream_end_runs(to->elements);
+    /* The copy may replace its original one day, whose groups have delivered more of these runs. */
+    struct stream_state state = stream_state(to->elements);
+    stream_end_runs(&state);
+    stream_set_state(to->elements, &state);
     return elements_error(to->elements);
 }
 

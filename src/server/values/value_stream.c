@@ -436,9 +436,7 @@ static void step_back(struct elements *elements, struct stream_state *state, str
             group_save(&groups[i]);
         }
     }
-    for (uint32_t i = 0; i < state->run_count; i++) {
-        state->runs[i].writer = 0;
-    }
+    stream_end_runs(state);
 }
 
 void value_xsetid(struct value_op *op) {
