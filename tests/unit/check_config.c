@@ -168,6 +168,7 @@ static const struct {
     {"storage-compression none", "storage-compression", "none"},
     {"huge-pages yes", "huge-pages", "yes"},
     {"databases 5", "databases", "5"},
+    {"databases 0", "databases", "0"},
     {"busy-reply-threshold 5000", "busy-reply-threshold", "5000"},
     {"script-time-limit 50", "script-time-limit", "50"},
 };

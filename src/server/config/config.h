@@ -194,6 +194,9 @@ enum rd_err config_sample(struct buf *out);
 
 /* How many databases clients can choose from. */
 static inline uint32_t config_databases(const struct config *config) {
+    if (config->databases == 0) { /* release 0.1.0 took that, and had database 0 */
+        return 1;
+    }
     return config->databases < DATABASE_SCRIPTS ? (uint32_t)config->databases : DATABASE_SCRIPTS;
 }
 

@@ -77,7 +77,7 @@ static const struct config_directive directives[] = {
      NULL, "Seconds between TCP's own probes of an idle client; 0: none."},
     {"maxclients", CONFIG_INT, CONFIG_MUTABLE, AT(maxclients), "10000", 1, 1000000, NULL, NULL,
      "Clients connected at once; more are refused."},
-    {"databases", CONFIG_INT, CONFIG_AT_START, AT(databases), "16", 1, INT32_MAX, NULL, NULL,
+    {"databases", CONFIG_INT, CONFIG_AT_START, AT(databases), "16", 0, INT32_MAX, NULL, NULL,
      "How many databases SELECT offers, at most 16383. All keys of one above 0 are kept by the\n"
      "same nodes, so that transactions and commands on several keys work with any of them."},
     {"protected-mode", CONFIG_BOOL, CONFIG_MUTABLE, AT(protected_mode), "yes", 0, 0, NULL, NULL,
