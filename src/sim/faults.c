@@ -215,7 +215,11 @@ static void begin_process(struct faults *faults, enum plan_fault kind) {
     enum world_crash power = prng_chance(&faults->prng, 1, 3) ? CRASH_POWER_WORST : CRASH_POWER;
     switch (kind) {
     case FAULT_KILL:
-        world_crash(faults->world, lasting.node, CRASH_PROCESS);
+        if (inside % 100 < faults->plan->stop_percent) {
+            world_stop(faults->world, lasting.node);
+        } else {
+            world_crash(faults->world, lasting.node, CRASH_PROCESS);
+        }
         faults_last(faults, &lasting, faults->length_us / 10);
         return;
     case FAULT_POWER:
@@ -263,6 +267,9 @@ static void end(struct faults *faults, size_t number) {
     struct lasting lasting = faults->lasting[number];
     switch (lasting.kind) {
     case FAULT_KILL:
+        world_end_stop(faults->world, lasting.node);
+        faults_start_if_off(faults, lasting.node);
+        break;
     case FAULT_POWER:
     case FAULT_KILL_INSIDE:
     case FAULT_POWER_INSIDE:
@@ -345,6 +352,7 @@ void faults_heal(struct faults *faults) {
         world_disk(faults->world, a)->slow_us = 0;
         faults_mend(faults, a);
         world_resume(faults->world, a);
+        world_end_stop(faults->world, a);
         if (world_state(faults->world, a) == NODE_OFF) {
             enum rd_err err = world_start(faults->world, a);
             assert(err == RD_OK);

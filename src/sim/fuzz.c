@@ -640,6 +640,7 @@ static void collect(const struct run *run, struct fuzz_result *out) {
     out->sometimes[SOMETIMES_NIGHT_STILL] = night == NIGHT_STILL;
     out->sometimes[SOMETIMES_NIGHT_CUT] = night == NIGHT_CUT || night == NIGHT_SILENT;
     out->sometimes[SOMETIMES_DIED_UNREADY] = world_died_unready(run->world);
+    out->sometimes[SOMETIMES_CLEAN_STOP] = world_clean_stops(run->world);
     out->sometimes[SOMETIMES_PATIENCE] = workload_given_up(run->workload);
     for (uint32_t i = 0; i < world_nodes(run->world); i++) {
         out->sometimes[SOMETIMES_UNSURE_ROW] +=

@@ -53,6 +53,7 @@
     X(NIGHT_STILL, "a machine was suspended for hours")                                            \
     X(NIGHT_CUT, "a machine was cut off for hours")                                                \
     X(DIED_UNREADY, "a process died before it served")                                             \
+    X(CLEAN_STOP, "a node stopped cleanly")                                                        \
     X(PATIENCE, "a client went on without an answer")                                              \
     X(UNSURE_ROW, "a row was there after a crash though its commit had failed")                    \
     X(BORN_UNDER_ATTACK, "a cluster was born under attack")                                        \

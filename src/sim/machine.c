@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "replication/node_clock.h"
+#include "replication/node_stop.h"
 #include "replication/values/preflist.h"
 #include "sim/mem.h"
 
@@ -378,6 +379,10 @@ void machine_end_turn(struct world *world, uint32_t i) {
     if (machine->commit_asked) {
         machine->commit_asked = false;
         disk_commit(&machine->disk, machine->commit_token, world->now_us);
+    } else if (machine->stops && node_may_end(machine->node)) {
+        world->clean_stops++;
+        machine_crash(world, i, CRASH_PROCESS);
+        return;
     }
     machine_set_timer(world, i);
 }

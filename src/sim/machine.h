@@ -31,6 +31,7 @@ struct machine {
     uint64_t timer_us;   /* true time of the WORLD_TIMER that counts; UINT64_MAX: none */
     uint64_t born_life;  /* the last life in which its node knew a founded cluster, plus one */
     uint64_t resumed_us; /* when it was started, or went on after a pause */
+    bool stops;          /* its node has been told to: see world_stop */
     uint64_t steps;
     uint64_t filled; /* so often was it told that a key has elements (EFF_FILLED) */
     struct world_notices notices;
@@ -54,7 +55,7 @@ struct world {
     struct trace trace;
     struct world_hooks hooks;
     struct resp_limits limits;
-    uint64_t steps, died_unready;
+    uint64_t steps, died_unready, clean_stops;
     int64_t latest_ms;       /* the latest time that a node has been seen to go by */
     struct node_stats ended; /* counters of lives that have ended */
 };
@@ -64,6 +65,9 @@ enum rd_err machine_start(struct world *world, uint32_t i);
 
 /* Ends it; see world_crash. */
 void machine_crash(struct world *world, uint32_t i, enum world_crash how);
+
+/* See world_stop. */
+void machine_stop(struct world *world, uint32_t i);
 
 /* Nothing reaches it any more, until machine_resume. */
 void machine_pause(struct world *world, uint32_t i);

@@ -8,6 +8,7 @@
 
 #include "base/hash.h"
 #include "replication/node_clock.h"
+#include "replication/node_stop.h"
 #include "replication/node_users.h"
 #include "sim/bags.h"
 #include "sim/machine.h"
@@ -203,8 +204,20 @@ void machine_crash(struct world *world, uint32_t i, enum world_crash how) {
     drop_queues(machine);
     machine->turn_open = false;
     machine->commit_asked = false;
+    machine->stops = false;
     machine->crash_after = 0;
     break_requests(world, i);
+}
+
+void machine_stop(struct world *world, uint32_t i) {
+    struct machine *machine = &world->machines[i];
+    if (machine->state != NODE_RUNNING || machine->stops) {
+        return;
+    }
+    trace_line(&world->trace, world->now_us, "%s is told to stop", network_name(world->network, i));
+    machine->stops = true;
+    node_begin_stop(machine->node);
+    machine_step(world, i, &(struct event){.kind = EV_TIMER});
 }
 
 void machine_pause(struct world *world, uint32_t i) {

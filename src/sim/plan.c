@@ -284,6 +284,14 @@ static void draw_groups(struct plan *plan, uint64_t seed) {
     }
 }
 
+/* In half of the plans some or all processes are told to stop, instead of being killed. */
+static void draw_stops(struct plan *plan, uint64_t seed) {
+    static const uint32_t percents[] = {0, 0, 50, 100};
+    struct prng prng;
+    prng_seed(&prng, seed ^ UINT64_C(0x73746f7073));
+    plan->stop_percent = pick(&prng, percents, sizeof percents / sizeof *percents);
+}
+
 enum level plan_level_of(const struct plan *plan, uint64_t value_id) {
     bool needs =
         plan->level_from > 0 && value_id >= plan->level_from && value_id % LEVEL_NEEDED == 0;
@@ -385,6 +393,7 @@ static void draw_all(struct plan *plan, uint64_t seed, enum plan_mode mode) {
     draw_members(plan, seed, mode);
     draw_releases(plan, seed);
     draw_groups(plan, seed);
+    draw_stops(plan, seed);
     draw_edits(plan, seed);
     if (mode == PLAN_COUNTING) {
         count_much(plan);
@@ -495,6 +504,9 @@ void plan_text(const struct plan *plan, struct buf *out) {
                (unsigned long long)(plan->fault_length_us / 1000),
                plan->beyond ? "also BEYOND" : "within",
                plan->birth_us > 0 ? "under attack" : "in peace");
+    if (plan->stop_percent > 0) {
+        mem_printf(out, "  %u%% of the kills are clean stops\n", plan->stop_percent);
+    }
     if (plan->members_us > 0) {
         mem_printf(out, "  %u nodes join later; one joins or leaves each %llu ms\n", plan->late,
                    (unsigned long long)(plan->members_us / 1000));

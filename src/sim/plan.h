@@ -120,6 +120,7 @@ struct plan {
     uint32_t fault_weights[FAULT_KINDS]; /* 0: off */
     uint64_t fault_mean_us;              /* between two faults; 0: none at all */
     uint64_t fault_length_us;            /* mean, of those that last */
+    uint32_t stop_percent;               /* so many of FAULT_KILL are clean stops */
     enum plan_night night;
     uint64_t night_us; /* so long; 0: there is none */
     uint64_t

@@ -125,6 +125,16 @@ void world_crash_after(struct world *world, uint32_t i, uint64_t effects, enum w
     world->machines[i].crash_how = how;
 }
 
+void world_stop(struct world *world, uint32_t i) {
+    machine_stop(world, i);
+}
+
+void world_end_stop(struct world *world, uint32_t i) {
+    if (world->machines[i].stops) {
+        machine_crash(world, i, CRASH_PROCESS);
+    }
+}
+
 void world_pause(struct world *world, uint32_t i) {
     machine_pause(world, i);
 }
@@ -434,6 +444,10 @@ void world_stats(const struct world *world, struct node_stats *out) {
             machine_add_stats(out, world->machines[i].node);
         }
     }
+}
+
+uint64_t world_clean_stops(const struct world *world) {
+    return world->clean_stops;
 }
 
 uint64_t world_died_unready(const struct world *world) {

@@ -59,6 +59,12 @@ void world_crash(struct world *world, uint32_t node, enum world_crash how);
  * doing. */
 void world_crash_after(struct world *world, uint32_t node, uint64_t effects, enum world_crash how);
 
+/* Tells a running node to stop (node_stop.h). Its process ends as soon as the node may end. */
+void world_stop(struct world *world, uint32_t node);
+
+/* Kills the process if it has been told to stop, and has not yet. */
+void world_end_stop(struct world *world, uint32_t node);
+
 /* The process stands still: nothing reaches it, its clocks go on. And goes on. */
 void world_pause(struct world *world, uint32_t node);
 void world_resume(struct world *world, uint32_t node);
@@ -118,6 +124,9 @@ struct trace *world_trace(struct world *world);
 
 /* The counters of all nodes together, over all their lives; states are not filled in. */
 void world_stats(const struct world *world, struct node_stats *out);
+
+/* How many processes have ended by themselves after world_stop. */
+uint64_t world_clean_stops(const struct world *world);
 
 /* How many processes have died before they served clients. */
 uint64_t world_died_unready(const struct world *world);

@@ -213,6 +213,21 @@ START_TEST(each_comes_and_is_undone) {
 }
 END_TEST
 
+START_TEST(kills_can_be_clean_stops) {
+    setup_with(4, FAULT_KILL);
+    plan.stop_percent = 100;
+    start_all();
+    faults_start(faults);
+    world_elapse(world, 10 * SECOND_US);
+    world_stop(world, 0); /* healing ends it */
+    workload_stop(workload);
+    faults_heal(faults);
+    ck_assert_uint_gt(world_clean_stops(world), 5);
+    expect_all_well();
+    stop();
+}
+END_TEST
+
 START_TEST(without_a_mean_none_come) {
     setup_with(3, FAULT_KILL);
     plan.fault_mean_us = 0;
@@ -401,6 +416,7 @@ int main(void) {
     tcase = tcase_create("faults");
     tcase_set_timeout(tcase, 60);
     tcase_add_loop_test(tcase, each_comes_and_is_undone, 0, FAULT_KINDS);
+    tcase_add_test(tcase, kills_can_be_clean_stops);
     tcase_add_test(tcase, without_a_mean_none_come);
     tcase_add_loop_test(tcase, a_swizzle_ends_where_it_began, 1, 3);
     tcase_add_loop_test(tcase, a_night_ends, NIGHT_NONE + 1, NIGHT_KINDS);
