@@ -410,6 +410,23 @@ START_TEST(a_hidden_string_is_no_element) {
 }
 END_TEST
 
+/* The script fails on anything but a member. Each of its runs writes a line to the log. */
+START_TEST(a_script_that_parses_what_it_draws_runs_few_times) {
+    struct client c;
+    struct cluster *one = cluster_start(1, "max-inline-elements 160\n");
+    client_open(&c, one->nodes[0].port);
+    expect(&c, ":2000", "EVAL \"%s\" 1 s",
+           "for i = 1, 2000 do redis.call('SADD', KEYS[1], i) end return 2000");
+    expect(&c, ":200", "EVAL \"%s\" 1 s",
+           "redis.log(redis.LOG_WARNING, 'one more run') local n = 0 "
+           "for i = 1, 200 do n = n + 1 + 0 * redis.call('SPOP', KEYS[1]) end return n");
+    ck_assert_uint_le(node_log_lines(&one->nodes[0], "one more run"), 12);
+    expect(&c, ":1800", "SCARD s");
+    client_close(&c);
+    cluster_free(&one);
+}
+END_TEST
+
 /* The copy is larger than one object, and has few elements. */
 START_TEST(long_elements_are_copied_into_pages) {
     static const char *const commands[] = {"SADD", "RPUSH"}, *const counts[] = {"SCARD", "LLEN"};
@@ -441,6 +458,7 @@ int main(void) {
     tcase_add_test(run_group(suite, NULL, NULL), a_part_of_a_key_is_not_moved);
     tcase_add_test(run_group(suite, NULL, NULL), a_write_outlives_a_concurrent_expiry);
     tcase_add_test(run_group(suite, NULL, NULL), a_hidden_string_is_no_element);
+    tcase_add_test(run_group(suite, NULL, NULL), a_script_that_parses_what_it_draws_runs_few_times);
     tcase_add_loop_test(run_group(suite, NULL, NULL), a_key_that_looks_empty_is_added_to, 0, 3);
     tcase_add_loop_test(run_group(suite, NULL, NULL), long_elements_are_copied_into_pages, 0, 2);
     if (!test_is_slow()) {

@@ -455,11 +455,14 @@ const struct element *elements_at(const struct elements *elements, uint32_t inde
 }
 
 const struct element *elements_drawn(const struct elements *elements, uint32_t index) {
-    if (elements->source != NULL && elements->source->reach != NULL) {
+    const struct elements_source *source = elements->source;
+    if (source != NULL && source->reach != NULL) {
         return elements_have_range(elements, index, 1) ? elements_at(elements, index) : &unknown;
     }
-    return elements->source == NULL || index < elements->living.count ? living_at(elements, index)
-                                                                      : &unknown;
+    if (source == NULL || index < elements->living.count) {
+        return living_at(elements, index);
+    }
+    return source->example.name.data != NULL ? &source->example : &unknown;
 }
 
 /* The place of a name among the living. If the source has such an element, it is there now. */

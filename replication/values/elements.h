@@ -77,6 +77,7 @@ struct elements_source {
     bool wants_all;    /* somebody has asked for them in the order of their names */
     bool branches;     /* set for a script: what is asked for next depends on what is shown */
     bool spoiled;      /* a computation has given up, and left changes that must not be written */
+    struct element example; /* shown for a drawn one that is not at hand; its name may be NULL */
 
     /* Adds the element of that name to those that have been taken; of a list its neighbours too.
      * False: nothing was added, since there is none, or it has been taken. */

@@ -36,6 +36,27 @@ static bool draw_within(struct large *large, struct twig *twig, struct prng *prn
     return false;
 }
 
+static bool take_example(struct large *large, struct twig *twig, struct prng *prng) {
+    struct resp_slice name;
+    if (twig->object == NULL || twig->own == 0 || !draw_within(large, twig, prng, &name))
+        return false;
+    const struct element found = twig_find(large, twig, name).element;
+    large->source.example =
+        (struct element){.name = elements_keep(&large->view, name.data, name.len),
+                         .value = elements_keep(&large->view, found.value.data, found.value.len)};
+    return true;
+}
+
+/* A script may parse what it draws. If that failed at each miss, an attempt would find just one
+ * more page. So the script is shown some element that is at hand, and the attempt thrown away. */
+static void offer_example(struct large *large, struct prng *prng) {
+    bool has_one =
+        large->source.example.name.data != NULL || take_example(large, &large->head, prng);
+    for (struct twig *at = large->twigs; at != NULL && !has_one; at = at->next)
+        has_one = take_example(large, at, prng);
+    large->misled |= !large->source.wants_all;
+}
+
 bool large_draw(struct elements_source *source, uint64_t seed, struct resp_slice *name) {
     struct large *large = large_of(source);
     struct twig *root = twig_root(large), *head = &large->head;
@@ -48,6 +69,8 @@ bool large_draw(struct elements_source *source, uint64_t seed, struct resp_slice
         const uint64_t index = prng_below(&prng, all);
         struct twig *twig = index < head->own ? head : descend(large, root, index - head->own);
         struct resp_slice drawn;
+        if (twig == NULL && source->branches)
+            offer_example(large, &prng);
         if (twig == NULL)
             return false;
         if (draw_within(large, twig, &prng, &drawn) &&
