@@ -62,12 +62,14 @@ static void take_off(struct coordinator *co, struct multi *multi) {
     multi->due = false;
 }
 
+#define MAY_HAVE_HAPPENED ": the transaction may have happened, or may still spread"
+
 void multi_fail(struct coordinator *co, struct multi *multi, enum rd_err err, const char *text) {
     char why[sizeof(multi->text)];
     if (multi->out && err != RD_EUNKNOWN) {
         err = RD_EUNKNOWN;
-        text =
-            "not enough replicas answered: the transaction may have happened, or may still spread";
+        text = co->core->store_err != RD_OK ? "the disk rejects writes" MAY_HAVE_HAPPENED
+                                            : "not enough replicas answered" MAY_HAVE_HAPPENED;
     }
     snprintf(why, sizeof(why), "%s", text);
     take_off(co, multi);
