@@ -151,7 +151,10 @@ static bool turns_away(struct node *node, const struct requester *from,
                               "this node does not know this operation");
         return true;
     }
-    if (is_rmw && !stands_in && is_meeting_homes(node, partition)) {
+    const uint64_t deletion =
+        msg->forward.flags & (WIRE_FORWARD_DELETE | WIRE_FORWARD_WITH_CONTEXT);
+    const bool takes_turns = is_rmw || deletion == WIRE_FORWARD_DELETE;
+    if (takes_turns && !stands_in && is_meeting_homes(node, partition)) {
         coordinator_turn_away(&node->co, from, RD_ENOQUORUM,
                               "the replica has just started; nothing was written");
         return true;

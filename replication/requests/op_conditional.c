@@ -93,6 +93,18 @@ static bool is_just_back(const struct coordinator *co, uint16_t member) {
     return !has_just_met && co->core->now.mono_us - watch->up_us < HINTS_BEGIN_US;
 }
 
+bool op_conditional_doubts_own_copy(const struct coordinator *co, const struct request *head) {
+    uint16_t homes[PREFLIST_MAX_N];
+    const bool is_contested = may_be_contested(co);
+    for (size_t i = coordinator_homes(co, head, homes); i > 0; i--) {
+        const uint16_t home = homes[i - 1];
+        if (home != MEMBER_SELF && coordinator_healthy(co, home) &&
+            (is_contested || is_just_back(co, home)))
+            return true;
+    }
+    return false;
+}
+
 /* A write that nobody answers has an unknown outcome, so it goes only to those who have just
  * answered something. */
 static bool will_answer(const struct coordinator *co, uint16_t member) {

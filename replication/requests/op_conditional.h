@@ -83,6 +83,10 @@ void op_conditional_note_turn(struct coordinator *co, uint16_t member, uint16_t 
 /* A hint is delivered to this node. */
 void op_conditional_note_hint(struct coordinator *co);
 
+/* True if another home replica of the key is healthy, and may have writes that this node has
+ * missed, or a turn of its own. */
+bool op_conditional_doubts_own_copy(const struct coordinator *co, const struct request *head);
+
 /* The first home replica of the request's key, if this node is a home replica and may send a
  * conditional write for the request. Else MEMBER_NONE. */
 uint16_t op_conditional_first_home(const struct coordinator *co, const struct request *request);

@@ -14,6 +14,7 @@
  *
  * A DEL takes a turn too, though it is a plain write with nothing to compute: beside an EXPIRE that has read the value and writes it anew it would be
  * acknowledged, and the key be there again. Those that wait together share a turn of their own.
+ * It reads the homes only if the own copy may be outdated, or another home may have a turn.
  *
  * Two homes can both take themselves for the one that runs the key's requests, for a moment after one of them has come back. So the read of
  * a turn says that it is one. A home that has a turn of its own lets such a read wait until its turn has ended, or, while it has only read itself

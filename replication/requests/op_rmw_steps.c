@@ -10,13 +10,29 @@
 
 /* ---- beginning ------------------------------------------------------------------------------- */
 
-/* Reads the homes: at the beginning of a turn, and after a round that met something unknown. */
-void op_rmw_read_homes(struct coordinator *co, struct request *head) {
+static void read_homes(struct coordinator *co, struct request *head, uint32_t r) {
     head->kind = REQUEST_READ;
     head->rmw->confirmed = head->rmw->unasked = head->rmw->spent = false;
     memset(&head->write, 0, sizeof(head->write));
     memset(&head->read, 0, sizeof(head->read));
-    op_read_start(co, head, head->order.r != 0 ? head->order.r : co->core->conf.r, false);
+    op_read_start(co, head, r, false);
+}
+
+/* Reads the homes: at the beginning of a turn, and after a round that met something unknown. */
+void op_rmw_read_homes(struct coordinator *co, struct request *head) {
+    read_homes(co, head, head->order.r != 0 ? head->order.r : co->core->conf.r);
+}
+
+/* A DEL counts the key by the own copy, so the homes are read first if that may be outdated. A turn
+ * hears all healthy ones whatever R is, and a DEL needs no read quorum. */
+static void begin_deletion(struct coordinator *co, struct request *head) {
+    if (head->rmw->key->at_home && op_conditional_doubts_own_copy(co, head)) {
+        read_homes(co, head, 1);
+        return;
+    }
+    head->kind = REQUEST_WRITE;
+    memset(&head->write, 0, sizeof(head->write));
+    op_write_start(co, head);
 }
 
 /* True if this is the key's first home, and its copy has pages. That is the basis then. */
@@ -58,9 +74,7 @@ void op_rmw_begin(struct coordinator *co, struct request *head, bool fresh) {
     if (head->rmw->multi != NULL) {
         op_multi_arrived(co, head);
     } else if (head->order.rmw == NULL) {
-        head->kind = REQUEST_WRITE;
-        memset(&head->write, 0, sizeof(head->write));
-        op_write_start(co, head);
+        begin_deletion(co, head);
     } else if (head->order.adopts || head->rmw->renews || !head->rmw->key->at_home ||
                co->core->view.peek == NULL) {
         op_rmw_read_homes(co, head);

@@ -166,6 +166,50 @@ void scenario_home_returns_link_by_link(struct cluster *c) {
     }
 }
 
+/* The same with deletions, of which only one may count the key. */
+void scenario_dels_meet_a_home_that_returns(struct cluster *c) {
+    char key[32];
+    shown_begin(c, key);
+    cluster_crash(c, 1);
+    cluster_cut(c, 1, 2);
+    cluster_elapse_ms(c, 1000);
+    restart_for(c, 1, 3);
+    for (unsigned i = 0; i < 20; i++) {
+        if (i == 4)
+            cluster_heal(c, 1, 2);
+        cluster_set(c, 3, key, "v");
+        struct op *first = cluster_del_later(c, 3, key);
+        world_elapse(cluster_world(c), i % 3 * 100);
+        const struct op *second = cluster_del(c, 2, key);
+        cluster_expect_outcome(c, first, RD_OK);
+        cluster_expect_true(c, first->existed != second->existed, "one of them counts the key");
+    }
+}
+
+/* n1 is away while its key is deleted: at first it is off, then cut off. When it is back it has the
+ * value until a hint arrives. */
+void scenario_del_at_a_home_that_is_behind(struct cluster *c) {
+    char key[32];
+    struct world_conf conf;
+    cluster_conf(&conf, 3);
+    conf.node.hinted_handoff = false;
+    c = cluster_make(&conf);
+    cluster_form(c);
+    for (int is_off = 1; is_off >= 0; is_off--) {
+        begin(c, key);
+        (is_off ? cluster_crash : cluster_isolate)(c, 1);
+        cluster_elapse_ms(c, 10000);
+        cluster_expect_true(c, cluster_del(c, 2, key)->existed, "the first DEL counts the key");
+        cluster_heal_all(c);
+        if (is_off)
+            cluster_restart(c, 1);
+        cluster_await_up(c, 1);
+        cluster_expect_true(c, !cluster_del(c, 1, key)->existed, "the second one does not");
+        cluster_elapse_ms(c, 10000);
+    }
+    cluster_stop(&c);
+}
+
 /* n1 and n2 have run for a while, and never met n3. They do not wait for it again because n4 is
  * new to them, or n4 would compute in their place. */
 void scenario_home_waits_only_at_its_start(struct cluster *c) {
