@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/bounds.h"
 #include "replication/requests/coordinator.h"
 #include "replication/requests/op_scan_wave.h"
 #include "replication/values/bundle.h"
@@ -16,6 +17,7 @@
 
 #define REPLY_BYTES (1u << 20) /* of keys */
 #define COUNT_MOST SCAN_ANSWER_ROWS
+#define DISPUTED_ROWS 64 /* asked for with tombstones, at first */
 
 /* ---- where recent cursors stood ------------------------------------------------------------------ */
 
@@ -317,8 +319,11 @@ static enum rd_err take_key(struct coordinator *co, struct request *request, uin
     const struct sibling *winner =
         err == RD_OK ? object_winner(&merged, co->core->now.wall_us / 1000) : NULL;
     bool live = winner != NULL;
-    *disputed = !op->flush && !op->tombstones &&
-                ((live && is_disputed(co, op, slot, key)) || needs_all_elements(&listed, winner));
+    const bool is_unclear = !op->flush && ((live && is_disputed(co, op, slot, key)) ||
+                                           needs_all_elements(&listed, winner));
+    const bool was_deleted = op->tombstones && !live && listed.held && listed.differ;
+    op->has_dispute |= is_unclear || was_deleted;
+    *disputed = is_unclear && !op->tombstones;
     if (err == RD_OK && !*disputed)
         err = scan_position_key(&op->at, slot, key);
     if (err == RD_OK && !*disputed) {
@@ -391,12 +396,16 @@ static void on_wave(struct coordinator *co, struct request *request) {
     struct op_scan *op = &request->scan;
     for (uint32_t i = 0; i < op->source_count; i++)
         advance(co, &op->sources[i]);
+    op->has_dispute = false;
     enum merged merged = merge(co, request);
     if (merged == MERGED_NO_MEMORY) {
         fail_memory(co, request);
         return;
     }
-    op->tombstones = merged == MERGED_TO_DISPUTE;
+    op->tombstones = op->has_dispute;
+    if (op->has_dispute)
+        op->disputed_rows =
+            (uint32_t)least(most(2 * (uint64_t)op->disputed_rows, DISPUTED_ROWS), SCAN_ANSWER_ROWS);
     bool enough = merged == MERGED_ENOUGH || is_at_end(op) ||
                   (is_late(co, request) && has_moved(op)) || (is_full(op) && may_end(op, false));
     if (enough) {

@@ -9,8 +9,7 @@
 
 #include "replication/requests/coordinator.h"
 
-#define LEAST_ROWS 16    /* asked for beyond what is missing: for keys that have expired */
-#define DISPUTED_ROWS 64 /* asked for with tombstones */
+#define LEAST_ROWS 16 /* asked for beyond what is missing: for keys that have expired */
 
 void scan_wave_forget(struct op_scan *op) {
     for (uint32_t i = 0; i < op->source_count; i++) {
@@ -168,7 +167,7 @@ bool scan_wave_plan(struct coordinator *co, struct request *request) {
     uint32_t partitions = co->core->conf.partitions;
     uint32_t first = slot_partition(op->at.slot, partitions);
     uint32_t last = slot_partition(op->last_slot, partitions);
-    if (op->place != 0 || op->tombstones)
+    if (op->place != 0)
         last = first;
     else if (last - first >= op->wave_partitions)
         last = first + op->wave_partitions - 1;
@@ -208,7 +207,7 @@ bool scan_wave_plan(struct coordinator *co, struct request *request) {
 /* How many rows each source is to list. */
 static uint32_t rows_wanted(const struct op_scan *op) {
     if (op->tombstones)
-        return DISPUTED_ROWS;
+        return op->disputed_rows;
     uint32_t missing = op->count > op->key_count ? op->count - op->key_count : 0;
     missing += op->passed; /* as many may lie before the next one that is wanted */
     if (op->at.key != NULL && !op->exact && missing < SCAN_CUT_ROWS)

@@ -219,6 +219,28 @@ START_TEST(a_key_that_one_replica_knows_to_be_deleted_is_not) {
 }
 END_TEST
 
+/* The peer has missed the deletions of keys all over the ring. */
+START_TEST(many_disputes_take_few_waves) {
+    enum { KEYS = 40 };
+    char names[KEYS][8];
+    struct held old[KEYS + 1] = {{0}}, deleted[KEYS + 1] = {{0}};
+    unsigned waves = 0;
+    for (int i = 0; i < KEYS; i++) {
+        (void)snprintf(names[i], sizeof names[i], "k%d", i);
+        old[i] = (struct held){names[i], "A1 | A1@9=v"};
+        deleted[i] = (struct held){names[i], "A1 | | deleted 10"};
+    }
+    hold(deleted);
+    const uint64_t tag = scan_from(0, 10);
+    for (; !rig_replied(&rig, tag); waves++) {
+        own_pages();
+        (void)answer(asked_peer(), old);
+    }
+    ck_assert_uint_le(waves, 12);
+    expect_page(tag, old, "");
+}
+END_TEST
+
 /* Some replicas have made a husk of it, and others not yet. */
 START_TEST(what_has_expired_is_not_asked_about_again) {
     static const struct held whole[] = {{"a", "A1 | A1@9=v/5"}, {"b", "A1 | A1@9=v"}, {NULL, NULL}};
@@ -660,6 +682,7 @@ static Suite *make_suite(void) {
     tcase_add_test(tcase, newer_copies_decide);
     tcase_add_test(tcase, a_key_that_one_replica_lacks_is_shown);
     tcase_add_test(tcase, a_key_that_one_replica_knows_to_be_deleted_is_not);
+    tcase_add_test(tcase, many_disputes_take_few_waves);
     tcase_add_test(tcase, what_has_expired_is_not_asked_about_again);
     tcase_add_test(tcase, damaged_rows_show_nothing);
     tcase_add_test(tcase, one_replica_is_enough_where_it_is_wanted);
