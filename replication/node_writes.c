@@ -203,7 +203,7 @@ enum rd_err node_on_write(struct node *node, uint16_t member, const struct wire_
     struct asker asker;
     struct hint_owed owed;
     if (question_origin(msg->write.id) == QUESTION_HINT)
-        op_conditional_note_hint(&node->co);
+        op_conditional_note_hint(&node->co, member);
     enum rd_err err = read_head(node, member, msg, &asker, &owed);
     if (err == RD_OK && owed.count > 0 && bundle_is_delta(msg->write.object))
         return take_together(node, member, msg, 1); /* it waits for the hint that it changes */

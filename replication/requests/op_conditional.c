@@ -15,6 +15,10 @@
 /* Hints begin to arrive within this time after a member is back. */
 #define HINTS_BEGIN_US 3000000
 
+/* A backlog of hints is taken to have ended after so long without one: their sender pauses behind
+ * large ones, and when it is busy. */
+#define HINTS_PAUSE_US 30000000
+
 /* ---- both ends ------------------------------------------------------------------------------- */
 
 static uint16_t first_home(const struct coordinator *co, uint16_t partition) {
@@ -31,8 +35,15 @@ void op_conditional_note_turn(struct coordinator *co, uint16_t member, uint16_t 
         co->rmw.doubted_us[partition % RMW_DOUBTED] = co->core->now.mono_us;
 }
 
-void op_conditional_note_hint(struct coordinator *co) {
-    co->rmw.contested_us = co->core->now.mono_us;
+static bool has_backlog(const struct coordinator *co) {
+    return co->rmw.backlog_us != 0 && co->core->now.mono_us - co->rmw.backlog_us < HINTS_PAUSE_US;
+}
+
+void op_conditional_note_hint(struct coordinator *co, uint16_t member) {
+    const uint64_t now_us = co->core->now.mono_us;
+    co->rmw.contested_us = now_us;
+    if (has_backlog(co) || now_us - co->peers->peers[member].watch.up_us < HINTS_PAUSE_US)
+        co->rmw.backlog_us = now_us;
 }
 
 /* True if a request that began at `since_us` may still be running. */
@@ -95,11 +106,11 @@ static bool is_just_back(const struct coordinator *co, uint16_t member) {
 
 bool op_conditional_doubts_own_copy(const struct coordinator *co, const struct request *head) {
     uint16_t homes[PREFLIST_MAX_N];
-    const bool is_contested = may_be_contested(co);
+    const bool doubts_all = may_be_contested(co) || has_backlog(co);
     for (size_t i = coordinator_homes(co, head, homes); i > 0; i--) {
         const uint16_t home = homes[i - 1];
         if (home != MEMBER_SELF && coordinator_healthy(co, home) &&
-            (is_contested || is_just_back(co, home)))
+            (doubts_all || is_just_back(co, home)))
             return true;
     }
     return false;

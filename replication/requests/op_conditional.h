@@ -80,8 +80,8 @@ void op_conditional_check(const struct request *head);
 /* `member`, which may be this node, reads a key of `partition` for a turn. */
 void op_conditional_note_turn(struct coordinator *co, uint16_t member, uint16_t partition);
 
-/* A hint is delivered to this node. */
-void op_conditional_note_hint(struct coordinator *co);
+/* `member` delivers a hint to this node. */
+void op_conditional_note_hint(struct coordinator *co, uint16_t member);
 
 /* True if another home replica of the key is healthy, and may have writes that this node has
  * missed, or a turn of its own. */

@@ -44,6 +44,7 @@ struct rmw_table {
     uint64_t secret;          /* of the keys' hash: clients choose them */
     uint64_t computed;        /* so many places have been filled */
     uint64_t contested_us;    /* when a later home's turn, or a hint, was last seen; 0: never */
+    uint64_t backlog_us;      /* and a hint of what this node missed while it was away; 0: never */
     uint64_t doubted_us[RMW_DOUBTED]; /* when a suspect last had one, by partition; 0: never */
     uint64_t catching_up_us;          /* until then: see write_targets_lag */
     uint64_t listed[RMW_LISTED];      /* ids of heads and transactions, for op_confirm_run */

@@ -4,6 +4,7 @@
 #include "sim/scenario.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "replication/node.h"
 #include "replication/node_stop.h"
@@ -206,6 +207,37 @@ void scenario_del_at_a_home_that_is_behind(struct cluster *c) {
         cluster_await_up(c, 1);
         cluster_expect_true(c, !cluster_del(c, 1, key)->existed, "the second one does not");
         cluster_elapse_ms(c, 10000);
+    }
+    cluster_stop(&c);
+}
+
+static const char *numbered(char key[32], unsigned number) {
+    (void)snprintf(key, 32, "k%u", number);
+    return key;
+}
+
+/* Each hint takes seconds of handoff-rate, and those of the deletions lie between them. */
+void scenario_del_between_two_hints(struct cluster *c) {
+    enum { KEYS = 60 };
+    char key[32], value[2000] = {0};
+    struct world_conf conf;
+    cluster_conf(&conf, 3);
+    conf.node.handoff_rate = 200;
+    conf.node.anti_entropy = false;
+    c = cluster_make(&conf);
+    cluster_form(c);
+    memset(value, 'v', sizeof value - 1);
+    for (unsigned i = 0; i < KEYS; i++)
+        cluster_set(c, 1, numbered(key, i), "v");
+    cluster_crash(c, 1);
+    for (unsigned i = 0; i < KEYS; i++) {
+        cluster_del(c, 2, numbered(key, i));
+        cluster_set(c, 2, numbered(key, KEYS + i), value);
+    }
+    cluster_restart(c, 1);
+    for (unsigned i = 0; i < KEYS; i++) {
+        cluster_elapse_ms(c, 1000);
+        cluster_expect_true(c, !cluster_del(c, 1, numbered(key, i))->existed, "it counts once");
     }
     cluster_stop(&c);
 }

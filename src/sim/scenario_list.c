@@ -235,6 +235,7 @@ static const struct scenario scenarios[] = {
      scenario_dels_meet_a_home_that_returns},
     {"del_at_a_home_that_is_behind", "a key that was deleted meanwhile is not counted again", 0,
      scenario_del_at_a_home_that_is_behind},
+    {"del_between_two_hints", "nor while its hints come slowly", 0, scenario_del_between_two_hints},
     {"home_wakes_up", "a turn waits for a suspect home replica that takes turns itself", 5,
      scenario_home_wakes_up},
     {"wiped_beside_a_cut_under_load", "nor where a disk is lost beside the cut", 0,
