@@ -752,7 +752,7 @@ enum rd_err elements_take_floors(struct elements *elements, struct floors *floor
 }
 
 bool elements_are_those_of_bundle(const struct elements *elements) {
-    return elements->floors == NULL && elements->unlisted && elements->changes.count == 0;
+    return elements->unlisted && elements->changes.count == 0;
 }
 
 enum rd_err elements_error(const struct elements *elements) {

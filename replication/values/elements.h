@@ -293,8 +293,8 @@ enum rd_err elements_changes_and(const struct elements *from, const struct resp_
 /* Takes the floors that go with that bundle; `*floors` is zeroed, unless the error is RD_ENOMEM. */
 enum rd_err elements_take_floors(struct elements *elements, struct floors *floors);
 
-/* Of a sorted set that nobody has looked at yet: true if the bytes of a bundle alone say what its
- * members are, since none has expired, and no counter has floors. */
+/* Of a sorted set that nobody has looked at yet: true if a bundle and its floors alone say what
+ * its members are, since none has expired. */
 bool elements_are_those_of_bundle(const struct elements *elements);
 
 /* RD_OK, or the first error of any function here: then the changes are not whole, and nothing of

@@ -6,6 +6,7 @@
 
 #include "base/hash.h"
 #include "replication/values/bundle.h"
+#include "replication/values/counter.h"
 #include "replication/values/rank_changes.h"
 
 #define GONE UINT32_MAX
@@ -129,16 +130,36 @@ static void forget(struct score_order *order) {
     order->items = NULL;
 }
 
-/* Makes the order that of `bundle`. Without memory there is none afterwards. */
-static void bring_up_to_date(struct score_order *order, struct bundle *bundle) {
+/* True if a floor changes some score. Most are of members that have been removed for good. */
+static bool has_floored_part(const struct bundle *bundle, const struct floors *floors) {
+    struct bundle_element element;
+    struct part part;
+    for (uint32_t i = 0; floors->count > 0 && (i = bundle_next_part(bundle, i)) < bundle->count;
+         i++) {
+        bundle_pair(bundle, i, &element);
+        if (part_read(element.value, &part) && floors_find(floors, part.id) != NULL)
+            return true;
+    }
+    return false;
+}
+
+/* Makes the order that of `bundle`. There is none afterwards without memory, or if the scores
+ * depend on `floors`. */
+static void bring_up_to_date(struct score_order *order, struct bundle *bundle,
+                             const struct floors *floors) {
     struct elements members;
     struct zset_item *items = NULL;
     if (elements_error(&order->members) != RD_OK)
         forget(order);
     if (order->items != NULL && bundle_sum(order->members.bundle) == bundle_sum(bundle) &&
         order->members.bundle->row->len == bundle->row->len &&
-        order->members.bundle->names == bundle->names)
+        order->members.bundle->names == bundle->names && order->floor_count == floors->count)
         return;
+    if (has_floored_part(bundle, floors)) {
+        forget(order);
+        return;
+    }
+    order->floor_count = floors->count;
     elements_init(&members, KIND_ZSET, 0);
     elements_borrow(&members, bundle, true);
     if (order->items != NULL) {
@@ -239,13 +260,20 @@ static void find_changes(const struct score_order *order, const struct elements 
     }
 }
 
+static const struct floors *floors_with(const struct elements *elements) {
+    static const struct floors none;
+    while (elements->forked != NULL)
+        elements = elements->forked;
+    return elements->floors != NULL ? elements->floors : &none;
+}
+
 const struct score_order *score_order_of(const struct elements *elements) {
     struct score_orders *orders = elements->orders;
     struct score_order *order = orders == NULL ? NULL : find(orders, elements->key_hash);
     if (order == NULL)
         return NULL;
     const struct zset_item *before = order->items;
-    bring_up_to_date(order, elements->bundle);
+    bring_up_to_date(order, elements->bundle, floors_with(elements));
     if (order->items != before)
         make_room(orders);
     if (order->items != NULL && elements->reordered == NULL)

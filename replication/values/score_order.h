@@ -25,6 +25,7 @@ struct score_order {
     uint64_t key_hash;
     uint64_t used;           /* score_orders.uses when it was last asked for */
     struct elements members; /* of a bundle, unchanged */
+    uint32_t floor_count; /* of the bundle, which has more once an EXPIRE is due; none is in use */
     struct zset_item *items; /* owned: all of them. NULL: the key was asked for only once */
 };
 
@@ -44,7 +45,7 @@ void score_orders_offer(struct score_orders *orders, struct resp_slice key,
 
 /* The order of their bundle, borrowed until the next call. What has changed since is in
  * elements->reordered, if anything has. NULL: the set is small or is asked for the first time, no
- * orders were offered, or memory has run out. */
+ * orders were offered, a score depends on a floor, or memory has run out. */
 const struct score_order *score_order_of(const struct elements *elements);
 
 /* How many of its members come before `member`, which need not be there. */

@@ -10,6 +10,7 @@
 #include "replication/values/bundle.h"
 #include "replication/values/counting.h"
 #include "replication/values/score.h"
+#include "replication/values/score_order.h"
 #include "tests/lib/oom.h"
 #include "tests/lib/run.h"
 #include "tests/unit/must.h"
@@ -329,6 +330,43 @@ static uint32_t floor_count(const struct copy *copy) {
     return count;
 }
 
+/* The lowest score by the order that is kept in memory, as a script finds it; -1: there is none. */
+static int lowest_kept_score(struct score_orders *orders, const struct copy *copy) {
+    struct elements read, elements;
+    OK(collection_read(&copy->object, object_winner(&copy->object, NOW_MS), NOW_MS, 0, &read));
+    score_orders_offer(orders, slice_of("key"), &read);
+    MUST(read.orders != NULL);
+    OK(elements_fork(&read, &elements));
+    (void)score_order_of(&elements); /* a key gets one when it is asked for again */
+    const struct score_order *order = score_order_of(&elements);
+    const int score = order != NULL ? (int)score_order_at(order, &elements, 0).score : -1;
+    elements_free(&elements);
+    elements_free(&read);
+    return score;
+}
+
+START_TEST(the_order_is_kept_unless_a_floor_changes_a_score) {
+    struct score_orders orders = {0};
+    struct copy two[2];
+    char name[8];
+    begin_two(two, KIND_ZSET, "9");
+    for (unsigned i = 0; i <= SCORE_ORDER_LEAST_MEMBERS; i++) {
+        snprintf(name, sizeof name, "%u", i);
+        add(&two[0], name, 5, 2 + i);
+    }
+    OK(object_merge(&two[1].object, &two[0].object, NULL));
+    set(&two[1], "0", NULL, 1000);
+    ck_assert_uint_eq(floor_count(&two[1]), 1);
+    ck_assert_int_eq(lowest_kept_score(&orders, &two[1]), 5);
+    add(&two[0], "0", 1, 1001); /* it has not seen the removal */
+    OK(object_merge(&two[1].object, &two[0].object, NULL));
+    set(&two[1], "b", "9", 1002); /* so that it is a bundle again */
+    ck_assert_int_eq(lowest_kept_score(&orders, &two[1]), -1);
+    score_orders_free(&orders);
+    end_two(two, "0", "1");
+}
+END_TEST
+
 START_TEST(floors_go_when_nobody_can_need_them) {
     struct copy two[2];
     char name[8];
@@ -437,6 +475,7 @@ int main(void) {
     tcase_add_test(tcase, fractions_are_shown_as_their_writer_rounded_them);
     tcase_add_test(tcase, a_sum_beyond_64_bits_does_not_wrap);
     tcase_add_loop_test(tcase, of_a_text_and_an_increment_the_newer_is_shown, 0, 2);
+    tcase_add_test(tcase, the_order_is_kept_unless_a_floor_changes_a_score);
     tcase_add_test(tcase, floors_go_when_nobody_can_need_them);
     tcase_add_loop_test(tcase, of_two_gatherings_the_one_with_more_wins, 0, 3);
     tcase_add_loop_test(tcase, without_memory_nothing_changes, 0, 2);
