@@ -6,7 +6,9 @@
 #include "base/blob.h"
 #include "replication/values/elements.h"
 
-#define SWEEPS_MOST 256
+#define SWEEPS_MOST_BYTES ((size_t)8 << 20) /* some 60,000 short keys */
+
+struct listed_sweep;
 
 struct sweep {
     struct blob *key; /* a reference */
@@ -15,8 +17,8 @@ struct sweep {
 
 /* Zeroed: there is none. */
 struct sweeps {
-    struct sweep items[SWEEPS_MOST]; /* a ring */
-    uint32_t first, count;
+    struct listed_sweep *listed; /* owned: a hash table, in the order of arrival */
+    size_t bytes;
     uint64_t not_before_us; /* monotonic: until then pages may still arrive from a backup */
 };
 

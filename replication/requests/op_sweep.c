@@ -5,6 +5,8 @@
 
 #include "replication/requests/coordinator.h"
 
+#define MOST_PASSED 64 /* keys of other nodes, in one tick */
+
 /* ---- asking for hints ------------------------------------------------------------------------ */
 
 static void go_on(struct coordinator *co, struct request *request, enum hints_found found) {
@@ -60,11 +62,11 @@ static void begin_sweep(struct coordinator *co, const struct sweep *sweep) {
     go_on(co, request, hint_search_begin(co, request));
 }
 
-void op_sweep_tick(struct coordinator *co) {
+/* Takes one key off the list. True: it is another node's to sweep. */
+static bool sweep_next(struct coordinator *co) {
     struct sweep sweep;
-    if (co->sweeping || sweeps_await_parts(&co->core->sweeps, co->core->now.mono_us) ||
-        !sweeps_take(&co->core->sweeps, &sweep))
-        return;
+    if (!sweeps_take(&co->core->sweeps, &sweep))
+        return false;
     const struct resp_slice key = {sweep.key->bytes, sweep.key->len};
     enum duty duty = op_sweep_duty(co, key);
     if (duty == DUTY_NOW)
@@ -72,4 +74,12 @@ void op_sweep_tick(struct coordinator *co) {
     else if (duty == DUTY_LATER)
         sweeps_add(&co->core->sweeps, key, (enum kind)sweep.kind);
     blob_unref(sweep.key);
+    return duty == DUTY_NONE;
+}
+
+void op_sweep_tick(struct coordinator *co) {
+    if (co->sweeping || sweeps_await_parts(&co->core->sweeps, co->core->now.mono_us))
+        return;
+    for (unsigned passed = 0; passed < MOST_PASSED && sweep_next(co);)
+        passed++;
 }
