@@ -124,8 +124,7 @@ static void add_pages(struct large_attempt *attempt, struct large *large, struct
     for (size_t k = attempt->named; k < attempt->count; k++) {
         struct rmw *page = attempt->legs[k]->rmw;
         struct page_id id;
-        /* counters keep their parts: each has the stamp of its anchor */
-        page->change.agreed = page->change.may_ask = false;
+        page->change.keeps_parts = true; /* each has the stamp of its anchor */
         if (!is_page_of(attempt, k, key, &id))
             continue;
         large_add_page(large, id, &page->basis, &page->elements);

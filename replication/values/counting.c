@@ -338,7 +338,8 @@ static void plan_increment(struct planner *planner, uint32_t index, const struct
     bool goes_on = increment->from == INCREMENT_FROM_READ && !elements->replaced;
     const struct survey survey = survey_of(planner, terms, goes_on ? count : 0);
     const struct counter *was = &survey.counter;
-    bool gathers = was->parts + (survey.own == NULL) > COUNTING_PARTS && is_agreed(planner);
+    bool gathers = was->parts + (survey.own == NULL) > COUNTING_PARTS &&
+                   !planner->change->keeps_parts && is_agreed(planner);
     bool revives = was->parts == 0 && !was->has_base && was->overruled.data != NULL;
     bool based = gathers || revives || increment->from == INCREMENT_FROM_WRITTEN;
     struct counter counter = {.floors = &planner->ledger.old, .score = planner->score};

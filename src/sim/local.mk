@@ -56,6 +56,7 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/scenario_deltas.c \
 	src/sim/scenario_large.c \
 	src/sim/scenario_ordered.c \
+	src/sim/scenario_paged_garbage.c \
 	src/sim/scenario_paged_parts.c src/sim/scenario_paged_turns.c \
 	src/sim/scenario_adopting.c src/sim/scenario_collections.c src/sim/scenario_siblings.c src/sim/scenario_time.c \
 	src/sim/scenario_notices.c \

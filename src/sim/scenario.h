@@ -269,6 +269,10 @@ void scenario_disk_full_or_readonly(struct cluster *c);
 void scenario_drain_of_a_part(struct cluster *c);
 void scenario_moved_counter_is_not_rewritten(struct cluster *c);
 
+/* scenario_paged_garbage.c: what is removed from keys with pages does not pile up. */
+void scenario_page_forgets_removed_counters(struct cluster *c);
+void scenario_many_paged_keys_are_deleted_at_once(struct cluster *c);
+
 /* scenario_links.c: one of the two links between two nodes fails. */
 void scenario_new_link_beside_a_stalled_one(struct cluster *c);
 void scenario_spare_link_breaks(struct cluster *c);
