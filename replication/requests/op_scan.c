@@ -322,7 +322,7 @@ static enum rd_err take_key(struct coordinator *co, struct request *request, uin
     const bool is_unclear = !op->flush && ((live && is_disputed(co, op, slot, key)) ||
                                            needs_all_elements(&listed, winner));
     const bool was_deleted = op->tombstones && !live && listed.held && listed.differ;
-    op->has_dispute |= is_unclear || was_deleted;
+    op->disputes += is_unclear || was_deleted;
     *disputed = is_unclear && !op->tombstones;
     if (err == RD_OK && !*disputed)
         err = scan_position_key(&op->at, slot, key);
@@ -396,16 +396,16 @@ static void on_wave(struct coordinator *co, struct request *request) {
     struct op_scan *op = &request->scan;
     for (uint32_t i = 0; i < op->source_count; i++)
         advance(co, &op->sources[i]);
-    op->has_dispute = false;
+    op->disputes = 0;
     enum merged merged = merge(co, request);
     if (merged == MERGED_NO_MEMORY) {
         fail_memory(co, request);
         return;
     }
-    op->tombstones = op->has_dispute;
-    if (op->has_dispute)
-        op->disputed_rows =
-            (uint32_t)least(most(2 * (uint64_t)op->disputed_rows, DISPUTED_ROWS), SCAN_ANSWER_ROWS);
+    op->tombstones = merged == MERGED_TO_DISPUTE || op->disputes > 1;
+    op->most_rows = merged == MERGED_TO_DISPUTE
+                        ? DISPUTED_ROWS
+                        : (uint32_t)least(2 * (uint64_t)op->most_rows, SCAN_ANSWER_ROWS);
     bool enough = merged == MERGED_ENOUGH || is_at_end(op) ||
                   (is_late(co, request) && has_moved(op)) || (is_full(op) && may_end(op, false));
     if (enough) {

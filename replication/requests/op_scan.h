@@ -9,7 +9,8 @@
  * are away, fallbacks for their hints: op_scan_wave.h), and each lists what it holds of the whole run, deleted keys left out. The lists are merged as far as the shortest one reaches. A key is shown if the
  * objects of its replicas, merged, are live. Where a replica that was asked does not list a key, it may never have had it, or may know that it was
  * deleted: the wave is asked again from there, deleted keys too. So a scan of replicas that agree costs no tombstone.
- * Waves go on in that way, and get longer, until one meets no dispute.
+ * Waves go on in that way as long as each settles several disputes. Behind a dispute they are
+ * short at first, since the next one throws the rest of its wave away.
  *
  * Of a collection only one element is listed (object_decode_sample). Where that does not tell
  * whether the key is live, or of which type, the wave is asked again in the same way, for all.
@@ -69,8 +70,8 @@ struct op_scan {
     uint32_t wave_partitions;    /* how many the next one is to have */
     uint32_t in_slot;            /* keys looked at in the slot of `at` */
     bool tombstones;             /* the wave under way lists them too, */
-    uint32_t disputed_rows;      /* and so many rows: each wave with a dispute doubles that */
-    bool has_dispute;            /* one was met in it, or settled */
+    uint32_t disputes;           /* and has settled so many */
+    uint32_t most_rows;          /* of a wave: few behind a dispute, then more and more; 0: any */
     struct scan_source *sources; /* owned */
     uint32_t source_count, source_cap, awaited;
     uint8_t failed[RING_MAX_MEMBERS / 8];       /* bit by member: it said no; not asked again */

@@ -7,6 +7,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "base/bounds.h"
 #include "replication/requests/coordinator.h"
 
 #define LEAST_ROWS 16 /* asked for beyond what is missing: for keys that have expired */
@@ -207,12 +208,13 @@ bool scan_wave_plan(struct coordinator *co, struct request *request) {
 /* How many rows each source is to list. */
 static uint32_t rows_wanted(const struct op_scan *op) {
     if (op->tombstones)
-        return op->disputed_rows;
+        return op->most_rows;
     uint32_t missing = op->count > op->key_count ? op->count - op->key_count : 0;
     missing += op->passed; /* as many may lie before the next one that is wanted */
     if (op->at.key != NULL && !op->exact && missing < SCAN_CUT_ROWS)
         missing = SCAN_CUT_ROWS; /* a page does not end in the middle of a slot before that */
-    return missing + LEAST_ROWS < SCAN_ANSWER_ROWS ? missing + LEAST_ROWS : SCAN_ANSWER_ROWS;
+    return (uint32_t)least(missing + LEAST_ROWS,
+                           op->most_rows != 0 ? op->most_rows : SCAN_ANSWER_ROWS);
 }
 
 static bool ask_self(struct coordinator *co, const struct request *request, bool hints) {
