@@ -112,16 +112,42 @@ static struct zset_item *moves_close(struct moves *moves, const struct zset_item
     return items != NULL ? items : sort_all(moves->now);
 }
 
-/* Adds each name of which the two bundles do not have the same elements. */
-static void add_differences(struct moves *moves) {
+/* True if a floor changes the score of an element from `first` to before `end`. Most floors are of
+ * members that have been removed for good. */
+static bool has_floored_part(const struct bundle *bundle, const struct floors *floors,
+                             uint32_t first, uint32_t end) {
+    struct bundle_element element;
+    struct part part;
+    for (uint32_t i = first; floors->count > 0 && i < end; i++) {
+        bundle_pair(bundle, i, &element);
+        if (element.part && part_read(element.value, &part) && floors_find(floors, part.id) != NULL)
+            return true;
+    }
+    return false;
+}
+
+static bool name_is_floored(const struct bundle *bundle, const struct floors *floors,
+                            struct resp_slice name) {
+    bool found = false;
+    const uint32_t at = floors->count > 0 ? bundle_index(bundle, name, &found) : 0;
+    return found && has_floored_part(bundle, floors, at, bundle_behind_name(bundle, at));
+}
+
+/* Adds each name of which the two bundles do not have the same elements. True: all have been added,
+ * and no floor changes the score of one. */
+static bool add_differences(struct moves *moves, const struct floors *floors) {
     struct bundle_diff diff = {.old = moves->old->bundle, .now = moves->now->bundle};
     struct bundle_difference found;
     struct resp_slice last = {0};
+    bool is_floored = false;
     while (!moves->failed && bundle_diff_next(&diff, &found)) {
-        if (last.data == NULL || resp_slice_compare(last, found.name) != 0)
+        if (last.data == NULL || resp_slice_compare(last, found.name) != 0) {
             moves_add(moves, found.name);
+            is_floored |= name_is_floored(diff.now, floors, found.name);
+        }
         last = found.name;
     }
+    return !moves->failed && !is_floored;
 }
 
 static void forget(struct score_order *order) {
@@ -130,17 +156,11 @@ static void forget(struct score_order *order) {
     order->items = NULL;
 }
 
-/* True if a floor changes some score. Most are of members that have been removed for good. */
-static bool has_floored_part(const struct bundle *bundle, const struct floors *floors) {
-    struct bundle_element element;
-    struct part part;
-    for (uint32_t i = 0; floors->count > 0 && (i = bundle_next_part(bundle, i)) < bundle->count;
-         i++) {
-        bundle_pair(bundle, i, &element);
-        if (part_read(element.value, &part) && floors_find(floors, part.id) != NULL)
-            return true;
-    }
-    return false;
+static uint64_t sum_of(const struct floors *floors) {
+    uint64_t sum = 0;
+    for (uint32_t i = 0; i < floors->count; i++)
+        sum += floors->items[i].part;
+    return sum;
 }
 
 /* Makes the order that of `bundle`. There is none afterwards without memory, or if the scores
@@ -151,28 +171,27 @@ static void bring_up_to_date(struct score_order *order, struct bundle *bundle,
     struct zset_item *items = NULL;
     if (elements_error(&order->members) != RD_OK)
         forget(order);
-    if (order->items != NULL && bundle_sum(order->members.bundle) == bundle_sum(bundle) &&
+    const uint64_t floor_sum = sum_of(floors);
+    bool is_clear = order->items != NULL && order->floor_sum == floor_sum;
+    if (is_clear && bundle_sum(order->members.bundle) == bundle_sum(bundle) &&
         order->members.bundle->row->len == bundle->row->len &&
-        order->members.bundle->names == bundle->names && order->floor_count == floors->count)
+        order->members.bundle->names == bundle->names)
         return;
-    if (has_floored_part(bundle, floors)) {
-        forget(order);
-        return;
-    }
-    order->floor_count = floors->count;
     elements_init(&members, KIND_ZSET, 0);
     elements_borrow(&members, bundle, true);
     if (order->items != NULL) {
         struct moves moves = moves_open(&order->members, &members);
-        add_differences(&moves);
+        is_clear &= add_differences(&moves, floors);
         items = moves_close(&moves, order->items);
-    } else {
-        items = sort_all(&members);
     }
+    is_clear = is_clear || !has_floored_part(bundle, floors, 0, bundle->count);
+    if (is_clear && order->items == NULL)
+        items = sort_all(&members);
     forget(order);
     order->members = members;
     order->items = items;
-    if (elements_error(&members) != RD_OK)
+    order->floor_sum = floor_sum;
+    if (!is_clear || elements_error(&members) != RD_OK)
         forget(order);
 }
 

@@ -25,7 +25,7 @@ struct score_order {
     uint64_t key_hash;
     uint64_t used;           /* score_orders.uses when it was last asked for */
     struct elements members; /* of a bundle, unchanged */
-    uint32_t floor_count; /* of the bundle, which has more once an EXPIRE is due; none is in use */
+    uint64_t floor_sum;      /* of the parts that have floors, none of which is in the bundle */
     struct zset_item *items; /* owned: all of them. NULL: the key was asked for only once */
 };
 
