@@ -109,8 +109,10 @@ bool op_conditional_doubts_own_copy(const struct coordinator *co, const struct r
     const bool doubts_all = may_be_contested(co) || has_backlog(co);
     for (size_t i = coordinator_homes(co, head, homes); i > 0; i--) {
         const uint16_t home = homes[i - 1];
-        if (home != MEMBER_SELF && coordinator_healthy(co, home) &&
-            (doubts_all || is_just_back(co, home)))
+        if (home == MEMBER_SELF)
+            continue;
+        if (peers_awaits_proof(co->peers, home) || /* this node has stood still */
+            (coordinator_healthy(co, home) && (doubts_all || is_just_back(co, home))))
             return true;
     }
     return false;

@@ -83,7 +83,7 @@ void op_conditional_note_turn(struct coordinator *co, uint16_t member, uint16_t 
 /* `member` delivers a hint to this node. */
 void op_conditional_note_hint(struct coordinator *co, uint16_t member);
 
-/* True if another home replica of the key is healthy, and may have writes that this node has
+/* True if another home replica of the key can be asked, and may have writes that this node has
  * missed, or a turn of its own. */
 bool op_conditional_doubts_own_copy(const struct coordinator *co, const struct request *head);
 

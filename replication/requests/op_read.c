@@ -223,12 +223,17 @@ static void fail(struct coordinator *co, struct request *request) {
                                : "");
 }
 
+/* True of the read before a DEL, which only makes its count surer. */
+static bool is_optional(const struct request *request) {
+    return request->rmw != NULL && request->order.rmw == NULL;
+}
+
 void op_read_start(struct coordinator *co, struct request *request, uint32_t r, bool monotonic) {
     struct op_read *op = &request->read;
     op->monotonic = monotonic;
     rank_homes(co, request, op);
     op->wanted = (uint8_t)(r < op->home_count ? r : op->home_count);
-    if (r < 2 && !peers_view_is_fresh(co->peers))
+    if (r < 2 && !peers_view_is_fresh(co->peers) && !is_optional(request))
         r = 2; /* this node stood still: its own copy alone may be of long ago */
     if (r > op->home_count)
         r = op->home_count;
@@ -261,9 +266,9 @@ void op_read_start(struct coordinator *co, struct request *request, uint32_t r, 
         fail(co, request);
         return;
     }
-    op->hedge_delay_us = request->rmw != NULL
-                             ? (uint64_t)co->core->conf.request_timeout_ms * 1000 / 2
-                             : hedge_delay(co, op);
+    const uint64_t turn_us =
+        (uint64_t)co->core->conf.request_timeout_ms * 1000 / (is_optional(request) ? 8 : 2);
+    op->hedge_delay_us = request->rmw != NULL ? turn_us : hedge_delay(co, op);
     if (op->hedge_delay_us > 0 && request->hedge_us == 0)
         coordinator_hedge_at(co, request, co->core->now.mono_us + op->hedge_delay_us);
 }
@@ -720,7 +725,7 @@ void op_read_hedge(struct coordinator *co, struct request *request) {
     if (op->repairing || request->replied)
         return;
     if (request->rmw != NULL) {
-        for (uint8_t i = 0; i < op->home_count; i++)
+        for (uint8_t i = 0; i < op->home_count && !is_optional(request); i++)
             if (op->homes[i].asked && !op->homes[i].answered && op->homes[i].member != MEMBER_SELF)
                 peers_missed(co->peers, op->homes[i].member, op->homes[i].asked_us);
         if (quorum_verdict(&op->quorum) == QUORUM_MET && can_tell(co, op))

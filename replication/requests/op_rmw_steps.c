@@ -24,7 +24,7 @@ void op_rmw_read_homes(struct coordinator *co, struct request *head) {
 }
 
 /* A DEL counts the key by the own copy, so the homes are read first if that may be outdated. A turn
- * hears all healthy ones whatever R is, and a DEL needs no read quorum. */
+ * asks all of them whatever R is, and a DEL goes on without those that are slow to answer. */
 static void begin_deletion(struct coordinator *co, struct request *head) {
     if (head->rmw->key->at_home && op_conditional_doubts_own_copy(co, head)) {
         read_homes(co, head, 1);

@@ -280,6 +280,8 @@ void scenario_clean_stop_fails_no_write(struct cluster *c);
 void scenario_home_returns_link_by_link(struct cluster *c);
 void scenario_dels_meet_a_home_that_returns(struct cluster *c);
 void scenario_del_at_a_home_that_is_behind(struct cluster *c);
+void scenario_del_at_a_home_that_wakes_up(struct cluster *c);
+void scenario_del_does_not_wait_for_far_homes(struct cluster *c);
 void scenario_del_between_two_hints(struct cluster *c);
 void scenario_home_waits_only_at_its_start(struct cluster *c);
 void scenario_home_wakes_up(struct cluster *c);

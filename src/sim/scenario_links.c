@@ -211,6 +211,34 @@ void scenario_del_at_a_home_that_is_behind(struct cluster *c) {
     cluster_stop(&c);
 }
 
+/* The second DEL is the first thing that n1 sees after its pause. */
+void scenario_del_at_a_home_that_wakes_up(struct cluster *c) {
+    char key[32];
+    begin(c, key);
+    world_pause(cluster_world(c), 0);
+    cluster_elapse_ms(c, 1500);
+    cluster_lose(c, 2, 1, WIRE_WRITE, 1);
+    cluster_expect_true(c, cluster_del(c, 2, key)->existed, "the first DEL counts the key");
+    cluster_hold(c, 2, 1);
+    cluster_hold(c, 4, 1);
+    cluster_hold(c, 5, 1);
+    world_resume(cluster_world(c), 0);
+    cluster_expect_true(c, !cluster_del(c, 1, key)->existed, "the second one does not");
+    cluster_heal_all(c);
+}
+
+/* n2 and n3 are far away: there is no time to read them before the write. */
+void scenario_del_does_not_wait_for_far_homes(struct cluster *c) {
+    char key[32];
+    begin(c, key);
+    cluster_crash(c, 1);
+    cluster_restart(c, 1);
+    cluster_await_up(c, 1);
+    network_set_slow(world_network(cluster_world(c)), 0, 150 * MS);
+    cluster_expect_true(c, cluster_del(c, 1, key)->existed, "it is acknowledged, and counted");
+    network_set_slow(world_network(cluster_world(c)), 0, 0);
+}
+
 static const char *numbered(char key[32], unsigned number) {
     (void)snprintf(key, 32, "k%u", number);
     return key;
