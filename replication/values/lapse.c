@@ -19,30 +19,43 @@ struct batch {
     uint64_t ms[AT_ONCE];
 };
 
-/* Floors stand among the EXPIREs, but say nothing about any element. */
-static bool has_expires(const struct lifetimes *ttls) {
-    bool any = false;
+/* NULL: there is none. Floors stand among the EXPIREs, but say nothing about any element. */
+static const struct sibling *newest_expire(const struct lifetimes *ttls) {
     for (uint32_t i = 0; i < ttls->count; i++)
-        any |= !sibling_is_floors(ttls->ttls[i]);
-    return any;
+        if (!sibling_is_floors(ttls->ttls[i]))
+            return ttls->ttls[i];
+    return NULL;
+}
+
+/* Fills in the times where there are EXPIREs. Most elements go by the newest one, and have the
+ * actor of the element before. */
+static void time_by_expires(const struct lapse_source *source, const struct sibling *newest,
+                            struct batch *batch) {
+    uint64_t seen = 0;
+    for (uint32_t i = 0; i < batch->count; i++) {
+        const struct bundle_element *element = &batch->elements[i];
+        if (i == 0 || element->actor != element[-1].actor)
+            seen = lifetime_seen(newest, &source->version->entries[element->actor].actor);
+        if (element->counter <= seen) {
+            batch->ms[i] = lifetime_earlier(element->expires_ms, newest->key_expires_ms);
+            continue;
+        }
+        const struct sibling sibling = bundle_sibling(source->bundle, source->version, element);
+        batch->ms[i] = lifetime_ms(source->ttls, &sibling);
+    }
 }
 
 /* Reads the elements from `first` on, but none from `end` on. */
 static void read_batch(const struct lapse_source *source, uint32_t first, uint32_t end,
                        struct batch *out) {
-    const bool goes_by_ttls = has_expires(source->ttls);
+    const struct sibling *newest = newest_expire(source->ttls);
     assert(first < end);
     out->count = (uint32_t)least(end - first, AT_ONCE);
     bundle_at_many(source->bundle, first, out->count, out->elements);
-    for (uint32_t i = 0; i < out->count; i++) {
-        const struct bundle_element *element = &out->elements[i];
-        if (goes_by_ttls) {
-            const struct sibling sibling = bundle_sibling(source->bundle, source->version, element);
-            out->ms[i] = lifetime_ms(source->ttls, &sibling);
-        } else {
-            out->ms[i] = lifetime_earlier(element->expires_ms, element->key_expires_ms);
-        }
-    }
+    if (newest != NULL)
+        time_by_expires(source, newest, out);
+    for (uint32_t i = 0; newest == NULL && i < out->count; i++)
+        out->ms[i] = lifetime_earlier(out->elements[i].expires_ms, out->elements[i].key_expires_ms);
 }
 
 static uint64_t *times_in(const struct blob *times) {

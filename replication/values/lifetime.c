@@ -1,9 +1,12 @@
 /* Expiry of collections. See lifetime.h. */
 #include "replication/values/lifetime.h"
 
+#include "base/bounds.h"
 #include "replication/values/bundle.h"
 #include "replication/values/floors.h"
 #include "replication/values/varint.h"
+
+#define AT_ONCE 64 /* elements of a bundle */
 
 struct lifetimes lifetimes_of(const struct object *object) {
     struct lifetimes out; /* not zeroed: it is large, and mostly stays empty */
@@ -19,24 +22,26 @@ struct lifetimes lifetimes_of(const struct object *object) {
     return out;
 }
 
-/* True if the encoded vector covers the dot. It is read where it lies: nothing is allocated. */
-static bool covers(const struct blob *vector, const struct dot *dot) {
+/* The vector is read where it lies: nothing is allocated. */
+uint64_t lifetime_seen(const struct sibling *ttl, const struct actor *actor) {
+    const struct blob *vector = ttl->value;
     size_t at = 0;
     uint64_t count;
     struct dot entry;
     if (varint_get(vector->bytes, vector->len, &at, &count) != RD_OK)
-        return false;
+        return 0;
     for (uint64_t i = 0; i < count; i++) {
         if (dot_read(vector->bytes, vector->len, &at, &entry) != RD_OK)
-            return false;
-        if (actor_compare(&entry.actor, &dot->actor) == 0)
-            return dot->counter <= entry.counter;
+            return 0;
+        if (actor_compare(&entry.actor, actor) == 0)
+            return entry.counter;
     }
-    return false;
+    return 0;
 }
 
 bool lifetime_covers(const struct sibling *ttl, const struct dot *dot) {
-    return covers(ttl->value, dot);
+    const uint64_t seen = lifetime_seen(ttl, &dot->actor);
+    return seen > 0 && dot->counter <= seen;
 }
 
 uint64_t lifetime_ms(const struct lifetimes *lifetimes, const struct sibling *sibling) {
@@ -44,7 +49,7 @@ uint64_t lifetime_ms(const struct lifetimes *lifetimes, const struct sibling *si
         return sibling->key_expires_ms;
     uint64_t own_ms = sibling->kind == KIND_STRING ? 0 : sibling->expires_ms;
     for (uint32_t i = 0; i < lifetimes->count; i++)
-        if (covers(lifetimes->ttls[i]->value, &sibling->dot))
+        if (lifetime_covers(lifetimes->ttls[i], &sibling->dot))
             return lifetime_earlier(lifetimes->ttls[i]->key_expires_ms, own_ms);
     return lifetime_earlier(sibling->key_expires_ms, sibling->expires_ms);
 }
@@ -54,14 +59,28 @@ bool lifetime_is_over(const struct lifetimes *lifetimes, const struct sibling *s
     return sibling->value == NULL || expiry_passed(lifetime_ms(lifetimes, sibling), wall_ms);
 }
 
-/* The newest element that is alive; if none is, one without a stamp. */
-static struct sibling newest_living(const struct object *object, const struct lifetimes *lifetimes,
-                                    uint64_t wall_ms) {
+/* True if all elements were written while the key had one and the same expiry. */
+static bool share_key_expiry(const struct bundle *bundle) {
+    struct bundle_element some[AT_ONCE];
+    bool same = true;
+    for (uint32_t at = 0, count; at < bundle->count && same; at += count) {
+        count = (uint32_t)least(AT_ONCE, bundle->count - at);
+        bundle_at_many(bundle, at, count, some);
+        for (uint32_t i = 0; i < count; i++)
+            same &= some[i].key_expires_ms == bundle->newest.key_expires_ms;
+    }
+    return same;
+}
+
+/* The expiry that the key had when its newest living element was written; 0 if none is alive. */
+static uint64_t expiry_of_newest(const struct object *object, const struct lifetimes *lifetimes,
+                                 uint64_t wall_ms) {
     const struct bundle *bundle = object->bundle;
     struct sibling newest = {.stamp = 0};
     if (bundle_is_alive(bundle, wall_ms) ||
-        !expiry_passed(lifetime_ms(lifetimes, &bundle->newest), wall_ms))
-        return bundle->newest;
+        !expiry_passed(lifetime_ms(lifetimes, &bundle->newest), wall_ms) ||
+        (!expiry_passed(bundle->last_ms, wall_ms) && share_key_expiry(bundle)))
+        return bundle->newest.key_expires_ms;
     for (uint32_t i = 0; i < bundle->count; i++) {
         struct bundle_element element;
         bundle_at(bundle, i, &element);
@@ -70,7 +89,7 @@ static struct sibling newest_living(const struct object *object, const struct li
             (newest.stamp == 0 || sibling_compare(&sibling, &newest) < 0))
             newest = sibling;
     }
-    return newest;
+    return newest.key_expires_ms;
 }
 
 uint64_t lifetime_of_key(const struct object *object, uint64_t wall_ms) {
@@ -82,7 +101,7 @@ uint64_t lifetime_of_key(const struct object *object, uint64_t wall_ms) {
         if (!expiry_passed(lifetimes.ttls[i]->key_expires_ms, wall_ms))
             return lifetimes.ttls[i]->key_expires_ms;
     if (object->bundle != NULL)
-        return newest_living(object, &lifetimes, wall_ms).key_expires_ms;
+        return expiry_of_newest(object, &lifetimes, wall_ms);
     for (uint32_t i = 0; i < object->count; i++) {
         const struct sibling *sibling = &object->siblings[i];
         if (!lifetime_is_over(&lifetimes, sibling, wall_ms))

@@ -37,6 +37,9 @@ static inline uint64_t lifetime_earlier(uint64_t a, uint64_t b) {
 /* Looks them up. */
 struct lifetimes lifetimes_of(const struct object *object);
 
+/* The last counter of `actor` that the writer of that EXPIRE had seen; 0: none. */
+uint64_t lifetime_seen(const struct sibling *ttl, const struct actor *actor);
+
 /* True if the writer of that EXPIRE had seen the dot. */
 bool lifetime_covers(const struct sibling *ttl, const struct dot *dot);
 
