@@ -23,10 +23,16 @@ void op_rmw_read_homes(struct coordinator *co, struct request *head) {
     read_homes(co, head, head->order.r != 0 ? head->order.r : co->core->conf.r);
 }
 
+/* True if reads are sure to meet all acknowledged writes, but a write is not: R=3 and W=1. */
+static bool only_reads_meet_writes(const struct node_conf *conf) {
+    return conf->r + conf->w > conf->n && 2 * conf->w <= conf->n;
+}
+
 /* A DEL counts the key by the own copy, so the homes are read first if that may be outdated. A turn
  * asks all of them whatever R is, and a DEL goes on without those that are slow to answer. */
 static void begin_deletion(struct coordinator *co, struct request *head) {
-    if (head->rmw->key->at_home && op_conditional_doubts_own_copy(co, head)) {
+    if (head->rmw->key->at_home &&
+        (only_reads_meet_writes(&co->core->conf) || op_conditional_doubts_own_copy(co, head))) {
         read_homes(co, head, 1);
         return;
     }

@@ -282,6 +282,7 @@ void scenario_dels_meet_a_home_that_returns(struct cluster *c);
 void scenario_del_at_a_home_that_is_behind(struct cluster *c);
 void scenario_del_at_a_home_that_wakes_up(struct cluster *c);
 void scenario_del_does_not_wait_for_far_homes(struct cluster *c);
+void scenario_del_behind_a_write_of_one_replica(struct cluster *c);
 void scenario_del_between_two_hints(struct cluster *c);
 void scenario_home_waits_only_at_its_start(struct cluster *c);
 void scenario_home_wakes_up(struct cluster *c);

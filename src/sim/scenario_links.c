@@ -239,6 +239,24 @@ void scenario_del_does_not_wait_for_far_homes(struct cluster *c) {
     network_set_slow(world_network(cluster_world(c)), 0, 0);
 }
 
+/* The SET is acknowledged by n2 alone, and has not reached n1 when the DEL does. */
+void scenario_del_behind_a_write_of_one_replica(struct cluster *c) {
+    char key[32];
+    struct world_conf conf;
+    cluster_conf(&conf, 3);
+    conf.node.r = 3;
+    conf.node.w = 1;
+    c = cluster_make(&conf);
+    cluster_form(c);
+    begin(c, key);
+    cluster_keep(c, 2, 1, WIRE_WRITE, 1);
+    cluster_set(c, 2, key, "v");
+    cluster_del(c, 1, key);
+    (void)cluster_release(c);
+    cluster_expect_everywhere(c, key, "");
+    cluster_stop(&c);
+}
+
 static const char *numbered(char key[32], unsigned number) {
     (void)snprintf(key, 32, "k%u", number);
     return key;

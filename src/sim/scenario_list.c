@@ -239,6 +239,8 @@ static const struct scenario scenarios[] = {
     {"del_at_a_home_that_wakes_up", "nor after a pause", 5, scenario_del_at_a_home_that_wakes_up},
     {"del_does_not_wait_for_far_homes", "reading them leaves time for the write", 5,
      scenario_del_does_not_wait_for_far_homes},
+    {"del_behind_a_write_of_one_replica", "with R=3 and W=1 a DEL removes what was acknowledged", 0,
+     scenario_del_behind_a_write_of_one_replica},
     {"home_wakes_up", "a turn waits for a suspect home replica that takes turns itself", 5,
      scenario_home_wakes_up},
     {"wiped_beside_a_cut_under_load", "nor where a disk is lost beside the cut", 0,
