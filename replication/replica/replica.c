@@ -439,6 +439,13 @@ static bool has_won(const struct object *held, const struct object *sent) {
     return dot_compare(&kept.dot, &brought.dot) == 0 && brought.stamp >= held->deleted_stamp;
 }
 
+/* Only requests look at what a write has not covered. Of collections that takes long to find. */
+static bool wants_report(const struct waiter *waiter) {
+    const struct asker *asker = &waiter->asker;
+    return waiter->sent.bundle == NULL ||
+           (asker->kind == ASKER_PEER && question_origin(asker->id) == QUESTION_REQUEST);
+}
+
 /* Merges what a waiter brought into the loaded object. What it does not cover is counted before
  * last-write-wins drops the older siblings: a plain SET that an older SET's faster clock beats
  * must hear of it. */
@@ -460,9 +467,10 @@ static enum rd_err merge_sent(struct replica *replica, struct replica_entry *ent
     if (err != RD_OK)
         return err;
     bool owed = entry->hint != NULL && replica_hint_join(replica, entry, waiter);
-    err = object_report(&entry->held, &waiter->sent,
-                        core->conf.conflict_resolution == CONFLICT_SIBLINGS, &waiter->uncovered,
-                        &waiter->met);
+    if (wants_report(waiter))
+        err = object_report(&entry->held, &waiter->sent,
+                            core->conf.conflict_resolution == CONFLICT_SIBLINGS, &waiter->uncovered,
+                            &waiter->met);
     replica_settle(replica, &entry->held);
     if (core->conf.conflict_resolution == CONFLICT_LAST_WRITE_WINS &&
         !counter_is_string(&entry->held) && /* parts stay beside the winner */

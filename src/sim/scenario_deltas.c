@@ -71,6 +71,32 @@ void scenario_long_string_changes_a_little(struct cluster *c) {
     cluster_stop(&c);
 }
 
+/* n3 has a later write when the hint of a long hash arrives. What that lacks is of no interest to
+ * its sender. */
+void scenario_late_hint_gets_a_short_answer(struct cluster *c) {
+    static const unsigned homes[] = {1, 2, 3};
+    struct network_stats before, after;
+    struct buf order = {0};
+    char key[32];
+    cluster_key_at(c, homes, 3, key);
+    cluster_isolate(c, 3);
+    cluster_elapse_ms(c, 3000);
+    mem_printf(&order, "*1long=%0*d%c", (int)LONG_BYTES, 1, '\0');
+    cluster_append(c, 1, key, (const char *)buf_data(&order));
+    buf_free(&order);
+    cluster_keep(c, 4, 3, WIRE_WRITE, UINT32_MAX);
+    cluster_heal_all(c);
+    cluster_elapse_ms(c, 3000);
+    cluster_append(c, 1, key, "*1a=1");
+    cluster_elapse_ms(c, 100);
+    network_stats(world_network(cluster_world(c)), &before);
+    const uint64_t hints = cluster_release(c);
+    cluster_elapse_ms(c, 100);
+    network_stats(world_network(cluster_world(c)), &after);
+    cluster_expect_true(c, hints > 0 && (after.bytes - before.bytes) / LONG_BYTES == hints,
+                        "n3 does not send the hash back");
+}
+
 /* Release 0.1.0 would take a delta for a damaged object, and drop the link. */
 void scenario_old_release_gets_no_delta(struct cluster *c) {
     char key[32];

@@ -23,6 +23,8 @@ static const struct scenario scenarios[] = {
      scenario_two_pops_leave_no_trace},
     {"delta_meets_an_older_copy", "who has missed a change is sent more than the next one", 5,
      scenario_delta_meets_an_older_copy},
+    {"late_hint_gets_a_short_answer", "a replica that knows more does not say what", 4,
+     scenario_late_hint_gets_a_short_answer},
     {"scan_meets_other_samples", "SCAN shows a key whose listed elements were removed elsewhere", 0,
      scenario_scan_meets_other_samples},
     {"long_string_changes_a_little", "only the bytes that have changed are sent", 0,
