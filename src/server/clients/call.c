@@ -164,7 +164,7 @@ enum rd_err call_keep_args(struct call *call) {
     call->kept = kept;
     call->argv = kept;
     if (call->client != NULL) {
-        call->kept_bytes = bytes;
+        call->kept_bytes += bytes;
         call->client->kept_bytes += bytes;
     }
     return RD_OK;
@@ -424,7 +424,7 @@ static void advance(struct client *client) {
         if (call->held_bytes > 0) {
             hold(call, 0);
         }
-        if (call->kept != NULL) {
+        if (call->kept != NULL || call->kept_bytes > 0) {
             drop_args(call);
         }
         recycle(call);

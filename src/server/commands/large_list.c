@@ -11,6 +11,7 @@
 #include "replication/values/bundle.h"
 #include "replication/values/large.h"
 #include "replication/values/large_walk.h"
+#include "server/clients/client.h"
 #include "server/commands/reading.h"
 #include "server/server.h"
 #include "server/values/collection_values.h"
@@ -42,6 +43,7 @@ struct listing {
     struct resp_writer writer; /* of `reply` */
     bool names, values;        /* what is replied of an element */
     size_t count;
+    size_t noted_bytes; /* of `reply`: so many count towards maxmemory-clients */
 };
 
 static void free_listing(void *state) {
@@ -182,6 +184,15 @@ static enum call_progress on_page(struct call *call, uint32_t part, struct clien
     return err != RD_OK ? call_fail(call, err, NULL) : pause_for_others(call);
 }
 
+/* Many listings go on side by side, and may fill the memory before one of them is done. */
+static void note_growth(struct call *call) {
+    struct listing *listing = call->state;
+    call_note_bytes(call, buf_len(&listing->reply) - listing->noted_bytes);
+    listing->noted_bytes = buf_len(&listing->reply);
+    if (call->client != NULL)
+        client_count_memory(call->client);
+}
+
 static enum call_progress step(struct call *call) {
     struct listing *listing = call->state;
     enum large_walk_next next;
@@ -193,6 +204,7 @@ static enum call_progress step(struct call *call) {
     if (buf_len(&listing->reply) > MOST_REPLY_BYTES)
         return call_fail(call, RD_ETOOLARGE,
                          "the reply would be more than 512 MB: read the key with SSCAN or HSCAN");
+    note_growth(call);
     if (next == LARGE_WALK_NEEDS_PAGE)
         make_long_room(listing, page);
     if (next == LARGE_WALK_GOES_ON)
