@@ -164,7 +164,7 @@ enum rd_err call_keep_args(struct call *call) {
     call->kept = kept;
     call->argv = kept;
     if (call->client != NULL) {
-        call->kept_bytes += bytes;
+        call->kept_bytes = bytes;
         call->client->kept_bytes += bytes;
     }
     return RD_OK;
@@ -226,6 +226,13 @@ void call_become(struct call *call, const struct command *row, const struct resp
 static void hold(struct call *call, size_t bytes) {
     call->client->held_bytes += bytes - call->held_bytes;
     call->held_bytes = bytes;
+}
+
+void call_holds(struct call *call, size_t bytes) {
+    if (call->client != NULL) {
+        hold(call, bytes);
+        client_count_memory(call->client);
+    }
 }
 
 void call_orphan(struct call *call, struct call *barrier) {
@@ -424,7 +431,7 @@ static void advance(struct client *client) {
         if (call->held_bytes > 0) {
             hold(call, 0);
         }
-        if (call->kept != NULL || call->kept_bytes > 0) {
+        if (call->kept != NULL) {
             drop_args(call);
         }
         recycle(call);

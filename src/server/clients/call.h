@@ -161,6 +161,10 @@ void call_become(struct call *call, const struct command *row, const struct resp
 /* The connection has `bytes` more in memory for the call, until that is done. */
 void call_note_bytes(struct call *call, size_t bytes);
 
+/* Of all that was read for the call, and of its reply, so many bytes are in memory now. They count
+ * towards maxmemory-clients at once. */
+void call_holds(struct call *call, size_t bytes);
+
 /* Has the connection's call end if it waits for what may never come. Returns whether it did. */
 bool call_end_wait(struct client *client, enum wait_end why);
 

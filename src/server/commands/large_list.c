@@ -11,7 +11,6 @@
 #include "replication/values/bundle.h"
 #include "replication/values/large.h"
 #include "replication/values/large_walk.h"
-#include "server/clients/client.h"
 #include "server/commands/reading.h"
 #include "server/server.h"
 #include "server/values/collection_values.h"
@@ -43,7 +42,7 @@ struct listing {
     struct resp_writer writer; /* of `reply` */
     bool names, values;        /* what is replied of an element */
     size_t count;
-    size_t noted_bytes; /* of `reply`: so many count towards maxmemory-clients */
+    size_t head_bytes; /* what the call held when it began; pages are let go as it goes on */
 };
 
 static void free_listing(void *state) {
@@ -165,6 +164,7 @@ static enum call_progress on_head(struct call *call, uint32_t part, struct clien
                                   !may_have_missed(&listing->head, &reply->object))))
         return answer(call);
     buf_free(&listing->reply);
+    call_holds(call, 0);
     return listing->in_one_step(call);
 }
 
@@ -184,15 +184,6 @@ static enum call_progress on_page(struct call *call, uint32_t part, struct clien
     return err != RD_OK ? call_fail(call, err, NULL) : pause_for_others(call);
 }
 
-/* Many listings go on side by side, and may fill the memory before one of them is done. */
-static void note_growth(struct call *call) {
-    struct listing *listing = call->state;
-    call_note_bytes(call, buf_len(&listing->reply) - listing->noted_bytes);
-    listing->noted_bytes = buf_len(&listing->reply);
-    if (call->client != NULL)
-        client_count_memory(call->client);
-}
-
 static enum call_progress step(struct call *call) {
     struct listing *listing = call->state;
     enum large_walk_next next;
@@ -204,7 +195,8 @@ static enum call_progress step(struct call *call) {
     if (buf_len(&listing->reply) > MOST_REPLY_BYTES)
         return call_fail(call, RD_ETOOLARGE,
                          "the reply would be more than 512 MB: read the key with SSCAN or HSCAN");
-    note_growth(call);
+    /* Many listings go on side by side, and may fill the memory before one of them is done. */
+    call_holds(call, (size_t)most(buf_len(&listing->reply), listing->head_bytes));
     if (next == LARGE_WALK_NEEDS_PAGE)
         make_long_room(listing, page);
     if (next == LARGE_WALK_GOES_ON)
@@ -240,6 +232,7 @@ enum call_progress large_list(struct call *call, const struct object *head, uint
     const char *name = call->row->name;
     *listing =
         (struct listing){.in_one_step = in_one_step,
+                         .head_bytes = call->held_bytes,
                          .timer = evtimer_new(call_server(call)->base, on_timer, call),
                          .names = strcmp(name, "hvals") != 0,
                          .values = strcmp(name, "hvals") == 0 || strcmp(name, "hgetall") == 0};
