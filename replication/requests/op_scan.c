@@ -402,8 +402,9 @@ static void on_wave(struct coordinator *co, struct request *request) {
         fail_memory(co, request);
         return;
     }
+    op->falls_short = op->tombstones ? op->disputes == 0 : op->falls_short;
     op->tombstones = merged == MERGED_TO_DISPUTE || op->disputes > 1;
-    op->most_rows = merged == MERGED_TO_DISPUTE
+    op->most_rows = merged == MERGED_TO_DISPUTE && !op->falls_short
                         ? DISPUTED_ROWS
                         : (uint32_t)least(2 * (uint64_t)op->most_rows, SCAN_ANSWER_ROWS);
     bool enough = merged == MERGED_ENOUGH || is_at_end(op) ||

@@ -71,6 +71,7 @@ struct op_scan {
     uint32_t in_slot;            /* keys looked at in the slot of `at` */
     bool tombstones;             /* the wave under way lists them too, */
     uint32_t disputes;           /* and has settled so many */
+    bool falls_short;            /* the last one with tombstones has ended before its dispute */
     uint32_t most_rows;          /* of a wave: few behind a dispute, then more and more; 0: any */
     struct scan_source *sources; /* owned */
     uint32_t source_count, source_cap, awaited;
