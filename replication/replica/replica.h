@@ -78,7 +78,8 @@ struct replica_answer {
     enum replica_step step;
     enum rd_err
         err; /* RD_OK, RD_ENOTFOUND (LOADED, READ), RD_EIO, RD_EFULL, RD_ENOMEM, RD_ECORRUPT (READ) */
-    uint32_t uncovered;          /* STORED: siblings kept beside those that were sent */
+    uint32_t uncovered;          /* STORED: siblings kept beside those that were sent; beside a
+                                  * collection they are counted only for a peer's request */
     struct version met;          /* STORED with something uncovered: the vector of the copy when the
                                   * write was merged into it. Borrowed like entry */
     struct replica_entry *entry; /* borrowed until the next replica_next */

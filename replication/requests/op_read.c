@@ -730,6 +730,8 @@ void op_read_hedge(struct coordinator *co, struct request *request) {
                 peers_missed(co->peers, op->homes[i].member, op->homes[i].asked_us);
         if (quorum_verdict(&op->quorum) == QUORUM_MET && can_tell(co, op))
             finish(co, request);
+        else if (is_optional(request)) /* the own copy is late */
+            coordinator_hedge_at(co, request, now + op->hedge_delay_us);
         return;
     }
     for (uint8_t i = 0; i < op->count; i++) {
