@@ -448,13 +448,36 @@ void plan_draw(struct plan *plan, uint64_t seed, enum plan_mode mode) {
     }
 }
 
-void plan_text(const struct plan *plan, struct buf *out) {
-    static const char *const requests[] = {
 #define PLAN_TEXT(name, text) text,
-        PLAN_REQUESTS(PLAN_TEXT)};
+
+static void faults_text(const struct plan *plan, struct buf *out) {
     static const char *const faults[] = {PLAN_FAULTS(PLAN_TEXT)};
     static const char *const nights[] = {PLAN_NIGHTS(PLAN_TEXT)};
-#undef PLAN_TEXT
+    mem_printf(out, "  a fault each %llu ms, lasting %llu ms, %s the promise; formed %s\n",
+               (unsigned long long)(plan->fault_mean_us / 1000),
+               (unsigned long long)(plan->fault_length_us / 1000),
+               plan->beyond ? "also BEYOND" : "within",
+               plan->birth_us > 0 ? "under attack" : "in peace");
+    if (plan->stop_percent > 0) {
+        mem_printf(out, "  %u%% of the kills are clean stops\n", plan->stop_percent);
+    }
+    if (plan->members_us > 0) {
+        mem_printf(out, "  %u nodes join later; one joins or leaves each %llu ms\n", plan->late,
+                   (unsigned long long)(plan->members_us / 1000));
+    }
+    if (plan->night != NIGHT_NONE) {
+        mem_printf(out, "  a night of %llu minutes without %s\n",
+                   (unsigned long long)(plan->night_us / 60000000), nights[plan->night]);
+    }
+    for (int i = 0; i < FAULT_KINDS && plan->fault_mean_us > 0; i++) {
+        if (plan->fault_weights[i] > 0) {
+            mem_printf(out, "    %3u x %s\n", plan->fault_weights[i], faults[i]);
+        }
+    }
+}
+
+void plan_text(const struct plan *plan, struct buf *out) {
+    static const char *const requests[] = {PLAN_REQUESTS(PLAN_TEXT)};
     const struct world_conf *world = &plan->world;
     const struct node_conf *node = &world->node;
     mem_printf(out,
@@ -499,25 +522,5 @@ void plan_text(const struct plan *plan, struct buf *out) {
             mem_printf(out, "    %3u x %s\n", plan->request_weights[i], requests[i]);
         }
     }
-    mem_printf(out, "  a fault each %llu ms, lasting %llu ms, %s the promise; formed %s\n",
-               (unsigned long long)(plan->fault_mean_us / 1000),
-               (unsigned long long)(plan->fault_length_us / 1000),
-               plan->beyond ? "also BEYOND" : "within",
-               plan->birth_us > 0 ? "under attack" : "in peace");
-    if (plan->stop_percent > 0) {
-        mem_printf(out, "  %u%% of the kills are clean stops\n", plan->stop_percent);
-    }
-    if (plan->members_us > 0) {
-        mem_printf(out, "  %u nodes join later; one joins or leaves each %llu ms\n", plan->late,
-                   (unsigned long long)(plan->members_us / 1000));
-    }
-    if (plan->night != NIGHT_NONE) {
-        mem_printf(out, "  a night of %llu minutes without %s\n",
-                   (unsigned long long)(plan->night_us / 60000000), nights[plan->night]);
-    }
-    for (int i = 0; i < FAULT_KINDS && plan->fault_mean_us > 0; i++) {
-        if (plan->fault_weights[i] > 0) {
-            mem_printf(out, "    %3u x %s\n", plan->fault_weights[i], faults[i]);
-        }
-    }
+    faults_text(plan, out);
 }
