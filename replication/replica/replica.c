@@ -439,7 +439,8 @@ static bool has_won(const struct object *held, const struct object *sent) {
     return dot_compare(&kept.dot, &brought.dot) == 0 && brought.stamp >= held->deleted_stamp;
 }
 
-/* Only requests of peers look at what a write has not covered. Of collections that takes long to find. */
+/* Only requests of peers look at what a write has not covered, and in a long collection that takes
+ * milliseconds to find. */
 static bool wants_report(const struct waiter *waiter) {
     const struct asker *asker = &waiter->asker;
     return waiter->sent.bundle == NULL ||

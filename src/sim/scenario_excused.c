@@ -352,14 +352,14 @@ void scenario_write_waits_for_the_founding(struct cluster *c) {
 
 /* ---- deletion_overtakes_a_set ---------------------------------------------------------------- */
 
-/* With N=2 and W=1 a DEL at one home can come before the SET that the other has acknowledged, and
- * the value stays. The clients that go on after a loss of disks do that by chance. */
+/* With N=2, R=1 and W=1 a DEL at one home can come before the SET that the other has acknowledged,
+ * and the value stays. The clients that go on after a loss of disks do that by chance. */
 void scenario_deletion_overtakes_a_set(struct cluster *c) {
     struct world_conf conf;
     assert(c == NULL);
     cluster_conf(&conf, 2);
     conf.node.n = 2;
-    conf.node.w = 1;
+    conf.node.r = conf.node.w = 1;
     c = cluster_make(&conf);
     cluster_form(c);
     cluster_set(c, 1, "key", "old");

@@ -205,9 +205,14 @@ END_TEST
 
 START_TEST(a_home_coordinates_for_its_peers) {
     struct wire_msg msg = {.kind = WIRE_FORWARD};
+    char here[32];
+    rig_key_here(&rig, "k", here);
+    rig_elapse_probed(&rig, 3100, 0); /* just after its start a DEL would read first */
+    rig_settle(&rig);
+    rig_drop_frames(&rig);
     msg.forward.id = 99;
     msg.forward.w = 1;
-    msg.forward.key = rig_slice("k");
+    msg.forward.key = rig_slice(here);
     msg.forward.value = rig_slice("v");
     rig_say(&rig, 1, &msg);
     rig_load_all(&rig);
