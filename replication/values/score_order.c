@@ -185,7 +185,7 @@ static void bring_up_to_date(struct score_order *order, struct bundle *bundle,
         items = moves_close(&moves, order->items);
     }
     is_clear = is_clear || !has_floored_part(bundle, floors, 0, bundle->count);
-    if (is_clear && order->items == NULL)
+    if (is_clear && items == NULL)
         items = sort_all(&members);
     forget(order);
     order->members = members;
