@@ -227,3 +227,9 @@ const char *rig_shape(const struct object *object, char out[RIG_SHAPE_BYTES]) {
     buf_free(&text);
     return out;
 }
+
+void rig_calm_down(struct rig *rig) {
+    rig_elapse_probed(rig, 3100, 0);
+    rig_settle(rig);
+    rig_drop_frames(rig);
+}

@@ -32,6 +32,9 @@ void rig_restart(struct rig *rig);
 /* Lets `ms` pass while all linked peers but `silent` answer probes at once. Other frames stay. */
 void rig_elapse_probed(struct rig *rig, uint64_t ms, unsigned silent);
 
+/* Lets the time pass in which a node that has started expects hints, and drops what it has sent. */
+void rig_calm_down(struct rig *rig);
+
 /* Asserts the shape of an object, of the object in a WRITE frame of `round`, of a stored row. */
 void rig_check_shape(const struct object *object, const char *shape);
 void rig_check_sent(const struct wire_msg *write, uint64_t round, const char *shape);

@@ -48,9 +48,7 @@ static void setup(void) {
     node_set_rmw(rig.node, compute, NULL);
     rig_show_rows(&rig);
     rig_key_here(&rig, "k", key);
-    rig_elapse_probed(&rig, 3100, 0);
-    rig_settle(&rig);
-    rig_drop_frames(&rig);
+    rig_calm_down(&rig);
     const uint64_t tag = set_at_peers("old");
     rig_settle(&rig);
     rig_expect(&rig, tag, RD_OK);

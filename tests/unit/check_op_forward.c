@@ -207,9 +207,7 @@ START_TEST(a_home_coordinates_for_its_peers) {
     struct wire_msg msg = {.kind = WIRE_FORWARD};
     char here[32];
     rig_key_here(&rig, "k", here);
-    rig_elapse_probed(&rig, 3100, 0); /* just after its start a DEL would read first */
-    rig_settle(&rig);
-    rig_drop_frames(&rig);
+    rig_calm_down(&rig); /* or the DEL would read first */
     msg.forward.id = 99;
     msg.forward.w = 1;
     msg.forward.key = rig_slice(here);

@@ -620,9 +620,7 @@ static const struct {
 
 START_TEST(a_delete_says_what_there_was) {
     char key[32];
-    rig_elapse_probed(&rig, 3100, 0); /* just after its start a DEL would read first */
-    rig_settle(&rig);
-    rig_drop_frames(&rig);
+    rig_calm_down(&rig); /* or the DEL would read first */
     rig_key_here(&rig, "k", key);
     if (deletions[_i].held != NULL)
         rig_put_object(&rig, key, deletions[_i].held);
