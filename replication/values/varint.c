@@ -4,6 +4,10 @@
 #include "replication/values/varint.h"
 
 #include <assert.h>
+#include <endian.h>
+#include <string.h>
+
+#define MORE_BITS UINT64_C(0x8080808080808080)
 
 enum rd_err varint_put(struct buf *out, uint64_t value) {
     uint8_t *at;
@@ -15,9 +19,29 @@ enum rd_err varint_put(struct buf *out, uint64_t value) {
     return RD_OK;
 }
 
+/* Puts the low 7 bits of each byte side by side. */
+static uint64_t close_gaps(uint64_t word) {
+    word = (word & 0x007f007f007f007f) | (word & 0x7f007f007f007f00) >> 1;
+    word = (word & 0x00003fff00003fff) | (word & 0x3fff00003fff0000) >> 2;
+    return (word & 0x000000000fffffff) | (word & 0x0fffffff00000000) >> 4;
+}
+
 enum rd_err varint_get_long(const uint8_t *bytes, size_t len, size_t *at, uint64_t *out) {
     assert(*at <= len);
-    uint64_t value = 0;
+    uint64_t word = MORE_BITS, value = 0;
+    if (len - *at >= sizeof word) {
+        memcpy(&word, bytes + *at, sizeof word);
+    }
+    const uint64_t ends = ~le64toh(word) & MORE_BITS;
+    if (ends != 0) { /* all bytes at once: each time of expiry has six */
+        const size_t last = (size_t)__builtin_ctzll(ends) / 8;
+        if (last > 0 && bytes[*at + last] == 0) {
+            return RD_EPROTO;
+        }
+        *out = close_gaps(le64toh(word) & (ends ^ (ends - 1)));
+        *at += last + 1;
+        return RD_OK;
+    }
 #pragma GCC unroll 10
     for (unsigned i = 0; i < VARINT_MAX_BYTES; i++) {
         if (*at + i >= len) {
