@@ -313,7 +313,9 @@ static void measure_types(struct rig *rig, const char *prefix) {
         {"sadd", "SADD set:# %", true},         {"zadd", "ZADD zset:# % %", true},
         {"zrange", "ZRANGE zset:# 0 9", false}, {"lpush", "LPUSH list:# %", true},
         {"rpop", "RPOP list:#", false},         {"script", "EVAL " SCRIPT " 1 hash:# %", false},
+        {"limit", "INCR limit:#", false},
     };
+    fill(rig, "SET limit:# 0 EX 1000");
     for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
         if (paths[i].fills) {
             fill(rig, paths[i].command);

@@ -230,7 +230,7 @@ bool replica_past(struct replica *replica, struct resp_slice key, uint16_t slot,
 bool replica_past_whole(struct replica *replica, struct resp_slice key, uint16_t slot,
                         struct replica_past *out);
 
-/* The same for replica_succeed with `sent`. Where that has a value and the copy is one string,
+/* The same for replica_succeed with `sent`. Where that has a value and the copy only strings,
  * past->object is bare: it has no sibling. */
 bool replica_past_for(struct replica *replica, struct resp_slice key, uint16_t slot,
                       const struct object *sent, struct replica_past *out);

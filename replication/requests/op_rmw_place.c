@@ -26,31 +26,33 @@ static void show_string(struct rmw *rmw, const struct object *object, const stru
     rmw->shown = blob_ref(winner->value);
 }
 
-/* The same of a basis that is the one part of a counter. Folds it without copying the object. */
-static enum rd_err show_lone_part(struct rmw *rmw, const struct part *part, struct rmw_place *out) {
+/* The same of a basis that is a simple counter, without copying the object. Errors: as
+ * counter_fold_simple. */
+static enum rd_err show_simple_counter(struct rmw *rmw, uint64_t now_ms, struct rmw_place *out) {
     struct object folded = rmw->basis;
-    struct sibling only = folded.siblings[0];
-    const enum rd_err err = counter_fold_part(part, &only);
+    struct sibling sum;
+    const enum rd_err err = counter_fold_simple(&rmw->basis, now_ms, &sum);
     if (err != RD_OK)
         return err;
-    folded.siblings = &only;
-    show_string(rmw, &folded, &only, out);
-    blob_unref(only.value);
+    folded.siblings = &sum;
+    folded.count = 1;
+    show_string(rmw, &folded, &sum, out);
+    blob_unref(sum.value);
     return RD_OK;
 }
 
 /* Fills the place with the string that `basis` shows, which may be a counter. */
 static enum rd_err fill_string(struct rmw *rmw, uint64_t now_ms, struct rmw_place *out) {
-    struct part part;
     if (rmw->basis.count == 1 && !rmw->counter) {
         show_string(rmw, &rmw->basis, rmw->basis.siblings, out);
         return RD_OK;
     }
-    if (counter_lone_part(&rmw->basis, now_ms, &part))
-        return show_lone_part(rmw, &part, out);
+    enum rd_err err = show_simple_counter(rmw, now_ms, out);
+    if (err != RD_EAGAIN)
+        return err;
     struct object folded = {0};
     struct object *object = rmw->counter ? &folded : &rmw->basis;
-    enum rd_err err = rmw->counter ? object_copy(&rmw->basis, &folded) : RD_OK;
+    err = rmw->counter ? object_copy(&rmw->basis, &folded) : RD_OK;
     if (err == RD_OK)
         err = counter_fold_string(&folded, now_ms);
     if (err == RD_OK)

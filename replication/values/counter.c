@@ -130,7 +130,8 @@ enum counter_role counter_take(struct counter *counter, struct resp_slice value,
     struct part part;
     if (!is_part || !part_read(value, &part))
         return take_base(counter, value);
-    const struct floor *floor = floors_find(counter->floors, part.id);
+    const struct floor *floor =
+        counter->floors != NULL ? floors_find(counter->floors, part.id) : NULL;
     if (floor != NULL && floor->writes >= part.writes) {
         if (counter->overruled.data == NULL)
             counter->overruled = part.shown;
@@ -303,36 +304,44 @@ bool counter_is_string(const struct object *object) {
     return strings && ttls;
 }
 
-bool counter_lone_part(const struct object *object, uint64_t wall_ms, struct part *out) {
-    const struct sibling *only = object->siblings;
-    return object->count == 1 && object->bundle == NULL && only->kind == KIND_STRING &&
-           only->part && !sibling_expired(only, wall_ms) &&
-           part_read((struct resp_slice){only->value->bytes, only->value->len}, out);
+bool counter_take_simple(struct counter *counter, const struct object *object,
+                         const struct sibling *but, uint64_t wall_ms) {
+    if (object->bundle != NULL || object->count == 0 || !object->siblings[0].part)
+        return false;
+    for (const struct sibling *at = object->siblings; at < object->siblings + object->count; at++) {
+        if (at->kind != KIND_STRING || sibling_expired(at, wall_ms))
+            return false;
+        const struct resp_slice value = {at->value->bytes, at->value->len};
+        if (at != but &&
+            counter_take(counter, value, at->part) != (at->part ? COUNTER_PART : COUNTER_BASE))
+            return false;
+    }
+    return true;
 }
 
-enum rd_err counter_fold_part(const struct part *part, struct sibling *only) {
-    struct counter counter = {.parts = 1, .shown = part->shown, .total = part->total};
+enum rd_err counter_fold_simple(const struct object *object, uint64_t wall_ms,
+                                struct sibling *out) {
+    struct counter counter = {.floors = NULL};
     uint8_t room[AMOUNT_TEXT_BYTES];
-    struct blob *shown;
-    amount_add(&counter.added, &part->sum);
+    if (!counter_take_simple(&counter, object, NULL, wall_ms))
+        return RD_EAGAIN;
     const struct resp_slice value = counter_value(&counter, room);
-    enum rd_err err = blob_new(value.data, value.len, &shown);
-    if (err != RD_OK)
-        return err;
-    only->value = shown;
-    only->part = false;
-    only->summed = true;
-    return RD_OK;
+    *out = object->siblings[0];
+    out->part = false;
+    out->summed = true;
+    return blob_new(value.data, value.len, &out->value);
 }
 
 enum rd_err counter_fold_string(struct object *object, uint64_t wall_ms) {
-    struct part part;
-    if (counter_lone_part(object, wall_ms, &part)) {
-        struct blob *old = object->siblings[0].value;
-        const enum rd_err err = counter_fold_part(&part, object->siblings);
-        blob_unref(err == RD_OK ? old : NULL);
-        return err;
+    struct sibling sum;
+    const enum rd_err err = counter_fold_simple(object, wall_ms, &sum);
+    if (err == RD_OK) {
+        while (object->count > 0)
+            blob_unref(object->siblings[--object->count].value);
+        object->siblings[object->count++] = sum;
     }
+    if (err != RD_EAGAIN)
+        return err;
     if (!counter_is_string(object))
         return RD_OK;
     const struct sibling *winner = object_winner(object, wall_ms);

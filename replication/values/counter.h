@@ -75,7 +75,7 @@ enum counter_role {
 
 /* Takes in the living siblings of one name, newest first. Begins zeroed but for the first two. */
 struct counter {
-    const struct floors *floors; /* borrowed */
+    const struct floors *floors; /* borrowed; NULL: there are none */
     bool score;                  /* values are scores (score.h), and no texts */
     bool has_base, hidden;       /* `hidden`: the base is no number, and the newest */
     uint32_t parts;              /* that add */
@@ -113,12 +113,14 @@ enum rd_err counter_fold_string(struct object *object, uint64_t wall_ms);
  * siblings. Errors: RD_ENOMEM, RD_ETOOBIG. */
 enum rd_err counter_fold_elements(struct object *object, uint64_t wall_ms);
 
-/* True if the object is a string that only one actor has incremented, from nothing, and is alive at
- * `wall_ms`. `*out` is that part then, and borrows from the object. */
-bool counter_lone_part(const struct object *object, uint64_t wall_ms, struct part *out);
+/* Takes in the siblings of a *simple* counter, as most are, except `but` (may be NULL). That is a
+ * string with parts, of which one is newest, and at most one base, a number. All are alive at
+ * `wall_ms`, and no EXPIRE or floors stand beside them. False: the object is something else. */
+bool counter_take_simple(struct counter *counter, const struct object *object,
+                         const struct sibling *but, uint64_t wall_ms);
 
-/* Makes the sibling of such a part what a reader sees. Its value is a new reference then, and the
- * old one stays the caller's. Error: RD_ENOMEM, nothing changed. */
-enum rd_err counter_fold_part(const struct part *part, struct sibling *only);
+/* Makes `*out` the one sibling that a reader sees of a simple counter; its value is a new
+ * reference. Errors: RD_ENOMEM; RD_EAGAIN: the object is something else. */
+enum rd_err counter_fold_simple(const struct object *object, uint64_t wall_ms, struct sibling *out);
 
 #endif

@@ -569,28 +569,43 @@ static const struct element *lone_increment(const struct collection_change *chan
     return increment != NULL && increment->from == INCREMENT_FROM_READ ? element : NULL;
 }
 
+/* The newest part of `actor` in an object without a bundle, which `*part` gets; or NULL. */
+static struct sibling *own_part(const struct object *object, const struct actor *actor,
+                                struct part *part) {
+    for (uint32_t i = 0; object->bundle == NULL && i < object->count; i++) {
+        struct sibling *at = &object->siblings[i];
+        if (at->part && at->value != NULL && actor_compare(&at->dot.actor, actor) == 0)
+            return part_read((struct resp_slice){at->value->bytes, at->value->len}, part) ? at
+                                                                                          : NULL;
+    }
+    return NULL;
+}
+
 enum rd_err counting_go_on(struct object *object, const struct collection_change *change,
                            const struct dot *dot, uint64_t stamp, uint64_t wall_ms) {
     const struct element *element = lone_increment(change);
-    struct sibling *only = object->siblings;
     struct part part;
-    struct blob *value;
-    if (element == NULL || !counter_lone_part(object, wall_ms, &part) ||
-        actor_compare(&only->dot.actor, &dot->actor) != 0)
+    struct sibling *own = element != NULL ? own_part(object, &dot->actor, &part) : NULL;
+    if (own == NULL || object->siblings[0].stamp >= stamp)
         return RD_EAGAIN;
-    enum rd_err err = blob_alloc(element->value.len + PART_MAX_BYTES, &value);
-    if (err != RD_OK)
-        return err;
     struct counter counter = {.parts = 1};
+    struct blob *value;
     amount_add(&part.sum, &element->increment->step);
     amount_add(&counter.added, &part.sum);
+    if (!counter_take_simple(&counter, object, own, wall_ms) || counter.parts > COUNTING_PARTS)
+        return RD_EAGAIN;
+    const enum rd_err err = blob_alloc(element->value.len + PART_MAX_BYTES, &value);
+    if (err != RD_OK)
+        return err;
     part.writes++;
     part.shown = element->value;
     part.total = counter_total(&counter);
     blob_shorten(value, part_write(&part, value->bytes));
-    blob_unref(only->value);
-    *only = collection_sibling(change, element, dot, stamp);
-    only->value = value;
-    only->part = true;
+    blob_unref(own->value);
+    for (; own > object->siblings; own--) /* it becomes the newest */
+        *own = own[-1];
+    *own = collection_sibling(change, element, dot, stamp);
+    own->value = value;
+    own->part = true;
     return version_advance(&object->version, dot); /* it has that actor, so this cannot fail */
 }

@@ -48,8 +48,8 @@ enum rd_err counting_plan(const struct object *object, const struct collection_c
                           const struct dot *dot, uint64_t stamp, uint64_t wall_ms,
                           struct counting *out);
 
-/* As collection_write, without a plan, where the writer increments a string that has only its own
- * part. RD_EAGAIN: it is another change, and nothing was done. */
+/* As collection_write, without a plan, where the writer goes on with its own part of a simple
+ * counter (counter.h). RD_EAGAIN: it is another change, and nothing was done. */
 enum rd_err counting_go_on(struct object *object, const struct collection_change *change,
                            const struct dot *dot, uint64_t stamp, uint64_t wall_ms);
 

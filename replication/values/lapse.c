@@ -19,14 +19,6 @@ struct batch {
     uint64_t ms[AT_ONCE];
 };
 
-/* NULL: there is none. Floors stand among the EXPIREs, but say nothing about any element. */
-static const struct sibling *newest_expire(const struct lifetimes *ttls) {
-    for (uint32_t i = 0; i < ttls->count; i++)
-        if (!sibling_is_floors(ttls->ttls[i]))
-            return ttls->ttls[i];
-    return NULL;
-}
-
 /* Fills in the times where there are EXPIREs. Most elements go by the newest one, and have the
  * actor of the element before. */
 static void time_by_expires(const struct lapse_source *source, const struct sibling *newest,
@@ -48,7 +40,7 @@ static void time_by_expires(const struct lapse_source *source, const struct sibl
 /* Reads the elements from `first` on, but none from `end` on. */
 static void read_batch(const struct lapse_source *source, uint32_t first, uint32_t end,
                        struct batch *out) {
-    const struct sibling *newest = newest_expire(source->ttls);
+    const struct sibling *newest = lifetimes_newest(source->ttls);
     assert(first < end);
     out->count = (uint32_t)least(end - first, AT_ONCE);
     bundle_at_many(source->bundle, first, out->count, out->elements);

@@ -22,6 +22,13 @@ struct lifetimes lifetimes_of(const struct object *object) {
     return out;
 }
 
+const struct sibling *lifetimes_newest(const struct lifetimes *lifetimes) {
+    for (uint32_t i = 0; i < lifetimes->count; i++)
+        if (!sibling_is_floors(lifetimes->ttls[i]))
+            return lifetimes->ttls[i];
+    return NULL;
+}
+
 /* The vector is read where it lies: nothing is allocated. */
 uint64_t lifetime_seen(const struct sibling *ttl, const struct actor *actor) {
     const struct blob *vector = ttl->value;
@@ -135,18 +142,30 @@ static uint64_t first_of_spread(const struct object *object) {
  * string. An element that has it may only have inherited it. */
 static bool is_intended(const struct object *object, uint64_t ms) {
     const struct lifetimes lifetimes = lifetimes_of(object);
-    for (uint32_t i = 0; i < lifetimes.count; i++)
-        if (!sibling_is_floors(lifetimes.ttls[i]))
-            return lifetimes.ttls[i]->key_expires_ms == ms;
+    const struct sibling *expire = lifetimes_newest(&lifetimes);
+    if (expire != NULL)
+        return expire->key_expires_ms == ms;
     for (uint32_t i = 0; object->bundle == NULL && i < object->count; i++)
         if (object->siblings[i].kind == KIND_STRING && !object->siblings[i].part)
             return object->siblings[i].expires_ms == ms;
     return false;
 }
 
+/* True of an object without a bundle whose siblings are strings that expire at one time, or never,
+ * as those of most counters do. */
+static bool are_strings_of_one_expiry(const struct object *object) {
+    const struct sibling *first = object->siblings;
+    for (uint32_t i = 0; i < object->count; i++) {
+        const struct sibling *at = &first[i];
+        if (at->kind != KIND_STRING || at->value == NULL || at->expires_ms != first->expires_ms)
+            return false;
+    }
+    return object->count > 0;
+}
+
 uint64_t lifetime_early_ms(const struct object *object, uint64_t wall_ms) {
     const struct bundle *bundle = object->bundle;
-    if (object->count < 2 || (bundle != NULL && bundle->own > 0))
+    if (object->count < 2 || (bundle != NULL ? bundle->own > 0 : are_strings_of_one_expiry(object)))
         return 0;
     const uint64_t first_ms = bundle != NULL ? bundle->first_ms : first_of_spread(object);
     if (first_ms == 0 || expiry_passed(first_ms, wall_ms))
@@ -158,9 +177,8 @@ uint64_t lifetime_early_ms(const struct object *object, uint64_t wall_ms) {
 uint64_t lifetime_last_ms(const struct object *object) {
     if (object->bundle != NULL)
         return object->bundle->last_ms;
-    const struct sibling *only = object->siblings;
-    if (object->count == 1 && only->kind == KIND_STRING && only->value != NULL) /* most counters */
-        return lifetime_earlier(only->key_expires_ms, only->expires_ms);
+    if (are_strings_of_one_expiry(object))
+        return object->siblings[0].expires_ms;
     struct lifetimes lifetimes = lifetimes_of(object);
     uint64_t last = 1;
     for (uint32_t i = 0; i < object->count; i++) {

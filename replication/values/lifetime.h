@@ -37,6 +37,10 @@ static inline uint64_t lifetime_earlier(uint64_t a, uint64_t b) {
 /* Looks them up. */
 struct lifetimes lifetimes_of(const struct object *object);
 
+/* The newest one; NULL: there is none. Floors stand among them, but say nothing about any element,
+ * and are passed over. */
+const struct sibling *lifetimes_newest(const struct lifetimes *lifetimes);
+
 /* The last counter of `actor` that the writer of that EXPIRE had seen; 0: none. */
 uint64_t lifetime_seen(const struct sibling *ttl, const struct actor *actor);
 

@@ -301,7 +301,7 @@ enum rd_err object_decode_stored(struct blob *row, struct object *out);
 enum rd_err object_decode_past(const void *bytes, size_t len, struct object *out,
                                uint32_t *siblings, uint64_t *stamp);
 
-/* The same of an object that is one string with a value, be it the part of a counter. False: it is
+/* The same of an object that has only strings with values, be they parts of a counter. False: it is
  * something else, or there is no memory; `*out` is empty then. */
 bool object_decode_string_past(const void *bytes, size_t len, struct object *out);
 

@@ -625,22 +625,31 @@ enum rd_err object_decode_past(const void *bytes, size_t len, struct object *out
     return RD_OK;
 }
 
-/* True if what follows the vector and the deletion stamp, from `at` on, is one string with a
- * value. */
-static bool is_one_string(const uint8_t *bytes, size_t end, size_t at) {
+/* Moves `*at` behind a sibling in FORMAT_KINDS. False: it is no string with a value. */
+static bool skip_string(const uint8_t *bytes, size_t end, size_t *at) {
     struct sibling sibling = {0};
-    uint64_t count, number;
-    if (varint_get(bytes, end, &at, &count) != RD_OK || count != 1)
+    uint64_t number;
+    if (varint_get(bytes, end, at, &number) != RD_OK ||
+        varint_get(bytes, end, at, &number) != RD_OK || end - *at < 8)
         return false;
-    if (bytes[0] == FORMAT)
-        return true;
-    if (varint_get(bytes, end, &at, &number) != RD_OK ||
-        varint_get(bytes, end, &at, &number) != RD_OK || end - at < 8)
+    *at += 8;
+    if (varint_get(bytes, end, at, &number) != RD_OK ||
+        read_kind(bytes, end, at, &sibling) != RD_OK || sibling.kind != KIND_STRING ||
+        varint_get(bytes, end, at, &number) != RD_OK || is_husk(&number) || number > end - *at)
         return false;
-    at += 8;
-    return varint_get(bytes, end, &at, &number) == RD_OK &&
-           read_kind(bytes, end, &at, &sibling) == RD_OK && sibling.kind == KIND_STRING &&
-           varint_get(bytes, end, &at, &number) == RD_OK && !is_husk(&number);
+    *at += number;
+    return true;
+}
+
+/* True if what follows the vector and the deletion stamp, from `at` on, are strings with values. */
+static bool are_strings(const uint8_t *bytes, size_t end, size_t at) {
+    uint64_t count;
+    if (varint_get(bytes, end, &at, &count) != RD_OK || count == 0)
+        return false;
+    while (bytes[0] != FORMAT && count-- > 0)
+        if (!skip_string(bytes, end, &at))
+            return false;
+    return true;
 }
 
 bool object_decode_string_past(const void *bytes, size_t len, struct object *out) {
@@ -652,7 +661,7 @@ bool object_decode_string_past(const void *bytes, size_t len, struct object *out
         version_decode(from + 1, end - 1, &out->version, &at) != RD_OK)
         return false;
     at++;
-    if (varint_get(from, end, &at, &out->deleted_stamp) == RD_OK && is_one_string(from, end, at))
+    if (varint_get(from, end, &at, &out->deleted_stamp) == RD_OK && are_strings(from, end, at))
         return true;
     object_free(out);
     return false;

@@ -79,8 +79,10 @@ static void must_have_string_past(const struct object *object, const uint8_t *by
     struct object past;
     const bool is_string = object_decode_string_past(bytes, len, &past);
     if (object != NULL) {
-        assert(is_string == (object->count == 1 && object->bundle == NULL &&
-                             object->siblings->kind == KIND_STRING && !has_husks(object)));
+        bool expected = object->count > 0 && object->bundle == NULL && !has_husks(object);
+        for (uint32_t i = 0; expected && i < object->count; i++)
+            expected = object->siblings[i].kind == KIND_STRING;
+        assert(is_string == expected);
         assert(!is_string || (version_equal(&past.version, &object->version) &&
                               past.deleted_stamp == object->deleted_stamp));
     }

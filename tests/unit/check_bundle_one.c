@@ -191,52 +191,76 @@ START_TEST(a_new_writer_renumbers_the_elements) {
 }
 END_TEST
 
-static void expect_value(const struct object *object, struct resp_slice value) {
-    struct object shown;
-    MUST(object_copy(object, &shown) == RD_OK && counter_fold_string(&shown, NOW_MS) == RD_OK);
-    const struct sibling *only = shown.siblings;
-    MUST(shown.count == 1 && only->summed && !only->part);
-    MUST(only->expires_ms == object->siblings[0].expires_ms);
-    MUST(resp_slice_equal((struct resp_slice){only->value->bytes, only->value->len}, value));
-    object_free(&shown);
+static const struct dot long_ago = {.actor = {.incarnation = 99}, .counter = 1};
+
+/* Makes `*out` a copy with a string that has expired. That leads the general way, and changes
+ * nothing else. */
+static void copy_with_a_dead_one(const struct object *object, struct object *out) {
+    struct sibling dead = {.dot = long_ago, .expires_ms = 1};
+    MUST(blob_new("0", 1, &dead.value) == RD_OK && object_copy(object, out) == RD_OK);
+    MUST(object_add(out, &(const struct sibling *){&dead}, 1) == RD_OK);
+    blob_unref(dead.value);
 }
 
-/* Saying that the key had another expiry leads the general way, and changes nothing else. */
-START_TEST(a_lone_part_as_any_counter) {
-    struct object quick = {0}, general = {0};
-    long long sum = 0;
-    for (int i = 1; i <= 200; i++) {
-        const int step = i % 3 == 0 ? -1000 * i : i * i;
-        const struct increment increment = increment_whole(step);
-        struct write write;
-        struct dot last;
-        begin(&write, &quick, 1, (uint64_t)i);
-        sum += step;
-        const struct resp_slice value = number(&write.elements, sum);
-        MUST(elements_increment(&write.elements, resp_slice_text(""), value, 0, &increment) ==
-             RD_OK);
-        write.change.expires_ms = _i == 0 ? 0 : 9000;
-        const struct dot foreign = {.actor = {.incarnation = 2}, .counter = 1};
-        MUST(counting_go_on(&quick, &write.change, &foreign, write.stamp, NOW_MS) == RD_EAGAIN);
-        MUST(_i == 0 ||
-             counting_go_on(&quick, &write.change, &write.dot, write.stamp, 9001) == RD_EAGAIN);
-        oom_fail_at(1);
-        const enum rd_err err =
-            counting_go_on(&quick, &write.change, &write.dot, write.stamp, NOW_MS);
-        (void)oom_stop();
-        MUST(err == (i == 1 ? RD_EAGAIN : RD_ENOMEM));
-        MUST(collection_write(&quick, &write.change, &write.dot, write.stamp, NOW_MS, &last) ==
-             RD_OK);
-        MUST(dot_compare(&last, &write.dot) == 0);
-        write.change.was_ms = 7000;
-        MUST(collection_write(&general, &write.change, &write.dot, write.stamp, NOW_MS, &last) ==
-             RD_OK);
-        expect_same(&quick, &general);
-        expect_value(&quick, value);
-        elements_free(&write.elements);
-    }
+static void expect_same_reading(const struct object *object) {
+    struct object quick, general;
+    copy_with_a_dead_one(object, &general);
+    MUST(object_copy(object, &quick) == RD_OK && counter_fold_string(&quick, NOW_MS) == RD_OK);
+    MUST(counter_fold_string(&general, NOW_MS) == RD_OK);
+    MUST(quick.count == 1 && quick.siblings->summed);
+    expect_same(&quick, &general);
     object_free(&quick);
     object_free(&general);
+}
+
+/* Returns whether the short way has taken it. */
+static bool increment_both_ways(struct object *object, const struct write *write) {
+    struct object general;
+    struct dot last;
+    copy_with_a_dead_one(object, &general);
+    MUST(counting_go_on(&general, &write->change, &write->dot, write->stamp, NOW_MS) == RD_EAGAIN);
+    MUST(collection_write(&general, &write->change, &write->dot, write->stamp, NOW_MS, &last) ==
+         RD_OK);
+    oom_fail_at(1);
+    const enum rd_err err =
+        counting_go_on(object, &write->change, &write->dot, write->stamp, NOW_MS);
+    MUST(err == (oom_stop() ? RD_ENOMEM : RD_EAGAIN));
+    MUST(collection_write(object, &write->change, &write->dot, write->stamp, NOW_MS, &last) ==
+         RD_OK);
+    expect_same(object, &general);
+    object_free(&general);
+    return err == RD_ENOMEM;
+}
+
+/* The bits of the number say: a base, an expiry, fractions, up to six writers. */
+START_TEST(a_simple_counter_as_any_other) {
+    const uint64_t expires_ms = (_i & 2) != 0 ? 9000 : 0;
+    struct object object = {0};
+    struct prng prng;
+    struct blob *base;
+    unsigned quick = 0;
+    prng_seed(&prng, (uint64_t)_i);
+    MUST(version_advance(&object.version, &long_ago) == RD_OK && blob_new("7", 1, &base) == RD_OK);
+    if ((_i & 1) != 0)
+        MUST(object_overwrite(&object, &(struct dot){{.incarnation = 1}, 1}, 1, base, expires_ms) ==
+             RD_OK);
+    for (uint64_t i = 1; i <= 200; i++) {
+        const int64_t step = (int64_t)prng_below(&prng, 2000) - 1000;
+        const struct increment increment =
+            (_i & 4) != 0 ? increment_real((long double)step / 7, 0) : increment_whole(step);
+        struct write write;
+        begin(&write, &object, 1 + prng_below(&prng, (_i & 8) != 0 ? 1 + i / 40 : 1), 1000 * i);
+        MUST(elements_increment(&write.elements, resp_slice_text(""), number(&write.elements, step),
+                                0, &increment) == RD_OK);
+        write.change.expires_ms = expires_ms;
+        write.change.agreed = i > 190;
+        quick += increment_both_ways(&object, &write);
+        expect_same_reading(&object);
+        elements_free(&write.elements);
+    }
+    ck_assert_uint_ge(quick, (_i & 8) != 0 ? 150 : 199);
+    blob_unref(base);
+    object_free(&object);
 }
 END_TEST
 
@@ -244,7 +268,7 @@ int main(void) {
     Suite *suite = suite_create("bundle_one");
     TCase *tcase = tcase_create("bundle_one");
     tcase_add_loop_test(tcase, one_element_as_any_number, 0, 32);
-    tcase_add_loop_test(tcase, a_lone_part_as_any_counter, 0, 2);
+    tcase_add_loop_test(tcase, a_simple_counter_as_any_other, 0, 16);
     tcase_add_loop_test(tcase, a_new_writer_renumbers_the_elements, 0, 2);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
