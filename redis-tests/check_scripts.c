@@ -232,6 +232,7 @@ END_TEST
 /* ---- on a cluster ---------------------------------------------------------------------------- */
 
 #define FIVE "4ca238f611c9d0ae4e9a75a5dbac22aedc379801" /* return 5 */
+#define SIX "432b214c7272676165213cde73c96473ae722648"  /* return 6 */
 
 START_TEST(a_script_is_known_everywhere) {
     struct cluster *cluster = cluster_start(3, "");
@@ -251,10 +252,14 @@ START_TEST(a_script_is_known_everywhere) {
     client_close(&c[2]);
     node_kill(&cluster->nodes[2]);
     node_kill(&cluster->nodes[0]);
+    cluster_wait(cluster);
+    expect(&c[1], "\"" SIX "\"", "SCRIPT LOAD 'return 6'"); /* it cannot be stored */
     node_start(&cluster->nodes[2]);
     cluster_wait(cluster);
     client_open(&c[2], cluster->nodes[2].port);
     expect(&c[2], ":5", "EVALSHA " FIVE " 0");
+    expect(&c[1], "\"" SIX "\"", "SCRIPT LOAD 'return 6'");
+    expect(&c[2], ":6", "EVALSHA " SIX " 0");
     expect(&c[2], ":0", "DBSIZE");
     expect(&c[2], "+OK", "SCRIPT FLUSH");
     expect(&c[2], "-NOSCRIPT *", "EVALSHA " FIVE " 0");

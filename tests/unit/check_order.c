@@ -28,7 +28,7 @@ static void make_known(struct fake *fake, const char *script) {
     const struct resp_slice body = {(const uint8_t *)script, strlen(script)};
     script_name(body, name);
     ck_assert_int_eq(shelf_put(&fake->server.shelf, name, body), RD_OK);
-    shelf_note_stored(&fake->server.shelf, name, clock_now().wall_us / 1000);
+    shelf_storing(&fake->server.shelf, name)->expires_ms = UINT64_MAX;
     fake->server.script_copies->flush_mark.renew_us = UINT64_MAX;
 }
 

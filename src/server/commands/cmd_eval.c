@@ -147,7 +147,7 @@ static enum call_progress eval(struct call *call) {
     if (!cmd_value_check(call) || !keep_script(call, call->argv[1], name, &known)) {
         return CALL_DONE;
     }
-    return known && !script_texts_are_stored(call, name) ? run_again(call, name) : run(call, NULL);
+    return known && script_texts_is_due(call, name) ? run_again(call, name) : run(call, NULL);
 }
 
 enum call_progress cmd_eval(struct call *call) {
@@ -171,7 +171,7 @@ static enum call_progress evalsha(struct call *call) {
         return call_error(call, NO_SCRIPT);
     }
     if (shelf_find(&call_server(call)->shelf, call->argv[1]) != NULL) {
-        return script_texts_are_stored(call, name) ? run(call, NULL) : run_again(call, name);
+        return script_texts_is_due(call, name) ? run_again(call, name) : run(call, NULL);
     }
     enum rd_err err = buf_append(&names, name, SCRIPT_SHA_HEX);
     if (err == RD_OK) {

@@ -13,9 +13,12 @@
 /* Nobody has used it for so long: it is forgotten. A node that uses one stores it again before. */
 #define KEPT_MS (UINT64_C(30) * 24 * 3600 * 1000)
 
+/* After a store that has failed, running the script tries it again only so much later. */
+#define RETRY_MS 10000
+
 /* What is under way. */
 struct texts {
-    struct buf names; /* looked for; the first is the next one */
+    struct buf names; /* looked for, of which the first is the next one; or being stored */
     script_texts_next *next;
     void *state;
     void (*free_state)(void *state);
@@ -88,7 +91,7 @@ static void take_text(struct call *call, const void *name, const struct client_r
     struct shelf *shelf = &call_server(call)->shelf;
     script_name(body, right);
     if (memcmp(right, name, SCRIPT_SHA_HEX) == 0 && shelf_put(shelf, right, body) == RD_OK) {
-        shelf_note_stored(shelf, right, call_time_ms(call));
+        shelf_storing(shelf, right)->expires_ms = winner->expires_ms;
     }
 }
 
@@ -128,15 +131,27 @@ enum call_progress script_texts_find(struct call *call, struct buf *names, scrip
 
 /* ---- storing --------------------------------------------------------------------------------- */
 
+/* If it has failed, other nodes may not find the script: their clients send it then. */
 static enum call_progress on_written(struct call *call, uint32_t part, struct client_reply *reply) {
+    const struct texts *texts = call->state;
+    struct shelf_storing *storing =
+        shelf_storing(&call_server(call)->shelf, (const char *)buf_data(&texts->names));
     (void)part;
-    (void)reply; /* other nodes may not find it: their clients send it then */
+    if (storing != NULL && reply->err == RD_OK) {
+        storing->expires_ms = call_time_ms(call) + KEPT_MS;
+    }
     return go_on(call);
 }
 
-bool script_texts_are_stored(const struct call *call, const char name[SCRIPT_SHA_HEX + 1]) {
-    uint64_t stored_ms = shelf_stored_ms(&call_server(call)->shelf, name);
-    return stored_ms != 0 && call_time_ms(call) < stored_ms + KEPT_MS / 2;
+static bool stays_stored(const struct shelf_storing *storing, uint64_t now_ms) {
+    return now_ms + KEPT_MS / 2 < storing->expires_ms;
+}
+
+bool script_texts_is_due(const struct call *call, const char name[SCRIPT_SHA_HEX + 1]) {
+    const struct shelf_storing *storing = shelf_storing(&call_server(call)->shelf, name);
+    const uint64_t now_ms = call_time_ms(call);
+    return storing != NULL && !stays_stored(storing, now_ms) &&
+           now_ms - storing->tried_ms >= RETRY_MS;
 }
 
 enum call_progress script_texts_store(struct call *call, const char name[SCRIPT_SHA_HEX + 1],
@@ -146,7 +161,7 @@ enum call_progress script_texts_store(struct call *call, const char name[SCRIPT_
     const struct resp_slice slice = {(const uint8_t *)name, SCRIPT_SHA_HEX};
     const struct blob *body = shelf_find(shelf, slice);
     const uint64_t now_ms = call_time_ms(call);
-    if (body == NULL || script_texts_are_stored(call, name)) {
+    if (body == NULL || stays_stored(shelf_storing(shelf, name), now_ms)) {
         return next(call, state);
     }
     const struct text_key key = key_of(name);
@@ -156,10 +171,12 @@ enum call_progress script_texts_store(struct call *call, const char name[SCRIPT_
                                      .value = (struct blob *)body,
                                      .expires_ms = now_ms + KEPT_MS,
                                      .level = LEVEL_ELEMENTS};
-    struct buf none = {0};
-    enum rd_err err = begin(call, &none, next, state, free_state);
+    enum rd_err err = begin(call, &(struct buf){0}, next, state, free_state);
     if (err == RD_OK) {
-        shelf_note_stored(shelf, name, now_ms);
+        err = buf_append(&((struct texts *)call->state)->names, name, SCRIPT_SHA_HEX);
+    }
+    if (err == RD_OK) {
+        shelf_storing(shelf, name)->tried_ms = now_ms;
         call->on_reply = on_written;
         err = call_submit(call, 0, &request);
     }

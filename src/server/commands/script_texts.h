@@ -22,11 +22,12 @@ typedef enum call_progress script_texts_next(struct call *call, void *state);
 enum call_progress script_texts_find(struct call *call, struct buf *names, script_texts_next *next,
                                      void *state, void (*free_state)(void *state));
 
-/* True if a script that this node knows is also stored, and will be for a while. */
-bool script_texts_are_stored(const struct call *call, const char name[SCRIPT_SHA_HEX + 1]);
+/* True if a script on the shelf is to be stored before it runs: it is not known to stay stored for
+ * a while, and that has not just been tried. */
+bool script_texts_is_due(const struct call *call, const char name[SCRIPT_SHA_HEX + 1]);
 
-/* Stores a script that is on the shelf, and goes on likewise. Without enough replicas it is not
- * stored, and `next` runs all the same. */
+/* Stores a script that is on the shelf, unless it stays stored for a while, and goes on likewise.
+ * Without enough replicas it is not stored, and `next` runs all the same. */
 enum call_progress script_texts_store(struct call *call, const char name[SCRIPT_SHA_HEX + 1],
                                       script_texts_next *next, void *state,
                                       void (*free_state)(void *state));

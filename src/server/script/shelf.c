@@ -16,7 +16,7 @@ struct shelf_item {
     UT_hash_handle hh;
     char name[SCRIPT_SHA_HEX];
     struct blob *body; /* owned reference */
-    uint64_t stored_ms;
+    struct shelf_storing storing;
     bool names_publish;
 };
 
@@ -98,16 +98,9 @@ bool shelf_has_quiet(struct shelf *shelf, struct resp_slice name) {
     return item != NULL && !item->names_publish;
 }
 
-uint64_t shelf_stored_ms(struct shelf *shelf, const char name[SCRIPT_SHA_HEX + 1]) {
-    const struct shelf_item *item = find(shelf, name);
-    return item == NULL ? 0 : item->stored_ms;
-}
-
-void shelf_note_stored(struct shelf *shelf, const char name[SCRIPT_SHA_HEX + 1], uint64_t now_ms) {
+struct shelf_storing *shelf_storing(struct shelf *shelf, const char name[SCRIPT_SHA_HEX]) {
     struct shelf_item *item = find(shelf, name);
-    if (item != NULL) {
-        item->stored_ms = now_ms;
-    }
+    return item == NULL ? NULL : &item->storing;
 }
 
 uint32_t shelf_count(const struct shelf *shelf) {

@@ -31,10 +31,14 @@ bool shelf_has_quiet(struct shelf *shelf, struct resp_slice name);
 /* True if these bytes have the word "publish" in them, in any case. */
 bool shelf_names_publish(struct resp_slice text);
 
-/* When a script was last stored for other nodes (script_texts.h), in wall ms; 0: never. Both do
- * nothing if there is no such script. */
-uint64_t shelf_stored_ms(struct shelf *shelf, const char name[SCRIPT_SHA_HEX + 1]);
-void shelf_note_stored(struct shelf *shelf, const char name[SCRIPT_SHA_HEX + 1], uint64_t now_ms);
+/* What is known of a script's copy for other nodes (script_texts.h), in wall ms. Begins zeroed. */
+struct shelf_storing {
+    uint64_t expires_ms; /* of the copy that is known to be stored */
+    uint64_t tried_ms;   /* when this node last began to store one */
+};
+
+/* Borrowed until the shelf changes; NULL: there is no such script. `name` is in lower case. */
+struct shelf_storing *shelf_storing(struct shelf *shelf, const char name[SCRIPT_SHA_HEX]);
 
 /* How many there are. */
 uint32_t shelf_count(const struct shelf *shelf);
