@@ -156,6 +156,11 @@ START_TEST(collections_wait_for_the_last_old_node) {
     expect(&client, refusal, "ACL SETUSER ann on");
     for (int i = 0; i < 20; i++) { /* wherever the key's replicas are */
         expect(&client, refusal, "HSET hash%d field value", i);
+        expect(&client, ":1", "COPY string copy%d", i);
+        expect(&client, "+OK", "MULTI");
+        expect(&client, "+QUEUED", "SET key%d value", i);
+        expect(&client, "+QUEUED", "PUBLISH channel message");
+        expect(&client, refusal, "EXEC");
     }
     node_stop(old);
     expect(&client, refusal, "HSET hash field value");

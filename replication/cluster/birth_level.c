@@ -66,7 +66,7 @@ static void name_of(const struct birth *birth, uint16_t i, char out[NAME_BYTES])
     text_hex(member->id.bytes, NODE_ID_BYTES, hex);
     if (i == MEMBER_SELF && host[0] == 0)
         snprintf(out, NAME_BYTES, "this one");
-    else if (host[0] == 0 || strlen(host) > 30)
+    else if (host[0] == 0 || strlen(host) > 30 || member->address.port == 0)
         snprintf(out, NAME_BYTES, "%.8s%s", hex, away);
     else
         snprintf(out, NAME_BYTES, "%.30s:%u%s", host, (unsigned)member->address.port, away);

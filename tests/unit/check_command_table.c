@@ -375,6 +375,8 @@ START_TEST(what_older_releases_cannot_compute_needs_a_level) {
     ck_assert_int_eq(level_of("hset", ""), LEVEL_ELEMENTS);
     ck_assert_int_eq(level_of("lpop", ""), LEVEL_ELEMENTS);
     ck_assert_int_eq(level_of("xadd", ""), LEVEL_ELEMENTS);
+    ck_assert_int_eq(level_of("copy", ""), LEVEL_ELEMENTS);
+    ck_assert_int_eq(level_of("publish", ""), LEVEL_ELEMENTS);
     ck_assert_int_eq(level_of("incr", ""), LEVEL_FIRST);
     ck_assert_int_eq(level_of("del", ""), LEVEL_FIRST);
     ck_assert_int_eq(level_of("restore", "\x04"), LEVEL_ELEMENTS); /* a hash */

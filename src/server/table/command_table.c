@@ -230,8 +230,9 @@ enum level command_level(const struct command *row, const struct resp_slice *arg
     const uint32_t collections = COMMAND_ACL_COLLECTIONS | COMMAND_ACL_HYPERLOGLOG;
     bool restores = row->value == value_restore && argc > 3 && rdb_collects(argv[3]);
     /* Nodes of 0.1.0 cannot compute these in a transaction. */
-    bool special = row->joint == VALUE_SCRIPT || (row->flags & COMMAND_SELECTS) != 0 ||
-                   row->value == value_bitop || row->value == value_lcs;
+    bool special = row->joint == VALUE_SCRIPT ||
+                   (row->flags & (COMMAND_SELECTS | COMMAND_PUBSUB)) != 0 ||
+                   row->value == value_bitop || row->value == value_lcs || row->value == value_copy;
     return restores || special || (row->acl & collections) != 0 ? LEVEL_ELEMENTS : LEVEL_FIRST;
 }
 

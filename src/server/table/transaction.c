@@ -177,12 +177,12 @@ static enum rd_err add_keys(const struct command *row, const struct resp_slice *
                             struct buf *items, struct transaction_keys *out) {
     struct command_keys keys = command_keys(row, argv, argc);
     size_t named = buf_len(items) / sizeof *argv;
+    enum level level = command_level(row, argv, argc);
+    out->level = level > out->level ? level : out->level;
     if ((row->flags & COMMAND_PUBSUB) != 0) { /* a channel is no key */
         out->scripted = true;                 /* its message leaves as those of scripts do */
         return RD_OK;
     }
-    enum level level = command_level(row, argv, argc);
-    out->level = level > out->level ? level : out->level;
     enum rd_err err = keys.count > TRANSACTION_MOST_NAMES - named ? RD_ETOOLARGE : RD_OK;
     for (size_t i = 0; i < keys.count && err == RD_OK; i++) {
         const struct resp_slice *key = &argv[command_key(&keys, i)];
