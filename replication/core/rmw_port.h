@@ -44,6 +44,8 @@ struct rmw_place {
     struct increment increment; /* how `value` has come about since it was read */
     uint64_t busy_us;           /* of a transaction's first place: see rmw_output */
     bool changed;
+    bool means_to_write; /* some order on it is a write, even if it has changed nothing; of a
+                            transaction's first place: on any */
 };
 
 struct rmw_input {
@@ -62,7 +64,7 @@ struct rmw_input {
 /* RMW_SET and RMW_DELETE replace whatever is there; RMW_ELEMENTS: a collection has other elements, or its key another expiry. */
 enum rmw_change { RMW_KEEP, RMW_SET, RMW_DELETE, RMW_ELEMENTS };
 
-/* Zeroed before the call. Of a transaction only the reply counts. */
+/* Zeroed before the call. Of a transaction only the reply and what follows it count. */
 struct rmw_output {
     enum rmw_change change;
     struct blob *value;         /* RMW_SET: one reference, which the caller takes over */
@@ -70,6 +72,7 @@ struct rmw_output {
     struct increment increment; /* RMW_SET: if it adds, `value` is a counter's (counter.h) */
     struct buf reply;           /* for the client; opaque to the core; taken over */
     uint64_t busy_us;           /* about how long it has taken, also on an error; 0: not long */
+    bool only_reads;            /* it has run no command that might have changed something */
 };
 
 /* Makes of a place what a computation of it has said, which was not RMW_KEEP: so that the next one on the same key finds it. Takes over `out->value`. */

@@ -128,6 +128,7 @@ static enum rd_err run_order(struct coordinator *co, struct multi *multi, struct
     multi->reply = out.reply;
     multi->why = err == RD_ETOOLARGE ? RMW_TOO_MUCH : NULL;
     work->places->busy_us = out.busy_us;
+    work->places->means_to_write = !out.only_reads;
     return err;
 }
 
@@ -424,6 +425,24 @@ static bool begins_search(struct coordinator *co, struct multi *multi) {
     return rmw->hints == HINTS_AWAITED;
 }
 
+/* Has unchanged keys and pages written back (op_rmw.h), up to max-object-size together, and returns
+ * whether there are any. */
+static bool write_back(const struct coordinator *co, struct multi *multi, const struct work *work) {
+    uint64_t room = co->core->conf.max_object_bytes;
+    bool any = false;
+    for (size_t i = 0; work->places->means_to_write && i < multi->count; i++) {
+        struct request *leg = multi->legs[i];
+        if (leg->rmw->writes || !leg->rmw->is_scarce)
+            continue;
+        const uint64_t bytes = object_bytes(&work->views[i]);
+        if (bytes <= room && op_rmw_write_back(leg)) {
+            room -= bytes;
+            any = leg->rmw->writes = true;
+        }
+    }
+    return any;
+}
+
 /* Computes, and writes or answers, unless more has to be read. */
 static void conclude(struct coordinator *co, struct multi *multi, struct replica_entry **entries,
                      struct work *work) {
@@ -435,7 +454,7 @@ static void conclude(struct coordinator *co, struct multi *multi, struct replica
         read_pages(co, multi, &work->large);
     } else if (work->large.fears_hints && begins_search(co, multi)) {
         pause_in(multi, MULTI_SEARCHING);
-    } else if (writes) {
+    } else if (write_back(co, multi, work) || writes) {
         write_all(co, multi, entries, work);
     } else if (is_durable(multi, work)) {
         multi_succeed(co, multi);

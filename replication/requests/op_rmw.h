@@ -12,6 +12,9 @@
  * READING is mostly left out: the write is a conditional one (op_conditional.h), or the other homes
  * only confirm the own copy (op_confirm.h).
  *
+ * A write that finds nothing to change may be the repetition of one that reached too few replicas.
+ * So what it has read is *written back* unless W homes have it, or all that have answered.
+ *
  * A DEL takes a turn too, though it is a plain write with nothing to compute: beside an EXPIRE that has read the value and writes it anew it would be
  * acknowledged, and the key be there again. Those that wait together share a turn of their own.
  * It reads the homes only if the own copy may be outdated, or another home may have a turn.
@@ -81,7 +84,7 @@ struct rmw {
     bool renews;         /* it has no order, and only writes the expiry again (op_renew.h) */
     bool too_much;       /* `err` is the computation's own RD_ETOOLARGE */
     bool well;           /* the turn went well, whatever its own computation says */
-    bool adopts;         /* this round merges `adopted` */
+    bool adopts;         /* this round merges `adopted`, which is empty for a write-back */
     bool collects;       /* it writes elements, or `adopts`: that stays beside whatever there is */
     bool undoes;         /* it only takes back what the first round wrote */
     bool wakes;          /* see op_rmw_sent: `elements` were what some clients wait for */
@@ -104,6 +107,7 @@ struct rmw {
     struct blob *shown;   /* a reference: the string that was read, then its new sum; or NULL */
     bool heard_all;       /* every home has answered the last reading, */
     bool agreed;          /* and with the same */
+    bool is_scarce;       /* too few of them have all that was read */
     bool confirmed;       /* they were not read: all have confirmed the own copy, */
     uint64_t digest;      /* which had this digest */
     uint32_t unconfirmed; /* so many have yet to */
@@ -239,6 +243,10 @@ bool op_rmw_share_less(struct rmw_key *key);
 /* As op_rmw_unshare, and each of them gets a turn to itself, so that only the one at fault is
  * refused. */
 bool op_rmw_separate(struct rmw_key *key);
+
+/* For a key that a write leaves unchanged: makes the round a write-back if that is needed, and
+ * returns whether it is. */
+bool op_rmw_write_back(struct request *head);
 
 /* Ends the write, and keeps what it has met for the next reading. */
 void op_rmw_keep_seen(struct request *head);

@@ -69,6 +69,7 @@ enum rd_err op_rmw_fill_place(struct coordinator *co, struct request *head, stru
     uint64_t now_ms = co->core->now.wall_us / 1000;
     const struct sibling *winner = object_winner(&rmw->basis, now_ms);
     *out = (struct rmw_place){.key = request_key(head)};
+    rmw->adopts = false; /* an earlier attempt may have come to a write-back */
     elements_free(&rmw->elements);
     lapse_times_offer(&co->core->lapse_times, &rmw->basis, now_ms);
     enum rd_err err =

@@ -2,6 +2,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/bounds.h"
 #include "replication/requests/coordinator.h"
 #include "replication/requests/op_rmw.h"
 #include "replication/values/adoption.h"
@@ -121,6 +122,7 @@ static void compute_one(struct coordinator *co, struct request *request, struct 
     buf_free(&rmw->reply);
     rmw->reply = out.reply;
     place->busy_us += out.busy_us;
+    place->means_to_write |= rmw->err == RD_OK && !out.only_reads;
     note_waiter(co, request, rmw->err == RD_OK && out.change != RMW_KEEP);
     if (rmw->err != RD_OK || out.change == RMW_KEEP) {
         blob_unref(out.value);
@@ -228,6 +230,15 @@ static enum rd_err compute_union(struct coordinator *co, struct request *head,
     return err;
 }
 
+bool op_rmw_write_back(struct request *head) {
+    struct rmw *rmw = head->rmw;
+    if (!rmw->is_scarce || op_rmw_is_out(head) || head->write.standing_in)
+        return false;
+    assert(object_is_empty(&rmw->adopted));
+    rmw->adopts = rmw->collects = true;
+    return true;
+}
+
 enum rd_err op_rmw_compute(struct coordinator *co, struct request *head, const struct object *view,
                            bool *writes) {
     struct rmw_place place;
@@ -249,7 +260,8 @@ enum rd_err op_rmw_compute(struct coordinator *co, struct request *head, const s
     if (first && place.value == NULL && op_large_is_needed(co, head))
         return RD_EAGAIN;
     err = op_rmw_take_place(co, head, &place);
-    *writes = err == RD_OK && op_rmw_decide(co, head, view, place.changed);
+    *writes = err == RD_OK && (op_rmw_decide(co, head, view, place.changed) ||
+                               (place.means_to_write && op_rmw_write_back(head)));
     return err;
 }
 
@@ -288,6 +300,20 @@ static void note_homes(struct request *head) {
     }
 }
 
+/* True if fewer than W homes have all that has been read, and some that have answered lack it. */
+static bool is_scarce(const struct request *head) {
+    const struct op_read *read = &head->read;
+    const uint64_t digest = object_digest(&head->rmw->read);
+    uint32_t heard = 0, have = 0;
+    for (uint8_t i = 0; i < read->home_count; i++) {
+        const struct read_home *home = &read->homes[i];
+        const bool counts = home->answered && home->good && !home->filling;
+        heard += counts;
+        have += counts && home->digest == digest;
+    }
+    return have < least(heard, head->order.w);
+}
+
 void op_rmw_read(struct coordinator *co, struct request *head, struct object *merged) {
     struct rmw *rmw = head->rmw;
     assert(rmw != NULL && head->kind == REQUEST_READ);
@@ -298,6 +324,7 @@ void op_rmw_read(struct coordinator *co, struct request *head, struct object *me
         fail_memory(co, head);
         return;
     }
+    rmw->is_scarce = !rmw->agreed && is_scarce(head);
     if (rmw->multi == NULL) {
         begin_write(head);
         op_write_start(co, head);
@@ -310,6 +337,7 @@ void op_rmw_read(struct coordinator *co, struct request *head, struct object *me
 void op_rmw_confirmed(struct coordinator *co, struct request *head) {
     struct rmw *rmw = head->rmw;
     rmw->confirmed = rmw->heard_all = rmw->agreed = true;
+    rmw->is_scarce = false;
     if (rmw->multi != NULL) {
         head->kind = REQUEST_RMW;
         op_multi_arrived(co, head);

@@ -201,6 +201,7 @@ enum rd_err bags_compute(const struct rmw_input *in, struct rmw_output *out) {
     }
     elements->kind = kind;
     out->expires_ms = in->expires_ms;
+    out->only_reads = true;
     for (size_t at = 2; at < in->order->len;) {
         const uint8_t *edit = in->order->bytes + at;
         const uint8_t *space = memchr(edit, ' ', in->order->len - at);
@@ -208,6 +209,7 @@ enum rd_err bags_compute(const struct rmw_input *in, struct rmw_output *out) {
         if (edit[0] == '/') {
             return RD_ETOOLARGE;
         }
+        out->only_reads &= strchr("?#^%&", edit[0]) != NULL;
         edit_one(in, (struct resp_slice){edit, len}, out);
         at += len + 1;
     }

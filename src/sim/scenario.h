@@ -163,6 +163,7 @@ void scenario_rmw_beside_set(struct cluster *c);
 void scenario_rmw_once(struct cluster *c);
 void scenario_rmw_batch(struct cluster *c);
 void scenario_rmw_home_comes_back(struct cluster *c);
+void scenario_repeated_write_changes_nothing(struct cluster *c);
 
 /* scenario_excused.c: exceptions that the manual makes to its promises. */
 void scenario_half_written_append_returns(struct cluster *none);

@@ -32,6 +32,8 @@ static const struct scenario scenarios[] = {
      scenario_rmw_batch},
     {"rmw_home_comes_back", "nobody computes for a home that is back", 0,
      scenario_rmw_home_comes_back},
+    {"repeated_write_changes_nothing", "a write that finds its work done is on W replicas too", 0,
+     scenario_repeated_write_changes_nothing},
     {"elements_wake_the_oldest", "an element wakes who has waited longest, and nobody else", 5,
      scenario_elements_wake_the_oldest},
     {"words_of_elements_get_lost", "nobody waits for ever beside an element", 5,

@@ -2,7 +2,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "sim/mem.h"
 #include "sim/scenario.h"
+#include "sim/scenario_shown.h"
 
 static const unsigned n123[] = {1, 2, 3};
 
@@ -171,4 +173,44 @@ void scenario_rmw_home_comes_back(struct cluster *c) {
         come_back(c, away_ms);
     }
     cluster_stop(&c);
+}
+
+/* `write` has reached only n1, which answers when it is repeated, and then dies. */
+static void repeat_and_die(const char *fill, const char *write, const char *read,
+                           const char *shown) {
+    struct world_conf conf;
+    char key[32];
+    cluster_conf(&conf, 3);
+    conf.node.inline_elements = 2;
+    conf.node.anti_entropy = conf.node.hinted_handoff = conf.node.trace = false;
+    struct cluster *c = cluster_make(&conf);
+    cluster_form(c);
+    begin(c, key);
+    if (fill != NULL)
+        cluster_append(c, 1, key, fill);
+    cluster_elapse_ms(c, 100);
+    cluster_isolate(c, 1);
+    cluster_elapse_ms(c, 3000);
+    struct op first = {.kind = CLIENT_RMW, .node = 0, .r = 1, .w = 1};
+    first.key = mem_blob(key, strlen(key));
+    first.value = mem_blob(write, strlen(write));
+    cluster_expect_outcome(c, cluster_ask(c, &first), RD_OK);
+    blob_unref(first.key);
+    blob_unref(first.value);
+    cluster_heal(c, 1, 2);
+    cluster_elapse_ms(c, 3000);
+    cluster_append(c, 1, key, write);
+    cluster_crash(c, 1);
+    cluster_heal(c, 2, 3);
+    cluster_elapse_ms(c, 3000);
+    shown_expect_reply(c, cluster_append_later(c, 2, key, read), shown);
+    cluster_stop(&c);
+}
+
+/* A client repeats a write after -UNKNOWN, or another one sends the same. */
+void scenario_repeated_write_changes_nothing(struct cluster *c) {
+    (void)c;
+    repeat_and_die(NULL, "?first", "?second", "0");
+    repeat_and_die("*2a b", "*2-a", "*2?", "b,");
+    repeat_and_die("*2a b c d", "*2-d", "*2?", "a,b,c,"); /* with pages */
 }

@@ -52,6 +52,7 @@ enum rd_err tallies_compute(const struct rmw_input *in, struct rmw_output *out) 
     if (before.len > 0) {
         mem_append(&out->reply, before.data, before.len);
     }
+    out->only_reads = order.sign == '?';
     if (order.sign == '?' || (before.len == 0 && (order.sign == '!' || order.sign == '@'))) {
         return RD_OK;
     }

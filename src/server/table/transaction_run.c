@@ -176,6 +176,7 @@ static enum rd_err run_unwatched(struct run *run, const struct resp_slice *argv,
     if (row->joint == VALUE_SCRIPT) {
         return run->scripted == NULL ? RD_EREFUSED : scripted_run(run, row, argv, argc);
     }
+    run->writes |= command_writes(row);
     if (row->joint == VALUE_PLACES) {
         return apply_to_all(run, row, argv, argc);
     }
@@ -477,6 +478,7 @@ static enum rd_err run_order(const struct transaction_tools *tools, const struct
                       : in->places != NULL ? run_all(&run)
                                            : run_on_one(&run, in, out);
     out->busy_us = most(out->busy_us, run.work / WORK_PER_US);
+    out->only_reads = !run.writes;
     buf_free(&run.one);
     return err;
 }

@@ -86,6 +86,7 @@ enum rd_err value_compute(const struct command_table *commands, uint64_t max_byt
         out->value = op.next;
         out->expires_ms = op.next_expires_ms;
         out->increment = op.increment;
+        out->only_reads = !command_writes(row);
     }
     return err;
 }
