@@ -55,8 +55,9 @@ enum rd_err page_wave_choose(const struct resp_slice *wanted, size_t count, size
     assert(size > 0);
     for (size_t i = 0; count > size && i < count; i++)
         all += is_key_of_such(wanted[i]);
+    const size_t period = most(all, 1);
     for (size_t i = 0; i < count && err == RD_OK; i++) {
-        if (all > size && is_key_of_such(wanted[i]) && seen++ * size % all >= size)
+        if (all > size && is_key_of_such(wanted[i]) && seen++ * size % period >= size)
             continue;
         err = client_reply_add_key(keys, wanted[i]);
         ++*added;
