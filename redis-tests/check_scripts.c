@@ -273,9 +273,19 @@ END_TEST
 START_TEST(a_flush_reaches_all_nodes) {
     struct cluster *cluster = cluster_start(3, "");
     struct client c[3];
-    for (size_t i = 0; i < 3; i++) {
+    client_open(&c[0], cluster->nodes[0].port);
+    expect(&c[0], "+OK", "SET founded yes");
+    node_kill(&cluster->nodes[1]);
+    node_kill(&cluster->nodes[2]);
+    cluster_wait(cluster);
+    expect(&c[0], ":5", "EVAL 'return 5' 0"); /* it has never read whether there was a flush */
+    for (size_t i = 1; i < 3; i++) {
+        node_start(&cluster->nodes[i]);
+        cluster_wait(cluster);
         client_open(&c[i], cluster->nodes[i].port);
     }
+    expect(&c[1], "+OK", "SCRIPT FLUSH");
+    WAIT_FOR(strcmp(ask(&c[0], "SCRIPT EXISTS " FIVE), "[:0]") == 0);
     for (int i = 0; i < 150; i++) { /* more than a page */
         expect(&c[0], "\"*\"", "SCRIPT LOAD 'return %d'", i);
     }

@@ -16,9 +16,8 @@ static enum rd_err take_mark(struct call *call, const struct client_reply *reply
                              const struct sibling *winner) {
     (void)reply;
     (void)winner;
-    if (lease_of_mark(call)->known) { /* else the flush was before this process began */
-        shelf_clear(&call_server(call)->shelf);
-    }
+    /* Also at the first reading that succeeds: scripts are kept where one has failed. */
+    shelf_clear(&call_server(call)->shelf);
     return RD_OK;
 }
 
