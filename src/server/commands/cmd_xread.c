@@ -244,8 +244,9 @@ static enum call_progress on_reply(struct call *call, uint32_t part, struct clie
     struct resp_slice reply = cmd_value_reply(answer);
     waiting->asks = false;
     bool may_have_taken = answer->err == RD_EUNKNOWN && part == PART_READ && waiting->peek != NULL;
-    if (answer->err != RD_OK && answer->err != RD_EREMOVED && waiting->waits && !may_have_taken) {
-        return pause(waiting); /* that may pass */
+    bool may_pass = answer->err != RD_EREMOVED && answer->err != RD_ETOOLARGE;
+    if (answer->err != RD_OK && may_pass && waiting->waits && !may_have_taken) {
+        return pause(waiting);
     }
     if (answer->err != RD_OK) {
         leave(waiting);
