@@ -232,7 +232,7 @@ static const struct command_note notes[] = {
              "or what came behind "
              "it; a write has W - 1 of them when it is acknowledged. Of a command that writes "
              "several keys the "
-             "last one counts."},
+             "last one counts, also if the command has failed."},
     {"waitaof",
      "Works with any `appendfsync`: it makes every reachable node sync all that it has stored, and "
      "a node serves nobody during that sync. The count is of the home replicas that have the last "
@@ -246,7 +246,8 @@ static const struct command_note notes[] = {
      "The keys must be of the transaction's slot. During a partition both sides accept what "
      "they watch: it is no lock. A context (`DYNGET`, `DYNSET`) also tells of values that "
      "stand beside each other. A key that is not there, neither then nor at `EXEC`, counts as "
-     "unchanged, whatever it held in between. If `WATCH` itself fails, the next `EXEC` refuses."},
+     "unchanged, whatever it held in between. If `WATCH` itself fails, the next `EXEC` refuses, "
+     "unless `UNWATCH` comes before it."},
     {"xadd", "The second part of an id that `*` makes begins anywhere, not at 0: so two sides of a "
              "partition do not make the same id. `~` trims exactly, too. Redis 8's options `IDMP` "
              "and `IDMPAUTO` are not built yet."},
