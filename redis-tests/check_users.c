@@ -238,6 +238,8 @@ START_TEST(no_node_is_open_by_ignorance) {
     expect(&admin, ":*", "WAIT 2 0"); /* all have it */
     node_stop(away);
     expect(&admin, "+OK", "ACL SETUSER root on >a ~* +@all");
+    expect(&admin, "+OK", "ACL SETUSER gone");
+    expect(&admin, ":1", "ACL DELUSER gone");
     expect(&admin, "+OK", "ACL SETUSER default off");
     node_launch(away);
     ck_assert_str_eq(first_reply(&client, away, "GET k"), "-NOAUTH Authentication required.");
@@ -249,7 +251,10 @@ START_TEST(no_node_is_open_by_ignorance) {
     ck_assert_str_eq(first_reply(&client, away, "GET k"), "-NOAUTH Authentication required.");
     expect(&client, "+OK", "AUTH root a");
     expect(&client, "-NOQUORUM *nothing was changed", "ACL SETUSER default on");
+    expect(&client, "-NOQUORUM *", "ACL DELUSER gone"); /* this may be a repetition */
+    expect(&client, ":0", "ACL DELUSER never");
     expect(&client, "[*]", "DYNQUORUM W 1");
+    expect(&client, ":0", "ACL DELUSER gone");
     expect(&client, "+OK", "ACL SETUSER default on");
     client_close(&client);
     cluster_free(&c);
@@ -381,6 +386,11 @@ START_TEST(rights_that_change_during_a_transaction) {
     client_open(&admin, c->nodes[0].port);
     expect(&admin, "+OK", "ACL SETUSER ann on >a ~* +@all -@scripting");
     log_in(&ann, &c->nodes[0], "ann a");
+    expect(&ann, "+OK", "MULTI");
+    expect(&ann, "+QUEUED", "SELECT 1");
+    expect(&ann, "+QUEUED", "SET k 1");
+    expect(&admin, "+OK", "ACL SETUSER ann -select");
+    expect(&ann, "-EXECABORT *SELECT*", "EXEC");
     PLAY(&ann, queued);
     expect(&admin, "+OK", "ACL SETUSER ann resetkeys ~own");
     PLAY(&ann, table);

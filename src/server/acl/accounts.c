@@ -27,6 +27,12 @@ struct acl_account *acl_accounts_find(const struct acl_accounts *accounts, struc
     return found && acl_account_exists(accounts->items[at]) ? accounts->items[at] : NULL;
 }
 
+bool acl_accounts_have_had(const struct acl_accounts *accounts, struct resp_slice name) {
+    bool found;
+    (void)place_of(accounts, name, &found);
+    return found;
+}
+
 bool acl_accounts_need_no_login(const struct acl_accounts *accounts, const char *requirepass) {
     const struct acl_user *user = &accounts->standard->user;
     return user->enabled && acl_user_is_nopass(user, requirepass);

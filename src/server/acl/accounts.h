@@ -56,4 +56,7 @@ bool acl_accounts_need_no_login(const struct acl_accounts *accounts, const char 
 /* The account of a user who exists, or NULL. */
 struct acl_account *acl_accounts_find(const struct acl_accounts *accounts, struct resp_slice name);
 
+/* True if there is such a user, or has been. */
+bool acl_accounts_have_had(const struct acl_accounts *accounts, struct resp_slice name);
+
 #endif

@@ -349,7 +349,9 @@ enum rd_err cmd_acl_check_queued(struct call *call, struct transaction *transact
             command_resolve(call->clients->commands, argv, argc, &parent), argv, argc,
             .stored_names = true};
         enum acl_reason reason = check_again(call, &asked);
-        if (reason != ACL_ALLOWED) {
+        if (reason != ACL_ALLOWED && (asked.row->flags & COMMAND_SELECTS) != 0) {
+            err = RD_EREFUSED;
+        } else if (reason != ACL_ALLOWED) {
             err = buf_append(&checked.commands, queued.data + copied, from - copied);
             err = err != RD_OK ? err : add_denial(&checked, reason);
             copied = at;

@@ -146,13 +146,14 @@ enum call_progress cmd_acl_deluser(struct call *call) {
     call->number = 0;
     for (size_t i = 0; i < count && err == RD_OK; i++) {
         bool repeated = i > 0 && resp_slice_compare(names[i - 1], names[i]) == 0;
-        if (!repeated && acl_accounts_find(accounts, names[i]) != NULL) {
+        /* Who is gone here is deleted again: too few nodes may have heard of it. */
+        if (!repeated && acl_accounts_have_had(accounts, names[i])) {
             err = roster_add(&roster, &(struct roster_entry){.name = names[i]});
-            call->number++;
+            call->number += acl_accounts_find(accounts, names[i]) != NULL;
         }
     }
     free(names);
-    if (call->number == 0) {
+    if (err == RD_OK && buf_len(&roster) == 0) {
         resp_write_int(call_reply(call), 0);
         return CALL_DONE;
     }

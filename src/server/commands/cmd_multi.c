@@ -140,8 +140,11 @@ enum call_progress cmd_exec(struct call *call) {
     enum rd_err err = RD_OK;
     if (transaction.failed) {
         progress = call_error(call, "EXECABORT Transaction discarded because of previous errors.");
-    } else if (call->account != NULL && cmd_acl_check_queued(call, &transaction) != RD_OK) {
-        progress = call_fail(call, RD_ENOMEM, NULL);
+    } else if (call->account != NULL && (err = cmd_acl_check_queued(call, &transaction)) != RD_OK) {
+        progress = err != RD_EREFUSED
+                       ? call_fail(call, err, NULL)
+                       : call_error(call, "EXECABORT Transaction discarded: the user may no longer "
+                                          "run the SELECT in it");
     } else if (transaction.has_local) {
         progress = exec_steps_run(call, &transaction);
     } else if ((err = transaction_keys(&transaction, call->clients->commands,
