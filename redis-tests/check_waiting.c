@@ -319,6 +319,27 @@ START_TEST(no_job_is_lost_when_workers_go) {
 }
 END_TEST
 
+/* The client has not got its lock. */
+START_TEST(nothing_runs_behind_the_wait_of_a_client_that_has_gone) {
+    static const char *const waits[] = {"BLPOP lock 0", "XREAD BLOCK 0 STREAMS news $"};
+    struct client other;
+    client_open(&other, cluster->nodes[0].port);
+    for (size_t i = 0; i < 2; i++) {
+        struct raw gone;
+        raw_open(&gone, cluster->nodes[0].port);
+        raw_command(&gone, waits[i]);
+        raw_command(&gone, "SET guarded 1");
+        await_blocked(0, 1);
+        ck_assert_int_eq(shutdown(gone.fd, SHUT_WR), 0);
+        raw_expect(&gone, "nil*");
+        raw_expect(&gone, "closed");
+        raw_close(&gone);
+    }
+    expect(&other, ":0", "EXISTS guarded");
+    client_close(&other);
+}
+END_TEST
+
 START_TEST(waitaof_says_what_is_synced) {
     static const struct exchange table[] = {
         {"SET k v", "+OK"},
@@ -435,6 +456,7 @@ int main(void) {
     tcase_add_test(tcase, elements_come_from_any_node);
     tcase_add_test(tcase, whatever_brings_elements_is_noticed);
     tcase_add_test(tcase, consumers_share_a_stream);
+    tcase_add_test(tcase, nothing_runs_behind_the_wait_of_a_client_that_has_gone);
     tcase_add_test(tcase, groups_work_in_transactions_and_scripts);
     tcase_add_test(tcase, a_dead_home_is_not_noticed);
     tcase_add_test(tcase, a_node_that_stops_lets_its_clients_go);

@@ -168,7 +168,8 @@ void call_holds(struct call *call, size_t bytes);
 /* Has the connection's call end if it waits for what may never come. Returns whether it did. */
 bool call_end_wait(struct client *client, enum wait_end why);
 
-/* Writes what a call replies that has waited in vain, and returns CALL_DONE. */
+/* Writes what a call replies that has waited in vain, and returns CALL_DONE. If that is because its
+ * client has ended, no further command of that is taken. */
 enum call_progress call_wait_ended(struct call *call, enum wait_end why);
 
 /* Makes a blob of an argument. A long one that came in a blob of its own is shared, not copied. Errors: as blob_new. */

@@ -44,6 +44,10 @@ enum call_progress call_wait_ended(struct call *call, enum wait_end why) {
         return call_error(call, "UNBLOCKED client unblocked via CLIENT UNBLOCK");
     }
     struct resp_writer *reply = call_reply(call);
+    if (call->client != NULL &&
+        (why == WAIT_ENDS_GONE || (why == WAIT_GOES_ON && call->client->ended))) {
+        call->client->last_words = true; /* what it has sent behind this relies on the wait */
+    }
     if (why != WAIT_ENDS_STOP) { /* else the connection ends behind its earlier replies */
         resp_write_null_array(reply);
     }

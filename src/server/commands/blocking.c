@@ -428,8 +428,7 @@ static enum call_progress on_given_back(struct blocking *blocking,
                  call->row->name);
     }
     if (answer->err == RD_OK) {
-        resp_write_null_array(call_reply(call));
-        return CALL_DONE;
+        return call_wait_ended(call, WAIT_ENDS_GONE);
     }
     if (answer->err != RD_EUNKNOWN && ++blocking->tries < GIVE_BACK_TRIES &&
         event_base_once(call_server(call)->base, -1, EV_TIMEOUT, on_pause, blocking, &pause) == 0) {
