@@ -1,6 +1,7 @@
 /* Hashes, sets, sorted sets and lists as users have them: on one node and on three, where a node
  * dies, and where two sides of a cluster go on without each other. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "redis-tests/lib/client.h"
@@ -123,6 +124,34 @@ START_TEST(every_command_knows_all_types) {
 }
 END_TEST
 
+/* One client takes the counter away again and again while another one counts. */
+START_TEST(a_renamed_counter_counts_once) {
+    enum { HARVESTS = 100, AT_ONCE = 8 };
+    struct cluster *cluster = cluster_start(3, "");
+    struct client harvester;
+    struct raw counter;
+    long long sum = 0;
+    client_open(&harvester, cluster->nodes[0].port);
+    raw_open(&counter, cluster->nodes[1].port);
+    for (int i = 0; i < HARVESTS; i++) {
+        expect(&harvester, ":*", "INCR {hits}");
+        for (int k = 0; k < AT_ONCE; k++) {
+            raw_command(&counter, "INCR {hits}");
+        }
+        expect(&harvester, "+OK", "RENAME {hits} {hits}old");
+        sum += strtoll(ask(&harvester, "INCRBY {hits}old 0") + 1, NULL, 10);
+        for (int k = 0; k < AT_ONCE; k++) {
+            raw_expect(&counter, ":*");
+        }
+    }
+    sum += strtoll(ask(&harvester, "INCRBY {hits} 0") + 1, NULL, 10);
+    ck_assert_int_eq(sum, (long long)HARVESTS * (AT_ONCE + 1));
+    raw_close(&counter);
+    client_close(&harvester);
+    cluster_free(&cluster);
+}
+END_TEST
+
 /* ---- a node dies ----------------------------------------------------------------------------- */
 
 #define ROUNDS 300
@@ -230,6 +259,7 @@ int main(void) {
     Suite *suite = suite_create("carts");
     TCase *tcase = run_group(suite, NULL, NULL);
     tcase_add_loop_test(tcase, every_command_knows_all_types, 0, 2);
+    tcase_add_test(tcase, a_renamed_counter_counts_once);
     tcase_add_test(tcase, nothing_acknowledged_is_lost);
     tcase_add_test(tcase, both_sides_fill_the_cart);
     return run_tests(suite);

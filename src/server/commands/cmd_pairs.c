@@ -1,6 +1,6 @@
 /* Commands on two keys that write what they have read: COPY, RENAME, RENAMENX.
  *
- * A collection goes to its new place in one step, which only keys of one slot can take. A string also goes to another slot: it is written to its
+ * A collection goes to its new place in one step, which only keys of one slot can take. A string is renamed like that if it can be. Else it is written to its
  * new place before the old one is removed, and the old one is removed with the context it was read with: so a value written to it meanwhile stays,
  * and whatever dies in between, at least one of the two has the value. In a database above 0 all is one step (cmd_multi.h). */
 #include <stdio.h>
@@ -13,9 +13,11 @@
 #include "server/clock.h"
 #include "server/commands/cmd_move.h"
 #include "server/commands/cmd_multi.h"
+#include "server/commands/cmd_value.h"
 #include "server/commands/commands.h"
 #include "server/commands/gather.h"
 #include "server/commands/reading.h"
+#include "server/config/config.h"
 #include "server/driver.h"
 #include "server/server.h"
 #include "server/values/value.h"
@@ -74,13 +76,20 @@ static enum call_progress write_new(struct call *call, const struct sibling *win
     return progress;
 }
 
+/* Of several steps, an increment in between would leave the whole number in both keys. But a
+ * transaction has no room for the longest strings. */
+static bool can_rename_at_once(const struct call *call, const struct sibling *string) {
+    return cmd_value_one_slot(call, &call->argv[1], &call->argv[2]) &&
+           string->value->len <= call_server(call)->config->max_object_bytes / 2;
+}
+
 static enum call_progress after_read(struct call *call, struct client_reply *reply) {
     struct pair *pair = call->state;
     const struct sibling *winner = reading_winner(call, reply);
     if (winner == NULL) {
         return pair->removes ? call_error(call, "ERR no such key") : succeed(call, pair, false);
     }
-    if (winner->kind != KIND_STRING) {
+    if (winner->kind != KIND_STRING || (pair->removes && can_rename_at_once(call, winner))) {
         return cmd_value_places(call);
     }
     if (pair->same) {

@@ -136,8 +136,11 @@ static const struct command_note notes[] = {
     {"mget", EACH_ON_ITS_OWN " The values may have 512 MB together."},
     {"monitor",
      "Shows the clients of the node that is asked, and not the commands that scripts call."},
-    {"move", "Writes the key to the other database, then removes what was read of it here: not one "
-             "atomic step, and not part of transactions. It is never in neither."},
+    {"move",
+     "Writes the key to the other database, then removes what was read of it here: not one "
+     "atomic step, and not part of transactions. It is never in neither. "
+     "What is written meanwhile stays here, and after an increment or `APPEND` that includes the "
+     "old value. A removal or a new expiry meanwhile does not reach the copy."},
     {"mset", EACH_ON_ITS_OWN " " ONE_STEP},
     {"msetnx", "Looks whether any key exists, then sets them one by one: two that run at the same "
                "time may both succeed. " ONE_STEP},
@@ -178,11 +181,13 @@ static const struct command_note notes[] = {
     {"pubsub|shardchannels", OWN_CLIENTS},
     {"pubsub|shardnumsub", OWN_CLIENTS},
     {"randomkey", "Keys in crowded slots come less often."},
-    {"rename", "Writes the new key, then deletes what was read of the old one: not one atomic "
-               "step. What is written "
-               "to the old key meanwhile stays there. The keys of a string may be in different "
-               "slots. A collection moves in one step, and its keys need one slot (`-CROSSSLOT`). "
-               "In a database above 0 any keys will do, and all is one step."},
+    {"rename",
+     "One step if both keys are of one slot, as those with the same hash tag or in a database "
+     "above 0 are. A collection needs that (`-CROSSSLOT`). "
+     "A string that goes to another slot, or has more than half of `max-object-size`, takes two "
+     "steps: the new key is written, then what was read of the old one is deleted. "
+     "What is written to the old key meanwhile stays there. After an `INCR` or `APPEND` that "
+     "includes the old value, which is then in both keys."},
     {"renamenx", "As `RENAME`. The new key is set by one read-modify-write: two that run at the "
                  "same time cannot "
                  "both succeed, unless a partition keeps their nodes apart."},
