@@ -13,7 +13,7 @@
  * only confirm the own copy (op_confirm.h).
  *
  * A write that finds nothing to change may be the repetition of one that reached too few replicas.
- * So what it has read is *written back* unless W homes have it, or all that have answered.
+ * So what it has read is *written back* unless W replicas have it, or all that have answered.
  *
  * A DEL takes a turn too, though it is a plain write with nothing to compute: beside an EXPIRE that has read the value and writes it anew it would be
  * acknowledged, and the key be there again. Those that wait together share a turn of their own.

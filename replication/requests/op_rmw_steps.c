@@ -300,14 +300,14 @@ static void note_homes(struct request *head) {
     }
 }
 
-/* True if fewer than W homes have all that has been read, and some that have answered lack it. */
+/* True if fewer than W replicas have all that was read, and some that have answered lack it. */
 static bool is_scarce(const struct request *head) {
     const struct op_read *read = &head->read;
     const uint64_t digest = object_digest(&head->rmw->read);
     uint32_t heard = 0, have = 0;
-    for (uint8_t i = 0; i < read->home_count; i++) {
+    for (uint8_t i = 0; i < read->count; i++) {
         const struct read_home *home = &read->homes[i];
-        const bool counts = home->answered && home->good && !home->filling;
+        const bool counts = home->answered && home->good;
         heard += counts;
         have += counts && home->digest == digest;
     }
@@ -487,9 +487,11 @@ bool op_rmw_note_round(struct request *head) {
     uint32_t stand_ins = quorum_stand_ins(&op->quorum);
     assert(rmw->rounds < RMW_ROUNDS);
     rmw->stand_ins = stand_ins > rmw->stand_ins ? stand_ins : rmw->stand_ins;
+    rmw->round = op->round;
+    if (rmw->adopts && !head->order.adopts)
+        return true; /* a write-back has changed nothing that a second round would have to know */
     bool has_dot = head->order.value != NULL || rmw->collects;
     rmw->own[rmw->rounds++] = has_dot ? op->dot : (struct dot){0};
-    rmw->round = op->round;
     return rmw->undoes || rmw->collects || rmw->counter || rmw->issuer != 0 ||
            op_write_is_covered(head);
 }

@@ -175,6 +175,18 @@ void scenario_rmw_home_comes_back(struct cluster *c) {
     cluster_stop(&c);
 }
 
+/* Leaves the replicas as a write does that has got -UNKNOWN. */
+static void write_at_n1_alone(struct cluster *c, const char *key, const char *order) {
+    struct op write = {.kind = CLIENT_RMW,
+                       .key = mem_blob(key, strlen(key)),
+                       .value = mem_blob(order, strlen(order)),
+                       .r = 1,
+                       .w = 1};
+    cluster_expect_outcome(c, cluster_ask(c, &write), RD_OK);
+    blob_unref(write.key);
+    blob_unref(write.value);
+}
+
 /* `write` has reached only n1, which answers when it is repeated, and then dies. */
 static void repeat_and_die(const char *fill, const char *write, const char *read,
                            const char *shown) {
@@ -191,12 +203,7 @@ static void repeat_and_die(const char *fill, const char *write, const char *read
     cluster_elapse_ms(c, 100);
     cluster_isolate(c, 1);
     cluster_elapse_ms(c, 3000);
-    struct op first = {.kind = CLIENT_RMW, .node = 0, .r = 1, .w = 1};
-    first.key = mem_blob(key, strlen(key));
-    first.value = mem_blob(write, strlen(write));
-    cluster_expect_outcome(c, cluster_ask(c, &first), RD_OK);
-    blob_unref(first.key);
-    blob_unref(first.value);
+    write_at_n1_alone(c, key, write);
     cluster_heal(c, 1, 2);
     cluster_elapse_ms(c, 3000);
     cluster_append(c, 1, key, write);
@@ -207,10 +214,30 @@ static void repeat_and_die(const char *fill, const char *write, const char *read
     cluster_stop(&c);
 }
 
+/* The same while the other homes stay away: a fallback replica has to take it. */
+static void repeat_beside_fallbacks(void) {
+    struct cluster *c = cluster_start(5);
+    char key[32];
+    begin(c, key);
+    cluster_append(c, 1, key, "*2a b");
+    cluster_elapse_ms(c, 100);
+    cluster_isolate(c, 1);
+    cluster_elapse_ms(c, 3000);
+    write_at_n1_alone(c, key, "*2-a");
+    cluster_heal(c, 1, 4);
+    cluster_elapse_ms(c, 3000);
+    cluster_append(c, 1, key, "*2-a");
+    cluster_crash(c, 1);
+    cluster_elapse_ms(c, 6000);
+    shown_expect_reply(c, cluster_append_later(c, 2, key, "*2?"), "b,");
+    cluster_stop(&c);
+}
+
 /* A client repeats a write after -UNKNOWN, or another one sends the same. */
 void scenario_repeated_write_changes_nothing(struct cluster *c) {
     (void)c;
     repeat_and_die(NULL, "?first", "?second", "0");
     repeat_and_die("*2a b", "*2-a", "*2?", "b,");
     repeat_and_die("*2a b c d", "*2-d", "*2?", "a,b,c,"); /* with pages */
+    repeat_beside_fallbacks();
 }

@@ -173,10 +173,10 @@ static enum rd_err run_unwatched(struct run *run, const struct resp_slice *argv,
     if (row == NULL || row->value == NULL || !command_arity_ok(row, argc)) {
         return RD_EREFUSED;
     }
+    run->writes |= command_writes(row); /* a script may look first whether its work is done */
     if (row->joint == VALUE_SCRIPT) {
         return run->scripted == NULL ? RD_EREFUSED : scripted_run(run, row, argv, argc);
     }
-    run->writes |= command_writes(row);
     if (row->joint == VALUE_PLACES) {
         return apply_to_all(run, row, argv, argc);
     }
@@ -353,7 +353,11 @@ static enum rd_err repeat_changes(const struct elements *from, struct elements *
 }
 
 static enum rd_err run_task(struct run *run) {
-    return run->scripted->task == TRANSACTION_COMPUTE ? run_all(run) : scripted_exchange(run);
+    if (run->scripted->task == TRANSACTION_COMPUTE) {
+        return run_all(run);
+    }
+    run->writes = true; /* the script runs elsewhere, and may */
+    return scripted_exchange(run);
 }
 
 /* The key may have a turn together with others, whose changes stay when this order gives up: so it
