@@ -57,7 +57,8 @@ static size_t resident(uint8_t *at) {
     return count;
 }
 
-START_TEST(packs_what_is_in_use_and_nothing_else) {
+/* Returns whether the page that is half in use has been left alone. */
+static bool pack_a_whole_and_a_half(void) {
     uint8_t *all = pages_grow(NULL, 0, 2 * PAGES_LARGE_BYTES);
     ck_assert_ptr_nonnull(all);
     uint8_t *half = all + PAGES_LARGE_BYTES;
@@ -68,13 +69,23 @@ START_TEST(packs_what_is_in_use_and_nothing_else) {
     }
     ck_assert_int_eq(madvise(all, 2 * PAGES_LARGE_BYTES, MADV_HUGEPAGE), 0);
     (void)pages_pack(all, SMALLEST); /* older systems do not */
-    ck_assert(!pages_pack(half, SMALLEST));
-    ck_assert_uint_eq(resident(half), PAGES_HUGE_BYTES / SMALLEST / 2);
+    const bool is_left =
+        !pages_pack(half, SMALLEST) && resident(half) == PAGES_HUGE_BYTES / SMALLEST / 2;
     for (size_t i = 0; i < PAGES_HUGE_BYTES; i += SMALLEST) {
         ck_assert_uint_eq(all[i], 1);
     }
-    ck_assert(!pages_pack(NULL, SMALLEST));
     ck_assert_int_eq(munmap(all, 2 * PAGES_LARGE_BYTES), 0);
+    return is_left;
+}
+
+/* The kernel's own thread may come by just then, and packs whatever it finds. */
+START_TEST(packs_what_is_in_use_and_nothing_else) {
+    bool is_left = false;
+    for (int tries = 0; tries < 5 && !is_left; tries++) {
+        is_left = pack_a_whole_and_a_half();
+    }
+    ck_assert(is_left);
+    ck_assert(!pages_pack(NULL, SMALLEST));
 }
 END_TEST
 
