@@ -161,6 +161,9 @@ START_TEST(collections_wait_for_the_last_old_node) {
         expect(&client, "+QUEUED", "SET key%d value", i);
         expect(&client, "+QUEUED", "PUBLISH channel message");
         expect(&client, refusal, "EXEC");
+        expect(&client, "+OK", "WATCH key%d", i);
+        expect(&client, "+OK", "MULTI");
+        expect(&client, "[]", "EXEC");
     }
     node_stop(old);
     expect(&client, refusal, "HSET hash field value");

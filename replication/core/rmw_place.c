@@ -23,5 +23,6 @@ void rmw_place_change(struct rmw_place *place, const struct rmw_output *out, uin
         place->value != NULL || (place->elements != NULL && elements_count(place->elements) > 0);
     place->expires_ms = there ? out->expires_ms : 0;
     place->version = there ? place->version + step : 0;
+    place->history += step;
     place->written_ms = 0;
 }

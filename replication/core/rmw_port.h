@@ -41,6 +41,8 @@ struct rmw_place {
     uint64_t written_ms; /* when it was written; 0: just now */
     uint64_t
         version; /* names the write that made what was read (dot_name); 0: there is no such key */
+    uint64_t
+        history; /* of an absent key: names the writes that it has had; 0: none is remembered */
     struct increment increment; /* how `value` has come about since it was read */
     uint64_t busy_us;           /* of a transaction's first place: see rmw_output */
     bool changed;
@@ -54,8 +56,8 @@ struct rmw_input {
     struct blob *value;       /* what a reader would see; NULL: there is no such string. Borrowed */
     struct elements *elements; /* the same of a collection, as of a place */
     uint64_t expires_ms;       /* of that key; 0: never */
-    uint64_t written_ms;       /* as of a place, like the next */
-    uint64_t version;
+    uint64_t written_ms;       /* as of a place, like the next two */
+    uint64_t version, history;
     struct rmw_place *
         places; /* a transaction's, in the order in which it named its keys; NULL: one key, as above */
     size_t place_count;

@@ -89,8 +89,10 @@ enum rd_err op_rmw_fill_place(struct coordinator *co, struct request *head, stru
     rmw->counter = counter_is_string(&rmw->basis);
     blob_unref(rmw->shown);
     rmw->shown = NULL;
-    if (winner == NULL)
+    if (winner == NULL) {
+        out->history = version_name(&rmw->basis.version);
         return RD_OK;
+    }
     out->written_ms = collection_written_ms(&rmw->basis, winner);
     if (winner->kind == KIND_STRING)
         return fill_string(rmw, now_ms, out);

@@ -114,7 +114,8 @@ static void compute_one(struct coordinator *co, struct request *request, struct 
                                  .elements = place->elements,
                                  .expires_ms = place->expires_ms,
                                  .written_ms = place->written_ms,
-                                 .version = place->version};
+                                 .version = place->version,
+                                 .history = place->history};
     rmw->err = core->rmw(core->rmw_arg, &in, &out);
     rmw->too_much = rmw->err == RD_ETOOLARGE;
     if (rmw->err == RD_OK && out.change == RMW_SET && out.value->len > core->conf.max_object_bytes)

@@ -42,6 +42,13 @@ uint64_t dot_name(const struct dot *dot) {
     return name != 0 ? name : 1;
 }
 
+uint64_t version_name(const struct version *version) {
+    uint64_t name = 0;
+    for (uint32_t i = 0; i < version->count; i++)
+        name += dot_name(&(struct dot){version->entries[i].actor, version->entries[i].counter});
+    return name != 0 || version->count == 0 ? name : 1;
+}
+
 void version_check(const struct version *version) {
     assert(version->count <= version->cap);
     assert((version->entries == NULL) == (version->cap == 0));

@@ -56,6 +56,9 @@ int dot_compare(const struct dot *a, const struct dot *b);
 /* A number that no other dot is likely to have, never 0, the same on every node. */
 uint64_t dot_name(const struct dot *dot);
 
+/* The same of a vector; 0 of an empty one. */
+uint64_t version_name(const struct version *version);
+
 /* Frees the entries; the vector is empty and usable again. */
 static inline void version_free(struct version *version) {
     if (version->entries != NULL) {

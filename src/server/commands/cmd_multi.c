@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "replication/node_level.h"
 #include "replication/values/collection.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
@@ -241,10 +242,16 @@ static void note_version(struct call *call, size_t index, struct client_reply *r
     if (call->client == NULL) {
         return;
     }
-    enum rd_err err = transaction_watch(
-        &call->client->transaction, call->argv[call->row->first_key + index],
-        winner != NULL ? collection_version(&reply->object, winner) : reply->number,
-        transaction_max_bytes(call_server(call)->config));
+    struct transaction *transaction = &call->client->transaction;
+    const struct resp_slice key = call->argv[call->row->first_key + index];
+    const uint64_t most = transaction_max_bytes(call_server(call)->config);
+    const uint64_t version =
+        winner != NULL ? collection_version(&reply->object, winner) : reply->number;
+    const enum rd_err err =
+        version == 0 &&
+                node_level_possible(driver_node(call_server(call)->driver)) >= LEVEL_ELEMENTS
+            ? transaction_watch_absent(transaction, key, version_name(&reply->object.version), most)
+            : transaction_watch(transaction, key, version, most);
     *number = err != RD_OK ? (int64_t)err : *number;
 }
 

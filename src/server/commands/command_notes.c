@@ -251,7 +251,8 @@ static const struct command_note notes[] = {
      "The keys must be of the transaction's slot. During a partition both sides accept what "
      "they watch: it is no lock. A context (`DYNGET`, `DYNSET`) also tells of values that "
      "stand beside each other. A key that is not there, neither then nor at `EXEC`, counts as "
-     "unchanged, whatever it held in between. If `WATCH` itself fails, the next `EXEC` refuses, "
+     "unchanged if its deletion has been forgotten by then, or while a node has release 0.1.0. If "
+     "`WATCH` itself fails, the next `EXEC` refuses, "
      "unless `UNWATCH` comes before it."},
     {"xadd", "The second part of an id that `*` makes begins anywhere, not at 0: so two sides of a "
              "partition do not make the same id. `~` trims exactly, too. Redis 8's options `IDMP` "

@@ -1,7 +1,7 @@
 /* Transactions: what is queued, its keys, and the order that is made of it. See transaction.h.
  *
  * An order is: the protocol with a mark added (transaction_run.h); with scripts, what struct transaction_head has; the number of watched keys, and
- * each with its version; the number of commands, and each with its arguments. It may come from a peer, so nothing in it is taken for granted. */
+ * each with its version, and perhaps its history; the number of commands, and each with its arguments. It may come from a peer, so nothing in it is taken for granted. */
 #include "server/table/transaction.h"
 
 #include <stdlib.h>
@@ -77,13 +77,11 @@ static enum rd_err find_watched(const struct transaction *transaction, struct re
     return err;
 }
 
-enum rd_err transaction_watch(struct transaction *transaction, struct resp_slice key,
-                              uint64_t version, uint64_t max_bytes) {
-    uint8_t number[8];
-    const struct resp_slice pair[] = {key, {number, sizeof number}};
+static enum rd_err add_watch(struct transaction *transaction, struct resp_slice key,
+                             struct resp_slice noted, uint64_t max_bytes) {
+    const struct resp_slice pair[] = {key, noted};
     uint64_t bytes = value_args_bytes(pair, 2), used = buf_len(&transaction->watches);
     bool found;
-    bytes_put_u64(number, version);
     enum rd_err err = find_watched(transaction, key, &found);
     if (err != RD_OK || found) {
         return err;
@@ -95,6 +93,20 @@ enum rd_err transaction_watch(struct transaction *transaction, struct resp_slice
     err = value_add_args(&transaction->watches, pair, 2);
     transaction->watched += err == RD_OK;
     return err;
+}
+
+enum rd_err transaction_watch(struct transaction *transaction, struct resp_slice key,
+                              uint64_t version, uint64_t max_bytes) {
+    uint8_t noted[sizeof version];
+    bytes_put_u64(noted, version);
+    return add_watch(transaction, key, (struct resp_slice){noted, sizeof noted}, max_bytes);
+}
+
+enum rd_err transaction_watch_absent(struct transaction *transaction, struct resp_slice key,
+                                     uint64_t history, uint64_t max_bytes) {
+    uint8_t noted[2 * sizeof history] = {0};
+    bytes_put_u64(noted + sizeof history, history);
+    return add_watch(transaction, key, (struct resp_slice){noted, sizeof noted}, max_bytes);
 }
 
 static enum rd_err pack(const struct transaction *transaction, uint8_t mark, struct resp_slice head,

@@ -231,6 +231,14 @@ static enum rd_err take_count(struct run *run, uint64_t *out) {
     return RD_OK;
 }
 
+/* `noted`: a version, and perhaps a history (transaction.h). Of a key that has been forgotten
+ * nobody can tell whether it was written in between. */
+static bool is_as_watched(const struct rmw_place *place, struct resp_slice noted) {
+    return bytes_get_u64(noted.data) == place->version &&
+           (noted.len == sizeof place->version || place->history == 0 ||
+            bytes_get_u64(noted.data + sizeof place->version) == place->history);
+}
+
 /* Looks whether the watched keys are as they were. */
 static enum rd_err check_watched(struct run *run, bool *same) {
     uint64_t count = 0;
@@ -244,9 +252,10 @@ static enum rd_err check_watched(struct run *run, bool *same) {
             return err;
         }
         const struct rmw_place *place = argc == 2 ? find_place(run, &pair[0]) : NULL;
-        if (place == NULL || pair[1].len != sizeof place->version) {
+        if (place == NULL ||
+            (pair[1].len != sizeof(uint64_t) && pair[1].len != 2 * sizeof(uint64_t))) {
             err = RD_EREFUSED;
-        } else if (bytes_get_u64(pair[1].data) != place->version) {
+        } else if (!is_as_watched(place, pair[1])) {
             *same = false;
         } else if (place->elements != NULL) {
             place->elements->examined = true; /* the client has most likely read it */
@@ -264,6 +273,7 @@ static enum rd_err run_all(struct run *run) {
         err = take_count(run, &count);
     }
     if (err == RD_OK && !same) {
+        run->writes = true; /* so the next WATCH finds what only one replica has had */
         return buf_printf(run->reply, run->proto == 2 ? "*-1\r\n" : "_\r\n");
     }
     if (err == RD_OK) {
@@ -311,7 +321,8 @@ static struct rmw_place place_of(const struct rmw_input *in) {
                               .elements = in->elements,
                               .expires_ms = in->expires_ms,
                               .written_ms = in->written_ms,
-                              .version = in->version};
+                              .version = in->version,
+                              .history = in->history};
 }
 
 /* Makes a place of the one key. */

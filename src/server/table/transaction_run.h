@@ -49,7 +49,7 @@ struct run {
     size_t at; /* in it */
     int proto;
     uint64_t work;
-    bool writes;       /* a command that may write has been run */
+    bool writes;       /* it has meant to, whatever it has changed */
     bool in_script;    /* the command under way has been called by one */
     struct buf one;    /* the reply of a function on one key */
     struct buf *reply; /* of the transaction */
