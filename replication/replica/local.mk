@@ -24,6 +24,7 @@ replication_replica_libreplica_a_SOURCES = \
 	replication/replica/replica_replace.c \
 	replication/replica/replica_reserve.c \
 	replication/replica/replica_shrink.c \
+	replication/replica/replica_snapshot.c \
 	replication/replica/replica_store.c \
 	replication/replica/scan_jobs.c \
 	replication/replica/scan_jobs.h \

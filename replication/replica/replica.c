@@ -579,8 +579,10 @@ static bool must_wait_again(struct replica *replica, const struct replica_answer
         (entry->loaded && replica_is_durable(entry)))
         return false;
     struct waiter *waiter = replica_waiter(replica, REPLICA_READ, &taken->asker);
-    if (waiter != NULL)
+    if (waiter != NULL) {
+        replica_take_snapshot(entry, waiter);
         replica_admit(replica, entry, waiter);
+    }
     unpin(replica, entry);
     return true;
 }

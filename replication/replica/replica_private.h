@@ -37,8 +37,8 @@ struct waiter {
     bool loaded;        /* its part has been done on the loaded object */
     uint32_t uncovered; /* MERGE */
     struct version met; /* MERGE with something uncovered: of the object right after it */
-    bool has_sent;
-    struct object sent;           /* a merge that waits for the load */
+    bool has_sent, has_snapshot;
+    struct object sent;           /* a merge that waits for the load; or the snapshot of a read */
     struct waiter_hint *hint;     /* owned; NULL among the node's own copies */
     struct waiter_shrink *shrink; /* owned; NULL: it wants nothing forgotten */
     bool husks;                   /* it wants husks, */
@@ -258,5 +258,19 @@ static inline void replica_note_lifetimes(const struct replica *replica, struct 
                               hll_expires_in_part(object, core->now.wall_us / 1000)))
         renewals_add(&core->renewals, key);
 }
+
+/* ---- replica_snapshot.c ---------------------------------------------------------------------- */
+
+/* Gives a reader that is about to be admitted a copy of `held`, if its asker can do with that and
+ * there is memory. */
+void replica_take_snapshot(struct replica_entry *entry, struct waiter *reader);
+
+/* Frees the snapshot of a waiter, if it has one: what it shows has not been stored. */
+void replica_drop_snapshot(struct waiter *waiter);
+
+/* As replica_answer, with an entry of its own that holds the snapshot, which is durable now. False:
+ * there is no memory, and nothing was done. */
+bool replica_answer_snapshot(struct replica *replica, const struct replica_entry *entry,
+                             struct waiter *reader);
 
 #endif

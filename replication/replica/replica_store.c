@@ -38,6 +38,7 @@ static void fail_waiters(struct replica *replica, struct replica_entry *entry, e
         if (keep_readers && waiter->step != REPLICA_STORED) {
             waiter->batch = 0;
             waiter->loaded = false;
+            replica_drop_snapshot(waiter);
             replica_append(entry, waiter);
         } else {
             replica_answer(replica, entry, waiter, err);
@@ -348,7 +349,8 @@ static void settle_waiters(struct replica *replica, struct replica_entry *entry,
             enum rd_err err = RD_OK;
             if (waiter->step == REPLICA_READ && object_is_empty(&entry->held))
                 err = RD_ENOTFOUND;
-            replica_answer(replica, entry, waiter, err);
+            if (!waiter->has_snapshot || !replica_answer_snapshot(replica, entry, waiter))
+                replica_answer(replica, entry, waiter, err);
         } else {
             replica_append(entry, waiter);
         }

@@ -430,15 +430,15 @@ static bool begins_search(struct coordinator *co, struct multi *multi) {
 static bool write_back(const struct coordinator *co, struct multi *multi, const struct work *work) {
     uint64_t room = co->core->conf.max_object_bytes;
     bool any = false;
-    for (size_t i = 0; work->places->means_to_write && i < multi->count; i++) {
+    for (size_t i = 0; i < multi->count; i++) {
         struct request *leg = multi->legs[i];
-        if (leg->rmw->writes || !leg->rmw->is_scarce)
+        const struct object *view = &work->views[i];
+        if (leg->rmw->writes || !op_rmw_needs_write_back(leg, view, work->places->means_to_write) ||
+            object_bytes(view) > room)
             continue;
-        const uint64_t bytes = object_bytes(&work->views[i]);
-        if (bytes <= room && op_rmw_write_back(leg)) {
-            room -= bytes;
-            any = leg->rmw->writes = true;
-        }
+        room -= object_bytes(view);
+        op_rmw_write_back(leg->rmw);
+        any = leg->rmw->writes = true;
     }
     return any;
 }
@@ -459,6 +459,8 @@ static void conclude(struct coordinator *co, struct multi *multi, struct replica
     } else if (is_durable(multi, work)) {
         multi_succeed(co, multi);
     } else {
+        for (size_t i = 0; i < multi->count; i++)
+            multi->legs[i]->rmw->was_outrun = multi->parent->rmw->sweeps == 0;
         multi_read_again(co, multi);
     }
 }

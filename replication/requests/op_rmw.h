@@ -14,6 +14,8 @@
  *
  * A write that finds nothing to change may be the repetition of one that reached too few replicas.
  * So what it has read is *written back* unless W replicas have it, or all that have answered.
+ * Any order that changes nothing does so if the own copy has twice become newer than what was read:
+ * its reply must rest on what is stored, and beside many SETs no reading would ever catch up.
  *
  * A DEL takes a turn too, though it is a plain write with nothing to compute: beside an EXPIRE that has read the value and writes it anew it would be
  * acknowledged, and the key be there again. Those that wait together share a turn of their own.
@@ -42,7 +44,7 @@
  * It is computed again once. A sibling that stands beside the first dot knows nothing of it, or it would have replaced it; one that stands beside the
  * second may well come from a writer who had seen the first, and going on from that would do the thing twice. So if the second round
  * meets something too, the homes are only read a few times more, to see whether it is replaced (a plain SET does that in its own second round);
- * else the outcome is unknown.
+ * else the outcome is unknown. A deletion is done after its second round.
  */
 #ifndef RD_REPLICATION_REQUESTS_OP_RMW_H
 #define RD_REPLICATION_REQUESTS_OP_RMW_H
@@ -108,6 +110,7 @@ struct rmw {
     bool heard_all;       /* every home has answered the last reading, */
     bool agreed;          /* and with the same */
     bool is_scarce;       /* too few of them have all that was read */
+    bool was_outrun;      /* it has had to read again, since the own copy was newer by then */
     bool confirmed;       /* they were not read: all have confirmed the own copy, */
     uint64_t digest;      /* which had this digest */
     uint32_t unconfirmed; /* so many have yet to */
@@ -244,9 +247,15 @@ bool op_rmw_share_less(struct rmw_key *key);
  * refused. */
 bool op_rmw_separate(struct rmw_key *key);
 
-/* For a key that a write leaves unchanged: makes the round a write-back if that is needed, and
- * returns whether it is. */
-bool op_rmw_write_back(struct request *head);
+/* True if a key that the computation leaves unchanged is to be written back. `view`: all that is
+ * known of it. `means_to_write`: as of an rmw_place. */
+bool op_rmw_needs_write_back(const struct request *head, const struct object *view,
+                             bool means_to_write);
+
+/* Makes the round such a write-back. */
+static inline void op_rmw_write_back(struct rmw *rmw) {
+    rmw->adopts = rmw->collects = true;
+}
 
 /* Ends the write, and keeps what it has met for the next reading. */
 void op_rmw_keep_seen(struct request *head);

@@ -231,13 +231,12 @@ static enum rd_err compute_union(struct coordinator *co, struct request *head,
     return err;
 }
 
-bool op_rmw_write_back(struct request *head) {
-    struct rmw *rmw = head->rmw;
-    if (!rmw->is_scarce || op_rmw_is_out(head) || head->write.standing_in)
-        return false;
-    assert(object_is_empty(&rmw->adopted));
-    rmw->adopts = rmw->collects = true;
-    return true;
+bool op_rmw_needs_write_back(const struct request *head, const struct object *view,
+                             bool means_to_write) {
+    const struct rmw *rmw = head->rmw;
+    const bool is_needed = (means_to_write && rmw->is_scarce) ||
+                           (rmw->was_outrun && !object_equal(view, &head->write.seen));
+    return is_needed && !op_rmw_is_out(head) && !head->write.standing_in;
 }
 
 enum rd_err op_rmw_compute(struct coordinator *co, struct request *head, const struct object *view,
@@ -261,8 +260,11 @@ enum rd_err op_rmw_compute(struct coordinator *co, struct request *head, const s
     if (first && place.value == NULL && op_large_is_needed(co, head))
         return RD_EAGAIN;
     err = op_rmw_take_place(co, head, &place);
-    *writes = err == RD_OK && (op_rmw_decide(co, head, view, place.changed) ||
-                               (place.means_to_write && op_rmw_write_back(head)));
+    *writes = err == RD_OK && op_rmw_decide(co, head, view, place.changed);
+    if (err == RD_OK && !*writes && op_rmw_needs_write_back(head, view, place.means_to_write)) {
+        op_rmw_write_back(head->rmw);
+        *writes = true;
+    }
     return err;
 }
 
@@ -432,6 +434,7 @@ static void write_nothing(struct coordinator *co, struct request *head, const st
     } else if (rmw->confirmed || object_equal(view, &head->write.seen)) {
         op_rmw_finish(co, head);
     } else { /* the answer would rest on something that may not be on the replicas' disks */
+        rmw->was_outrun = true;
         read_again(co, head);
     }
 }
@@ -493,8 +496,10 @@ bool op_rmw_note_round(struct request *head) {
         return true; /* a write-back has changed nothing that a second round would have to know */
     bool has_dot = head->order.value != NULL || rmw->collects;
     rmw->own[rmw->rounds++] = has_dot ? op->dot : (struct dot){0};
+    /* What stands beside a second deletion has come after it. No look could show more: a deletion
+     * has no dot that others would replace. */
     return rmw->undoes || rmw->collects || rmw->counter || rmw->issuer != 0 ||
-           op_write_is_covered(head);
+           (!has_dot && rmw->rounds == RMW_ROUNDS) || op_write_is_covered(head);
 }
 
 enum rd_err op_rmw_note_met(struct request *head) {

@@ -164,6 +164,7 @@ void scenario_rmw_once(struct cluster *c);
 void scenario_rmw_batch(struct cluster *c);
 void scenario_rmw_home_comes_back(struct cluster *c);
 void scenario_repeated_write_changes_nothing(struct cluster *c);
+void scenario_reads_beside_many_sets(struct cluster *c);
 
 /* scenario_excused.c: exceptions that the manual makes to its promises. */
 void scenario_half_written_append_returns(struct cluster *none);

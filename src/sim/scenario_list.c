@@ -21,6 +21,8 @@ static const struct scenario scenarios[] = {
      scenario_rmw_two_coordinators},
     {"rmw_beside_set", "a plain SET beside a read-modify-write is seen, or replaces it", 3,
      scenario_rmw_beside_set},
+    {"reads_beside_many_sets", "reads and turns are answered though SETs never stop", 3,
+     scenario_reads_beside_many_sets},
     {"half_written_append_returns",
      "an APPEND that was left half-written wins later only if clocks were ahead", 0,
      scenario_half_written_append_returns},

@@ -86,6 +86,33 @@ void scenario_rmw_beside_set(struct cluster *c) {
     }
 }
 
+/* Asks n1 ten times, while n2 and n3 are given a SET in each commit. `order` NULL: a read. */
+static void ask_beside_many_sets(struct cluster *c, const char *key, const char *order) {
+    struct op *asked[10];
+    for (unsigned ms = 0; ms < 250; ms++) {
+        cluster_set_later(c, 2, key, "two");
+        cluster_set_later(c, 3, key, "three");
+        if (ms % 20 == 10 && ms < 200)
+            asked[ms / 20] = order != NULL ? cluster_append_later(c, 1, key, order)
+                                           : cluster_get_later(c, 1, key);
+        cluster_elapse_ms(c, 1);
+    }
+    for (unsigned i = 0; i < 10; i++) {
+        cluster_expect_true(c, asked[i]->answered_us != 0, "it is answered while the SETs go on");
+        cluster_expect_outcome(c, asked[i], RD_OK);
+    }
+    cluster_elapse_ms(c, 100);
+}
+
+void scenario_reads_beside_many_sets(struct cluster *c) {
+    char key[32];
+    begin(c, key);
+    ask_beside_many_sets(c, key, NULL);
+    ask_beside_many_sets(c, key, "-");  /* each round of the deletion meets another value */
+    ask_beside_many_sets(c, key, "?x"); /* the own copy is always newer than what was read, */
+    ask_beside_many_sets(c, key, "#?"); /* also for a turn that only reads */
+}
+
 /* The answer to a forwarded one is lost, and its frame comes twice: it takes effect once, and nobody says that it failed. */
 void scenario_rmw_once(struct cluster *c) {
     char key[32];
