@@ -268,9 +268,10 @@ void replica_take_snapshot(struct replica_entry *entry, struct waiter *reader);
 /* Frees the snapshot of a waiter, if it has one: what it shows has not been stored. */
 void replica_drop_snapshot(struct waiter *waiter);
 
-/* As replica_answer, with an entry of its own that holds the snapshot, which is durable now. False:
- * there is no memory, and nothing was done. */
-bool replica_answer_snapshot(struct replica *replica, const struct replica_entry *entry,
-                             struct waiter *reader);
+/* Moves a reader's snapshot of `entry` into a detached entry, for its answer. NULL: there is no
+ * memory, and nothing was done. */
+struct replica_entry *replica_open_snapshot(struct replica *replica,
+                                            const struct replica_entry *entry,
+                                            struct waiter *reader);
 
 #endif

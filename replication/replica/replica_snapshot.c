@@ -24,12 +24,13 @@ void replica_drop_snapshot(struct waiter *waiter) {
     waiter->has_snapshot = false;
 }
 
-bool replica_answer_snapshot(struct replica *replica, const struct replica_entry *entry,
-                             struct waiter *reader) {
+struct replica_entry *replica_open_snapshot(struct replica *replica,
+                                            const struct replica_entry *entry,
+                                            struct waiter *reader) {
     struct replica_entry *past = pool_take(&replica->spare_entries, sizeof(*past));
     assert(reader->has_snapshot);
     if (past == NULL)
-        return false;
+        return NULL;
     memset(past, 0, sizeof(*past));
     past->key = blob_ref(entry->key);
     past->slot = entry->slot;
@@ -38,7 +39,6 @@ bool replica_answer_snapshot(struct replica *replica, const struct replica_entry
     past->held = reader->sent;
     past->digest = object_digest(&past->held);
     reader->sent = (struct object){0};
-    replica_answer(replica, past, reader, RD_OK);
-    replica_free_if_idle(replica, past); /* if the answer was lost */
-    return true;
+    reader->has_snapshot = false;
+    return past;
 }

@@ -340,17 +340,26 @@ static void unlink_dirty(struct replica *replica, struct replica_entry *entry) {
     entry->next_dirty = NULL;
 }
 
+static void answer_durable(struct replica *replica, struct replica_entry *entry,
+                           struct waiter *waiter) {
+    struct replica_entry *past =
+        waiter->has_snapshot ? replica_open_snapshot(replica, entry, waiter) : NULL;
+    if (past != NULL) {
+        replica_answer(replica, past, waiter, RD_OK);
+        replica_free_if_idle(replica, past); /* if the answer was lost */
+        return;
+    }
+    const bool is_absent = waiter->step == REPLICA_READ && object_is_empty(&entry->held);
+    replica_answer(replica, entry, waiter, is_absent ? RD_ENOTFOUND : RD_OK);
+}
+
 /* Answers those whose batch is durable. */
 static void settle_waiters(struct replica *replica, struct replica_entry *entry, uint64_t batch) {
     struct waiter *waiter = take_waiters(entry);
     while (waiter != NULL) {
         struct waiter *next = waiter->next;
         if (waiter->batch != 0 && waiter->batch <= batch) {
-            enum rd_err err = RD_OK;
-            if (waiter->step == REPLICA_READ && object_is_empty(&entry->held))
-                err = RD_ENOTFOUND;
-            if (!waiter->has_snapshot || !replica_answer_snapshot(replica, entry, waiter))
-                replica_answer(replica, entry, waiter, err);
+            answer_durable(replica, entry, waiter);
         } else {
             replica_append(entry, waiter);
         }
