@@ -15,6 +15,8 @@ void replica_take_snapshot(struct replica_entry *entry, struct waiter *reader) {
     if ((kind != ASKER_REQUEST && kind != ASKER_PEER) || entry->hint != NULL || !entry->loaded ||
         entry->packed || object_is_empty(&entry->held))
         return;
+    if (entry->changing != NULL)
+        return; /* it will wait where a failed commit would not reach it */
     reader->has_snapshot = object_copy(&entry->held, &reader->sent) == RD_OK;
 }
 
