@@ -65,6 +65,10 @@ struct client_request {
 
     struct resp_slice element; /* RMW: a guess of the name that it looks for, inside `value` */
 
+    /* REPLICAS, SYNC: the object of an earlier reply, borrowed; or NULL. A replica that includes it
+     * counts, whatever it lacks of later writes: of a busy key it always lacks some. */
+    const struct object *goal;
+
     /* RMW of one key: if nothing is changed, this client, which has waited for so long, is told when the
      * key has elements (EFF_FILLED); if something is, the one that waits behind it. In us, plus one; 0:
      * nobody waits. See awaited.h. */
@@ -91,7 +95,7 @@ struct replica_report {
     enum replica_state state;
     uint64_t digest;
     uint32_t siblings;
-    bool current;     /* it knows all that those who answered know */
+    bool current;     /* it knows all that those who answered know, or the request's goal */
     struct buf clock; /* printable: incarnation.epoch:counter ... */
 };
 
@@ -99,7 +103,8 @@ struct replica_report {
 struct client_reply {
     enum rd_err err; /* RD_OK, or which error */
     struct object
-        object; /* READ: merged, newest first, expired siblings still in it; a counter is one string */
+        object; /* READ: merged, newest first, expired siblings still in it; a counter is one string.
+                 * REPLICAS, SYNC: unless empty, it has all writes that W replicas had acknowledged */
     struct blob *key;   /* READ: a reference, for a receiver who must ask again; or NULL */
     struct buf reply;   /* RMW: of the computation */
     struct buf context; /* WRITE with_context: the new sealed token (for a READ: node_seal) */

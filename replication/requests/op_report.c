@@ -10,6 +10,7 @@
 void op_report_release(struct request *request) {
     client_reply_free(request->report.reply);
     object_free(&request->report.merged);
+    object_free(&request->report.goal);
 }
 
 static bool digests_differ(const struct op_report *op) {
@@ -22,24 +23,29 @@ static bool digests_differ(const struct op_report *op) {
 }
 
 static void finish(struct coordinator *co, struct request *request) {
-    const struct op_report *op = &request->report;
+    struct op_report *op = &request->report;
     if (digests_differ(op)) {
         coordinator_fail(co, request, RD_ETOOBIG, READ_DIGESTS_DIFFER);
         return;
     }
     struct client_reply *reply = op->reply;
     uint64_t digest = op->withheld != 0 ? op->withheld : object_digest(&op->merged);
-    size_t shown = 0;
+    size_t shown = 0, silent = 0;
     for (size_t i = 0; i < reply->report_count; i++) {
         struct replica_report report = reply->reports[i];
         bool answered = report.state == REPLICA_OK || report.state == REPLICA_NOT_FOUND;
-        report.current = answered && report.digest == digest;
+        report.current = answered && (report.current || report.digest == digest);
+        silent += report.home && !answered;
         if (report.home || report.state == REPLICA_OK)
             reply->reports[shown++] = report;
         else
             buf_free(&report.clock);
     }
     reply->report_count = shown;
+    if (silent < op->w && op->withheld == 0) {
+        reply->object = op->merged;
+        op->merged = (struct object){0};
+    }
     request->report.reply = NULL;
     coordinator_finish(co, request, reply);
 }
@@ -92,8 +98,17 @@ static void list_nodes(const struct coordinator *co, const struct request *reque
             op->members[op->count++] = list[i];
 }
 
-void op_report_start(struct coordinator *co, struct request *request) {
+void op_report_copy_goal(const struct client_request *client, struct object *out) {
+    if (client->goal != NULL && object_copy(client->goal, out) != RD_OK)
+        *out = (struct object){0};
+}
+
+void op_report_start(struct coordinator *co, struct request *request,
+                     const struct client_request *client) {
     struct op_report *op = &request->report;
+    op->by_digest = client->by_digest;
+    op->w = client->w != 0 ? client->w : co->core->conf.w;
+    op_report_copy_goal(client, &op->goal);
     list_nodes(co, request, op);
     op->reply = coordinator_reply_new(co, RD_OK);
     if (op->reply != NULL)
@@ -143,12 +158,14 @@ void op_report_answer(struct coordinator *co, struct request *request,
         } else if (answer->same && op->own != NULL) {
             report->digest = op->own->digest;
             report->siblings = op->own->siblings;
+            report->current = op->own->current;
             (void)buf_append(&report->clock, buf_data(&op->own->clock), buf_len(&op->own->clock));
         } else if (answer->object != NULL) {
             report->digest = object_digest(answer->object);
             if (object_merge(&op->merged, answer->object, NULL) != RD_OK)
                 report->state = REPLICA_FAILED;
             report->siblings = answer->object->count;
+            report->current = op_report_meets(&op->goal, answer->object);
             describe_clock(&answer->object->version, &report->clock);
             if (answer->member == MEMBER_SELF && report->state == REPLICA_OK)
                 op->own = report;

@@ -6,12 +6,15 @@
 #include "replication/requests/op_read.h"
 
 struct client_reply;
+struct client_request;
 
 #define REPORT_MAX_NODES (3 * PREFLIST_MAX_N)
 
 struct op_report {
-    struct client_reply *reply;         /* filled line by line; owned */
-    struct object merged;               /* of all answers */
+    struct client_reply *reply; /* filled line by line; owned */
+    struct object merged;       /* of all answers */
+    struct object goal;         /* as in struct client_request; empty: there is none */
+    uint32_t w;
     uint16_t members[REPORT_MAX_NODES]; /* as the lines of the reply: homes, then fallbacks */
     uint8_t home_count, count, awaited;
     bool all_asked;
@@ -21,7 +24,16 @@ struct op_report {
 };
 
 /* Starts. May end the request at once. */
-void op_report_start(struct coordinator *co, struct request *request);
+void op_report_start(struct coordinator *co, struct request *request,
+                     const struct client_request *client);
+
+/* Makes the empty `*out` a copy of the client's goal, if it has one and there is memory. */
+void op_report_copy_goal(const struct client_request *client, struct object *out);
+
+/* True if there is a goal, and `object` includes it. */
+static inline bool op_report_meets(const struct object *goal, const struct object *object) {
+    return !object_is_empty(goal) && object_includes(object, goal);
+}
 
 /* Asks `member` what it holds of the key of any request: as a home, or else as a hint. It need not
  * send an object that has `digest` (0: none is known). True if an answer may come. */

@@ -14,13 +14,15 @@ struct sync_member {
     uint16_t member;
     enum stage reads_in;
     bool awaited;
-    bool read, synced;
+    bool read, synced, meets_goal;
     uint64_t digest; /* of what it holds */
 };
 
 struct op_sync {
     struct object merged; /* of all answers */
+    struct object goal;   /* as in struct op_report */
     uint64_t own_digest;
+    bool own_meets_goal;
     uint64_t withheld; /* as in struct op_read */
     bool by_digest;
     uint64_t wrote_us; /* when the write began, monotonic */
@@ -32,8 +34,10 @@ struct op_sync {
 };
 
 void op_sync_release(struct request *request) {
-    if (request->sync != NULL)
+    if (request->sync != NULL) {
         object_free(&request->sync->merged);
+        object_free(&request->sync->goal);
+    }
     free(request->sync);
 }
 
@@ -43,18 +47,23 @@ static bool runs_since(const struct coordinator *co, uint16_t member, uint64_t a
 }
 
 void op_sync_finish(struct coordinator *co, struct request *request) {
-    const struct op_sync *op = request->sync;
+    struct op_sync *op = request->sync;
     uint64_t digest = op->withheld != 0 ? op->withheld : object_digest(&op->merged), copies = 0;
     size_t in_doubt = 0;
     for (size_t i = 0; i < op->count; i++) {
         const struct sync_member *at = &op->members[i];
         bool synced = at->synced && runs_since(co, at->member, request->started_us);
-        copies += synced && at->reads_in != STAGE_FALLBACKS && at->digest == digest;
+        copies +=
+            synced && at->reads_in != STAGE_FALLBACKS && (at->meets_goal || at->digest == digest);
         in_doubt += !synced || !runs_since(co, at->member, op->wrote_us);
     }
     struct client_reply *reply = coordinator_reply_new(co, RD_OK);
-    if (reply != NULL)
-        reply->number = in_doubt < op->w ? copies : 0;
+    if (reply != NULL && in_doubt < op->w)
+        reply->number = copies;
+    if (reply != NULL && in_doubt < op->w && op->withheld == 0) {
+        reply->object = op->merged;
+        op->merged = (struct object){0};
+    }
     coordinator_finish(co, request, reply);
 }
 
@@ -111,6 +120,7 @@ void op_sync_start(struct coordinator *co, struct request *request,
     request->sync = op;
     op->count = count;
     op->by_digest = client->by_digest;
+    op_report_copy_goal(client, &op->goal);
     op->w = client->w != 0 ? client->w : co->core->conf.w;
     if (client->waits_us < request->started_us)
         op->wrote_us = request->started_us - client->waits_us;
@@ -148,12 +158,16 @@ void op_sync_read(struct coordinator *co, struct request *request,
         at->digest = op->withheld = answer->withheld;
     } else if (answer->same) {
         at->digest = op->own_digest;
+        at->meets_goal = op->own_meets_goal;
     } else if (answer->object != NULL) {
         at->digest = object_digest(answer->object);
+        at->meets_goal = op_report_meets(&op->goal, answer->object);
         at->read &= object_merge(&op->merged, answer->object, NULL) == RD_OK;
     }
-    if (op->stage == STAGE_OWN && at->read)
+    if (op->stage == STAGE_OWN && at->read) {
         op->own_digest = at->digest;
+        op->own_meets_goal = at->meets_goal;
+    }
     advance(co, request);
 }
 

@@ -25,12 +25,6 @@ static void read_start(struct coordinator *co, struct request *request,
     op_read_start(co, request, client->r != 0 ? client->r : co->core->conf.r, client->monotonic);
 }
 
-static void report_start(struct coordinator *co, struct request *request,
-                         const struct client_request *client) {
-    request->report.by_digest = client->by_digest;
-    op_report_start(co, request);
-}
-
 static void count_start(struct coordinator *co, struct request *request,
                         const struct client_request *client) {
     op_count_start(co, request, client->database);
@@ -127,7 +121,7 @@ static const struct request_row rows[] = {
                          .review = op_forward_review,
                          .expired = op_forward_expired,
                          .check = op_forward_check},
-    [REQUEST_REPORT] = {.start = report_start,
+    [REQUEST_REPORT] = {.start = op_report_start,
                         .read_answer = op_report_answer,
                         .lost = op_report_lost,
                         .expired = op_report_expired,

@@ -756,3 +756,13 @@ enum rd_err object_context_after(const struct object *object, const struct conte
     *out = after;
     return RD_OK;
 }
+
+bool object_includes(const struct object *object, const struct object *past) {
+    struct object both = {0};
+    struct object_merge_result result = {0};
+    const bool includes = version_descends(&object->version, &past->version) &&
+                          object_copy(object, &both) == RD_OK &&
+                          object_merge(&both, past, &result) == RD_OK && !result.changed;
+    object_free(&both);
+    return includes;
+}

@@ -126,6 +126,9 @@ bool object_is_empty(const struct object *object);
 /* True if both have the same vector, dots, stamps and expiries (values follow from dots). */
 bool object_equal(const struct object *a, const struct object *b);
 
+/* True if `object` has all writes of `past`, or what has replaced them. False without memory. */
+bool object_includes(const struct object *object, const struct object *past);
+
 /* The order of siblings in an object: negative if `a` stands before `b`. */
 static inline int sibling_compare(const struct sibling *a, const struct sibling *b) {
     if (a->stamp != b->stamp) {

@@ -409,6 +409,39 @@ START_TEST(a_report_has_a_line_per_home) {
 }
 END_TEST
 
+/* Returns the reply to a report in which the peers have these objects. */
+static struct client_reply *report_with(const struct object *goal, const char *one,
+                                        const char *two) {
+    const uint64_t tag = rig_ask(
+        &rig,
+        (struct client_request){.op = CLIENT_REPLICAS, .key = "k", .key_len = 1, .goal = goal});
+    rig_load_all(&rig);
+    struct wire_msg first = rig_take(&rig, 1, WIRE_READ), second = rig_take(&rig, 2, WIRE_READ);
+    rig_answer_read(&rig, 1, &first, one);
+    rig_answer_read(&rig, 2, &second, two);
+    return rig_reply(&rig, tag);
+}
+
+static size_t count_current(struct client_reply *reply) {
+    size_t count = 0;
+    for (size_t i = 0; i < reply->report_count; i++)
+        count += reply->reports[i].current;
+    client_reply_free(reply);
+    return count;
+}
+
+/* WAIT on a key that others go on writing. */
+START_TEST(a_replica_counts_that_has_what_the_first_report_found) {
+    rig_put_object(&rig, "k", "B2 | B2@6=b");
+    struct client_reply *first = report_with(NULL, "B1 | B1@5=a", "B2 | B2@6=b");
+    const struct object *goal = &first->object;
+    ck_assert_uint_eq(count_current(report_with(NULL, "B3 | B3@7=c", "B4 | B4@8=d")), 1);
+    ck_assert_uint_eq(count_current(report_with(goal, "B3 | B3@7=c", "B4 | B4@8=d")), 3);
+    ck_assert_uint_eq(count_current(report_with(goal, "B1 | B1@5=a", "B4 | B4@8=d")), 2);
+    ck_assert_uint_eq(count_current(first), 2);
+}
+END_TEST
+
 START_TEST(a_report_shows_who_does_not_answer) {
     struct client_request request = {.op = CLIENT_REPLICAS, .key = "k", .key_len = 1};
     rig_cut(&rig, 2);
@@ -635,6 +668,7 @@ static Suite *make_suite(void) {
     tcase = tcase_create("reports, counts, gossip, views");
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, a_report_has_a_line_per_home);
+    tcase_add_test(tcase, a_replica_counts_that_has_what_the_first_report_found);
     tcase_add_test(tcase, a_report_shows_who_does_not_answer);
     tcase_add_test(tcase, a_report_names_fallbacks_that_keep_something);
     tcase_add_test(tcase, counts_are_summed);

@@ -2,7 +2,8 @@
  * have synced it to disk (replication/requests/op_sync.h).
  *
  * A write is acknowledged by W replicas; which others have it by now is asked of them, again and again until they are enough or the time is
- * over. A replica counts if it knows of all that any of them knows of the key. */
+ * over. A replica counts if it knows of all that any of them knows of the key, or
+ * knew when they were first asked. */
 #include <event2/event.h>
 #include <limits.h>
 #include <stdlib.h>
@@ -27,6 +28,7 @@ struct wait {
     struct call *call;
     struct event *timer; /* owned */
     struct buf key;      /* of the last write */
+    struct object goal;  /* as in struct client_request; empty: there is none yet */
     int64_t wanted;
     uint64_t until_us; /* UINT64_MAX: no end */
     uint64_t pause_ms;
@@ -46,6 +48,7 @@ static void free_wait(void *arg) {
         event_free(wait->timer);
     }
     buf_free(&wait->key);
+    object_free(&wait->goal);
     free(wait);
 }
 
@@ -54,7 +57,8 @@ static enum call_progress ask(struct call *call, bool by_digest) {
     struct client_request request = {.op = CLIENT_REPLICAS,
                                      .key = buf_data(&wait->key),
                                      .key_len = buf_len(&wait->key),
-                                     .by_digest = by_digest};
+                                     .by_digest = by_digest,
+                                     .goal = &wait->goal};
     if (wait->on_disk) {
         request.op = CLIENT_SYNC;
         request.waits_us = driver_now(call_server(call)->driver).mono_us - wait->wrote_us;
@@ -98,6 +102,10 @@ static enum call_progress on_reply(struct call *call, uint32_t part, struct clie
     struct wait *wait = call->state;
     if (reply->err == RD_ETOOBIG && part == PART_BY_DIGEST) {
         return ask(call, digest_tries_again(&wait->tries, clock_now().mono_us));
+    }
+    if (reply->err == RD_OK && object_is_empty(&wait->goal)) {
+        wait->goal = reply->object;
+        reply->object = (struct object){0};
     }
     int64_t have = wait->on_disk && reply->err == RD_OK ? (int64_t)reply->number : 0;
     for (size_t i = 0; reply->err == RD_OK && i < reply->report_count; i++) {
@@ -143,14 +151,14 @@ static bool has_written(const struct call *call) {
     return call->client != NULL && buf_len(&call->client->wrote) > 0;
 }
 
-/* `goal` says what is wanted. If no key was written the empty one is asked about: all members sync
+/* `plan` says what is wanted. If no key was written the empty one is asked about: all members sync
  * in any case, which covers writes without a key, such as FLUSHALL. */
-static enum call_progress begin(struct call *call, const struct wait *goal, int64_t timeout_ms) {
+static enum call_progress begin(struct call *call, const struct wait *plan, int64_t timeout_ms) {
     struct wait *wait = calloc(1, sizeof *wait);
     if (wait == NULL) {
         return call_fail(call, RD_ENOMEM, NULL);
     }
-    *wait = *goal;
+    *wait = *plan;
     call->state = wait;
     call->free_state = free_wait;
     call->on_reply = on_reply;
@@ -178,8 +186,8 @@ enum call_progress cmd_wait(struct call *call) {
     if (!call_arg_i64(call, 1, &wanted) || !timeout_parse(call, 2, &timeout_ms)) {
         return CALL_DONE;
     }
-    const struct wait goal = {.wanted = wanted};
-    return has_written(call) ? begin(call, &goal, timeout_ms) : reply_all(call);
+    const struct wait plan = {.wanted = wanted};
+    return has_written(call) ? begin(call, &plan, timeout_ms) : reply_all(call);
 }
 
 /* ---- WAITAOF --------------------------------------------------------------------------------- */
@@ -204,6 +212,6 @@ enum call_progress cmd_waitaof(struct call *call) {
         !timeout_parse(call, 3, &timeout_ms)) {
         return CALL_DONE;
     }
-    const struct wait goal = {.wanted = replicas, .on_disk = true, .wants_local = local > 0};
-    return begin(call, &goal, timeout_ms);
+    const struct wait plan = {.wanted = replicas, .on_disk = true, .wants_local = local > 0};
+    return begin(call, &plan, timeout_ms);
 }
