@@ -2,7 +2,8 @@
  *
  * The write has no name here, so all members are asked what they hold of the key, and then to sync
  * all that they have stored (syncs.h), which covers the connection's writes of other keys too. A
- * home replica counts if it held all that any member held, now or in an earlier answer, and the same process has then synced.
+ * home replica counts if it held all that any member held, now or in an earlier answer, and the
+ * same process has then synced.
  *
  * That proves something only if one of the members that answered has the write. W of them have
  * acknowledged it. So the count is 0 if W or more have not answered both questions, or may have

@@ -104,6 +104,7 @@ static enum call_progress on_reply(struct call *call, uint32_t part, struct clie
         return ask(call, digest_tries_again(&wait->tries, clock_now().mono_us));
     }
     if (reply->err == RD_OK && object_is_empty(&wait->goal)) {
+        object_free(&wait->goal);
         wait->goal = reply->object;
         reply->object = (struct object){0};
     }
