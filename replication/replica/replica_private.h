@@ -86,6 +86,7 @@ struct replica_entry {
     struct entry_hint *hint;           /* owned; NULL among the node's own copies */
     struct replica_entry *prev, *next; /* of the committing list, while last_batch is not 0 */
 #ifdef RD_PLANTED_BUGS
+    /* Files that allocate entries must be among the sources of check_planted. */
     struct object durable; /* what `held` was when it was last all in the store */
 #endif
 };

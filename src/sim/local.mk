@@ -113,7 +113,7 @@ tests_cluster_check_planted_SOURCES = tests/cluster/check_planted.c \
 	replication/cluster/identity.c replication/requests/op_read.c replication/requests/op_write.c replication/requests/op_write_targets.c \
 	replication/cluster/probe.c replication/reap/reap.c replication/reap/reap_part.c replication/reap/reap_round.c \
 	replication/replica/new_object.c replication/replica/replica.c replication/replica/replica_put.c \
-	replication/replica/replica_replace.c replication/replica/replica_store.c \
+	replication/replica/replica_replace.c replication/replica/replica_snapshot.c replication/replica/replica_store.c \
 	replication/requests/op_conditional.c
 tests_cluster_check_planted_CPPFLAGS = $(AM_CPPFLAGS) -DRD_PLANTED_BUGS
 tests_cluster_check_planted_LDADD = $(TEST_LIBS) $(UP_TO_SIM)
