@@ -202,12 +202,15 @@ static void copy_with_a_dead_one(const struct object *object, struct object *out
     blob_unref(dead.value);
 }
 
-static void expect_same_reading(const struct object *object) {
+static void expect_reading(const struct object *object, struct resp_slice value) {
     struct object quick, general;
     copy_with_a_dead_one(object, &general);
     MUST(object_copy(object, &quick) == RD_OK && counter_fold_string(&quick, NOW_MS) == RD_OK);
     MUST(counter_fold_string(&general, NOW_MS) == RD_OK);
-    MUST(quick.count == 1 && quick.siblings->summed);
+    const struct sibling *only = quick.siblings;
+    MUST(quick.count == 1 && only->summed && !only->part);
+    MUST(only->expires_ms == object->siblings[0].expires_ms);
+    MUST(resp_slice_equal((struct resp_slice){only->value->bytes, only->value->len}, value));
     expect_same(&quick, &general);
     object_free(&quick);
     object_free(&general);
@@ -221,12 +224,17 @@ static bool increment_both_ways(struct object *object, const struct write *write
     MUST(counting_go_on(&general, &write->change, &write->dot, write->stamp, NOW_MS) == RD_EAGAIN);
     MUST(collection_write(&general, &write->change, &write->dot, write->stamp, NOW_MS, &last) ==
          RD_OK);
+    const struct dot foreign = {.actor = {.incarnation = 50}, .counter = 1};
+    MUST(counting_go_on(object, &write->change, &foreign, write->stamp, NOW_MS) == RD_EAGAIN);
+    MUST(write->change.expires_ms == 0 ||
+         counting_go_on(object, &write->change, &write->dot, write->stamp, 9001) == RD_EAGAIN);
     oom_fail_at(1);
     const enum rd_err err =
         counting_go_on(object, &write->change, &write->dot, write->stamp, NOW_MS);
     MUST(err == (oom_stop() ? RD_ENOMEM : RD_EAGAIN));
     MUST(collection_write(object, &write->change, &write->dot, write->stamp, NOW_MS, &last) ==
          RD_OK);
+    MUST(err == RD_EAGAIN || dot_compare(&last, &write->dot) == 0);
     expect_same(object, &general);
     object_free(&general);
     return err == RD_ENOMEM;
@@ -238,6 +246,7 @@ START_TEST(a_simple_counter_as_any_other) {
     struct object object = {0};
     struct prng prng;
     struct blob *base;
+    long long sum = (_i & 1) != 0 ? 7 : 0;
     unsigned quick = 0;
     prng_seed(&prng, (uint64_t)_i);
     MUST(version_advance(&object.version, &long_ago) == RD_OK && blob_new("7", 1, &base) == RD_OK);
@@ -250,12 +259,14 @@ START_TEST(a_simple_counter_as_any_other) {
             (_i & 4) != 0 ? increment_real((long double)step / 7, 0) : increment_whole(step);
         struct write write;
         begin(&write, &object, 1 + prng_below(&prng, (_i & 8) != 0 ? 1 + i / 40 : 1), 1000 * i);
-        MUST(elements_increment(&write.elements, resp_slice_text(""), number(&write.elements, step),
-                                0, &increment) == RD_OK);
+        sum += step;
+        const struct resp_slice value = number(&write.elements, sum);
+        MUST(elements_increment(&write.elements, resp_slice_text(""), value, 0, &increment) ==
+             RD_OK);
         write.change.expires_ms = expires_ms;
         write.change.agreed = i > 190;
         quick += increment_both_ways(&object, &write);
-        expect_same_reading(&object);
+        expect_reading(&object, value);
         elements_free(&write.elements);
     }
     ck_assert_uint_ge(quick, (_i & 8) != 0 ? 150 : 199);
