@@ -102,9 +102,9 @@ struct replica_report {
 /* The answer to a client. Owned by the effect. */
 struct client_reply {
     enum rd_err err; /* RD_OK, or which error */
-    struct object
-        object; /* READ: merged, newest first, expired siblings still in it; a counter is one string.
-                 * REPLICAS, SYNC: unless empty, it has all writes that W replicas had acknowledged */
+    /* READ: merged, newest first, expired siblings still in it; a counter is one string.
+     * REPLICAS, SYNC: unless empty, it has all writes that W replicas had acknowledged. */
+    struct object object;
     struct blob *key;   /* READ: a reference, for a receiver who must ask again; or NULL */
     struct buf reply;   /* RMW: of the computation */
     struct buf context; /* WRITE with_context: the new sealed token (for a READ: node_seal) */

@@ -24,8 +24,8 @@ enum call_progress cmd_acl_take_requirepass(struct call *call);
 bool cmd_acl_has_file(struct call *call);
 
 /* For an EXEC with call->account: rights may have changed since the commands were queued. Replaces
- * each that is no longer allowed by one that replies Redis's error. Errors: RD_ENOMEM;
- * RD_EREFUSED: that is a SELECT, whose database the keys behind it have been given already. */
+ * each forbidden one by one that replies Redis's error. Errors: RD_ENOMEM; RD_EREFUSED: a SELECT is
+ * forbidden. It cannot be replaced, since the keys behind it already name its database. */
 enum rd_err cmd_acl_check_queued(struct call *call, struct transaction *transaction);
 
 /* For a call that has become a local command of its transaction (exec_steps.h): an earlier step may

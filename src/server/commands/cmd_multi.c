@@ -142,10 +142,12 @@ enum call_progress cmd_exec(struct call *call) {
     if (transaction.failed) {
         progress = call_error(call, "EXECABORT Transaction discarded because of previous errors.");
     } else if (call->account != NULL && (err = cmd_acl_check_queued(call, &transaction)) != RD_OK) {
-        progress = err != RD_EREFUSED
-                       ? call_fail(call, err, NULL)
-                       : call_error(call, "EXECABORT Transaction discarded: the user may no longer "
-                                          "run the SELECT in it");
+        progress =
+            err != RD_EREFUSED
+                ? call_fail(call, err, NULL)
+                : call_error(call, "EXECABORT Transaction discarded: the user lost the right to "
+                                   "SELECT after it was queued. Nothing was run. Send it again "
+                                   "without SELECT, or have the right granted");
     } else if (transaction.has_local) {
         progress = exec_steps_run(call, &transaction);
     } else if ((err = transaction_keys(&transaction, call->clients->commands,

@@ -1,8 +1,10 @@
 /* Commands on two keys that write what they have read: COPY, RENAME, RENAMENX.
  *
- * A collection goes to its new place in one step, which only keys of one slot can take. A string is renamed like that if it can be. Else it is written to its
- * new place before the old one is removed, and the old one is removed with the context it was read with: so a value written to it meanwhile stays,
- * and whatever dies in between, at least one of the two has the value. In a database above 0 all is one step (cmd_multi.h). */
+ * A collection goes to its new place in one step, which only keys of one slot can take. A string is
+ * renamed like that if it can be. Else it is written to its new place before the old one is
+ * removed, and the old one is removed with the context it was read with: so a value written to it
+ * meanwhile stays, and whatever dies in between, at least one of the two has the value. In a
+ * database above 0 all is one step (cmd_multi.h). */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

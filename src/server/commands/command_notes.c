@@ -182,12 +182,12 @@ static const struct command_note notes[] = {
     {"pubsub|shardnumsub", OWN_CLIENTS},
     {"randomkey", "Keys in crowded slots come less often."},
     {"rename",
-     "One step if both keys are of one slot, as those with the same hash tag or in a database "
-     "above 0 are. A collection needs that (`-CROSSSLOT`). "
-     "A string that goes to another slot, or has more than half of `max-object-size`, takes two "
-     "steps: the new key is written, then what was read of the old one is deleted. "
-     "What is written to the old key meanwhile stays there. After an `INCR` or `APPEND` that "
-     "includes the old value, which is then in both keys."},
+     "One step if both keys are in one slot: they have the same hash tag, or are in a database "
+     "above 0. A collection needs that (`-CROSSSLOT`). A string can also go to another slot, in "
+     "two steps: the new key is written, then what was read of the old one is deleted. A string "
+     "longer than half of `max-object-size` always takes these two steps. A write between them "
+     "stays in the old key. After an `INCR` or `APPEND` both keys then hold the old value. Use a "
+     "hash tag to prevent that."},
     {"renamenx", "As `RENAME`. The new key is set by one read-modify-write: two that run at the "
                  "same time cannot "
                  "both succeed, unless a partition keeps their nodes apart."},

@@ -1,7 +1,8 @@
 /* Transactions: what is queued, its keys, and the order that is made of it. See transaction.h.
  *
  * An order is: the protocol with a mark added (transaction_run.h); with scripts, what struct transaction_head has; the number of watched keys, and
- * each with its version, and perhaps its history; the number of commands, and each with its arguments. It may come from a peer, so nothing in it is taken for granted. */
+ * each with its version, and perhaps its history; the number of commands, and each with its
+ * arguments. It may come from a peer, so nothing in it is taken for granted. */
 #include "server/table/transaction.h"
 
 #include <stdlib.h>
