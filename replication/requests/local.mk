@@ -65,6 +65,8 @@ replication_requests_librequests_a_SOURCES = \
 	replication/requests/rmw_table.h \
 	replication/requests/syncs.c \
 	replication/requests/syncs.h \
+	replication/requests/tally.c \
+	replication/requests/tally.h \
 	replication/requests/together.c \
 	replication/requests/together.h \
 	replication/requests/write_begin.c \

@@ -9,32 +9,23 @@
 
 void op_report_release(struct request *request) {
     client_reply_free(request->report.reply);
-    object_free(&request->report.merged);
-    object_free(&request->report.goal);
-}
-
-static bool digests_differ(const struct op_report *op) {
-    for (uint8_t i = 0; op->withheld != 0 && i < op->count; i++) {
-        const struct replica_report *report = &op->reply->reports[i];
-        if (report->state == REPLICA_OK && report->digest != op->withheld)
-            return true;
-    }
-    return false;
+    tally_free(&request->report.tally);
 }
 
 static void finish(struct coordinator *co, struct request *request) {
     struct op_report *op = &request->report;
-    if (digests_differ(op)) {
+    if (tally_cannot_compare(&op->tally)) {
         coordinator_fail(co, request, RD_ETOOBIG, READ_DIGESTS_DIFFER);
         return;
     }
     struct client_reply *reply = op->reply;
-    uint64_t digest = op->withheld != 0 ? op->withheld : object_digest(&op->merged);
+    uint64_t digest = tally_digest(&op->tally);
     size_t shown = 0, silent = 0;
     for (size_t i = 0; i < reply->report_count; i++) {
         struct replica_report report = reply->reports[i];
         bool answered = report.state == REPLICA_OK || report.state == REPLICA_NOT_FOUND;
-        report.current = answered && (report.current || report.digest == digest);
+        const struct holding holding = {report.digest, report.current};
+        report.current = answered && holding_is_current(&holding, digest);
         silent += report.home && !answered;
         if (report.home || report.state == REPLICA_OK)
             reply->reports[shown++] = report;
@@ -42,38 +33,34 @@ static void finish(struct coordinator *co, struct request *request) {
             buf_free(&report.clock);
     }
     reply->report_count = shown;
-    if (silent < op->w && op->withheld == 0) {
-        reply->object = op->merged;
-        op->merged = (struct object){0};
-    }
+    tally_give_goal(&op->tally, silent, reply);
     request->report.reply = NULL;
     coordinator_finish(co, request, reply);
 }
 
 bool op_report_ask(struct coordinator *co, struct request *request, uint16_t member, bool home,
-                   uint64_t digest, bool by_digest) {
+                   const struct tally *tally) {
     if (member == MEMBER_SELF) {
         struct asker asker = request_asker(request, 0);
         return replica_read(home ? co->replica : co->hints, request->key, &asker) == RD_OK;
     }
     struct wire_msg msg = {.kind = WIRE_READ};
     msg.read.id = request_id(request);
-    msg.read.digest = digest;
+    msg.read.digest = tally->own.digest;
     msg.read.key = (struct resp_slice){request->key->bytes, request->key->len};
     msg.read.fallback = !home;
-    if (by_digest && peers_protocol(co->peers, member) >= READ_BRIEF_SINCE)
+    if (tally->by_digest && peers_protocol(co->peers, member) >= READ_BRIEF_SINCE)
         msg.read.brief = WIRE_BY_DIGEST;
     return peers_say(co->peers, member, &msg);
 }
 
 static void ask_others(struct coordinator *co, struct request *request) {
     struct op_report *op = &request->report;
-    uint64_t own = op->own == NULL ? 0 : op->own->digest;
     op->all_asked = true;
     for (uint8_t i = 0; i < op->count; i++)
         if (op->members[i] != MEMBER_SELF || i >= op->home_count)
             op->awaited +=
-                op_report_ask(co, request, op->members[i], i < op->home_count, own, op->by_digest);
+                op_report_ask(co, request, op->members[i], i < op->home_count, &op->tally);
 }
 
 /* One of those that were waited for is not any more. */
@@ -83,7 +70,7 @@ static void done_one(struct coordinator *co, struct request *request) {
     if (!op->all_asked)
         ask_others(co, request);
     assert(op->awaited > 0);
-    if (--op->awaited == 0 || digests_differ(op))
+    if (--op->awaited == 0 || tally_cannot_compare(&op->tally))
         finish(co, request);
 }
 
@@ -98,17 +85,10 @@ static void list_nodes(const struct coordinator *co, const struct request *reque
             op->members[op->count++] = list[i];
 }
 
-void op_report_copy_goal(const struct client_request *client, struct object *out) {
-    if (client->goal != NULL && object_copy(client->goal, out) != RD_OK)
-        *out = (struct object){0};
-}
-
 void op_report_start(struct coordinator *co, struct request *request,
                      const struct client_request *client) {
     struct op_report *op = &request->report;
-    op->by_digest = client->by_digest;
-    op->w = client->w != 0 ? client->w : co->core->conf.w;
-    op_report_copy_goal(client, &op->goal);
+    tally_begin(&op->tally, co, client);
     list_nodes(co, request, op);
     op->reply = coordinator_reply_new(co, RD_OK);
     if (op->reply != NULL)
@@ -128,7 +108,7 @@ void op_report_start(struct coordinator *co, struct request *request,
         report->state = REPLICA_NO_ANSWER;
     }
     bool home = coordinator_is_home(co, request->partition);
-    if (!home || !op_report_ask(co, request, MEMBER_SELF, true, 0, false))
+    if (!home || !op_report_ask(co, request, MEMBER_SELF, true, &op->tally))
         done_one(co, request);
 }
 
@@ -142,6 +122,27 @@ static void describe_clock(const struct version *version, struct buf *out) {
     }
 }
 
+static void fill_line(struct op_report *op, const struct read_answer *answer, bool is_own,
+                      struct replica_report *report) {
+    struct holding holding;
+    if (!tally_count(&op->tally, answer, is_own, &holding)) {
+        report->state = REPLICA_FAILED;
+        return;
+    }
+    report->state = answer->err == RD_ENOTFOUND ? REPLICA_NOT_FOUND : REPLICA_OK;
+    report->digest = holding.digest;
+    report->current = holding.meets_goal;
+    if (answer->same && op->own != NULL) {
+        report->siblings = op->own->siblings;
+        (void)buf_append(&report->clock, buf_data(&op->own->clock), buf_len(&op->own->clock));
+    } else if (answer->object != NULL) {
+        report->siblings = answer->object->count;
+        describe_clock(&answer->object->version, &report->clock);
+    }
+    if (is_own)
+        op->own = report;
+}
+
 void op_report_answer(struct coordinator *co, struct request *request,
                       const struct read_answer *answer) {
     struct op_report *op = &request->report;
@@ -149,27 +150,7 @@ void op_report_answer(struct coordinator *co, struct request *request,
         struct replica_report *report = &op->reply->reports[i];
         if (op->members[i] != answer->member || report->state != REPLICA_NO_ANSWER)
             continue;
-        report->state = answer->err == RD_OK          ? REPLICA_OK
-                        : answer->err == RD_ENOTFOUND ? REPLICA_NOT_FOUND
-                                                      : REPLICA_FAILED;
-        if (op->by_digest && answer->withheld != 0) {
-            report->state = REPLICA_OK;
-            report->digest = op->withheld = answer->withheld;
-        } else if (answer->same && op->own != NULL) {
-            report->digest = op->own->digest;
-            report->siblings = op->own->siblings;
-            report->current = op->own->current;
-            (void)buf_append(&report->clock, buf_data(&op->own->clock), buf_len(&op->own->clock));
-        } else if (answer->object != NULL) {
-            report->digest = object_digest(answer->object);
-            if (object_merge(&op->merged, answer->object, NULL) != RD_OK)
-                report->state = REPLICA_FAILED;
-            report->siblings = answer->object->count;
-            report->current = op_report_meets(&op->goal, answer->object);
-            describe_clock(&answer->object->version, &report->clock);
-            if (answer->member == MEMBER_SELF && report->state == REPLICA_OK)
-                op->own = report;
-        }
+        fill_line(op, answer, answer->member == MEMBER_SELF && report->home, report);
         done_one(co, request);
         return;
     }

@@ -14,20 +14,14 @@ struct sync_member {
     uint16_t member;
     enum stage reads_in;
     bool awaited;
-    bool read, synced, meets_goal;
-    uint64_t digest; /* of what it holds */
+    bool read, synced;
+    struct holding holding;
 };
 
 struct op_sync {
-    struct object merged; /* of all answers */
-    struct object goal;   /* as in struct op_report */
-    uint64_t own_digest;
-    bool own_meets_goal;
-    uint64_t withheld; /* as in struct op_read */
-    bool by_digest;
+    struct tally tally;
     uint64_t wrote_us; /* when the write began, monotonic */
     uint64_t stage_us; /* when the stage began */
-    uint32_t w;
     enum stage stage;
     size_t count, awaited;
     struct sync_member members[]; /* in order of preference */
@@ -35,8 +29,7 @@ struct op_sync {
 
 void op_sync_release(struct request *request) {
     if (request->sync != NULL) {
-        object_free(&request->sync->merged);
-        object_free(&request->sync->goal);
+        tally_free(&request->sync->tally);
     }
     free(request->sync);
 }
@@ -48,21 +41,19 @@ static bool runs_since(const struct coordinator *co, uint16_t member, uint64_t a
 
 void op_sync_finish(struct coordinator *co, struct request *request) {
     struct op_sync *op = request->sync;
-    uint64_t digest = op->withheld != 0 ? op->withheld : object_digest(&op->merged), copies = 0;
+    uint64_t digest = tally_digest(&op->tally), copies = 0;
     size_t in_doubt = 0;
     for (size_t i = 0; i < op->count; i++) {
         const struct sync_member *at = &op->members[i];
         bool synced = at->synced && runs_since(co, at->member, request->started_us);
         copies +=
-            synced && at->reads_in != STAGE_FALLBACKS && (at->meets_goal || at->digest == digest);
+            synced && at->reads_in != STAGE_FALLBACKS && holding_is_current(&at->holding, digest);
         in_doubt += !synced || !runs_since(co, at->member, op->wrote_us);
     }
     struct client_reply *reply = coordinator_reply_new(co, RD_OK);
-    if (reply != NULL && in_doubt < op->w)
-        reply->number = copies;
-    if (reply != NULL && in_doubt < op->w && op->withheld == 0) {
-        reply->object = op->merged;
-        op->merged = (struct object){0};
+    if (reply != NULL) {
+        reply->number = in_doubt < op->tally.w ? copies : 0;
+        tally_give_goal(&op->tally, in_doubt, reply);
     }
     coordinator_finish(co, request, reply);
 }
@@ -75,7 +66,7 @@ static bool ask(struct coordinator *co, struct request *request, const struct sy
         return at->read && syncs_ask(co, at->member, request_id(request));
     if (op->stage != at->reads_in || !coordinator_healthy(co, at->member))
         return false;
-    return op_report_ask(co, request, at->member, home, op->own_digest, op->by_digest);
+    return op_report_ask(co, request, at->member, home, &op->tally);
 }
 
 static void ask_all(struct coordinator *co, struct request *request) {
@@ -87,17 +78,10 @@ static void ask_all(struct coordinator *co, struct request *request) {
     }
 }
 
-static bool digests_differ(const struct op_sync *op) {
-    for (size_t i = 0; op->withheld != 0 && i < op->count; i++)
-        if (op->members[i].digest != 0 && op->members[i].digest != op->withheld)
-            return true;
-    return false;
-}
-
 /* Goes through the stages until somebody is awaited, or ends the request. */
 static void advance(struct coordinator *co, struct request *request) {
     struct op_sync *op = request->sync;
-    if (digests_differ(op)) {
+    if (tally_cannot_compare(&op->tally)) {
         coordinator_fail(co, request, RD_ETOOBIG, READ_DIGESTS_DIFFER);
         return;
     }
@@ -119,9 +103,7 @@ void op_sync_start(struct coordinator *co, struct request *request,
     }
     request->sync = op;
     op->count = count;
-    op->by_digest = client->by_digest;
-    op_report_copy_goal(client, &op->goal);
-    op->w = client->w != 0 ? client->w : co->core->conf.w;
+    tally_begin(&op->tally, co, client);
     if (client->waits_us < request->started_us)
         op->wrote_us = request->started_us - client->waits_us;
     for (size_t i = 0; i < count; i++) {
@@ -152,22 +134,7 @@ void op_sync_read(struct coordinator *co, struct request *request,
     struct sync_member *at = op->stage == STAGE_SYNC ? NULL : take(op, answer->member);
     if (at == NULL)
         return;
-    at->read = answer->err == RD_OK || answer->err == RD_ENOTFOUND;
-    if (op->by_digest && answer->withheld != 0) {
-        at->read = true;
-        at->digest = op->withheld = answer->withheld;
-    } else if (answer->same) {
-        at->digest = op->own_digest;
-        at->meets_goal = op->own_meets_goal;
-    } else if (answer->object != NULL) {
-        at->digest = object_digest(answer->object);
-        at->meets_goal = op_report_meets(&op->goal, answer->object);
-        at->read &= object_merge(&op->merged, answer->object, NULL) == RD_OK;
-    }
-    if (op->stage == STAGE_OWN && at->read) {
-        op->own_digest = at->digest;
-        op->own_meets_goal = at->meets_goal;
-    }
+    at->read = tally_count(&op->tally, answer, op->stage == STAGE_OWN, &at->holding);
     advance(co, request);
 }
 
