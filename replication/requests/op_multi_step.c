@@ -437,8 +437,7 @@ static bool write_back(const struct coordinator *co, struct multi *multi, const 
             object_bytes(view) > room)
             continue;
         room -= object_bytes(view);
-        op_rmw_write_back(leg->rmw);
-        any = leg->rmw->writes = true;
+        any = leg->rmw->writes = leg->rmw->writes_back = true;
     }
     return any;
 }

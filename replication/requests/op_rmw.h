@@ -86,7 +86,8 @@ struct rmw {
     bool renews;         /* it has no order, and only writes the expiry again (op_renew.h) */
     bool too_much;       /* `err` is the computation's own RD_ETOOLARGE */
     bool well;           /* the turn went well, whatever its own computation says */
-    bool adopts;         /* this round merges `adopted`, which is empty for a write-back */
+    bool adopts;         /* this round merges `adopted` */
+    bool writes_back;    /* it changes nothing, and sends all that is known of the key */
     bool collects;       /* it writes elements, or `adopts`: that stays beside whatever there is */
     bool undoes;         /* it only takes back what the first round wrote */
     bool wakes;          /* see op_rmw_sent: `elements` were what some clients wait for */
@@ -252,9 +253,9 @@ bool op_rmw_separate(struct rmw_key *key);
 bool op_rmw_needs_write_back(const struct request *head, const struct object *view,
                              bool means_to_write);
 
-/* Makes the round such a write-back. */
-static inline void op_rmw_write_back(struct rmw *rmw) {
-    rmw->adopts = rmw->collects = true;
+/* True if the round takes no dot: it only passes on what others have written. */
+static inline bool op_rmw_passes_on(const struct rmw *rmw) {
+    return rmw->adopts || rmw->writes_back;
 }
 
 /* Ends the write, and keeps what it has met for the next reading. */

@@ -69,7 +69,7 @@ enum rd_err op_rmw_fill_place(struct coordinator *co, struct request *head, stru
     uint64_t now_ms = co->core->now.wall_us / 1000;
     const struct sibling *winner = object_winner(&rmw->basis, now_ms);
     *out = (struct rmw_place){.key = request_key(head)};
-    rmw->adopts = false; /* an earlier attempt may have come to a write-back */
+    rmw->writes_back = false;
     elements_free(&rmw->elements);
     lapse_times_offer(&co->core->lapse_times, &rmw->basis, now_ms);
     enum rd_err err =
@@ -185,7 +185,7 @@ enum rd_err op_rmw_take_place(const struct coordinator *co, struct request *head
 
 void op_rmw_sent(struct rmw *rmw) {
     const enum kind kind = rmw->elements.kind;
-    if ((!rmw->collects && rmw->issuer == 0) || rmw->adopts || kind == KIND_STREAM)
+    if ((!rmw->collects && rmw->issuer == 0) || op_rmw_passes_on(rmw) || kind == KIND_STREAM)
         return;
     rmw->wakes = (kind == KIND_LIST || kind == KIND_ZSET) && elements_count(&rmw->elements) > 0;
     elements_free(&rmw->elements);

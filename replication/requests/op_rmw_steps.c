@@ -261,10 +261,9 @@ enum rd_err op_rmw_compute(struct coordinator *co, struct request *head, const s
         return RD_EAGAIN;
     err = op_rmw_take_place(co, head, &place);
     *writes = err == RD_OK && op_rmw_decide(co, head, view, place.changed);
-    if (err == RD_OK && !*writes && op_rmw_needs_write_back(head, view, place.means_to_write)) {
-        op_rmw_write_back(head->rmw);
-        *writes = true;
-    }
+    if (err == RD_OK && !*writes)
+        *writes = head->rmw->writes_back =
+            op_rmw_needs_write_back(head, view, place.means_to_write);
     return err;
 }
 
@@ -492,8 +491,8 @@ bool op_rmw_note_round(struct request *head) {
     assert(rmw->rounds < RMW_ROUNDS);
     rmw->stand_ins = stand_ins > rmw->stand_ins ? stand_ins : rmw->stand_ins;
     rmw->round = op->round;
-    if (rmw->adopts && !head->order.adopts)
-        return true; /* a write-back has changed nothing that a second round would have to know */
+    if (rmw->writes_back)
+        return true; /* it has changed nothing that a second round would have to know */
     bool has_dot = head->order.value != NULL || rmw->collects;
     rmw->own[rmw->rounds++] = has_dot ? op->dot : (struct dot){0};
     /* What stands beside a second deletion has come after it. No look could show more: a deletion

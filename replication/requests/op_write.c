@@ -235,8 +235,8 @@ static enum rd_err make_next(struct coordinator *co, struct request *request,
         undone.dot = rmw->own[0];
         change.context = &undone;
     }
-    if (rmw != NULL && rmw->adopts)
-        change.adopted = &rmw->adopted;
+    if (rmw != NULL && op_rmw_passes_on(rmw))
+        change.adopted = &rmw->adopted; /* empty for a write-back */
     else if (rmw != NULL && rmw->collects)
         change.elements = &rmw->change;
     if (rmw != NULL && rmw->multi != NULL) /* so that of two transactions one wins everywhere */
@@ -293,8 +293,8 @@ static enum rd_err encode(const struct coordinator *co, struct request *request,
     blob_unref(request->write.delta);
     request->write.encoded = encoded;
     request->write.delta = NULL;
-    /* What is adopted is no change of the object before. */
-    if (computes(request) && !request->rmw->adopts && request->write.to.home_count > 1)
+    /* What is passed on is no change of the object before. */
+    if (computes(request) && !op_rmw_passes_on(request->rmw) && request->write.to.home_count > 1)
         request->write.delta = delta_make(&request->rmw->basis, next);
     return RD_OK;
 }
