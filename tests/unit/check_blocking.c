@@ -228,6 +228,18 @@ START_TEST(what_is_too_large_is_not_waited_out) {
 }
 END_TEST
 
+START_TEST(a_consumer_does_not_wait_that_out_either) {
+    ck_assert_str_eq(fake_ask(fake, pusher, "XGROUP CREATE s g 0 MKSTREAM"), "+OK\r\n");
+    int fd = begin("XREADGROUP GROUP g a BLOCK 0 STREAMS s >");
+    ck_assert_str_eq(fake_ask(fake, pusher, "XADD s 1 f v"), "$3\r\n1-0\r\n");
+    fake->fail_with = RD_ETOOLARGE;
+    fill("s");
+    ck_assert_int_eq(strncmp(fake_received(fd, NULL), "-TOOLARGE ", 10), 0);
+    ck_assert_uint_eq(fake->server.clients->readers.waiter_count, 0);
+    gone(fd);
+}
+END_TEST
+
 #define LIST "*3\r\n$1\r\n1\r\n$1\r\n2\r\n$1\r\n3\r\n"
 #define ZSET "*4\r\n$1\r\nx\r\n$3\r\n1.5\r\n$1\r\ny\r\n$1\r\n2\r\n"
 
@@ -512,6 +524,7 @@ int main(void) {
     tcase_add_test(tcase, a_newcomer_skips_no_earlier_key);
     tcase_add_loop_test(tcase, who_fails_hands_on, 0, 2);
     tcase_add_test(tcase, what_is_too_large_is_not_waited_out);
+    tcase_add_test(tcase, a_consumer_does_not_wait_that_out_either);
     tcase_add_loop_test(tcase, nothing_is_lost_when_the_client_has_gone, 0, 12);
     tcase_add_test(tcase, who_goes_is_not_waited_for);
     tcase_add_test(tcase, waiting_ends);

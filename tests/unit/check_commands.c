@@ -687,6 +687,32 @@ START_TEST(a_page_that_fails_is_tried_again) {
 }
 END_TEST
 
+/* What a write finds done is written back if too few replicas have it (op_rmw.h). A script counts
+ * as a write also if it has only looked. */
+START_TEST(who_means_to_write) {
+    static const struct {
+        const char *words[4]; /* the last is computed */
+        bool only_reads;
+    } rows[] = {
+        {{"SREM k a"}, false},
+        {{"EVAL return(1) 1 k"}, false},
+        {{"EVAL return(1) 2 {k}a {k}b"}, false},
+        {{"EVAL_RO return(1) 1 k"}, true},
+        {{"MULTI", "SCARD k", "SREM k a", "EXEC"}, false},
+        {{"MULTI", "SCARD {k}a", "SCARD {k}b", "EXEC"}, true},
+    };
+    struct fake *fake = fake_new(1);
+    int fd = fake_connect(fake);
+    fake->last_only_reads = !rows[_i].only_reads;
+    for (size_t i = 0; i < 4 && rows[_i].words[i] != NULL; i++) {
+        ck_assert_int_ne(fake_ask(fake, fd, rows[_i].words[i])[0], '-');
+    }
+    ck_assert_int_eq(fake->last_only_reads, rows[_i].only_reads);
+    close(fd);
+    fake_free(fake);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("commands");
     TCase *tcase = tcase_create("commands");
@@ -697,6 +723,7 @@ int main(void) {
     tcase_add_test(tcase, transactions);
     tcase_add_test(tcase, transactions_over_several_keys);
     tcase_add_test(tcase, watched_keys);
+    tcase_add_loop_test(tcase, who_means_to_write, 0, 6);
     tcase_add_test(tcase, watching_repairs);
     tcase_add_test(tcase, a_transaction_has_no_answer);
     tcase_add_test(tcase, watching_fails);

@@ -210,6 +210,42 @@ START_TEST(a_read_that_was_ready_waits_again_for_a_newer_write) {
 }
 END_TEST
 
+/* Leaves read 2 waiting with a snapshot of "b", which batch 1 has, and "c" written behind it. */
+static void read_between_writes(void) {
+    load("k", 1);
+    read_key("k", 2);
+    got("A1 | A1@5=a", RD_OK);
+    write_value(expect(REPLICA_LOADED, 1, RD_OK), "b", 3);
+    expect_nothing();
+    flush(1, NULL);
+    load("k", 4);
+    write_value(expect(REPLICA_LOADED, 4, RD_OK), "c", 5);
+}
+
+START_TEST(it_does_not_wait_for_a_third_write) {
+    read_between_writes();
+    stored(1, RD_OK);
+    expect(REPLICA_STORED, 3, RD_OK);
+    expect_held(REPLICA_READ, 2, "A1 Z.1:1 | Z.1:1=b");
+    expect_nothing();
+    flush(2, NULL);
+    stored(2, RD_OK);
+    expect(REPLICA_STORED, 5, RD_OK);
+    expect_nothing();
+}
+END_TEST
+
+START_TEST(a_snapshot_of_a_failed_commit_is_not_shown) {
+    read_between_writes();
+    stored(1, RD_EFULL);
+    expect(REPLICA_STORED, 3, RD_EFULL);
+    expect(REPLICA_STORED, 5, RD_EFULL);
+    got("A1 | A1@5=a", RD_OK);
+    expect_held(REPLICA_READ, 2, "A1 | A1=a");
+    expect_nothing();
+}
+END_TEST
+
 START_TEST(batches_answer_those_who_rest_on_them) {
     load("k", 1);
     got(NULL, RD_OK);
@@ -633,6 +669,8 @@ static Suite *make_suite(void) {
     tcase_add_test(tcase, two_loads_before_one_read_get_two_dots);
     tcase_add_test(tcase, reads_wait_until_what_they_show_is_durable);
     tcase_add_test(tcase, a_read_that_was_ready_waits_again_for_a_newer_write);
+    tcase_add_test(tcase, it_does_not_wait_for_a_third_write);
+    tcase_add_test(tcase, a_snapshot_of_a_failed_commit_is_not_shown);
     tcase_add_test(tcase, batches_answer_those_who_rest_on_them);
     tcase_add_test(tcase, a_batch_has_a_bound);
     tcase_add_test(tcase, bound_entries_fail_with_each_other);

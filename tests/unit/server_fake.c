@@ -320,6 +320,7 @@ static void answer_many(struct fake *fake, const struct client_request *request,
     const struct rmw_input in = {
         .order = request->value, .now_ms = now_ms, .places = places, .place_count = count};
     reply->err = compute(fake, &in, &out);
+    fake->last_only_reads = out.only_reads;
     reply->reply = out.reply;
     for (size_t i = 0; i < count; i++) {
         if (reply->err == RD_OK && places[i].changed) {
@@ -353,6 +354,7 @@ static void answer_rmw(struct fake *fake, struct object *object,
                                  .expires_ms = place.expires_ms,
                                  .version = place.version};
     reply->err = compute(fake, &in, &out);
+    fake->last_only_reads = out.only_reads;
     if (reply->err == RD_OK && out.change != RMW_KEEP) {
         rmw_place_change(&place, &out, now_ms);
         store_place(fake, object, now_ms, &place, reply);

@@ -53,6 +53,7 @@ struct fake {
     uint32_t n, r, w;
     uint32_t last_r, last_w; /* of the request submitted last */
     bool last_monotonic;
+    bool last_only_reads; /* of the computation that ran last */
     struct fake_member members[FAKE_MEMBERS];
     size_t member_count;
     uint32_t partitions;

@@ -347,7 +347,7 @@ static enum call_progress deliver(struct blocking *blocking, struct resp_slice r
 static enum call_progress on_taken(struct blocking *blocking, const struct client_reply *answer) {
     struct wait_line *line = blocking->waiter->line;
     struct resp_slice reply = cmd_value_reply(answer);
-    if (answer->err == RD_ETOOLARGE || answer->err == RD_EREMOVED) { /* these do not pass */
+    if (cmd_value_error_lasts(answer->err)) {
         hand_on(blocking);
         return fail(blocking, answer->err, answer->text);
     }

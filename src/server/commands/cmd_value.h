@@ -32,4 +32,9 @@ enum rd_err cmd_value_send(struct call *call, uint32_t part, const struct resp_s
 /* The command's own reply in the answer to that; empty on an error. */
 struct resp_slice cmd_value_reply(const struct client_reply *answer);
 
+/* True of the errors that waiting does not mend. A client that waits for a key is told at once. */
+static inline bool cmd_value_error_lasts(enum rd_err err) {
+    return err == RD_ETOOLARGE || err == RD_EREMOVED;
+}
+
 #endif

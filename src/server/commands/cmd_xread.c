@@ -244,7 +244,7 @@ static enum call_progress on_reply(struct call *call, uint32_t part, struct clie
     struct resp_slice reply = cmd_value_reply(answer);
     waiting->asks = false;
     bool may_have_taken = answer->err == RD_EUNKNOWN && part == PART_READ && waiting->peek != NULL;
-    bool may_pass = answer->err != RD_EREMOVED && answer->err != RD_ETOOLARGE;
+    bool may_pass = !cmd_value_error_lasts(answer->err);
     if (answer->err != RD_OK && may_pass && waiting->waits && !may_have_taken) {
         return pause(waiting);
     }
