@@ -204,6 +204,10 @@ START_TEST(transactions) {
         {"EXEC", "*13\r\n+OK\r\n:7\r\n-ERR value is not an integer or out of range\r\n:2\r\n"
                  "-ERR value is not an integer or out of range\r\n$2\r\n7x\r\n:2\r\n+string\r\n"
                  ":-1\r\n$6\r\nembstr\r\n:0\r\n+PONG\r\n$2\r\nhi\r\n"},
+        {"MULTI", "+OK\r\n"},
+        {"DEL k", "+QUEUED\r\n"},
+        {"EXEC now", "-EXECABORT Transaction discarded because of: wrong number of arguments for "
+                     "'exec' command\r\n"},
         {"GET k", "$2\r\n7x\r\n"},
         {"MULTI", "+OK\r\n"},
         {"EXISTS k k", "+QUEUED\r\n"},

@@ -64,6 +64,17 @@ static void unknown_subcommand(struct call *call, const struct command *parent) 
                 upper);
 }
 
+/* An EXEC ends its transaction also when it is refused, as in Redis. */
+static void wrong_arity(struct call *call) {
+    struct transaction *transaction = &call->client->transaction;
+    const bool aborts = transaction->open && strcmp(call->row->name, "exec") == 0;
+    if (aborts) {
+        transaction_free(transaction);
+    }
+    call_errorf(call, "%s wrong number of arguments for '%s' command",
+                aborts ? "EXECABORT Transaction discarded because of:" : "ERR", call->row->name);
+}
+
 /* Writes the error if the call may not run. */
 static bool refuse(struct call *call, const struct command *parent) {
     if (parent == NULL) {
@@ -75,7 +86,7 @@ static bool refuse(struct call *call, const struct command *parent) {
         return true;
     }
     if (!command_arity_ok(call->row, call->argc) || call->row->run == NULL) {
-        call_errorf(call, "ERR wrong number of arguments for '%s' command", call->row->name);
+        wrong_arity(call);
         return true;
     }
     if (call->client->guarded && access_refuses(call)) {
