@@ -142,6 +142,38 @@ START_TEST(new_elements_wake_one_each) {
 }
 END_TEST
 
+/* The home notes nobody behind a move, so it says no more than once that there are elements. */
+START_TEST(a_move_passes_the_word_on) {
+    const int first = begin("BLMOVE {s}a {s}b LEFT RIGHT 0");
+    const int second = begin("BRPOPLPUSH {s}a {s}b 0"), third = begin("BLPOP {s}a 0");
+    push("RPUSH {s}a 1 2");
+    ck_assert_uint_eq(fill("{s}a"), 4); /* two moves, and a look behind each */
+    expect(first, "$1\r\n1\r\n");
+    expect(second, "$1\r\n2\r\n");
+    expect(third, "");
+    push("RPUSH {s}a 3");
+    ck_assert_uint_eq(fill("{s}a"), 1);
+    expect(third, "*2\r\n$4\r\n{s}a\r\n$1\r\n3\r\n");
+    gone(first);
+    gone(second);
+    gone(third);
+}
+END_TEST
+
+START_TEST(a_move_passes_the_word_on_to_one_that_is_busy) {
+    const int first = begin("BLMOVE {s}a {s}b LEFT RIGHT 0"), second = begin("BLPOP c {s}a 0");
+    push("RPUSH {s}a 1 2");
+    fake->hold = true;
+    fill("{s}a");
+    fill("c");
+    fake->hold = false;
+    expect(first, "$1\r\n1\r\n");
+    expect(second, "*2\r\n$4\r\n{s}a\r\n$1\r\n2\r\n");
+    gone(first);
+    gone(second);
+}
+END_TEST
+
 /* There is something for one that is just asking for another key. */
 START_TEST(who_is_busy_looks_later) {
     int fd = begin("BLPOP a b 0");
@@ -518,6 +550,8 @@ int main(void) {
     tcase_add_test(tcase, a_huge_timeout_of_a_reader_does_not_wrap);
     tcase_add_test(tcase, what_comes_behind_waits_too);
     tcase_add_test(tcase, new_elements_wake_one_each);
+    tcase_add_test(tcase, a_move_passes_the_word_on);
+    tcase_add_test(tcase, a_move_passes_the_word_on_to_one_that_is_busy);
     tcase_add_test(tcase, who_is_busy_looks_later);
     tcase_add_loop_test(tcase, who_leaves_hands_on, 0, 2);
     tcase_add_test(tcase, earlier_keys_come_first);

@@ -217,6 +217,18 @@ static enum rd_err look(struct blocking *blocking, struct wait_line *line) {
     return err;
 }
 
+/* Has the oldest in the line that is not busy look at it. False: all are busy. */
+static bool have_one_look(struct wait_line *line) {
+    struct wait_call *waiter = wait_line_idle(line);
+    if (waiter == NULL) {
+        return false;
+    }
+    struct blocking *blocking = ((struct call *)waiter->owner)->state;
+    blocking->wrong_type = false;
+    (void)look(blocking, line); /* without memory the next one will do */
+    return true;
+}
+
 /* Looks at lines for which it is time, as many as this tick has left. Those whose clients are all
  * busy have their turn when these are not. */
 static void look_around(struct clients *clients) {
@@ -227,13 +239,7 @@ static void look_around(struct clients *clients) {
         if (now_us - line->looked_us < BLOCKING_LOOK_US) {
             return;
         }
-        struct wait_call *waiter = wait_line_idle(line);
-        if (waiter != NULL) {
-            struct blocking *blocking = ((struct call *)waiter->owner)->state;
-            blocking->wrong_type = false;
-            clients->looks--;
-            (void)look(blocking, line); /* without memory the next one will do */
-        }
+        clients->looks -= have_one_look(line);
     }
 }
 
@@ -324,14 +330,27 @@ static enum rd_err note_vain(struct blocking *blocking, struct resp_slice reply)
                : give_back_make(line->key, reply, line->kind == KIND_ZSET, front, &blocking->order);
 }
 
+/* A move names two keys, so the home has not noted who stands behind it: the next one says so
+ * itself. It only looks, since a client of another node may have waited longer. */
+static void cover_after_move(struct blocking *blocking) {
+    struct wait_call *waiter = blocking->waiter;
+    struct wait_line *line = waiter->line;
+    line->covered = false;
+    if (!line->due && blocking->others && !have_one_look(line)) {
+        wait_line_make_due(&blocking->call->clients->waits, line, waiter);
+    }
+}
+
 /* `reply` has elements that the key does not have any more. */
 static enum call_progress deliver(struct blocking *blocking, struct resp_slice reply) {
     struct call *call = blocking->call;
     struct wait_line *line = blocking->waiter->line;
     enum rd_err err = RD_OK;
-    line->covered = blocking->others && !line->due;
-    if (!blocking->is_move && !is_there(blocking)) { /* what was moved is where it was to be */
-        err = note_vain(blocking, reply);
+    if (blocking->is_move) { /* what was moved is where it was to be, even if the client has gone */
+        cover_after_move(blocking);
+    } else {
+        line->covered = blocking->others && !line->due;
+        err = is_there(blocking) ? RD_OK : note_vain(blocking, reply);
     }
     leave(blocking);
     if (blocking->order != NULL) {
