@@ -217,7 +217,9 @@ static bool small_disk(const struct node *node, unsigned megabytes) {
 
 /* One node, not started, on a disk of 40 MB; NULL as above. */
 static struct cluster *make_on_small_disk(int engine) {
-    struct cluster *c = cluster_make(1, engines[engine].setting);
+    char settings[64];
+    snprintf(settings, sizeof settings, "%smax-inline-elements 2\n", engines[engine].setting);
+    struct cluster *c = cluster_make(1, settings);
     if (!small_disk(&c->nodes[0], 40)) {
         cluster_free(&c);
     }
@@ -279,13 +281,16 @@ START_TEST(a_full_disk_and_space_again) {
     cluster_wait(c);
     client_open(&client, c->nodes[0].port);
     set_keys(&client);
+    expect(&client, ":3", "RPUSH paged a b c");
     fill_disk(&c->nodes[0]);
     int written = write_until_full(&client, "large", 200000);
     /* Less may fit than failed; in the end not a page is left, and the node knows. */
     write_until_full(&client, "middle", 5000);
     WAIT_FOR(write_until_full(&client, "tiny", 1) >= 0 &&
              strstr(ask(&client, "INFO persistence"), "aof_last_write_status:err") != NULL);
-    get_keys(&client); /* reads go on */
+    get_keys(&client); /* reads go on, also those that take a turn */
+    expect(&client, ":3", "LLEN paged");
+    expect(&client, "[]", "SUNION {a}1 {a}2");
     ck_assert_int_gt(client_info(&client, "store_commit_errors"), 0);
     expect(&client, ":0", "EXISTS large%d", written); /* what failed is not there */
     give_space_back(&c->nodes[0]);

@@ -63,6 +63,8 @@ struct client_request {
         others; /* RMW: the other keys of a transaction, as client_reply_add_key packs them: of the slot of `key`, and all in
                                * ascending order (resp_slice_compare); borrowed; empty: there are none */
 
+    bool only_reads; /* RMW: it cannot change anything, so a full disk does not refuse it */
+
     struct resp_slice element; /* RMW: a guess of the name that it looks for, inside `value` */
 
     /* REPLICAS, SYNC: the object of an earlier reply, borrowed; or NULL. A replica that includes it

@@ -44,6 +44,10 @@ static void make_message(const struct request *request, struct wire_msg *msg) {
                          (order->token != NULL ? WIRE_FORWARD_HAS_CONTEXT : 0);
 }
 
+static bool disk_will_do(const struct coordinator *co, const struct request *request) {
+    return co->core->store_err == RD_OK || request->order.only_reads;
+}
+
 /* True if this node may coordinate the write itself: as a fallback, or since it has become a home
  * while the write waited. A read-modify-write of a home is begun in its turn (is_for_here). */
 static bool may_coordinate(const struct coordinator *co, const struct request *request,
@@ -52,7 +56,7 @@ static bool may_coordinate(const struct coordinator *co, const struct request *r
     for (size_t i = 0; i < count; i++)
         if (homes[i] == MEMBER_SELF)
             return request->rmw == NULL && co->core->store_err == RD_OK;
-    return conf->sloppy_quorum && conf->hinted_handoff && co->core->store_err == RD_OK;
+    return conf->sloppy_quorum && conf->hinted_handoff && disk_will_do(co, request);
 }
 
 /* No healthy home takes it: the node that was asked does, as a fallback. */
@@ -71,7 +75,7 @@ static void stand_in(struct coordinator *co, struct request *request, const uint
     op_write_start(co, request);
 }
 
-/* True if a read-modify-write can run here. */
+/* True if a read-modify-write has its turn here. One that only reads goes where the writes go. */
 static bool is_for_here(const struct coordinator *co, const struct request *request,
                         uint16_t home) {
     return home == MEMBER_SELF && request->rmw != NULL && co->core->store_err == RD_OK;
@@ -186,7 +190,7 @@ static bool try_anyone(struct coordinator *co, struct request *request, const ui
         if (homes[i] != MEMBER_SELF && hand_to(co, request, homes[i], msg))
             return true;
     for (size_t i = 0; i < count; i++)
-        if (is_for_here(co, request, homes[i])) {
+        if (homes[i] == MEMBER_SELF && request->rmw != NULL && disk_will_do(co, request)) {
             begin_here(co, request);
             return true;
         }

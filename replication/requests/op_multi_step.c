@@ -442,6 +442,13 @@ static bool write_back(const struct coordinator *co, struct multi *multi, const 
     return any;
 }
 
+/* A read writes only to tidy pages up. That can wait until the disk takes writes again. */
+static bool may_write(const struct coordinator *co, const struct multi *multi,
+                      const struct work *work) {
+    return co->core->store_err == RD_OK || multi->out || work->places->means_to_write ||
+           !multi->parent->order.only_reads;
+}
+
 /* Computes, and writes or answers, unless more has to be read. */
 static void conclude(struct coordinator *co, struct multi *multi, struct replica_entry **entries,
                      struct work *work) {
@@ -453,7 +460,7 @@ static void conclude(struct coordinator *co, struct multi *multi, struct replica
         read_pages(co, multi, &work->large);
     } else if (work->large.fears_hints && begins_search(co, multi)) {
         pause_in(multi, MULTI_SEARCHING);
-    } else if (write_back(co, multi, work) || writes) {
+    } else if (may_write(co, multi, work) && (write_back(co, multi, work) || writes)) {
         write_all(co, multi, entries, work);
     } else if (is_durable(multi, work)) {
         multi_succeed(co, multi);

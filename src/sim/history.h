@@ -28,7 +28,8 @@ struct op {
     bool forced;       /* REMOVE */
     uint32_t losing;   /* REMOVE */
     enum level level;  /* WRITE, RMW */
-    uint64_t waits_us; /* RMW: as in struct client_request */
+    uint64_t waits_us; /* RMW: as in struct client_request, like the next */
+    bool only_reads;
     uint64_t asked_us; /* true time */
 
     bool answered; /* by the node, or because it died */

@@ -329,6 +329,7 @@ void scenario_cursor_restart(struct cluster *c);
 /* scenario_disks.c: disks that are cut short, put back, or not there for a while. */
 void scenario_lease_crash(struct cluster *c);
 void scenario_full_disk_takes_a_probe(struct cluster *c);
+void scenario_reads_on_full_disks(struct cluster *c);
 void scenario_backup_keeps_siblings(struct cluster *c);
 void scenario_merge_replayed_after_crash(struct cluster *c);
 void scenario_unmounted_disk(struct cluster *c);

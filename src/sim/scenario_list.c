@@ -255,6 +255,8 @@ static const struct scenario scenarios[] = {
      scenario_disk_full_or_readonly},
     {"full_disk_takes_a_probe", "a disk with room for an empty commit only is still full", 3,
      scenario_full_disk_takes_a_probe},
+    {"reads_on_full_disks", "reads that take a turn go on while all disks are full", 0,
+     scenario_reads_on_full_disks},
     {"repair_in_the_background", "whatever a node missed it gets, without a read", 0,
      scenario_repair_in_the_background},
     {"asked_too_often", "a node that may spend little is not kept from repair by those that ask it",

@@ -215,6 +215,7 @@ static void handle_client(struct world *world, const struct sim_event *event) {
         .exact = op->exact,
         .forced = op->forced,
         .losing = op->losing,
+        .only_reads = op->only_reads,
         .waits_us = op->waits_us};
     trace_mark(&world->trace, world->now_us, 2002, event->node, op->tag);
     if (world->trace.listener != NULL) {

@@ -102,8 +102,10 @@ static enum call_progress submit(struct call *call, struct client_request *reque
 
 /* Has a home replica compute the command. `w`: the write quorum; 0: the connection's. */
 static enum call_progress compute_at_home(struct call *call, uint32_t w, reply_fn *on_reply) {
-    struct client_request request = {
-        .op = CLIENT_RMW, .w = w, .level = command_level(call->row, call->argv, call->argc)};
+    struct client_request request = {.op = CLIENT_RMW,
+                                     .w = w,
+                                     .only_reads = !command_writes(call->row),
+                                     .level = command_level(call->row, call->argv, call->argc)};
     enum rd_err err = value_pack(call->argv, call->argc, call->proto, &request.value);
     if (err != RD_OK) {
         return call_fail(call, err, NULL);

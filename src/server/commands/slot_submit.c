@@ -16,6 +16,7 @@ enum rd_err slot_submit(struct call *call, uint32_t part, const struct transacti
     if (err == RD_OK) {
         request->op = CLIENT_RMW;
         request->w = keys->writes ? 0 : 1;
+        request->only_reads = !keys->writes;
         request->level = keys->level;
         request->key = keys->items[0].data;
         request->key_len = keys->items[0].len;
