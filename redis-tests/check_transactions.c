@@ -109,11 +109,43 @@ START_TEST(nobody_sees_a_part) {
 }
 END_TEST
 
+static void expect_exec(struct client *client, const char *reply) {
+    expect(client, "+OK", "MULTI");
+    expect(client, "+QUEUED", "HEXISTS h brief");
+    expect(client, reply, "EXEC");
+}
+
+/* Nothing is written when a field expires. A hash that is short, one that WATCH knows only by its
+ * digest, and one with pages. */
+START_TEST(watch_sees_a_field_expire) {
+    static const int fields[] = {1, 500, 700};
+    struct cluster *cluster = cluster_start(NODES, "max-inline-elements 600\n");
+    struct client client;
+    client_open(&client, cluster->nodes[0].port);
+    for (int i = 0; i < fields[_i]; i++) {
+        expect(&client, ":1", "HSET h field%d %0200d", i, i);
+    }
+    int ms = 50;
+    do { /* until it has lasted until it was watched */
+        expect(&client, "+OK", "UNWATCH");
+        expect(&client, ":1", "HSETEX h PX %d FIELDS 1 brief 1", ms *= 2);
+        expect(&client, "+OK", "WATCH h");
+    } while (strcmp(ask(&client, "HEXISTS h brief"), ":1") != 0);
+    WAIT_FOR(strcmp(ask(&client, "HEXISTS h brief"), ":0") == 0);
+    expect_exec(&client, "nil");
+    expect(&client, "+OK", "WATCH h"); /* what has expired before is no change */
+    expect_exec(&client, "[:0]");
+    client_close(&client);
+    cluster_free(&cluster);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("transactions");
     TCase *tcase = tcase_create("transactions");
     tcase_set_timeout(tcase, 120);
     tcase_add_test(tcase, nobody_sees_a_part);
+    tcase_add_loop_test(tcase, watch_sees_a_field_expire, 0, 3);
     suite_add_tcase(suite, tcase);
     return run_tests(suite);
 }

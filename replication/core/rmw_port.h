@@ -43,6 +43,7 @@ struct rmw_place {
         version; /* names the write that made what was read (dot_name); 0: there is no such key */
     uint64_t
         history; /* of an absent key: names the writes that it has had; 0: none is remembered */
+    uint64_t lapsed_ms; /* of a collection: when an element last expired (lapse_latest_ms) */
     struct increment increment; /* how `value` has come about since it was read */
     uint64_t busy_us;           /* of a transaction's first place: see rmw_output */
     bool changed;
@@ -56,8 +57,8 @@ struct rmw_input {
     struct blob *value;       /* what a reader would see; NULL: there is no such string. Borrowed */
     struct elements *elements; /* the same of a collection, as of a place */
     uint64_t expires_ms;       /* of that key; 0: never */
-    uint64_t written_ms;       /* as of a place, like the next two */
-    uint64_t version, history;
+    uint64_t written_ms;       /* as of a place, like the next three */
+    uint64_t version, history, lapsed_ms;
     struct rmw_place *
         places; /* a transaction's, in the order in which it named its keys; NULL: one key, as above */
     size_t place_count;

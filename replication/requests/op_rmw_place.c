@@ -10,6 +10,7 @@
 #include "replication/values/collection.h"
 #include "replication/values/counter.h"
 #include "replication/values/hll.h"
+#include "replication/values/lapse.h"
 #include "replication/values/lifetime.h"
 
 /* A number that no other computation has: of this process, whose incarnation is random, and of this
@@ -98,6 +99,7 @@ enum rd_err op_rmw_fill_place(struct coordinator *co, struct request *head, stru
         return fill_string(rmw, now_ms, out);
     out->version =
         rmw->basis_digest != 0 ? rmw->basis_digest : collection_version(&rmw->basis, winner);
+    out->lapsed_ms = lapse_latest_ms(&rmw->basis, now_ms);
     out->expires_ms = rmw->change.was_ms = lifetime_of_key(&rmw->basis, now_ms);
     return RD_OK;
 }

@@ -115,7 +115,8 @@ static void compute_one(struct coordinator *co, struct request *request, struct 
                                  .expires_ms = place->expires_ms,
                                  .written_ms = place->written_ms,
                                  .version = place->version,
-                                 .history = place->history};
+                                 .history = place->history,
+                                 .lapsed_ms = place->lapsed_ms};
     rmw->err = core->rmw(core->rmw_arg, &in, &out);
     rmw->too_much = rmw->err == RD_ETOOLARGE;
     if (rmw->err == RD_OK && out.change == RMW_SET && out.value->len > core->conf.max_object_bytes)

@@ -128,6 +128,47 @@ uint32_t lapse_survivor(const struct object *object) {
     return bundle->newest_at; /* a peer's change has told of a time that none has */
 }
 
+/* The latest of `latest` and those `times` that have passed. */
+static uint64_t latest_passed(uint64_t latest, const uint64_t *times, uint32_t count,
+                              uint64_t wall_ms) {
+    for (uint32_t i = 0; i < count; i++)
+        latest = times[i] < wall_ms ? most(latest, times[i]) : latest;
+    return latest;
+}
+
+static uint64_t latest_in_bundle(const struct lapse_source *source, uint64_t wall_ms) {
+    struct batch batch;
+    uint64_t latest = 0;
+    for (uint32_t first = 0, until; first < source->bundle->count; first = until) {
+        until = source->bundle->count;
+        const uint64_t *times = listed_from(source, first, &until);
+        if (times == NULL) {
+            read_batch(source, first, until, &batch);
+            until = first + batch.count;
+            times = batch.ms;
+        }
+        latest = latest_passed(latest, times, until - first, wall_ms);
+    }
+    return latest;
+}
+
+uint64_t lapse_latest_ms(const struct object *object, uint64_t wall_ms) {
+    const struct bundle *bundle = object->bundle;
+    if (bundle != NULL && bundle_is_alive(bundle, wall_ms))
+        return 0;
+    const struct lifetimes ttls = lifetimes_of(object);
+    if (bundle != NULL)
+        return latest_in_bundle(
+            &(struct lapse_source){bundle, &object->version, &ttls, bundle->times}, wall_ms);
+    uint64_t latest = 0;
+    for (uint32_t i = 0; i < object->count; i++) {
+        const struct sibling *sibling = &object->siblings[i];
+        const uint64_t ms = sibling->kind == KIND_TTL ? 0 : lifetime_ms(&ttls, sibling);
+        latest = latest_passed(latest, &ms, 1, wall_ms);
+    }
+    return latest;
+}
+
 /* ---- names ----------------------------------------------------------------------------------- */
 
 static bool key_has_lapsed(const struct lifetimes *ttls, uint64_t wall_ms) {

@@ -51,6 +51,9 @@ enum rd_err lapse_list_times(const struct object *object, struct blob **out);
 /* The place of an element that expires last, in the bundle of `object`. */
 uint32_t lapse_survivor(const struct object *object);
 
+/* The latest expiry of an element of any collection that has passed at `wall_ms`; 0: none has. */
+uint64_t lapse_latest_ms(const struct object *object, uint64_t wall_ms);
+
 /* Makes `*names` (overwritten, to be freed) the sorted names that have expired at `wall_ms` in the
  * bundle of `object`, as an array of resp_slice, which borrow from it.
  *

@@ -192,6 +192,7 @@ static void must_read_alike(const struct object *object, uint64_t now_ms) {
     MUST(object_copy_spread(object, &spread) == RD_OK);
     MUST(read_at(object, now_ms, &found) == RD_OK && read_at(&spread, now_ms, &wanted) == RD_OK);
     MUST(elements_count(&found) == elements_count(&wanted) && elements_change_count(&found) == 0);
+    MUST(lapse_latest_ms(object, now_ms) == lapse_latest_ms(&spread, now_ms));
     MUST(elements_count(&found) == 0 ||
          lifetime_of_key(object, now_ms) == lifetime_of_key(&spread, now_ms));
     for (uint32_t i = 0; i < elements_count(&found); i++) {

@@ -239,8 +239,8 @@ enum call_progress cmd_value_places(struct call *call) {
 static void note_version(struct call *call, size_t index, struct client_reply *reply,
                          int64_t *number, struct blob **values) {
     (void)values;
-    const struct sibling *winner =
-        object_winner(&reply->object, driver_now(call_server(call)->driver).wall_us / 1000);
+    const uint64_t now_ms = driver_now(call_server(call)->driver).wall_us / 1000;
+    const struct sibling *winner = object_winner(&reply->object, now_ms);
     if (call->client == NULL) {
         return;
     }
@@ -249,10 +249,11 @@ static void note_version(struct call *call, size_t index, struct client_reply *r
     const uint64_t most = transaction_max_bytes(call_server(call)->config);
     const uint64_t version =
         winner != NULL ? collection_version(&reply->object, winner) : reply->number;
+    const uint64_t since = version == 0 ? version_name(&reply->object.version) : now_ms;
     const enum rd_err err =
-        version == 0 &&
+        (winner == NULL || winner->kind != KIND_STRING) &&
                 node_level_possible(driver_node(call_server(call)->driver)) >= LEVEL_ELEMENTS
-            ? transaction_watch_absent(transaction, key, version_name(&reply->object.version), most)
+            ? transaction_watch_since(transaction, key, version, since, most)
             : transaction_watch(transaction, key, version, most);
     *number = err != RD_OK ? (int64_t)err : *number;
 }

@@ -1,7 +1,7 @@
 /* Transactions: what is queued, its keys, and the order that is made of it. See transaction.h.
  *
  * An order is: the protocol with a mark added (transaction_run.h); with scripts, what struct transaction_head has; the number of watched keys, and
- * each with its version, and perhaps its history; the number of commands, and each with its
+ * each with its version, and perhaps a history or a time; the number of commands, and each with its
  * arguments. It may come from a peer, so nothing in it is taken for granted. */
 #include "server/table/transaction.h"
 
@@ -103,10 +103,11 @@ enum rd_err transaction_watch(struct transaction *transaction, struct resp_slice
     return add_watch(transaction, key, (struct resp_slice){noted, sizeof noted}, max_bytes);
 }
 
-enum rd_err transaction_watch_absent(struct transaction *transaction, struct resp_slice key,
-                                     uint64_t history, uint64_t max_bytes) {
-    uint8_t noted[2 * sizeof history] = {0};
-    bytes_put_u64(noted + sizeof history, history);
+enum rd_err transaction_watch_since(struct transaction *transaction, struct resp_slice key,
+                                    uint64_t version, uint64_t since, uint64_t max_bytes) {
+    uint8_t noted[sizeof version + sizeof since];
+    bytes_put_u64(noted, version);
+    bytes_put_u64(noted + sizeof version, since);
     return add_watch(transaction, key, (struct resp_slice){noted, sizeof noted}, max_bytes);
 }
 

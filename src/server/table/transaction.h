@@ -84,10 +84,11 @@ enum rd_err transaction_add(struct transaction *transaction, const struct resp_s
 enum rd_err transaction_watch(struct transaction *transaction, struct resp_slice key,
                               uint64_t version, uint64_t max_bytes);
 
-/* The same for an absent key that counts as changed also if it comes and goes. `history`: as of an
- * rmw_place. Nodes of 0.1.0 refuse such an order. */
-enum rd_err transaction_watch_absent(struct transaction *transaction, struct resp_slice key,
-                                     uint64_t history, uint64_t max_bytes);
+/* The same for keys that can change and keep their version. An absent one may come and go: `since`
+ * is its history, as of an rmw_place. The elements of a collection may expire: `since` is the wall
+ * time in ms. Nodes of 0.1.0 refuse such an order. */
+enum rd_err transaction_watch_since(struct transaction *transaction, struct resp_slice key,
+                                    uint64_t version, uint64_t since, uint64_t max_bytes);
 
 /* The keys of a transaction, each once. */
 struct transaction_keys {

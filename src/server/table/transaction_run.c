@@ -231,12 +231,18 @@ static enum rd_err take_count(struct run *run, uint64_t *out) {
     return RD_OK;
 }
 
-/* `noted`: a version, and perhaps a history (transaction.h). Of a key that has been forgotten
+/* `noted`: a version, and perhaps a history or a time (transaction.h). Of a key that has been forgotten
  * nobody can tell whether it was written in between. */
 static bool is_as_watched(const struct rmw_place *place, struct resp_slice noted) {
-    return bytes_get_u64(noted.data) == place->version &&
-           (noted.len == sizeof place->version || place->history == 0 ||
-            bytes_get_u64(noted.data + sizeof place->version) == place->history);
+    if (bytes_get_u64(noted.data) != place->version) {
+        return false;
+    }
+    if (noted.len == sizeof place->version) {
+        return true;
+    }
+    const uint64_t since = bytes_get_u64(noted.data + sizeof place->version);
+    return place->version == 0 ? place->history == 0 || place->history == since
+                               : place->lapsed_ms < since;
 }
 
 /* Looks whether the watched keys are as they were. */
@@ -322,7 +328,8 @@ static struct rmw_place place_of(const struct rmw_input *in) {
                               .expires_ms = in->expires_ms,
                               .written_ms = in->written_ms,
                               .version = in->version,
-                              .history = in->history};
+                              .history = in->history,
+                              .lapsed_ms = in->lapsed_ms};
 }
 
 /* Makes a place of the one key. */
