@@ -118,7 +118,6 @@ static struct awaiter *make_awaiter(struct awaited *awaited, struct awaited_key 
     awaited->bytes += sizeof(*awaiter);
     awaiter->key = key;
     awaiter->member = member;
-    awaiter->since_us = INT64_MAX;
     return awaiter;
 }
 
@@ -137,8 +136,7 @@ void awaited_add(struct awaited *awaited, struct resp_slice name, uint16_t membe
     }
     if (awaiter == NULL)
         return;
-    if (since_us < awaiter->since_us)
-        awaiter->since_us = since_us;
+    awaiter->since_us = since_us;
     awaiter->renewed_us = now_us;
     DL_INSERT_INORDER(awaiter->key->oldest, awaiter, compare_since);
     DL_APPEND2(awaited->renewed, awaiter, renewed_prev, renewed_next);

@@ -122,9 +122,7 @@ END_TEST
 START_TEST(who_waits_longest_is_told_first) {
     ask_from(1, "-", 30);
     ask("-", 10, 0);
-    ask_from(2, "-", 20);
-    ask_from(2, "-", 40); /* another client of that node */
-    ask_from(2, "-", 20);
+    ask_from(2, "-", 40);
     ask("+", 0, 0);
     expect_only(2);
     ask_from(2, "-", 40); /* takes it: nothing is left */
@@ -133,6 +131,18 @@ START_TEST(who_waits_longest_is_told_first) {
     expect_only(1);
     ask("+", 0, 0);
     expect_own(1);
+}
+END_TEST
+
+/* Its oldest client has timed out, and another one has come. */
+START_TEST(a_node_does_not_keep_the_place_of_who_has_gone) {
+    ask_from(2, "-", 40);
+    ask_from(1, "-", 30);
+    ask_from(2, "-", 1);
+    ask("+", 0, 0);
+    expect_only(1);
+    ask("+", 0, 0);
+    expect_only(2);
 }
 END_TEST
 
@@ -229,6 +239,7 @@ int main(void) {
     tcase_add_test(tcase, who_waits_is_told_once);
     tcase_add_test(tcase, who_waits_longest_is_told_first);
     tcase_add_test(tcase, each_that_takes_one_wakes_the_next);
+    tcase_add_test(tcase, a_node_does_not_keep_the_place_of_who_has_gone);
     tcase_add_test(tcase, who_does_not_want_it_passes_it_on);
     tcase_add_test(tcase, a_peer_that_is_away_is_passed_over);
     tcase_add_test(tcase, what_peers_say_reaches_clients);

@@ -179,7 +179,7 @@ static enum call_progress take(struct blocking *blocking, struct wait_line *line
     begin_request(blocking, line);
     const struct wait_call *behind = wait_line_behind(line, blocking->waiter);
     struct client_request request = {
-        .waits_us = waited_us(blocking, blocking->waiter),
+        .waits_us = waited_us(blocking, line->first->waiter),
         .behind_us = behind != NULL ? waited_us(blocking, behind) : 0,
     };
     line->covered = false;
@@ -206,7 +206,7 @@ static enum rd_err ask_key(struct call *call, enum part part, struct resp_slice 
 static enum rd_err look(struct blocking *blocking, struct wait_line *line) {
     const char *name = line->kind == KIND_LIST ? "llen" : "zcard";
     const struct resp_slice argv[] = {{(const uint8_t *)name, strlen(name)}, line->key};
-    struct client_request request = {.waits_us = waited_us(blocking, blocking->waiter)};
+    struct client_request request = {.waits_us = waited_us(blocking, line->first->waiter)};
     begin_request(blocking, line);
     enum rd_err err = value_pack(argv, 2, 2, &request.value);
     if (err == RD_OK) {
