@@ -118,6 +118,32 @@ START_TEST(packed_ones_are_read) {
 }
 END_TEST
 
+/* A list of an item of 16,383 bytes and "b", as Redis 7 writes it and as Redis 8.8 does. */
+START_TEST(both_forms_of_a_length_are_read) {
+    static const struct resp_slice backs[] = {{(const uint8_t *)"\x00\xff\xff", 3},
+                                              {(const uint8_t *)"\x7f\xff", 2}};
+    static const uint8_t string[16378], rest[] = {0x81, 'b', 2, 0xff};
+    uint8_t head[] = {0, 0, 0, 0, 2, 0, 0xf0, 0, 0, 0, 0};
+    const size_t bytes = sizeof head + sizeof string + backs[_i].len + sizeof rest;
+    struct buf payload = {0};
+    struct elements elements;
+    rdb_put_le(head, bytes, 4);
+    rdb_put_le(head + 7, sizeof string, 4);
+    MUST(buf_append(&payload, (const uint8_t[]){RDB_LIST_LISTPACKS, 1, 2}, 3) == RD_OK &&
+         rdb_put_count(&payload, bytes) == RD_OK &&
+         buf_append(&payload, head, sizeof head) == RD_OK &&
+         buf_append(&payload, string, sizeof string) == RD_OK &&
+         buf_append(&payload, backs[_i].data, backs[_i].len) == RD_OK &&
+         buf_append(&payload, rest, sizeof rest) == RD_OK && rdb_close(&payload, 0) == RD_OK);
+    elements_init(&elements, KIND_STRING, 1);
+    MUST(rdb_restore_elements(resp_slice_of(&payload), 1 << 20, &elements) == RD_OK);
+    MUST(elements_count(&elements) == 2 && elements_at(&elements, 0)->value.len == sizeof string);
+    MUST(resp_slice_compare(elements_at(&elements, 1)->value, text("b")) == 0);
+    elements_free(&elements);
+    buf_free(&payload);
+}
+END_TEST
+
 START_TEST(what_cannot_be_is_refused) {
     static const uint8_t twice[] = {2, 2, 1, 'a', 1, 'a'}, empty[] = {2, 0},
                          more[] = {2, 1, 1, 'a', 0};
@@ -302,6 +328,7 @@ int main(void) {
     TCase *tcase = tcase_create("collections");
     tcase_add_loop_test(tcase, they_come_back, KIND_HASH, KIND_LIST + 1);
     tcase_add_test(tcase, packed_ones_are_read);
+    tcase_add_loop_test(tcase, both_forms_of_a_length_are_read, 0, 2);
     tcase_add_test(tcase, what_cannot_be_is_refused);
     if (!test_is_slow())
         tcase_add_test(tcase, what_unpacks_to_too_much_is_refused);

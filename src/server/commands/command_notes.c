@@ -26,8 +26,8 @@
     "the "                                                                                         \
     "other."
 #define WAITING                                                                                    \
-    "Elements may be added at any node. Who has waited longest is served first, at each node "     \
-    "exactly and between nodes nearly: see [Waiting](types.md#waiting-for-elements)."
+    "Elements may be added at any node. Who has waited longest is served first, with few "         \
+    "exceptions: see [Waiting](types.md#waiting-for-elements)."
 #define LONG_PATTERN                                                                               \
     "A pattern of many thousand characters that would hold up other clients is an error."
 
@@ -100,7 +100,8 @@ static const struct command_note notes[] = {
     {"dump",
      "In the format of Redis 7.0, which all later ones read too, and never compressed; a hash "
      "whose fields expire in that of Redis 7.4. It does not say when a consumer of a stream was "
-     "last active."},
+     "last active. Redis 8.8 misreads a stream in that format, and may crash, if a field or value "
+     "has exactly 16,378 or 2,097,146 bytes; with `sanitize-dump-payload yes` it refuses it."},
     {"exists", EACH_ON_ITS_OWN},
     {"expire", ONE_HOME},
     {"flushall",

@@ -60,7 +60,8 @@ static enum rd_err give_string(struct rdb_reader *r, uint64_t len, struct resp_s
 
 /* ---- listpacks ------------------------------------------------------------------------------- */
 
-/* How many bytes behind an item say that it has `bytes`, with seven bits each. */
+/* How many bytes behind an item say that it has `bytes`, with seven bits each. Where all their bits
+ * are set, Redis 7 puts a zero in front, and Redis 8.8 does not. This counts it. */
 static size_t back_bytes(size_t bytes) {
     return bytes <= 127 ? 1 : bytes < 16383 ? 2 : bytes < 2097151 ? 3 : bytes < 268435455 ? 4 : 5;
 }
@@ -135,7 +136,10 @@ static enum rd_err next_of_listpack(struct rdb_reader *r, struct elements *keepe
         return r->left == 0 ? RD_ENOTFOUND : RD_EPROTO;
     size_t before = r->left + 1;
     enum rd_err err = read_listpack_item(r, *first, keeper, out);
-    size_t back = back_bytes(before - r->left);
+    const size_t bytes = before - r->left;
+    size_t back = back_bytes(bytes);
+    if (back > 1 && bytes >> 7 * (back - 1) == 0 && r->left > 0 && *r->at != 0)
+        back--; /* without the zero */
     return err == RD_OK && rdb_take(r, back) == NULL ? RD_EPROTO : err;
 }
 
