@@ -138,7 +138,7 @@ static bool take_option(struct value_op *op, size_t *at, struct search *search) 
     }
     bool box = value_arg_is(op, i, "bybox");
     if (ours && (box || value_arg_is(op, i, "byradius")) && left >= (box ? 3 : 2) &&
-        search->area == 0) {
+        (search->area == 0 || search->box == box)) {
         search->box = box;
         *at += 2 + box;
         return parse_area(op, i + 1, search);

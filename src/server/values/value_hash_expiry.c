@@ -15,6 +15,7 @@ struct fields {
     bool nx, xx, gt, lt;          /* HEXPIRE */
     bool fnx, fxx;                /* HSETEX: only if none is there; only if all are */
     bool keepttl, persist, timed; /* timed: expires_ms is the new expiry */
+    unsigned conditions, times;   /* so often FNX or FXX is named; a time, KEEPTTL or PERSIST */
     uint64_t expires_ms;
 };
 
@@ -63,11 +64,16 @@ static bool parse_time(struct value_op *op, size_t index, bool seconds, bool rel
 static bool take_time(struct value_op *op, size_t *at, struct fields *out) {
     static const char *const words[] = {"ex", "px", "exat", "pxat"};
     for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
-        if (value_arg_is(op, *at, words[i]) && *at + 1 < op->argc) {
-            *at += 1;
-            out->timed = true;
-            return parse_time(op, *at, i % 2 == 0, i < 2, &out->expires_ms);
+        if (!value_arg_is(op, *at, words[i])) {
+            continue;
         }
+        if (++*at == op->argc) {
+            value_error(op, "ERR missing expire time");
+            return false;
+        }
+        out->timed = true;
+        out->times++;
+        return parse_time(op, *at, i % 2 == 0, i < 2, &out->expires_ms);
     }
     return false;
 }
@@ -78,17 +84,21 @@ static bool take_word(const struct value_op *op, size_t at, struct fields *out) 
     const struct {
         const char *word;
         bool known, *set;
-    } words[] = {{"nx", expires, &out->nx},
-                 {"xx", expires, &out->xx},
-                 {"gt", expires, &out->gt},
-                 {"lt", expires, &out->lt},
-                 {"fnx", op->name[1] == 's', &out->fnx},
-                 {"fxx", op->name[1] == 's', &out->fxx},
-                 {"keepttl", op->name[1] == 's', &out->keepttl},
-                 {"persist", op->name[1] == 'g', &out->persist}};
+        unsigned *named; /* NULL: it may be repeated */
+    } words[] = {{"nx", expires, &out->nx, NULL},
+                 {"xx", expires, &out->xx, NULL},
+                 {"gt", expires, &out->gt, NULL},
+                 {"lt", expires, &out->lt, NULL},
+                 {"fnx", op->name[1] == 's', &out->fnx, &out->conditions},
+                 {"fxx", op->name[1] == 's', &out->fxx, &out->conditions},
+                 {"keepttl", op->name[1] == 's', &out->keepttl, &out->times},
+                 {"persist", op->name[1] == 'g', &out->persist, &out->times}};
     for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
         if (words[i].known && value_arg_is(op, at, words[i].word)) {
             *words[i].set = true;
+            if (words[i].named != NULL) {
+                ++*words[i].named;
+            }
             return true;
         }
     }
@@ -99,12 +109,16 @@ static bool take_word(const struct value_op *op, size_t at, struct fields *out) 
 static bool take_fields(struct value_op *op, size_t *at, size_t step, struct fields *out) {
     bool expires = op->name[1] == 'e' || op->name[1] == 'p';
     int64_t count;
+    if (out->count > 0) {
+        value_error(op, "ERR FIELDS keyword specified multiple times");
+        return false;
+    }
     if (expires && *at + 2 >= op->argc) {
         value_error(op, "ERR FIELDS requires at least numfields and one field argument");
         return false;
     }
     if (*at + 1 == op->argc ||
-        !collection_arg_range(op, *at + 1, 1, INT64_MAX,
+        !collection_arg_range(op, *at + 1, 1, INT32_MAX,
                               expires ? "ERR Parameter `numFields` should be greater than 0"
                                       : "ERR invalid number of fields",
                               &count)) {
@@ -123,12 +137,12 @@ static bool take_fields(struct value_op *op, size_t *at, size_t step, struct fie
     return true;
 }
 
-static void check_combination(struct value_op *op, const struct fields *fields, int times) {
+static void check_combination(struct value_op *op, const struct fields *fields) {
     if (fields->nx + fields->xx + fields->gt + fields->lt > 1) {
         value_error(op, "ERR Multiple condition flags specified");
-    } else if (fields->fnx && fields->fxx) {
+    } else if (fields->conditions > 1) {
         value_error(op, "ERR Only one of FXX or FNX arguments can be specified");
-    } else if (times + fields->keepttl + fields->persist > 1) {
+    } else if (fields->times > 1) {
         value_errorf(op, "ERR Only one of EX, PX, EXAT, PXAT or %s arguments can be specified",
                      op->name[1] == 's' ? "KEEPTTL" : "PERSIST");
     } else if (fields->count == 0) {
@@ -138,16 +152,14 @@ static void check_combination(struct value_op *op, const struct fields *fields, 
 
 /* Parses options and fields from argument `first` on, in any order. */
 static bool parse_fields(struct value_op *op, size_t first, size_t step, struct fields *out) {
-    int times = 0;
     *out = (struct fields){0};
     for (size_t i = first; i < op->argc; i++) {
-        if (value_arg_is(op, i, "fields") && out->count == 0) {
+        if (value_arg_is(op, i, "fields")) {
             if (!take_fields(op, &i, step, out)) {
                 return false;
             }
         } else if (!take_word(op, i, out)) {
             bool timed = first == 2 && take_time(op, &i, out);
-            times += timed;
             if (!timed && !op->replied) {
                 value_errorf(op, "ERR unknown argument: %.*s",
                              (int)(op->argv[i].len < 128 ? op->argv[i].len : 128),
@@ -158,7 +170,7 @@ static bool parse_fields(struct value_op *op, size_t first, size_t step, struct 
             }
         }
     }
-    check_combination(op, out, times);
+    check_combination(op, out);
     return !op->replied;
 }
 
