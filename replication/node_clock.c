@@ -51,11 +51,19 @@ static void note_gap(struct node *node) {
         failure->step_us -= failure->wake_us;
 }
 
+/* What the others have heard of this clock would count until they hear of it again. */
+static void tell_all(struct node *node) {
+    for (uint16_t i = 1; i < node->members.count; i++)
+        clock_watch_met(&node->clock_watch, i);
+}
+
 void node_read_clock(struct node *node, struct instant now) {
     if (now.mono_us == node->clock.mono_us && now.wall_us == node->clock.wall_us)
         return; /* the same turn */
     if (node_was_away(node, now))
         note_gap(node);
+    if (now.wall_us + CLOCKS_SET_BACK_MS * 1000 < node->clock.wall_us)
+        tell_all(node);
     node->clock = node->core.now = now;
     node->core.now.wall_us = node_time_us(&node->time, now);
 }
@@ -216,10 +224,11 @@ void node_tick_clock(struct node *node) {
         node->identity.dirty = true; /* the time goes with it */
 }
 
-void node_hear_clock(struct node *node, uint16_t member, uint64_t wall_ms) {
+void node_hear_clock(struct node *node, uint16_t member, uint64_t wall_ms, uint64_t time_ms) {
     struct clocks *clocks = &node->husks.clocks;
     int64_t before_ms = clocks_ahead_ms(clocks, member);
     clocks_heard(clocks, member, wall_ms, node->clock);
+    clocks_heard_time(clocks, member, time_ms);
     if (before_ms != CLOCK_UNHEARD && clocks_ahead_ms(clocks, member) > before_ms + LEAP_MS)
         note_gap(node); /* its clock was set, or this machine stood still with all that it has */
     look(node);

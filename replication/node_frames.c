@@ -342,7 +342,7 @@ static enum rd_err dispatch(struct node *node, struct link *link, const struct w
     uint16_t member = link->member;
     switch (msg->kind) {
     case WIRE_GOSSIP:
-        node_hear_clock(node, member, msg->gossip.wall_ms);
+        node_hear_clock(node, member, msg->gossip.wall_ms, msg->gossip.time_ms);
         node_on_gossip(node, member, msg->gossip.hash);
         return RD_OK;
     case WIRE_DIGEST:

@@ -64,6 +64,8 @@ void node_gossip_with(struct node *node, uint16_t member) {
     struct wire_msg msg = {.kind = WIRE_GOSSIP};
     msg.gossip.hash = known_hash(node);
     msg.gossip.wall_ms = node->clock.wall_us / 1000;
+    if (node->time.sure && peers_protocol(&node->peers, member) >= TIME_TOLD_SINCE)
+        msg.gossip.time_ms = node->core.now.wall_us / 1000;
     peers_say(&node->peers, member, &msg);
 }
 

@@ -284,8 +284,8 @@ void node_read_clock(struct node *node, struct instant now);
 /* True if they have leapt since the last step. */
 bool node_was_away(const struct node *node, struct instant now);
 
-/* A member has said what its wall clock shows. */
-void node_hear_clock(struct node *node, uint16_t member, uint64_t wall_ms);
+/* A member has said what its wall clock shows, and which time it goes by; 0: it has not. */
+void node_hear_clock(struct node *node, uint16_t member, uint64_t wall_ms, uint64_t time_ms);
 
 /* Looks at the clocks, says which are wrong, and has the time stored when that is due; to be called
  * about each PEERS_TICK_US. */

@@ -7,7 +7,6 @@
 
 #define NEAR_US 1000000   /* a clock that differs by less is taken as it is */
 #define FAR_US 3600000000 /* is not made up for by going slow */
-#define SLOW_SHARE 8      /* so much of the time that passes is */
 #define TICK_US 1000      /* is no difference: two clocks are not read at once */
 
 void node_time_init(struct node_time *time, uint64_t stored_ms) {
@@ -42,7 +41,7 @@ static uint64_t least_us(const struct node_time *time, struct instant clock) {
         return time->stored_us + (time->at.wall_us == 0 ? 0 : passed);
     if (time->pace == TIME_HELD)
         return time->at.wall_us;
-    return time->at.wall_us + passed - (time->pace == TIME_SLOW ? passed / SLOW_SHARE : 0);
+    return time->at.wall_us + passed - (time->pace == TIME_SLOW ? passed / CLOCKS_SLOW_SHARE : 0);
 }
 
 uint64_t node_time_weigh_us(const struct node_time *time, struct instant clock) {
@@ -68,6 +67,13 @@ static void note_range(struct node_time *time, struct instant clock) {
                                                        : time->middle_ms * 1000 + NEAR_US;
 }
 
+/* The time of most members, if they are going slow and this node, at `own_us`, is behind. Else 0.
+ * A time that is held is about to go back. */
+static uint64_t slow_time_us(uint64_t common_ms, uint64_t clocks_us, uint64_t own_us) {
+    const uint64_t common_us = common_ms * 1000;
+    return common_us > own_us + 2 * NEAR_US && common_us <= clocks_us + FAR_US ? common_us : 0;
+}
+
 void node_time_look(struct node_time *time, struct instant clock, const struct clocks *clocks,
                     const uint16_t *members, size_t count, uint64_t husks_ms) {
     uint64_t held_ms = node_time_held_ms(time);
@@ -78,6 +84,9 @@ void node_time_look(struct node_time *time, struct instant clock, const struct c
         time->middle_ms = middle_ms; /* else members have come who are still to be heard */
     time->sure = time->sure || count == 1 || middle_ms != CLOCK_UNHEARD;
     uint64_t clocks_us = by_clocks_us(time, clock);
+    const uint64_t common_ms =
+        time->sure ? clocks_common_time_ms(clocks, members, count, clock) : 0;
+    least = later(least, slow_time_us(common_ms, clocks_us, later(clocks_us, least)));
     time->stored_us = least;
     time->at = (struct instant){clock.mono_us, later(clocks_us, least)};
     uint64_t ahead_us = time->at.wall_us - clocks_us;

@@ -12,6 +12,8 @@
  * expired whatever the time is, so nothing that was gone returns. To go slow for years would be
  * worse: what a client gives an absolute time would expire at once.
  *
+ * A node that starts while most members are SLOW takes their time.
+ *
  * After a crash the disk's time may be up to a second ahead of the clocks (node_clock.c). Then the
  * time stands still until they have reached it, so that crash after crash does not add up.
  *
@@ -23,6 +25,8 @@
 #define RD_REPLICATION_NODE_TIME_H
 
 #include "replication/cluster/clocks.h"
+
+#define TIME_TOLD_SINCE 14 /* the protocol in which gossip has the sender's time */
 
 enum time_pace { TIME_FOLLOWS, TIME_SLOW, TIME_HELD };
 

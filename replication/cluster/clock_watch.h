@@ -29,7 +29,7 @@ void clock_watch_free(struct clock_watch *watch);
 enum clock_news clock_watch_see(struct clock_watch *watch, uint16_t member, int64_t ahead_ms,
                                 uint64_t now_us);
 
-/* A link with `member` is ready. */
+/* A link with `member` is ready, or it is to be told again. */
 void clock_watch_met(struct clock_watch *watch, uint16_t member);
 
 /* A member that has been linked since it was told what this node's clock shows, and counts as

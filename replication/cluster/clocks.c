@@ -8,6 +8,8 @@
 
 #define LATEST_MS (INT64_C(1) << 47) /* the last that a stamp can say (hlc.h) */
 #define WINDOW_US 5000000            /* for which the best reading stands, and once more */
+#define FRESH_MS 10000               /* so long is the time that a member has said counted on */
+#define SAME_MS 1500                 /* a member may go by its own clock, a second off the middle */
 #define LOST_MS                                                                                    \
     INT64_C(1577836800000) /* 2020-01-01: no clock that somebody has set is before that */
 
@@ -36,17 +38,36 @@ void clocks_heard(struct clocks *clocks, uint16_t member, uint64_t wall_ms, stru
             return;
         clocks->readings = grown;
         while (clocks->count <= member)
-            grown[clocks->count++] =
-                (struct clock_reading){CLOCK_UNHEARD, CLOCK_UNHEARD, CLOCK_UNHEARD, 0};
+            grown[clocks->count++] = (struct clock_reading){
+                .ahead_ms = CLOCK_UNHEARD, .best_ms = CLOCK_UNHEARD, .former_ms = CLOCK_UNHEARD};
     }
     struct clock_reading *at = &clocks->readings[member];
-    at->ahead_ms = bounded(wall_ms) - mono_ms(now);
+    if (bounded(wall_ms) + (int64_t)CLOCKS_SET_BACK_MS < at->shown_ms)
+        at->best_ms = CLOCK_UNHEARD;
+    at->shown_ms = bounded(wall_ms);
+    at->ahead_ms = at->shown_ms - mono_ms(now);
     if (at->best_ms == CLOCK_UNHEARD || now.mono_us - at->since_us >= WINDOW_US) {
         at->former_ms = at->best_ms;
         at->best_ms = at->ahead_ms;
         at->since_us = now.mono_us;
     }
     at->best_ms = higher(at->best_ms, at->ahead_ms);
+}
+
+void clocks_heard_time(struct clocks *clocks, uint16_t member, uint64_t time_ms) {
+    if (member < clocks->count)
+        clocks->readings[member].time_ms = bounded(time_ms);
+}
+
+/* NULL: the member has not said which time it goes by. */
+static const struct clock_reading *with_time(const struct clocks *clocks, uint16_t member) {
+    const bool has =
+        member != MEMBER_SELF && member < clocks->count && clocks->readings[member].time_ms != 0;
+    return has ? &clocks->readings[member] : NULL;
+}
+
+static int64_t age_ms(const struct clock_reading *reading, struct instant now) {
+    return mono_ms(now) - (reading->shown_ms - reading->ahead_ms);
 }
 
 static int latest_first(const void *a, const void *b) {
@@ -78,10 +99,45 @@ uint64_t clocks_most_ms(const struct clocks *clocks, const uint16_t *members, si
     return most > 0 ? (uint64_t)most : 0;
 }
 
+uint64_t clocks_common_time_ms(const struct clocks *clocks, const uint16_t *members, size_t count,
+                               struct instant now) {
+    int64_t *times = malloc((count + 1) * sizeof(*times));
+    int64_t common = 0;
+    size_t heard = 0;
+    if (times == NULL)
+        return 0;
+    for (size_t i = 0; i < count; i++) {
+        const struct clock_reading *reading = with_time(clocks, members[i]);
+        const int64_t age = reading != NULL ? age_ms(reading, now) : FRESH_MS;
+        if (age < FRESH_MS)
+            times[heard++] = reading->time_ms + age - age / CLOCKS_SLOW_SHARE;
+    }
+    if (heard > count / 2) {
+        qsort(times, heard, sizeof(*times), latest_first);
+        common = times[count / 2];
+    }
+    free(times);
+    return common > 0 ? (uint64_t)common : 0;
+}
+
 int64_t clocks_ahead_ms(const struct clocks *clocks, uint16_t member) {
     return member < clocks->count
                ? higher(clocks->readings[member].best_ms, clocks->readings[member].former_ms)
                : CLOCK_UNHEARD;
+}
+
+/* True if a member goes by the clock that is `ahead_ms` from the monotonic one. */
+static bool is_followed(const struct clocks *clocks, const uint16_t *members, size_t count,
+                        int64_t ahead_ms) {
+    for (size_t i = 0; i < count; i++) {
+        const struct clock_reading *reading = with_time(clocks, members[i]);
+        if (reading == NULL)
+            continue;
+        const int64_t off_ms = reading->time_ms - reading->shown_ms;
+        if (llabs(clocks_ahead_ms(clocks, members[i]) + off_ms - ahead_ms) < SAME_MS)
+            return true;
+    }
+    return false;
 }
 
 int64_t clocks_middle_ms(const struct clocks *clocks, const uint16_t *members, size_t count,
@@ -99,6 +155,10 @@ int64_t clocks_middle_ms(const struct clocks *clocks, const uint16_t *members, s
     }
     if (heard > at) {
         qsort(times, heard, sizeof(*times), latest_first);
+        for (size_t i = 1; i <= count - heard; i++) /* so many of the unheard may be ahead */
+            if (times[count / 2 - i] >= times[at] + SAME_MS &&
+                is_followed(clocks, members, count, times[count / 2 - i]))
+                at = count / 2 - i;
         while (at > 0 && times[at] + mono_ms(now) < LOST_MS)
             at--;
         if (times[at] + mono_ms(now) < LOST_MS)

@@ -4,7 +4,10 @@
  * With its gossip each member says what its wall clock shows. That is kept as a distance from
  * this node's monotonic clock, which does not jump:
  * a reading goes on by itself, and what took long to come makes a clock seem slow, never fast.
- * So of several readings the latest time is the best. Values only.
+ * So of several readings the latest time is the best, unless the clock has been set back since.
+ *
+ * A member also says which time it goes by. That is for nodes that know less than it does, as after
+ * a restart. Values only.
  */
 #ifndef RD_REPLICATION_CLUSTER_CLOCKS_H
 #define RD_REPLICATION_CLUSTER_CLOCKS_H
@@ -22,8 +25,17 @@ struct clock_reading {
     int64_t best_ms;   /* the highest of the last seconds, */
     int64_t former_ms; /* and of the seconds before these */
     uint64_t since_us; /* when these last seconds began */
+    int64_t shown_ms;  /* no distance: what the clock showed when it was heard last, */
+    int64_t time_ms;   /* and the time that the member went by then; 0: it has not said */
 };
 #define CLOCK_UNHEARD INT64_MIN
+
+/* A clock that shows so much less than before has been set back. A smaller step may be a frame that
+ * was overtaken on another link. */
+#define CLOCKS_SET_BACK_MS UINT64_C(30000)
+
+/* A time that waits for clocks to catch up loses one second in so many (node_time.h). */
+#define CLOCKS_SLOW_SHARE 8
 
 /* A zeroed struct has heard nobody. */
 struct clocks {
@@ -38,6 +50,16 @@ void clocks_free(struct clocks *clocks);
  * unheard. */
 void clocks_heard(struct clocks *clocks, uint16_t member, uint64_t wall_ms, struct instant now);
 
+/* With what clocks_heard was just told, `member` has said that it goes by `time_ms`; 0: it has
+ * not. */
+void clocks_heard_time(struct clocks *clocks, uint16_t member, uint64_t time_ms);
+
+/* The latest time, in wall ms, that has come for more than half of all `members`, by what the others
+ * have said in the last seconds. They are taken to go slow since. 0: too few have said it, or
+ * there is no memory to tell. */
+uint64_t clocks_common_time_ms(const struct clocks *clocks, const uint16_t *members, size_t count,
+                               struct instant now);
+
 /* The latest time, in wall ms, that has come by the clock of this node and by those of more than
  * half of all `members`, of which this node
  * (MEMBER_SELF) is one. 0: too few of them have been heard, or there is no memory to tell. */
@@ -51,7 +73,8 @@ int64_t clocks_ahead_ms(const struct clocks *clocks, uint16_t member);
 /* The time in the middle: the latest that has come by the clocks of more than half of all
  * `members`, that of this node (`now`) among them, minus the monotonic clock. All who hear
  * each other find the same. Clocks that show a year before 2020 have lost their time, and count
- * only if no other is left.
+ * only if no other is left. Where clocks that are unheard leave a choice, it is the earliest,
+ * unless a member goes by a later one.
  * CLOCK_UNHEARD: too few of the members have been heard, or there is no memory to tell. */
 int64_t clocks_middle_ms(const struct clocks *clocks, const uint16_t *members, size_t count,
                          struct instant now);

@@ -179,6 +179,7 @@ struct wire_msg {
         struct {
             uint64_t hash;    /* of all member entries: equal means nothing to say */
             uint64_t wall_ms; /* what the sender's wall clock shows */
+            uint64_t time_ms; /* the time that it goes by (node_time.h); 0: it is not sure */
         } gossip;
         struct {
             struct resp_slice lines; /* packed (node id, generation, version) */

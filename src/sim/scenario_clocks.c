@@ -140,6 +140,78 @@ void scenario_started_with_a_wrong_clock(struct cluster *c) {
     }
 }
 
+static void restart(struct cluster *c, unsigned node) {
+    cluster_crash(c, node);
+    cluster_elapse_ms(c, 5 * SECOND_MS);
+    cluster_restart(c, node);
+    cluster_await_up(c, node);
+    cluster_elapse_ms(c, 100);
+}
+
+/* A TTL of 3 s that `writer` sets is about as long at `reader`. */
+static void expect_same_time(struct cluster *c, const char *key, unsigned writer, unsigned reader) {
+    write_expiring(c, writer, key, 3 * SECOND_MS);
+    cluster_elapse_ms(c, SECOND_MS);
+    cluster_expect(c, reader, key, "x");
+    cluster_elapse_ms(c, 4 * SECOND_MS);
+    cluster_expect(c, reader, key, "");
+}
+
+/* The clock of n1 is wrong, and n3 is offline. One of the two that are left is restarted. */
+void scenario_two_clocks_of_three_are_heard(struct cluster *c) {
+    assert(c == NULL);
+    for (unsigned i = 0; i < 4; i++) {
+        char key[32];
+        c = begin(3, key);
+        cluster_skew_ms(c, 1, i < 2 ? -HOUR_MS : HOUR_MS);
+        cluster_elapse_ms(c, 20 * SECOND_MS);
+        cluster_crash(c, 3);
+        restart(c, 1 + i % 2);
+        expect_same_time(c, key, 1, 2);
+        expect_same_time(c, key, 2, 1);
+        cluster_stop(&c);
+    }
+}
+
+/* All clocks have been set back by ten minutes. n3 has stored no time, or one that is old. */
+void scenario_restart_while_time_goes_slow(struct cluster *c) {
+    assert(c == NULL);
+    for (unsigned i = 0; i < 2; i++) {
+        char key[32];
+        c = begin(3, key);
+        if (i == 1)
+            write_expiring(c, 3, key, SECOND_MS);
+        skew_all(c, 3, -600 * SECOND_MS);
+        cluster_elapse_ms(c, 20 * SECOND_MS);
+        restart(c, 3);
+        expect_same_time(c, key, 3, 1);
+        expect_same_time(c, key, 1, 3);
+        cluster_elapse_ms(c, 80 * SECOND_MS);
+        const uint64_t clock_ms = world_instant(cluster_world(c), 2).wall_us / 1000;
+        cluster_expect_true(c, time_ms(c, 3) < clock_ms + 590 * SECOND_MS, "the clocks catch up");
+        cluster_stop(&c);
+    }
+}
+
+/* Each clock is two hours ahead for a while, and the next one soon after it has been set right. */
+void scenario_clocks_are_wrong_in_turn(struct cluster *c) {
+    char key[32];
+    assert(c == NULL);
+    c = begin(3, key);
+    write_expiring(c, 1, key, HOUR_MS);
+    for (unsigned i = 0; i < 9; i++) {
+        cluster_skew_ms(c, 1 + i % 3, 2 * HOUR_MS);
+        cluster_elapse_ms(c, 6 * SECOND_MS);
+        cluster_skew_ms(c, 1 + i % 3, 0);
+        cluster_elapse_ms(c, SECOND_MS / 2);
+    }
+    cluster_elapse_ms(c, 20 * SECOND_MS);
+    cluster_expect_everywhere(c, key, "x");
+    for (unsigned node = 1; node <= 3; node++)
+        cluster_expect_stored(c, node, key, "{x}");
+    cluster_stop(&c);
+}
+
 static void crash_all(struct cluster *c, int64_t set_back_ms) {
     for (unsigned i = 1; i <= 3; i++)
         cluster_crash(c, i);

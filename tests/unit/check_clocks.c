@@ -88,6 +88,24 @@ START_TEST(all_find_the_same_middle) {
 }
 END_TEST
 
+/* One member's time is no reason to go ahead, nor is what was said long ago. */
+START_TEST(most_members_make_the_common_time) {
+    static const uint16_t members[] = {MEMBER_SELF, 1, 2};
+    struct clocks clocks = {0};
+    struct instant now = {.mono_us = 5000000, .wall_us = 10000000};
+    clocks_heard(&clocks, 1, 10000, now);
+    clocks_heard_time(&clocks, 1, 90000);
+    clocks_heard(&clocks, 2, 10000, now);
+    ck_assert_uint_eq(clocks_common_time_ms(&clocks, members, 3, now), 0);
+    clocks_heard_time(&clocks, 2, 70000);
+    now.mono_us += 8000000;
+    ck_assert_uint_eq(clocks_common_time_ms(&clocks, members, 3, now), 77000);
+    now.mono_us += 8000000;
+    ck_assert_uint_eq(clocks_common_time_ms(&clocks, members, 3, now), 0);
+    clocks_free(&clocks);
+}
+END_TEST
+
 START_TEST(without_memory_nothing_is_known) {
     static const uint16_t members[] = {MEMBER_SELF};
     struct clocks clocks = {0};
@@ -113,6 +131,7 @@ int main(void) {
     tcase_add_loop_test(tcase, most_have_come_to_it, 0, sizeof cases / sizeof *cases);
     tcase_add_test(tcase, readings_go_on);
     tcase_add_test(tcase, all_find_the_same_middle);
+    tcase_add_test(tcase, most_members_make_the_common_time);
     tcase_add_test(tcase, without_memory_nothing_is_known);
     suite_add_tcase(suite, tcase);
     return test_run(suite);

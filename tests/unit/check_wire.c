@@ -26,7 +26,7 @@ static const struct {
     [WIRE_RETIRE] = {"RETIRE", ""},
     [WIRE_PROBE] = {"PROBE", "nbb"},
     [WIRE_PROBE_ANSWER] = {"PROBE-ANSWER", "nbb"},
-    [WIRE_GOSSIP] = {"GOSSIP", "nn"},
+    [WIRE_GOSSIP] = {"GOSSIP", "nnn"},
     [WIRE_DIGEST] = {"DIGEST", "b"},
     [WIRE_ENTRIES] = {"ENTRIES", "bb"},
     [WIRE_BIRTH_ASK] = {"BIRTH-ASK", "bnn"},
