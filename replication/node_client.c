@@ -185,6 +185,7 @@ void node_on_forward(struct node *node, uint16_t member, const struct wire_msg *
         .others = msg->forward.others,
         .waits_us = msg->forward.waits_us,
         .behind_us = msg->forward.behind_us,
+        .awaited_at = (uint8_t)(msg->forward.awaited_at <= UINT8_MAX ? msg->forward.awaited_at : 0),
     };
     if ((msg->forward.flags & WIRE_FORWARD_HAS_CONTEXT) != 0) {
         client.context = (const char *)msg->forward.context.data;

@@ -75,6 +75,8 @@ struct client_request {
      * key has elements (EFF_FILLED); if something is, the one that waits behind it. In us, plus one; 0:
      * nobody waits. See awaited.h. */
     uint64_t waits_us, behind_us;
+    uint8_t
+        awaited_at; /* the same with `others`: the awaited key is the 1st, the 2nd...; 0: none is */
 
     /* SCAN, FLUSH. `key`, if not NULL, is the key that the cursor stands behind, for a caller that has kept it. */
     uint64_t cursor;    /* 0: from the beginning */

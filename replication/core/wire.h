@@ -281,7 +281,8 @@ struct wire_msg {
             uint64_t expires_ms;
             struct resp_slice key, value, context;
             struct resp_slice others;     /* keys of a transaction, as in struct client_request */
-            uint64_t waits_us, behind_us; /* likewise, from 13 on */
+            uint64_t waits_us, behind_us; /* likewise, from 13 on, */
+            uint64_t awaited_at;          /* and from 14 on */
         } forward;
         struct {
             uint64_t id;

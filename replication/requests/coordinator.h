@@ -76,7 +76,8 @@ struct write_order {
         others; /* a transaction's other keys, as in struct client_request; empty: there are none */
     uint64_t expires_ms;
     uint32_t r, w;    /* r: of a read-modify-write; 0: the node's own */
-    enum level level; /* as in struct client_request, like the next */
+    enum level level; /* as in struct client_request, like the next three */
+    uint8_t awaited_at;
     uint64_t waits_us, behind_us;
     uint64_t first_try_us; /* of one that has rested, else 0 */
 };

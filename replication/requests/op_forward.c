@@ -36,6 +36,7 @@ static void make_message(const struct request *request, struct wire_msg *msg) {
     msg->forward.others = resp_slice_of(&order->others);
     msg->forward.waits_us = order->waits_us;
     msg->forward.behind_us = order->behind_us;
+    msg->forward.awaited_at = order->awaited_at;
     bool deletes = order->value == NULL && order->rmw == NULL;
     msg->forward.flags = (deletes ? WIRE_FORWARD_DELETE : 0) |
                          (order->rmw != NULL ? WIRE_FORWARD_RMW : 0) |

@@ -277,6 +277,11 @@ enum rd_err op_rmw_compute(struct coordinator *co, struct request *head, const s
 /* Tells who waits for the key of elements that the computation has left there. */
 void op_rmw_wake(struct coordinator *co, const struct request *head);
 
+/* If the request's client waits for elements of `key`, and has got none, notes that (awaited.h); if
+ * it has `got` some, who waits behind it. */
+void op_rmw_note_waiter(struct coordinator *co, const struct request *request,
+                        const struct blob *key, bool got);
+
 /* Frees what `rmw` owns. */
 void op_rmw_clear(struct rmw *rmw);
 

@@ -95,12 +95,13 @@ void op_rmw_begin(struct coordinator *co, struct request *head, bool fresh) {
 
 /* ---- computing ------------------------------------------------------------------------------- */
 
-/* The request's client waits for elements, and has got some or not. */
-static void note_waiter(struct coordinator *co, const struct request *request, bool got) {
+void op_rmw_note_waiter(struct coordinator *co, const struct request *request,
+                        const struct blob *key, bool got) {
     const struct requester *from = &request->from;
     uint64_t waits_us = got ? request->order.behind_us : request->order.waits_us;
     if (waits_us > 0 && from->kind != FROM_REQUEST)
-        awaited_add(&co->awaited, request_key(request), from->member, waits_us - 1);
+        awaited_add(&co->awaited, (struct resp_slice){key->bytes, key->len}, from->member,
+                    waits_us - 1);
 }
 
 /* Runs one request's computation on what the one before it has left. */
@@ -125,7 +126,7 @@ static void compute_one(struct coordinator *co, struct request *request, struct 
     rmw->reply = out.reply;
     place->busy_us += out.busy_us;
     place->means_to_write |= rmw->err == RD_OK && !out.only_reads;
-    note_waiter(co, request, rmw->err == RD_OK && out.change != RMW_KEEP);
+    op_rmw_note_waiter(co, request, request->key, rmw->err == RD_OK && out.change != RMW_KEEP);
     if (rmw->err != RD_OK || out.change == RMW_KEEP) {
         blob_unref(out.value);
         return;

@@ -65,6 +65,7 @@ static enum rd_err fill_order(const struct coordinator *co, const struct client_
     }
     order->waits_us = client->waits_us;
     order->behind_us = client->behind_us;
+    order->awaited_at = client->awaited_at;
     return buf_append(&order->others, client->others.data, client->others.len);
 }
 
@@ -178,7 +179,8 @@ bool write_begin_later(struct coordinator *co, const struct request *ended) {
                                          .only_reads = order->only_reads,
                                          .others = resp_slice_of(&order->others),
                                          .waits_us = order->waits_us,
-                                         .behind_us = order->behind_us};
+                                         .behind_us = order->behind_us,
+                                         .awaited_at = order->awaited_at};
     if (order->rmw == NULL || order->adopts || now_us - first_us > LOADING_US)
         return false;
     struct request *request = open_request(co, &ended->from, &again, ended->key, ended->hash_slot);

@@ -13,9 +13,10 @@
 static struct rig rig;
 static char key[32]; /* whose only home is the rig's node */
 
-/* "+": adds an element; "-": removes one, if there is any. */
+/* "+": adds an element; "-": removes one, if there is any, of the last key. */
 static enum rd_err push_or_pop(void *arg, const struct rmw_input *in, struct rmw_output *out) {
-    struct elements *elements = in->elements;
+    struct rmw_place *last = in->place_count > 0 ? &in->places[in->place_count - 1] : NULL;
+    struct elements *elements = last != NULL ? last->elements : in->elements;
     (void)arg;
     if (in->order->bytes[0] == '+') {
         uint8_t number[] = {(uint8_t)(1 + elements_count(elements))};
@@ -27,6 +28,8 @@ static enum rd_err push_or_pop(void *arg, const struct rmw_input *in, struct rmw
     if (elements_count(elements) > 0) {
         out->change = RMW_ELEMENTS;
         (void)elements_remove(elements, elements_at(elements, 0)->name);
+        if (last != NULL)
+            rmw_place_change(last, out, in->now_ms);
     }
     return RD_OK;
 }
@@ -69,6 +72,29 @@ static void ask_from(unsigned peer, const char *order, uint64_t waits_s) {
     msg.forward.value = rig_slice(order);
     msg.forward.waits_us = waits_s * 1000000;
     rig_say(&rig, peer, &msg);
+    rig_settle(&rig);
+    ck_assert(rig_find(&rig, peer, WIRE_FORWARD_ANSWER, &msg));
+    ck_assert_uint_eq(msg.forward_answer.err, RD_OK);
+}
+
+/* A move of a peer's client: the key is the second of two. */
+static void move_from(unsigned peer, uint64_t waits_s, uint64_t behind_s) {
+    static uint64_t id = 1000;
+    char first[40];
+    struct buf others = {0};
+    struct wire_msg msg = {.kind = WIRE_FORWARD};
+    (void)snprintf(first, sizeof first, "a{%s}", key);
+    ck_assert_int_eq(client_reply_add_key(&others, rig_slice(key)), RD_OK);
+    msg.forward.id = ++id;
+    msg.forward.flags = WIRE_FORWARD_RMW;
+    msg.forward.key = rig_slice(first);
+    msg.forward.others = resp_slice_of(&others);
+    msg.forward.value = rig_slice("-");
+    msg.forward.waits_us = waits_s * 1000000;
+    msg.forward.behind_us = behind_s * 1000000;
+    msg.forward.awaited_at = 2;
+    rig_say(&rig, peer, &msg);
+    buf_free(&others);
     rig_settle(&rig);
     ck_assert(rig_find(&rig, peer, WIRE_FORWARD_ANSWER, &msg));
     ck_assert_uint_eq(msg.forward_answer.err, RD_OK);
@@ -162,6 +188,21 @@ START_TEST(each_that_takes_one_wakes_the_next) {
 }
 END_TEST
 
+/* Two clients wait at the first peer, and after them one at the second. */
+START_TEST(moves_wait_like_pops) {
+    move_from(1, 30, 0);
+    move_from(2, 10, 0);
+    ask("+", 0, 0);
+    expect_only(1);
+    move_from(1, 30, 20);
+    expect_nobody();
+    ask("+", 0, 0);
+    expect_only(1);
+    ask("+", 0, 0);
+    expect_only(2);
+}
+END_TEST
+
 START_TEST(who_does_not_want_it_passes_it_on) {
     ask_from(1, "-", 30);
     ask_from(2, "-", 20);
@@ -240,6 +281,7 @@ int main(void) {
     tcase_add_test(tcase, who_waits_longest_is_told_first);
     tcase_add_test(tcase, each_that_takes_one_wakes_the_next);
     tcase_add_test(tcase, a_node_does_not_keep_the_place_of_who_has_gone);
+    tcase_add_test(tcase, moves_wait_like_pops);
     tcase_add_test(tcase, who_does_not_want_it_passes_it_on);
     tcase_add_test(tcase, a_peer_that_is_away_is_passed_over);
     tcase_add_test(tcase, what_peers_say_reaches_clients);

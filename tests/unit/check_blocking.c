@@ -90,12 +90,30 @@ START_TEST(readers_of_a_stream_are_woken) {
     ck_assert_str_eq(fake_ask(fake, pusher, "XADD s 1 f v"), "$3\r\n1-0\r\n");
     ck_assert_str_eq(fake_ask(fake, pusher, "XADD s 2 f v"), "$3\r\n2-0\r\n");
     fill("s");
+    ck_assert_uint_eq(fake->passes, 0); /* the home has told all nodes */
     for (size_t i = 0; i < 3; i++) {
         fake_settle(fake);
         ck_assert_ptr_nonnull(strstr(fake_received(fds[i], NULL), "-0\r\n*2\r\n$1\r\nf"));
         gone(fds[i]);
     }
     ck_assert_uint_eq(fake->server.clients->readers.waiter_count, 0);
+}
+END_TEST
+
+/* Its timeout is shorter than its first pause. The entry comes behind its first request. */
+START_TEST(a_reader_of_several_streams_asks_at_its_timeout) {
+    const int fd = fake_connect(fake);
+    fake->hold = true;
+    ck_assert_str_eq(fake_ask(fake, fd, "XREAD BLOCK 1 STREAMS {s}a {s}b 0 0"), "");
+    ck_assert_str_eq(fake_ask(fake, pusher, "XADD {s}b 1 f v"), "");
+    fake->hold = false;
+    const char *reply = "";
+    while (reply[0] == 0) {
+        fake_settle(fake);
+        reply = fake_received(fd, NULL);
+    }
+    ck_assert_ptr_nonnull(strstr(reply, "1-0"));
+    gone(fd);
 }
 END_TEST
 
@@ -142,33 +160,18 @@ START_TEST(new_elements_wake_one_each) {
 }
 END_TEST
 
-/* The home notes nobody behind a move, so it says no more than once that there are elements. */
-START_TEST(a_move_passes_the_word_on) {
-    const int first = begin("BLMOVE {s}a {s}b LEFT RIGHT 0");
-    const int second = begin("BRPOPLPUSH {s}a {s}b 0"), third = begin("BLPOP {s}a 0");
-    push("RPUSH {s}a 1 2");
-    ck_assert_uint_eq(fill("{s}a"), 4); /* two moves, and a look behind each */
-    expect(first, "$1\r\n1\r\n");
-    expect(second, "$1\r\n2\r\n");
-    expect(third, "");
-    push("RPUSH {s}a 3");
-    ck_assert_uint_eq(fill("{s}a"), 1);
-    expect(third, "*2\r\n$4\r\n{s}a\r\n$1\r\n3\r\n");
-    gone(first);
-    gone(second);
-    gone(third);
-}
-END_TEST
-
-START_TEST(a_move_passes_the_word_on_to_one_that_is_busy) {
-    const int first = begin("BLMOVE {s}a {s}b LEFT RIGHT 0"), second = begin("BLPOP c {s}a 0");
-    push("RPUSH {s}a 1 2");
+/* A move tells the home which of its keys is waited for, and who stands behind it. */
+START_TEST(a_move_names_its_source) {
+    const char *words = _i == 0 ? "BLMOVE {s}b {s}c LEFT RIGHT 0" : "BRPOPLPUSH {s}b {s}a 0";
+    const int first = begin(words), second = begin(words);
+    ck_assert_uint_eq(fake->submitted, 1);
+    push("RPUSH {s}b 1");
     fake->hold = true;
-    fill("{s}a");
-    fill("c");
+    fill("{s}b");
+    ck_assert_uint_eq(fake->requests[0].request.awaited_at, 1 + _i);
+    ck_assert_uint_gt(fake->requests[0].request.behind_us, 0);
     fake->hold = false;
     expect(first, "$1\r\n1\r\n");
-    expect(second, "*2\r\n$4\r\n{s}a\r\n$1\r\n2\r\n");
     gone(first);
     gone(second);
 }
@@ -547,11 +550,11 @@ int main(void) {
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_loop_test(tcase, each_gets_what_comes, 0, 8);
     tcase_add_test(tcase, readers_of_a_stream_are_woken);
+    tcase_add_test(tcase, a_reader_of_several_streams_asks_at_its_timeout);
     tcase_add_test(tcase, a_huge_timeout_of_a_reader_does_not_wrap);
     tcase_add_test(tcase, what_comes_behind_waits_too);
     tcase_add_test(tcase, new_elements_wake_one_each);
-    tcase_add_test(tcase, a_move_passes_the_word_on);
-    tcase_add_test(tcase, a_move_passes_the_word_on_to_one_that_is_busy);
+    tcase_add_loop_test(tcase, a_move_names_its_source, 0, 2);
     tcase_add_test(tcase, who_is_busy_looks_later);
     tcase_add_loop_test(tcase, who_leaves_hands_on, 0, 2);
     tcase_add_test(tcase, earlier_keys_come_first);

@@ -44,7 +44,7 @@ static const struct {
     [WIRE_STORED] = {"STORED", "b"},
     [WIRE_COMPARE] = {"COMPARE", "nbn"},
     [WIRE_COMPARE_ANSWER] = {"COMPARE-ANSWER", "nb"},
-    [WIRE_FORWARD] = {"FORWARD", "nnnnnbbbbnn"},
+    [WIRE_FORWARD] = {"FORWARD", "nnnnnbbbbnnn"},
     [WIRE_FORWARD_ANSWER] = {"FORWARD-ANSWER", "nnnnbbnbn"},
     [WIRE_COUNT] = {"COUNT", "nn"},
     [WIRE_COUNT_ANSWER] = {"COUNT-ANSWER", "nn"},

@@ -172,6 +172,12 @@ static size_t narrow(const struct blocking *blocking, struct resp_slice *argv) {
     return argc;
 }
 
+/* As `awaited_at` of a client_request. */
+static uint8_t place_of_source(const struct blocking *blocking) {
+    const struct resp_slice *argv = blocking->call->argv;
+    return !blocking->is_move ? 0 : resp_slice_compare(argv[1], argv[2]) <= 0 ? 1 : 2;
+}
+
 /* Asks the line's key for an element. */
 static enum call_progress take(struct blocking *blocking, struct wait_line *line) {
     struct call *call = blocking->call;
@@ -181,6 +187,7 @@ static enum call_progress take(struct blocking *blocking, struct wait_line *line
     struct client_request request = {
         .waits_us = waited_us(blocking, line->first->waiter),
         .behind_us = behind != NULL ? waited_us(blocking, behind) : 0,
+        .awaited_at = place_of_source(blocking),
     };
     line->covered = false;
     blocking->others = behind != NULL;
@@ -217,18 +224,6 @@ static enum rd_err look(struct blocking *blocking, struct wait_line *line) {
     return err;
 }
 
-/* Has the oldest in the line that is not busy look at it. False: all are busy. */
-static bool have_one_look(struct wait_line *line) {
-    struct wait_call *waiter = wait_line_idle(line);
-    if (waiter == NULL) {
-        return false;
-    }
-    struct blocking *blocking = ((struct call *)waiter->owner)->state;
-    blocking->wrong_type = false;
-    (void)look(blocking, line); /* without memory the next one will do */
-    return true;
-}
-
 /* Looks at lines for which it is time, as many as this tick has left. Those whose clients are all
  * busy have their turn when these are not. */
 static void look_around(struct clients *clients) {
@@ -239,7 +234,13 @@ static void look_around(struct clients *clients) {
         if (now_us - line->looked_us < BLOCKING_LOOK_US) {
             return;
         }
-        clients->looks -= have_one_look(line);
+        struct wait_call *waiter = wait_line_idle(line);
+        if (waiter != NULL) {
+            struct blocking *blocking = ((struct call *)waiter->owner)->state;
+            blocking->wrong_type = false;
+            clients->looks--;
+            (void)look(blocking, line); /* without memory the next one will do */
+        }
     }
 }
 
@@ -330,27 +331,14 @@ static enum rd_err note_vain(struct blocking *blocking, struct resp_slice reply)
                : give_back_make(line->key, reply, line->kind == KIND_ZSET, front, &blocking->order);
 }
 
-/* A move names two keys, so the home has not noted who stands behind it: the next one says so
- * itself. It only looks, since a client of another node may have waited longer. */
-static void cover_after_move(struct blocking *blocking) {
-    struct wait_call *waiter = blocking->waiter;
-    struct wait_line *line = waiter->line;
-    line->covered = false;
-    if (!line->due && blocking->others && !have_one_look(line)) {
-        wait_line_make_due(&blocking->call->clients->waits, line, waiter);
-    }
-}
-
 /* `reply` has elements that the key does not have any more. */
 static enum call_progress deliver(struct blocking *blocking, struct resp_slice reply) {
     struct call *call = blocking->call;
     struct wait_line *line = blocking->waiter->line;
     enum rd_err err = RD_OK;
-    if (blocking->is_move) { /* what was moved is where it was to be, even if the client has gone */
-        cover_after_move(blocking);
-    } else {
-        line->covered = blocking->others && !line->due;
-        err = is_there(blocking) ? RD_OK : note_vain(blocking, reply);
+    line->covered = blocking->others && !line->due;
+    if (!blocking->is_move && !is_there(blocking)) { /* what was moved is where it was to be */
+        err = note_vain(blocking, reply);
     }
     leave(blocking);
     if (blocking->order != NULL) {
@@ -394,7 +382,7 @@ static enum call_progress on_taken(struct blocking *blocking, const struct clien
         }
         return deliver(blocking, reply);
     }
-    if (blocking->is_move) { /* only who asks for one key is told of it */
+    if (blocking->is_move && blocking->wrong_type) { /* of which key? */
         enum rd_err err = look(blocking, line);
         return err != RD_OK ? fail(blocking, err, NULL) : CALL_WAITS;
     }
@@ -492,8 +480,7 @@ static void serve(struct clients *clients, struct wait_line *line) {
 void blocking_on_filled(void *arg, struct resp_slice key, uint16_t member) {
     static const enum kind kinds[] = {KIND_LIST, KIND_ZSET};
     struct clients *clients = arg;
-    bool any = false;
-    cmd_xread_on_filled(clients, key);
+    bool any = cmd_xread_on_filled(clients, key);
     for (size_t i = 0; i < 2; i++) {
         struct wait_line *line = wait_lines_find(&clients->waits, kinds[i], key);
         any |= line != NULL;

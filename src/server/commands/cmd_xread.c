@@ -52,6 +52,7 @@ struct waiting {
     uint64_t pause_ms;           /* the next one */
     bool asks;                   /* a request is under way */
     bool woken;                  /* meanwhile there was a new entry: no pause follows */
+    bool overdue;                /* its time is up, and it has asked for the last time */
     bool waits;                  /* there was nothing at first: it counts as blocked */
     enum wait_end end;           /* why it is to end when that has been answered */
 };
@@ -73,7 +74,7 @@ static bool is_same_group(const struct waiting *a, const struct waiting *b) {
 
 /* Of consumers of one group who stand behind each other only the first is woken, since one may take
  * all there is. It wakes the next one when it leaves. */
-void cmd_xread_on_filled(struct clients *clients, struct resp_slice key) {
+bool cmd_xread_on_filled(struct clients *clients, struct resp_slice key) {
     const struct wait_line *line = wait_lines_find(&clients->readers, LINE_KIND, key);
     const struct waiting *consumer = NULL;
     const struct wait_place *place;
@@ -84,6 +85,7 @@ void cmd_xread_on_filled(struct clients *clients, struct resp_slice key) {
             consumer = waiting->read.group_at != 0 ? waiting : consumer;
         }
     }
+    return line != NULL;
 }
 
 static void leave_line(struct waiting *waiting) {
@@ -184,6 +186,11 @@ static void on_timer(evutil_socket_t fd, short what, void *arg) {
     (void)fd;
     (void)what;
     bool over = waiting->end_us != 0 && now_us(waiting->call) >= waiting->end_us;
+    if (over && waiting->read.streams > 1 &&
+        !waiting->overdue) { /* nobody has told it of entries */
+        waiting->overdue = true;
+        over = false;
+    }
     if ((over ? end(waiting) : ask(waiting, waiting->peek != NULL)) == CALL_DONE) {
         call_end(waiting->call);
     }

@@ -7,7 +7,7 @@
 struct clients;
 
 /* A home replica has said that the key has new elements: those who wait for it as a stream ask at
- * once instead of after their pause. */
-void cmd_xread_on_filled(struct clients *clients, struct resp_slice key);
+ * once instead of after their pause. Returns whether there are any. */
+bool cmd_xread_on_filled(struct clients *clients, struct resp_slice key);
 
 #endif
