@@ -61,6 +61,34 @@ static void expect(struct script_engine *engine, const char *body, const char *w
     buf_free(&reply);
 }
 
+/* Numbers at the ends of their range, and beside them what must go on working. */
+START_TEST(libraries_withstand_their_numbers) {
+    static const struct {
+        const char *body, *reply;
+    } cases[] = {
+        {"return bit.tohex(65535, -2^31) .. bit.tohex(10, 2^31)", "$16\r\n0000FFFF0000000A"},
+        {"return bit.tohex(171, 2) .. bit.tohex(171, -3) .. bit.tohex(1)", "$13\r\nab0AB00000001"},
+        {"return {unpack({1}, 0, 2^31 - 1)}", "-ERR user_script:1: too many results to unpack"},
+        {"return {unpack({1}, -2^31)}", "-ERR user_script:1: too many results to unpack"},
+        {"return {unpack({1, 2, 3}, 2)}", "*2\r\n:2\r\n:3\r\n"},
+        {"table.insert({}, 1 - 2^31, 1)", "-ERR user_script:1: bad argument #2 to 'insert'"},
+        {"local t = {2, 3} table.insert(t, 1, 1) table.remove(t, 2) table.remove(t, -2^31) return "
+         "t",
+         "*2\r\n:1\r\n:3\r\n"},
+        {"cjson.encode_sparse_array(true) return cjson.encode({[2e9] = 1})", "$16\r\n{"},
+        {"cjson.encode_sparse_array(false, 0) return #cjson.encode({[2e9] = 1, a = 1})", ":22"},
+        {"local t = {} for i = 1, 7995 do t[i] = 1 end return redis.pcall(unpack(t))",
+         "-ERR Unknown Redis command"},
+    };
+    struct script_engine *engine;
+    ck_assert_int_eq(script_engine_new(&engine), RD_OK);
+    for (size_t i = 0; i < COUNT(cases); i++) {
+        expect(engine, cases[i].body, cases[i].reply);
+    }
+    script_engine_free(engine);
+}
+END_TEST
+
 #define STOPPED "-ERR the script was stopped: it "
 #define TOO_LONG STOPPED "took more than 20 ms"
 
@@ -84,6 +112,8 @@ START_TEST(what_does_not_end_is_ended) {
         {"local t, s = {}, string.rep('x', 1e6) for i = 1, 1e4 do t[i] = s end "
          "return #cjson.encode(t)",
          STOPPED},
+        {"cjson.encode_sparse_array(false, 0) return #cjson.encode({[2e9] = 1})", STOPPED},
+        {"cjson.encode_sparse_array(false, 1, 2e9) return #cjson.encode({[2e9] = 1})", STOPPED},
         {"local function f() return f() + 1 end return f()", "-ERR user_script:1: stack overflow"},
         {"return cmsgpack.unpack(string.rep('\\145', 1e6))", "-ERR user_script:1: stack overflow"},
         {"return cjson.decode(string.rep('[', 1e6))",
@@ -273,6 +303,7 @@ int main(void) {
     Suite *suite = suite_create("script");
     TCase *tcase = tcase_create("script");
     tcase_set_timeout(tcase, 60);
+    tcase_add_test(tcase, libraries_withstand_their_numbers);
     tcase_add_test(tcase, what_does_not_end_is_ended);
     tcase_add_test(tcase, a_run_leaves_nothing);
     tcase_add_test(tcase, patterns_are_luas);

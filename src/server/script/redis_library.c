@@ -111,6 +111,7 @@ static int run_command(lua_State *lua, bool raises) {
     buf_reset(&run->said, KEPT_BYTES);
     script_check_err(lua,
                      run->host->call(run->host->arg, argv, (size_t)argc, run->proto, &run->said));
+    lua_settop(lua, 0); /* the arguments may have filled the stack */
     script_push_reply(lua, resp_slice_of(&run->said));
     return raises && buf_data(&run->said)[0] == '-' ? lua_error(lua) : 1;
 }

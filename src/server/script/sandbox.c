@@ -19,6 +19,7 @@
 #define SORTED_AT_ONCE 65536 /* elements; more are compared by a function, which can be ended */
 #define MOST_JSON (UINT64_C(256) << 20)
 #define LOOK_EVERY 65536
+#define MOST_MOVED (1 << 23) /* elements; no list in a script's memory has so many */
 
 /* ---- tables that cannot be changed ----------------------------------------------------------- */
 
@@ -74,20 +75,60 @@ static int base_rawset(lua_State *lua) {
     return 1;
 }
 
-/* Calls Lua's own, which is its upvalue. */
+/* ---- functions that trust their numbers ------------------------------------------------------ */
+
+/* Goes on with the library's own function, which is the first value of the one that is running. */
+static int call_wrapped(lua_State *lua) {
+    return lua_tocfunction(lua, lua_upvalueindex(1))(lua);
+}
+
+/* Lua moves the elements behind the position one by one, however far away that is. */
+static void check_position(lua_State *lua) {
+    luaL_checktype(lua, 1, LUA_TTABLE);
+    const int64_t moved = (int64_t)lua_objlen(lua, 1) - luaL_checkint(lua, 2);
+    luaL_argcheck(lua, moved < MOST_MOVED, 2, "position out of bounds");
+    if (moved >= LOOK_EVERY) {
+        script_look(lua);
+    }
+}
+
 static int table_insert(lua_State *lua) {
     if (lua_istable(lua, 1) && is_guard(lua, 1)) {
         script_engine_of(lua)->has_kept = false;
     }
-    return lua_tocfunction(lua, lua_upvalueindex(1))(lua);
+    if (lua_gettop(lua) == 3) {
+        check_position(lua);
+    }
+    return call_wrapped(lua);
 }
 
-static void watch_insert(lua_State *lua) {
-    lua_getglobal(lua, LUA_TABLIBNAME);
-    lua_getfield(lua, -1, "insert");
-    lua_pushcclosure(lua, table_insert, 1);
-    lua_setfield(lua, -2, "insert");
-    lua_pop(lua, 1);
+static int table_remove(lua_State *lua) {
+    if (lua_tointeger(lua, 2) != 0 && luaL_checkint(lua, 2) > 0) { /* else it moves nothing */
+        check_position(lua);
+    }
+    return call_wrapped(lua);
+}
+
+/* In Lua's own the number of results can overflow, and it then writes beyond its stack. */
+static int base_unpack(lua_State *lua) {
+    luaL_checktype(lua, 1, LUA_TTABLE);
+    const int64_t first = luaL_optint(lua, 2, 1);
+    const int64_t last = luaL_opt(lua, luaL_checkint, 3, (int)lua_objlen(lua, 1));
+    return last - first >= MOST_MOVED ? luaL_error(lua, "too many results to unpack")
+                                      : call_wrapped(lua);
+}
+
+/* The library's own cannot negate the lowest number of digits. The second value is bit.tobit. */
+static int bit_tohex(lua_State *lua) {
+    if (lua_isnumber(lua, 2)) {
+        lua_pushvalue(lua, lua_upvalueindex(2));
+        lua_pushvalue(lua, 2);
+        lua_call(lua, 1, 1);
+        lua_pushnumber(lua, fmax(lua_tonumber(lua, -1), -8));
+        lua_replace(lua, 2);
+        lua_pop(lua, 1);
+    }
+    return call_wrapped(lua);
 }
 
 /* ---- functions of Lua that would reach too far ----------------------------------------------- */
@@ -256,17 +297,30 @@ struct json_size {
     lua_State *lua;
     uint64_t bytes;
     uint32_t values;
+    lua_Number ratio, safe; /* of encode_sparse_array */
 };
+
+static void add_json_bytes(struct json_size *size, lua_Number bytes) {
+    if (bytes > (lua_Number)(MOST_JSON - size->bytes)) {
+        script_give_up(size->lua, STOP_MEMORY);
+    }
+    size->bytes += (uint64_t)bytes;
+}
+
+/* A list has "null," for each gap, up to the length at which the library calls it too sparse. */
+static void count_gaps(struct json_size *size, lua_Number items, lua_Number highest) {
+    const lua_Number longest = size->ratio > 0 ? fmax(items * size->ratio, size->safe) : highest;
+    add_json_bytes(size, 5 * fmax(fmin(highest, longest) - items, 0));
+}
 
 /* Counts how long the value on top may become. The library has a buffer of its own, and ends the
  * process when there is no memory for that. */
 static void count_json(struct json_size *size) {
     lua_State *lua = size->lua;
     int type = lua_type(lua, -1);
-    size->bytes += type == LUA_TSTRING ? 6 * lua_objlen(lua, -1) + 3 : 32;
-    if (size->bytes > MOST_JSON) {
-        script_give_up(lua, STOP_MEMORY);
-    }
+    lua_Number items = 0, highest = 0;
+    bool is_list = true;
+    add_json_bytes(size, type == LUA_TSTRING ? 6 * (lua_Number)lua_objlen(lua, -1) + 3 : 32);
     if (++size->values % LOOK_EVERY == 0) {
         script_look(lua);
     }
@@ -275,8 +329,13 @@ static void count_json(struct json_size *size) {
     }
     for (lua_pushnil(lua); lua_next(lua, -2) != 0; lua_pop(lua, 1)) {
         count_json(size);
-        size->bytes += lua_type(lua, -2) == LUA_TSTRING ? 6 * lua_objlen(lua, -2) : 32;
+        const int key = lua_type(lua, -2);
+        add_json_bytes(size, key == LUA_TSTRING ? 6 * (lua_Number)lua_objlen(lua, -2) : 32);
+        is_list &= key == LUA_TNUMBER;
+        highest = is_list ? fmax(highest, lua_tonumber(lua, -2)) : 0;
+        items++;
     }
+    count_gaps(size, items, highest);
 }
 
 static void keep_json_buffer(lua_State *lua, bool keep) {
@@ -285,11 +344,15 @@ static void keep_json_buffer(lua_State *lua, bool keep) {
     lua_call(lua, 1, 0);
 }
 
-/* Its values are the library's own function, and encode_keep_buffer. A buffer that the library does
+/* Its values are the library's own function, encode_keep_buffer and encode_sparse_array. A buffer that the library does
  * not keep leaks if there is no memory for the result, so it is kept just while it is in use. */
 static int json_encode(lua_State *lua) {
     if (lua_gettop(lua) == 1) {
-        struct json_size size = {.lua = lua};
+        lua_pushvalue(lua, lua_upvalueindex(3));
+        lua_call(lua, 0, 3);
+        struct json_size size = {
+            .lua = lua, .ratio = lua_tonumber(lua, -2), .safe = lua_tonumber(lua, -1)};
+        lua_settop(lua, 1);
         count_json(&size);
     }
     keep_json_buffer(lua, true);
@@ -336,7 +399,8 @@ static void mend_json(lua_State *lua) {
     lua_call(lua, 1, 0);
     lua_getfield(lua, -1, "encode");
     lua_getfield(lua, -2, "encode_keep_buffer");
-    lua_pushcclosure(lua, json_encode, 2);
+    lua_getfield(lua, -3, "encode_sparse_array");
+    lua_pushcclosure(lua, json_encode, 3);
     lua_setfield(lua, -2, "encode");
     lua_getfield(lua, -1, "new");
     lua_pushcclosure(lua, json_new, 1);
@@ -378,6 +442,7 @@ static void mend_libraries(lua_State *lua) {
                                          "getfenv", "setfenv",  "newproxy", "package", "_G"};
     lua_pushvalue(lua, LUA_GLOBALSINDEX);
     luaL_register(lua, NULL, base);
+    wrap(lua, "unpack", base_unpack);
     for (size_t i = 0; i < sizeof absent / sizeof absent[0]; i++) {
         lua_pushnil(lua);
         lua_setfield(lua, -2, absent[i]);
@@ -387,6 +452,14 @@ static void mend_libraries(lua_State *lua) {
     lua_pop(lua, 1);
     lua_getfield(lua, -1, "table");
     wrap(lua, "sort", table_sort);
+    wrap(lua, "insert", table_insert);
+    wrap(lua, "remove", table_remove);
+    lua_pop(lua, 1);
+    lua_getfield(lua, -1, "bit");
+    lua_getfield(lua, -1, "tohex");
+    lua_getfield(lua, -2, "tobit");
+    lua_pushcclosure(lua, bit_tohex, 2);
+    lua_setfield(lua, -2, "tohex");
     lua_pop(lua, 1);
     lua_getfield(lua, -1, "string");
     script_mend_strings(lua);
@@ -405,7 +478,6 @@ void script_open_libraries(lua_State *lua) {
     open_library(lua, luaopen_math, LUA_MATHLIBNAME);
     open_library(lua, luaopen_bit, "bit");
     mend_libraries(lua);
-    watch_insert(lua);
     lua_pushcfunction(lua, luaopen_cjson);
     lua_call(lua, 0, 1);
     mend_json(lua);
