@@ -163,6 +163,18 @@ START_TEST(resp3_mixes_messages_and_replies) {
 }
 END_TEST
 
+START_TEST(shard_channels_are_of_no_database) {
+    const int listener = fake_connect(fake), fd = fake_connect(fake);
+    ck_assert_str_eq(fake_ask(fake, listener, "SELECT 9"), "+OK\r\n");
+    ck_assert_str_eq(fake_ask(fake, listener, "SSUBSCRIBE s"),
+                     "*3\r\n$10\r\nssubscribe\r\n$1\r\ns\r\n:1\r\n");
+    ck_assert_str_eq(fake_ask(fake, fd, "SELECT 2"), "+OK\r\n");
+    ck_assert_str_eq(fake_ask(fake, fd, "SPUBLISH s one"), ":1\r\n");
+    ck_assert_str_eq(fake_received(listener, NULL),
+                     "*3\r\n$8\r\nsmessage\r\n$1\r\ns\r\n$3\r\none\r\n");
+}
+END_TEST
+
 /* Of those who wait for the other nodes one goes, and one gets its reply. */
 /* A message leaves when the transaction has taken effect, and stays if it has not. */
 START_TEST(transactions_publish) {
@@ -250,6 +262,7 @@ int main(void) {
     tcase_set_timeout(connections, 60);
     tcase_add_test(connections, resp2_has_a_mode_of_its_own);
     tcase_add_test(connections, resp3_mixes_messages_and_replies);
+    tcase_add_test(connections, shard_channels_are_of_no_database);
     tcase_add_test(connections, transactions_publish);
     tcase_add_test(connections, who_waits_may_go);
     tcase_add_test(connections, many_channels_count_for_the_client);

@@ -222,6 +222,9 @@ static void note_write(struct call *call, const struct command_keys *keys) {
 static bool name_keys(struct call *call, const struct command_keys *keys) {
     const struct transaction *transaction = &call->client->transaction;
     uint32_t database = transaction->open ? transaction->database : call->database;
+    if ((call->row->flags & COMMAND_PUBSUB) != 0) { /* a shard channel is of no database */
+        return true;
+    }
     enum rd_err err = key_names_make(&call->names, database, keys, &call->argv, call->argc);
     if (err == RD_EREFUSED) {
         call_error(call, KEY_NAMES_RESERVED);
