@@ -139,6 +139,8 @@ static const struct value_case cases[] = {
     {"bitcount k 1 5 bit", "!", 0, ":1\r\n", "=", 0},
     {"bitpos k 1 0", "!", 0, ":2\r\n", "=", 0},
     {"bitfield k set u8 0 98 get u4 0", "a", 0, "*2\r\n:97\r\n:6\r\n", "b", 0},
+    {"bitfield k overflow sat set i64 0 -1 get i8 0", "\1\1\1\1\1\1\1\1", 0,
+     "*2\r\n:72340172838076673\r\n:-1\r\n", "\377\377\377\377\377\377\377\377", 0},
     {"bitfield k overflow fail incrby u4 4 15", "a", 0, "*1\r\n$-1\r\n", "a", 0},
     {"bitfield_ro k set u8 0 1", "a", 0, "-ERR BITFIELD_RO only supports the GET subcommand\r\n",
      "=", 0},

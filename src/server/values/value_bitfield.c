@@ -80,7 +80,11 @@ static bool fit(const struct step *step, int64_t number, int64_t *out) {
                                               : interpret((uint64_t)number, step->width, false);
         return true;
     }
-    int64_t high = step->width < 64 ? (INT64_C(1) << (step->width - 1)) - 1 : INT64_MAX;
+    if (step->width == 64) { /* any number fits */
+        *out = number;
+        return true;
+    }
+    int64_t high = (INT64_C(1) << (step->width - 1)) - 1;
     if (step->is_signed && step->overflow == OVERFLOW_SAT && number < high - INT64_MAX) {
         *out = high; /* as in Redis, where the distance to it overflows */
         return true;
