@@ -282,6 +282,8 @@ START_TEST(scripts_stay_in_theirs) {
         {"EVAL \"redis.call('set', 'c', '3'); return redis.call('mget', 'a', 'c')\" 0",
          "[\"b\", \"3\"]"},
         {"EVAL \"redis.call('select', 2); return redis.call('set', 'a', '2')\" 0", "+OK"},
+        {"EVAL \"redis.call('select', 99)\" 0", "-ERR DB index is out of range*"},
+        {"EVAL_RO \"#!lua\\nreturn 1\" 0", "-ERR Can not execute a script with write flag*"},
         {"GET a", "\"b\""},
         {"MULTI", "+OK"},
         {"EVAL \"return redis.call('get', 'a')\" 0", "+QUEUED"},

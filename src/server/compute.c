@@ -63,6 +63,7 @@ struct transaction_tools server_tools(const struct server *server,
         .most_script_us = server_script_hold_us(server),
         .log = server_script_log,
         .log_arg = (void *)server,
+        .databases = config_databases(server->config),
     };
 }
 

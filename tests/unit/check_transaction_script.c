@@ -54,6 +54,7 @@ static void close_table(struct table *table) {
 
 static struct transaction_tools tools_of(const struct table *table) {
     return (struct transaction_tools){.commands = command_rows(),
+                                      .databases = 16,
                                       .max_bytes = MAX_BYTES,
                                       .engine = table->engine,
                                       .most_script_us = 50000};

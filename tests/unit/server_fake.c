@@ -296,7 +296,7 @@ static void store_place(struct fake *fake, struct object *object, uint64_t now_m
 static enum rd_err compute(const struct fake *fake, const struct rmw_input *in,
                            struct rmw_output *out) {
     const struct transaction_tools tools = {command_rows(), 1 << 20, fake->server.scripts,
-                                            .most_script_us = 100000};
+                                            .most_script_us = 100000, .databases = 16};
     return transaction_run(&tools, in, out);
 }
 

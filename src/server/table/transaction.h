@@ -191,6 +191,7 @@ struct transaction_tools {
                            const struct resp_slice *argv, size_t argc,
                            struct transaction_denial *out);
     void *permits_arg;
+    uint32_t databases; /* that scripts can select */
 };
 
 /* The computation of read-modify-writes: of an order of value_pack, transaction_pack or

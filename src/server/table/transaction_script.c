@@ -22,6 +22,7 @@
 #include "server/table/snapshot.h"
 #include "server/table/value_compute.h"
 #include "server/values/sort.h"
+#include "server/values/values.h"
 
 #define GUESSES_AT_ONCE 64
 
@@ -242,6 +243,8 @@ static enum rd_err run_apart(struct run *run, const struct resp_slice *argv, siz
     return err;
 }
 
+#define MAY_WRITE "ERR Can not execute a script with write flag using *_ro command."
+
 #define MOST_DENIALS 128  /* of one order that ACL LOG hears of */
 #define DENIED_BYTES 1024 /* of the name of what was denied */
 
@@ -279,6 +282,11 @@ static enum rd_err call(void *arg, const struct resp_slice *argv, size_t argc, i
     struct transaction_denial denied;
     if ((why_not = denial(run, row, argv, argc, &denied)) != NULL) {
         return deny(run, &denied, why_not, reply);
+    }
+    uint32_t database;
+    if ((row->flags & COMMAND_SELECTS) != 0 &&
+        (why_not = value_parse_database(argv[1], run->tools->databases, &database)) != NULL) {
+        return buf_printf(reply, "-%s\r\n", why_not);
     }
     if (is_publish(row)) {
         return note_message(run, argv, argc, reply);
@@ -356,7 +364,7 @@ static bool find_code(const struct command *row, struct resp_slice given,
         if (lf == NULL) {
             error = "ERR Function not found";
         } else if (read_only && given.data[0] != 'r') {
-            error = "ERR Can not execute a script with write flag using *_ro command.";
+            error = MAY_WRITE;
         } else {
             order->function = (struct resp_slice){given.data + 1, (size_t)(lf - given.data) - 1};
             order->body = (struct resp_slice){lf + 1, given.len - order->function.len - 2};
@@ -365,9 +373,12 @@ static bool find_code(const struct command *row, struct resp_slice given,
     } else {
         struct script_header header;
         bool right = script_read_header(given, &header, wrong);
+        if (!right) {
+            return false;
+        }
+        error = read_only && header.bytes > 0 && !header.no_writes ? MAY_WRITE : NULL;
         order->body = given;
         *no_writes = header.no_writes || read_only;
-        return right;
     }
     if (error != NULL) {
         snprintf(wrong, SCRIPT_WRONG_BYTES, "%s", error);
