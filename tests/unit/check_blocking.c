@@ -117,6 +117,20 @@ START_TEST(a_reader_of_several_streams_asks_at_its_timeout) {
 }
 END_TEST
 
+START_TEST(a_reader_outwaits_another_type) {
+    const int fd = begin("XREAD BLOCK 0 STREAMS s $");
+    ck_assert_str_eq(fake_ask(fake, pusher, "SET s x"), "+OK\r\n");
+    fill("s");
+    expect(fd, "");
+    ck_assert_str_eq(fake_ask(fake, pusher, "DEL s"), ":1\r\n");
+    ck_assert_str_eq(fake_ask(fake, pusher, "XADD s 1 f v"), "$3\r\n1-0\r\n");
+    fill("s");
+    fake_settle(fake);
+    ck_assert_ptr_nonnull(strstr(fake_received(fd, NULL), "1-0"));
+    gone(fd);
+}
+END_TEST
+
 /* In microseconds this timeout is a multiple of 2^64. */
 START_TEST(a_huge_timeout_of_a_reader_does_not_wrap) {
     int fd = begin("XREAD BLOCK 2305843009213693952 STREAMS s $");
@@ -550,6 +564,7 @@ int main(void) {
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_loop_test(tcase, each_gets_what_comes, 0, 8);
     tcase_add_test(tcase, readers_of_a_stream_are_woken);
+    tcase_add_test(tcase, a_reader_outwaits_another_type);
     tcase_add_test(tcase, a_reader_of_several_streams_asks_at_its_timeout);
     tcase_add_test(tcase, a_huge_timeout_of_a_reader_does_not_wrap);
     tcase_add_test(tcase, what_comes_behind_waits_too);
