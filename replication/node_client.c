@@ -172,6 +172,7 @@ void node_on_forward(struct node *node, uint16_t member, const struct wire_msg *
         return;
     bool is_rmw = (msg->forward.flags & WIRE_FORWARD_RMW) != 0;
     bool adopts = is_rmw && (msg->forward.flags & WIRE_FORWARD_ADOPT) != 0;
+    const bool monotonic = is_rmw && (msg->forward.flags & WIRE_FORWARD_MONOTONIC) != 0;
     struct client_request client = {
         .op = adopts   ? CLIENT_ADOPT
               : is_rmw ? CLIENT_RMW
@@ -182,6 +183,8 @@ void node_on_forward(struct node *node, uint16_t member, const struct wire_msg *
         .w = (uint32_t)(msg->forward.w <= PREFLIST_MAX_N ? msg->forward.w : 0),
         .with_context = (msg->forward.flags & WIRE_FORWARD_WITH_CONTEXT) != 0,
         .expires_ms = msg->forward.expires_ms,
+        .monotonic = monotonic,
+        .only_reads = monotonic,
         .others = msg->forward.others,
         .waits_us = msg->forward.waits_us,
         .behind_us = msg->forward.behind_us,

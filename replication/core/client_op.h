@@ -44,7 +44,7 @@ struct client_request {
     const void *key; /* borrowed during the step */
     size_t key_len;
     uint32_t r, w;  /* 0: the node's own */
-    bool monotonic; /* READ: repair the R replicas before replying */
+    bool monotonic; /* READ, RMW that only reads: repair R replicas before replying */
     bool thorough;  /* READ: compare all homes once the reply is out */
     bool brief;     /* READ: RD_ETOOBIG, if a long collection would have to travel (op_read.h) */
     bool by_digest; /* REPLICAS, SYNC, a monotonic READ: see op_read.h */
@@ -63,7 +63,7 @@ struct client_request {
         others; /* RMW: the other keys of a transaction, as client_reply_add_key packs them: of the slot of `key`, and all in
                                * ascending order (resp_slice_compare); borrowed; empty: there are none */
 
-    bool only_reads; /* RMW: it cannot change anything, so a full disk does not refuse it */
+    bool only_reads; /* RMW: it cannot change anything: it can be repeated, and needs no disk */
 
     struct resp_slice element; /* RMW: a guess of the name that it looks for, inside `value` */
 

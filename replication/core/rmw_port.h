@@ -47,7 +47,8 @@ struct rmw_place {
     struct increment increment; /* how `value` has come about since it was read */
     uint64_t busy_us;           /* of a transaction's first place: see rmw_output */
     bool changed;
-    bool means_to_write; /* some order on it is a write, even if it has changed nothing; of a
+    bool
+        means_to_write; /* some order on it is a write or a MONOTONIC read, even if it has changed nothing; of a
                             transaction's first place: on any */
 };
 

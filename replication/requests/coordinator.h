@@ -71,7 +71,8 @@ struct write_order {
     struct blob *token; /* the sealed context as it came, to be forwarded; NULL: none */
     struct blob *rmw; /* a read-modify-write's own order; `value` is what it comes to; NULL: none */
     bool adopts;      /* `rmw` is an adoption_order */
-    bool only_reads;  /* as in struct client_request; it is not forwarded */
+    bool only_reads;  /* as in struct client_request; a peer need not have said it */
+    bool monotonic;   /* it only reads, and `w` replicas are to have what it shows */
     struct buf
         others; /* a transaction's other keys, as in struct client_request; empty: there are none */
     uint64_t expires_ms;

@@ -59,6 +59,8 @@ replication_requests_librequests_a_SOURCES = \
 	replication/requests/op_write_targets.h \
 	replication/requests/page_waves.c \
 	replication/requests/page_waves.h \
+	replication/requests/read_repair.c \
+	replication/requests/read_repair.h \
 	replication/requests/requests.c \
 	replication/requests/requests.h \
 	replication/requests/rmw_table.c \

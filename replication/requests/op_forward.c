@@ -38,11 +38,11 @@ static void make_message(const struct request *request, struct wire_msg *msg) {
     msg->forward.behind_us = order->behind_us;
     msg->forward.awaited_at = order->awaited_at;
     bool deletes = order->value == NULL && order->rmw == NULL;
-    msg->forward.flags = (deletes ? WIRE_FORWARD_DELETE : 0) |
-                         (order->rmw != NULL ? WIRE_FORWARD_RMW : 0) |
-                         (order->adopts ? WIRE_FORWARD_ADOPT : 0) |
-                         (order->with_context ? WIRE_FORWARD_WITH_CONTEXT : 0) |
-                         (order->token != NULL ? WIRE_FORWARD_HAS_CONTEXT : 0);
+    msg->forward.flags =
+        (deletes ? WIRE_FORWARD_DELETE : 0) | (order->rmw != NULL ? WIRE_FORWARD_RMW : 0) |
+        (order->adopts ? WIRE_FORWARD_ADOPT : 0) | (order->monotonic ? WIRE_FORWARD_MONOTONIC : 0) |
+        (order->with_context ? WIRE_FORWARD_WITH_CONTEXT : 0) |
+        (order->token != NULL ? WIRE_FORWARD_HAS_CONTEXT : 0);
 }
 
 static bool disk_will_do(const struct coordinator *co, const struct request *request) {
@@ -293,6 +293,15 @@ void op_forward_delay(struct request *request, uint16_t member, uint64_t more_ms
         request->more_ms = (uint32_t)most(request->more_ms, least(more_ms, CARGO_MOST_US / 1000));
 }
 
+/* The home that has the request will not answer. A read is given to the next one, unless it is so
+ * heavy that it may have silenced this one. */
+static void give_up_on_home(struct coordinator *co, struct request *request, const char *why) {
+    if (request->order.only_reads && request->more_ms == 0 && try_next(co, request))
+        return;
+    co->core->stats.quorum_failures_write++;
+    coordinator_fail(co, request, RD_EUNKNOWN, "%s: it may have been written", why);
+}
+
 void op_forward_lost(struct coordinator *co, struct request *request, uint16_t member) {
     const struct op_forward *op = &request->forward;
     if (op->checking) {
@@ -302,9 +311,9 @@ void op_forward_lost(struct coordinator *co, struct request *request, uint16_t m
     if (member != op->member || peers_can_answer(co->peers, op->link, op->turn))
         return;
     if (!peers_never_left(co->peers, op->link, op->turn))
-        coordinator_fail(co, request, RD_EUNKNOWN,
-                         "the connection to the replica that handled the write broke before it "
-                         "answered: it may have been written");
+        give_up_on_home(co, request,
+                        "the connection to the replica that handled the write broke before it "
+                        "answered");
     else if (!try_next(co, request))
         fail(co, request);
 }
@@ -316,9 +325,7 @@ void op_forward_review(struct coordinator *co, struct request *request) {
             fail(co, request);
     } else if (!peers_healthy(co->peers, op->member) &&
                peers_silent(co->peers, op->member, op->sent_us)) {
-        coordinator_fail(
-            co, request, RD_EUNKNOWN,
-            "the replica that handled the write has stopped responding: it may have been written");
+        give_up_on_home(co, request, "the replica that handled the write has stopped responding");
     }
 }
 
@@ -333,6 +340,7 @@ void op_forward_expired(struct coordinator *co, struct request *request) {
                              request->more_ms > 0 || coordinator_may_answer(co, op->member)))
         return;
     peers_missed(co->peers, op->member, request->started_us);
+    co->core->stats.quorum_failures_write++;
     coordinator_fail(
         co, request, RD_EUNKNOWN,
         "the replica that handled the write did not answer in time: it may have been written");

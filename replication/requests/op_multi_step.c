@@ -128,7 +128,7 @@ static enum rd_err run_order(struct coordinator *co, struct multi *multi, struct
     multi->reply = out.reply;
     multi->why = err == RD_ETOOLARGE ? RMW_TOO_MUCH : NULL;
     work->places->busy_us = out.busy_us;
-    work->places->means_to_write = !out.only_reads;
+    work->places->means_to_write = !out.only_reads || multi->parent->order.monotonic;
     const size_t awaited = multi->parent->order.awaited_at;
     if (awaited > 0 && awaited <= multi->named)
         op_rmw_note_waiter(co, multi->parent, multi->legs[awaited - 1]->key,

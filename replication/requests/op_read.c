@@ -4,6 +4,7 @@
 #include <assert.h>
 
 #include "replication/requests/coordinator.h"
+#include "replication/requests/read_repair.h"
 #include "replication/values/bundle.h"
 #include "replication/values/counter.h"
 
@@ -202,14 +203,17 @@ static uint64_t hedge_delay(const struct coordinator *co, const struct op_read *
     return delay < timeout / 2 ? delay : timeout / 2;
 }
 
-static bool repair_all(struct coordinator *co, struct request *request);
+static void count_failure(struct coordinator *co, const struct request *request) {
+    co->core->stats.quorum_failures_write += request->rmw != NULL;
+    co->core->stats.quorum_failures_read += request->rmw == NULL;
+}
 
 /* Too few answered; those that can be are repaired all the same, or a damaged row would be in the
  * way of each such read for ever. */
 static void fail(struct coordinator *co, struct request *request) {
     struct op_read *op = &request->read;
-    repair_all(co, request);
-    co->core->stats.quorum_failures_read++;
+    read_repair_all(co, request);
+    count_failure(co, request);
     bool out = request->rmw != NULL && op_rmw_is_out(request);
     uint32_t counted = quorum_counted(&op->quorum);
     coordinator_fail(
@@ -248,7 +252,7 @@ void op_read_start(struct coordinator *co, struct request *request, uint32_t r, 
                                                      op->quorum.needed - op->healthy);
     }
     if (reachable < op->quorum.needed) {
-        co->core->stats.quorum_failures_read++;
+        count_failure(co, request);
         bool out = request->rmw != NULL && op_rmw_is_out(request);
         coordinator_fail(co, request, out ? RD_EUNKNOWN : RD_ENOQUORUM,
                          "%u of %u replicas can be reached, %u are needed%s", reachable,
@@ -310,81 +314,6 @@ static void reply(struct coordinator *co, struct request *request, bool last) {
     coordinator_reply(co, request, out);
 }
 
-/* What a fallback keeps the merged object for: all homes that have not answered well. */
-static void owe_missing(const struct coordinator *co, const struct op_read *op,
-                        struct hint_owed *owed) {
-    owed->must = true;
-    for (uint8_t i = 0; i < op->home_count; i++)
-        if (!op->homes[i].good)
-            hint_owe(owed, &co->members->items[op->homes[i].member].id);
-}
-
-/* Sends the merged object to a home that answered with less. With `id` an acknowledgement is
- * wanted. */
-static bool repair(struct coordinator *co, struct request *request, struct read_home *home,
-                   struct blob *encoded, uint64_t id) {
-    struct hint_owed owed = {0};
-    if (home->fallback)
-        owe_missing(co, &request->read, &owed);
-    co->core->stats.read_repairs++;
-    watched_touch(&co->core->watched, request->key);
-    if (home->member != MEMBER_SELF) {
-        struct wire_msg msg = {.kind = WIRE_WRITE};
-        msg.write.id = id;
-        msg.write.key = (struct resp_slice){request->key->bytes, request->key->len};
-        msg.write.object = (struct resp_slice){encoded->bytes, encoded->len};
-        msg.write.targets = (struct resp_slice){(const uint8_t *)owed.targets,
-                                                owed.count * sizeof(owed.targets[0])};
-        msg.write.must = owed.must;
-        return peers_say(co->peers, home->member, &msg);
-    }
-    struct object copy;
-    if (object_copy(&request->read.merged, &copy) != RD_OK)
-        return false;
-    struct asker asker = id != 0 ? request_asker(request, 0) : (struct asker){0};
-    if (home->fallback)
-        return replica_keep(co->hints, request->key, &copy, &owed, &asker) == RD_OK;
-    return replica_merge(co->replica, request->key, &copy, &asker) == RD_OK;
-}
-
-/* True if `home` answered with less than the merged object, or could not because its row is
- * damaged. */
-static bool is_behind(const struct op_read *op, const struct read_home *home, uint64_t digest) {
-    return home->good ? home->digest != digest : home->damaged && !object_is_empty(&op->merged);
-}
-
-/* True if all homes have answered well: then a fallback has nothing to keep for anybody, and would take what it is sent for a copy of its
- * own. */
-static bool is_owed_to_nobody(const struct op_read *op) {
-    for (uint8_t i = 0; i < op->home_count; i++)
-        if (!op->homes[i].good)
-            return false;
-    return true;
-}
-
-/* Repairs those that are behind. With MONOTONIC those that were counted must acknowledge it;
- * says whether all of them can be expected to. */
-static bool repair_all(struct coordinator *co, struct request *request) {
-    struct op_read *op = &request->read;
-    uint64_t digest = object_digest(&op->merged);
-    struct blob *encoded = NULL;
-    bool can = op->withheld == 0; /* else it is not known who is behind */
-    for (uint8_t i = 0; can && i < op->count; i++) {
-        struct read_home *home = &op->homes[i];
-        bool wait = op->monotonic && home->good;
-        if (home->fallback && (!wait || is_owed_to_nobody(op)))
-            continue; /* it has what it was given */
-        if (!is_behind(op, home, digest) || !(co->core->conf.read_repair || wait))
-            continue;
-        bool sent = (encoded != NULL || object_encode_blob(&op->merged, &encoded) == RD_OK) &&
-                    repair(co, request, home, encoded, wait ? request_id(request) : 0);
-        home->repairing = wait && sent;
-        can = sent || !wait;
-    }
-    blob_unref(encoded);
-    return can;
-}
-
 /* Under last-write-wins a reader sees one value, whatever the replicas have not settled yet. */
 static void settle(const struct coordinator *co, struct op_read *op) {
     if (co->core->conf.conflict_resolution == CONFLICT_LAST_WRITE_WINS)
@@ -409,7 +338,7 @@ static void close_if_complete(struct coordinator *co, struct request *request) {
     if (!is_complete(op))
         return;
     settle(co, op);
-    repair_all(co, request);
+    read_repair_all(co, request);
     coordinator_close(co, request);
 }
 
@@ -429,7 +358,7 @@ static void reply_when_repaired(struct coordinator *co, struct request *request)
 static void finish_by_digest(struct coordinator *co, struct request *request) {
     const struct op_read *op = &request->read;
     for (uint8_t i = 0; i < op->count; i++)
-        if (is_behind(op, &op->homes[i], op->withheld)) {
+        if (read_repair_is_due(op, &op->homes[i], op->withheld)) {
             coordinator_fail(co, request, RD_ETOOBIG, READ_DIGESTS_DIFFER);
             return;
         }
@@ -448,7 +377,7 @@ static void finish(struct coordinator *co, struct request *request) {
     settle(co, op);
     if (request->rmw != NULL) {
         if (op->merged.bundle != NULL && op->merged.bundle->row->len >= LONG_BYTES)
-            (void)repair_all(co, request); /* brief reads leave that to their turns */
+            (void)read_repair_all(co, request); /* brief reads leave that to their turns */
         struct object merged = op->merged;
         op->merged = (struct object){0};
         op_rmw_read(co, request, &merged);
@@ -460,7 +389,7 @@ static void finish(struct coordinator *co, struct request *request) {
     }
     if (op->monotonic) {
         op->repairing = true;
-        if (repair_all(co, request))
+        if (read_repair_all(co, request))
             reply_when_repaired(co, request);
         else
             coordinator_fail(co, request, RD_ENOQUORUM, NOT_REPAIRED);
@@ -485,7 +414,7 @@ void op_read_repaired(struct coordinator *co, struct request *request, uint16_t 
     home->repairing = false;
     if (ok)
         reply_when_repaired(co, request);
-    else
+    else if (!read_repair_another(co, request))
         coordinator_fail(co, request, RD_ENOQUORUM, NOT_REPAIRED);
 }
 

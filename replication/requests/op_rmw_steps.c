@@ -125,7 +125,7 @@ static void compute_one(struct coordinator *co, struct request *request, struct 
     buf_free(&rmw->reply);
     rmw->reply = out.reply;
     place->busy_us += out.busy_us;
-    place->means_to_write |= rmw->err == RD_OK && !out.only_reads;
+    place->means_to_write |= rmw->err == RD_OK && (!out.only_reads || request->order.monotonic);
     op_rmw_note_waiter(co, request, request->key, rmw->err == RD_OK && out.change != RMW_KEEP);
     if (rmw->err != RD_OK || out.change == RMW_KEEP) {
         blob_unref(out.value);

@@ -58,6 +58,9 @@ static enum rd_err fill_order(const struct coordinator *co, const struct client_
     order->rmw = blob_ref(client->value);
     order->r = client->r;
     order->only_reads = client->only_reads;
+    order->monotonic = client->only_reads && client->monotonic;
+    if (order->monotonic)
+        order->w = client->r != 0 ? client->r : co->core->conf.r;
     if (client->op == CLIENT_ADOPT) { /* no replica may know better */
         order->adopts = true;
         order->level = LEVEL_ELEMENTS; /* older nodes do not know what this is */
@@ -177,6 +180,7 @@ bool write_begin_later(struct coordinator *co, const struct request *ended) {
                                          .w = order->w,
                                          .level = order->level,
                                          .only_reads = order->only_reads,
+                                         .monotonic = order->monotonic,
                                          .others = resp_slice_of(&order->others),
                                          .waits_us = order->waits_us,
                                          .behind_us = order->behind_us,

@@ -81,6 +81,8 @@ static bool let_wait(struct write_queue *queue, const struct client_request *cli
     write->level = client->level;
     write->r = client->r;
     write->w = client->w;
+    write->only_reads = client->only_reads;
+    write->monotonic = client->monotonic;
     write->since_us = core->now.mono_us;
     queue->waiting_count++;
     return true;
@@ -152,6 +154,8 @@ void write_queue_run_clients(struct write_queue *queue) {
                                               .tag = write->tag,
                                               .value = write->value,
                                               .expires_ms = write->expires_ms,
+                                              .only_reads = write->only_reads,
+                                              .monotonic = write->monotonic,
                                               .w = write->w};
         struct request *request = NULL;
         if (!run_alone(queue, write, &client))

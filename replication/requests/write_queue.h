@@ -43,6 +43,7 @@ struct waiting_write {
     uint32_t r, w;
     uint16_t slot;
     bool alone; /* there is no other home */
+    bool only_reads, monotonic;
 };
 
 /* A peer's write to this node's own copy. */

@@ -5,7 +5,6 @@
 
 #include "sim/mem.h"
 #include "sim/scenario.h"
-#include "sim/scenario_shown.h"
 #include "store/port.h"
 
 static const unsigned n123[] = {1, 2, 3};
@@ -224,73 +223,4 @@ void scenario_full_disk_takes_a_probe(struct cluster *c) {
     blob_unref(alone->key);
     blob_unref(alone->value);
     cluster_expect_outcome(c, alone, RD_OK); /* it coordinates again */
-}
-
-/* ---- reads_on_full_disks --------------------------------------------------------------------- */
-
-/* A count has the server's quorums. A write needs one replica only. */
-static struct op *ask_bag(struct cluster *c, unsigned node, const char *key, const char *order) {
-    const bool only_reads = order[2] == '#';
-    const struct op request = {.kind = CLIENT_RMW,
-                               .node = node - 1,
-                               .key = mem_blob(key, strlen(key)),
-                               .value = mem_blob(order, strlen(order)),
-                               .r = only_reads ? 0 : 1,
-                               .w = 1,
-                               .level = LEVEL_ELEMENTS,
-                               .only_reads = only_reads};
-    struct op *op = cluster_ask(c, &request);
-    blob_unref(request.key);
-    blob_unref(request.value);
-    return op;
-}
-
-static void fail_commits(struct cluster *c, uint64_t count) {
-    struct world *world = cluster_world(c);
-    for (unsigned node = 0; node < world_nodes(world); node++) {
-        store_mem_fail(world_disk(world, node)->store, STORE_MEM_COMMIT, RD_EFULL, count);
-    }
-}
-
-/* `splits`: both sides of a partition have added to the pages, so a read finds summaries to
- * correct. */
-static void read_on_full_disks(unsigned nodes, bool splits) {
-    struct world_conf conf;
-    char key[32];
-    cluster_conf(&conf, nodes);
-    conf.node.inline_elements = 2;
-    conf.node.trace = false;
-    struct cluster *c = cluster_make(&conf);
-    cluster_form(c);
-    cluster_key_at(c, n123, 3, key);
-    cluster_append(c, 1, key, "*2a b c d e f g h");
-    cluster_elapse_ms(c, 1000);
-    if (splits) {
-        cluster_isolate(c, 1);
-        cluster_elapse_ms(c, 3000);
-        cluster_expect_outcome(c, ask_bag(c, 1, key, "*2j k l m n o"), RD_OK);
-        cluster_append(c, 2, key, "*2p q r s t u");
-        cluster_heal_all(c);
-        cluster_elapse_ms(c, 3000);
-        (void)cluster_repair(c);
-    }
-    fail_commits(c, UINT64_MAX);
-    for (unsigned node = 1; node <= nodes; node++) {
-        (void)cluster_await(c, cluster_set_later(c, node, key, "refused"));
-    }
-    for (unsigned node = 1; node <= nodes; node++) {
-        shown_expect_reply(c, ask_bag(c, node, key, "*2#"), splits ? "20" : "8");
-        cluster_expect_outcome(c, cluster_append_later(c, node, key, "*2i"), RD_EFULL);
-    }
-    fail_commits(c, 0);
-    cluster_elapse_ms(c, 5000);
-    shown_expect_reply(c, cluster_append_later(c, 1, key, "*2i #"), splits ? "21" : "9");
-    cluster_stop(&c);
-}
-
-void scenario_reads_on_full_disks(struct cluster *c) {
-    (void)c;
-    read_on_full_disks(3, false);
-    read_on_full_disks(4, false);
-    read_on_full_disks(3, true);
 }

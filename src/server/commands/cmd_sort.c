@@ -246,7 +246,7 @@ static enum call_progress on_dump(struct call *call, uint32_t part, struct clien
     const struct resp_slice payload = large_read_payload(reply);
     (void)part;
     if (reply->err != RD_OK) {
-        return call_fail(call, reply->err, reply->text);
+        return large_read_fail(call, reply);
     }
     struct elements all = {0};
     enum rd_err err = payload.len > 0 ? rdb_restore_elements(payload, UINT32_MAX, &all) : RD_OK;

@@ -90,7 +90,8 @@ static const struct command_note notes[] = {
      "in one step, between keys of one slot. In a database above 0 all is one step, except with "
      "`DB`."},
     {"dbsize", "The sum of counters that the nodes keep" BY_MASTER
-               " Approximate while replicas differ. A key "
+               " Approximate while replicas differ. It lacks the keys of a node that has just "
+               "failed, and those without an online home replica. A key "
                "that has expired counts for about a minute more."},
     {"decr", ONE_HOME},
     {"decrby", ONE_HOME},

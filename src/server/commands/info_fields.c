@@ -254,7 +254,10 @@ static const struct info_field stats_fields[] = {
     COUNTER("expired_keys", node.expired_reaped, PLAIN,
             "Keys that had expired and were forgotten everywhere."),
     FIXED("evicted_keys", "0", NO_EVICTION),
-    COUNTER("keyspace_hits", counters.keyspace_hits, PLAIN, "Reads that found their key."),
+    COUNTER("keyspace_hits", counters.keyspace_hits, PLAIN,
+            "Reads of one key that found it. Not those of transactions, scripts, `XREAD`, "
+            "`GEOSEARCH`, `SORT`, "
+            "or commands that combine collections."),
     COUNTER("keyspace_misses", counters.keyspace_misses, PLAIN,
             "Reads that did not find their key."),
     GAUGE("pubsub_channels", clients.channels, PLAIN, "Channels with a subscriber on this node."),
@@ -421,7 +424,8 @@ static const struct info_field dynamo_fields[] = {
     COUNTER("quorum_failures_read", node.quorum_failures_read, PLAIN,
             "Reads that too few replicas answered."),
     COUNTER("quorum_failures_write", node.quorum_failures_write, PLAIN,
-            "Writes that ended with `-NOQUORUM` or `-UNKNOWN`."),
+            "Writes that ended with `-NOQUORUM` or `-UNKNOWN`, and such reads that took a turn "
+            "with them."),
     COUNTER("requests_forwarded", node.requests_forwarded, PLAIN,
             "Requests that another node coordinated, because it has the key."),
     GAUGE("node_requests_in_flight", node.requests_in_flight, PLAIN,

@@ -1,0 +1,149 @@
+/* Scenarios: what is promised of reads holds also for those that take a turn, and beside full
+ * disks. */
+#include <string.h>
+
+#include "sim/mem.h"
+#include "sim/scenario.h"
+#include "sim/scenario_shown.h"
+#include "store/port.h"
+
+static const unsigned n123[] = {1, 2, 3};
+
+/* A count has the server's quorums. A write needs one replica only. */
+static struct op *ask_as(struct cluster *c, unsigned node, const char *key, const char *order,
+                         bool monotonic) {
+    const bool only_reads = order[2] == '#';
+    const struct op request = {.kind = CLIENT_RMW,
+                               .node = node - 1,
+                               .key = mem_blob(key, strlen(key)),
+                               .value = mem_blob(order, strlen(order)),
+                               .r = only_reads ? 0 : 1,
+                               .w = 1,
+                               .level = LEVEL_ELEMENTS,
+                               .monotonic = monotonic,
+                               .only_reads = only_reads};
+    struct op *op = cluster_ask(c, &request);
+    blob_unref(request.key);
+    blob_unref(request.value);
+    return op;
+}
+
+static struct op *ask_bag(struct cluster *c, unsigned node, const char *key, const char *order) {
+    return ask_as(c, node, key, order, false);
+}
+
+/* A set of 8 with pages, whose homes are n1 n2 n3. `heals`: by hints and anti-entropy. */
+static struct cluster *begin(unsigned nodes, bool heals, char key[32]) {
+    struct world_conf conf;
+    cluster_conf(&conf, nodes);
+    conf.node.inline_elements = 2;
+    conf.node.anti_entropy = conf.node.hinted_handoff = heals;
+    conf.node.trace = false;
+    struct cluster *c = cluster_make(&conf);
+    cluster_form(c);
+    cluster_key_at(c, n123, 3, key);
+    cluster_append(c, 1, key, "*2a b c d e f g h");
+    cluster_elapse_ms(c, 1000);
+    return c;
+}
+
+static void fail_commits(struct cluster *c, uint64_t count) {
+    struct world *world = cluster_world(c);
+    for (unsigned node = 0; node < world_nodes(world); node++) {
+        store_mem_fail(world_disk(world, node)->store, STORE_MEM_COMMIT, RD_EFULL, count);
+    }
+}
+
+/* `splits`: both sides of a partition have added to the pages, so a read finds summaries to
+ * correct. */
+static void read_on_full_disks(unsigned nodes, bool splits) {
+    char key[32];
+    struct cluster *c = begin(nodes, true, key);
+    if (splits) {
+        cluster_isolate(c, 1);
+        cluster_elapse_ms(c, 3000);
+        cluster_expect_outcome(c, ask_bag(c, 1, key, "*2j k l m n o"), RD_OK);
+        cluster_append(c, 2, key, "*2p q r s t u");
+        cluster_heal_all(c);
+        cluster_elapse_ms(c, 3000);
+        (void)cluster_repair(c);
+    }
+    fail_commits(c, UINT64_MAX);
+    for (unsigned node = 1; node <= nodes; node++) {
+        (void)cluster_await(c, cluster_set_later(c, node, key, "refused"));
+    }
+    for (unsigned node = 1; node <= nodes; node++) {
+        shown_expect_reply(c, ask_bag(c, node, key, "*2#"), splits ? "20" : "8");
+        cluster_expect_outcome(c, cluster_append_later(c, node, key, "*2i"), RD_EFULL);
+    }
+    fail_commits(c, 0);
+    cluster_elapse_ms(c, 5000);
+    shown_expect_reply(c, cluster_append_later(c, 1, key, "*2i #"), splits ? "21" : "9");
+    cluster_stop(&c);
+}
+
+void scenario_reads_on_full_disks(struct cluster *c) {
+    (void)c;
+    read_on_full_disks(3, false);
+    read_on_full_disks(4, false);
+    read_on_full_disks(3, true);
+}
+
+/* The disk of one home is full, and lacks the last write. */
+void scenario_monotonic_beside_a_full_disk(struct cluster *c) {
+    char key[32];
+    cluster_key_at(c, n123, 3, key);
+    cluster_set(c, 1, key, "old");
+    cluster_elapse_ms(c, 100);
+    store_mem_fail(world_disk(cluster_world(c), 0)->store, STORE_MEM_COMMIT, RD_EFULL, UINT64_MAX);
+    const struct op *write = cluster_await(c, cluster_set_later(c, 2, key, "new"));
+    for (unsigned node = 0; node < 3; node++) {
+        const struct op request = {
+            .kind = CLIENT_READ, .node = node, .key = write->key, .monotonic = true};
+        struct op *read = cluster_ask(c, &request);
+        cluster_expect_outcome(c, read, RD_OK);
+        cluster_expect_true(
+            c, read->object.count == 1 && read->object.siblings[0].value->bytes[0] == 'n',
+            "it shows the new value");
+    }
+    store_mem_fail(world_disk(cluster_world(c), 0)->store, STORE_MEM_COMMIT, RD_EFULL, 0);
+    cluster_elapse_ms(c, 5000);
+}
+
+/* A write has reached only n1, which dies after a read has shown it. */
+void scenario_monotonic_in_a_turn(struct cluster *c) {
+    for (unsigned node = 1; node <= 2; node++) {
+        char key[32];
+        c = begin(3, false, key);
+        cluster_isolate(c, 1);
+        cluster_elapse_ms(c, 3000);
+        cluster_expect_outcome(c, ask_bag(c, 1, key, "*2-a"), RD_OK);
+        cluster_heal_all(c);
+        cluster_elapse_ms(c, 3000);
+        shown_expect_reply(c, ask_as(c, node, key, "*2#", true), "7");
+        cluster_crash(c, 1);
+        cluster_elapse_ms(c, 3000);
+        shown_expect_reply(c, ask_as(c, 3, key, "*2#", true), "7");
+        cluster_stop(&c);
+    }
+}
+
+/* The first home dies, or falls silent, while it has the read of another node. */
+void scenario_read_outlives_its_home(struct cluster *c) {
+    for (unsigned i = 0; i < 4; i++) {
+        char key[32];
+        const unsigned node = i < 2 ? 2 : 4;
+        c = begin(4, true, key);
+        shown_expect_reply(c, ask_bag(c, node, key, "*2#"), "8");
+        for (unsigned other = 2; other <= 4; other++)
+            cluster_silence(c, 1, other);
+        struct op *read = ask_bag(c, node, key, "*2#");
+        cluster_elapse_ms(c, 10);
+        if (i % 2 == 1) {
+            cluster_heal_all(c);
+            cluster_crash(c, 1);
+        }
+        shown_expect_reply(c, read, "8");
+        cluster_stop(&c);
+    }
+}
