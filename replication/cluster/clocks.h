@@ -54,9 +54,9 @@ void clocks_heard(struct clocks *clocks, uint16_t member, uint64_t wall_ms, stru
  * not. */
 void clocks_heard_time(struct clocks *clocks, uint16_t member, uint64_t time_ms);
 
-/* The latest time, in wall ms, that has come for more than half of all `members`, by what the others
- * have said in the last seconds. They are taken to go slow since. 0: too few have said it, or
- * there is no memory to tell. */
+/* The latest time, in wall ms, that has come for more than half of all `members`, by what the
+ * others have said in the last seconds. They are taken to go slow since. 0: too few have said it,
+ * or there is no memory to tell. */
 uint64_t clocks_common_time_ms(const struct clocks *clocks, const uint16_t *members, size_t count,
                                struct instant now);
 

@@ -71,9 +71,9 @@ struct client_request {
      * counts, whatever it lacks of later writes: of a busy key it always lacks some. */
     const struct object *goal;
 
-    /* RMW of one key: if nothing is changed, this node, whose oldest client has waited for so long, is told when the
-     * key has elements (EFF_FILLED); if something is, the one that waits behind it. In us, plus one; 0:
-     * nobody waits. See awaited.h. */
+    /* RMW of one key: if nothing is changed, this node, whose oldest client has waited for so long,
+     * is told when the key has elements (EFF_FILLED); if something is, the one that waits behind
+     * it. In us, plus one; 0: nobody waits. See awaited.h. */
     uint64_t waits_us, behind_us;
     uint8_t
         awaited_at; /* the same with `others`: the awaited key is the 1st, the 2nd...; 0: none is */

@@ -47,9 +47,9 @@ struct rmw_place {
     struct increment increment; /* how `value` has come about since it was read */
     uint64_t busy_us;           /* of a transaction's first place: see rmw_output */
     bool changed;
-    bool
-        means_to_write; /* some order on it is a write or a MONOTONIC read, even if it has changed nothing; of a
-                            transaction's first place: on any */
+    /* Some order on it is a write, even if it has changed nothing, or a MONOTONIC read. Of a
+     * transaction's first place: on any. */
+    bool means_to_write;
 };
 
 struct rmw_input {

@@ -50,7 +50,8 @@ void awaited_init(struct awaited *awaited, struct core *core, struct peers *peer
 void awaited_free(struct awaited *awaited);
 
 /* Clients of `member` (MEMBER_SELF: of this node) wait for a key, the oldest for `waited_us`
- * already. That replaces what the member has said before: the oldest of then may have gone. Without memory for it nothing is noted. */
+ * already. That replaces what the member has said before: the oldest of then may have gone. Without
+ * memory for it nothing is noted. */
 void awaited_add(struct awaited *awaited, struct resp_slice name, uint16_t member,
                  uint64_t waited_us);
 

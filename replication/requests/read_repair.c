@@ -44,8 +44,8 @@ bool read_repair_is_due(const struct op_read *op, const struct read_home *home, 
     return home->good ? home->digest != digest : home->damaged && !object_is_empty(&op->merged);
 }
 
-/* True if all homes have answered well: then a fallback has nothing to keep for anybody, and would take what it is sent for a copy of its
- * own. */
+/* True if all homes have answered well: then a fallback has nothing to keep for anybody, and would
+ * take what it is sent for a copy of its own. */
 static bool is_owed_to_nobody(const struct op_read *op) {
     for (uint8_t i = 0; i < op->home_count; i++)
         if (!op->homes[i].good)

@@ -56,6 +56,7 @@ static inline bool holding_is_current(const struct holding *holding, uint64_t al
  * may be only on the `silent` replicas, or if an object was withheld. */
 void tally_give_goal(struct tally *tally, size_t silent, struct client_reply *reply);
 
+/* Frees what it owns. */
 void tally_free(struct tally *tally);
 
 #endif

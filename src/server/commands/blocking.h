@@ -9,9 +9,9 @@
  *                     +--time is up, CLIENT UNBLOCK, the connection has gone--> the end
  *
  * To ask is to send the command to a home of the key, for that key alone, as if it need not wait
- * (value_waiting.c). It also says since when the line's oldest waits, so that the home will tell this node
- * of new elements (replication/requests/awaited.h); it tells the one that has waited longest. Who
- * stands behind others in a line that is covered (wait_lines.h) does not ask at all.
+ * (value_waiting.c). It also says since when the line's oldest waits, so that the home will tell
+ * this node of new elements (replication/requests/awaited.h); it tells the one that has waited
+ * longest. Who stands behind others in a line that is covered (wait_lines.h) does not ask at all.
  *
  * The order of the keys is one of priority. So before a key is asked, those named before it are
  * asked too, covered or not: their elements may be waiting for another client to be woken.

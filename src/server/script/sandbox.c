@@ -344,8 +344,9 @@ static void keep_json_buffer(lua_State *lua, bool keep) {
     lua_call(lua, 1, 0);
 }
 
-/* Its values are the library's own function, encode_keep_buffer and encode_sparse_array. A buffer that the library does
- * not keep leaks if there is no memory for the result, so it is kept just while it is in use. */
+/* Its values are the library's own function, encode_keep_buffer and encode_sparse_array. A buffer
+ * that the library does not keep leaks if there is no memory for the result, so it is kept just
+ * while it is in use. */
 static int json_encode(lua_State *lua) {
     if (lua_gettop(lua) == 1) {
         lua_pushvalue(lua, lua_upvalueindex(3));

@@ -231,8 +231,8 @@ static enum rd_err take_count(struct run *run, uint64_t *out) {
     return RD_OK;
 }
 
-/* `noted`: a version, and perhaps a history or a time (transaction.h). Of a key that has been forgotten
- * nobody can tell whether it was written in between. */
+/* `noted`: a version, and perhaps a history or a time (transaction.h). Of a key that has been
+ * forgotten nobody can tell whether it was written in between. */
 static bool is_as_watched(const struct rmw_place *place, struct resp_slice noted) {
     if (bytes_get_u64(noted.data) != place->version) {
         return false;
