@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "server/clients/client.h"
@@ -128,6 +129,31 @@ START_TEST(a_reader_outwaits_another_type) {
     fake_settle(fake);
     ck_assert_ptr_nonnull(strstr(fake_received(fd, NULL), "1-0"));
     gone(fd);
+}
+END_TEST
+
+/* Sends `head`, and each of the two words 6,000 times. */
+static const char *ask_repeating(const char *head, const char *first, const char *second) {
+    struct buf words = {0};
+    enum rd_err err = buf_printf(&words, "%s", head);
+    for (int i = 0; i < 12000 && err == RD_OK; i++) {
+        err = buf_printf(&words, " %s", i < 6000 ? first : second);
+    }
+    ck_assert(err == RD_OK && buf_append(&words, "", 1) == RD_OK);
+    const char *reply = fake_ask(fake, pusher, (const char *)buf_data(&words));
+    buf_free(&words);
+    return reply;
+}
+
+/* The whole reply of the XREAD would have 3 GB. */
+START_TEST(repeated_names_take_bounded_memory) {
+    struct rusage usage;
+    fake_ask(fake, pusher, "EVAL redis.call('xadd','s',1,'f',('v'):rep(500000)) 1 s");
+    ck_assert_int_eq(strncmp(ask_repeating("XREAD STREAMS", "s", "0"), "-TOOLARGE ", 10), 0);
+    ck_assert_int_eq(getrusage(RUSAGE_SELF, &usage), 0);
+    ck_assert_int_lt(usage.ru_maxrss, 2000000); /* KB */
+    ck_assert_int_eq(strncmp(ask_repeating("COMMAND DOCS", "get", "set"), "-TOOLARGE ", 10), 0);
+    ck_assert_int_eq(strncmp(ask_repeating("COMMAND INFO", "get", "set"), "-TOOLARGE ", 10), 0);
 }
 END_TEST
 
@@ -565,6 +591,7 @@ int main(void) {
     tcase_add_loop_test(tcase, each_gets_what_comes, 0, 8);
     tcase_add_test(tcase, readers_of_a_stream_are_woken);
     tcase_add_test(tcase, a_reader_outwaits_another_type);
+    tcase_add_test(tcase, repeated_names_take_bounded_memory);
     tcase_add_test(tcase, a_reader_of_several_streams_asks_at_its_timeout);
     tcase_add_test(tcase, a_huge_timeout_of_a_reader_does_not_wrap);
     tcase_add_test(tcase, what_comes_behind_waits_too);

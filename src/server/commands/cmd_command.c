@@ -26,9 +26,20 @@ enum call_progress cmd_command_count(struct call *call) {
     return CALL_DONE;
 }
 
+/* Each name may get 10 KB, and may be repeated. There are about 500 different ones. */
+#define MOST_NAMES 2048
+
+static enum call_progress too_many_names(struct call *call) {
+    return call_errorf(call, "TOOLARGE at most %d commands can be named: name none to get all",
+                       MOST_NAMES);
+}
+
 enum call_progress cmd_command_info(struct call *call) {
     if (call->argc == 2) {
         return cmd_command(call);
+    }
+    if (call->argc - 2 > MOST_NAMES) {
+        return too_many_names(call);
     }
     struct resp_writer *w = call_reply(call);
     resp_write_array(w, call->argc - 2);
@@ -45,6 +56,9 @@ enum call_progress cmd_command_info(struct call *call) {
 }
 
 enum call_progress cmd_command_docs(struct call *call) {
+    if (call->argc - 2 > MOST_NAMES) {
+        return too_many_names(call);
+    }
     struct resp_writer *w = call_reply(call);
     struct resp_deferred map;
     resp_write_open(w, &map);

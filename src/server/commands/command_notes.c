@@ -63,9 +63,11 @@ static const struct command_note notes[] = {
                     "not built yet: `CLIENT LIST` shows each connection's `age`."},
     {"client|list", "Shows the connections of the node that is asked, and no fields about "
                     "subscriptions or memory that have no meaning here."},
-    {"client|pause", "The clients of other nodes go on, and so do commands that have begun. "
-                     "`CLIENT PAUSE` and `CLIENT UNPAUSE` themselves never wait. `WRITE` holds up "
-                     "every `EXEC`, whatever it does."},
+    {"client|pause",
+     "The clients of other nodes go on, and so do commands that have begun. "
+     "`CLIENT PAUSE` and `CLIENT UNPAUSE` themselves never wait. `WRITE` holds up "
+     "every `EXEC` and `EVAL`, whatever they do. A command that waits runs afterwards, even if its "
+     "connection has been closed or its user has lost the right."},
     {"client|tracking", "Covers writes at all nodes. A key may be invalidated more than once: see "
                         "[Client-side caching](notifications.md#client-side-caching)."},
     {"cluster|countkeysinslot", "Counts what the node that is asked holds as a replica" BY_MASTER},
@@ -78,6 +80,8 @@ static const struct command_note notes[] = {
      "those it holds besides; all of them take writes. node-redis 6.4.0 with `useReplicas` expects "
      "it to be one or the other, and does not "
      "connect; 6.3.1 does."},
+    {"command|docs", "At most 2,048 names."},
+    {"command|info", "At most 2,048 names."},
     {"config|get", "Redynamo's own directives; see redynamo.conf(5)."},
     {"config|rewrite", "Changes only lines that say something else than what is in force. The file "
                        "keeps its owner and rights, or stays as it is. A file from which no server "

@@ -185,6 +185,14 @@ static void show_stream(struct value_op *op, struct shown *shown, struct resp_sl
     resp_write_bulk(&op->w, key.data, key.len);
 }
 
+/* A stream may be named again and again. False: the reply is to be cancelled. */
+static bool has_room(struct value_op *op) {
+    if (op->err == RD_OK && buf_len(op->w.out) > COLLECTION_MOST_REPEATED_BYTES) {
+        op->err = RD_ETOOLARGE;
+    }
+    return op->err == RD_OK;
+}
+
 static void end_shown(struct value_op *op, const struct shown *shown) {
     if (!shown->any) {
         resp_write_null_array(&op->w);
@@ -222,6 +230,9 @@ void value_xread(struct value_op *op) {
     }
     for (size_t i = 0; i < op->place_count; i++) {
         const struct elements *elements = op->places[i]->elements;
+        if (!has_room(op)) {
+            return;
+        }
         if (place_count(op, i) == 0) {
             continue;
         }
@@ -346,8 +357,8 @@ void value_xreadgroup(struct value_op *op) {
         }
     }
     for (size_t i = 0; i < op->place_count; i++) {
-        if (op->err != RD_OK || !open_reader(op, i, &reader)) {
-            return; /* out of memory: the reply is cancelled */
+        if (!has_room(op) || !open_reader(op, i, &reader)) {
+            return; /* with op->err: the reply is cancelled */
         }
         read_one(op, i, &reader, &shown);
     }
