@@ -76,7 +76,8 @@ START_TEST(libraries_withstand_their_numbers) {
          "t",
          "*2\r\n:1\r\n:3\r\n"},
         {"cjson.encode_sparse_array(true) return cjson.encode({[2e9] = 1})", "$16\r\n{"},
-        {"cjson.encode_sparse_array(false, 0) return #cjson.encode({[2e9] = 1, a = 1})", ":22"},
+        {"cjson.encode_sparse_array(false, 0) return #cjson.encode({[2e9] = 1, [-1] = 1})", ":23"},
+        {"return table.foreach({'ab'}, tostring)", "$1\r\n1"},
         {"local t = {} for i = 1, 7995 do t[i] = 1 end return redis.pcall(unpack(t))",
          "-ERR Unknown Redis command"},
     };
@@ -107,6 +108,10 @@ START_TEST(what_does_not_end_is_ended) {
         {"local a = {} for i = 1, 60 do a = {a, a} end return a", TOO_LONG},
         {"local a = {} for i = 1, 60 do a = {a, a} end return #cjson.encode(a)", TOO_LONG},
         {"while true do collectgarbage() end", TOO_LONG},
+        {"local u = {} for i = 1, 2e4 do u[i] = u end table.sort(u, table.maxn)", TOO_LONG},
+        {"local s = 'return {' for i = 0, 29 do s = s .. '[' .. 2^i .. ']=1,' end "
+         "table.foreachi(loadstring(s .. '}')(), math.randomseed)",
+         TOO_LONG},
         {"while true do redis.pcall('incr') end", TOO_LONG},
         {"local s = 'x' while true do s = s .. s end", STOPPED},
         {"local t, s = {}, string.rep('x', 1e6) for i = 1, 1e4 do t[i] = s end "

@@ -47,7 +47,7 @@ struct script_run *script_running(lua_State *lua) {
 
 void script_on_count(lua_State *lua, lua_Debug *where) {
     (void)where;
-    script_look(lua);
+    script_glance(lua);
 }
 
 int script_give_up(lua_State *lua, enum script_stop why) {
@@ -78,6 +78,15 @@ void script_look(lua_State *lua) {
     struct script_run *run = script_running(lua);
     if (run->stop != STOP_NOT || is_late(run)) {
         script_give_up(lua, STOP_TIME);
+    }
+}
+
+void script_glance(lua_State *lua) {
+    struct script_engine *engine = script_engine_of(lua);
+    const uint64_t now_us = read_us(CLOCK_MONOTONIC_COARSE);
+    if (now_us != engine->glanced_us || script_running(lua)->stop != STOP_NOT) {
+        engine->glanced_us = now_us;
+        script_look(lua);
     }
 }
 

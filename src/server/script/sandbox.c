@@ -87,9 +87,6 @@ static void check_position(lua_State *lua) {
     luaL_checktype(lua, 1, LUA_TTABLE);
     const int64_t moved = (int64_t)lua_objlen(lua, 1) - luaL_checkint(lua, 2);
     luaL_argcheck(lua, moved < MOST_MOVED, 2, "position out of bounds");
-    if (moved >= LOOK_EVERY) {
-        script_look(lua);
-    }
 }
 
 static int table_insert(lua_State *lua) {
@@ -238,10 +235,35 @@ static int is_less(lua_State *lua) {
     return 1;
 }
 
+static int call_watched(lua_State *lua) {
+    script_glance(lua);
+    lua_pushvalue(lua, lua_upvalueindex(1));
+    lua_insert(lua, 1);
+    lua_call(lua, lua_gettop(lua) - 1, 1);
+    return 1;
+}
+
+/* A function of a library as the second argument runs no instruction of Lua, which is where the time
+ * is looked at. */
+static void watch_callback(lua_State *lua) {
+    if (lua_iscfunction(lua, 2)) {
+        lua_pushvalue(lua, 2);
+        lua_pushcclosure(lua, call_watched, 1);
+        lua_replace(lua, 2);
+    }
+}
+
+static int table_for_each(lua_State *lua) {
+    watch_callback(lua);
+    return call_wrapped(lua);
+}
+
 /* The first value is Lua's own function. */
 static int table_sort(lua_State *lua) {
     luaL_checktype(lua, 1, LUA_TTABLE);
     lua_settop(lua, 2);
+    script_glance(lua);
+    watch_callback(lua);
     if (lua_isnil(lua, 2) && lua_objlen(lua, 1) > SORTED_AT_ONCE) {
         lua_pushvalue(lua, lua_upvalueindex(2));
         lua_replace(lua, 2);
@@ -331,8 +353,9 @@ static void count_json(struct json_size *size) {
         count_json(size);
         const int key = lua_type(lua, -2);
         add_json_bytes(size, key == LUA_TSTRING ? 6 * (lua_Number)lua_objlen(lua, -2) : 32);
-        is_list &= key == LUA_TNUMBER;
-        highest = is_list ? fmax(highest, lua_tonumber(lua, -2)) : 0;
+        const lua_Number index = key == LUA_TNUMBER ? lua_tonumber(lua, -2) : 0;
+        is_list &= index >= 1 && floor(index) == index;
+        highest = is_list ? fmax(highest, index) : 0;
         items++;
     }
     count_gaps(size, items, highest);
@@ -453,6 +476,8 @@ static void mend_libraries(lua_State *lua) {
     lua_pop(lua, 1);
     lua_getfield(lua, -1, "table");
     wrap(lua, "sort", table_sort);
+    wrap(lua, "foreach", table_for_each);
+    wrap(lua, "foreachi", table_for_each);
     wrap(lua, "insert", table_insert);
     wrap(lua, "remove", table_remove);
     lua_pop(lua, 1);

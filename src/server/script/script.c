@@ -10,7 +10,7 @@
 #include "resp/writer.h"
 #include "server/script/script_private.h"
 
-#define LOOK_INSTRUCTIONS 5000
+#define LOOK_INSTRUCTIONS 100 /* one of them may take milliseconds, such as a call of sha1hex */
 #define MOST_COMPILED 1024
 
 /* ---- a state --------------------------------------------------------------------------------- */

@@ -37,6 +37,7 @@ struct script_engine {
     struct script_run *run; /* NULL: none */
     uint64_t read_cpu_us, read_mono_us; /* when the processor time was last asked for */
     uint64_t told_cpu_us;               /* what script_engine_cpu_us has last returned */
+    uint64_t glanced_us;                /* the coarse clock at the last script_glance */
     uint64_t bytes;                     /* that Lua has */
     uint64_t grown;                     /* by so many bytes since the clock was looked at */
     uint32_t compiled;                  /* scripts that are kept as functions */
@@ -64,6 +65,9 @@ struct script_run *script_running(lua_State *lua);
 /* Raises an error that no script can catch for long if the time is over. To be called now and then
  * by whatever takes long. */
 void script_look(lua_State *lua);
+
+/* The same, but only once in a tick of the system's coarse clock: cheap enough for every call. */
+void script_glance(lua_State *lua);
 
 /* Ends the script likewise, for another reason. Does not return. */
 int script_give_up(lua_State *lua, enum script_stop why);
