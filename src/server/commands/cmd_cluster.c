@@ -9,6 +9,7 @@
 
 #include "base/text.h"
 #include "replication/node.h"
+#include "replication/values/database.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
@@ -344,6 +345,16 @@ enum call_progress cmd_cluster_keyslot(struct call *call) {
     return CALL_DONE;
 }
 
+/* A slot has keys of database 0, and of one other database at most. */
+static uint64_t count_in_database(const struct call *call, uint16_t slot) {
+    struct store *store = driver_store(call_server(call)->driver);
+    const uint64_t above = store_above_count(store, slot, slot);
+    if (call->database == 0) {
+        return store_live_count(store, slot, slot) - above;
+    }
+    return slot == database_slot(call->database) ? above : 0;
+}
+
 enum call_progress cmd_cluster_countkeysinslot(struct call *call) {
     int64_t slot = 0;
     if (!call_arg_i64(call, 2, &slot)) {
@@ -355,8 +366,7 @@ enum call_progress cmd_cluster_countkeysinslot(struct call *call) {
     const struct topology *masters = master_view(call);
     uint64_t keys = masters != NULL
                         ? master_view_count(call, masters, (uint16_t)slot, (uint16_t)slot)
-                        : store_live_count(driver_store(call_server(call)->driver), (uint16_t)slot,
-                                           (uint16_t)slot);
+                        : count_in_database(call, (uint16_t)slot);
     resp_write_int(call_reply(call), (int64_t)keys);
     return CALL_DONE;
 }
