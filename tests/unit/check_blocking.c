@@ -200,6 +200,23 @@ START_TEST(new_elements_wake_one_each) {
 }
 END_TEST
 
+/* The word of the next element comes before the answer to the first. */
+START_TEST(who_is_taking_stands_behind_nobody) {
+    const int first = begin("BLPOP a 0"), second = begin("BLPOP a 0");
+    push("RPUSH a 1 2");
+    fake->hold = true;
+    fill("a");
+    fill("a");
+    ck_assert_uint_eq(fake->request_count, 2);
+    ck_assert_uint_gt(fake->requests[0].request.behind_us, 0);
+    ck_assert_uint_eq(fake->requests[1].request.behind_us, 0);
+    fake->hold = false;
+    expect(second, "*2\r\n$1\r\na\r\n$1\r\n2\r\n");
+    gone(first);
+    gone(second);
+}
+END_TEST
+
 /* A move tells the home which of its keys is waited for, and who stands behind it. */
 START_TEST(a_move_names_its_source) {
     const char *words = _i == 0 ? "BLMOVE {s}b {s}c LEFT RIGHT 0" : "BRPOPLPUSH {s}b {s}a 0";
@@ -596,6 +613,7 @@ int main(void) {
     tcase_add_test(tcase, a_huge_timeout_of_a_reader_does_not_wrap);
     tcase_add_test(tcase, what_comes_behind_waits_too);
     tcase_add_test(tcase, new_elements_wake_one_each);
+    tcase_add_test(tcase, who_is_taking_stands_behind_nobody);
     tcase_add_loop_test(tcase, a_move_names_its_source, 0, 2);
     tcase_add_test(tcase, who_is_busy_looks_later);
     tcase_add_loop_test(tcase, who_leaves_hands_on, 0, 2);

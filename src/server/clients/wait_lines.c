@@ -152,10 +152,9 @@ struct wait_call *wait_line_idle(const struct wait_line *line) {
     return NULL;
 }
 
-const struct wait_call *wait_line_behind(const struct wait_line *line,
-                                         const struct wait_call *waiter) {
+const struct wait_call *wait_line_behind(const struct wait_line *line) {
     const struct wait_place *place = line->first;
-    if (place->waiter == waiter) {
+    while (place != NULL && place->waiter->busy && place->waiter->line == line) {
         place = place->next;
     }
     return place == NULL ? NULL : place->waiter;

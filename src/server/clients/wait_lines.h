@@ -81,9 +81,8 @@ struct wait_line *wait_lines_find(const struct wait_lines *lines, enum kind kind
 /* The oldest in the line that is not busy, or NULL. */
 struct wait_call *wait_line_idle(const struct wait_line *line);
 
-/* The oldest in the line but for `waiter`, or NULL. */
-const struct wait_call *wait_line_behind(const struct wait_line *line,
-                                         const struct wait_call *waiter);
+/* The oldest in the line that is not asking for its key, or NULL. */
+const struct wait_call *wait_line_behind(const struct wait_line *line);
 
 /* There may be something: `waiter`, who stands in the line, looks after it next. */
 void wait_line_make_due(struct wait_lines *lines, struct wait_line *line, struct wait_call *waiter);

@@ -183,7 +183,7 @@ static enum call_progress take(struct blocking *blocking, struct wait_line *line
     struct call *call = blocking->call;
     struct resp_slice *argv = malloc(call->argc * sizeof(*argv));
     begin_request(blocking, line);
-    const struct wait_call *behind = wait_line_behind(line, blocking->waiter);
+    const struct wait_call *behind = wait_line_behind(line);
     struct client_request request = {
         .waits_us = waited_us(blocking, line->first->waiter),
         .behind_us = behind != NULL ? waited_us(blocking, behind) : 0,

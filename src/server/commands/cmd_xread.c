@@ -266,7 +266,9 @@ static enum call_progress on_reply(struct call *call, uint32_t part, struct clie
         take_last_id(waiting, reply);
         return waiting->end == WAIT_GOES_ON ? ask(waiting, false) : end(waiting);
     }
-    const bool may_come = wrong && waiting->waits && waiting->read.group_at == 0; /* as in Redis */
+    /* Of several streams, one of another type would hide the entries of the others. */
+    const bool may_come =
+        wrong && waiting->waits && waiting->read.group_at == 0 && waiting->read.streams == 1;
     if (may_come || resp_slice_begins(reply, "*-1") || resp_slice_begins(reply, "_")) {
         return pause(waiting);
     }

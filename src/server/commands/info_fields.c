@@ -424,8 +424,8 @@ static const struct info_field dynamo_fields[] = {
     COUNTER("quorum_failures_read", node.quorum_failures_read, PLAIN,
             "Reads that too few replicas answered."),
     COUNTER("quorum_failures_write", node.quorum_failures_write, PLAIN,
-            "Writes that ended with `-NOQUORUM` or `-UNKNOWN`, and such reads that took a turn "
-            "with them."),
+            "Writes that ended with `-NOQUORUM` or `-UNKNOWN`. Failed reads in scripts and "
+            "transactions, and of several collections or of pages, count here too."),
     COUNTER("requests_forwarded", node.requests_forwarded, PLAIN,
             "Requests that another node coordinated, because it has the key."),
     GAUGE("node_requests_in_flight", node.requests_in_flight, PLAIN,
