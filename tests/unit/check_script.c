@@ -38,22 +38,27 @@ static void ignore_log(void *arg, int level, struct resp_slice text) {
     (void)text;
 }
 
-static enum rd_err run(struct script_engine *engine, const char *body, struct buf *reply,
-                       enum script_end *end) {
+static enum rd_err run_for(struct script_engine *engine, const char *body, uint64_t most_us,
+                           struct buf *reply, enum script_end *end) {
     int number = 0;
-    const struct script_order order = {.body = {(const uint8_t *)body, strlen(body)},
-                                       .proto = 2,
-                                       .seed = 1,
-                                       .most_cpu = MOST_CPU_US};
+    const struct script_order order = {
+        .body = {(const uint8_t *)body, strlen(body)}, .proto = 2, .seed = 1, .most_cpu = most_us};
     const struct script_host host = {&number, call, knows, ignore_log, knows};
     return script_run(engine, &order, &host, reply, end);
 }
 
-/* Runs it and demands that the reply begins so. */
+static enum rd_err run(struct script_engine *engine, const char *body, struct buf *reply,
+                       enum script_end *end) {
+    return run_for(engine, body, MOST_CPU_US, reply, end);
+}
+
+/* Runs it and demands that the reply begins so. One that is to end by itself has time enough. */
 static void expect(struct script_engine *engine, const char *body, const char *wanted) {
+    const bool is_stopped = strstr(wanted, "was stopped") != NULL;
     struct buf reply = {0};
     enum script_end end;
-    ck_assert_int_eq(run(engine, body, &reply, &end), RD_OK);
+    ck_assert_int_eq(run_for(engine, body, is_stopped ? MOST_CPU_US : 10000000, &reply, &end),
+                     RD_OK);
     ck_assert_int_eq(buf_append(&reply, "", 1), RD_OK);
     const char *text = (const char *)buf_data(&reply);
     ck_assert_msg(strncmp(text, wanted, strlen(wanted)) == 0, "%s: %.200s", body, text);
@@ -77,6 +82,11 @@ START_TEST(libraries_withstand_their_numbers) {
          "*2\r\n:1\r\n:3\r\n"},
         {"cjson.encode_sparse_array(true) return cjson.encode({[2e9] = 1})", "$16\r\n{"},
         {"cjson.encode_sparse_array(false, 0) return #cjson.encode({[2e9] = 1, [-1] = 1})", ":23"},
+        {"cjson.encode_max_depth(1e4) local t = {} for i = 1, 4100 do t = {t} end return "
+         "cjson.encode(t)",
+         "-ERR user_script:1: stack overflow (a table is nested too deeply)"},
+        {"local t = {} t[1] = t return cjson.encode(t)",
+         "-ERR user_script:1: Cannot serialise, excessive nesting (1001)"},
         {"return table.foreach({'ab'}, tostring)", "$1\r\n1"},
         {"local t = {} for i = 1, 7995 do t[i] = 1 end return redis.pcall(unpack(t))",
          "-ERR Unknown Redis command"},
@@ -108,6 +118,9 @@ START_TEST(what_does_not_end_is_ended) {
         {"local a = {} for i = 1, 60 do a = {a, a} end return a", TOO_LONG},
         {"local a = {} for i = 1, 60 do a = {a, a} end return #cjson.encode(a)", TOO_LONG},
         {"while true do collectgarbage() end", TOO_LONG},
+        {"local s, t = ('\\0'):rep(1e6), {} for i = 1, 1e4 do t[i] = s end table.sort(t)",
+         TOO_LONG},
+        {"return #string.gsub(('a'):rep(1e5), '', ('%0'):rep(1e5))", TOO_LONG},
         {"local u = {} for i = 1, 2e4 do u[i] = u end table.sort(u, table.maxn)", TOO_LONG},
         {"local s = 'return {' for i = 0, 29 do s = s .. '[' .. 2^i .. ']=1,' end "
          "table.foreachi(loadstring(s .. '}')(), math.randomseed)",

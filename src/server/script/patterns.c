@@ -337,6 +337,7 @@ static const uint8_t *skip_again(struct matcher *m, const uint8_t *at, const str
     }
     const struct capture *capture = &m->captures[item->first];
     size_t len = capture->len < 0 ? SIZE_MAX : (size_t)capture->len;
+    script_glance(m->lua); /* this one step may compare megabytes */
     bool same = (size_t)(m->end - at) >= len && memcmp(at, capture->from, len) == 0;
     return same ? at + len : NULL;
 }
@@ -523,6 +524,7 @@ static void add_text(struct matcher *m, luaL_Buffer *out, const uint8_t *from, c
             continue;
         }
         i++; /* at the end of the string is a zero */
+        step(m);
         if (!isdigit((unsigned char)text[i])) {
             luaL_addchar(out, text[i]);
         } else if (text[i] == '0') {

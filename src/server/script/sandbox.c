@@ -18,7 +18,7 @@
 #define BYTECODE 27          /* the first byte of a compiled chunk */
 #define SORTED_AT_ONCE 65536 /* elements; more are compared by a function, which can be ended */
 #define MOST_JSON (UINT64_C(256) << 20)
-#define LOOK_EVERY 65536
+#define SHORT_BYTES 128      /* of a string that is compared in no time */
 #define MOST_MOVED (1 << 23) /* elements; no list in a script's memory has so many */
 
 /* ---- tables that cannot be changed ----------------------------------------------------------- */
@@ -228,9 +228,7 @@ static int base_collectgarbage(lua_State *lua) {
 }
 
 static int is_less(lua_State *lua) {
-    if (++script_running(lua)->calls % LOOK_EVERY == 0) {
-        script_look(lua); /* no instruction of Lua comes between */
-    }
+    script_glance(lua); /* no instruction of Lua comes between */
     lua_pushboolean(lua, lua_lessthan(lua, 1, 2));
     return 1;
 }
@@ -243,8 +241,8 @@ static int call_watched(lua_State *lua) {
     return 1;
 }
 
-/* A function of a library as the second argument runs no instruction of Lua, which is where the time
- * is looked at. */
+/* A function of a library as the second argument runs no instruction of Lua, which is where the
+ * time is looked at. */
 static void watch_callback(lua_State *lua) {
     if (lua_iscfunction(lua, 2)) {
         lua_pushvalue(lua, 2);
@@ -258,13 +256,26 @@ static int table_for_each(lua_State *lua) {
     return call_wrapped(lua);
 }
 
+/* True of a list that is too short, and whose elements are, to take long. */
+static bool is_sorted_quickly(lua_State *lua) {
+    const size_t count = lua_objlen(lua, 1);
+    bool quick = count <= SORTED_AT_ONCE;
+    for (size_t i = 1; quick && i <= count; i++) {
+        lua_rawgeti(lua, 1, (int)i);
+        const int type = lua_type(lua, -1);
+        quick = type == LUA_TNUMBER || (type == LUA_TSTRING && lua_objlen(lua, -1) <= SHORT_BYTES);
+        lua_pop(lua, 1);
+    }
+    return quick;
+}
+
 /* The first value is Lua's own function. */
 static int table_sort(lua_State *lua) {
     luaL_checktype(lua, 1, LUA_TTABLE);
     lua_settop(lua, 2);
     script_glance(lua);
     watch_callback(lua);
-    if (lua_isnil(lua, 2) && lua_objlen(lua, 1) > SORTED_AT_ONCE) {
+    if (lua_isnil(lua, 2) && !is_sorted_quickly(lua)) {
         lua_pushvalue(lua, lua_upvalueindex(2));
         lua_replace(lua, 2);
     }
@@ -318,8 +329,8 @@ static int math_randomseed(lua_State *lua) {
 struct json_size {
     lua_State *lua;
     uint64_t bytes;
-    uint32_t values;
     lua_Number ratio, safe; /* of encode_sparse_array */
+    lua_Integer levels;     /* that encode_max_depth still allows */
 };
 
 static void add_json_bytes(struct json_size *size, lua_Number bytes) {
@@ -343,12 +354,12 @@ static void count_json(struct json_size *size) {
     lua_Number items = 0, highest = 0;
     bool is_list = true;
     add_json_bytes(size, type == LUA_TSTRING ? 6 * (lua_Number)lua_objlen(lua, -1) + 3 : 32);
-    if (++size->values % LOOK_EVERY == 0) {
-        script_look(lua);
-    }
-    if (type != LUA_TTABLE || !lua_checkstack(lua, 4)) { /* the library refuses deeper ones */
+    if (type != LUA_TTABLE || size->levels <= 0) { /* the library refuses deeper ones */
         return;
     }
+    script_glance(lua);
+    luaL_checkstack(lua, 4, "a table is nested too deeply");
+    size->levels--;
     for (lua_pushnil(lua); lua_next(lua, -2) != 0; lua_pop(lua, 1)) {
         count_json(size);
         const int key = lua_type(lua, -2);
@@ -358,6 +369,7 @@ static void count_json(struct json_size *size) {
         highest = is_list ? fmax(highest, index) : 0;
         items++;
     }
+    size->levels++;
     count_gaps(size, items, highest);
 }
 
@@ -367,15 +379,18 @@ static void keep_json_buffer(lua_State *lua, bool keep) {
     lua_call(lua, 1, 0);
 }
 
-/* Its values are the library's own function, encode_keep_buffer and encode_sparse_array. A buffer
- * that the library does not keep leaks if there is no memory for the result, so it is kept just
- * while it is in use. */
+/* Its values are the library's own function, and the three settings of mend_json. A buffer that the
+ * library does not keep leaks if there is no memory for the result, so it is kept just while it is
+ * in use. */
 static int json_encode(lua_State *lua) {
     if (lua_gettop(lua) == 1) {
         lua_pushvalue(lua, lua_upvalueindex(3));
         lua_call(lua, 0, 3);
         struct json_size size = {
             .lua = lua, .ratio = lua_tonumber(lua, -2), .safe = lua_tonumber(lua, -1)};
+        lua_pushvalue(lua, lua_upvalueindex(4));
+        lua_call(lua, 0, 1);
+        size.levels = lua_tointeger(lua, -1);
         lua_settop(lua, 1);
         count_json(&size);
     }
@@ -424,7 +439,8 @@ static void mend_json(lua_State *lua) {
     lua_getfield(lua, -1, "encode");
     lua_getfield(lua, -2, "encode_keep_buffer");
     lua_getfield(lua, -3, "encode_sparse_array");
-    lua_pushcclosure(lua, json_encode, 3);
+    lua_getfield(lua, -4, "encode_max_depth");
+    lua_pushcclosure(lua, json_encode, 4);
     lua_setfield(lua, -2, "encode");
     lua_getfield(lua, -1, "new");
     lua_pushcclosure(lua, json_new, 1);
