@@ -85,7 +85,7 @@ START_TEST(libraries_withstand_their_numbers) {
         {"cjson.encode_max_depth(1e4) local t = {} for i = 1, 4100 do t = {t} end return "
          "cjson.encode(t)",
          "-ERR user_script:1: stack overflow (a table is nested too deeply)"},
-        {"local t = {} t[1] = t return cjson.encode(t)",
+        {"local t = {} t.a = t t.b = t return cjson.encode(t)",
          "-ERR user_script:1: Cannot serialise, excessive nesting (1001)"},
         {"return table.foreach({'ab'}, tostring)", "$1\r\n1"},
         {"local t = {} for i = 1, 7995 do t[i] = 1 end return redis.pcall(unpack(t))",

@@ -330,7 +330,7 @@ struct json_size {
     lua_State *lua;
     uint64_t bytes;
     lua_Number ratio, safe; /* of encode_sparse_array */
-    lua_Integer levels;     /* that encode_max_depth still allows */
+    int depth, most_depth;  /* now, and by encode_max_depth */
 };
 
 static void add_json_bytes(struct json_size *size, lua_Number bytes) {
@@ -354,12 +354,14 @@ static void count_json(struct json_size *size) {
     lua_Number items = 0, highest = 0;
     bool is_list = true;
     add_json_bytes(size, type == LUA_TSTRING ? 6 * (lua_Number)lua_objlen(lua, -1) + 3 : 32);
-    if (type != LUA_TTABLE || size->levels <= 0) { /* the library refuses deeper ones */
+    if (type != LUA_TTABLE) {
         return;
+    }
+    if (++size->depth > size->most_depth) { /* as the library would say */
+        luaL_error(lua, "Cannot serialise, excessive nesting (%d)", size->depth);
     }
     script_glance(lua);
     luaL_checkstack(lua, 4, "a table is nested too deeply");
-    size->levels--;
     for (lua_pushnil(lua); lua_next(lua, -2) != 0; lua_pop(lua, 1)) {
         count_json(size);
         const int key = lua_type(lua, -2);
@@ -369,7 +371,7 @@ static void count_json(struct json_size *size) {
         highest = is_list ? fmax(highest, index) : 0;
         items++;
     }
-    size->levels++;
+    size->depth--;
     count_gaps(size, items, highest);
 }
 
@@ -390,7 +392,7 @@ static int json_encode(lua_State *lua) {
             .lua = lua, .ratio = lua_tonumber(lua, -2), .safe = lua_tonumber(lua, -1)};
         lua_pushvalue(lua, lua_upvalueindex(4));
         lua_call(lua, 0, 1);
-        size.levels = lua_tointeger(lua, -1);
+        size.most_depth = (int)lua_tointeger(lua, -1);
         lua_settop(lua, 1);
         count_json(&size);
     }
