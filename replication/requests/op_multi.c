@@ -17,6 +17,10 @@ bool op_multi_is_out(const struct multi *multi) {
     return multi->out;
 }
 
+bool op_multi_has_failed(const struct multi *multi) {
+    return multi->err != RD_OK;
+}
+
 uint64_t op_multi_stamp(const struct multi *multi) {
     return multi->stamp;
 }

@@ -69,6 +69,9 @@ void op_multi_gathered(struct coordinator *co, struct request *parent, enum rd_e
 /* True if something of the leg's transaction has been written. */
 bool op_multi_is_out(const struct multi *multi);
 
+/* True if one of its legs has ended with an error. */
+bool op_multi_has_failed(const struct multi *multi);
+
 /* The request that has its order, and gets its reply. Borrowed. */
 struct request *op_multi_parent(const struct multi *multi);
 

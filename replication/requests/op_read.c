@@ -203,9 +203,12 @@ static uint64_t hedge_delay(const struct coordinator *co, const struct op_read *
     return delay < timeout / 2 ? delay : timeout / 2;
 }
 
+/* A transaction counts once, however many of its keys fail. */
 static void count_failure(struct coordinator *co, const struct request *request) {
-    co->core->stats.quorum_failures_write += request->rmw != NULL;
-    co->core->stats.quorum_failures_read += request->rmw == NULL;
+    if (request->rmw == NULL)
+        co->core->stats.quorum_failures_read++;
+    else if (request->rmw->multi == NULL || !op_multi_has_failed(request->rmw->multi))
+        co->core->stats.quorum_failures_write++;
 }
 
 /* Too few answered; those that can be are repaired all the same, or a damaged row would be in the

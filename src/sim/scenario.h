@@ -335,6 +335,7 @@ void scenario_full_disk_takes_a_probe(struct cluster *c);
 void scenario_reads_on_full_disks(struct cluster *c);
 void scenario_monotonic_beside_a_full_disk(struct cluster *c);
 void scenario_monotonic_in_a_turn(struct cluster *c);
+void scenario_failed_transaction_counts_once(struct cluster *c);
 void scenario_read_outlives_its_home(struct cluster *c);
 void scenario_backup_keeps_siblings(struct cluster *c);
 void scenario_merge_replayed_after_crash(struct cluster *c);

@@ -18,6 +18,7 @@
 #include "server/commands/exec_steps.h"
 #include "server/commands/gather.h"
 #include "server/commands/options.h"
+#include "server/commands/reading.h"
 #include "server/commands/slot_submit.h"
 #include "server/config/config.h"
 #include "server/driver.h"
@@ -45,7 +46,7 @@ enum call_progress cmd_discard(struct call *call) {
 static bool succeeded(struct call *call, const struct client_reply *reply) {
     bool only_reads = call->number == 0; /* which the node that has forwarded it does not know */
     if (reply->err == RD_EUNKNOWN && only_reads) {
-        call_fail(call, RD_ENOQUORUM, "the replicas did not answer in time; nothing was written");
+        call_fail(call, RD_ENOQUORUM, reading_failure(call));
     } else if (reply->err != RD_OK) {
         call_fail(call, reply->err, reply->text);
     }

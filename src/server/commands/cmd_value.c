@@ -83,7 +83,7 @@ static enum call_progress change_reply(struct call *call, uint32_t part,
                                        struct client_reply *reply) {
     (void)part;
     if (reply->err == RD_EUNKNOWN && !command_writes(call->row)) {
-        return call_fail(call, RD_ENOQUORUM, "the replicas did not answer in time");
+        return call_fail(call, RD_ENOQUORUM, reading_failure(call));
     }
     if (reply->err != RD_OK) {
         return call_fail(call, reply->err, reply->text);

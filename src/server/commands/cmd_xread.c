@@ -25,6 +25,7 @@
 #include "server/commands/cmd_value.h"
 #include "server/commands/commands.h"
 #include "server/commands/exec_reply.h"
+#include "server/commands/reading.h"
 #include "server/driver.h"
 #include "server/server.h"
 #include "server/values/stream_read.h"
@@ -258,7 +259,7 @@ static enum call_progress on_reply(struct call *call, uint32_t part, struct clie
     if (answer->err != RD_OK) {
         leave(waiting);
         return answer->err == RD_EUNKNOWN && !may_have_taken /* what a write would be told */
-                   ? call_fail(call, RD_ENOQUORUM, "the replicas did not answer in time")
+                   ? call_fail(call, RD_ENOQUORUM, reading_failure(call))
                    : call_fail(call, answer->err, answer->text);
     }
     bool wrong = resp_slice_begins(reply, "-WRONGTYPE");

@@ -111,8 +111,7 @@ enum call_progress large_read_dump(struct call *call, uint32_t part) {
 
 enum call_progress large_read_fail(struct call *call, const struct client_reply *reply) {
     return reply->err == RD_EUNKNOWN /* what a write would be told */
-               ? call_fail(call, RD_ENOQUORUM,
-                           "the replicas did not answer in time; nothing was written")
+               ? call_fail(call, RD_ENOQUORUM, reading_failure(call))
                : call_fail(call, reply->err, reply->text);
 }
 

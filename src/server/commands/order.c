@@ -30,6 +30,7 @@
 #include "server/commands/cmd_pubsub.h"
 #include "server/commands/exec_reply.h"
 #include "server/commands/options.h"
+#include "server/commands/reading.h"
 #include "server/commands/slot_submit.h"
 #include "server/compute.h"
 #include "server/config/config.h"
@@ -374,7 +375,7 @@ static enum call_progress on_reply(struct call *call, uint32_t part_number,
     bool only_reads = call->number == 0; /* which the node that has forwarded it does not know */
     (void)part_number;
     if (reply->err == RD_EUNKNOWN && only_reads) {
-        return fail(call, RD_ENOQUORUM, "the replicas did not answer in time; nothing was written");
+        return fail(call, RD_ENOQUORUM, reading_failure(call));
     }
     if (reply->err == RD_ETOOLARGE && order->crew != NULL) {
         return part(call);

@@ -23,6 +23,12 @@ static inline void reading_join(struct call *call, struct client_reply *reply) {
  * exist. Counts a hit or a miss. Borrowed from the reply. */
 const struct sibling *reading_winner(struct call *call, const struct client_reply *reply);
 
+/* What to say with -NOQUORUM of a read that has taken a turn, where a write would get -UNKNOWN. */
+static inline const char *reading_failure(const struct call *call) {
+    return call->monotonic ? "too few replicas answered in time, or could be repaired"
+                           : "the replicas did not answer in time; nothing was written";
+}
+
 /* Submits the read of a page of the large collection call->argv[1]. An error is written. */
 enum call_progress reading_ask_page(struct call *call, struct page_id page);
 
