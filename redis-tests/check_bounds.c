@@ -57,6 +57,13 @@ START_TEST(copies_add_up) {
 }
 END_TEST
 
+START_TEST(searches_and_unions_add_up) {
+    loop("nil", 1, 20000, "'GEOADD', 'places', i / 1e4, 1, i");
+    expect_too_much(500, "GEOSEARCH places FROMLONLAT 1 1 BYRADIUS 9000 km COUNT 1");
+    loop(TOO_MUCH, 1, 10, "'PFCOUNT', unpack(cjson.decode('[' .. ('0,'):rep(5000) .. '0]'))");
+}
+END_TEST
+
 /* A script may do it, since its time is limited. */
 START_TEST(sorts_add_up) {
     loop("nil", 1, 20000, "'SADD', 'numbers', i");
@@ -139,6 +146,7 @@ int main(void) {
     TCase *group = run_group(suite, start_without_pages, stop);
     tcase_add_test(group, copies_add_up);
     tcase_add_test(group, sorts_add_up);
+    tcase_add_test(group, searches_and_unions_add_up);
     tcase_add_test(group, patterns_add_up);
     tcase_add_test(group, extreme_numbers_get_the_replies_of_redis);
     group = run_group(suite, start_with_pages, stop);

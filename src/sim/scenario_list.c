@@ -261,7 +261,7 @@ static const struct scenario scenarios[] = {
      scenario_monotonic_beside_a_full_disk},
     {"monotonic_in_a_turn", "what such a read has shown does not go with one node", 0,
      scenario_monotonic_in_a_turn},
-    {"failed_transaction_counts_once", "as a write, and not once for each key", 3,
+    {"failed_transaction_counts_once", "as a write, and not once for each key", 0,
      scenario_failed_transaction_counts_once},
     {"read_outlives_its_home", "a read that was forwarded in vain goes to the next home", 0,
      scenario_read_outlives_its_home},

@@ -130,14 +130,20 @@ void scenario_monotonic_in_a_turn(struct cluster *c) {
 
 void scenario_failed_transaction_counts_once(struct cluster *c) {
     static const char *const keys[] = {"{t}a", "{t}b", "{t}c"};
+    struct world_conf conf;
+    cluster_conf(&conf, 3);
+    conf.memory = conf.resident = true; /* then the keys are read side by side */
+    conf.node.r = 3;
+    c = cluster_make(&conf);
+    cluster_form(c);
     cluster_append(c, 1, keys[0], "x");
-    cluster_crash(c, 2);
     cluster_crash(c, 3);
     cluster_elapse_ms(c, 3000);
     cluster_expect_outcome(c, cluster_append_all_later(c, 1, keys, 3, "y"), RD_ENOQUORUM);
     const struct node_stats stats = shown_stats(c);
     cluster_expect_true(c, stats.quorum_failures_write == 1 && stats.quorum_failures_read == 0,
                         "one write has failed");
+    cluster_stop(&c);
 }
 
 /* The first home dies, or falls silent, while it has the read of another node. */

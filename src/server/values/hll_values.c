@@ -30,6 +30,9 @@ static bool take_all(struct value_op *op, struct hll *hll) {
     if (op->places == NULL) {
         return take(op, op->value, op->elements, hll);
     }
+    if (!value_may_work(op, (uint64_t)(op->place_count - 1) * HLL_REGISTERS)) { /* the unions */
+        return false;
+    }
     while (i < op->place_count && take(op, op->places[i]->value, op->places[i]->elements, hll)) {
         i++;
     }

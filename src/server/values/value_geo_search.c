@@ -192,6 +192,9 @@ static bool parse(struct value_op *op, struct search *search) {
     return check_options(op, search);
 }
 
+/* To compute a member's distance counts as so many bytes of work. */
+#define PLACE_WORK_BYTES 64
+
 /* ---- searching ------------------------------------------------------------------------------- */
 
 static int compare(const void *a, const void *b) {
@@ -246,9 +249,10 @@ static enum rd_err find_among(const struct elements *elements, const struct sear
     return err;
 }
 
-/* Appends what is in the area to `hits`, by score. Error: RD_ENOMEM. */
-static enum rd_err find(const struct elements *elements, const struct search *search,
-                        struct buf *hits) {
+/* Appends what is in the area to `hits`, by score. Errors: RD_ENOMEM; RD_ETOOLARGE: the transaction
+ * has done too much. */
+static enum rd_err find(struct value_op *op, const struct elements *elements,
+                        const struct search *search, struct buf *hits) {
     struct geo_scores scores[GEO_MOST_RANGES];
     const size_t count =
         geo_cover(&search->centre, search->box ? search->width : 2 * search->radius,
@@ -261,7 +265,7 @@ static enum rd_err find(const struct elements *elements, const struct search *se
             break;
         }
     }
-    return err;
+    return err == RD_OK && !value_may_work(op, looked_at * PLACE_WORK_BYTES) ? op->err : err;
 }
 
 /* Puts them in the order that is wanted. Returns how many of them are. */
@@ -325,7 +329,7 @@ void value_geosearch(struct value_op *op) {
         return;
     }
     struct buf found = {0};
-    op->err = empty ? RD_OK : find(elements, &search, &found);
+    op->err = empty ? RD_OK : find(op, elements, &search, &found);
     if (op->err == RD_OK) {
         struct hit *hits = (struct hit *)(void *)buf_data(&found);
         const uint32_t count = sort_hits(&search, hits, (uint32_t)(buf_len(&found) / sizeof *hits));
