@@ -75,8 +75,7 @@ struct client_request {
      * is told when the key has elements (EFF_FILLED); if something is, the one that waits behind
      * it. In us, plus one; 0: nobody waits. See awaited.h. */
     uint64_t waits_us, behind_us;
-    uint8_t
-        awaited_at; /* the same with `others`: the awaited key is the 1st, the 2nd...; 0: none is */
+    uint8_t awaited_at; /* with `others`: which key they wait for, counted from 1; 0: none */
 
     /* SCAN, FLUSH. `key`, if not NULL, is the key that the cursor stands behind, for a caller that has kept it. */
     uint64_t cursor;    /* 0: from the beginning */

@@ -201,15 +201,16 @@ START_TEST(new_elements_wake_one_each) {
 END_TEST
 
 /* The word of the next element comes before the answer to the first. */
-START_TEST(who_is_taking_stands_behind_nobody) {
+START_TEST(who_is_taking_counts_as_the_youngest) {
     const int first = begin("BLPOP a 0"), second = begin("BLPOP a 0");
+    usleep(1000); /* so that they have an age */
     push("RPUSH a 1 2");
     fake->hold = true;
     fill("a");
     fill("a");
     ck_assert_uint_eq(fake->request_count, 2);
     ck_assert_uint_gt(fake->requests[0].request.behind_us, 0);
-    ck_assert_uint_eq(fake->requests[1].request.behind_us, 0);
+    ck_assert_uint_eq(fake->requests[1].request.behind_us, 1); /* noted, but without its age */
     fake->hold = false;
     expect(second, "*2\r\n$1\r\na\r\n$1\r\n2\r\n");
     gone(first);
@@ -613,7 +614,7 @@ int main(void) {
     tcase_add_test(tcase, a_huge_timeout_of_a_reader_does_not_wrap);
     tcase_add_test(tcase, what_comes_behind_waits_too);
     tcase_add_test(tcase, new_elements_wake_one_each);
-    tcase_add_test(tcase, who_is_taking_stands_behind_nobody);
+    tcase_add_test(tcase, who_is_taking_counts_as_the_youngest);
     tcase_add_loop_test(tcase, a_move_names_its_source, 0, 2);
     tcase_add_test(tcase, who_is_busy_looks_later);
     tcase_add_loop_test(tcase, who_leaves_hands_on, 0, 2);

@@ -42,7 +42,7 @@ struct blocking {
     bool overdue;             /* its time was up before that: it ends instead of waiting */
     bool is_move;             /* BLMOVE, BRPOPLPUSH */
     bool wrong_type;          /* the last answer said so; of a move that may be about either key */
-    bool others;              /* stood behind it in the line when it asked */
+    bool others;              /* stood in the line when it asked */
     struct blob *key, *order; /* owned: what puts back what was taken in vain; NULL: nothing was */
     unsigned tries;           /* to do so */
 };
@@ -184,13 +184,14 @@ static enum call_progress take(struct blocking *blocking, struct wait_line *line
     struct resp_slice *argv = malloc(call->argc * sizeof(*argv));
     begin_request(blocking, line);
     const struct wait_call *behind = wait_line_behind(line);
+    /* Others that are asking may get nothing. So the home notes them too, but as the youngest. */
+    blocking->others = line->first->next != NULL;
     struct client_request request = {
         .waits_us = waited_us(blocking, line->first->waiter),
-        .behind_us = behind != NULL ? waited_us(blocking, behind) : 0,
+        .behind_us = behind != NULL ? waited_us(blocking, behind) : blocking->others,
         .awaited_at = place_of_source(blocking),
     };
     line->covered = false;
-    blocking->others = behind != NULL;
     enum rd_err err = argv == NULL ? RD_ENOMEM : RD_OK;
     if (err == RD_OK) {
         err = cmd_value_send(call, PART_TAKE, argv, narrow(blocking, argv), &request);

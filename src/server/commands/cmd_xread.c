@@ -187,8 +187,8 @@ static void on_timer(evutil_socket_t fd, short what, void *arg) {
     (void)fd;
     (void)what;
     bool over = waiting->end_us != 0 && now_us(waiting->call) >= waiting->end_us;
-    if (over && waiting->read.streams > 1 &&
-        !waiting->overdue) { /* nobody has told it of entries */
+    /* A reader of several streams is not told of entries, so it asks a last time. */
+    if (over && waiting->read.streams > 1 && !waiting->overdue) {
         waiting->overdue = true;
         over = false;
     }

@@ -256,8 +256,7 @@ static const struct info_field stats_fields[] = {
     FIXED("evicted_keys", "0", NO_EVICTION),
     COUNTER("keyspace_hits", counters.keyspace_hits, PLAIN,
             "Reads of one key that found it. Not those of transactions, scripts, `XREAD`, "
-            "`GEOSEARCH`, `SORT`, "
-            "or commands that combine collections."),
+            "`GEOSEARCH`, `SORT`, or commands that combine collections."),
     COUNTER("keyspace_misses", counters.keyspace_misses, PLAIN,
             "Reads that did not find their key."),
     GAUGE("pubsub_channels", clients.channels, PLAIN, "Channels with a subscriber on this node."),

@@ -200,7 +200,8 @@ static bool push_typed(lua_State *lua, const char *name, int type) {
 static void write_array(struct writing *writing) {
     lua_State *lua = writing->lua;
     int count = 0;
-    script_glance(lua);                           /* a list may be long, and contain itself */
+    /* A list may be long, and contain itself. */
+    script_glance(lua);
     for (bool more = true; more; count += more) { /* up to the first nil */
         lua_rawgeti(lua, -1, count + 1);
         more = !lua_isnil(lua, -1);
