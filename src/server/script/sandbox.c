@@ -87,6 +87,7 @@ static void check_position(lua_State *lua) {
     luaL_checktype(lua, 1, LUA_TTABLE);
     const int64_t moved = (int64_t)lua_objlen(lua, 1) - luaL_checkint(lua, 2);
     luaL_argcheck(lua, moved < MOST_MOVED, 2, "position out of bounds");
+    script_glance(lua);
 }
 
 static int table_insert(lua_State *lua) {
@@ -100,7 +101,7 @@ static int table_insert(lua_State *lua) {
 }
 
 static int table_remove(lua_State *lua) {
-    if (lua_tointeger(lua, 2) != 0 && luaL_checkint(lua, 2) > 0) { /* else it moves nothing */
+    if (lua_isnumber(lua, 2) && luaL_checkint(lua, 2) > 0) { /* else it moves nothing */
         check_position(lua);
     }
     return call_wrapped(lua);
@@ -256,7 +257,7 @@ static int table_for_each(lua_State *lua) {
     return call_wrapped(lua);
 }
 
-/* True of a list that is too short, and whose elements are, to take long. */
+/* True of a short list of numbers and short strings. */
 static bool is_sorted_quickly(lua_State *lua) {
     const size_t count = lua_objlen(lua, 1);
     bool quick = count <= SORTED_AT_ONCE;
