@@ -30,7 +30,9 @@ enum call_progress cmd_command_count(struct call *call) {
 #define MOST_NAMES 2048
 
 static enum call_progress too_many_names(struct call *call) {
-    return call_errorf(call, "TOOLARGE at most %d commands can be named: name none to get all",
+    return call_errorf(call,
+                       "TOOLARGE COMMAND INFO and COMMAND DOCS take at most %d names. Send fewer, "
+                       "or none to get all commands",
                        MOST_NAMES);
 }
 
