@@ -238,7 +238,7 @@ static enum call_progress on_step(struct call *call, uint32_t part, struct clien
         return fail_in_both(call, reply->text[0] != '\0' ? reply->text : rd_err_text(reply->err));
     }
     if (reply->err != RD_OK) {
-        return part == STEP_DUMP ? large_read_fail(call, reply)
+        return part == STEP_DUMP ? reading_fail(call, reply)
                                  : call_fail(call, reply->err, reply->text);
     }
     if (part == STEP_REMOVE_LARGE && !exec_reply_is_carried_out(resp_slice_of(&reply->reply))) {

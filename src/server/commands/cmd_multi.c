@@ -45,8 +45,8 @@ enum call_progress cmd_discard(struct call *call) {
 /* Writes the error and returns false if the transaction has not been carried out. */
 static bool succeeded(struct call *call, const struct client_reply *reply) {
     bool only_reads = call->number == 0; /* which the node that has forwarded it does not know */
-    if (reply->err == RD_EUNKNOWN && only_reads) {
-        call_fail(call, RD_ENOQUORUM, reading_failure(call));
+    if (reply->err != RD_OK && only_reads) {
+        reading_fail(call, reply);
     } else if (reply->err != RD_OK) {
         call_fail(call, reply->err, reply->text);
     }

@@ -18,6 +18,7 @@
 #include "server/commands/large_read.h"
 #include "server/commands/options.h"
 #include "server/commands/order.h"
+#include "server/commands/reading.h"
 #include "server/server.h"
 #include "server/table/command_table.h"
 #include "server/table/transaction.h"
@@ -246,7 +247,7 @@ static enum call_progress on_dump(struct call *call, uint32_t part, struct clien
     const struct resp_slice payload = large_read_payload(reply);
     (void)part;
     if (reply->err != RD_OK) {
-        return large_read_fail(call, reply);
+        return reading_fail(call, reply);
     }
     struct elements all = {0};
     enum rd_err err = payload.len > 0 ? rdb_restore_elements(payload, UINT32_MAX, &all) : RD_OK;

@@ -82,8 +82,8 @@ bool cmd_value_check(struct call *call) {
 static enum call_progress change_reply(struct call *call, uint32_t part,
                                        struct client_reply *reply) {
     (void)part;
-    if (reply->err == RD_EUNKNOWN && !command_writes(call->row)) {
-        return call_fail(call, RD_ENOQUORUM, reading_failure(call));
+    if (reply->err != RD_OK && !command_writes(call->row)) {
+        return reading_fail(call, reply);
     }
     if (reply->err != RD_OK) {
         return call_fail(call, reply->err, reply->text);

@@ -258,9 +258,8 @@ static enum call_progress on_reply(struct call *call, uint32_t part, struct clie
     }
     if (answer->err != RD_OK) {
         leave(waiting);
-        return answer->err == RD_EUNKNOWN && !may_have_taken /* what a write would be told */
-                   ? call_fail(call, RD_ENOQUORUM, reading_failure(call))
-                   : call_fail(call, answer->err, answer->text);
+        return may_have_taken ? call_fail(call, answer->err, answer->text)
+                              : reading_fail(call, answer);
     }
     bool wrong = resp_slice_begins(reply, "-WRONGTYPE");
     if (part == PART_LAST_ID && !wrong) {

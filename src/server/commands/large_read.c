@@ -109,12 +109,6 @@ enum call_progress large_read_dump(struct call *call, uint32_t part) {
     return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
 }
 
-enum call_progress large_read_fail(struct call *call, const struct client_reply *reply) {
-    return reply->err == RD_EUNKNOWN /* what a write would be told */
-               ? call_fail(call, RD_ENOQUORUM, reading_failure(call))
-               : call_fail(call, reply->err, reply->text);
-}
-
 struct resp_slice large_read_payload(const struct client_reply *reply) {
     const struct resp_slice bulk = cmd_value_reply(reply);
     const uint8_t *end =

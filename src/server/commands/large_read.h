@@ -20,7 +20,4 @@ enum call_progress large_read_dump(struct call *call, uint32_t part);
 /* The payload in the answer to that; empty if the key has gone. Borrowed. */
 struct resp_slice large_read_payload(const struct client_reply *reply);
 
-/* Ends the call with the error of such a reply. */
-enum call_progress large_read_fail(struct call *call, const struct client_reply *reply);
-
 #endif

@@ -29,6 +29,12 @@ static inline const char *reading_failure(const struct call *call) {
                            : "the replicas did not answer in time; nothing was written";
 }
 
+/* Ends such a read with the error of `reply`. */
+static inline enum call_progress reading_fail(struct call *call, const struct client_reply *reply) {
+    return reply->err == RD_EUNKNOWN ? call_fail(call, RD_ENOQUORUM, reading_failure(call))
+                                     : call_fail(call, reply->err, reply->text);
+}
+
 /* Submits the read of a page of the large collection call->argv[1]. An error is written. */
 enum call_progress reading_ask_page(struct call *call, struct page_id page);
 
