@@ -81,6 +81,38 @@ START_TEST(patterns_add_up) {
 }
 END_TEST
 
+START_TEST(pending_entries_add_up) {
+    loop("nil", 1, 20000, "'XADD', 'jobs', i, 'a', 'b'");
+    expect(&client, "+OK", "XGROUP CREATE jobs g 0");
+    loop("nil", 1, 1, "'XREADGROUP', 'GROUP', 'g', 'worker', 'STREAMS', 'jobs', '>'");
+    loop("nil", 1, 1000, "'XPENDING', 'jobs', 'g'");
+    expect_too_much(2500, "XPENDING jobs g - + 1 nobody");
+    expect(&client, TOO_MUCH,
+           "EVAL \"local all = {} for i = 1, 6000 do all[i] = i > 3000 and 0 or 'jobs' end "
+           "return redis.call('XREADGROUP', 'GROUP', 'g', 'nobody', 'STREAMS', unpack(all))\" 0");
+}
+END_TEST
+
+START_TEST(lists_of_groups_add_up) {
+    loop("nil", 1, 1, "'XADD', 'events', 1, 'a', 'b'");
+    loop("nil", 1, 200, "'XGROUP', 'CREATE', 'events', ('g'):rep(1000) .. i, 0");
+    loop(TOO_MUCH, 1, 1000, "'XDELEX', 'events', 'ACKED', 'IDS', 1, 1");
+}
+END_TEST
+
+/* A look into each group for each entry would be more than a script may do. */
+START_TEST(many_entries_are_trimmed_beside_many_groups) {
+    loop("nil", 1, 20000, "'XADD', 'log', i, 'a', 'b'");
+    loop("nil", 1, 1000, "'XGROUP', 'CREATE', 'log', i, '$'");
+    loop("nil", 1, 1000, "'XCLAIM', 'log', i, 'worker', 0, 10 * i, 'FORCE'");
+    expect(&client, ":9000",
+           "EVAL \"return redis.call('XTRIM', 'log', 'MINID', 10001, 'ACKED')\" 0");
+    expect(&client, ":10999",
+           "EVAL \"return redis.call('XTRIM', 'log', 'MAXLEN', 1, 'DELREF')\" 0");
+    expect(&client, "[]", "XPENDING log 1000 - + 10");
+}
+END_TEST
+
 /* Only a hash with pages is said to be a hashtable at this size. */
 START_TEST(a_long_key_gets_no_pages) {
     static const char script[] = "local key = ('k'):rep(ARGV[1]) "
@@ -148,6 +180,9 @@ int main(void) {
     tcase_add_test(group, sorts_add_up);
     tcase_add_test(group, searches_and_unions_add_up);
     tcase_add_test(group, patterns_add_up);
+    tcase_add_test(group, pending_entries_add_up);
+    tcase_add_test(group, lists_of_groups_add_up);
+    tcase_add_test(group, many_entries_are_trimmed_beside_many_groups);
     tcase_add_test(group, extreme_numbers_get_the_replies_of_redis);
     group = run_group(suite, start_with_pages, stop);
     tcase_add_test(group, a_long_key_gets_no_pages);

@@ -133,7 +133,7 @@ struct element_index {
 /* What commands have cost, so that a transaction can limit that. They may zero it. */
 struct elements_effort {
     uint64_t looks; /* at elements, by index */
-    uint64_t bytes; /* that elements_keep has copied */
+    uint64_t bytes; /* that stay in memory until elements_free */
 };
 
 struct elements {

@@ -83,6 +83,7 @@ bool stream_id_new(const struct elements *elements, struct stream_id last, uint6
 
 void *stream_room(struct elements *elements, size_t bytes) {
     void *room = arena_calloc(&elements->bytes, 1, bytes);
+    elements->effort.bytes += bytes;
     if (room == NULL && elements->err == RD_OK) {
         elements->err = RD_ENOMEM;
     }

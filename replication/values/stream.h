@@ -153,7 +153,7 @@ struct stream_span {
     uint32_t first, end;
 };
 
-/* Returns `bytes` zeroed bytes, or NULL. */
+/* Returns `bytes` zeroed bytes, or NULL. They count as effort of the elements. */
 void *stream_room(struct elements *elements, size_t bytes);
 
 /* Returns the name of a note. */

@@ -377,12 +377,29 @@ static int compare_consumers(const void *a, const void *b) {
     return resp_slice_compare(left->name, right->name);
 }
 
+struct stream_consumer *group_consumer_among(struct stream_consumer *all, uint32_t count,
+                                             struct resp_slice name) {
+    const struct stream_consumer wanted = {.name = name};
+    return bsearch(&wanted, all, count, sizeof *all, compare_consumers);
+}
+
+/* Returns a copy of `count` consumers with room for `most`, or NULL. */
+static struct stream_consumer *copy_consumers(const struct stream_group *group,
+                                              const struct stream_consumer *all, uint32_t count,
+                                              uint32_t most) {
+    struct stream_consumer *more = stream_room(group->elements, most * sizeof *more);
+    if (more != NULL) {
+        memcpy(more, all, count * sizeof *all);
+    }
+    return more;
+}
+
 /* Of two concurrent claims of one entry the older is hidden, and shows again if only the newer one
  * is acknowledged. Its consumer may have been removed meanwhile; then it is listed all the same. */
 struct stream_consumer *group_consumers(const struct stream_group *group, uint32_t *count) {
     const struct stream_span named = notes_of(group, NOTE_CONSUMER);
     const struct stream_span pending = notes_of(group, NOTE_PENDING);
-    size_t most = (size_t)(named.end - named.first) + (pending.end - pending.first);
+    uint32_t most = named.end - named.first;
     struct stream_consumer *all = stream_room(group->elements, most * sizeof *all);
     *count = 0;
     for (uint32_t i = named.first; i < named.end && all != NULL; i++) {
@@ -390,15 +407,21 @@ struct stream_consumer *group_consumers(const struct stream_group *group, uint32
     }
     for (uint32_t i = pending.first; i < pending.end && all != NULL; i++) {
         const struct stream_pending one = group_pending_at(group, i);
-        const struct stream_consumer owner = {one.consumer, one.delivered_ms, GROUP_UNKNOWN, 1};
-        struct stream_consumer *found =
-            bsearch(&owner, all, *count, sizeof *all, compare_consumers);
+        struct stream_consumer *found = group_consumer_among(all, *count, one.consumer);
         if (found != NULL) {
             found->pending++;
             continue;
         }
-        all[(*count)++] = owner;
-        qsort(all, *count, sizeof *all, compare_consumers);
+        if (*count == most) {
+            most = 2 * most + 1;
+            all = copy_consumers(group, all, *count, most);
+        }
+        if (all != NULL) {
+            all[(*count)++] =
+                (struct stream_consumer){one.consumer, one.delivered_ms, GROUP_UNKNOWN, 1};
+            qsort(all, *count, sizeof *all, compare_consumers);
+        }
     }
+    *count = all != NULL ? *count : 0;
     return all;
 }

@@ -103,6 +103,10 @@ uint32_t group_remove_consumer(const struct stream_group *group, struct resp_sli
 /* Returns all consumers, sorted by name, and how many there are. */
 struct stream_consumer *group_consumers(const struct stream_group *group, uint32_t *count);
 
+/* Finds one by its name in what group_consumers has returned; NULL: there is none. */
+struct stream_consumer *group_consumer_among(struct stream_consumer *all, uint32_t count,
+                                             struct resp_slice name);
+
 /* ---- pending entries ------------------------------ */
 
 /* Where those from `id` on are, sorted by id. Good until an element is added or removed. */

@@ -19,8 +19,9 @@
 #define WORK_PER_US 256
 
 /* A look at an element counts as so many bytes of work. Commands on several keys also sort or copy
- * what they look at. */
+ * what they look at, and those on streams decode it. */
 #define LOOK_BYTES 2
+#define STREAM_LOOK_BYTES 12
 #define JOINT_LOOK_BYTES 64
 
 static struct rmw_place *find_place(const struct run *run, const struct resp_slice *key) {
@@ -83,7 +84,10 @@ static enum rd_err apply(struct run *run, const struct command *row, const struc
                  (op.next != NULL && op.next != op.value ? op.next->len : 0);
     if (op.elements != NULL) {
         op.elements->effort.looks += op.looks;
-        run->work += take_effort(run, op.elements, LOOK_BYTES);
+        run->work += take_effort(run, op.elements,
+                                 op.elements->kind == KIND_STREAM ? STREAM_LOOK_BYTES : LOOK_BYTES);
+    } else if (!run->in_script) {
+        run->work += op.looks * LOOK_BYTES;
     }
     if (op.change != RMW_KEEP && place != NULL) {
         const struct rmw_output out = {.change = op.change,

@@ -187,6 +187,7 @@ void value_pfselftest(struct value_op *op) {
     if (value_checked(op)) {
         return;
     }
+    op->looks += UINT64_C(3) * SELFTEST_ELEMENTS; /* each is hashed, too */
     for (int64_t added = 1, checked_at = 1; added <= SELFTEST_ELEMENTS; added++) {
         hll_add(&hll, (struct resp_slice){(const uint8_t *)&added, sizeof added});
         if (added == checked_at && !is_sound(op, &hll, added)) {

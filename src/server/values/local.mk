@@ -8,7 +8,8 @@ replication_values_libvalues_a_SOURCES += \
 	replication/values/score.h \
 	replication/values/score_order.c replication/values/score_order.h \
 	replication/values/stream.c replication/values/stream.h \
-	replication/values/stream_group.c replication/values/stream_group.h
+	replication/values/stream_group.c replication/values/stream_group.h \
+	replication/values/stream_references.c replication/values/stream_references.h
 
 check_PROGRAMS += tests/unit/check_elements
 tests_unit_check_elements_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)

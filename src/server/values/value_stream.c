@@ -1,4 +1,5 @@
 /* Changes of a stream: XADD, XDEL, XDELEX, XACKDEL, XTRIM, XSETID. */
+#include "replication/values/stream_references.h"
 #include "server/values/collection_values.h"
 #include "server/values/collections.h"
 #include "server/values/stream_text.h"
@@ -17,8 +18,7 @@ enum removal { REMOVAL_NO_ENTRY = -1, REMOVAL_DONE = 1, REMOVAL_REFERENCED = 2 }
 struct remover {
     struct elements *elements;
     enum references references;
-    struct stream_group *groups; /* all, unless they do not matter */
-    uint32_t group_count;
+    struct stream_references groups; /* zeroed if they do not matter */
 };
 
 /* What XADD and XTRIM are told of trimming. */
@@ -156,20 +156,17 @@ static struct remover make_remover(struct elements *elements, const struct strea
                                    enum references references) {
     struct remover remover = {.elements = elements, .references = references};
     if (references == REFERENCES_DELETE || references == REFERENCES_ACKED) {
-        remover.groups = group_list(elements, state, &remover.group_count);
+        references_open(elements, state, &remover.groups);
     }
     return remover;
 }
 
-static enum removal remove_entry(const struct remover *remover, struct stream_id id) {
-    struct stream_pending pending;
-    for (uint32_t i = 0; i < remover->group_count; i++) {
-        const struct stream_group *group = &remover->groups[i];
-        if (remover->references == REFERENCES_DELETE) {
-            group_acknowledge(group, id);
-        } else if (group_is_due(group, id) || group_find_pending(group, id, &pending)) {
-            return REMOVAL_REFERENCED;
-        }
+static enum removal remove_entry(struct remover *remover, struct stream_id id) {
+    if (remover->references == REFERENCES_ACKED && references_need(&remover->groups, id)) {
+        return REMOVAL_REFERENCED;
+    }
+    if (remover->references == REFERENCES_DELETE) {
+        references_drop(&remover->groups, id);
     }
     return stream_remove(remover->elements, id) ? REMOVAL_DONE : REMOVAL_NO_ENTRY;
 }
@@ -181,7 +178,7 @@ static bool wants_removed(const struct trim *trim, struct stream_id id, uint32_t
 
 static uint32_t trim(struct elements *elements, const struct stream_state *state,
                      const struct trim *trim) {
-    const struct remover remover = make_remover(elements, state, trim->references);
+    struct remover remover = make_remover(elements, state, trim->references);
     uint32_t length = stream_length(elements), removed = 0;
     /* Counted from the end, since DELREF removes elements before the entries. */
     for (uint32_t left = length; left > 0 && (trim->limit == 0 || removed < trim->limit); left--) {
@@ -279,7 +276,7 @@ struct deletion {
 /* Removes the entries, and replies. With a group it removes only what was pending there. */
 static void delete_entries(struct value_op *op, struct stream_state *state,
                            const struct deletion *deletion, const struct stream_group *group) {
-    const struct remover remover = make_remover(op->elements, state, deletion->references);
+    struct remover remover = make_remover(op->elements, state, deletion->references);
     int64_t removed = 0;
     if (deletion->listed) {
         resp_write_array(&op->w, deletion->ids.end - deletion->ids.first);

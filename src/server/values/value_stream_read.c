@@ -249,6 +249,8 @@ void value_xread(struct value_op *op) {
 
 /* ---- XREADGROUP ------------------------------ */
 
+#define PENDING_WORK_BYTES 12 /* of a look at a pending entry: see value_may_work */
+
 /* A consumer that reads one of the streams. */
 struct reader {
     const struct stream_read *read;
@@ -305,7 +307,8 @@ static void deliver_again(struct value_op *op, const struct reader *reader,
         return;
     }
     const struct stream_span span = group_pending_from(group, after);
-    for (uint32_t i = span.first; i < span.end && left > 0; i++) {
+    for (uint32_t i = span.first;
+         i < span.end && left > 0 && value_may_work(op, PENDING_WORK_BYTES); i++) {
         struct stream_pending pending = group_pending_at(group, i);
         if (resp_slice_compare(pending.consumer, reader->consumer.name) != 0) {
             continue;
