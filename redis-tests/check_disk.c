@@ -255,6 +255,23 @@ static void end_with_disk(struct cluster *c) {
     cluster_free(&c);
 }
 
+START_TEST(a_read_only_disk_is_to_be_copied_for_adoption) {
+    char data[PROC_PATH + 8];
+    struct buf said = {0};
+    struct cluster *c = make_on_small_disk(0);
+    if (c == NULL) {
+        return;
+    }
+    snprintf(data, sizeof data, "%s/data", c->nodes[0].dir);
+    ck_assert_int_eq(mount(NULL, data, NULL, MS_REMOUNT | MS_RDONLY, NULL), 0);
+    ck_assert_int_ne(proc_run(&said, "%s --adopt %s", proc_built("src/redynamo-server"), data), 0);
+    ck_assert_ptr_nonnull(strstr((const char *)buf_data(&said), "adopt the copy"));
+    ck_assert_int_eq(umount2(data, MNT_DETACH), 0);
+    buf_free(&said);
+    cluster_free(&c);
+}
+END_TEST
+
 /* Writes until the journal needs more than it has; returns how many writes were acknowledged. */
 static int write_until_full(struct client *client, const char *key, size_t len) {
     static char value[200001];
@@ -407,6 +424,7 @@ int main(void) {
     tcase_add_loop_test(own, a_damaged_row_is_repaired, 0, ENGINES);
     tcase_add_loop_test(own, a_damaged_page_is_repaired, 0, ENGINES);
     tcase_add_loop_test(own, a_full_disk_and_space_again, 0, ENGINES);
+    tcase_add_test(own, a_read_only_disk_is_to_be_copied_for_adoption);
     tcase_add_loop_test(own, files_have_a_longest_length, 0, ENGINES);
     tcase_add_loop_test(own, a_first_start_on_a_full_disk, 0, ENGINES);
     tcase_add_loop_test(own, a_later_start_on_a_full_disk, 0, 2 * ENGINES);

@@ -157,10 +157,34 @@ START_TEST(what_was_lost_can_be_adopted) {
 }
 END_TEST
 
+/* A cluster that has never had the disk leaves out all of it. */
+START_TEST(left_out_keys_have_the_names_that_users_know) {
+    struct cluster *old = cluster_start(1, "max-inline-elements 2\n"), *c = cluster_start(1, "");
+    struct client client;
+    struct buf said = {0};
+    client_open(&client, old->nodes[0].port);
+    expect(&client, "+OK", "SELECT 2");
+    for (int i = 0; i < 10; i++) {
+        expect(&client, ":1", "SADD paged %d", i);
+    }
+    client_close(&client);
+    node_stop(&old->nodes[0]);
+    (void)proc_run(&said, "%s --adopt %s/data | redis-cli -p %d --pipe 2>&1 | grep ^ERR | sort -u",
+                   proc_built("src/redynamo-server"), old->nodes[0].dir, c->nodes[0].port);
+    const char *errors = strstr((const char *)buf_data(&said), "ERR");
+    ck_assert_pstr_eq(errors,
+                      "ERR left out of database 2, since it may have been deleted: paged\n");
+    buf_free(&said);
+    cluster_free(&old);
+    cluster_free(&c);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("lost");
     TCase *own = run_group(suite, NULL, NULL);
     tcase_add_test(own, what_has_a_replica_stays);
     tcase_add_loop_test(own, what_was_lost_can_be_adopted, 0, 2);
+    tcase_add_test(own, left_out_keys_have_the_names_that_users_know);
     return run_tests(suite);
 }

@@ -1,8 +1,10 @@
 /* Commands that bring back what an old disk has. See old_disk.h. */
 #include "server/old_disk.h"
 
+#include <errno.h>
 #include <poll.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/text.h"
 #include "replication/cluster/identity.h"
@@ -175,6 +177,13 @@ enum rd_err old_disk_write(const char *dir, char *const *keys, int key_count, FI
                            FILE *report, char reason[STORE_REASON_BYTES]) {
     struct old_disk disk = {.keys = keys, .key_count = key_count, .to = to};
     const struct store_conf conf = {.dir = dir, .fsync = STORE_FSYNC_NO};
+    if (access(dir, W_OK) != 0 && (errno == EROFS || errno == EACCES)) {
+        snprintf(reason, STORE_REASON_BYTES,
+                 "%.100s must be writable, since its last writes are completed when it is opened. "
+                 "Copy it to another disk, and adopt the copy",
+                 dir);
+        return RD_EIO;
+    }
     enum rd_err err = read_identity(&disk, dir, reason);
     if (err == RD_OK) {
         err = store_open(&conf, &disk.store, reason);

@@ -11,7 +11,7 @@
  * open, has rows of; or, if `key_count` is not 0, for these keys only, of any database, and then
  * also where they may have been deleted or changed since. Says to `report` what it did. Errors: as
  * store_open; RD_ENOTFOUND: `dir` has no store; RD_EREFUSED: it was restored from a backup, and no
- * keys are named; RD_EIO: `to` takes no more. `reason` says which. */
+ * keys are named; RD_EIO: `dir` is read-only, or `to` takes no more. `reason` says which. */
 enum rd_err old_disk_write(const char *dir, char *const *keys, int key_count, FILE *to,
                            FILE *report, char reason[STORE_REASON_BYTES]);
 

@@ -1,16 +1,32 @@
 /* DYNCLUSTER ADOPT and ADOPTED: the disk of a removed node has turned up again. */
+#include <stdio.h>
+
 #include "base/show.h"
 #include "replication/values/adoption.h"
 #include "replication/values/database.h"
+#include "replication/values/page.h"
 #include "server/clients/call.h"
 #include "server/commands/commands.h"
 
 #define SHOWN_BYTES 100 /* of a key in an error */
 
+/* Names the key as its user knows it: a page by its collection. */
+static enum call_progress refuse_key(struct call *call, const char *why) {
+    struct resp_slice key = call->argv[2];
+    struct page_id page;
+    char shown[SHOWN_BYTES], where[32] = "";
+    (void)page_parse(key, &key, &page);
+    const struct resp_slice name = database_shown(key);
+    (void)show_plainly(shown, sizeof shown, name.data, name.len);
+    if (database_of(key) != 0) {
+        snprintf(where, sizeof where, " of database %u", (unsigned)database_of(key));
+    }
+    return call_errorf(call, "ERR left out%s, since it %s: %s", where, why, shown);
+}
+
 /* Replies whether the key has something that it had not before. */
 static enum call_progress adopted_key(struct call *call, uint32_t part,
                                       struct client_reply *reply) {
-    char key[SHOWN_BYTES];
     (void)part;
     if (reply->err != RD_OK) {
         return call_fail(call, reply->err, reply->text);
@@ -18,12 +34,8 @@ static enum call_progress adopted_key(struct call *call, uint32_t part,
     uint8_t answer =
         buf_len(&reply->reply) == 1 ? *(const uint8_t *)buf_data(&reply->reply) : ADOPTION_KNOWN;
     if (answer == ADOPTION_UNSURE || answer == ADOPTION_CHANGED) {
-        struct resp_slice name = database_shown(call->argv[2]);
-        (void)show_plainly(key, sizeof key, name.data, name.len);
-        return call_errorf(call, "ERR left out, since it %s: %s",
-                           answer == ADOPTION_UNSURE ? "may have been deleted"
-                                                     : "was changed later, or made anew",
-                           key);
+        return refuse_key(call, answer == ADOPTION_UNSURE ? "may have been deleted"
+                                                          : "was changed later, or made anew");
     }
     resp_write_int(call_reply(call), answer == ADOPTION_TAKEN);
     return CALL_DONE;
