@@ -183,6 +183,25 @@ START_TEST(a_hundred_thousand_channels) {
 }
 END_TEST
 
+START_TEST(one_client_is_listed_60000_times) {
+    enum { WORDS = 60003 };
+    static const char *argv[WORDS] = {"CLIENT", "LIST", "ID"};
+    char id[24];
+    struct client c;
+    client_open(&c, cluster->nodes[0].port);
+    expect(&c, "+OK", "CLIENT SETNAME %01000d", 0);
+    snprintf(id, sizeof id, "%s", ask(&c, "CLIENT ID") + 1);
+    for (size_t i = 3; i < WORDS; i++) {
+        argv[i] = id;
+    }
+    redisReply *reply = client_call(&c, WORDS, argv, NULL);
+    ck_assert_int_eq(reply->type, REDIS_REPLY_ERROR);
+    ck_assert_ptr_nonnull(strstr(reply->str, "TOOLARGE"));
+    freeReplyObject(reply);
+    client_close(&c);
+}
+END_TEST
+
 /* In database 0, where the lists are in all slots, and in one that is whole. */
 START_TEST(ten_thousand_lists) {
     const int count = test_share(10000); /* they are looked at one after the other */
@@ -212,6 +231,7 @@ int main(void) {
     tcase_add_test(shared, one_field_is_read_600_times);
     tcase_add_test(shared, one_entry_is_claimed_600_times);
     tcase_add_test(shared, a_hundred_thousand_channels);
+    tcase_add_test(shared, one_client_is_listed_60000_times);
     tcase_add_loop_test(shared, ten_thousand_lists, 0, 2);
     return run_tests(suite);
 }

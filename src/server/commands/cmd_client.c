@@ -115,6 +115,8 @@ enum call_progress cmd_client_info(struct call *call) {
     return send_lines(call, err, &lines);
 }
 
+#define MOST_LISTED_BYTES ((size_t)64 << 20) /* an id may be named again and again */
+
 /* The connections named by the arguments from `first` on, in their order. */
 static enum call_progress list_ids(struct call *call, size_t first) {
     struct buf lines = {0};
@@ -128,6 +130,10 @@ static enum call_progress list_ids(struct call *call, size_t first) {
         for (const struct client *client = call->clients->first; client != NULL && err == RD_OK;
              client = client->next) {
             err = client->id == (uint64_t)id ? add_line(client, &lines) : RD_OK;
+        }
+        if (buf_len(&lines) > MOST_LISTED_BYTES) {
+            buf_free(&lines);
+            return call_error(call, "TOOLARGE the reply would be too long: name each id once");
         }
     }
     return send_lines(call, err, &lines);
