@@ -450,7 +450,9 @@ static const struct info_field dynamo_fields[] = {
             "Two values with the name of one write. If it is not 0, please report it, with the "
             "log."),
     COUNTER("store_errors", node.store_errors, PLAIN, "Reads and writes that the disk refused."),
-    COUNTER("corrupt_rows", node.corrupt_rows, PLAIN, "Rows that the disk gave back damaged."),
+    COUNTER("corrupt_rows", node.corrupt_rows, PLAIN,
+            "Times that the disk gave back a damaged row; a row counts with each read until it is "
+            "repaired."),
     GAUGE("links", driver.links, PLAIN, "Connections with other nodes."),
     COUNTER("links_refused", node.links_refused, PLAIN,
             "Connections between nodes that one side refused. Both logs say why."),
