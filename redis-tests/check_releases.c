@@ -165,6 +165,11 @@ START_TEST(collections_wait_for_the_last_old_node) {
         expect(&client, "+OK", "MULTI");
         expect(&client, "[]", "EXEC");
     }
+    expect(&client, "+OK", "MULTI");
+    for (int i = 0; i < 257; i++) {
+        expect(&client, "+QUEUED", "SET {many}%d value", i);
+    }
+    expect(&client, refusal, "EXEC");
     node_stop(old);
     expect(&client, refusal, "HSET hash field value");
     ck_assert_int_eq(node_info(&c->nodes[0], "cluster_level"), 0);

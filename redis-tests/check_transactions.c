@@ -140,12 +140,76 @@ START_TEST(watch_sees_a_field_expire) {
 }
 END_TEST
 
+#define MOST_KEYS 8192
+
+/* Sends `command`, each time with the next of `count` keys, as one transaction; EXEC is next. */
+static void queue_many(struct raw *raw, const char *command, int count) {
+    struct buf all = {0};
+    enum rd_err err = buf_printf(&all, "MULTI\r\n");
+    for (int i = 0; i < count && err == RD_OK; i++) {
+        err = buf_printf(&all, "%s {m}%d\r\n", command, i);
+    }
+    ck_assert(err == RD_OK && raw_send(raw, buf_data(&all), buf_len(&all)));
+    raw_expect(raw, "+OK");
+    for (int i = 0; i < count; i++) {
+        raw_expect(raw, "+QUEUED");
+    }
+    buf_free(&all);
+}
+
+/* Sends one command with those keys. */
+static void name_many(struct raw *raw, const char *command, int count) {
+    struct buf all = {0};
+    enum rd_err err =
+        buf_printf(&all, "*%d\r\n$%zu\r\n%s\r\n", count + 1, strlen(command), command);
+    for (int i = 0; i < count && err == RD_OK; i++) {
+        char key[16];
+        int len = snprintf(key, sizeof key, "{m}%d", i);
+        err = buf_printf(&all, "$%d\r\n%s\r\n", len, key);
+    }
+    ck_assert(err == RD_OK && raw_send(raw, buf_data(&all), buf_len(&all)));
+    buf_free(&all);
+}
+
+static void say(struct raw *raw, const char *command, const char *reply) {
+    raw_command(raw, command);
+    raw_expect(raw, reply);
+}
+
+START_TEST(thousands_of_keys_are_one_step) {
+    struct cluster *cluster = cluster_start(NODES, "request-timeout 60000\n");
+    struct raw raw, other;
+    raw_open(&raw, cluster->nodes[0].port);
+    raw_open(&other, cluster->nodes[1].port);
+    name_many(&raw, "PFCOUNT", MOST_KEYS);
+    raw_expect(&raw, ":0");
+    name_many(&raw, "SUNION", MOST_KEYS + 1);
+    raw_expect(&raw, "-TOOLARGE this command takes at most 8192 keys*");
+    queue_many(&raw, "INCR", MOST_KEYS + 1);
+    say(&raw, "EXEC", "-EXECABORT *more than 8192 keys");
+    for (int again = 0; again < 2; again++) {
+        name_many(&raw, "WATCH", MOST_KEYS);
+        raw_expect(&raw, "+OK");
+    }
+    say(&other, "INCR {m}8191", ":1");
+    queue_many(&raw, "INCR", 1);
+    say(&raw, "EXEC", "nil");
+    queue_many(&other, "INCR", MOST_KEYS);
+    say(&other, "EXEC", "[:1, :1, *, :1, :2]");
+    say(&raw, "MGET {m}0 {m}8191 {m}8192", "[\"1\", \"2\", nil]");
+    raw_close(&raw);
+    raw_close(&other);
+    cluster_free(&cluster);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("transactions");
     TCase *tcase = tcase_create("transactions");
     tcase_set_timeout(tcase, 120);
     tcase_add_test(tcase, nobody_sees_a_part);
     tcase_add_loop_test(tcase, watch_sees_a_field_expire, 0, 3);
+    tcase_add_test(tcase, thousands_of_keys_are_one_step);
     suite_add_tcase(suite, tcase);
     return run_tests(suite);
 }

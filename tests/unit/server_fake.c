@@ -303,8 +303,8 @@ static enum rd_err compute(const struct fake *fake, const struct rmw_input *in,
 /* A transaction over several keys. */
 static void answer_many(struct fake *fake, const struct client_request *request,
                         struct client_reply *reply) {
-    struct rmw_place places[TRANSACTION_MOST_KEYS] = {{.key = {request->key, request->key_len}}};
-    struct elements elements[TRANSACTION_MOST_KEYS];
+    struct rmw_place places[TRANSACTION_FEW_KEYS] = {{.key = {request->key, request->key_len}}};
+    struct elements elements[TRANSACTION_FEW_KEYS];
     struct buf others = {0};
     struct rmw_output out = {0};
     uint64_t now_ms = clock_now().wall_us / 1000;

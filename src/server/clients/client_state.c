@@ -156,9 +156,10 @@ uint64_t client_memory_bytes(const struct client *client) {
     return sizeof(*client) + buffer_bytes(&client->in) + buffer_bytes(&client->out) +
            buffer_bytes(&client->wrote) + client->held_bytes + client->kept_bytes +
            client->in_flight * sizeof(struct call) + buffer_bytes(&transaction->commands) +
-           buffer_bytes(&transaction->watches) + client->listener.bytes + client->tracked_bytes +
-           resp_command_bytes(&client->reader) + text_bytes(client->name) +
-           text_bytes(client->lib_name) + text_bytes(client->lib_version);
+           buffer_bytes(&transaction->watches) + buffer_bytes(&transaction->marks) +
+           client->listener.bytes + client->tracked_bytes + resp_command_bytes(&client->reader) +
+           text_bytes(client->name) + text_bytes(client->lib_name) +
+           text_bytes(client->lib_version);
 }
 
 void client_count_memory(struct client *client) {

@@ -94,7 +94,8 @@ static enum call_progress compute_here(struct call *call, const struct transacti
     }
     blob_unref(order);
     buf_free(&out.reply);
-    return err != RD_OK ? call_fail(call, err, NULL) : CALL_DONE;
+    return err != RD_OK ? call_fail(call, err, err == RD_ETOOLARGE ? RMW_TOO_MUCH : NULL)
+                        : CALL_DONE;
 }
 
 /* Sends the transaction to a home of its keys, which are of one slot. Errors: RD_ENOMEM,
@@ -119,6 +120,10 @@ static enum call_progress submit(struct call *call, uint32_t part,
     struct client_request request = {0};
     if (!keys->one_slot) {
         return call_error(call, EXEC_ONE_SLOT);
+    }
+    if (keys->count > TRANSACTION_MOST_KEYS && command_has_keys(call->row)) {
+        return call_errorf(call, "TOOLARGE this command takes at most %d keys; nothing was written",
+                           TRANSACTION_MOST_KEYS);
     }
     if (keys->count > TRANSACTION_MOST_KEYS) {
         return call_errorf(call, "EXECABORT Transaction discarded: it is about more than %d keys",
@@ -216,7 +221,7 @@ bool multi_is_better(const struct call *call) {
     struct command_keys keys = command_keys(call->row, call->argv, call->argc);
     bool whole =
         call->database != 0 || call_server(call)->config->partitioner == PARTITIONER_DATABASE;
-    return whole && keys.count > 1 && keys.count <= TRANSACTION_MOST_KEYS;
+    return whole && keys.count > 1 && keys.count <= TRANSACTION_FEW_KEYS;
 }
 
 enum call_progress multi_alone(struct call *call) {

@@ -225,7 +225,7 @@ static enum call_progress sort_here(struct call *call) {
     err = err != RD_OK ? err : elements_error(&list);
     if (err != RD_OK) {
         progress = fail(call, err);
-    } else if (sort.lookups + keys.count <= TRANSACTION_MOST_KEYS) {
+    } else if (sort.lookups + keys.count <= TRANSACTION_FEW_KEYS) {
         progress = sort_in_one_step(call);
     } else if (sort.incomplete) {
         progress = read_on(call);

@@ -28,6 +28,7 @@
 #include "server/commands/reading.h"
 #include "server/driver.h"
 #include "server/server.h"
+#include "server/table/transaction.h"
 #include "server/values/stream_read.h"
 #include "server/values/stream_text.h"
 
@@ -329,7 +330,8 @@ enum call_progress cmd_xread(struct call *call) {
     if (!cmd_value_check(call)) {
         return CALL_DONE;
     }
-    if (!stream_parse_read(&op, &read) || !read.blocks || call->client == NULL) {
+    if (!stream_parse_read(&op, &read) || !read.blocks || call->client == NULL ||
+        read.streams > TRANSACTION_MOST_KEYS) {
         return cmd_value_places(call);
     }
     for (size_t i = 1; i < read.streams; i++) {

@@ -61,8 +61,9 @@ static const struct command_note notes[] = {
     {"bzpopmin", ANY_SLOT " " WAITING " " BOTH_SIDES},
     {"client|kill", "Closes connections of the node that is asked. Redis 7.4's filter `MAXAGE` is "
                     "not built yet: `CLIENT LIST` shows each connection's `age`."},
-    {"client|list", "Shows the connections of the node that is asked, and no fields about "
-                    "subscriptions or memory that have no meaning here."},
+    {"client|list",
+     "Shows the connections of the node that is asked, and no fields about "
+     "subscriptions or memory that have no meaning here. With `ID` the reply has 64 MB at most."},
     {"client|pause",
      "The clients of other nodes go on, and so do commands that have begun. "
      "`CLIENT PAUSE` and `CLIENT UNPAUSE` themselves never wait. `WRITE` holds up "
@@ -141,7 +142,8 @@ static const struct command_note notes[] = {
                      "`SAMPLES` means nothing for strings."},
     {"mget", EACH_ON_ITS_OWN " The values may have 512 MB together."},
     {"monitor",
-     "Shows the clients of the node that is asked, and not the commands that scripts call."},
+     "Shows the clients of the node that is asked, and not the commands that scripts call. "
+     "The commands of a transaction are shown also if a watched key makes it do nothing."},
     {"move",
      "Writes the key to the other database, then removes what was read of it here: not one "
      "atomic step, and not part of transactions. It is never in neither. "
@@ -153,7 +155,7 @@ static const struct command_note notes[] = {
     {"multi",
      "In database 0 all keys must be of one slot, as those with the same hash tag `{...}` are "
      "(else "
-     "`EXEC` answers `-CROSSSLOT`); in others any keys will do. At most 256, and `EXEC`'s reply "
+     "`EXEC` answers `-CROSSSLOT`); in others any keys will do. At most 8,192, and `EXEC`'s reply "
      "has 128 MB at most. What reads and writes "
      "values can be part of it, and `PING`, "
      "`ECHO` and `TIME`; in it commands on several keys are one step, too. `SUBSCRIBE` and its "

@@ -122,7 +122,7 @@ static void lane_go_on(struct order_lane *lane) {
         const struct order *next = lane->first;
         keys += next->key_count;
         bytes += buf_len(&next->transaction.commands);
-        if (!goes_with(lead, next) || keys > TRANSACTION_MOST_KEYS || bytes > MOST_TOGETHER_BYTES) {
+        if (!goes_with(lead, next) || keys > TRANSACTION_FEW_KEYS || bytes > MOST_TOGETHER_BYTES) {
             break;
         }
         *end = take_first(lane);
@@ -489,7 +489,7 @@ static enum call_progress submit(struct call *call, const struct transaction *tr
 
 #define TOO_MANY_KEYS                                                                              \
     "-ERR the script was stopped: it is about more than 8192 keys. Nothing was written\r\n"
-static_assert(TRANSACTION_MOST_SCRIPT_KEYS == 8192, "the text says so");
+static_assert(TRANSACTION_MOST_KEYS == 8192, "the text says so");
 
 static enum call_progress send_keys(struct call *call, const struct transaction *transaction,
                                     struct transaction_keys *keys) {
@@ -497,7 +497,7 @@ static enum call_progress send_keys(struct call *call, const struct transaction 
     if (!keys->one_slot) {
         return give_up(call, "-" EXEC_ONE_SLOT "\r\n");
     }
-    if (keys->count > TRANSACTION_MOST_SCRIPT_KEYS) {
+    if (keys->count > TRANSACTION_MOST_KEYS) {
         return order->crew != NULL ? part(call) : give_up(call, TOO_MANY_KEYS);
     }
     if (keys->count == 0) {

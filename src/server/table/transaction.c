@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/hash.h"
 #include "replication/core/client_op.h"
 #include "replication/values/bytes.h"
 #include "server/config/config.h"
@@ -37,6 +38,7 @@ uint64_t transaction_max_bytes(const struct config *config) {
 void transaction_free(struct transaction *transaction) {
     buf_free(&transaction->commands);
     buf_free(&transaction->watches);
+    buf_free(&transaction->marks);
     buf_free(&transaction->asked);
     buf_free(&transaction->told);
     *transaction = (struct transaction){0};
@@ -60,16 +62,26 @@ enum rd_err transaction_add(struct transaction *transaction, const struct resp_s
     return err;
 }
 
-/* Looks whether a key is watched already. Error: RD_ENOMEM. */
+/* One for each watched key. */
+struct mark {
+    uint64_t hash;
+    size_t at; /* in `watches` */
+};
+
+/* Looks whether a key, which has that hash, is watched already. Error: RD_ENOMEM. */
 static enum rd_err find_watched(const struct transaction *transaction, struct resp_slice key,
-                                bool *found) {
-    const struct resp_slice watches = resp_slice_of(&transaction->watches);
+                                uint64_t hash, bool *found) {
     enum rd_err err = RD_OK;
     *found = false;
-    for (size_t at = 0; at < watches.len && !*found && err == RD_OK;) {
+    for (size_t i = 0; i < transaction->watched && !*found && err == RD_OK; i++) {
         struct resp_slice *pair;
+        struct mark mark;
         size_t count;
-        err = value_take_args(watches, &at, &pair, &count);
+        memcpy(&mark, buf_data(&transaction->marks) + i * sizeof mark, sizeof mark);
+        if (mark.hash != hash) {
+            continue;
+        }
+        err = value_take_args(resp_slice_of(&transaction->watches), &mark.at, &pair, &count);
         if (err == RD_OK) {
             *found = resp_slice_compare(pair[0], key) == 0;
             free(pair);
@@ -82,8 +94,9 @@ static enum rd_err add_watch(struct transaction *transaction, struct resp_slice 
                              struct resp_slice noted, uint64_t max_bytes) {
     const struct resp_slice pair[] = {key, noted};
     uint64_t bytes = value_args_bytes(pair, 2), used = buf_len(&transaction->watches);
+    const struct mark mark = {hash_xxh64(key.data, key.len, 0), used};
     bool found;
-    enum rd_err err = find_watched(transaction, key, &found);
+    enum rd_err err = find_watched(transaction, key, mark.hash, &found);
     if (err != RD_OK || found) {
         return err;
     }
@@ -91,8 +104,10 @@ static enum rd_err add_watch(struct transaction *transaction, struct resp_slice 
         used > max_bytes - bytes) {
         return RD_ETOOLARGE;
     }
-    err = value_add_args(&transaction->watches, pair, 2);
+    err = buf_append(&transaction->marks, &mark, sizeof mark);
+    err = err != RD_OK ? err : value_add_args(&transaction->watches, pair, 2);
     transaction->watched += err == RD_OK;
+    buf_truncate(&transaction->marks, transaction->watched * sizeof mark);
     return err;
 }
 
@@ -282,7 +297,7 @@ enum rd_err transaction_keys(const struct transaction *transaction,
             memcpy(keys.items, buf_data(&items), buf_len(&items));
         }
         make_unique(&keys, partitioner);
-        if (keys.count > TRANSACTION_MOST_KEYS) {
+        if (keys.count > TRANSACTION_FEW_KEYS) {
             keys.level = LEVEL_ELEMENTS; /* older nodes take no frame of so many writes */
         }
         if (keys.last_written.data == NULL && keys.count > 0) {

@@ -32,11 +32,10 @@ struct value_op;
 #define TRANSACTION_MOST_COMMANDS 65536
 
 /* So many keys at most, watched ones included: each takes a request's place at the node that computes it. */
-#define TRANSACTION_MOST_KEYS 256
+#define TRANSACTION_MOST_KEYS RMW_MOST_KEYS
 
-/* With scripts, which no node of release 0.1.0 gets: those of job queues move or delete a thousand
- * jobs at once, each with several keys. */
-#define TRANSACTION_MOST_SCRIPT_KEYS RMW_MOST_KEYS
+/* Nodes of release 0.1.0 take no more. Nor is it exceeded by what need not be one step. */
+#define TRANSACTION_FEW_KEYS 256
 
 /* So often may its commands name keys, the same ones again and again: each takes its time, and a node does nothing else meanwhile. */
 #define TRANSACTION_MOST_NAMES (1u << 18)
@@ -58,6 +57,7 @@ struct transaction {
     uint32_t watched;    /* keys */
     struct buf commands; /* packed, one behind the other */
     struct buf watches;  /* packed: key, version */
+    struct buf marks;    /* to find those keys quickly */
     struct buf asked;    /* packed: keys that only its scripts know of (TRANSACTION_ASKS) */
     struct buf told;     /* what its scripts have asked of this node (pubsub_facts.h) */
 };

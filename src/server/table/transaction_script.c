@@ -81,7 +81,7 @@ static struct rmw_place *first_place(const struct run *run) {
 
 static enum rd_err add_guess(struct run *run, struct resp_slice key) {
     struct scripted *scripted = run->scripted;
-    if (run->count + scripted->guess_count == TRANSACTION_MOST_SCRIPT_KEYS) {
+    if (run->count + scripted->guess_count == TRANSACTION_MOST_KEYS) {
         scripted->stop = SCRIPTED_CROWDED;
         return RD_EFULL;
     }
@@ -531,7 +531,7 @@ enum rd_err scripted_answer(struct run *run, struct buf *reply) {
         enum rd_err err = buf_printf(reply,
                                      "-ERR the script was stopped: it is about more than %d keys. "
                                      "Nothing was written\r\n",
-                                     TRANSACTION_MOST_SCRIPT_KEYS);
+                                     TRANSACTION_MOST_KEYS);
         return err != RD_OK ? err : put_end(reply, 0, TRANSACTION_STOPPED);
     }
     if (scripted->guess_count > 0) {
