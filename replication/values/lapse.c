@@ -60,13 +60,20 @@ enum rd_err lapse_list_times(const struct object *object, struct blob **out) {
     const struct lapse_source source = {&base, &object->version, &ttls, NULL};
     struct batch batch;
     bundle_outline_base(&base);
-    enum rd_err err = blob_alloc(base.count * sizeof(uint64_t), out);
-    for (uint32_t at = 0; err == RD_OK && at < base.count; at += batch.count) {
+    enum rd_err err = blob_alloc(lapse_list_bytes(&base), out);
+    if (err != RD_OK)
+        return err;
+    uint64_t *times = times_in(*out), *shared = &times[base.count];
+    *shared = UINT64_MAX;
+    for (uint32_t at = 0; at < base.count; at += batch.count) {
         read_batch(&source, at, base.count, &batch);
-        for (uint32_t i = 0; i < batch.count; i++)
-            times_in(*out)[at + i] = batch.ms[i] != 0 ? batch.ms[i] : UINT64_MAX;
+        for (uint32_t i = 0; i < batch.count; i++) {
+            const uint64_t key_ms = batch.elements[i].key_expires_ms;
+            times[at + i] = batch.ms[i] != 0 ? batch.ms[i] : UINT64_MAX;
+            *shared = at + i == 0 || *shared == key_ms ? key_ms : UINT64_MAX;
+        }
     }
-    return err;
+    return RD_OK;
 }
 
 /* The listed times of the elements from `first` on, or NULL if that one is not listed. `*end` is

@@ -45,8 +45,14 @@ static inline bool lapse_leaves_none(const struct bundle *bundle,
 }
 
 /* Makes `*out` a new array of uint64_t: when each element of the base of the object's bundle
- * expires; UINT64_MAX: never. Error: RD_ENOMEM. */
+ * expires; UINT64_MAX: never. Behind these stands the expiry that the key had when they were
+ * written; UINT64_MAX: not the same for all. Error: RD_ENOMEM. */
 enum rd_err lapse_list_times(const struct object *object, struct blob **out);
+
+/* The length of that array. */
+static inline size_t lapse_list_bytes(const struct bundle *bundle) {
+    return ((size_t)bundle->base_count + 1) * sizeof(uint64_t);
+}
 
 /* The place of an element that expires last, in the bundle of `object`. */
 uint32_t lapse_survivor(const struct object *object);

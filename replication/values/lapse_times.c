@@ -29,8 +29,7 @@ void lapse_times_offer(struct lapse_times *kept, const struct object *object, ui
     size_t at = 0, oldest = 0;
     for (; at < LAPSE_TIMES_MOST; at++) {
         const struct blob *times = kept->items[at].times;
-        if (times != NULL && kept->items[at].name == name &&
-            times->len == bundle->base_count * sizeof(uint64_t))
+        if (times != NULL && kept->items[at].name == name && times->len == lapse_list_bytes(bundle))
             break;
         oldest = kept->items[at].used < kept->items[oldest].used ? at : oldest;
     }

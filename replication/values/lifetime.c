@@ -1,6 +1,8 @@
 /* Expiry of collections. See lifetime.h. */
 #include "replication/values/lifetime.h"
 
+#include <string.h>
+
 #include "base/bounds.h"
 #include "replication/values/bundle.h"
 #include "replication/values/floors.h"
@@ -66,12 +68,27 @@ bool lifetime_is_over(const struct lifetimes *lifetimes, const struct sibling *s
     return sibling->value == NULL || expiry_passed(lifetime_ms(lifetimes, sibling), wall_ms);
 }
 
+/* True if the listed times (lapse_list_times) tell that the elements of the base were written
+ * while the key had the same expiry as with the newest one. */
+static bool base_shares_key_expiry(const struct bundle *bundle) {
+    uint64_t shared;
+    if (bundle->times == NULL)
+        return false;
+    memcpy(&shared, bundle->times->bytes + bundle->times->len - sizeof shared, sizeof shared);
+    return shared == bundle->newest.key_expires_ms;
+}
+
 /* True if all elements were written while the key had one and the same expiry. */
 static bool share_key_expiry(const struct bundle *bundle) {
     struct bundle_element some[AT_ONCE];
+    const bool base_shares = base_shares_key_expiry(bundle);
     bool same = true;
     for (uint32_t at = 0, count; at < bundle->count && same; at += count) {
-        count = (uint32_t)least(AT_ONCE, bundle->count - at);
+        const struct piece_of_row piece = bundle_piece(bundle, at);
+        count = piece.end - at;
+        if (base_shares && piece.len == 0)
+            continue;
+        count = (uint32_t)least(AT_ONCE, count);
         bundle_at_many(bundle, at, count, some);
         for (uint32_t i = 0; i < count; i++)
             same &= some[i].key_expires_ms == bundle->newest.key_expires_ms;
