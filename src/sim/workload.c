@@ -348,8 +348,12 @@ static void edit(struct workload *workload, uint32_t i) {
         draw_named(prng, number, paged && kind == KIND_ZSET ? 8 : 1, one);
     }
     int len = snprintf(text, sizeof text, "*%d%s", (int)kind, one);
-    struct op request = {
-        .kind = CLIENT_RMW, .key = bags_key(bag), .value = mem_blob(text, (size_t)len)};
+    const bool only_reads = one[0] == '%';
+    struct op request = {.kind = CLIENT_RMW,
+                         .key = bags_key(bag),
+                         .value = mem_blob(text, (size_t)len),
+                         .only_reads = only_reads,
+                         .monotonic = only_reads && number % 2 == 0};
     send(workload, i, &request);
 }
 
