@@ -284,7 +284,7 @@ static bool tell_lost(struct node *node) {
 
 /* Somebody answers again, or is back: forwards may have waited for that. */
 static bool wake_forwards(struct node *node) {
-    bool revived = peers_take_revived(&node->peers) || node->co.handed_over;
+    bool revived = peers_take_revived(&node->peers) || node->co.may_go_on;
     return revived && requests_wake(&node->co);
 }
 

@@ -198,6 +198,8 @@ static void end_giving(struct transfer *transfer, uint16_t partition) {
     struct passing *passing = &transfer->passing[partition];
     bool gone =
         passing->giving >= GIVING_PROMISED && !placement_is_home(transfer->placement, partition);
+    if (mirror_is_closing(&transfer->mirror, partition))
+        coordinator_wake_soon(transfer->co);
     passing->giving = GIVING_NOT;
     mirror_forget(&transfer->mirror, partition);
     (void)mirror_give(&transfer->mirror, partition, MEMBER_NONE);

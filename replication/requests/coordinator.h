@@ -166,7 +166,7 @@ struct coordinator {
     struct rmw_table rmw;
     struct awaited awaited;
     bool checking;     /* a forward may be waiting for a home that answers */
-    bool handed_over;  /* one is, and a home is there: see op_rmw_hand_over */
+    bool may_go_on;    /* one may go on now: see coordinator_wake_soon */
     bool sweeping;     /* a request of op_sweep_tick is under way */
     struct pool spare; /* requests that have ended */
     struct syncs syncs;
@@ -237,6 +237,11 @@ bool coordinator_waited(const struct coordinator *co, uint64_t since_us, uint32_
  * time is over. A fallback is nobody in particular, and has less time: the next one will do. */
 bool coordinator_holds_up(const struct coordinator *co, const struct request *request,
                           uint16_t member, bool home, uint64_t asked_us);
+
+/* Has forwards that wait for a home look again when this step's events have been dealt with. */
+static inline void coordinator_wake_soon(struct coordinator *co) {
+    co->checking = co->may_go_on = true;
+}
 
 /* A zeroed reply with `err`, or NULL without memory. */
 struct client_reply *coordinator_reply_new(struct coordinator *co, enum rd_err err);

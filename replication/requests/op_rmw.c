@@ -251,7 +251,7 @@ void op_rmw_hand_over(struct coordinator *co, struct request *request) {
     for (size_t i = 0; i < count; i++)
         if ((request->rmw->passed >> i & 1) != 0)
             op->tried[op->tried_count++] = homes[i];
-    co->checking = co->handed_over = true;
+    coordinator_wake_soon(co);
 }
 
 /* Those of the batch from `*from` on become the first that wait. Returns whether there were any. */

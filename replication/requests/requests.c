@@ -264,7 +264,7 @@ bool requests_wake(struct coordinator *co) {
     struct request *request, *next;
     if (!co->checking)
         return false;
-    co->checking = co->handed_over = false;
+    co->checking = co->may_go_on = false;
     DL_FOREACH_SAFE(co->deadlines, request, next) {
         if (request->kind != REQUEST_FORWARD || !request->forward.checking)
             continue;

@@ -448,6 +448,7 @@ void scenario_former_home_says_nothing(struct cluster *none);
 void scenario_former_home_is_asked(struct cluster *c);
 void scenario_new_home_out_of_reach(struct cluster *c);
 void scenario_write_waits_and_its_partition_comes(struct cluster *c);
+void scenario_handover_is_called_off(struct cluster *c);
 void scenario_partition_comes_back(struct cluster *c);
 void scenario_given_up_before_it_heard(struct cluster *c);
 void scenario_join_beside_busy_clients(struct cluster *c);

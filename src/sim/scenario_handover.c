@@ -14,15 +14,19 @@ static void stall(struct cluster *c, unsigned node, enum disk_lane lane) {
         world_now_us(world) + (uint64_t)STALL_MS * 1000;
 }
 
-static bool is_closing(struct cluster *c, unsigned node) {
+static bool has_transfer(struct cluster *c, unsigned node, const char *state) {
     const struct node *at = world_node(cluster_world(c), node - 1);
     struct transfer_view view;
     for (uint16_t partition = 0; partition < PLACES_FEW_PARTITIONS; partition++) {
-        if (node_transfer(at, partition, &view) && strcmp(view.state, "closing") == 0) {
+        if (node_transfer(at, partition, &view) && strcmp(view.state, state) == 0) {
             return true;
         }
     }
     return false;
+}
+
+static bool is_closing(struct cluster *c, unsigned node) {
+    return has_transfer(c, node, "closing");
 }
 
 /* n1 takes long to store that its places are n2's. Meanwhile n2 is restarted, and wants some of
@@ -118,5 +122,48 @@ void scenario_rebuilt_node_hears_late(struct cluster *c) {
     (void)cluster_release(c);
     places_await(c, 1, MEMBER_MEMBER);
     places_expect(c, 3, "v");
+    cluster_stop(&c);
+}
+
+/* ---- handover_is_called_off ------------------------------------------------------------------ */
+
+static unsigned count_answered(struct op *const ops[PLACES_KEYS]) {
+    unsigned count = 0;
+    for (unsigned i = 0; i < PLACES_KEYS; i++) {
+        count += ops[i]->answered;
+    }
+    return count;
+}
+
+/* n1 hears that n2 has all it needs, and stops taking turns. But n2 has been told to leave
+ * meanwhile, so n1 keeps its places. What has waited for the handover then goes on at once. */
+void scenario_handover_is_called_off(struct cluster *c) {
+    struct op *appends[PLACES_KEYS];
+    char key[16];
+    assert(c == NULL);
+    c = places_begin_single(2, 1);
+    places_write(c, 1, "v");
+    cluster_restart(c, 2);
+    for (unsigned ms = 0; ms < MOST_MS && !has_transfer(c, 1, "filling"); ms++) {
+        cluster_elapse_ms(c, 1);
+    }
+    cluster_keep(c, 2, 1, WIRE_TRANSFER, UINT32_MAX);
+    for (unsigned ms = 0; ms < MOST_MS && !is_closing(c, 2); ms++) {
+        cluster_elapse_ms(c, 1);
+    }
+    cluster_keep(c, 2, 1, WIRE_LAYOUT, UINT32_MAX);
+    places_leave(c, 2);
+    cluster_elapse_ms(c, 100);
+    (void)cluster_release(c);
+    cluster_elapse_ms(c, 2);
+    for (unsigned i = 0; i < PLACES_KEYS; i++) {
+        places_key(i, key);
+        appends[i] = cluster_append_later(c, 1, key, "w");
+    }
+    cluster_elapse_ms(c, 10);
+    cluster_expect_true(c, count_answered(appends) < PLACES_KEYS, "some wait for the handover");
+    cluster_elapse_ms(c, 60);
+    cluster_expect_true(c, count_answered(appends) == PLACES_KEYS, "but no longer than a tick");
+    places_expect(c, 1, "vw");
     cluster_stop(&c);
 }

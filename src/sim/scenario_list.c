@@ -600,6 +600,8 @@ static const struct scenario scenarios[] = {
      scenario_new_home_out_of_reach},
     {"write_waits_and_its_partition_comes", "a node that has become the home takes the write", 0,
      scenario_write_waits_and_its_partition_comes},
+    {"handover_is_called_off", "what has waited for a handover goes on when that is given up", 0,
+     scenario_handover_is_called_off},
     {"partition_comes_back", "a node that gets back what it had given away blames no disk", 0,
      scenario_partition_comes_back},
     {"given_up_before_it_heard", "a fresh node that nobody waited for begins anew", 0,
