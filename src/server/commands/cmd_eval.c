@@ -39,32 +39,33 @@ static bool lower_name(struct resp_slice given, char name[SCRIPT_SHA_HEX + 1]) {
     return given.len == SCRIPT_SHA_HEX;
 }
 
-/* Keeps a script so that EVALSHA finds it. `name`: filled; *known: it was there. False: it cannot
- * be compiled, or there is no memory; the error is written. */
-static bool keep_script(struct call *call, struct resp_slice body, char name[SCRIPT_SHA_HEX + 1],
-                        bool *known) {
-    struct server *server = call_server(call);
-    struct buf wrong = {0};
+/* Keeps a script so that EVALSHA finds it. `name`: filled; *known: it was there; `wrong`: gets the
+ * error if it cannot be compiled. Error: RD_ENOMEM. */
+static enum rd_err shelve(struct server *server, struct resp_slice body,
+                          char name[SCRIPT_SHA_HEX + 1], bool *known, struct buf *wrong) {
     script_name(body, name);
     const struct resp_slice slice = {(const uint8_t *)name, SCRIPT_SHA_HEX};
     *known = shelf_find(&server->shelf, slice) != NULL;
     if (*known) {
-        return true;
+        return RD_OK;
     }
-    enum rd_err err = script_check(server->scripts, body, &wrong);
-    if (err == RD_OK && buf_len(&wrong) > 0) {
-        call_errorf(call, "%.*s", (int)buf_len(&wrong), (const char *)buf_data(&wrong));
-        buf_free(&wrong);
-        return false;
-    }
-    if (err == RD_OK) {
-        err = shelf_put(&server->shelf, name, body);
-    }
+    enum rd_err err = script_check(server->scripts, body, wrong);
+    return err != RD_OK || buf_len(wrong) > 0 ? err : shelf_put(&server->shelf, name, body);
+}
+
+/* The same for a command of its own. False: the error is written. */
+static bool keep_script(struct call *call, struct resp_slice body, char name[SCRIPT_SHA_HEX + 1],
+                        bool *known) {
+    struct buf wrong = {0};
+    enum rd_err err = shelve(call_server(call), body, name, known, &wrong);
+    const bool kept = err == RD_OK && buf_len(&wrong) == 0;
     if (err != RD_OK) {
         call_fail(call, err, NULL);
+    } else if (!kept) {
+        call_errorf(call, "%.*s", (int)buf_len(&wrong), (const char *)buf_data(&wrong));
     }
     buf_free(&wrong);
-    return err == RD_OK;
+    return kept;
 }
 
 /* Adds a command to a transaction with other words in place of its first two. */
@@ -201,8 +202,46 @@ enum call_progress cmd_fcall(struct call *call) {
 
 /* ---- behind MULTI ---------------------------------------------------------------------------- */
 
+/* The names of the first texts in a transaction: see SCRIPTED_MOST_TEXTS. */
+struct sent_texts {
+    char names[SCRIPTED_MOST_TEXTS][SCRIPT_SHA_HEX + 1];
+    size_t count;
+};
+
+static bool was_sent(const struct sent_texts *sent, const char *name) {
+    for (size_t i = 0; i < sent->count; i++) {
+        if (strcmp(sent->names[i], name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* As add_script, but a text that is in the transaction already is not repeated. */
+static enum rd_err add_script_once(struct call *call, struct transaction *transaction,
+                                   struct sent_texts *sent, const struct resp_slice *argv,
+                                   size_t argc) {
+    const struct command *parent;
+    const struct command *row = command_resolve(call->clients->commands, argv, argc, &parent);
+    char name[SCRIPT_SHA_HEX + 1];
+    if (row->run == cmd_eval && sent->count < SCRIPTED_MOST_TEXTS) {
+        script_name(argv[1], sent->names[sent->count++]);
+    } else if (is_by_name(row) && lower_name(argv[1], name)) {
+        if (was_sent(sent, name)) {
+            const struct resp_slice words[] = {argv[0], resp_slice_text(name)};
+            return add_changed(call, transaction, words, argv, argc);
+        }
+        if (sent->count < SCRIPTED_MOST_TEXTS &&
+            shelf_find(&call_server(call)->shelf, argv[1]) != NULL) {
+            memcpy(sent->names[sent->count++], name, sizeof name);
+        }
+    }
+    return add_script(call, transaction, row, argv, argc);
+}
+
 /* Puts the texts of scripts in place of their names. */
 static enum rd_err fill_in(struct call *call, struct transaction *transaction) {
+    struct sent_texts sent = {.count = 0};
     const struct resp_slice queued = resp_slice_of(&transaction->commands);
     struct transaction filled = *transaction;
     size_t at = 0;
@@ -211,13 +250,10 @@ static enum rd_err fill_in(struct call *call, struct transaction *transaction) {
     filled.count = 0;
     for (uint32_t i = 0; i < transaction->count && err == RD_OK; i++) {
         struct resp_slice *argv;
-        const struct command *parent;
         size_t argc;
         err = value_take_args(queued, &at, &argv, &argc);
         if (err == RD_OK) {
-            const struct command *row =
-                command_resolve(call->clients->commands, argv, argc, &parent);
-            err = add_script(call, &filled, row, argv, argc);
+            err = add_script_once(call, &filled, &sent, argv, argc);
             free(argv);
         }
     }
@@ -230,7 +266,7 @@ static enum rd_err fill_in(struct call *call, struct transaction *transaction) {
     return RD_OK;
 }
 
-/* Appends the names of scripts that are not on the shelf. */
+/* Puts the scripts of its EVALs on the shelf, and appends the names of those that are not there. */
 static enum rd_err find_unknown(struct call *call, const struct transaction *transaction,
                                 struct buf *names) {
     size_t at = 0;
@@ -245,8 +281,13 @@ static enum rd_err find_unknown(struct call *call, const struct transaction *tra
             return err;
         }
         const struct command *row = command_resolve(call->clients->commands, argv, argc, &parent);
-        if (is_by_name(row) && lower_name(argv[1], name) &&
-            shelf_find(&call_server(call)->shelf, argv[1]) == NULL) {
+        if (row->run == cmd_eval) {
+            struct buf wrong = {0}; /* that is told when the script is to run */
+            bool known;
+            err = shelve(call_server(call), argv[1], name, &known, &wrong);
+            buf_free(&wrong);
+        } else if (is_by_name(row) && lower_name(argv[1], name) &&
+                   shelf_find(&call_server(call)->shelf, argv[1]) == NULL) {
             err = buf_append(names, name, SCRIPT_SHA_HEX);
         }
         free(argv);

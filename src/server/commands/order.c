@@ -39,8 +39,9 @@
 #include "server/server.h"
 #include "server/table/key_events.h"
 
-/* A script is sent so often: each time it may have found the name of another key in the last. */
-#define MOST_TRIES 16
+/* A script is sent so often: each time it may have found the name of another key in the last. One
+ * that takes the next job of a queue finds a new name whenever another worker has been quicker. */
+#define MOST_TRIES 128
 
 /* A long one runs so often while others change its keys. */
 #define MOST_OVERTAKEN 5

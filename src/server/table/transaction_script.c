@@ -344,6 +344,10 @@ static bool is_fcall(const char *name) {
     return strncmp(name, "fcall", 5) == 0;
 }
 
+static bool is_by_name(const struct command *row) {
+    return strncmp(row->name, "evalsha", 7) == 0;
+}
+
 /* 'r' if it only reads, else 'w'; its name; LF; the code of its library. */
 enum rd_err scripted_pack_function(struct resp_slice name, bool no_writes, struct resp_slice code,
                                    struct buf *out) {
@@ -352,12 +356,40 @@ enum rd_err scripted_pack_function(struct resp_slice name, bool no_writes, struc
     return err != RD_OK ? err : buf_append(out, code.data, code.len);
 }
 
-/* Fills in what is to run, and *no_writes. False: there is nothing, and `wrong` has the error. */
-static bool find_code(const struct command *row, struct resp_slice given,
-                      struct script_order *order, bool *no_writes, char wrong[SCRIPT_WRONG_BYTES]) {
+/* The text of an EVAL, which borrows from the order. */
+struct text {
+    struct resp_slice body;
+    char name[SCRIPT_SHA_HEX + 1]; /* empty until it is needed */
+};
+
+static enum rd_err note_text(struct scripted *scripted, struct resp_slice body) {
+    const struct text text = {.body = body};
+    return buf_len(&scripted->texts) < SCRIPTED_MOST_TEXTS * sizeof text
+               ? buf_append(&scripted->texts, &text, sizeof text)
+               : RD_OK;
+}
+
+/* Replaces the name of a script by its text. False: no EVAL before has had that. */
+static bool find_text(struct scripted *scripted, struct resp_slice *given) {
+    struct text *texts = (struct text *)(void *)buf_data(&scripted->texts);
+    for (size_t i = 0; i < buf_len(&scripted->texts) / sizeof *texts; i++) {
+        if (texts[i].name[0] == '\0') {
+            script_name(texts[i].body, texts[i].name);
+        }
+        if (resp_slice_compare(resp_slice_text(texts[i].name), *given) == 0) {
+            *given = texts[i].body;
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Fills in what is to run, and scripted->no_writes. False: there is nothing, and `wrong` has the error. */
+static bool find_code(struct scripted *scripted, const struct command *row, struct resp_slice given,
+                      struct script_order *order, char wrong[SCRIPT_WRONG_BYTES]) {
     const bool read_only = strstr(row->name, "_ro") != NULL;
     const char *error = NULL;
-    if (strncmp(row->name, "evalsha", 7) == 0) { /* who sent the order had no text for it */
+    if (is_by_name(row) && !find_text(scripted, &given)) {
         error = "NOSCRIPT No matching script. Please use EVAL.";
     } else if (is_fcall(row->name)) {
         const uint8_t *lf = given.len > 2 ? memchr(given.data + 2, '\n', given.len - 2) : NULL;
@@ -368,7 +400,7 @@ static bool find_code(const struct command *row, struct resp_slice given,
         } else {
             order->function = (struct resp_slice){given.data + 1, (size_t)(lf - given.data) - 1};
             order->body = (struct resp_slice){lf + 1, given.len - order->function.len - 2};
-            *no_writes = given.data[0] == 'r';
+            scripted->no_writes = given.data[0] == 'r';
         }
     } else {
         struct script_header header;
@@ -378,7 +410,7 @@ static bool find_code(const struct command *row, struct resp_slice given,
         }
         error = read_only && header.bytes > 0 && !header.no_writes ? MAY_WRITE : NULL;
         order->body = given;
-        *no_writes = header.no_writes || read_only;
+        scripted->no_writes = header.no_writes || read_only;
     }
     if (error != NULL) {
         snprintf(wrong, SCRIPT_WRONG_BYTES, "%s", error);
@@ -436,11 +468,12 @@ enum rd_err scripted_run(struct run *run, const struct command *row, const struc
                                  .cancelled = run->tools->cancelled};
     char wrong[SCRIPT_WRONG_BYTES];
     size_t key_count = 0, replied = buf_len(run->reply);
-    enum rd_err err = check_arguments(run, row, argv, argc, &key_count);
+    enum rd_err err = is_by_name(row) || is_fcall(row->name) ? RD_OK : note_text(scripted, argv[1]);
+    err = err != RD_OK ? err : check_arguments(run, row, argv, argc, &key_count);
     if (err != RD_OK || buf_len(run->reply) > replied) {
         return err;
     }
-    if (!find_code(row, argv[1], &order, &scripted->no_writes, wrong)) {
+    if (!find_code(scripted, row, argv[1], &order, wrong)) {
         return buf_printf(run->reply, "-%s\r\n", wrong);
     }
     struct resp_slice *keys = show_keys(&argv[3], key_count);
@@ -629,6 +662,7 @@ void scripted_free(struct scripted *scripted) {
     free(scripted->guesses);
     buf_free(&scripted->messages);
     buf_free(&scripted->told);
+    buf_free(&scripted->texts);
     buf_free(&scripted->questions);
     *scripted = (struct scripted){0};
 }

@@ -10,6 +10,10 @@
 
 #include "server/table/transaction_run.h"
 
+/* An EVALSHA in an order can name one of its first so many texts, if that stands before it. So a
+ * thousand calls of a long script carry its text once. */
+#define SCRIPTED_MOST_TEXTS 64
+
 /* Runs the script of an EVAL, or keeps the message of a PUBLISH, and appends its reply. Errors as
  * of run->command. */
 enum rd_err scripted_run(struct run *run, const struct command *row, const struct resp_slice *argv,
