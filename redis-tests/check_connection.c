@@ -273,7 +273,7 @@ START_TEST(transactions) {
         {"RESET", "+RESET"},
         {"GET counter", "\"1\""},
         {"MULTI", "+OK"},
-        {"SCAN 0", "-ERR Command not allowed inside a transaction: 'scan'"},
+        {"DBSIZE", "-ERR Command not allowed inside a transaction: 'dbsize'"},
         {"EXEC", "-EXECABORT *"},
         {"MULTI", "+OK"},
         {"EXEC", "[]"},

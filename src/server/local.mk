@@ -85,7 +85,7 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/cmd_pairs.c \
 	src/server/commands/cmd_plan.c \
 	src/server/commands/cmd_pubsub.c src/server/commands/cmd_pubsub.h \
-	src/server/commands/cmd_scan.c \
+	src/server/commands/cmd_scan.c src/server/commands/cmd_scan.h \
 	src/server/commands/cmd_server.c \
 	src/server/commands/cmd_slowlog.c \
 	src/server/commands/cmd_string.c \
@@ -209,6 +209,8 @@ src_server_table_libtable_a_SOURCES = \
 	src/server/table/transaction_run.c src/server/table/transaction_run.h \
 	src/server/table/snapshot.c src/server/table/snapshot.h \
 	src/server/table/pubsub_facts.c src/server/table/pubsub_facts.h \
+	src/server/table/questions.c src/server/table/questions.h \
+	src/server/table/key_listing.c src/server/table/key_listing.h \
 	src/server/table/transaction_script.c src/server/table/transaction_script.h \
 	src/server/table/value_compute.c src/server/table/value_compute.h
 

@@ -16,7 +16,6 @@
 #include "server/server.h"
 #include "server/table/command_table.h"
 #include "server/table/pubsub_facts.h"
-#include "server/values/value.h"
 
 /* ---- subscriptions ------------------------------ */
 
@@ -161,9 +160,8 @@ static enum rd_err add_count(struct buf *facts, uint64_t count) {
     return buf_append(facts, bytes, sizeof bytes);
 }
 
-/* Appends the facts of a command that has some. Error: RD_ENOMEM. */
-static enum rd_err find_facts(const struct clients *clients, const struct command *row,
-                              const struct resp_slice *argv, size_t argc, struct buf *facts) {
+enum rd_err cmd_pubsub_find_facts(const struct clients *clients, const struct command *row,
+                                  const struct resp_slice *argv, size_t argc, struct buf *facts) {
     const struct channels *channels = &clients->listening.channels;
     enum channel_kind kind = strstr(row->name, "shard") != NULL ? CHANNEL_SHARD : CHANNEL_PLAIN;
     enum rd_err err = RD_OK;
@@ -183,47 +181,11 @@ static enum rd_err find_facts(const struct clients *clients, const struct comman
 
 enum call_progress cmd_pubsub_facts(struct call *call) {
     struct buf facts = {0};
-    enum rd_err err = find_facts(call->clients, call->row, call->argv, call->argc, &facts);
+    enum rd_err err =
+        cmd_pubsub_find_facts(call->clients, call->row, call->argv, call->argc, &facts);
     if (err == RD_OK) {
         pubsub_facts_write(call->row, call->argv, call->argc, &facts, call_reply(call));
     }
     buf_free(&facts);
     return err != RD_OK ? call_fail(call, err, NULL) : CALL_DONE;
-}
-
-static enum rd_err tell_one(const struct clients *clients, struct resp_slice question,
-                            struct buf *told) {
-    const struct command *parent, *row;
-    struct resp_slice *argv;
-    struct buf facts = {0};
-    size_t argc, at = 0;
-    enum rd_err err = value_take_args(question, &at, &argv, &argc);
-    if (err != RD_OK) {
-        return err;
-    }
-    row = command_resolve(clients->commands, argv, argc, &parent);
-    err = row == NULL || pubsub_shape(row) == PUBSUB_NO_FACTS
-              ? RD_EREFUSED
-              : find_facts(clients, row, argv, argc, &facts);
-    err = err != RD_OK ? err : client_reply_add_key(told, question);
-    err = err != RD_OK ? err : client_reply_add_key(told, resp_slice_of(&facts));
-    buf_free(&facts);
-    free(argv);
-    return err;
-}
-
-enum rd_err cmd_pubsub_tell(const struct clients *clients, struct resp_slice questions,
-                            struct buf *told) {
-    struct buf list = {0};
-    struct resp_slice question;
-    size_t at = 0;
-    enum rd_err err = buf_append(&list, questions.data, questions.len);
-    while (err == RD_OK && client_reply_take_key(&list, &at, &question) == RD_OK) {
-        err = tell_one(clients, question, told);
-        if (err == RD_OK && buf_len(told) > transaction_max_bytes(clients->server->config)) {
-            err = RD_ETOOLARGE;
-        }
-    }
-    buf_free(&list);
-    return err;
 }

@@ -5,10 +5,10 @@
 #include "resp/slice.h"
 
 struct clients;
+struct command;
 
-/* Appends each of `questions` and its facts to `told`. Errors: RD_ENOMEM; RD_EREFUSED: one is no
- * question; RD_ETOOLARGE: `told` has become larger than a transaction may be. */
-enum rd_err cmd_pubsub_tell(const struct clients *clients, struct resp_slice questions,
-                            struct buf *told);
+/* Appends the facts of a subcommand of PUBSUB that has some (pubsub_facts.h). Error: RD_ENOMEM. */
+enum rd_err cmd_pubsub_find_facts(const struct clients *clients, const struct command *row,
+                                  const struct resp_slice *argv, size_t argc, struct buf *facts);
 
 #endif

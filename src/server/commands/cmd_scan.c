@@ -1,12 +1,14 @@
 /* Commands on all keys of the cluster: SCAN, KEYS, RANDOMKEY, FLUSHALL, FLUSHDB. Each asks the node for one page after the other; what a page
  * is, and how it comes about, is the node's affair (replication/op_scan).
  */
-#include <errno.h>
+#include "server/commands/cmd_scan.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
+#include "base/bounds.h"
 #include "base/hash.h"
 #include "base/text.h"
 #include "replication/values/database.h"
@@ -23,11 +25,13 @@
 #define PAGE_KEYS 1024
 #define SCAN_MOST_KEYS 16384       /* looked at for one SCAN, whatever its COUNT */
 #define SCAN_MOST_BYTES (1u << 20) /* of keys found: no further page then */
+#define LIST_LEAST_KEYS 500        /* that a SCAN in a script finds, unless it is the last */
 #define RANDOM_KEYS 64             /* among which RANDOMKEY chooses */
 
 /* How long matching the keys of one page may hold up everybody else: some milliseconds, and as much as patterns that people write may need for long keys. */
 #define MATCH_STEPS 2000000
 #define MATCH_STEPS_PER_BYTE 16
+#define LONG_PATTERN "the pattern is too long: to match keys with it would hold up other clients"
 
 /* Where a walk over the slots that this node is master of goes on when it is done with those up to
  * `slot`; 0: nowhere up to `last`. */
@@ -41,18 +45,16 @@ static uint64_t cursor_behind(const struct topology *topology, uint16_t slot, ui
 /* ---- walks: SCAN, KEYS, RANDOMKEY ------------------------------------------------------------------- */
 
 struct walk {
-    struct resp_slice pattern; /* of the call's arguments, which are kept; no data: all keys */
-    bool typed, nothing_fits;  /* only keys of `type`; a TYPE that no key has */
-    enum kind type;
-    bool exact;              /* pages are followed up by this very command */
-    bool wrapped;            /* RANDOMKEY: it has gone on from the beginning */
-    bool one_slot;           /* it is about `only_slot` alone, */
-    uint16_t only_slot;      /* as above database 0: all its keys lie there */
-    bool hurries;            /* RANDOMKEY: out of a slot full of keys of other databases */
-    bool passed_all;         /* the last page has brought no key */
-    bool masters;            /* only keys of slots that this node is master of */
-    uint16_t last_slot;      /* masters: of the run that is being read */
-    uint64_t wanted, looked; /* keys */
+    struct key_listing asked; /* its pattern borrows from arguments that are kept */
+    bool exact;               /* pages are followed up by this very command */
+    bool wrapped;             /* RANDOMKEY: it has gone on from the beginning */
+    bool one_slot;            /* it is about `only_slot` alone, */
+    uint16_t only_slot;       /* as above database 0: all its keys lie there */
+    bool hurries;             /* RANDOMKEY: out of a slot full of keys of other databases */
+    bool passed_all;          /* the last page has brought no key */
+    bool masters;             /* only keys of slots that this node is master of */
+    uint16_t last_slot;       /* masters: of the run that is being read */
+    uint64_t wanted, looked;  /* keys */
     uint64_t cursor;
     struct blob *after_key; /* owned; NULL: none */
     struct buf found;       /* as in client_reply */
@@ -60,25 +62,49 @@ struct walk {
     /* Says whether the walk has enough, once a page has come. */
     bool (*is_enough)(struct walk *walk);
     enum call_progress (*finish)(struct call *call, struct walk *walk);
+    scan_listed *listed; /* of scan_list, with the state that the call had before; else NULL */
+    void *outer;
+    void (*free_outer)(void *state);
 };
 
 static void walk_free(void *arg) {
     struct walk *walk = arg;
     blob_unref(walk->after_key);
     buf_free(&walk->found);
+    if (walk->outer != NULL) {
+        walk->free_outer(walk->outer);
+    }
     free(walk);
+}
+
+/* Ends a walk of scan_list. */
+static enum call_progress walk_hand_back(struct call *call, struct walk *walk, enum rd_err err,
+                                         const char *text) {
+    const struct scan_result result = {err, text, walk->cursor, resp_slice_of(&walk->found)};
+    call->state = walk->outer;
+    call->free_state = walk->free_outer;
+    walk->outer = NULL;
+    const enum call_progress progress = walk->listed(call, &result);
+    walk_free(walk);
+    return progress;
+}
+
+static enum call_progress walk_fail(struct call *call, struct walk *walk, enum rd_err err,
+                                    const char *text) {
+    return walk->listed != NULL ? walk_hand_back(call, walk, err, text)
+                                : call_fail(call, err, text);
 }
 
 /* 1: yes, 0: no, -1: that takes more than *steps. */
 static int walk_wants(const struct walk *walk, const struct resp_slice *key, uint8_t kind,
                       size_t *steps) {
-    if (walk->nothing_fits || (walk->typed && walk->type != kind)) {
+    const struct resp_slice pattern = walk->asked.pattern;
+    if (walk->asked.typed && walk->asked.type != kind) {
         return 0;
     }
-    return walk->pattern.data == NULL
-               ? 1
-               : text_glob_within((const char *)walk->pattern.data, walk->pattern.len,
-                                  (const char *)key->data, key->len, 0, steps);
+    return pattern.data == NULL ? 1
+                                : text_glob_within((const char *)pattern.data, pattern.len,
+                                                   (const char *)key->data, key->len, 0, steps);
 }
 
 /* True if the key is none of those that the walk is about. */
@@ -157,7 +183,7 @@ static enum rd_err walk_ask(struct call *call, const struct walk *walk) {
     uint64_t missing = walk->wanted - walk->looked;
     uint64_t begin = (uint64_t)walk->only_slot << CLIENT_CURSOR_SLOT_SHIFT;
     struct client_request request = {.op = CLIENT_SCAN,
-                                     .database = call->database,
+                                     .database = walk->asked.database,
                                      .cursor = walk->cursor > begin ? walk->cursor : begin,
                                      .last_slot = walk->one_slot  ? walk->only_slot
                                                   : walk->masters ? walk->last_slot
@@ -179,24 +205,33 @@ static enum call_progress walk_go_on(struct call *call, struct walk *walk) {
         }
     }
     enum rd_err err = walk_ask(call, walk);
-    return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
+    return err != RD_OK ? walk_fail(call, walk, err, NULL) : CALL_WAITS;
 }
 
 static enum call_progress on_page(struct call *call, uint32_t part, struct client_reply *reply) {
     struct walk *walk = call->state;
     (void)part;
     if (reply->err != RD_OK) {
-        return call_fail(call, reply->err, reply->text);
+        return walk_fail(call, walk, reply->err, reply->text);
     }
     enum rd_err err = walk_take(call, walk, reply);
-    if (err == RD_ETOOBIG) {
-        return call_error(call, "ERR the pattern is too long: to match keys with it would hold up "
-                                "other clients");
-    }
     if (err != RD_OK) {
-        return call_fail(call, err, NULL);
+        return walk_fail(call, walk, err, err == RD_ETOOBIG ? LONG_PATTERN : NULL);
     }
     return walk->is_enough(walk) ? walk->finish(call, walk) : walk_go_on(call, walk);
+}
+
+/* Makes the walk the call's state. */
+static enum call_progress walk_begin(struct call *call, struct walk *walk) {
+    call->state = walk;
+    call->free_state = walk_free;
+    call->on_reply = on_page;
+    walk->masters = !walk->one_slot && master_view(call) != NULL;
+    if (walk->asked.database != 0) {
+        walk->one_slot = true;
+        walk->only_slot = database_slot(walk->asked.database);
+    }
+    return walk_go_on(call, walk);
 }
 
 static enum call_progress walk_start(struct call *call, const struct walk *how) {
@@ -206,15 +241,8 @@ static enum call_progress walk_start(struct call *call, const struct walk *how) 
         return call_fail(call, RD_ENOMEM, NULL);
     }
     *walk = *how;
-    call->state = walk;
-    call->free_state = walk_free;
-    call->on_reply = on_page;
-    walk->masters = !walk->one_slot && master_view(call) != NULL;
-    if (call->database != 0) {
-        walk->one_slot = true;
-        walk->only_slot = database_slot(call->database);
-    }
-    return walk_go_on(call, walk);
+    walk->asked.database = call->database;
+    return walk_begin(call, walk);
 }
 
 static void write_found(struct call *call, const struct walk *walk) {
@@ -242,63 +270,18 @@ static enum call_progress scan_finish(struct call *call, struct walk *walk) {
     return CALL_DONE;
 }
 
-/* Reads a cursor as Redis does, with strtoul. */
-static bool parse_cursor(const struct resp_slice *arg, uint64_t *out) {
-    char text[64], *end;
-    if (arg->len >= sizeof(text) || (arg->len > 0 && strchr(" \t\n\v\f\r", arg->data[0]) != NULL)) {
-        return false;
-    }
-    if (arg->len > 0) {
-        memcpy(text, arg->data, arg->len);
-    }
-    text[arg->len] = '\0';
-    errno = 0;
-    *out = strtoull(text, &end, 10);
-    return *end == '\0' && errno != ERANGE;
-}
-
-/* Parses the options behind the cursor; false: the error is written. */
-static bool parse_options(struct call *call, struct walk *walk) {
-    for (size_t i = 2; i < call->argc; i += 2) {
-        bool has_value = i + 1 < call->argc;
-        if (has_value && call_arg_is(call, i, "count")) {
-            int64_t count;
-            if (!call_arg_i64(call, i + 1, &count)) {
-                return false;
-            }
-            if (count < 1) {
-                call_error(call, "ERR syntax error");
-                return false;
-            }
-            walk->wanted = count < SCAN_MOST_KEYS ? (uint64_t)count : SCAN_MOST_KEYS;
-        } else if (has_value && call_arg_is(call, i, "match")) {
-            walk->pattern = call->argv[i + 1];
-        } else if (has_value && call_arg_is(call, i, "type")) {
-            walk->typed = true;
-            walk->type = KIND_STRING;
-            while (walk->type < KIND_COUNT &&
-                   (walk->type == KIND_TTL ||
-                    !call_arg_is(call, i + 1, value_kind_name(walk->type)))) {
-                walk->type++;
-            }
-            walk->nothing_fits = walk->type == KIND_COUNT;
-        } else {
-            call_error(call, "ERR syntax error");
-            return false;
-        }
-    }
-    return true;
-}
-
 enum call_progress cmd_scan(struct call *call) {
-    struct walk walk = {.wanted = 10, .is_enough = scan_has_enough, .finish = scan_finish};
+    struct walk walk = {.is_enough = scan_has_enough, .finish = scan_finish};
     if (call_keep_args(call) != RD_OK) {
         return call_fail(call, RD_ENOMEM, NULL);
     }
-    if (!parse_cursor(&call->argv[1], &walk.cursor)) {
-        return call_error(call, "ERR invalid cursor");
+    const char *error = key_listing_parse(call->row, call->argv, call->argc, &walk.asked);
+    if (error != NULL) {
+        return call_error(call, error);
     }
-    return parse_options(call, &walk) ? walk_start(call, &walk) : CALL_DONE;
+    walk.cursor = walk.asked.cursor;
+    walk.wanted = walk.asked.count < SCAN_MOST_KEYS ? walk.asked.count : SCAN_MOST_KEYS;
+    return walk_start(call, &walk);
 }
 
 /* ---- KEYS ------------------------------------------------------------------------------------------- */
@@ -319,8 +302,45 @@ enum call_progress cmd_keys(struct call *call) {
     if (call_keep_args(call) != RD_OK) {
         return call_fail(call, RD_ENOMEM, NULL);
     }
-    walk.pattern = call->argv[1];
+    walk.asked.pattern = call->argv[1];
     return walk_start(call, &walk);
+}
+
+/* ---- for scripts ----------------------------------------------------------------------------- */
+
+/* Each page makes the script run again, so COUNT is the number of keys that are found. */
+static bool list_has_enough(struct walk *walk) {
+    const struct key_listing *asked = &walk->asked;
+    walk->looked = 0;
+    return walk->cursor == 0 || buf_len(&walk->found) > SCAN_LIST_MOST_BYTES ||
+           (!asked->whole && (walk->found_count >= most(asked->count, LIST_LEAST_KEYS) ||
+                              buf_len(&walk->found) >= SCAN_MOST_BYTES));
+}
+
+static enum call_progress list_finish(struct call *call, struct walk *walk) {
+    return buf_len(&walk->found) > SCAN_LIST_MOST_BYTES
+               ? walk_fail(call, walk, RD_ETOOLARGE,
+                           "too many keys match for a transaction or script: use SCAN; nothing was "
+                           "written")
+               : walk_hand_back(call, walk, RD_OK, NULL);
+}
+
+enum call_progress scan_list(struct call *call, const struct key_listing *asked,
+                             scan_listed *listed) {
+    struct walk *walk = malloc(sizeof *walk);
+    if (walk == NULL) {
+        return listed(call, &(struct scan_result){.err = RD_ENOMEM});
+    }
+    *walk = (struct walk){.asked = *asked,
+                          .exact = asked->whole,
+                          .wanted = PAGE_KEYS,
+                          .cursor = asked->cursor,
+                          .is_enough = list_has_enough,
+                          .finish = list_finish,
+                          .listed = listed,
+                          .outer = call->state,
+                          .free_outer = call->free_state};
+    return walk_begin(call, walk);
 }
 
 /* ---- CLUSTER GETKEYSINSLOT ------------------------------------------------------------------- */

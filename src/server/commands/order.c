@@ -20,6 +20,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "replication/values/bytes.h"
 #include "replication/values/slot.h"
 #include "server/acl/describe.h"
 #include "server/clients/access.h"
@@ -28,6 +29,7 @@
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
 #include "server/commands/cmd_pubsub.h"
+#include "server/commands/cmd_scan.h"
 #include "server/commands/exec_reply.h"
 #include "server/commands/options.h"
 #include "server/commands/reading.h"
@@ -37,7 +39,11 @@
 #include "server/driver.h"
 #include "server/script_worker.h"
 #include "server/server.h"
+#include "server/table/command_table.h"
 #include "server/table/key_events.h"
+#include "server/table/pubsub_facts.h"
+#include "server/table/questions.h"
+#include "server/values/value.h"
 
 /* A script is sent so often: each time it may have found the name of another key in the last. One
  * that takes the next job of a queue finds a new name whenever another worker has been quicker. */
@@ -76,6 +82,9 @@ struct order {
     struct script_worker *worker; /* owned: from STAGE_BACKGROUND on */
     unsigned overtaken;
     bool killed;
+    struct buf questions;      /* of its last run (questions.h), */
+    size_t answered;           /* the bytes of those that have been looked at, */
+    struct resp_slice listing; /* and the one whose keys are being listed */
 };
 
 /* The scripts about one slot that wait for the one that is under way. */
@@ -88,6 +97,7 @@ static void free_order(void *arg) {
     struct order *order = arg;
     script_worker_free(&order->worker);
     transaction_free(&order->transaction);
+    buf_free(&order->questions);
     free(order);
 }
 
@@ -281,22 +291,99 @@ static void note_denials(const struct call *call, struct resp_slice messages) {
     "-ERR the script was given up: each time it ran it was about keys that it had not named "      \
     "before. Nothing was written\r\n"
 
+static enum call_progress answer_questions(struct call *call);
+
+static enum rd_err tell(struct call *call, struct resp_slice question, const struct buf *facts) {
+    struct order *order = call->state;
+    return questions_tell(&order->transaction.told, question, resp_slice_of(facts),
+                          transaction_max_bytes(call_server(call)->config));
+}
+
+static enum call_progress on_listed(struct call *call, const struct scan_result *result) {
+    const struct order *order = call->state;
+    struct buf facts = {0};
+    uint8_t cursor[sizeof result->cursor];
+    if (result->err != RD_OK) {
+        return fail(call, result->err, result->text);
+    }
+    bytes_put_u64(cursor, result->cursor);
+    enum rd_err err = buf_append(&facts, cursor, sizeof cursor);
+    err = err != RD_OK ? err : buf_append(&facts, result->names.data, result->names.len);
+    err = err != RD_OK ? err : tell(call, order->listing, &facts);
+    buf_free(&facts);
+    return err != RD_OK ? fail_computing(call, err) : answer_questions(call);
+}
+
+/* Answers a question at once, or fills `*listing` and returns RD_EAGAIN. */
+static enum rd_err answer_one(struct call *call, struct resp_slice question,
+                              struct key_listing *listing) {
+    const struct command *parent;
+    struct resp_slice *argv;
+    struct buf facts = {0};
+    size_t argc, at = 0;
+    enum rd_err err = value_take_args(question, &at, &argv, &argc);
+    if (err != RD_OK) {
+        return err;
+    }
+    const struct command *row = command_resolve(call->clients->commands, argv, argc, &parent);
+    if (row != NULL && key_listing_is(row)) {
+        err = key_listing_read(row, argv, argc, listing) == RD_OK ? RD_EAGAIN : RD_EREFUSED;
+    } else if (row != NULL && pubsub_shape(row) != PUBSUB_NO_FACTS) {
+        err = cmd_pubsub_find_facts(call->clients, row, argv, argc, &facts);
+        err = err != RD_OK ? err : tell(call, question, &facts);
+    } else {
+        err = RD_EREFUSED;
+    }
+    buf_free(&facts);
+    free(argv);
+    return err;
+}
+
+/* From now on the order goes with no others, and those of its slot need not wait for it. */
+static void leave_slot_lane(struct order *order) {
+    struct order_lane *lane = order->lane;
+    order->alone = true;
+    order->lane = NULL;
+    if (lane != NULL) {
+        lane_go_on(lane);
+    }
+}
+
+/* Answers those that are left, and sends the order again. */
+static enum call_progress answer_questions(struct call *call) {
+    struct order *order = call->state;
+    struct key_listing listing;
+    enum rd_err err = RD_OK;
+    while (err == RD_OK &&
+           client_reply_take_key(&order->questions, &order->answered, &order->listing) == RD_OK) {
+        err = answer_one(call, order->listing, &listing);
+    }
+    if ((err == RD_EAGAIN || err == RD_ETOOLARGE) && order->crew != NULL) {
+        buf_free(&order->transaction.told);
+        return part(call);
+    }
+    if (err != RD_EAGAIN) {
+        return err != RD_OK ? fail(call, err, NULL) : send(call);
+    }
+    if (order->stage == STAGE_AT_HOME) { /* a list may take long */
+        leave_slot_lane(order);
+    }
+    return scan_list(call, &listing, on_listed);
+}
+
 /* The scripts need more keys, or facts of this node: the order is sent again, with them. */
 static enum call_progress send_again(struct call *call, const struct transaction_answer *answer) {
     struct order *order = call->state;
+    const bool for_keys = answer->outcome == TRANSACTION_ASKS;
     if (++order->tries == MOST_TRIES) {
         return order->crew != NULL ? part(call) : give_up(call, NEVER_ENDS);
     }
     order->now_ms = answer->now_ms;
-    struct transaction *transaction = &order->transaction;
-    enum rd_err err = answer->outcome == TRANSACTION_ASKS
-                          ? buf_append(&transaction->asked, answer->keys.data, answer->keys.len)
-                          : cmd_pubsub_tell(call->clients, answer->keys, &transaction->told);
-    if (err == RD_ETOOLARGE && order->crew != NULL) {
-        buf_free(&transaction->told);
-        return part(call);
-    }
-    return err != RD_OK ? fail(call, err, NULL) : send(call);
+    order->answered = 0;
+    buf_truncate(&order->questions, 0);
+    enum rd_err err = buf_append(for_keys ? &order->transaction.asked : &order->questions,
+                                 answer->keys.data, answer->keys.len);
+    return err != RD_OK ? fail(call, err, NULL) : answer_questions(call);
 }
 
 static enum call_progress run_in_background(struct call *call, struct resp_slice snapshot);
@@ -304,17 +391,13 @@ static enum call_progress run_in_background(struct call *call, struct resp_slice
 /* The order has needed more time than a home replica gives it. */
 static enum call_progress become_long(struct call *call) {
     struct order *order = call->state;
-    struct order_lane *slot_lane = order->lane, *lane = find_lane(call_server(call), LONG_LANE);
+    struct order_lane *lane = find_lane(call_server(call), LONG_LANE);
     if (lane == NULL) {
         return fail(call, RD_ENOMEM, NULL);
     }
-    order->lane = NULL;
-    order->alone = true;
     order->now_ms = 0;
     order->stage = STAGE_SNAPSHOT;
-    if (slot_lane != NULL) {
-        lane_go_on(slot_lane);
-    }
+    leave_slot_lane(order);
     return enter_lane(order, lane) ? send(call) : CALL_WAITS;
 }
 

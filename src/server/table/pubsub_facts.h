@@ -3,9 +3,7 @@
  * The facts of CHANNELS and SHARDCHANNELS are names, packed by client_reply_add_key. Those of the
  * other subcommands are counts of 8 bytes: one for each channel, or the one of NUMPAT.
  *
- * A script's call of PUBSUB is a question, its packed arguments. If the order has no facts for it,
- * the script goes on as if nobody listened, and whatever comes of that is thrown away. The client's
- * node then sends the order again, with the facts (TRANSACTION_ASKS_NODE). */
+ * A script's call of PUBSUB is a question (questions.h). */
 #ifndef RD_SERVER_TABLE_PUBSUB_FACTS_H
 #define RD_SERVER_TABLE_PUBSUB_FACTS_H
 
@@ -13,9 +11,6 @@
 #include "resp/writer.h"
 
 struct command;
-
-/* So many bytes of questions does one run of an order ask, at most. */
-#define PUBSUB_MOST_QUESTION_BYTES (64u << 10)
 
 enum pubsub_shape { PUBSUB_NO_FACTS, PUBSUB_NAMES, PUBSUB_COUNTS, PUBSUB_COUNT };
 
@@ -27,9 +22,8 @@ enum pubsub_shape pubsub_shape(const struct command *row);
 void pubsub_facts_write(const struct command *row, const struct resp_slice *argv, size_t argc,
                         const struct buf *facts, struct resp_writer *w);
 
-/* Appends to `reply` what a script gets for such a command. `told`: questions, each with its facts
- * behind it, packed by client_reply_add_key. A question that is not there is added to `questions`.
- * Errors: RD_ENOMEM, RD_ETOOLARGE (PUBSUB_MOST_QUESTION_BYTES). */
+/* Appends to `reply` what a script gets for such a command. The rest is as of
+ * questions_ask. */
 enum rd_err pubsub_facts_ask(const struct buf *told, struct buf *questions,
                              const struct command *row, const struct resp_slice *argv, size_t argc,
                              struct buf *reply);

@@ -59,7 +59,7 @@ struct transaction {
     struct buf watches;  /* packed: key, version */
     struct buf marks;    /* to find those keys quickly */
     struct buf asked;    /* packed: keys that only its scripts know of (TRANSACTION_ASKS) */
-    struct buf told;     /* what its scripts have asked of this node (pubsub_facts.h) */
+    struct buf told;     /* what its scripts have asked of this node (questions.h) */
 };
 
 /* True of a command without a function on values that may be queued all the same: it is about the
@@ -134,7 +134,7 @@ enum rd_err transaction_pack_scripted(const struct transaction *transaction,
                                       const struct transaction_head *head, int proto,
                                       struct blob **out);
 
-/* The function of EVAL and its like, and of PUBLISH: looks at the arguments, and runs nothing. */
+/* The function of EVAL and its like, PUBLISH, KEYS and SCAN: it runs nothing. */
 void value_script(struct value_op *op);
 
 /* What the computation of such an order replies. */

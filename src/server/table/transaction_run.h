@@ -33,7 +33,7 @@ struct scripted {
     struct guess **guesses;   /* owned: places that the scripts have asked for and are not there */
     size_t guess_count;
     struct buf messages;        /* packed: the calls of PUBLISH and SPUBLISH */
-    struct buf told, questions; /* the calls of PUBSUB with facts, and without (pubsub_facts.h) */
+    struct buf told, questions; /* those with facts, and those without (questions.h) */
     struct buf texts;           /* of the EVALs so far: see SCRIPTED_MOST_TEXTS */
     enum scripted_stop stop;
     size_t stopped_at; /* LARGE, LATE: where in the reply the error begins */

@@ -17,6 +17,7 @@
 #include "replication/values/elements.h"
 #include "server/script/script.h"
 #include "server/table/command_table.h"
+#include "server/table/key_listing.h"
 #include "server/table/key_names.h"
 #include "server/table/pubsub_facts.h"
 #include "server/table/snapshot.h"
@@ -68,8 +69,9 @@ static const struct rmw_place *named_place(const struct run *run, struct resp_sl
                : bsearch(&key, run->places, run->count, sizeof *run->places, compare_with_place);
 }
 
-static bool has_place(const struct run *run, struct resp_slice key) {
-    return named_place(run, key) != NULL || scripted_place(run->scripted, key) != NULL;
+const struct rmw_place *scripted_any_place(const struct run *run, struct resp_slice key) {
+    const struct rmw_place *named = named_place(run, key);
+    return named != NULL ? named : scripted_place(run->scripted, key);
 }
 
 /* Any place that there is, or NULL. */
@@ -156,8 +158,8 @@ static enum rd_err find_for_sort(struct sort_op *sort, const struct sort_lookup 
         return transaction_check_limits(run);
     }
     sort->incomplete = true;
-    return has_place(run, lookup->key) ? transaction_check_limits(run)
-                                       : add_guess(run, lookup->key);
+    return scripted_any_place(run, lookup->key) != NULL ? transaction_check_limits(run)
+                                                        : add_guess(run, lookup->key);
 }
 
 enum rd_err scripted_sort(struct run *run, struct value_op *op) {
@@ -459,6 +461,9 @@ enum rd_err scripted_run(struct run *run, const struct command *row, const struc
                          size_t argc) {
     if (is_publish(row)) {
         return note_message(run, argv, argc, run->reply);
+    }
+    if (key_listing_is(row)) {
+        return key_listing_run(run, row, argv, argc);
     }
     struct scripted *scripted = run->scripted;
     struct script_order order = {.proto = run->proto,

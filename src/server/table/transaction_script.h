@@ -14,8 +14,8 @@
  * thousand calls of a long script carry its text once. */
 #define SCRIPTED_MOST_TEXTS 64
 
-/* Runs the script of an EVAL, or keeps the message of a PUBLISH, and appends its reply. Errors as
- * of run->command. */
+/* Runs the script of an EVAL, keeps the message of a PUBLISH, or lists keys, and appends the reply.
+ * Errors as of run->command. */
 enum rd_err scripted_run(struct run *run, const struct command *row, const struct resp_slice *argv,
                          size_t argc);
 
@@ -35,6 +35,9 @@ enum rd_err scripted_exchange(struct run *run);
 
 /* The place of a key that a script has asked for, or NULL. */
 struct rmw_place *scripted_place(const struct scripted *scripted, struct resp_slice key);
+
+/* The same, or that of a key which the order names. */
+const struct rmw_place *scripted_any_place(const struct run *run, struct resp_slice key);
 
 /* Makes of `reply`, which has the transaction's, an answer for transaction_read_answer. Error:
  * RD_ENOMEM. */
