@@ -222,7 +222,7 @@ END_TEST
 /* The peer has missed the deletions of keys all over the ring. */
 START_TEST(many_disputes_take_few_waves) {
     enum { KEYS = 40 };
-    char names[KEYS][8];
+    char names[KEYS][16];
     struct held old[KEYS + 1] = {{0}}, deleted[KEYS + 1] = {{0}};
     unsigned waves = 0;
     for (int i = 0; i < KEYS; i++) {
