@@ -169,9 +169,8 @@ void op_multi_arrived(struct coordinator *co, struct request *leg) {
 
 void op_multi_lost(struct coordinator *co, struct request *leg, const struct client_reply *reply) {
     struct multi *multi = leg->rmw->multi;
-    for (size_t i = 0; i < multi->count; i++)
-        if (multi->legs[i] == leg)
-            (void)detach(multi, i);
+    assert(multi->legs[leg->rmw->leg] == leg);
+    (void)detach(multi, leg->rmw->leg);
     if (multi->err == RD_OK) {
         multi->err = reply != NULL && reply->err != RD_OK ? reply->err : RD_ENOMEM;
         snprintf(multi->text, sizeof(multi->text), "%s",
@@ -290,6 +289,8 @@ static void gather(struct coordinator *co, struct multi *multi) {
 
 /* ---- starting ------------------------------------------------------------------------------------ */
 
+static_assert(RMW_MOST_OBJECTS <= UINT16_MAX, "the index of a leg has 16 bits");
+
 /* Opens the request of one key. */
 static enum rd_err open_leg(struct coordinator *co, struct multi *multi, struct resp_slice key) {
     const struct request *parent = multi->parent;
@@ -319,6 +320,7 @@ static enum rd_err open_leg(struct coordinator *co, struct multi *multi, struct 
     }
     leg->rmw->multi = multi;
     leg->rmw->together = request_id(parent);
+    leg->rmw->leg = (uint16_t)multi->count;
     multi->legs[multi->count++] = leg;
     return RD_OK;
 }
@@ -364,7 +366,10 @@ static struct multi *open_multi(struct coordinator *co, struct request *parent) 
 
 void op_multi_start(struct coordinator *co, struct request *parent) {
     struct multi *multi = open_multi(co, parent);
-    for (size_t i = 0; multi != NULL && i < multi->count; i++)
+    if (multi == NULL)
+        return;
+    (void)multi_allow_time(co, multi, multi->count);
+    for (size_t i = 0; i < multi->count; i++)
         op_rmw_start(co, multi->legs[i]);
 }
 

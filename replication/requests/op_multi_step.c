@@ -10,10 +10,10 @@
 /* Commands that share a turn read so many pages together at most. */
 #define MOST_SHARED_PAGES 1024
 
-/* From so many pages on each one adds to the deadline: what reading it from the disk and writing it
- * take on a slow machine. */
-#define MANY_PAGES 256
-#define PAGE_US 200
+/* From so many keys and pages on each one adds to the deadline: what reading it from the disk and
+ * writing it take on a slow machine. */
+#define MANY_OBJECTS 256
+#define OBJECT_US 200
 
 /* An attempt that takes so long counts as bulk. */
 #define LONG_ATTEMPT_US 16000
@@ -142,16 +142,19 @@ static bool may_be_hinted(const struct coordinator *co, const struct multi *mult
                                   : found != HINTS_NONE;
 }
 
-/* Gives a transaction on many pages the time for them, like a large value, and tells those who have
- * forwarded a command on its keys. A later home replica adds none for pages: the others would not
- * know that they must hold back their conditional writes for longer (op_conditional.h). */
-static void allow_time(struct coordinator *co, const struct multi *multi, size_t pages) {
-    const struct request *leg = multi->legs[0];
-    if (pages < MANY_PAGES && !multi->is_bulk)
-        return;
-    if (op_conditional_is_first(co, leg->partition))
-        cargo_lasts(&co->core->cargo, co->core->now.mono_us, pages * PAGE_US);
+bool multi_allow_time(struct coordinator *co, const struct multi *multi, size_t objects) {
+    if (objects < MANY_OBJECTS && !multi->is_bulk)
+        return false;
+    if (op_conditional_is_first(co, multi->legs[0]->partition))
+        cargo_lasts(&co->core->cargo, co->core->now.mono_us, objects * OBJECT_US);
     coordinator_announce_delay(co, multi->parent);
+    return true;
+}
+
+/* The same when it has its turns, for which commands of other nodes may be waiting. */
+static void allow_time(struct coordinator *co, const struct multi *multi, size_t objects) {
+    if (!multi_allow_time(co, multi, objects))
+        return;
     for (size_t i = 0; i < multi->named; i++)
         op_rmw_announce_delay(co, multi->legs[i]->rmw->key);
 }
@@ -203,7 +206,7 @@ static enum rd_err attempt(struct coordinator *co, struct multi *multi, struct w
     if (multi->count + large->key_count > (is_shared ? MOST_SHARED_PAGES : RMW_MOST_OBJECTS) ||
         op_large_is_overladen(co, large, is_shared))
         return err == RD_OK ? RD_ETOOLARGE : err;
-    allow_time(co, multi, multi->count - multi->named + large->key_count);
+    allow_time(co, multi, multi->count + large->key_count);
     return err;
 }
 

@@ -122,6 +122,7 @@ struct rmw {
     bool alone;           /* it shares no turn: see op_rmw_separate */
     bool rereads;         /* of a leg: the other homes have let it go first, so it waits for none */
     uint8_t hints;        /* of a parent: enum hints_found */
+    uint16_t leg;         /* of a leg: its index in the transaction */
     struct version met;   /* what stood beside a round's write */
     uint32_t looks;
     uint32_t passed;  /* homes (by place) that did not take it before this node stood in for them */

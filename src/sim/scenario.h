@@ -106,6 +106,7 @@ void scenario_refuser_is_sent_little(struct cluster *c);
 void scenario_changes_wait_for_a_page(struct cluster *c);
 void scenario_changes_wait_for_a_row(struct cluster *c);
 void scenario_many_pages_take_longer(struct cluster *c);
+void scenario_many_keys_take_longer(struct cluster *c);
 void scenario_long_attempts_take_longer(struct cluster *c);
 void scenario_forwards_wait_behind_many_pages(struct cluster *c);
 void scenario_anchor_before_the_cut(struct cluster *c);

@@ -92,6 +92,8 @@ static const struct scenario scenarios[] = {
      scenario_changes_wait_for_a_row},
     {"many_pages_take_longer", "a command on many pages has more time, also where it was asked", 0,
      scenario_many_pages_take_longer},
+    {"many_keys_take_longer", "so has a transaction of many keys", 0,
+     scenario_many_keys_take_longer},
     {"forwards_wait_behind_many_pages", "so have commands and transactions that wait for its key",
      0, scenario_forwards_wait_behind_many_pages},
     {"long_attempts_take_longer", "so has a script that computes for long on pages", 0,

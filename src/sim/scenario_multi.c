@@ -193,3 +193,37 @@ void scenario_transactions_meet_a_hanging_disk(struct cluster *c) {
     expect_whole(c, &keys);
     cluster_expect_stored(c, 3, keys.all[0], "{aaaaaaaaaaaaaaaaaaaab}");
 }
+
+/* n4 is no replica, and forwards a transaction of a thousand keys. The replicas take a little
+ * longer than request-timeout for it, or else never get it. */
+void scenario_many_keys_take_longer(struct cluster *c) {
+    enum { MANY = 1000 };
+    char key[32], text[MANY][40];
+    const char *all[MANY];
+    struct world_conf conf;
+    cluster_conf(&conf, 4);
+    conf.node.sloppy_quorum = false;
+    conf.node.max_requests = 2 * MANY;
+    for (unsigned arrives = 0; arrives < 2; arrives++) {
+        c = cluster_make(&conf);
+        cluster_form(c);
+        cluster_key_at(c, n123, 3, key);
+        for (unsigned i = 0; i < MANY; i++) {
+            snprintf(text[i], sizeof text[i], "{%s}%04u", key, i);
+            all[i] = text[i];
+        }
+        cluster_set(c, 4, key, "x");
+        cluster_keep(c, 1, 2, WIRE_TOGETHER, 1000);
+        cluster_keep(c, 1, 3, WIRE_TOGETHER, 1000);
+        struct op *write = cluster_append_all_later(c, 4, all, MANY, "a");
+        cluster_elapse_ms(c, conf.node.request_timeout_ms + 100);
+        cluster_expect_true(c, !write->answered, "nobody has given up");
+        if (arrives) {
+            (void)cluster_release(c);
+        }
+        cluster_elapse_ms(c, 1000);
+        cluster_expect_true(c, write->answered, "the extra time is short");
+        cluster_expect_outcome(c, write, arrives ? RD_OK : RD_EUNKNOWN);
+        cluster_stop(&c);
+    }
+}
