@@ -86,6 +86,26 @@ START_TEST(whatever_brings_elements_is_noticed) {
 }
 END_TEST
 
+/* Each "$" becomes the last id of its own stream. */
+START_TEST(a_reader_waits_for_several_streams) {
+    struct raw reader;
+    struct client other;
+    client_open(&other, cluster->nodes[1].port);
+    expect(&other, "\"5-0\"", "XADD {s}a 5 f v");
+    expect(&other, "\"9-0\"", "XADD {s}b 9 f v");
+    expect(&other, "\"1-0\"", "XADD {s}d 1 f v");
+    expect(&other, "+OK", "SET {s}text v");
+    expect(&other, "-WRONGTYPE *", "XREAD BLOCK 0 STREAMS {s}a {s}text $ $");
+    raw_open(&reader, cluster->nodes[0].port);
+    raw_command(&reader, "XREAD BLOCK 0 STREAMS {s}a {s}b {s}c {s}d $ 9 $ $");
+    await_blocked(0, 1);
+    expect(&other, "\"2-0\"", "XADD {s}d 2 f v");
+    raw_expect(&reader, "[[\"{s}d\", [[\"2-0\", [\"f\", \"v\"]]]]]");
+    raw_close(&reader);
+    client_close(&other);
+}
+END_TEST
+
 /* A consumer waits at each node: each gets one of three entries, and then the group is gone. */
 START_TEST(consumers_share_a_stream) {
     struct raw consumers[NODES];
@@ -455,6 +475,7 @@ int main(void) {
     tcase_set_timeout(tcase, 120);
     tcase_add_test(tcase, elements_come_from_any_node);
     tcase_add_test(tcase, whatever_brings_elements_is_noticed);
+    tcase_add_test(tcase, a_reader_waits_for_several_streams);
     tcase_add_test(tcase, consumers_share_a_stream);
     tcase_add_test(tcase, nothing_runs_behind_the_wait_of_a_client_that_has_gone);
     tcase_add_test(tcase, groups_work_in_transactions_and_scripts);

@@ -22,6 +22,7 @@
 #include "server/clients/call.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
+#include "server/commands/cmd_multi.h"
 #include "server/commands/cmd_value.h"
 #include "server/commands/commands.h"
 #include "server/commands/exec_reply.h"
@@ -39,7 +40,7 @@
 /* Readers have a table of lines to themselves, so any kind that it knows will do. */
 #define LINE_KIND KIND_LIST
 
-enum part { PART_LAST_ID, PART_PEEK, PART_READ };
+enum part { PART_LAST_IDS, PART_PEEK, PART_READ };
 
 struct waiting {
     struct call *call;
@@ -47,7 +48,6 @@ struct waiting {
     struct resp_slice *argv;     /* owned: the command, with ids instead of "$" */
     struct resp_slice *peek;     /* owned: XREADGROUP with the option to peek; else NULL */
     char (*ids)[STREAM_ID_TEXT]; /* owned: of each stream, where it was "$" */
-    size_t known;                /* so many streams have an id */
     struct event *timer;         /* owned */
     struct wait_call *place;     /* in the line of its first stream; NULL: it has left */
     uint64_t end_us;             /* monotonic; 0: never */
@@ -151,36 +151,50 @@ static void end_wait(struct call *call, enum wait_end why) {
 
 /* ---- asking ------------------------------ */
 
-/* Asks for the last id of the next stream that is to be read from "$" on, or, if there is none,
- * for entries; `peeks`: only whether there are any. */
+/* Asks for entries; `peeks`: only whether there are any. */
 static enum call_progress ask(struct waiting *waiting, bool peeks) {
     struct call *call = waiting->call;
-    const struct stream_read *read = &waiting->read;
-    const struct resp_slice *ids = &waiting->argv[read->keys_at + read->streams];
     struct client_request request = {.waits_us = 1,
                                      .behind_us = 1}; /* all are told, in any order */
-    enum rd_err err;
     waiting->woken = false;
-    while (waiting->known < read->streams &&
-           (ids[waiting->known].len != 1 || ids[waiting->known].data[0] != '$')) {
-        waiting->known++;
-    }
-    if (waiting->known < read->streams) {
-        const struct resp_slice argv[] = {{(const uint8_t *)"xinfo", 5},
-                                          {(const uint8_t *)"stream", 6},
-                                          waiting->argv[read->keys_at + waiting->known]};
-        err = cmd_value_send(call, PART_LAST_ID, argv, 3, &request);
-    } else if (peeks) {
-        err = cmd_value_send(call, PART_PEEK, waiting->peek, call->argc + 1, &request);
-    } else {
-        err = cmd_value_send(call, PART_READ, waiting->argv, call->argc, &request);
-    }
+    const enum rd_err err =
+        peeks ? cmd_value_send(call, PART_PEEK, waiting->peek, call->argc + 1, &request)
+              : cmd_value_send(call, PART_READ, waiting->argv, call->argc, &request);
     waiting->asks = err == RD_OK;
     if (err != RD_OK) {
         leave(waiting);
         return call_fail(call, err, NULL);
     }
     return CALL_WAITS;
+}
+
+/* True if stream `i` is to be read from "$" on, and that is no id yet. */
+static bool needs_id(const struct waiting *waiting, size_t i) {
+    const struct resp_slice id = waiting->argv[waiting->read.keys_at + waiting->read.streams + i];
+    return id.len == 1 && id.data[0] == '$';
+}
+
+/* Asks for the last ids of all such streams, in one step; or, if there are none, for entries. */
+static enum call_progress ask_first(struct waiting *waiting) {
+    struct call *call = waiting->call;
+    struct transaction lookups = {0};
+    enum rd_err err = RD_OK;
+    for (size_t i = 0; i < waiting->read.streams && err == RD_OK; i++) {
+        const struct resp_slice argv[] = {resp_slice_text("xinfo"), resp_slice_text("stream"),
+                                          waiting->argv[waiting->read.keys_at + i]};
+        err = needs_id(waiting, i) ? transaction_add(&lookups, argv, 3, UINT64_MAX) : RD_OK;
+    }
+    if (err == RD_OK && lookups.count == 0) {
+        return ask(waiting, false);
+    }
+    const enum call_progress progress =
+        err != RD_OK ? call_fail(call, err, NULL) : multi_submit(call, PART_LAST_IDS, &lookups);
+    transaction_free(&lookups);
+    waiting->asks = progress == CALL_WAITS;
+    if (!waiting->asks) {
+        leave(waiting);
+    }
+    return progress;
 }
 
 static void on_timer(evutil_socket_t fd, short what, void *arg) {
@@ -230,10 +244,10 @@ static enum call_progress pause(struct waiting *waiting) {
 
 /* Takes the last id out of what XINFO STREAM replies, where it stands before all that clients have
  * chosen. Without a stream it is 0-0. */
-static void take_last_id(struct waiting *waiting, struct resp_slice reply) {
+static void take_last_id(struct waiting *waiting, size_t i, struct resp_slice reply) {
     static const char name[] = "last-generated-id\r\n$";
     const struct stream_read *read = &waiting->read;
-    char *id = waiting->ids[waiting->known];
+    char *id = waiting->ids[i];
     const char *at = reply.len == 0 ? NULL : memmem(reply.data, reply.len, name, strlen(name));
     const char *last = (const char *)reply.data + reply.len;
     size_t len = 0;
@@ -244,8 +258,20 @@ static void take_last_id(struct waiting *waiting, struct resp_slice reply) {
     if (len == 0) {
         len = stream_id_text((struct stream_id){0, 0}, id);
     }
-    waiting->argv[read->keys_at + read->streams + waiting->known++] =
+    waiting->argv[read->keys_at + read->streams + i] =
         (struct resp_slice){(const uint8_t *)id, len};
+}
+
+/* `replies`: of the transaction of ask_first. A key of another type is left to the read to find. */
+static void take_last_ids(struct waiting *waiting, struct resp_slice replies) {
+    size_t at = exec_reply_first(replies);
+    for (size_t i = 0; i < waiting->read.streams; i++) {
+        struct resp_slice reply;
+        if (needs_id(waiting, i)) {
+            take_last_id(waiting, i,
+                         exec_reply_next(replies, &at, &reply) ? reply : (struct resp_slice){0});
+        }
+    }
 }
 
 static enum call_progress on_reply(struct call *call, uint32_t part, struct client_reply *answer) {
@@ -262,11 +288,11 @@ static enum call_progress on_reply(struct call *call, uint32_t part, struct clie
         return may_have_taken ? call_fail(call, answer->err, answer->text)
                               : reading_fail(call, answer);
     }
-    bool wrong = resp_slice_begins(reply, "-WRONGTYPE");
-    if (part == PART_LAST_ID && !wrong) {
-        take_last_id(waiting, reply);
+    if (part == PART_LAST_IDS) {
+        take_last_ids(waiting, resp_slice_of(&answer->reply));
         return waiting->end == WAIT_GOES_ON ? ask(waiting, false) : end(waiting);
     }
+    const bool wrong = resp_slice_begins(reply, "-WRONGTYPE");
     /* Of several streams, one of another type would hide the entries of the others. */
     const bool may_come =
         wrong && waiting->waits && waiting->read.group_at == 0 && waiting->read.streams == 1;
@@ -355,5 +381,5 @@ enum call_progress cmd_xread(struct call *call) {
         return call_fail(call, RD_ENOMEM, NULL);
     }
     call->end_wait = end_wait;
-    return ask(waiting, false);
+    return ask_first(waiting);
 }
