@@ -100,6 +100,17 @@ START_TEST(lists_of_groups_add_up) {
 }
 END_TEST
 
+/* Going over the backlog each time would be more than a transaction may do. */
+START_TEST(trimming_leaves_a_backlog_alone) {
+    expect(&client, "+OK", "XGROUP CREATE backlog g 0 MKSTREAM");
+    loop("nil", 1, 30000, "'XADD', 'backlog', i, 'a', 'b'");
+    expect(&client, "+OK", "MULTI");
+    for (int i = 0; i < 1000; i++)
+        expect(&client, "+QUEUED", "XTRIM backlog MAXLEN 100 ACKED");
+    expect(&client, "[:0, *, :0]", "EXEC");
+}
+END_TEST
+
 /* A look into each group for each entry would be more than a script may do. */
 START_TEST(many_entries_are_trimmed_beside_many_groups) {
     loop("nil", 1, 20000, "'XADD', 'log', i, 'a', 'b'");
@@ -182,6 +193,7 @@ int main(void) {
     tcase_add_test(group, patterns_add_up);
     tcase_add_test(group, pending_entries_add_up);
     tcase_add_test(group, lists_of_groups_add_up);
+    tcase_add_test(group, trimming_leaves_a_backlog_alone);
     tcase_add_test(group, many_entries_are_trimmed_beside_many_groups);
     tcase_add_test(group, extreme_numbers_get_the_replies_of_redis);
     group = run_group(suite, start_with_pages, stop);

@@ -376,7 +376,8 @@ bool op_large_is_overladen(const struct coordinator *co, const struct large_atte
 const char *op_large_explain(enum rd_err *err) {
     switch (*err) {
     case RD_ETOOLARGE:
-        return "that is too much of a large collection for one command: name fewer elements, or "
+        return "that is too much of a large collection for one command: name fewer elements or "
+               "keys, or "
                "a shorter range, or scan it";
     case RD_ETOOBIG:
         *err = RD_ETOOLARGE;

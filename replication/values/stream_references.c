@@ -3,6 +3,8 @@
 
 #include <stdlib.h>
 
+#define SEARCH_LOOKS 12 /* finding an entry and its pending note take as long as so many looks */
+
 struct stream_reference {
     struct stream_id id;
     const struct stream_group *group;
@@ -78,6 +80,7 @@ static uint32_t find_pending(const struct stream_references *references, struct 
  * has cost as much as that does. */
 static struct stream_span find_candidates(struct stream_references *references,
                                           struct stream_id id) {
+    references->slowest.elements->effort.looks += SEARCH_LOOKS;
     if (references->pending == NULL && references->group_count > 1) {
         uint32_t notes = stream_first(references->slowest.elements);
         references->asked += references->group_count;

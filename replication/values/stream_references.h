@@ -28,6 +28,12 @@ void references_open(struct elements *elements, const struct stream_state *state
 /* True if some group has yet to deliver the entry, or has it pending. */
 bool references_need(struct stream_references *references, struct stream_id id);
 
+/* True if some group has yet to deliver all entries from `id` on. */
+static inline bool references_need_rest(const struct stream_references *references,
+                                        struct stream_id id) {
+    return references->group_count > 0 && stream_id_compare(id, references->slowest.last) > 0;
+}
+
 /* Acknowledges the entry in all groups. */
 void references_drop(struct stream_references *references, struct stream_id id);
 

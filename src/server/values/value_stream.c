@@ -183,7 +183,8 @@ static uint32_t trim(struct elements *elements, const struct stream_state *state
     /* Counted from the end, since DELREF removes elements before the entries. */
     for (uint32_t left = length; left > 0 && (trim->limit == 0 || removed < trim->limit); left--) {
         struct stream_id id = stream_id_at(elements, elements_count(elements) - left);
-        if (!wants_removed(trim, id, length - removed)) {
+        if (!wants_removed(trim, id, length - removed) ||
+            (trim->references == REFERENCES_ACKED && references_need_rest(&remover.groups, id))) {
             break;
         }
         removed += remove_entry(&remover, id) == REMOVAL_DONE;
