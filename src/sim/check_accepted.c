@@ -3,7 +3,8 @@
  * One case is another matter: a context that was the answer to a write may name that write alone, and if only nodes out of reach know it, the next
  * one could not replace it (doc/guarantees.md). The context of a read names nothing alone, so a write that goes on from a read is accepted.
  * Nor can a node be reached while it is suspended: a write whose time runs out meanwhile is refused
- * (doc/health.md). So is one that has spent its time waiting for the cluster to be founded.
+ * (doc/health.md). So is one that has spent its time waiting for the cluster to be founded, and a
+ * DEL that has waited for the next home of its partition, where a SET would have an unknown outcome.
  */
 #include "sim/judge.h"
 
@@ -26,12 +27,18 @@ static bool may_name_one(const struct op *op) {
     return op->context != NULL && op->seen->kind != CLIENT_READ;
 }
 
-/* True if the node was suspended while it held the write, or had to wait for its cluster, and
+static bool may_wait_for_a_handover(const struct op *op, const struct plan *plan) {
+    return op->value == NULL && !op->with_context && (plan->members_us > 0 || plan->late > 0);
+}
+
+/* True if the node was suspended while it held the write, or had to wait for others, and
  * `request-timeout` was over when it answered, by the fastest clock that there is. */
-static bool ran_out_waiting(const struct op *op, const struct node_conf *conf) {
+static bool ran_out_waiting(const struct op *op, const struct plan *plan) {
     uint64_t took_us = op->answered_us - op->asked_us;
-    return (op->suspended || op->early) && took_us + took_us * CLOCK_MAX_DRIFT_PPM / 1000000 >=
-                                               (uint64_t)conf->request_timeout_ms * 1000;
+    const struct node_conf *conf = &plan->world.node;
+    const bool has_waited = op->suspended || op->early || may_wait_for_a_handover(op, plan);
+    return has_waited && took_us + took_us * CLOCK_MAX_DRIFT_PPM / 1000000 >=
+                             (uint64_t)conf->request_timeout_ms * 1000;
 }
 
 void check_accepted(struct judge *judge, const struct history *history) {
@@ -41,7 +48,7 @@ void check_accepted(struct judge *judge, const struct history *history) {
     for (size_t i = 0; promised && i < history->count; i++) {
         const struct op *op = history->ops[i];
         if (op->kind == CLIENT_WRITE && (op->w > 0 ? op->w : conf->w) == 1 && !may_name_one(op) &&
-            op->err == RD_ENOQUORUM && !ran_out_waiting(op, conf)) {
+            op->err == RD_ENOQUORUM && !ran_out_waiting(op, judge->plan)) {
             judge_violated(judge, "refused: request %llu, a write with W=1, found no quorum: %s",
                            (unsigned long long)op->tag, op->text);
         }

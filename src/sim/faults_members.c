@@ -12,12 +12,16 @@ static bool is_now(const struct faults *faults, uint32_t node, enum member_statu
     return view.status == status;
 }
 
-/* A fresh machine all of whose seeds have left the cluster would wait for ever: its operator names others. */
+/* A fresh machine all of whose seeds have left the cluster, or moved, would wait for ever: its
+ * operator names others. */
 static void correct_seeds(struct faults *faults) {
     for (uint32_t i = 0; i < world_nodes(faults->world); i++) {
         struct node_conf *conf = world_node_conf(faults->world, i);
         uint32_t seeds = (UINT32_C(1) << conf->seed_count) - 1;
-        if (faults_is_unborn(faults, i) && (seeds & ~faults->leaving) == 0) {
+        const uint32_t moved = faults->moved_seeds[i];
+        const uint32_t gone = faults->leaving | (moved != 0 ? moved | UINT32_C(1) << i : 0);
+        if (faults_is_unborn(faults, i) && (seeds & ~gone) == 0) {
+            faults->moved_seeds[i] = 0;
             world_crash(faults->world, i, CRASH_PROCESS);
             conf->seed_count = world_nodes(faults->world);
             faults_start_if_off(faults, i);
@@ -29,6 +33,7 @@ void faults_update_seeds(struct faults *faults) {
     uint32_t moved = world_update_seeds(faults->world);
     for (uint32_t i = 0; moved != 0 && i < world_nodes(faults->world); i++) {
         uint32_t seeds = (UINT32_C(1) << world_node_conf(faults->world, i)->seed_count) - 1;
+        faults->moved_seeds[i] |= moved;
         if ((seeds & ~moved & ~(UINT32_C(1) << i)) == 0 && faults_is_unborn(faults, i)) {
             world_crash(faults->world, i, CRASH_PROCESS);
             faults_start_if_off(faults, i);

@@ -28,6 +28,17 @@ START_TEST(holds_without_a_sync_of_each_commit) {
 }
 END_TEST
 
+/* A DEL waits for the next home of its partition; a fresh node's seeds have partly moved, and partly
+ * left. */
+START_TEST(rare_seeds_hold) {
+    static const struct fuzz_order orders[] = {{.seed = 863619, .mode = PLAN_MEMBERS},
+                                               {.seed = 866302, .mode = PLAN_CHURN}};
+    struct fuzz_result result;
+    fuzz_run(&orders[_i], &result);
+    ck_assert_msg(result.passed, "%s", result.violation);
+}
+END_TEST
+
 START_TEST(differs_from_seed_to_seed) {
     struct fuzz_result first, second;
     fuzz_run(&(struct fuzz_order){.seed = 1}, &first);
@@ -55,6 +66,7 @@ int main(void) {
     tcase_set_timeout(tcase, 120);
     tcase_add_loop_test(tcase, holds_and_repeats, 1, 1 + test_share(SEEDS));
     if (!test_is_slow()) {
+        tcase_add_loop_test(tcase, rare_seeds_hold, 0, 2);
         tcase_add_test(tcase, differs_from_seed_to_seed);
         tcase_add_loop_test(tcase, holds_without_a_sync_of_each_commit, 35, 45);
     }
