@@ -13,6 +13,11 @@
 #include "replication/requests/op_multi_private.h"
 #include "replication/values/varint.h"
 
+/* From so many keys and pages on each one adds to the deadline: what reading it from the disk and
+ * writing it take on a slow machine. */
+#define MANY_OBJECTS 256
+#define OBJECT_US 200
+
 bool op_multi_is_out(const struct multi *multi) {
     return multi->out;
 }
@@ -362,6 +367,15 @@ static struct multi *open_multi(struct coordinator *co, struct request *parent) 
     if (err != RD_OK)
         multi_fail_clean(co, multi, err);
     return err == RD_OK ? multi : NULL;
+}
+
+bool multi_allow_time(struct coordinator *co, const struct multi *multi, size_t objects) {
+    if (objects < MANY_OBJECTS && !multi->is_bulk)
+        return false;
+    if (op_conditional_is_first(co, multi->legs[0]->partition))
+        cargo_lasts(&co->core->cargo, co->core->now.mono_us, objects * OBJECT_US);
+    coordinator_announce_delay(co, multi->parent);
+    return true;
 }
 
 void op_multi_start(struct coordinator *co, struct request *parent) {

@@ -49,8 +49,8 @@ void multi_enter(struct multi *multi, enum multi_state state);
 void multi_add_pages(struct coordinator *co, struct multi *multi, const struct buf *keys);
 
 /* If so many keys and pages take long, gives the transaction the time for them, like a large value,
- * tells who has forwarded it, and returns true. A later home replica adds none: the others would not
- * know that they must hold back their conditional writes for longer (op_conditional.h). */
+ * tells who has forwarded it, and returns true. A later home replica adds none: the others would
+ * not know that they must hold back their conditional writes for longer (op_conditional.h). */
 bool multi_allow_time(struct coordinator *co, const struct multi *multi, size_t objects);
 
 /* Asks the homes about all legs, and keeps what is known. */

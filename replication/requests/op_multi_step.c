@@ -10,11 +10,6 @@
 /* Commands that share a turn read so many pages together at most. */
 #define MOST_SHARED_PAGES 1024
 
-/* From so many keys and pages on each one adds to the deadline: what reading it from the disk and
- * writing it take on a slow machine. */
-#define MANY_OBJECTS 256
-#define OBJECT_US 200
-
 /* An attempt that takes so long counts as bulk. */
 #define LONG_ATTEMPT_US 16000
 
@@ -142,16 +137,7 @@ static bool may_be_hinted(const struct coordinator *co, const struct multi *mult
                                   : found != HINTS_NONE;
 }
 
-bool multi_allow_time(struct coordinator *co, const struct multi *multi, size_t objects) {
-    if (objects < MANY_OBJECTS && !multi->is_bulk)
-        return false;
-    if (op_conditional_is_first(co, multi->legs[0]->partition))
-        cargo_lasts(&co->core->cargo, co->core->now.mono_us, objects * OBJECT_US);
-    coordinator_announce_delay(co, multi->parent);
-    return true;
-}
-
-/* The same when it has its turns, for which commands of other nodes may be waiting. */
+/* As multi_allow_time, when it has its turns: commands of other nodes may be waiting for them. */
 static void allow_time(struct coordinator *co, const struct multi *multi, size_t objects) {
     if (!multi_allow_time(co, multi, objects))
         return;

@@ -12,7 +12,7 @@
 #include "server/table/command_table.h"
 #include "server/table/key_names.h"
 #include "server/table/questions.h"
-#include "server/table/transaction_script.h"
+#include "server/table/transaction_run.h"
 #include "server/values/value_kind.h"
 
 #define SYNTAX_ERROR "ERR syntax error"
@@ -123,17 +123,19 @@ static bool is_listed(const struct key_listing *listing, const struct rmw_place 
            listing->type == (place->value != NULL ? KIND_STRING : place->elements->kind);
 }
 
-/* Writes the names among the facts, from `at` on. Those that have a place go by that; KEYS leaves
- * them to write_places. */
+/* Writes the names among the facts. Those that have a place go by that; KEYS leaves them to
+ * write_places. */
 static enum rd_err write_told(const struct run *run, const struct key_listing *listing,
-                              const struct buf *facts, size_t at, struct resp_writer *w) {
+                              const struct buf *facts, key_listing_find *find,
+                              struct resp_writer *w) {
+    size_t at = sizeof(uint64_t); /* behind the cursor */
     struct buf stored = {0};
     struct resp_slice name;
     enum rd_err err = RD_OK;
     while (err == RD_OK && client_reply_take_key(facts, &at, &name) == RD_OK) {
         buf_truncate(&stored, 0);
         err = key_names_elsewhere(name, listing->database, &stored);
-        const struct rmw_place *place = scripted_any_place(run, resp_slice_of(&stored));
+        const struct rmw_place *place = find(run, resp_slice_of(&stored));
         if (place == NULL || (!listing->whole && is_listed(listing, place))) {
             resp_write_bulk(w, name.data, name.len);
         }
@@ -168,7 +170,7 @@ static enum rd_err write_places(struct run *run, const struct key_listing *listi
 
 /* The facts may come from a peer: where they end too soon there is no further name. */
 static enum rd_err write_reply(struct run *run, const struct key_listing *listing,
-                               const struct buf *facts) {
+                               const struct buf *facts, key_listing_find *find) {
     const bool is_told = buf_len(facts) >= sizeof(uint64_t);
     struct resp_deferred names;
     struct resp_writer w;
@@ -179,7 +181,7 @@ static enum rd_err write_reply(struct run *run, const struct key_listing *listin
                          is_told ? (unsigned long long)bytes_get_u64(buf_data(facts)) : 0);
     }
     resp_write_open(&w, &names);
-    enum rd_err err = is_told ? write_told(run, listing, facts, sizeof(uint64_t), &w) : RD_OK;
+    enum rd_err err = is_told ? write_told(run, listing, facts, find, &w) : RD_OK;
     if (err == RD_OK && listing->whole) {
         err = write_places(run, listing, &w);
     }
@@ -189,7 +191,7 @@ static enum rd_err write_reply(struct run *run, const struct key_listing *listin
 }
 
 enum rd_err key_listing_run(struct run *run, const struct command *row,
-                            const struct resp_slice *argv, size_t argc) {
+                            const struct resp_slice *argv, size_t argc, key_listing_find *find) {
     struct key_listing listing;
     struct buf facts = {0};
     const char *error = key_listing_parse(row, argv, argc, &listing);
@@ -198,7 +200,7 @@ enum rd_err key_listing_run(struct run *run, const struct command *row,
     }
     listing.database = run->scripted->database;
     enum rd_err err = ask(run->scripted, argv, argc, &facts);
-    err = err != RD_OK ? err : write_reply(run, &listing, &facts);
+    err = err != RD_OK ? err : write_reply(run, &listing, &facts, find);
     run->work += buf_len(&facts) * STEP_WORK_BYTES;
     buf_free(&facts);
     return err != RD_OK ? err : transaction_check_limits(run);

@@ -69,7 +69,7 @@ static const struct rmw_place *named_place(const struct run *run, struct resp_sl
                : bsearch(&key, run->places, run->count, sizeof *run->places, compare_with_place);
 }
 
-const struct rmw_place *scripted_any_place(const struct run *run, struct resp_slice key) {
+static const struct rmw_place *any_place(const struct run *run, struct resp_slice key) {
     const struct rmw_place *named = named_place(run, key);
     return named != NULL ? named : scripted_place(run->scripted, key);
 }
@@ -158,8 +158,8 @@ static enum rd_err find_for_sort(struct sort_op *sort, const struct sort_lookup 
         return transaction_check_limits(run);
     }
     sort->incomplete = true;
-    return scripted_any_place(run, lookup->key) != NULL ? transaction_check_limits(run)
-                                                        : add_guess(run, lookup->key);
+    return any_place(run, lookup->key) != NULL ? transaction_check_limits(run)
+                                               : add_guess(run, lookup->key);
 }
 
 enum rd_err scripted_sort(struct run *run, struct value_op *op) {
@@ -386,7 +386,8 @@ static bool find_text(struct scripted *scripted, struct resp_slice *given) {
     return false;
 }
 
-/* Fills in what is to run, and scripted->no_writes. False: there is nothing, and `wrong` has the error. */
+/* Fills in what is to run, and scripted->no_writes. False: there is nothing, and `wrong` has the
+ * error. */
 static bool find_code(struct scripted *scripted, const struct command *row, struct resp_slice given,
                       struct script_order *order, char wrong[SCRIPT_WRONG_BYTES]) {
     const bool read_only = strstr(row->name, "_ro") != NULL;
@@ -463,7 +464,7 @@ enum rd_err scripted_run(struct run *run, const struct command *row, const struc
         return note_message(run, argv, argc, run->reply);
     }
     if (key_listing_is(row)) {
-        return key_listing_run(run, row, argv, argc);
+        return key_listing_run(run, row, argv, argc, any_place);
     }
     struct scripted *scripted = run->scripted;
     struct script_order order = {.proto = run->proto,

@@ -36,9 +36,6 @@ enum rd_err scripted_exchange(struct run *run);
 /* The place of a key that a script has asked for, or NULL. */
 struct rmw_place *scripted_place(const struct scripted *scripted, struct resp_slice key);
 
-/* The same, or that of a key which the order names. */
-const struct rmw_place *scripted_any_place(const struct run *run, struct resp_slice key);
-
 /* Makes of `reply`, which has the transaction's, an answer for transaction_read_answer. Error:
  * RD_ENOMEM. */
 enum rd_err scripted_answer(struct run *run, struct buf *reply);
