@@ -9,11 +9,16 @@
 
 #include "base/prng.h"
 #include "replication/core/client_op.h"
+#include "replication/values/database.h"
 #include "replication/values/elements.h"
 #include "resp/words.h"
 #include "server/commands/command_rows.h"
 #include "server/script/script.h"
+#include "server/table/command_table.h"
+#include "server/table/key_listing.h"
+#include "server/table/questions.h"
 #include "server/table/snapshot.h"
+#include "server/values/value.h"
 #include "tests/lib/run.h"
 
 #define MAX_BYTES (1u << 20)
@@ -249,6 +254,59 @@ START_TEST(facts_that_lie) {
 }
 END_TEST
 
+/* Random bytes in the facts of KEYS and SCAN, and in the question for them. */
+START_TEST(lists_that_lie) {
+    static const char *const lines[] = {"keys {k}*", "scan 0 match * type hash count 5"};
+    struct prng prng;
+    struct table table;
+    struct resp_words words = {0};
+    prng_seed(&prng, 11);
+    open_table(&table);
+    add_place(&table, "{k}a");
+    const struct transaction_tools tools = tools_of(&table);
+    const char *line = lines[_i];
+    ck_assert_int_eq(resp_words_split(&words, (const uint8_t *)line, strlen(line), 32), RD_OK);
+    const struct command *row = command_find(tools.commands, words.items[0].data, 4);
+    for (int round = 0; round < test_share(2000); round++) {
+        struct transaction transaction = {0};
+        struct buf question = {0};
+        struct resp_slice argv[9] = {{0}};
+        uint8_t noise[40], database[8] = {0};
+        for (size_t i = 0; i < sizeof noise; i++) {
+            noise[i] = (uint8_t)prng_below(&prng, round % 2 == 0 ? 256 : 4);
+        }
+        const struct resp_slice facts = {noise, prng_below(&prng, sizeof noise)};
+        memcpy(argv, words.items, words.count * sizeof *argv);
+        argv[words.count] = (struct resp_slice){database, sizeof database};
+        ck_assert(value_add_args(&question, argv, words.count + 1) == RD_OK &&
+                  questions_tell(&transaction.told, resp_slice_of(&question), facts, MAX_BYTES) ==
+                      RD_OK &&
+                  transaction_add(&transaction, argv, words.count, MAX_BYTES) == RD_OK);
+        struct blob *order;
+        struct rmw_output out = {0};
+        ck_assert_int_eq(
+            transaction_pack_scripted(&transaction, &(struct transaction_head){0}, 2, &order),
+            RD_OK);
+        const struct rmw_input in = {.order = order, .places = table.places, .place_count = 1};
+        ck_assert_int_eq(transaction_run(&tools, &in, &out), RD_OK);
+        ck_assert_int_eq(transaction_read_answer(resp_slice_of(&out.reply), &table.answer), RD_OK);
+        ck_assert_int_eq(table.answer.outcome, TRANSACTION_DONE);
+        struct key_listing listing;
+        argv[1 + prng_below(&prng, words.count)] = facts;
+        if (key_listing_read(row, argv, 1 + prng_below(&prng, words.count + 1), &listing) ==
+            RD_OK) {
+            ck_assert(listing.database < DATABASE_SCRIPTS && listing.count > 0);
+        }
+        blob_unref(order);
+        buf_free(&out.reply);
+        buf_free(&question);
+        transaction_free(&transaction);
+    }
+    resp_words_free(&words);
+    close_table(&table);
+}
+END_TEST
+
 START_TEST(orders_that_lie) {
     static const char *const lines[] = {"set {k}a 1",
                                         "eval 'return redis.call(\"incr\", \"{k}b\")' 1 {k}a x y"};
@@ -393,6 +451,7 @@ int main(void) {
     tcase_add_test(tcase, one_key_is_left_as_it_was);
     tcase_add_test(tcase, messages_come_with_the_answer);
     tcase_add_loop_test(tcase, facts_that_lie, 0, 2);
+    tcase_add_loop_test(tcase, lists_that_lie, 0, 2);
     tcase_add_test(tcase, orders_that_lie);
     tcase_add_loop_test(tcase, changes_of_a_copy_apply_to_unchanged_keys, 0, 4);
     tcase_add_test(tcase, changes_do_not_apply_to_a_write_of_another_turn);
