@@ -142,6 +142,7 @@ static void recycle(struct call *call) {
 }
 
 enum rd_err call_keep_args(struct call *call) {
+    assert(!call->args_gone);
     if (call->kept != NULL) {
         return RD_OK;
     }

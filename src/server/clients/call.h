@@ -147,7 +147,8 @@ bool call_arg_is(const struct call *call, size_t index, const char *word);
 /* Parses argument `index` as a signed number; on failure writes Redis's "value is not an integer or out of range" and returns false. */
 bool call_arg_i64(struct call *call, size_t index, int64_t *out);
 
-/* Makes the arguments last as long as the call. Error: RD_ENOMEM. */
+/* Makes the arguments last as long as the call. Asserts that its function has not yet returned
+ * without them. Error: RD_ENOMEM. */
 enum rd_err call_keep_args(struct call *call);
 
 /* For call->steps: moves the reply of the command that has ended to `out`. Error: RD_ENOMEM. */

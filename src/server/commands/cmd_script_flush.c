@@ -114,7 +114,7 @@ enum call_progress cmd_script_flush(struct call *call) {
         (call->argc == 3 && !call_arg_is(call, 2, "sync") && !call_arg_is(call, 2, "async"))) {
         return call_error(call, "ERR SCRIPT FLUSH only support SYNC|ASYNC option");
     }
-    struct sweep *sweep = calloc(1, sizeof *sweep);
+    struct sweep *sweep = call_keep_args(call) == RD_OK ? calloc(1, sizeof *sweep) : NULL;
     if (sweep == NULL) {
         return call_fail(call, RD_ENOMEM, NULL);
     }
