@@ -94,6 +94,7 @@ START_TEST(a_reader_waits_for_several_streams) {
     expect(&other, "\"5-0\"", "XADD {s}a 5 f v");
     expect(&other, "\"9-0\"", "XADD {s}b 9 f v");
     expect(&other, "\"1-0\"", "XADD {s}d 1 f v");
+    expect(&other, "[\"last-generated-id\", \"9-0\"]", "XINFO STREAM {s}b PEEK");
     expect(&other, "+OK", "SET {s}text v");
     expect(&other, "-WRONGTYPE *", "XREAD BLOCK 0 STREAMS {s}a {s}text $ $");
     raw_open(&reader, cluster->nodes[0].port);

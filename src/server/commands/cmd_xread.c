@@ -181,8 +181,9 @@ static enum call_progress ask_first(struct waiting *waiting) {
     enum rd_err err = RD_OK;
     for (size_t i = 0; i < waiting->read.streams && err == RD_OK; i++) {
         const struct resp_slice argv[] = {resp_slice_text("xinfo"), resp_slice_text("stream"),
-                                          waiting->argv[waiting->read.keys_at + i]};
-        err = needs_id(waiting, i) ? transaction_add(&lookups, argv, 3, UINT64_MAX) : RD_OK;
+                                          waiting->argv[waiting->read.keys_at + i],
+                                          resp_slice_text(STREAM_READ_PEEK)};
+        err = needs_id(waiting, i) ? transaction_add(&lookups, argv, 4, UINT64_MAX) : RD_OK;
     }
     if (err == RD_OK && lookups.count == 0) {
         return ask(waiting, false);
@@ -242,8 +243,7 @@ static enum call_progress pause(struct waiting *waiting) {
 
 /* ---- answers ------------------------------ */
 
-/* Takes the last id out of what XINFO STREAM replies, where it stands before all that clients have
- * chosen. Without a stream it is 0-0. */
+/* Takes the last id out of what XINFO STREAM replies. Without a stream it is 0-0. */
 static void take_last_id(struct waiting *waiting, size_t i, struct resp_slice reply) {
     static const char name[] = "last-generated-id\r\n$";
     const struct stream_read *read = &waiting->read;

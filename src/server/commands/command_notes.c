@@ -266,6 +266,8 @@ static const struct command_note notes[] = {
     {"xadd", "The second part of an id that `*` makes begins anywhere, not at 0: so two sides of a "
              "partition do not make the same id. `~` trims exactly, too. Redis 8's options `IDMP` "
              "and `IDMPAUTO` are not built yet."},
+    {"xinfo|stream",
+     "With the option `PEEK`, which Redis does not have, it replies only `last-generated-id`."},
     {"xread", ONE_SLOT
      " Whoever waits for several streams has a new entry a fifth of a second later at most. What "
      "repair brings from the other side of a partition may have a lower id than "

@@ -6,7 +6,8 @@
 
 /* An option of XREADGROUP that Redis does not have: the reply names the streams that have entries
  * for the consumer, with empty lists, and nothing changes. A consumer that waits asks with it, so
- * that a lost answer cannot hide a delivery. */
+ * that a lost answer cannot hide a delivery. With the same option XINFO STREAM replies only the
+ * last id, which is what "$" stands for. */
 #define STREAM_READ_PEEK "peek"
 
 struct stream_read {

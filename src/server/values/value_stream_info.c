@@ -1,5 +1,6 @@
 /* XINFO STREAM, XINFO GROUPS, XINFO CONSUMERS. */
 #include "server/values/collection_values.h"
+#include "server/values/stream_read.h"
 #include "server/values/stream_text.h"
 
 #define NODE_ENTRIES 100 /* that Redis keeps together, without other settings */
@@ -176,12 +177,18 @@ static bool parse_full(struct value_op *op, int64_t *most) {
 }
 
 void value_xinfo_stream(struct value_op *op) {
-    int64_t most;
+    int64_t most = 0;
     uint32_t count;
-    if (value_checked(op) || !stream_is_there(op) || !parse_full(op, &most)) {
+    const bool peeks = op->argc == 4 && value_arg_is(op, 3, STREAM_READ_PEEK);
+    if (value_checked(op) || !stream_is_there(op) || (!peeks && !parse_full(op, &most))) {
         return;
     }
     const struct stream_state state = stream_state(op->elements);
+    if (peeks) {
+        resp_write_map(&op->w, 1);
+        write_id(op, "last-generated-id", state.last);
+        return;
+    }
     const struct stream_group *groups = group_list(op->elements, &state, &count);
     uint32_t length = stream_length(op->elements), first = stream_first(op->elements);
     uint32_t nodes = (length + NODE_ENTRIES - 1) / NODE_ENTRIES;
