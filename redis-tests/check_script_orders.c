@@ -1,6 +1,7 @@
 /* What the client's node adds to a script or transaction: lists of keys, the keys that it learns
  * step by step, and its text. Three nodes; each test has a database of its own. */
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "redis-tests/lib/client.h"
 #include "redis-tests/lib/cluster.h"
@@ -79,6 +80,44 @@ START_TEST(own_writes_are_listed) {
     struct client c;
     open_at(&c, 1, 5);
     PLAY(&c, table);
+    client_close(&c);
+}
+END_TEST
+
+/* The run without the list takes a branch whose key is of another slot. */
+START_TEST(keys_of_a_discarded_run_bind_to_no_slot) {
+    struct client c;
+    open_at(&c, 0, 0);
+    expect(&c, "+OK", "SET job:1 waiting");
+    expect(&c, "\"waiting\"",
+           "EVAL \"return redis.call('get', redis.call('keys', 'job:*')[1] or 'idle')\" 0");
+    client_close(&c);
+}
+END_TEST
+
+/* Other scripts of different slots run side by side. */
+START_TEST(a_list_keeps_its_place_in_a_pipeline) {
+    char set[64], count[64];
+    struct client c;
+    struct raw raw;
+    struct buf all = {0};
+    open_at(&c, 1, 0);
+    snprintf(set, sizeof set, "%s", ask(&c, "SCRIPT LOAD \"return redis.call('incr', KEYS[1])\""));
+    snprintf(count, sizeof count, "%s",
+             ask(&c, "SCRIPT LOAD \"return #redis.call('KEYS', 'piped*')\""));
+    for (int i = 1; i <= 20; i++) {
+        ck_assert_int_eq(
+            buf_printf(&all, "EVALSHA %s 1 piped%d\r\nEVALSHA %s 1 other\r\n", set, i, count),
+            RD_OK);
+    }
+    raw_open(&raw, cluster->nodes[1].port);
+    ck_assert(raw_send(&raw, buf_data(&all), buf_len(&all)));
+    for (int i = 1; i <= 20; i++) {
+        raw_expect(&raw, ":1");
+        ck_assert_int_eq(strtol(raw_reply(&raw) + 1, NULL, 10), i);
+    }
+    buf_free(&all);
+    raw_close(&raw);
     client_close(&c);
 }
 END_TEST
@@ -164,6 +203,8 @@ int main(void) {
     tcase_add_loop_test(group, a_script_deletes_by_pattern, 0, 3);
     tcase_add_test(group, a_script_scans_to_the_end);
     tcase_add_test(group, own_writes_are_listed);
+    tcase_add_test(group, keys_of_a_discarded_run_bind_to_no_slot);
+    tcase_add_test(group, a_list_keeps_its_place_in_a_pipeline);
     tcase_add_test(group, lists_beside_other_scripts);
     tcase_add_test(group, a_script_follows_a_chain_of_keys);
     tcase_add_test(group, a_transaction_makes_its_scripts_known);

@@ -184,7 +184,7 @@ static enum rd_err claim_keys(struct call *call, const struct command_keys *keys
 }
 
 /* True if the script may run beside the connection's other scripts. One that publishes may not,
- * since messages come in the order of their publisher's commands. */
+ * since messages come in the order of their publisher's commands; nor may one that lists keys. */
 static bool goes_by_slot(const struct call *call, const struct command_keys *keys) {
     const struct client *client = call->client;
     if ((call->row->flags & COMMAND_BY_SLOT) == 0 || keys->count == 0 ||
@@ -193,7 +193,7 @@ static bool goes_by_slot(const struct call *call, const struct command_keys *key
         return false;
     }
     for (size_t i = 2; i < call->argc; i++) {
-        if (call->argv[i].len <= strlen("spublish") && shelf_names_publish(call->argv[i])) {
+        if (shelf_is_ordered_command(call->argv[i])) {
             return false;
         }
     }

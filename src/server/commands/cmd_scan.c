@@ -226,11 +226,11 @@ static enum call_progress walk_begin(struct call *call, struct walk *walk) {
     call->state = walk;
     call->free_state = walk_free;
     call->on_reply = on_page;
-    walk->masters = !walk->one_slot && master_view(call) != NULL;
     if (walk->asked.database != 0) {
         walk->one_slot = true;
         walk->only_slot = database_slot(walk->asked.database);
     }
+    walk->masters = !walk->one_slot && master_view(call) != NULL;
     return walk_go_on(call, walk);
 }
 

@@ -288,8 +288,8 @@ static void note_denials(const struct call *call, struct resp_slice messages) {
 }
 
 #define NEVER_ENDS                                                                                 \
-    "-ERR the script was given up: each time it ran it was about keys that it had not named "      \
-    "before. Nothing was written\r\n"
+    "-ERR the script was given up: each time it ran it needed further keys, or another list of "   \
+    "keys. Nothing was written. Name its keys in KEYS, or give SCAN a larger COUNT\r\n"
 
 static enum call_progress answer_questions(struct call *call);
 
@@ -300,12 +300,13 @@ static enum rd_err tell(struct call *call, struct resp_slice question, const str
 }
 
 static enum call_progress on_listed(struct call *call, const struct scan_result *result) {
-    const struct order *order = call->state;
+    struct order *order = call->state;
     struct buf facts = {0};
     uint8_t cursor[sizeof result->cursor];
     if (result->err != RD_OK) {
         return fail(call, result->err, result->text);
     }
+    order->now_ms = 0; /* the list may have taken seconds, which would shorten its TTLs */
     bytes_put_u64(cursor, result->cursor);
     enum rd_err err = buf_append(&facts, cursor, sizeof cursor);
     err = err != RD_OK ? err : buf_append(&facts, result->names.data, result->names.len);

@@ -25,11 +25,12 @@ enum rd_err shelf_put(struct shelf *shelf, const char name[SCRIPT_SHA_HEX + 1],
 /* The text of the script of that name, in any case, or NULL. Borrowed until the next call. */
 const struct blob *shelf_find(struct shelf *shelf, struct resp_slice name);
 
-/* True if there is a script of that name, in lower case, whose text does not name PUBLISH. */
+/* True if there is a script of that name, in lower case, whose text names none of the commands that
+ * reach beyond its slot: PUBLISH, KEYS and SCAN. */
 bool shelf_has_quiet(struct shelf *shelf, struct resp_slice name);
 
-/* True if these bytes have the word "publish" in them, in any case. */
-bool shelf_names_publish(struct resp_slice text);
+/* True if an argument of a script is the name of such a command, in any case. */
+bool shelf_is_ordered_command(struct resp_slice word);
 
 /* What is known of a script's copy for other nodes (script_texts.h), in wall ms. Begins zeroed. */
 struct shelf_storing {

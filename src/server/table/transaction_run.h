@@ -36,8 +36,9 @@ struct scripted {
     struct buf told, questions; /* those with facts, and those without (questions.h) */
     struct buf texts;           /* of the EVALs so far: see SCRIPTED_MOST_TEXTS */
     enum scripted_stop stop;
-    size_t stopped_at; /* LARGE, LATE: where in the reply the error begins */
-    bool no_writes;    /* the script under way must not write */
+    size_t stopped_at;   /* LARGE, LATE: where in the reply the error begins */
+    bool guesses_follow; /* its first guess came after an open question, and so may be needless */
+    bool no_writes;      /* the script under way must not write */
 };
 
 struct run {

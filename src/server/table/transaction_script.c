@@ -83,6 +83,7 @@ static struct rmw_place *first_place(const struct run *run) {
 
 static enum rd_err add_guess(struct run *run, struct resp_slice key) {
     struct scripted *scripted = run->scripted;
+    scripted->guesses_follow |= scripted->guess_count == 0 && buf_len(&scripted->questions) > 0;
     if (run->count + scripted->guess_count == TRANSACTION_MOST_KEYS) {
         scripted->stop = SCRIPTED_CROWDED;
         return RD_EFULL;
@@ -565,6 +566,9 @@ static enum rd_err ask_node(struct run *run, struct buf *reply) {
 enum rd_err scripted_answer(struct run *run, struct buf *reply) {
     const struct scripted *scripted = run->scripted;
     const struct buf *messages = &scripted->messages;
+    if (scripted->guesses_follow) {
+        return ask_node(run, reply);
+    }
     if (scripted->stop == SCRIPTED_CROWDED) {
         buf_truncate(reply, 0);
         enum rd_err err = buf_printf(reply,
