@@ -205,6 +205,28 @@ START_TEST(a_transaction_subscribes) {
 }
 END_TEST
 
+START_TEST(subscribers_of_all_nodes_are_counted) {
+    struct raw raws[3];
+    struct client c;
+    for (int i = 0; i < 3; i++) {
+        raw_open(&raws[i], cluster->nodes[i].port);
+        say(&raws[i], "SUBSCRIBE news", "[\"subscribe\", *");
+    }
+    say(&raws[1], "SSUBSCRIBE news", "[\"ssubscribe\", *");
+    client_open(&c, cluster->nodes[0].port);
+    expect(&c, "+OK", "SET key \"no subscriber\"");
+    expect(&c, "[\"none\", :0, \"news\", :3, \"\", :0]", "PUBSUB NUMSUB none news \"\"");
+    expect(&c, "[\"news\", :1]", "PUBSUB SHARDNUMSUB news");
+    expect(&c, "[]", "PUBSUB NUMSUB");
+    node_kill(&cluster->nodes[2]);
+    expect(&c, "[\"news\", :2]", "PUBSUB NUMSUB news");
+    for (int i = 0; i < 3; i++) {
+        raw_close(&raws[i]);
+    }
+    client_close(&c);
+}
+END_TEST
+
 /* Of three nodes two at least are not the one that runs the script. */
 START_TEST(a_script_asks_who_listens) {
     struct raw raw;
@@ -285,6 +307,7 @@ int main(void) {
     tcase_add_test(tcase, slow_readers_are_cut_off);
     tcase_add_test(tcase, one_connection_has_100000_channels);
     tcase_add_test(tcase, a_transaction_subscribes);
+    tcase_add_test(tcase, subscribers_of_all_nodes_are_counted);
     tcase_add_test(tcase, a_script_asks_who_listens);
     tcase_add_test(tcase, a_transaction_outlives_its_connection);
     tcase_add_test(tcase, a_transaction_begins_after_its_connection);

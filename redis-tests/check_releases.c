@@ -154,6 +154,10 @@ START_TEST(collections_wait_for_the_last_old_node) {
     snprintf(refusal, sizeof refusal, "-OLDNODES *release 0.2.0 *:%d*", old->port);
     expect(&client, "+OK", "SET string there"); /* so there is a cluster */
     expect(&client, refusal, "ACL SETUSER ann on");
+    for (int i = 0; i < 20; i++) { /* so the old node has keys, which are no subscribers */
+        expect(&client, "+OK", "SET filler%d value", i);
+    }
+    expect(&client, "[\"news\", :0]", "PUBSUB NUMSUB news");
     for (int i = 0; i < 20; i++) { /* wherever the key's replicas are */
         expect(&client, refusal, "HSET hash%d field value", i);
         expect(&client, ":1", "COPY string copy%d", i);

@@ -271,11 +271,10 @@ static enum rd_err on_stored(struct node *node, uint16_t member, struct resp_sli
     return at == acks.len ? RD_OK : RD_EPROTO;
 }
 
-static void on_count(struct node *node, uint16_t member, uint64_t id, uint64_t database) {
+static void on_count(struct node *node, uint16_t member, const struct wire_msg *question) {
     struct wire_msg msg = {.kind = WIRE_COUNT_ANSWER};
-    msg.count_answer.id = id;
-    msg.count_answer.number =
-        op_count_own(&node->co, database < DATABASE_MOST ? (uint32_t)database : DATABASE_MOST);
+    msg.count_answer.id = question->count.id;
+    msg.count_answer.number = op_count_for_peer(&node->co, question);
     peers_say(&node->peers, member, &msg);
 }
 
@@ -378,7 +377,7 @@ static enum rd_err dispatch(struct node *node, struct link *link, const struct w
         on_forward_answer(node, member, msg);
         return RD_OK;
     case WIRE_COUNT:
-        on_count(node, member, msg->count.id, msg->count.database);
+        on_count(node, member, msg);
         return RD_OK;
     case WIRE_COUNT_ANSWER:
         on_count_answer(node, member, msg);

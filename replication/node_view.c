@@ -359,6 +359,11 @@ void node_set_rmw(struct node *node, rmw_fn *rmw, void *arg) {
     node->core.rmw_arg = arg;
 }
 
+void node_set_subscribers(struct node *node, subscribers_fn *subscribers, void *arg) {
+    node->core.subscribers = subscribers;
+    node->core.subscribers_arg = arg;
+}
+
 void node_set_rmw_element(struct node *node, rmw_element_fn *element) {
     node->core.rmw_element = element;
 }

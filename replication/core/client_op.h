@@ -11,13 +11,20 @@
 #include "replication/values/object.h"
 #include "resp/slice.h"
 
+/* What CLIENT_COUNT counts. The numbers stand in frames. */
+enum count_of {
+    COUNTED_KEYS,
+    COUNTED_SUBSCRIBERS,      /* of the channel that `key` names, at the other nodes */
+    COUNTED_SHARD_SUBSCRIBERS /* the same of a shard channel */
+};
+
 enum client_op {
     CLIENT_READ,     /* read R replicas, merge */
     CLIENT_WRITE,    /* set or delete one key */
     CLIENT_REPLICAS, /* what every replica of the key holds (DYNREPLICAS) */
     CLIENT_RMW,      /* read-modify-write of one key: `value` says how (rmw_port.h) */
     CLIENT_ADOPT,    /* merges what an old disk has of one key: `value` is an adoption_order */
-    CLIENT_COUNT,    /* live keys of the whole cluster (DBSIZE) */
+    CLIENT_COUNT,    /* live keys of the whole cluster (DBSIZE), or subscribers: enum count_of */
     CLIENT_SCAN,     /* one page of the keys of the whole cluster */
     CLIENT_FLUSH,    /* deletes the keys of such a page */
     CLIENT_REPLACE, /* of a fresh node: it takes the places of the member whose id begins with `key`, in hex digits (claim.h) */
@@ -83,6 +90,7 @@ struct client_request {
     uint32_t count;     /* so many keys are enough; at most 1024 */
     uint32_t database;  /* only keys of this one (values/database.h); COUNT, too */
     bool all_databases; /* ... or of any */
+    uint8_t counted;    /* COUNT: enum count_of */
     bool exact;         /* SCAN: the caller keeps after_key, so the page may end anywhere */
     bool forced;     /* REMOVE: even if others may lack some of what the member had acknowledged */
     uint32_t losing; /* REMOVE, forced: and if nobody else has anything of so many partitions */

@@ -7,6 +7,7 @@
 
 #include "base/prng.h"
 #include "replication/core/effects.h"
+#include "replication/core/message.h"
 #include "replication/core/node_conf.h"
 #include "replication/core/node_stats.h"
 #include "replication/core/renewals.h"
@@ -62,6 +63,8 @@ struct core {
     rmw_fn *rmw;                 /* NULL: there is none */
     rmw_element_fn *rmw_element; /* likewise */
     void *rmw_arg;
+    subscribers_fn *subscribers; /* NULL: there are none */
+    void *subscribers_arg;
     struct sweeps sweeps;
     struct renewals renewals;
     struct score_orders score_orders;

@@ -3,6 +3,7 @@
 #define RD_REPLICATION_CORE_MESSAGE_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "resp/slice.h"
 
@@ -10,5 +11,8 @@ struct message {
     bool sharded;                    /* by SPUBLISH: for those who said SSUBSCRIBE, and no others */
     struct resp_slice channel, text; /* borrowed */
 };
+
+/* How many clients of this node are subscribed to a channel. It must not step the node. */
+typedef uint64_t subscribers_fn(void *arg, bool sharded, struct resp_slice channel);
 
 #endif

@@ -298,6 +298,8 @@ struct wire_msg {
         struct {
             uint64_t id;
             uint64_t database;
+            uint64_t counted; /* enum count_of */
+            struct resp_slice channel;
         } count;
         struct {
             uint64_t id;

@@ -1,10 +1,12 @@
-/* DBSIZE. Approximate while replicas differ or members are out of reach, as documented. */
+/* DBSIZE and PUBSUB NUMSUB. Approximate while replicas differ or members are out of reach, as documented. */
 #include "replication/requests/op_count.h"
 
 #include <assert.h>
 
 #include "replication/requests/coordinator.h"
 #include "replication/values/database.h"
+
+#define SUBSCRIBERS_SINCE 14 /* the protocol whose COUNT can name a channel */
 
 static void finish(struct coordinator *co, struct request *request) {
     struct client_reply *reply = coordinator_reply_new(co, RD_OK);
@@ -42,7 +44,8 @@ static uint64_t count_database_0(const struct coordinator *co) {
     return sum;
 }
 
-uint64_t op_count_own(const struct coordinator *co, uint32_t database) {
+/* The live keys of a database in the partitions whose first healthy home this node is. */
+static uint64_t count_own(const struct coordinator *co, uint32_t database) {
     if (database == 0 || database >= DATABASE_MOST)
         return database == 0 ? count_database_0(co) : 0;
     uint16_t slot = database_slot(database);
@@ -51,17 +54,34 @@ uint64_t op_count_own(const struct coordinator *co, uint32_t database) {
                : 0;
 }
 
-void op_count_start(struct coordinator *co, struct request *request, uint32_t database) {
+uint64_t op_count_for_peer(const struct coordinator *co, const struct wire_msg *question) {
+    const struct core *core = co->core;
+    const uint64_t counted = question->count.counted, database = question->count.database;
+    if (counted == COUNTED_KEYS)
+        return count_own(co, database < DATABASE_MOST ? (uint32_t)database : DATABASE_MOST);
+    if (counted > COUNTED_SHARD_SUBSCRIBERS || core->subscribers == NULL)
+        return 0;
+    return core->subscribers(core->subscribers_arg, counted == COUNTED_SHARD_SUBSCRIBERS,
+                             question->count.channel);
+}
+
+void op_count_start(struct coordinator *co, struct request *request,
+                    const struct client_request *client) {
     struct op_count *op = &request->count;
+    const bool of_keys = client->counted == COUNTED_KEYS;
     struct wire_msg msg = {.kind = WIRE_COUNT};
     msg.count.id = request_id(request);
-    msg.count.database = database;
-    if (database != 0 && co->birth->certificate.level < LEVEL_ELEMENTS) {
+    msg.count.database = client->database;
+    msg.count.counted = client->counted;
+    msg.count.channel = (struct resp_slice){client->key, client->key_len};
+    if (client->database != 0 && co->birth->certificate.level < LEVEL_ELEMENTS) {
         finish(co, request); /* nobody has written to it so far, and not all nodes know of it */
         return;
     }
-    op->sum = op_count_own(co, database);
+    op->sum = of_keys ? count_own(co, client->database) : 0;
     for (uint16_t i = 1; i < co->members->count; i++) {
+        if (!of_keys && peers_protocol(co->peers, i) < SUBSCRIBERS_SINCE)
+            continue; /* it would count its keys */
         if (!coordinator_healthy(co, i) || !peers_say(co->peers, i, &msg))
             continue; /* others count for it */
         op->awaited[i / 8] |= (uint8_t)(1u << i % 8);

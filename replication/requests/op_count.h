@@ -1,5 +1,7 @@
 /* DBSIZE: every healthy member counts the live keys of the partitions whose first healthy home it is, and the sum is the answer. All keys of a
- * database above 0 lie in one of them, so all but one answer 0. */
+ * database above 0 lie in one of them, so all but one answer 0.
+ *
+ * The subscribers of a channel (PUBSUB NUMSUB) are added up in the same way. */
 #ifndef RD_REPLICATION_REQUESTS_OP_COUNT_H
 #define RD_REPLICATION_REQUESTS_OP_COUNT_H
 
@@ -8,8 +10,10 @@
 
 #include "replication/values/ring.h"
 
+struct client_request;
 struct coordinator;
 struct request;
+struct wire_msg;
 
 struct op_count {
     uint64_t sum;
@@ -18,7 +22,8 @@ struct op_count {
 };
 
 /* Starts. May end the request at once. */
-void op_count_start(struct coordinator *co, struct request *request, uint32_t database);
+void op_count_start(struct coordinator *co, struct request *request,
+                    const struct client_request *client);
 
 /* A member has counted. */
 void op_count_answer(struct coordinator *co, struct request *request, uint16_t member,
@@ -30,8 +35,8 @@ void op_count_lost(struct coordinator *co, struct request *request, uint16_t mem
 /* The deadline has passed: replies with what came. */
 void op_count_expired(struct coordinator *co, struct request *request);
 
-/* The live keys of a database in the partitions whose first healthy home this node is. */
-uint64_t op_count_own(const struct coordinator *co, uint32_t database);
+/* What this node answers to a COUNT frame. */
+uint64_t op_count_for_peer(const struct coordinator *co, const struct wire_msg *question);
 
 /* Asserts the invariants of one that has been started: somebody is awaited. */
 void op_count_check(const struct request *request);

@@ -25,11 +25,6 @@ static void read_start(struct coordinator *co, struct request *request,
     op_read_start(co, request, client->r != 0 ? client->r : co->core->conf.r, client->monotonic);
 }
 
-static void count_start(struct coordinator *co, struct request *request,
-                        const struct client_request *client) {
-    op_count_start(co, request, client->database);
-}
-
 static void parked_expired(struct coordinator *co, struct request *request) {
     coordinator_fail(co, request, RD_ECLUSTERDOWN,
                      "the cluster has not been founded yet, and too few of its future members are "
@@ -127,7 +122,7 @@ static const struct request_row rows[] = {
                         .expired = op_report_expired,
                         .release = op_report_release,
                         .check = op_report_check},
-    [REQUEST_COUNT] = {.start = count_start,
+    [REQUEST_COUNT] = {.start = op_count_start,
                        .lost = op_count_lost,
                        .expired = op_count_expired,
                        .check = op_count_check},

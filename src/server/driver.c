@@ -638,6 +638,7 @@ enum rd_err driver_new(const struct driver_conf *conf, struct driver **out, char
         err = make_node(driver, conf->node, reason);
     }
     if (err == RD_OK) {
+        node_set_subscribers(driver->node, conf->subscribers, conf->arg);
         const struct event event = {.kind = EV_TIMER};
         driver->stats.saved_wall_us = driver_read_clock(driver).wall_us;
         step(driver, &event); /* it says when it wants to be woken, and dials */

@@ -46,7 +46,7 @@ static const struct {
     [WIRE_COMPARE_ANSWER] = {"COMPARE-ANSWER", "nb"},
     [WIRE_FORWARD] = {"FORWARD", "nnnnnbbbbnnn"},
     [WIRE_FORWARD_ANSWER] = {"FORWARD-ANSWER", "nnnnbbnbn"},
-    [WIRE_COUNT] = {"COUNT", "nn"},
+    [WIRE_COUNT] = {"COUNT", "nnnb"},
     [WIRE_COUNT_ANSWER] = {"COUNT-ANSWER", "nn"},
     [WIRE_SCAN] = {"SCAN", "nnnnbnnn"},
     [WIRE_SCAN_ANSWER] = {"SCAN-ANSWER", "nnnnnbb"},

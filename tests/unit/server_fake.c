@@ -466,7 +466,7 @@ void fake_answer(struct fake *fake, size_t index) {
     } else if (request.op == CLIENT_JOIN || request.op == CLIENT_USERS) {
         reply->number = 0; /* as it is */
     } else if (request.op == CLIENT_COUNT) {
-        for (size_t i = 0; i < fake->key_count; i++) {
+        for (size_t i = 0; i < fake->key_count && request.counted == COUNTED_KEYS; i++) {
             reply->number +=
                 object_winner(&fake->keys[i].object, clock_now().wall_us / 1000) != NULL;
         }

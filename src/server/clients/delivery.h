@@ -26,4 +26,7 @@ enum call_progress delivery_await_changes(struct call *call, void (*begin)(struc
 void delivery_on_heard(void *clients);
 void delivery_on_message(void *clients, const struct message *message);
 
+/* As subscribers_fn; `arg` is a struct clients. */
+uint64_t delivery_count_subscribers(void *arg, bool sharded, struct resp_slice channel);
+
 #endif

@@ -31,6 +31,9 @@
 #define LONG_PATTERN                                                                               \
     "A pattern of many thousand characters that would hold up other clients is an error."
 
+#define ALL_SUBSCRIBERS                                                                            \
+    "Counts the subscribers at all nodes that are online; on `cluster-client-port` and in "        \
+    "scripts only at the node that is asked."
 #define OWN_CLIENTS                                                                                \
     "Speaks of the clients of the node that is asked, as in Redis Cluster. For all, ask each "     \
     "node."
@@ -186,9 +189,9 @@ static const struct command_note notes[] = {
      "transaction or script it replies 0, and the message leaves when that has taken effect."},
     {"pubsub|channels", OWN_CLIENTS},
     {"pubsub|numpat", OWN_CLIENTS},
-    {"pubsub|numsub", OWN_CLIENTS},
+    {"pubsub|numsub", ALL_SUBSCRIBERS},
     {"pubsub|shardchannels", OWN_CLIENTS},
-    {"pubsub|shardnumsub", OWN_CLIENTS},
+    {"pubsub|shardnumsub", ALL_SUBSCRIBERS},
     {"randomkey", "Keys in crowded slots come less often."},
     {"rename",
      "One step if both keys are in one slot: they have the same hash tag, or are in a database "
