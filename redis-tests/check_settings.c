@@ -180,6 +180,26 @@ static void maxmemory_clients(struct client *c) {
     set(c, "maxmemory-clients", "25%");
 }
 
+/* A read of another key overtakes a paused write, or waits for it. */
+static void ordered_pipelines(struct client *c) {
+    static const char sent[] = "PING\r\nSET first 1\r\nGET second\r\n";
+    expect(c, "+OK", "SET second there");
+    for (int ordered = 1; ordered >= 0; ordered--) {
+        struct raw raw;
+        set(c, "ordered-pipelines", ordered ? "yes" : "no");
+        expect(c, "+OK", "CLIENT PAUSE 100000 WRITE");
+        const long long hits = client_info(c, "keyspace_hits");
+        raw_open(&raw, cluster->nodes[0].port);
+        ck_assert(raw_send(&raw, sent, strlen(sent)));
+        raw_expect(&raw, "+PONG");
+        WAIT_FOR(client_info(c, "keyspace_hits") == hits + !ordered);
+        expect(c, "+OK", "CLIENT UNPAUSE");
+        raw_expect(&raw, "+OK");
+        raw_expect(&raw, "\"there\"");
+        raw_close(&raw);
+    }
+}
+
 /* A loop of many milliseconds is stopped after one, and ends if it may take a minute. */
 static void script_time_limit(struct client *c) {
     static const char loop[] = "EVAL \"for i = 1, 20000000 do end return 1\" 0";
@@ -561,6 +581,7 @@ static const struct setting of_one[] = {
     {"busy-reply-threshold", busy_reply_threshold},
     {"acl-pubsub-default", acl_pubsub_default},
     {"acllog-max-len", acllog_max_len},
+    {"ordered-pipelines", ordered_pipelines},
     {"script-time-limit", script_time_limit},
     {"large-value-share", large_value_share},
     {"proto-max-bulk-len", proto_max_bulk_len},

@@ -167,6 +167,7 @@ static const struct {
     {"cache-size 1gb", "cache-size", "1073741824"},
     {"storage-compression none", "storage-compression", "none"},
     {"huge-pages yes", "huge-pages", "yes"},
+    {"ordered-pipelines yes", "ordered-pipelines", "yes"},
     {"databases 5", "databases", "5"},
     {"databases 0", "databases", "0"},
     {"busy-reply-threshold 5000", "busy-reply-threshold", "5000"},

@@ -275,13 +275,15 @@ static void take_turns(struct call *call) {
 /* Says for which earlier calls this one waits. Error: RD_ENOMEM, nothing claimed. */
 static enum rd_err line_up(struct call *call, const struct command_keys *keys) {
     struct client *client = call->client;
+    const bool ordered = call->clients->server->config->ordered_pipelines;
     client->by_slot &= client->first_call != call;
-    if (goes_by_slot(call, keys)) {
+    if (!ordered && goes_by_slot(call, keys)) {
         claim_slot(call, keys);
         return RD_OK;
     }
     enum rd_err err = claim_keys(call, keys);
-    if (err == RD_OK && (is_whole(call->row) || (client->by_slot && keys->count > 0))) {
+    if (err == RD_OK &&
+        (is_whole(call->row) || ((ordered || client->by_slot) && keys->count > 0))) {
         take_turns(call);
     }
     return err;

@@ -70,6 +70,7 @@ struct config {
     uint64_t client_query_buffer_bytes;
     int64_t max_clients_bytes; /* maxmemory-clients; 0: no limit; -5: 5 % of the machine's memory */
     struct config_output_limit output_limits[CLIENT_CLASSES];
+    bool ordered_pipelines;
     int64_t script_time_limit_ms, busy_reply_threshold_ms;
 
     /* The process. */

@@ -106,6 +106,11 @@ static const struct config_directive directives[] = {
      INT64_MAX, NULL, NULL,
      "What all clients together may have in memory, in bytes or as a share of the\n"
      "machine's: past it those that have most are disconnected. 0: no limit."},
+    {"ordered-pipelines", CONFIG_BOOL, CONFIG_MUTABLE, AT(ordered_pipelines), "no", 0, 0, NULL,
+     NULL,
+     "yes: each command of a pipeline begins when the one before it has ended, so other clients\n"
+     "see its writes in their order, as with Redis. That costs a round trip between nodes for\n"
+     "each command. no: only commands on the same key wait for each other."},
     {"script-time-limit", CONFIG_INT, CONFIG_MUTABLE, AT(script_time_limit_ms), "10000", 1, 3600000,
      NULL, NULL,
      "Milliseconds of processor time for one script (EVAL). One that needs more is stopped, and\n"
