@@ -108,6 +108,14 @@ int proc_wait(pid_t pid) {
     return decode(status);
 }
 
+/* A command line may convert or copy a whole store, which can take longer than WAIT_SECONDS on a
+ * busy machine with sanitizers. So only the time limit of the test bounds it. */
+static int await_command(pid_t pid) {
+    int status = 0;
+    ck_assert_int_eq(waitpid(pid, &status, 0), pid);
+    return decode(status);
+}
+
 int proc_run(struct buf *output, const char *format, ...) {
     char line[4096], file[PROC_PATH], dir[PROC_PATH];
     va_list args;
@@ -117,7 +125,7 @@ int proc_run(struct buf *output, const char *format, ...) {
     proc_temp_dir(dir);
     ck_assert_int_lt(snprintf(file, sizeof file, "%.400s/output", dir), PROC_PATH);
     char *const argv[] = {"sh", "-c", line, NULL};
-    int status = proc_wait(proc_start(argv, NULL, file));
+    int status = await_command(proc_start(argv, NULL, file));
     if (output != NULL) {
         ck_assert(proc_read_file(file, output));
     }
