@@ -289,7 +289,7 @@ static void note_denials(const struct call *call, struct resp_slice messages) {
 
 #define NEVER_ENDS                                                                                 \
     "-ERR the script was given up: each time it ran it needed further keys, or another list of "   \
-    "keys. Nothing was written. Name its keys in KEYS, or give SCAN a larger COUNT\r\n"
+    "keys. Nothing was written. Pass its keys to EVAL, or give SCAN a larger COUNT\r\n"
 
 static enum call_progress answer_questions(struct call *call);
 
