@@ -212,10 +212,11 @@ START_TEST(subscribers_of_all_nodes_are_counted) {
         raw_open(&raws[i], cluster->nodes[i].port);
         say(&raws[i], "SUBSCRIBE news", "[\"subscribe\", *");
     }
+    say(&raws[1], "SUBSCRIBE \"\"", "[\"subscribe\", *");
     say(&raws[1], "SSUBSCRIBE news", "[\"ssubscribe\", *");
     client_open(&c, cluster->nodes[0].port);
     expect(&c, "+OK", "SET key \"no subscriber\"");
-    expect(&c, "[\"none\", :0, \"news\", :3, \"\", :0]", "PUBSUB NUMSUB none news \"\"");
+    expect(&c, "[\"none\", :0, \"news\", :3, \"\", :1]", "PUBSUB NUMSUB none news \"\"");
     expect(&c, "[\"news\", :1]", "PUBSUB SHARDNUMSUB news");
     expect(&c, "[]", "PUBSUB NUMSUB");
     node_kill(&cluster->nodes[2]);

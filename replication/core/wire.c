@@ -370,6 +370,9 @@ enum rd_err wire_decode_as(uint64_t protocol, const struct resp_slice *argv, siz
     if (known < said ? protocol <= NODE_PROTOCOL_OLDEST
                      : said > needed && is_default(&msg, &fields[said - 1]))
         return RD_EPROTO; /* a field too many, or a second spelling */
+    for (const struct field *left_out = &fields[known]; left_out->type != FIELD_END; left_out++)
+        if (left_out->type == FIELD_BYTES) /* an empty key must not be a null pointer */
+            (void)take_field(left_out, resp_slice_text(""), &msg);
     *out = msg;
     return RD_OK;
 }

@@ -32,8 +32,8 @@
     "A pattern of many thousand characters that would hold up other clients is an error."
 
 #define ALL_SUBSCRIBERS                                                                            \
-    "Counts the subscribers at all nodes that are online; on `cluster-client-port` and in "        \
-    "scripts only at the node that is asked."
+    "Counts the subscribers at all nodes that are online. On `cluster-client-port`, in scripts, "  \
+    "and for names above 64 KB it counts only those at the node that is asked."
 #define OWN_CLIENTS                                                                                \
     "Speaks of the clients of the node that is asked, as in Redis Cluster. For all, ask each "     \
     "node."
