@@ -505,6 +505,28 @@ START_TEST(scripts_publish_in_their_order) {
 }
 END_TEST
 
+/* Each EXEC holds up what stands behind it, and its reply finds the connection closed. */
+START_TEST(a_pipeline_outlives_its_connection) {
+    struct cluster *one = cluster_start(1, "");
+    struct buf transaction = {0};
+    struct client other;
+    struct raw raw;
+    client_open(&other, one->nodes[0].port);
+    expect(&other, "+OK", "CLIENT PAUSE 100000 WRITE");
+    ck_assert_int_eq(buf_printf(&transaction, "MULTI\r\nINCR n\r\nEXEC\r\n"), RD_OK);
+    raw_open(&raw, one->nodes[0].port);
+    send_times(&raw, &transaction, 20);
+    expect_soon(&other, "*cmd=exec*", "CLIENT LIST");
+    raw_close(&raw);
+    expect(&other, "+OK", "CLIENT UNPAUSE");
+    expect_soon(&other, "\"20\"", "GET n");
+    WAIT_FOR(client_info(&other, "connected_clients") == 1);
+    buf_free(&transaction);
+    client_close(&other);
+    cluster_free(&one);
+}
+END_TEST
+
 START_TEST(scripts_that_wait_get_the_new_rights) {
     struct cluster *one = cluster_start(1, "");
     struct buf all = {0};
@@ -550,6 +572,7 @@ int main(void) {
     tcase_add_test(own, a_long_hash_without_pages_is_listed_in_steps);
     tcase_add_test(own, scripts_keep_their_order_within_a_slot);
     tcase_add_loop_test(own, scripts_publish_in_their_order, 0, 2);
+    tcase_add_test(own, a_pipeline_outlives_its_connection);
     tcase_add_test(own, scripts_that_wait_get_the_new_rights);
     return run_tests(suite);
 }

@@ -425,13 +425,25 @@ static struct buf *input_of(struct client_read *read) {
     return read->into_own ? &read->client->in : &read->scratch;
 }
 
+/* The peer has reset the connection, as one does that closes it without reading its replies. The
+ * commands that have been read are still carried out, unless they stand behind a wait. */
+static void lose_peer(struct client *client) {
+    const bool waits = client->alone != NULL && client->alone->end_wait != NULL;
+    client->ended = true;
+    client->doomed |=
+        buf_len(&client->in) == 0 || waits || client->tls != NULL || client->backup != NULL;
+}
+
 /* What a volley has read for a connection is part of its input from now on. */
 static void receive(struct client_read *read) {
     struct client *client = read->client;
     ssize_t got = read->got;
     client->in_read = false;
     if (got < 0) {
-        client->doomed = client->doomed || (got != -EAGAIN && got != -EWOULDBLOCK && got != -EINTR);
+        if (got != -EAGAIN && got != -EWOULDBLOCK && got != -EINTR) {
+            lose_peer(client);
+            read->got = 0;
+        }
     } else if (got == 0) {
         client->ended = true;
     } else {
@@ -581,7 +593,8 @@ static void on_sent(void *arg, ssize_t sent) {
         buf_consume(&client->out, (size_t)sent);
         client->clients->server->counters.output_bytes += (uint64_t)sent;
     } else if (sent != -EAGAIN && sent != -EWOULDBLOCK && sent != -EINTR) {
-        client->doomed = true;
+        lose_peer(client);
+        buf_consume(&client->out, buf_len(&client->out));
     }
 }
 
