@@ -148,7 +148,9 @@ START_TEST(all_clients_together_have_a_limit) {
     struct raw greedy[CLIENTS];
     struct client other, modest;
     struct buf set = large_set(1024, ""), get = {0};
-    ck_assert_int_eq(buf_printf(&get, "*2\r\n$3\r\nGET\r\n$1\r\nk\r\n"), RD_OK);
+    for (int i = 0; i < TIMES; i++) {
+        ck_assert_int_eq(buf_printf(&get, "*2\r\n$3\r\nGET\r\n$1\r\nk\r\n"), RD_OK);
+    }
     client_open(&other, node->port);
     client_open(&modest, node->port);
     expect(&other, "+OK", "CONFIG SET maxmemory-clients 20mb");
@@ -159,7 +161,7 @@ START_TEST(all_clients_together_have_a_limit) {
             raw_expect(&greedy[i], "+OK");
         }
         send_times(&greedy[i], &set, 1);
-        send_times(&greedy[i], &get, TIMES);
+        (void)raw_send(&greedy[i], buf_data(&get), buf_len(&get)); /* it may be evicted meanwhile */
     }
     WAIT_FOR(node_log_lines(node, "more than maxmemory-clients allows") >= CLIENTS / 2);
     ck_assert_int_ge(node_info(node, "evicted_clients"), CLIENTS / 2);
