@@ -1,4 +1,4 @@
-/* DBSIZE and PUBSUB NUMSUB. Approximate while replicas differ or members are out of reach, as documented. */
+/* DBSIZE and PUBSUB NUMSUB. Approximate while replicas differ or members are out of reach. */
 #include "replication/requests/op_count.h"
 
 #include <assert.h>

@@ -377,8 +377,7 @@ const char *op_large_explain(enum rd_err *err) {
     switch (*err) {
     case RD_ETOOLARGE:
         return "that is too much of a large collection for one command: name fewer elements or "
-               "keys, or "
-               "a shorter range, or scan it";
+               "keys, or a shorter range, or scan it";
     case RD_ETOOBIG:
         *err = RD_ETOOLARGE;
         return "the order of this sorted set does not fit into max-order-memory: raise that, or "

@@ -4,7 +4,8 @@
  * one could not replace it (doc/guarantees.md). The context of a read names nothing alone, so a write that goes on from a read is accepted.
  * Nor can a node be reached while it is suspended: a write whose time runs out meanwhile is refused
  * (doc/health.md). So is one that has spent its time waiting for the cluster to be founded, and a
- * DEL that has waited for the next home of its partition, where a SET would have an unknown outcome.
+ * DEL that has waited for the next home of its partition, where a SET would have an unknown
+ * outcome.
  */
 #include "sim/judge.h"
 

@@ -28,8 +28,8 @@ START_TEST(holds_without_a_sync_of_each_commit) {
 }
 END_TEST
 
-/* A DEL waits for the next home of its partition; a fresh node's seeds have partly moved, and partly
- * left. */
+/* A DEL waits for the next home of its partition; a fresh node's seeds have partly moved, and
+ * partly left. */
 START_TEST(rare_seeds_hold) {
     static const struct fuzz_order orders[] = {{.seed = 863619, .mode = PLAN_MEMBERS},
                                                {.seed = 866302, .mode = PLAN_CHURN}};

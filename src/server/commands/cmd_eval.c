@@ -25,11 +25,6 @@
 
 /* ---- texts ----------------------------------------------------------------------------------- */
 
-/* True of EVALSHA and EVALSHA_RO. */
-static bool is_by_name(const struct command *row) {
-    return strncmp(row->name, "evalsha", 7) == 0;
-}
-
 /* The name as nodes keep it. False: it cannot be one. */
 static bool lower_name(struct resp_slice given, char name[SCRIPT_SHA_HEX + 1]) {
     for (size_t i = 0; i < given.len && i < SCRIPT_SHA_HEX; i++) {
@@ -111,7 +106,7 @@ static enum rd_err add_script(struct call *call, struct transaction *transaction
         return add_fcall(call, transaction, argv, argc);
     }
     const struct blob *body =
-        is_by_name(row) ? shelf_find(&call_server(call)->shelf, argv[1]) : NULL;
+        scripted_is_by_name(row) ? shelf_find(&call_server(call)->shelf, argv[1]) : NULL;
     if (body == NULL) {
         return transaction_add(transaction, argv, argc,
                                transaction_max_bytes(call_server(call)->config));
@@ -226,7 +221,7 @@ static enum rd_err add_script_once(struct call *call, struct transaction *transa
     char name[SCRIPT_SHA_HEX + 1];
     if (row->run == cmd_eval && sent->count < SCRIPTED_MOST_TEXTS) {
         script_name(argv[1], sent->names[sent->count++]);
-    } else if (is_by_name(row) && lower_name(argv[1], name)) {
+    } else if (scripted_is_by_name(row) && lower_name(argv[1], name)) {
         if (was_sent(sent, name)) {
             const struct resp_slice words[] = {argv[0], resp_slice_text(name)};
             return add_changed(call, transaction, words, argv, argc);
@@ -286,7 +281,7 @@ static enum rd_err find_unknown(struct call *call, const struct transaction *tra
             bool known;
             err = shelve(call_server(call), argv[1], name, &known, &wrong);
             buf_free(&wrong);
-        } else if (is_by_name(row) && lower_name(argv[1], name) &&
+        } else if (scripted_is_by_name(row) && lower_name(argv[1], name) &&
                    shelf_find(&call_server(call)->shelf, argv[1]) == NULL) {
             err = buf_append(names, name, SCRIPT_SHA_HEX);
         }

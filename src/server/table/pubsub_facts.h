@@ -22,8 +22,7 @@ enum pubsub_shape pubsub_shape(const struct command *row);
 void pubsub_facts_write(const struct command *row, const struct resp_slice *argv, size_t argc,
                         const struct buf *facts, struct resp_writer *w);
 
-/* Appends to `reply` what a script gets for such a command. The rest is as of
- * questions_ask. */
+/* Appends to `reply` what a script gets for such a command. The rest is as of questions_ask. */
 enum rd_err pubsub_facts_ask(const struct buf *told, struct buf *questions,
                              const struct command *row, const struct resp_slice *argv, size_t argc,
                              struct buf *reply);

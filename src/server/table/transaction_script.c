@@ -347,7 +347,7 @@ static bool is_fcall(const char *name) {
     return strncmp(name, "fcall", 5) == 0;
 }
 
-static bool is_by_name(const struct command *row) {
+bool scripted_is_by_name(const struct command *row) {
     return strncmp(row->name, "evalsha", 7) == 0;
 }
 
@@ -393,7 +393,7 @@ static bool find_code(struct scripted *scripted, const struct command *row, stru
                       struct script_order *order, char wrong[SCRIPT_WRONG_BYTES]) {
     const bool read_only = strstr(row->name, "_ro") != NULL;
     const char *error = NULL;
-    if (is_by_name(row) && !find_text(scripted, &given)) {
+    if (scripted_is_by_name(row) && !find_text(scripted, &given)) {
         error = "NOSCRIPT No matching script. Please use EVAL.";
     } else if (is_fcall(row->name)) {
         const uint8_t *lf = given.len > 2 ? memchr(given.data + 2, '\n', given.len - 2) : NULL;
@@ -475,7 +475,10 @@ enum rd_err scripted_run(struct run *run, const struct command *row, const struc
                                  .cancelled = run->tools->cancelled};
     char wrong[SCRIPT_WRONG_BYTES];
     size_t key_count = 0, replied = buf_len(run->reply);
-    enum rd_err err = is_by_name(row) || is_fcall(row->name) ? RD_OK : note_text(scripted, argv[1]);
+    /* No EVALSHA can name the text of the last command, and most orders have only one. */
+    const bool may_be_named =
+        run->at < run->order.len && !scripted_is_by_name(row) && !is_fcall(row->name);
+    enum rd_err err = may_be_named ? note_text(scripted, argv[1]) : RD_OK;
     err = err != RD_OK ? err : check_arguments(run, row, argv, argc, &key_count);
     if (err != RD_OK || buf_len(run->reply) > replied) {
         return err;

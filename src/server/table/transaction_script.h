@@ -14,6 +14,9 @@
  * thousand calls of a long script carry its text once. */
 #define SCRIPTED_MOST_TEXTS 64
 
+/* True of EVALSHA and EVALSHA_RO. */
+bool scripted_is_by_name(const struct command *row);
+
 /* Runs the script of an EVAL, keeps the message of a PUBLISH, or lists keys, and appends the reply.
  * Errors as of run->command. */
 enum rd_err scripted_run(struct run *run, const struct command *row, const struct resp_slice *argv,
