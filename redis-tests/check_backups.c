@@ -74,15 +74,19 @@ static bool is_disowned(const struct node *node) {
     return disowned;
 }
 
-/* Both begin at the same moment, and each may meet one of the others first. */
+static bool has_won(const struct node *node, const struct node *rival) {
+    return is_disowned(rival) && !is_disowned(node) && node_info(node, "members_up") == 3;
+}
+
+/* Both begin at the same moment, and each may meet one of the others first. Then both may stand
+ * aside, so the one that is refused first can still win. */
 START_TEST(of_two_that_start_together_one_serves) {
     struct cluster *c = copy_first();
     struct node *first = &c->nodes[0], *copy = &c->nodes[3];
     node_launch(copy);
     node_launch(first);
-    WAIT_FOR(is_disowned(first) != is_disowned(copy));
+    WAIT_FOR(has_won(first, copy) || has_won(copy, first));
     struct node *other = is_disowned(first) ? copy : first;
-    WAIT_FOR(node_info(other, "members_up") == 3);
     ask_node(other, "GET k", "\"original\"");
     ask_node(other, "SET k more", "+OK");
     ck_assert(is_disowned(first) || is_disowned(copy));

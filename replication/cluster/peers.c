@@ -2,7 +2,8 @@
  *
  * Invariants: (1) a ready link has a member, is that member's outgoing or incoming link, and
  * appears once; (2) the node itself has no link; (3) a dial number is in progress at no more
- * than one dialler; (4) `shaking` lists the outgoing links that are not ready, `proving` those that wait for WELCOME. */
+ * than one dialler; (4) `shaking` lists the outgoing links that are not ready, `proving` those that wait for WELCOME;
+ * (5) both ready links of a member lead to the same process. */
 #include "replication/cluster/peers_private.h"
 
 #include <assert.h>
@@ -653,6 +654,7 @@ static void check_link(const struct peers *peers, const struct link *link) {
     const struct peer *peer = &peers->peers[link->member];
     assert((link->outgoing ? peer->outgoing : peer->incoming) == link);
     assert(link->protocol >= NODE_PROTOCOL_OLDEST);
+    assert(link->theirs.process == peer->process);
 }
 
 void peers_check(const struct peers *peers) {

@@ -390,6 +390,10 @@ static void on_welcome(struct peers *peers, struct link *link, struct resp_slice
                        struct peers_news *news) {
     struct member *self = &peers->members->items[MEMBER_SELF];
     assert(link->outgoing && link->state == LINK_AWAIT_WELCOME);
+    if (other_process(peers, link) != NULL) {
+        peers_close(peers, link); /* another process with that id was let in since CHALLENGE */
+        return;
+    }
     if (self->address.host[0] == 0 && seen.len > 0 && seen.len < sizeof(self->address.host) &&
         memchr(seen.data, 0, seen.len) == NULL) {
         memcpy(self->address.host, seen.data, seen.len);

@@ -347,6 +347,7 @@ void scenario_backup_older_than_the_grace(struct cluster *c);
 void scenario_old_backup_is_all_there_is(struct cluster *c);
 void scenario_copied_disk_in_use_twice(struct cluster *c);
 void scenario_copied_disk_started_twice_at_once(struct cluster *c);
+void scenario_copied_disk_comes_during_a_handshake(struct cluster *c);
 void scenario_restored_node_dies_at_once(struct cluster *c);
 void scenario_copied_disk_leaves_hints(struct cluster *c);
 void scenario_full_disk_is_no_old_copy(struct cluster *c);

@@ -163,19 +163,34 @@ static bool serves(struct cluster *c, unsigned node, const char *key, const char
     return cluster_await(c, cluster_set_later(c, node, key, value))->err == RD_OK;
 }
 
+/* Stops n1 and n4, and gives n4 a copy of n1's disk. */
+static void copy_first_disk(struct cluster *c) {
+    struct store_mem_image *copy = NULL;
+    cluster_crash(c, 1);
+    cluster_crash(c, 4);
+    mem_must(store_mem_snapshot(disk_of(c, 1), &copy));
+    mem_must(store_mem_restore(disk_of(c, 4), copy));
+    store_mem_image_free(&copy);
+}
+
+static void expect_that_one_serves(struct cluster *c) {
+    cluster_elapse_ms(c, 15000);
+    for (unsigned i = 0; i < 5; i++) {
+        bool first = serves(c, 1, "k", "w"), second = serves(c, 4, "k", "w");
+        cluster_expect_true(c, first != second, "one of them serves, and the other one does not");
+        cluster_elapse_ms(c, 1000);
+    }
+}
+
 /* n1 and n4 run with one disk's data, and begin together: each meets one of the others first. Behind a cut both take writes for a while, of keys that n1, n2 and n3 are the homes of: those
  * of the n4 that was there before have nobody to give them to. */
 static void start_twice(unsigned seed, bool behind_a_cut) {
-    struct store_mem_image *copy = NULL;
     struct cluster *c = begin_slow(4, seed);
     char tag[32], a[40], b[40];
     cluster_key_at(c, n123, 3, tag);
     snprintf(a, sizeof a, "{%s}a", tag);
     snprintf(b, sizeof b, "{%s}b", tag);
-    cluster_crash(c, 1);
-    cluster_crash(c, 4);
-    mem_must(store_mem_snapshot(disk_of(c, 1), &copy));
-    mem_must(store_mem_restore(disk_of(c, 4), copy));
+    copy_first_disk(c);
     if (behind_a_cut) {
         cluster_cut(c, 1, 3);
         cluster_cut(c, 4, 2);
@@ -188,17 +203,11 @@ static void start_twice(unsigned seed, bool behind_a_cut) {
         cluster_set(c, 4, b, "4");
         cluster_heal_all(c);
     }
-    cluster_elapse_ms(c, 15000);
-    for (unsigned i = 0; i < 5; i++) {
-        bool first = serves(c, 1, "k", "w"), second = serves(c, 4, "k", "w");
-        cluster_expect_true(c, first != second, "one of them serves, and the other one does not");
-        cluster_elapse_ms(c, 1000);
-    }
+    expect_that_one_serves(c);
     if (behind_a_cut) {
         cluster_expect(c, 2, a, "1");
         cluster_expect(c, 3, b, "4");
     }
-    store_mem_image_free(&copy);
     cluster_stop(&c);
 }
 
@@ -208,6 +217,27 @@ void scenario_copied_disk_started_twice_at_once(struct cluster *c) {
         start_twice(seed, false);
         start_twice(seed, true);
     }
+}
+
+/* ---- copied_disk_comes_during_a_handshake -------------------------------------------------------- */
+
+/* n2 and n3 have dialled n1, and wait for its WELCOME when the copy dials them. If they kept both
+ * links, n1 and the copy would each reach all members, and neither would stand aside. */
+void scenario_copied_disk_comes_during_a_handshake(struct cluster *c) {
+    assert(c == NULL);
+    c = begin_slow(4, 1);
+    copy_first_disk(c);
+    for (unsigned member = 2; member <= 3; member++) {
+        cluster_keep(c, 1, member, WIRE_HELLO, 10);
+        cluster_keep(c, member, 1, WIRE_PROOF, 10);
+    }
+    cluster_restart(c, 1);
+    cluster_elapse_ms(c, 300);
+    cluster_restart(c, 4);
+    cluster_elapse_ms(c, 300);
+    cluster_expect_true(c, cluster_release(c) >= 4, "the handshakes of n1 were held up");
+    expect_that_one_serves(c);
+    cluster_stop(&c);
 }
 
 /* ---- copied_disk_leaves_hints -------------------------------------------------------------------- */

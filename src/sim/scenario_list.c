@@ -364,6 +364,8 @@ static const struct scenario scenarios[] = {
      scenario_clocks_are_wrong_in_turn},
     {"copied_disk_started_twice_at_once", "and of two that come together one, whomever they meet",
      0, scenario_copied_disk_started_twice_at_once},
+    {"copied_disk_comes_during_a_handshake", "both links to a member lead to the same process", 0,
+     scenario_copied_disk_comes_during_a_handshake},
     {"restored_node_dies_at_once", "a restored node stores that it serves, and then says so", 0,
      scenario_restored_node_dies_at_once},
     {"copied_disk_leaves_hints", "what was kept for a lost disk reaches who has its places", 0,
