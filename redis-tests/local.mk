@@ -181,6 +181,9 @@ redis_tests_check_startup_LDADD = $(REDIS_TEST_LIBS)
 check_PROGRAMS += redis-tests/check_protocol
 redis_tests_check_protocol_LDADD = $(REDIS_TEST_LIBS)
 
+check_PROGRAMS += redis-tests/check_pause
+redis_tests_check_pause_LDADD = $(REDIS_TEST_LIBS)
+
 check_PROGRAMS += redis-tests/check_pipelines
 redis_tests_check_pipelines_LDADD = $(REDIS_TEST_LIBS)
 

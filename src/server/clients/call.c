@@ -514,6 +514,9 @@ static bool must_pause(struct call *call) {
     }
     call->parked = true;
     pause_add(pause, call);
+    if ((call->row->flags & COMMAND_AT_ONCE) != 0 && call->client != NULL) {
+        call->client->alone = call; /* SELECT, MULTI or AUTH changes what the next commands mean */
+    }
     return true;
 }
 
@@ -530,12 +533,19 @@ static bool pauses_or_begins(struct call *call) {
     return pauses;
 }
 
+enum call_progress call_carry_out(struct call *call) {
+    if (call->client == NULL && (call->row->flags & COMMAND_AT_ONCE) != 0) {
+        return call_error(call, "ERR the connection has gone");
+    }
+    return call->row->run(call);
+}
+
 static void start(struct call *call) {
     if (pauses_or_begins(call) || must_settle(call)) {
         return;
     }
     call->parked = false;
-    if (call->row->run(call) == CALL_DONE) {
+    if (call_carry_out(call) == CALL_DONE) {
         finish(call);
         return;
     }

@@ -207,6 +207,10 @@ struct call *call_new(struct client *client, const struct resp_slice *argv, size
 /* Runs the call, and what becomes runnable by that. */
 void call_run(struct call *call);
 
+/* Calls the command's function, unless the command is about a connection that has gone: then it
+ * writes an error. */
+enum call_progress call_carry_out(struct call *call);
+
 /* Ends a call whose error has been written and that is not to run, and runs what becomes runnable by that. */
 void call_refused(struct call *call);
 

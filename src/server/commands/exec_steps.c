@@ -115,10 +115,7 @@ static enum call_progress run_local(struct call *call, struct exec_steps *exec,
     exec->awaited = &local->reply;
     exec->local_ran = true;
     call_become(call, local->row, local->argv, local->argc);
-    if (call->client == NULL && (local->row->flags & COMMAND_AT_ONCE) != 0) {
-        return call_error(call, "ERR the connection has gone");
-    }
-    return cmd_acl_refuses_step(call) ? CALL_DONE : local->row->run(call);
+    return cmd_acl_refuses_step(call) ? CALL_DONE : call_carry_out(call);
 }
 
 static enum call_progress run_on_keys(struct call *call, struct exec_steps *exec) {
