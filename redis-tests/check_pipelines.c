@@ -253,6 +253,28 @@ START_TEST(counts_see_what_stands_before_them) {
 }
 END_TEST
 
+/* The flush is the only write of its connection. */
+START_TEST(counts_see_a_flush_before_them) {
+    enum { ROUNDS = 60 };
+    struct cluster *three = cluster_start(3, "");
+    struct client writer;
+    client_open(&writer, three->nodes[2].port);
+    for (int round = 0; round < ROUNDS; round++) {
+        struct raw raw;
+        expect(&writer, "+OK", "MSET a 1 b 1 c 1 d 1 e 1 f 1 g 1 h 1");
+        expect(&writer, ":8", "DBSIZE");
+        raw_open(&raw, three->nodes[round % 3].port);
+        raw_command(&raw, round % 2 == 0 ? "FLUSHALL" : "FLUSHDB");
+        raw_command(&raw, "DBSIZE");
+        raw_expect(&raw, "+OK");
+        raw_expect(&raw, ":0");
+        raw_close(&raw);
+    }
+    client_close(&writer);
+    cluster_free(&three);
+}
+END_TEST
+
 static void expect_members(struct raw *raw, int count) {
     char line[16];
     size_t len, wanted = (size_t)snprintf(line, sizeof line, "*%d\r\n", count);
@@ -568,6 +590,7 @@ int main(void) {
     tcase_add_test(tcase, all_clients_together_have_a_limit);
     tcase_add_test(tcase, all_that_a_client_has_counts);
     tcase_add_test(own, counts_see_what_stands_before_them);
+    tcase_add_test(own, counts_see_a_flush_before_them);
     tcase_add_test(own, a_set_with_pages_is_listed_as_of_one_moment);
     tcase_add_test(own, a_pipeline_lists_one_set_with_pages_at_a_time);
     tcase_add_test(own, a_field_of_a_long_hash_is_read_without_sending_the_hash);

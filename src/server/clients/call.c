@@ -489,7 +489,7 @@ static bool must_settle(struct call *call) {
     struct clients *clients = call->clients;
     struct driver *driver = clients->server->driver;
     if ((call->row->flags & COMMAND_SETTLED) == 0 || call->client == NULL ||
-        buf_len(&call->client->wrote) == 0) {
+        !call->client->has_written) {
         return false;
     }
     if (call->settle_us == 0) {

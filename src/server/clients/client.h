@@ -116,6 +116,7 @@ struct client {
     struct buf out;
     struct buf wrote;       /* a byte, and the key that this connection wrote last; empty: none */
     uint64_t wrote_us;      /* when that write began, monotonic */
+    bool has_written;       /* also without naming a key, as FLUSHALL does */
     bool writing;           /* `writable` is armed */
     size_t room_bytes;      /* commands wait while more than that is unsent */
     bool stalled;           /* the peer writes, and reads nothing: all that it sends is taken */

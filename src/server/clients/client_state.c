@@ -134,6 +134,7 @@ void client_check_output(struct client *client) {
 
 void client_note_write(struct client *client, const struct resp_slice *key) {
     struct buf *wrote = &client->wrote;
+    client->has_written = true;
     client->wrote_us = client->clients->now_us;
     buf_truncate(wrote, 0);
     if (buf_append(wrote, "k", 1) != RD_OK || buf_append(wrote, key->data, key->len) != RD_OK) {

@@ -212,7 +212,11 @@ static void claim_slot(struct call *call, const struct command_keys *keys) {
 }
 
 static void note_write(struct call *call, const struct command_keys *keys) {
-    if (!command_writes(call->row) || keys->count == 0) {
+    if (!command_writes(call->row)) {
+        return;
+    }
+    if (keys->count == 0) {
+        call->client->has_written = true;
         return;
     }
     client_note_write(call->client, &call->argv[command_key(keys, keys->count - 1)]);
