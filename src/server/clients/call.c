@@ -535,7 +535,8 @@ static bool pauses_or_begins(struct call *call) {
 
 enum call_progress call_carry_out(struct call *call) {
     if (call->client == NULL && (call->row->flags & COMMAND_AT_ONCE) != 0) {
-        return call_error(call, "ERR the connection has gone");
+        resp_write_error(call_reply(call), "ERR the connection has gone");
+        return CALL_DONE;
     }
     return call->row->run(call);
 }
