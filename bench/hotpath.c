@@ -69,16 +69,19 @@ static struct sockaddr_in loopback(uint16_t port) {
         .sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK), .sin_port = htons(port)};
 }
 
-/* A port that was free a moment ago. */
-static uint16_t a_port(void) {
+/* A port on which a server can listen. The system gives it to no other socket until the caller
+ * closes `*holder`. */
+static uint16_t reserve_port(int *holder) {
+    const int on = 1;
     struct sockaddr_in address = loopback(0);
     socklen_t len = sizeof address;
     int fd = socket(AF_INET, SOCK_STREAM, 0);
     if (fd < 0 || bind(fd, (struct sockaddr *)&address, len) != 0 ||
+        setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) != 0 ||
         getsockname(fd, (struct sockaddr *)&address, &len) != 0) {
         die("no port");
     }
-    close(fd);
+    *holder = fd;
     return ntohs(address.sin_port);
 }
 
@@ -141,17 +144,20 @@ static int connect_to(uint16_t port) {
 
 static void rig_start(struct rig *rig, const char *dir, size_t count) {
     uint16_t ports[NODES_MAX], client_ports[NODES_MAX];
+    int holders[NODES_MAX], client_holder;
     CALLGRIND_STOP_INSTRUMENTATION;
     *rig = (struct rig){.count = count};
     if (mkdir(dir, 0700) != 0) {
         die("cannot make a folder");
     }
     for (size_t i = 0; i < count; i++) {
-        ports[i] = a_port();
+        ports[i] = reserve_port(&holders[i]);
     }
     for (size_t i = 0; i < count; i++) {
-        client_ports[i] = a_port();
+        client_ports[i] = reserve_port(&client_holder);
         rig->servers[i] = start(dir, i, count, ports, client_ports[i]);
+        close(holders[i]);
+        close(client_holder);
     }
     for (int tries = 0; !is_open(rig); tries++) {
         if (tries == 60000) {

@@ -300,10 +300,12 @@ RAW = [b"*1\r\n!4\r\n", b"*x\r\n", b"*-5\r\nPING\r\nQUIT\r\n", b"*0\r\nPING\r\nQ
        b"*1\r\n$4\r\nQUIT\r\nPING\r\n", b"quit extra\r\n"]
 
 
-def free_port():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
+def reserve_port() -> socket.socket:
+    """While the socket is open a server can listen on its port, and the system gives that port to nobody else."""
+    holder = socket.socket()
+    holder.bind(("127.0.0.1", 0))
+    holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    return holder
 
 
 def connect(port):
@@ -401,12 +403,13 @@ def main():
     if redis is None:
         print("no redis-server to compare with: skipped")
         return 77
-    ports = [free_port(), free_port()]
+    holders = [reserve_port() for _ in range(3)]
+    *ports, cluster_port = [holder.getsockname()[1] for holder in holders]
     directory = tempfile.mkdtemp(prefix="redynamo-compare-")
     os.mkdir(os.path.join(directory, "node"))
     quiet = {"stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL, "stdin": subprocess.DEVNULL}
     servers = [subprocess.Popen([redis, "--port", str(ports[0]), "--save", "", "--dir", directory], **quiet),
-               subprocess.Popen([redynamo, "--port", str(ports[1]), "--cluster-port", str(free_port()), "--partitioner", "md5",
+               subprocess.Popen([redynamo, "--port", str(ports[1]), "--cluster-port", str(cluster_port), "--partitioner", "md5",
                                  "--dir", os.path.join(directory, "node")], **quiet)]
     try:
         return 1 if compare(ports) or undocumented(ports[0]) else 0
@@ -414,6 +417,8 @@ def main():
         for server in servers:
             server.send_signal(signal.SIGKILL)
             server.wait()
+        for holder in holders:
+            holder.close()
         shutil.rmtree(directory)
 
 
