@@ -2,6 +2,7 @@
 #include "redis-tests/lib/client.h"
 
 #include <arpa/inet.h>
+#include <errno.h>
 #include <openssl/ssl.h>
 #include <poll.h>
 #include <signal.h>
@@ -48,6 +49,9 @@ void client_close(struct client *client) {
 
 redisReply *client_call(struct client *client, int argc, const char **argv, const size_t *lengths) {
     redisReply *reply = redisCommandArgv(client->redis, argc, argv, lengths);
+    /* hiredis has one code for a timeout and for a reset connection. Only its text differs. */
+    ck_assert_msg(reply != NULL || strcmp(client->redis->errstr, strerror(EAGAIN)) != 0,
+                  "no reply on this connection within %d seconds", WAIT_SECONDS);
     ck_assert_msg(reply != NULL || client->redis->err == REDIS_ERR_EOF ||
                       client->redis->err == REDIS_ERR_IO,
                   "hiredis: %s", client->redis->errstr);
