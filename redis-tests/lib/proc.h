@@ -12,8 +12,10 @@
 #include <sys/types.h>
 
 #include "base/buf.h"
+#include "tests/lib/run.h"
 
-#define WAIT_SECONDS 30
+/* With sanitizers a server takes about five times as long. */
+#define WAIT_SECONDS (TEST_SANITIZED ? 120 : 30)
 #define PROC_PATH 512
 
 /* Environment variable: the folder in which all folders of this test program lie. Set by run_tests. */

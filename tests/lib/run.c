@@ -21,23 +21,12 @@ void __wrap__mark_point(const char *file, int line) {
     }
 }
 
-#if defined(__has_feature)
-#if __has_feature(address_sanitizer) || __has_feature(thread_sanitizer)
-#define __SANITIZE_ADDRESS__
-#endif
-#endif
-#ifdef __SANITIZE_ADDRESS__
-static const bool sanitized = true;
-#else
-static const bool sanitized = false;
-#endif
-
 int test_share(int n) {
-    return !sanitized ? n : n < 5 ? 1 : n / 5;
+    return !TEST_SANITIZED ? n : n < 5 ? 1 : n / 5;
 }
 
 bool test_is_slow(void) {
-    return sanitized && !test_long();
+    return TEST_SANITIZED && !test_long();
 }
 
 bool test_long(void) {

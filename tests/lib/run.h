@@ -5,6 +5,15 @@
 #include <check.h>
 #include <stdbool.h>
 
+/* True in a build with sanitizers. */
+#if defined(__SANITIZE_ADDRESS__)
+#define TEST_SANITIZED true
+#elif defined(__has_feature)
+#define TEST_SANITIZED (__has_feature(address_sanitizer) || __has_feature(thread_sanitizer))
+#else
+#define TEST_SANITIZED false
+#endif
+
 /* Runs `suite` (taken), prints what failed and the counts, honours Check's CK_* variables. Returns
  * main's exit status. */
 int test_run(Suite *suite);
