@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "server/clients/client.h"
@@ -15,6 +16,20 @@
 
 static struct fake *fake;
 static int pusher;
+static int64_t now_ms = 1800000000000;
+
+/* Replaces the C library's clock, for libevent too. Waiting clients ask again after pauses from 20
+ * ms on, so with a real clock a busy machine would change what the tests count. */
+int clock_gettime(clockid_t clock_id, struct timespec *tp) {
+    (void)clock_id;
+    *tp = (struct timespec){.tv_sec = now_ms / 1000, .tv_nsec = now_ms % 1000 * 1000000};
+    return 0;
+}
+
+static void pass_ms(int ms) {
+    now_ms += ms;
+    fake_settle(fake);
+}
 
 static void setup(void) {
     fake = fake_new(1);
@@ -108,12 +123,9 @@ START_TEST(a_reader_of_several_streams_asks_at_its_timeout) {
     ck_assert_str_eq(fake_ask(fake, fd, "XREAD BLOCK 1 STREAMS {s}a {s}b 0 0"), "");
     ck_assert_str_eq(fake_ask(fake, pusher, "XADD {s}b 1 f v"), "");
     fake->hold = false;
-    const char *reply = "";
-    while (reply[0] == 0) {
-        fake_settle(fake);
-        reply = fake_received(fd, NULL);
-    }
-    ck_assert_ptr_nonnull(strstr(reply, "1-0"));
+    expect(fd, "");
+    pass_ms(1);
+    ck_assert_ptr_nonnull(strstr(fake_received(fd, NULL), "1-0"));
     gone(fd);
 }
 END_TEST
@@ -203,7 +215,7 @@ END_TEST
 /* The word of the next element comes before the answer to the first. */
 START_TEST(who_is_taking_counts_as_the_youngest) {
     const int first = begin("BLPOP a 0"), second = begin("BLPOP a 0");
-    usleep(1000); /* so that they have an age */
+    pass_ms(1); /* so that they have an age */
     push("RPUSH a 1 2");
     fake->hold = true;
     fill("a");
@@ -377,10 +389,10 @@ START_TEST(waiting_ends) {
     int fd = fake_connect(fake);
     char words[64];
     fake_send_words(fd, "BLPOP a b 0.01");
-    for (int i = 0; i < 50; i++) {
-        usleep(1000);
-        fake_settle(fake);
-    }
+    expect(fd, "");
+    pass_ms(9);
+    expect(fd, "");
+    pass_ms(1);
     ck_assert_str_eq(fake_received(fd, NULL), "*-1\r\n");
     for (int i = 0; i < 2; i++) {
         long id = strtol(fake_ask(fake, fd, "CLIENT ID") + 1, NULL, 10);
@@ -405,10 +417,7 @@ START_TEST(a_short_timeout_skips_no_key) {
     push(_i == 0 ? "RPUSH c 1" : "RPUSH b 1");
     fake->hold = true;
     int fd = begin("BLPOP a b 0.001");
-    for (int i = 0; i < 20; i++) {
-        usleep(1000);
-        fake_settle(fake);
-    }
+    pass_ms(20);
     fake->hold = false;
     expect(fd, replies[_i]);
     ck_assert_uint_eq(fake->server.clients->blocked, 0);
@@ -547,13 +556,11 @@ START_TEST(each_key_is_looked_at) {
     int fd = begin((const char *)buf_data(&words));
     uint64_t before = fake->submitted;
     while (fake->submitted < before + 300) {
-        usleep(1000);
-        fake_settle(fake);
+        pass_ms(1);
     }
     fake_send_words(pusher, "RPUSH 299 x");
     while (fake->server.clients->blocked > 0) {
-        usleep(1000);
-        fake_settle(fake);
+        pass_ms(1);
     }
     expect(fd, "*2\r\n$3\r\n299\r\n$1\r\nx\r\n");
     buf_free(&words);
@@ -575,7 +582,7 @@ START_TEST(a_pause_holds_up_commands) {
     fake_ask(fake, fd, "GET a"); /* behind the first SET */
     ck_assert_str_eq(fake_ask(fake, pusher, "CLIENT PAUSE 1"),
                      "+OK\r\n"); /* the longer one counts */
-    usleep(5000);
+    pass_ms(5);
     expect(fd, "");
     ck_assert_str_eq(fake_ask(fake, pusher, "CLIENT UNPAUSE"), "+OK\r\n");
     expect(fd, _i == 0 ? "+OK\r\n+OK\r\n$1\r\n2\r\n" : "$1\r\n1\r\n+OK\r\n+OK\r\n$1\r\n2\r\n");
@@ -588,10 +595,7 @@ START_TEST(a_pause_ends) {
     ck_assert_str_eq(fake_ask(fake, pusher, "CLIENT PAUSE 20 ALL"), "+OK\r\n");
     ck_assert_str_eq(fake_ask(fake, leaves, "SET a 1"), "");
     gone(leaves); /* its command is carried out all the same */
-    while (fake->server.clients->pause.on) {
-        usleep(1000);
-        fake_settle(fake);
-    }
+    pass_ms(20);
     ck_assert_str_eq(fake_ask(fake, fd, "GET a"), "$1\r\n1\r\n");
     ck_assert_str_eq(fake_ask(fake, pusher, "CLIENT PAUSE 60000 ALL"), "+OK\r\n");
     ck_assert_str_eq(fake_ask(fake, fd, "GET a"), "");
