@@ -17,6 +17,8 @@
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 #define LOOPBACK "127.0.0.1"
 #define MOST_CONNECTIONS 64
+#define SKEW_SECONDS 30 /* the time in the metrics may differ from ours by this much */
+#define DRIP_SECONDS 30 /* by then a client that never ends its request is closed */
 
 /* Headers that log in. */
 #define AS_DEFAULT "Authorization: Basic ZGVmYXVsdDo/Pz9+fn46eA==\r\n" /* default:???~~~:x */
@@ -128,7 +130,7 @@ START_TEST(metrics_say_what_info_says) {
     ck_assert_double_eq(scrape("db_keys{db=\"db0\"}"), 7);
     ck_assert_double_eq(scrape("db_keys{db=\"db3\"}"), 1);
     ck_assert_double_eq(scrape("cache_size_bytes "), 3 << 20);
-    ck_assert_double_eq_tol(scrape("time_seconds "), (double)proc_wall_ms() / 1000, WAIT_SECONDS);
+    ck_assert_double_eq_tol(scrape("time_seconds "), (double)proc_wall_ms() / 1000, SKEW_SECONDS);
     double processed = scrape("commands_processed_total ");
     ck_assert_double_eq_tol(processed, (double)client_info(&client, "total_commands_processed"),
                             1.5);
@@ -338,7 +340,7 @@ START_TEST(half_open_connections_keep_nobody_out) {
         ck_assert_int_eq(hear(fds[i]), 0);
     }
     for (int i = 0; getenv("RD_LONG") != NULL && say(fds[COUNT(fds) - 1], "x"); i++) {
-        ck_assert_msg(i < 2 * WAIT_SECONDS, "a client that drips is never closed");
+        ck_assert_msg(i < 2 * DRIP_SECONDS, "a client that drips is never closed");
         proc_sleep_ms(500);
     }
     stop(); /* with connections open */
