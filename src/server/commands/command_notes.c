@@ -254,16 +254,16 @@ static const struct command_note notes[] = {
      "Works with any `appendfsync`: it makes every reachable node sync all that it has stored, and "
      "a node serves nobody during that sync. The count is of the home replicas that have the last "
      "write, as with `WAIT`; the first one counts as local. Earlier writes are synced on the "
-     "reachable nodes that have them, but their copies are not counted. A node of release 0.1.0 "
-     "never counts, and a restarted one only if it still has the write. The reply is 0 and 0 "
-     "while W or more nodes of the cluster are offline, run release 0.1.0, or have started since "
+     "reachable nodes that have them, but their copies are not counted. A restarted node counts "
+     "only if it still has the write. The reply is 0 and 0 "
+     "while W or more nodes of the cluster are offline, or have started since "
      "the write: they may be the only ones that acknowledged it. So give a timeout, and write "
      "again if it passes."},
     {"watch",
      "The keys must be of the transaction's slot. During a partition both sides accept what "
      "they watch: it is no lock. A context (`DYNGET`, `DYNSET`) also tells of values that "
      "stand beside each other. A key that is not there, neither then nor at `EXEC`, counts as "
-     "unchanged if its deletion has been forgotten by then, or while a node has release 0.1.0. If "
+     "unchanged if its deletion has been forgotten by then. If "
      "`WATCH` itself fails, the next `EXEC` refuses, "
      "unless `UNWATCH` comes before it."},
     {"xadd", "The second part of an id that `*` makes begins anywhere, not at 0: so two sides of a "
