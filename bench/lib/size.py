@@ -10,7 +10,7 @@ from speed import asker, fill, short
 MB = 1 << 20
 MEMTABLES = 224 * MB  # two of 112 MB: doc/storage.md
 MEMTABLES_MOST = 384 * MB  # while writes are faster than the merge: doc/sizing.md
-FIXED = 64 * MB  # what a node needs besides: doc/performance.md
+FIXED = 64 * MB  # what a node needs besides: doc/sizing.md
 VALUE_LARGE = 10000  # bytes
 WARM = 5  # reads for each key until the cache has found out which ones are hot
 

@@ -3,6 +3,8 @@
 
 #include <assert.h>
 
+/* A late slice is made smaller and followed by a rest. With slices of a fixed size the clients' p99
+ * doubles, and reaches hundreds of milliseconds while the store holds commits back. */
 #define TIMER_US 2000          /* a slice that begins later than this is late; */
 #define BESIDE_CLIENTS_US 1000 /* or than this, while there are clients; */
 #define LATE_REST 4            /* so many times as long is rested then, */

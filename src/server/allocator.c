@@ -14,7 +14,8 @@ int mallctl(const char *name, void *old, size_t *old_len, void *new, size_t new_
 void malloc_stats_print(void (*write)(void *arg, const char *text), void *arg, const char *options)
     __attribute__((weak));
 
-/* A commit frees hundreds of rows at once. By default a thread keeps only some dozens at hand. */
+/* A commit frees hundreds of rows at once. By default a thread keeps only some dozens at hand.
+ * These take about 5 MB. Four times as many would save only 1% of the processor time. */
 #ifdef HAVE_TCACHE_NSLOTS
 #define AT_HAND ",tcache_nslots_small_min:128,tcache_nslots_small_max:256"
 #else
