@@ -83,6 +83,10 @@ START_TEST(every_example_works) {
         count += run_page(cluster, pages.gl_pathv[i]);
     }
     ck_assert_uint_ge(count, 30);
+    struct client reader; /* no example may lock out a reader who goes on to another page */
+    client_open(&reader, cluster->nodes[0].port);
+    expect(&reader, "+PONG", "PING");
+    client_close(&reader);
     globfree(&pages);
     cluster_free(&cluster);
 }
