@@ -290,7 +290,7 @@ static void on_gone(struct node *node, struct link *link) {
         let_in(node, link);
         return;
     }
-    if (!certificate_names(&node->birth.certificate, &link->theirs.node) && !link->heard_out) {
+    if (!certificate_names(&node->birth.certificate, &link->theirs.node)) {
         link->heard_out = true; /* it says how it came to be a member, and dials again */
         birth_tell_over(&node->birth, link, true);
         return;

@@ -105,9 +105,14 @@ void birth_tell_again(struct birth *birth) {
     if (birth->state != BIRTH_BORN || now_us < birth->retry_us)
         return;
     birth->retry_us = now_us + TELL_AGAIN_US;
-    for (struct link *link = birth->peers->links; link != NULL; link = link->hh.next)
-        if (link->state == LINK_READY && !link->theirs.born && !link->knows_birth)
+    for (struct link *link = birth->peers->links; link != NULL; link = link->hh.next) {
+        if (link->state != LINK_READY)
+            continue;
+        if (!link->theirs.born && !link->knows_birth)
             birth_say_born(birth, link, true, false);
+        else if (!link->aware && birth->certificate.successors.count > 0)
+            birth_tell_over(birth, link, true);
+    }
 }
 
 /* ---- places taken ---------------------------------------------------------------------------------- */

@@ -12,8 +12,8 @@ enum rd_err birth_text_over(const struct birth *birth, const struct link *link, 
 /* Says BORN over `link`, if born. `whole_text`: with the certificate, for who does not have it; `wanted`: and asks for the same in return. */
 void birth_say_born(struct birth *birth, struct link *link, bool whole_text, bool wanted);
 
-/* To be called now and then: tells those of the birth who have not said that they know of it, since
- * a frame may get lost. */
+/* To be called now and then, since a frame may get lost: repeats BORN to each peer that has not
+ * confirmed that it knows the cluster, and all of its replaced and removed members. */
 void birth_tell_again(struct birth *birth);
 
 /* Says BORN over every link: from here on whatever comes over it was sent by a node that knows this. */

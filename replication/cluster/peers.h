@@ -165,7 +165,7 @@ enum peers_change {
     PEERS_CLAIM, /* the fresh node behind `link`, no member, has proven itself and asks for places: to be let in as a successor or refused */
     PEERS_OUTDATED, /* `member` comes with an old copy of its disk, over `link`: to be refused, or peers_let_in */
     PEERS_APPLICANT, /* a node that is born nowhere wants to join this cluster over `link`: to be admitted and let in, or refused */
-    PEERS_GONE /* the node behind `link`, which would be ready, holds no place any more: to be told and refused */
+    PEERS_GONE /* the node behind `link`, which would be ready, holds no place any more: to be told and refused. Or it is a member that this node has never heard of: to be asked for BORN */
 };
 
 struct peers_news {

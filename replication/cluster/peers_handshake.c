@@ -183,16 +183,20 @@ static void on_challenge(struct peers *peers, struct link *link, const struct wi
     if (outcast && link->member != MEMBER_NONE &&
         peers_take_proof(peers, link, hello->proof, hello->proofs, false)) {
         peers->peers[link->member].vacant = !link->theirs.born;
-        *news =
-            (struct peers_news){.change = PEERS_STRANGER, .member = link->member, .link = link->id};
-        return;
+        if (!link->theirs.born) {
+            *news = (struct peers_news){
+                .change = PEERS_STRANGER, .member = link->member, .link = link->id};
+            return;
+        }
     }
-    if (!known) {
+    /* An unknown node of the same cluster has joined while this one was away. It may be the only
+     * one that can tell what has changed since, so the handshake goes on: see PEERS_GONE. */
+    if (!known && !(outcast && link->theirs.born)) {
         peers_refuse(peers, link, reason, outcast ? REFUSED_OUTCAST : REFUSED);
         return;
     }
     if (node_id_compare(&link->theirs.node, &peers->core->self) == 0 ||
-        !peers_take_proof(peers, link, hello->proof, hello->proofs, true)) {
+        !peers_take_proof(peers, link, hello->proof, hello->proofs, known)) {
         peers_refuse(peers, link, peers_wrong_secret(peers), REFUSED);
         return;
     }

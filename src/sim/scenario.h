@@ -440,6 +440,7 @@ void scenario_leave_is_stored_when_answered(struct cluster *c);
 void scenario_join_is_stored_when_answered(struct cluster *c);
 void scenario_late_handshake_of_the_dead(struct cluster *c);
 void scenario_member_with_places_to_come(struct cluster *c);
+void scenario_given_up_and_knows_nobody(struct cluster *c);
 
 /* scenario_two_places.c: a member that holds two places of one partition, or seems to. */
 void scenario_two_places_for_one_member(struct cluster *c);
@@ -516,6 +517,7 @@ void scenario_news_outlast_the_power(struct cluster *c);
 void scenario_hint_follows_a_handover(struct cluster *c);
 void scenario_time_needs_no_sync(struct cluster *c);
 void scenario_giver_dies_for_good(struct cluster *c);
+void scenario_removal_confirmation_lost(struct cluster *c);
 void scenario_joiner_dies_after_asking(struct cluster *c);
 void scenario_unknown_joiner_is_replaced(struct cluster *c);
 void scenario_leaver_has_the_second_copy(struct cluster *c);

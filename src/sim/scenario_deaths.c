@@ -289,3 +289,26 @@ void scenario_only_leavers_are_left(struct cluster *c) {
     places_expect(c, 4, "v");
     cluster_stop(&c);
 }
+
+/* ---- removal_confirmation_lost --------------------------------------------------------------- */
+
+/* The surviving replicas of a removed node compare their data only after each has confirmed that it
+ * knows of the removal. The confirmations are lost on links that stay up, and no client writes. */
+void scenario_removal_confirmation_lost(struct cluster *c) {
+    assert(c == NULL);
+    c = begin(4, 4);
+    places_write(c, 1, "v");
+    const struct node_id dead = id_of(c, 4);
+    cluster_crash(c, 4);
+    cluster_elapse_ms(c, DOWN_MS);
+    cluster_lose(c, 2, 1, WIRE_BORN, UINT32_MAX);
+    cluster_lose(c, 3, 1, WIRE_BORN, UINT32_MAX);
+    places_remove(c, 1, &dead, false);
+    cluster_elapse_ms(c, SETTLED_MS);
+    cluster_expect_true(c, places_held(c, 1, 2) + places_held(c, 1, 3) < 2 * 16,
+                        "n1 hands over no partition without a confirmation");
+    cluster_release(c);
+    cluster_elapse_ms(c, SETTLED_MS);
+    places_expect_whole(c, "v");
+    cluster_stop(&c);
+}

@@ -366,3 +366,41 @@ void scenario_member_with_places_to_come(struct cluster *c) {
                         "now it has");
     cluster_stop(&c);
 }
+
+/* ---- given_up_and_knows_nobody --------------------------------------------------------------- */
+
+/* n2 stops just after it has joined, and is given up. Then the only member that it knows leaves,
+ * and a new member gets that address. Nobody dials n2, so it has to learn from a node that it has
+ * never heard of that it must join again. */
+void scenario_given_up_and_knows_nobody(struct cluster *c) {
+    assert(c == NULL);
+    c = places_begin(3, 1);
+    struct world *world = cluster_world(c);
+    places_write(c, 1, "v");
+    cluster_lose(c, 2, 1, WIRE_TRANSFER, UINT32_MAX);
+    cluster_restart(c, 2);
+    places_await(c, 2, MEMBER_JOINING);
+    cluster_elapse_ms(c, 500);
+    cluster_crash(c, 2);
+    cluster_release(c);
+    cluster_elapse_ms(c, 70000);
+    cluster_restart(c, 3);
+    places_await(c, 3, MEMBER_MEMBER);
+    places_leave(c, 1);
+    places_await(c, 1, MEMBER_REMOVED);
+    cluster_crash(c, 1);
+    cluster_wipe(c, 1);
+    world_node_conf(world, 0)->seed_count = 3;
+    cluster_restart(c, 1);
+    places_await(c, 1, MEMBER_MEMBER);
+
+    cluster_restart(c, 2);
+    cluster_elapse_ms(c, 5000);
+    cluster_expect_true(c, node_is_outdated(world_node(world, 1)), "n2 learns that it was removed");
+    cluster_crash(c, 2);
+    cluster_wipe(c, 2);
+    cluster_restart(c, 2);
+    places_await(c, 2, MEMBER_MEMBER);
+    places_expect_whole(c, "v");
+    cluster_stop(&c);
+}

@@ -208,13 +208,9 @@ START_TEST(the_dialler_refuses_as_well) {
     handshake_prove("s", false, &peer.theirs, &peer.mine, proof);
     handshake_hello(&peer.core, &peer.mine, WIRE_CHALLENGE, proof, &msg);
     rig_say_on(&rig, peer.link, &msg);
-    if (mismatches[_i].text == NULL)
+    if (mismatches[_i].text == NULL ||
+        mismatches[_i].change == set_unknown) /* it may have joined */
         rig_take_on(&rig, peer.link, WIRE_PROOF);
-    else if (mismatches[_i].change == set_unknown) /* it is where a member was */
-        expect_refusal(&peer,
-                       "you are not node 22222222, and cannot replace it yet: without node "
-                       "22222222 partition 0 has 1 complete replicas online, 2 are needed",
-                       true);
     else if (mismatches[_i].change == set_copy)
         expect_refusal(&peer, "you do not know the cluster-secret", false); /* it answered itself */
     else
@@ -266,6 +262,15 @@ START_TEST(an_empty_node_at_a_members_address_takes_its_places) {
     rig_elapse(&rig, 100);
     struct stranger again = meet_empty(5, dial_of(17001));
     rig_take_on(&rig, again.link, WIRE_PROOF);
+}
+END_TEST
+
+START_TEST(an_empty_node_waits_for_enough_replicas) {
+    struct stranger peer = meet_empty(5, dial_of(17001));
+    expect_refusal(&peer,
+                   "you are not node 22222222, and cannot replace it yet: without node "
+                   "22222222 partition 0 has 1 complete replicas online, 2 are needed",
+                   true);
 }
 END_TEST
 
@@ -748,6 +753,7 @@ static Suite *make_suite(void) {
     tcase_add_loop_test(tcase, a_mismatch_is_refused_with_its_sentence, 0, count - 1);
     tcase_add_loop_test(tcase, the_dialler_refuses_as_well, 0, count);
     tcase_add_test(tcase, an_empty_node_at_a_members_address_takes_its_places);
+    tcase_add_test(tcase, an_empty_node_waits_for_enough_replicas);
     tcase_add_test(tcase, one_at_a_time_takes_places);
     tcase_add_test(tcase, a_fresh_node_without_a_wish_waits_for_those_away);
     tcase_add_test(tcase, nobody_is_warned_of_a_node_that_has_just_come);
