@@ -12,6 +12,9 @@
 
 #include "store/sqlite_file.h"
 #include "store/thread.h"
+#include "store/timing.h"
+
+#define RETRY_US 1000000
 
 struct checkpointer {
     sqlite3 *db;
@@ -20,12 +23,13 @@ struct checkpointer {
     pthread_t thread;
     pthread_mutex_t mutex;
     pthread_cond_t changed;
-    int pages;    /* in the log */
-    int next;     /* at so many the next checkpoint begins */
-    int asked_at; /* so many there were when the one under way began; 0: none is */
-    bool writing; /* a transaction is open */
-    bool holding; /* no other may begin */
-    bool refused; /* one wanted to */
+    int pages;         /* in the log */
+    int next;          /* at so many the next checkpoint begins */
+    int asked_at;      /* so many there were when the one under way began; 0: none is */
+    uint64_t ended_us; /* when the last one ended */
+    bool writing;      /* a transaction is open */
+    bool holding;      /* no other may begin */
+    bool refused;      /* one wanted to */
     bool stop;
 };
 
@@ -54,6 +58,7 @@ static void checkpoint(struct checkpointer *self) {
     /* If it does not start over, because of a reader or a full disk, try again a little later. */
     self->next = self->pages < self->asked_at ? self->limit : self->pages + self->limit / 4;
     self->asked_at = 0;
+    self->ended_us = timing_now_us();
     self->holding = false;
     if (self->refused) {
         (void)eventfd_write(self->fd, 1);
@@ -140,13 +145,20 @@ bool checkpointer_enter(struct checkpointer *checkpointer, bool wait) {
     return entered;
 }
 
+/* A log that has not started over is tried again after some time, too: few writes would take hours
+ * to reach `next`. */
+static bool is_due(const struct checkpointer *self) {
+    return self->pages >= self->next ||
+           (self->pages >= self->limit && timing_now_us() - self->ended_us >= RETRY_US);
+}
+
 void checkpointer_leave(struct checkpointer *checkpointer, int pages, bool now) {
     struct checkpointer *self = checkpointer;
     pthread_mutex_lock(&self->mutex);
     self->next = pages < self->pages ? self->limit : self->next;
     self->pages = pages;
     self->writing = false;
-    bool begins = self->asked_at == 0 && (now || pages >= self->next);
+    bool begins = self->asked_at == 0 && (now || is_due(self));
     if (begins) {
         self->asked_at = pages > 0 ? pages : 1; /* before the first commit they are not known */
     } else if (self->asked_at > 0 && pages - self->asked_at > self->limit) {

@@ -78,7 +78,7 @@ static enum rd_err note_error(struct store_sqlite *engine, enum rd_err err) {
         fprintf(stderr, "store: the database in %s is damaged; restart the node to rebuild it\n",
                 engine->dir);
     }
-    return err == RD_EEXIST ? RD_EIO : err;
+    return err == RD_EEXIST ? RD_ELOCKED : err;
 }
 
 /* ROWS_BEHIND for whole slots. To SQLite a number is less than any key. */

@@ -321,6 +321,28 @@ START_TEST(a_reader_holds_up_no_commit) {
 }
 END_TEST
 
+/* The writes after the query are too few to reach the size at which the next checkpoint is due. */
+START_TEST(the_log_starts_over_after_a_query_under_few_writes) {
+    enum { LIMIT = 4 << 20, FEW = 40 };
+    store_close(&rig.store);
+    const struct store_conf conf = {
+        .dir = rig.dir, .fsync = STORE_FSYNC_NO, .journal_bytes = LIMIT};
+    ck_assert_int_eq(store_open(&conf, &rig.store, reason), RD_OK);
+    sqlite3 *reader = connect_to(SQLITE_OPEN_READONLY, "BEGIN; SELECT * FROM objects");
+    MUST(put(0, false) == RD_OK);
+    for (unsigned key = 1; log_bytes() < LIMIT + LIMIT / 32; key++) {
+        MUST(put(key, false) == RD_OK);
+    }
+    usleep(100000); /* for the checkpoint that the reader defeats */
+    sqlite3_close(reader);
+    for (unsigned writes = 0; log_bytes() > LIMIT; writes++) {
+        ck_assert_uint_lt(writes, FEW);
+        usleep(100000 + writes * 10000);
+        MUST(put(0, true) == RD_OK);
+    }
+}
+END_TEST
+
 static void *let_go_soon(void *db) {
     usleep(50000);
     sqlite3_close(db);
@@ -336,7 +358,7 @@ START_TEST(a_commit_waits_a_little_for_the_write_lock) {
     ck_assert_int_eq(put(0, false), RD_OK);
     pthread_join(thread, NULL);
     other = connect_to(SQLITE_OPEN_READWRITE, "BEGIN IMMEDIATE");
-    ck_assert_int_eq(put(1, false), RD_EIO);
+    ck_assert_int_eq(put(1, false), RD_ELOCKED);
     ck_assert_uint_eq(readable(), 1);
     sqlite3_close(other);
     ck_assert_int_eq(put(1, false), RD_OK);
@@ -392,6 +414,7 @@ int main(void) {
     tcase_add_loop_test(tcase, a_torn_log_is_no_damage, 0, 2);
     tcase_add_test(tcase, the_log_stays_short);
     tcase_add_test(tcase, a_reader_holds_up_no_commit);
+    tcase_add_test(tcase, the_log_starts_over_after_a_query_under_few_writes);
     tcase_add_test(tcase, a_commit_waits_a_little_for_the_write_lock);
     tcase_add_test(tcase, a_folder_keeps_its_engine);
     tcase_add_test(tcase, the_format_follows_the_level);
