@@ -25,7 +25,8 @@ struct change {
     uint64_t newest_stamp; /* of the key, if the object comes without its siblings; else 0 */
     const struct replica_entry *hint; /* the copy of a node that stands in for the homes; or NULL */
     bool computed;                    /* by a read-modify-write, */
-    uint64_t behind_stamp;            /* which wants its stamp behind this one */
+    uint64_t behind_stamp;            /* which wants its stamp behind this one, */
+    uint64_t age_us;                  /* and has read the key so long ago (op_rmw_age_us) */
     uint64_t issuer; /* another node's incarnation, whose actor in the object goes on; 0: none */
     bool again;      /* a later round of the same write: no limit turns it away any more */
 };

@@ -281,16 +281,25 @@ void coordinator_announce_delay(struct coordinator *co, struct request *request)
     peers_say(co->peers, from->member, &msg);
 }
 
-bool coordinator_waits_on(struct coordinator *co, struct request *request, bool hopes) {
-    uint64_t now_us = co->core->now.mono_us, since_us = request->started_us;
-    uint64_t delay_us = cargo_delay_us(&co->core->cargo, since_us);
-    uint64_t timeout_us = (uint64_t)co->core->conf.request_timeout_ms * 1000;
+/* The deadline with all extensions that are known now. */
+static uint64_t last_moment_us(const struct coordinator *co, const struct request *request) {
+    uint64_t delay_us = cargo_delay_us(&co->core->cargo, request->started_us);
     if (request->kind == REQUEST_FORWARD)
         delay_us *= 2; /* its coordinator sends the value on, and answers in its own time */
     delay_us = most(delay_us, (uint64_t)request->more_ms * 1000);
-    if (!hopes || now_us >= since_us + timeout_us + delay_us)
+    return request->started_us + (uint64_t)co->core->conf.request_timeout_ms * 1000 + delay_us;
+}
+
+bool coordinator_is_overdue(const struct coordinator *co, const struct request *request) {
+    return co->core->now.mono_us >= last_moment_us(co, request);
+}
+
+bool coordinator_waits_on(struct coordinator *co, struct request *request, bool hopes) {
+    uint64_t now_us = co->core->now.mono_us;
+    uint64_t timeout_us = (uint64_t)co->core->conf.request_timeout_ms * 1000;
+    if (!hopes || coordinator_is_overdue(co, request))
         return false;
-    uint64_t left_us = since_us + timeout_us + delay_us - now_us;
+    uint64_t left_us = last_moment_us(co, request) - now_us;
     uint64_t look_us = timeout_us / LOOK_SHARE + 1; /* whether there is hope may change */
     coordinator_deadline_at(co, request, now_us + (left_us < look_us ? left_us : look_us));
     return true;

@@ -219,6 +219,11 @@ void coordinator_announce_delay(struct coordinator *co, struct request *request)
  * else nothing is gained by waiting. */
 bool coordinator_waits_on(struct coordinator *co, struct request *request, bool hopes);
 
+/* True if the request's time is over, extensions included. After a suspension of this process an
+ * answer can come before the timer that ends the request. Other nodes have gone on meanwhile, so
+ * such a request may finish with what it has written, but must not write anything new. */
+bool coordinator_is_overdue(const struct coordinator *co, const struct request *request);
+
 /* True if `member`, which was asked, may still answer: it is this node, or linked and not
  * suspect. */
 bool coordinator_may_answer(const struct coordinator *co, uint16_t member);

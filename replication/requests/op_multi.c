@@ -324,6 +324,7 @@ static enum rd_err open_leg(struct coordinator *co, struct multi *multi, struct 
         return err;
     }
     leg->rmw->multi = multi;
+    leg->rmw->started_wall_us = parent->rmw->started_wall_us;
     leg->rmw->together = request_id(parent);
     leg->rmw->leg = (uint16_t)multi->count;
     multi->legs[multi->count++] = leg;

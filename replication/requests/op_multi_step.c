@@ -509,6 +509,12 @@ void op_multi_gathered(struct coordinator *co, struct request *parent, enum rd_e
     if (multi->err != RD_OK)
         return; /* op_multi_settle ends it */
     assert(multi->state == MULTI_GATHERING);
+    if (coordinator_is_overdue(co, parent)) {
+        multi_fail(co, multi, RD_ENOQUORUM,
+                   "the replicas did not answer in time; nothing was written");
+        co->core->stats.quorum_failures_write++;
+        return;
+    }
     if (parent->rmw->sweeps != 0 && multi->legs[0]->write.standing_in) {
         multi_fail_clean(co, multi,
                          RD_EREFUSED); /* the key has moved, and its new home sweeps it */

@@ -104,7 +104,7 @@ static void forget(struct request *request) {
     op_write_release(request);
     memset(&request->write, 0, offsetof(struct op_write, to.all));
     op_rmw_clear(request->rmw);
-    *request->rmw = (struct rmw){0};
+    *request->rmw = (struct rmw){.started_wall_us = request->rmw->started_wall_us};
     blob_unref(request->order.value);
     request->order.value = NULL;
     request->order.expires_ms = 0;

@@ -23,8 +23,14 @@ enum rd_err op_rmw_make(struct coordinator *co, struct request *request) {
     request->rmw = pool_take(&co->rmw.spare_rmws, sizeof(*request->rmw));
     if (request->rmw == NULL)
         return RD_ENOMEM;
-    *request->rmw = (struct rmw){0};
+    *request->rmw = (struct rmw){.started_wall_us = co->core->now.wall_us};
     return RD_OK;
+}
+
+uint64_t op_rmw_age_us(const struct coordinator *co, const struct request *head) {
+    const uint64_t now_us = co->core->now.wall_us, then_us = head->rmw->started_wall_us;
+    const bool stood_still = co->peers->failure.late_us >= head->started_us;
+    return stood_still && now_us > then_us ? now_us - then_us : 0;
 }
 
 void op_rmw_clear(struct rmw *rmw) {

@@ -127,7 +127,9 @@ struct rmw {
     uint32_t looks;
     uint32_t passed;  /* homes (by place) that did not take it before this node stood in for them */
     uint32_t missing; /* a bit for each home that has not answered the last reading */
-    uint64_t writer;  /* new_object_writer, once the own copy is at hand */
+    uint64_t started_wall_us; /* request->started_us by the node's time, which a suspended machine
+                               * catches up on */
+    uint64_t writer;          /* new_object_writer, once the own copy is at hand */
 };
 
 #define RMW_ANSWERED_BYTES offsetof(struct rmw, read)
@@ -142,6 +144,10 @@ bool op_rmw_takes_turns(const struct write_order *order);
 
 /* Makes `request`, whose order takes turns, one of this kind. Error: RD_ENOMEM. */
 enum rd_err op_rmw_make(struct coordinator *co, struct request *request);
+
+/* How old the reading that `head` computes from may be, if this node has stood still since the
+ * request began; else 0. Others may have written the key in that time. */
+uint64_t op_rmw_age_us(const struct coordinator *co, const struct request *head);
 
 /* Starts it at this node, a home: in a turn of its own, or waiting for one. May end it at once. */
 void op_rmw_start(struct coordinator *co, struct request *request);

@@ -229,6 +229,7 @@ static enum rd_err make_next(struct coordinator *co, struct request *request,
                             .newest_stamp = newest,
                             .hint = op->standing_in ? entry : NULL,
                             .computed = rmw != NULL,
+                            .age_us = rmw != NULL ? op_rmw_age_us(co, request) : 0,
                             .issuer = rmw != NULL ? rmw->issuer : 0,
                             .again = op->round > 1};
     if (rmw != NULL && rmw->undoes) {
@@ -476,6 +477,10 @@ void op_write_loaded(struct coordinator *co, struct request *request, enum rd_er
         return;
     if (err != RD_OK && err != RD_ENOTFOUND) {
         refuse(co, request, err);
+        return;
+    }
+    if (coordinator_is_overdue(co, request)) {
+        op_write_expired(co, request);
         return;
     }
     const struct context *context = &request->order.context;

@@ -486,6 +486,11 @@ void scenario_event_classes_converge(struct cluster *c);
 void scenario_expiry_is_announced_once(struct cluster *c);
 void scenario_expiry_of_a_row_on_disk(struct cluster *c);
 
+/* scenario_pauses.c: a node is suspended between reading and writing. */
+void scenario_pause_takes_back_a_write(struct cluster *none);
+void scenario_machine_is_suspended(struct cluster *none);
+void scenario_pause_gives_a_lock_twice(struct cluster *none);
+
 /* scenario_overtaken.c: writes that arrive behind those that have replaced them. */
 void scenario_narrow_write_overtakes_a_set(struct cluster *c);
 
