@@ -92,7 +92,7 @@ src/server/%.o src/net/%.o src/tools/%.o src/sim/check%.o src/sim/faults%.o benc
 # besides what it compares with what, by calls that would cost the simulator a third of its speed anywhere else.
 if FUZZERS_ENABLED
 base/%.o replication/%.o: AM_CFLAGS += $(FUZZ_COUNTERS)
-resp/%.o tests/fuzz/%.o $(FUZZED_DECODERS:.c=.o): AM_CFLAGS += $(FUZZ_CFLAGS)
+resp/%.o tests/fuzz/%.o src/server/script/json_%.o $(FUZZED_DECODERS:.c=.o): AM_CFLAGS += $(FUZZ_CFLAGS)
 fuzzers: $(filter tests/fuzz/%,$(EXTRA_PROGRAMS))
 else
 fuzzers:

@@ -121,9 +121,11 @@ AC_CHECK_FUNCS([XXH3_64bits_withSeed_dispatch])
 LIBS=$rd_libs
 PKG_CHECK_MODULES([LZ4], [liblz4 >= 1.9])
 PKG_CHECK_MODULES([URING], [liburing >= 2.0])
-PKG_CHECK_MODULES([LUA], [lua5.1 >= 5.1.5 lua5.1-cjson >= 2.1 lua5.1-bitop >= 1.0], [],
-    [AC_MSG_ERROR([scripts (EVAL) need Lua 5.1 and its libraries cjson and bitop
-(Debian: liblua5.1-0-dev lua-cjson-dev lua-bitop-dev; scripts/deps installs them)])])
+PKG_CHECK_MODULES([LUA], [lua5.1 = 5.1.5 lua5.1-bitop >= 1.0], [],
+    [AC_MSG_ERROR([scripts (EVAL) need Lua 5.1.5 and its library bitop, both as static libraries
+(Debian: liblua5.1-0-dev lua-bitop-dev; scripts/deps installs them)])])
+# src/server/script/intern.c stands in for a function inside Lua, which only a static link allows.
+LUA_LIBS="-Wl,--wrap=luaS_newlstr,-u,__wrap_luaS_newlstr,--push-state,-Bstatic $LUA_LIBS -Wl,--pop-state"
 # For the server; sanitizers bring an allocator of their own.
 AC_ARG_WITH([jemalloc], [AS_HELP_STRING([--without-jemalloc], [allocate with the C library])])
 AS_IF([test -z "$RD_SANITIZE" && test "x$with_jemalloc" != xno],

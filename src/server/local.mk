@@ -219,6 +219,11 @@ src_server_table_libtable_a_SOURCES = \
 noinst_LIBRARIES += src/server/script/libscript.a
 src_server_script_libscript_a_SOURCES = \
 	src/server/script/convert.c \
+	src/server/script/intern.c \
+	src/server/script/json.h \
+	src/server/script/json_decode.c \
+	src/server/script/json_encode.c \
+	src/server/script/json_library.c \
 	src/server/script/library.c src/server/script/library.h \
 	src/server/script/limits.c \
 	src/server/script/msgpack_library.c \
@@ -348,6 +353,10 @@ tests_unit_check_order_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 check_PROGRAMS += tests/unit/check_script
 tests_unit_check_script_LDADD = $(TEST_LIBS) src/server/script/libscript.a $(UP_TO_RESP) $(LUA_LIBS) -lm
 tests_unit_check_script_LDFLAGS = $(OOM_LDFLAGS)
+EXTRA_PROGRAMS += tests/fuzz/fuzz_json
+tests_fuzz_fuzz_json_LDADD = src/server/script/libscript.a $(UP_TO_RESP) $(LUA_LIBS) -lm
+tests_fuzz_fuzz_json_LDFLAGS = $(FUZZ_LDFLAGS)
+EXTRA_DIST += tests/fuzz/corpus/fuzz_json/values
 
 check_PROGRAMS += tests/unit/check_library_set
 tests_unit_check_library_set_LDADD = $(TEST_LIBS) src/server/commands/libcommands.a $(UP_TO_SERVER)

@@ -4,6 +4,7 @@
 
 #include <lauxlib.h>
 #include <lualib.h>
+#include <malloc.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -14,14 +15,27 @@
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 #define MOST_CPU_US 20000
+#define ENOUGH_CPU_US 10000000
 
-/* A store of one number. */
+/* A store of one number. Its command `kill` does what SCRIPT KILL does. */
+struct store {
+    int number;
+    atomic_bool killed;
+};
+
 static enum rd_err call(void *arg, const struct resp_slice *argv, size_t argc, int proto,
                         struct buf *reply) {
-    int *number = arg;
+    struct store *store = arg;
     (void)proto;
     if (argc == 1 && memcmp(argv[0].data, "incr", 4) == 0) {
-        return buf_printf(reply, ":%d\r\n", ++*number);
+        return buf_printf(reply, ":%d\r\n", ++store->number);
+    }
+    if (argc == 1 && memcmp(argv[0].data, "kill", 4) == 0) {
+        store->killed = true;
+        return buf_printf(reply, "+OK\r\n");
+    }
+    if (argc == 2 && memcmp(argv[0].data, "echo", 4) == 0) {
+        return buf_printf(reply, "+%.*s\r\n", (int)argv[1].len, (const char *)argv[1].data);
     }
     return buf_printf(reply, "-ERR Unknown Redis command called from script\r\n");
 }
@@ -40,10 +54,13 @@ static void ignore_log(void *arg, int level, struct resp_slice text) {
 
 static enum rd_err run_for(struct script_engine *engine, const char *body, uint64_t most_us,
                            struct buf *reply, enum script_end *end) {
-    int number = 0;
-    const struct script_order order = {
-        .body = {(const uint8_t *)body, strlen(body)}, .proto = 2, .seed = 1, .most_cpu = most_us};
-    const struct script_host host = {&number, call, knows, ignore_log, knows};
+    struct store store = {0};
+    const struct script_order order = {.body = {(const uint8_t *)body, strlen(body)},
+                                       .proto = 2,
+                                       .seed = 1,
+                                       .most_cpu = most_us,
+                                       .cancelled = &store.killed};
+    const struct script_host host = {&store, call, knows, ignore_log, knows};
     return script_run(engine, &order, &host, reply, end);
 }
 
@@ -52,18 +69,23 @@ static enum rd_err run(struct script_engine *engine, const char *body, struct bu
     return run_for(engine, body, MOST_CPU_US, reply, end);
 }
 
-/* Runs it and demands that the reply begins so. One that is to end by itself has time enough. */
-static void expect(struct script_engine *engine, const char *body, const char *wanted) {
-    const bool is_stopped = strstr(wanted, "was stopped") != NULL;
+/* Runs it and demands that the reply begins so. */
+static void expect_within(struct script_engine *engine, const char *body, uint64_t most_us,
+                          const char *wanted) {
     struct buf reply = {0};
     enum script_end end;
-    ck_assert_int_eq(run_for(engine, body, is_stopped ? MOST_CPU_US : 10000000, &reply, &end),
-                     RD_OK);
+    ck_assert_int_eq(run_for(engine, body, most_us, &reply, &end), RD_OK);
     ck_assert_int_eq(buf_append(&reply, "", 1), RD_OK);
     const char *text = (const char *)buf_data(&reply);
     ck_assert_msg(strncmp(text, wanted, strlen(wanted)) == 0, "%s: %.200s", body, text);
     ck_assert_int_eq(end != SCRIPT_ENDED, strstr(text, "-ERR the script was stopped") == text);
     buf_free(&reply);
+}
+
+/* The same; one that is to end by itself has time enough. */
+static void expect(struct script_engine *engine, const char *body, const char *wanted) {
+    const bool is_stopped = strstr(wanted, "was stopped") != NULL;
+    expect_within(engine, body, is_stopped ? MOST_CPU_US : ENOUGH_CPU_US, wanted);
 }
 
 /* Numbers at the ends of their range, and beside them what must go on working. */
@@ -82,9 +104,9 @@ START_TEST(libraries_withstand_their_numbers) {
          "*2\r\n:1\r\n:3\r\n"},
         {"cjson.encode_sparse_array(true) return cjson.encode({[2e9] = 1})", "$16\r\n{"},
         {"cjson.encode_sparse_array(false, 0) return #cjson.encode({[2e9] = 1, [-1] = 1})", ":23"},
-        {"cjson.encode_max_depth(1e4) local t = {} for i = 1, 4100 do t = {t} end return "
+        {"cjson.encode_max_depth(1e4) local t = {} for i = 1, 9000 do t = {t} end return "
          "cjson.encode(t)",
-         "-ERR user_script:1: stack overflow (a table is nested too deeply)"},
+         "-ERR user_script:1: Cannot serialise, excessive nesting (7"},
         {"local t = {} t.a = t t.b = t return cjson.encode(t)",
          "-ERR user_script:1: Cannot serialise, excessive nesting (1001)"},
         {"return table.foreach({'ab'}, tostring)", "$1\r\n1"},
@@ -181,6 +203,113 @@ START_TEST(a_run_leaves_nothing) {
                "pcall(cjson.encode, {[1000] = 1}) and 1 or 0, #cjson.decode('[[1]]')}",
                "*8\r\n:0\r\n:0\r\n:0\r\n:0\r\n:0\r\n:0\r\n:0\r\n:1\r\n");
     }
+    script_engine_free(engine);
+}
+END_TEST
+
+/* ---- strings and memory ---------------------------------------------------------------------- */
+
+/* In one chain of the string table these would take minutes, not the ten seconds of `expect`. */
+START_TEST(similar_long_strings_are_cheap) {
+    struct script_engine *engine;
+    ck_assert_int_eq(script_engine_new(&engine), RD_OK);
+    expect(engine,
+           "local pad, seen, count = ('x'):rep(250), {}, 0 "
+           "for i = 100001, 160000 do seen[pad .. i .. pad] = i end "
+           "for i = 100001, 160000 do count = count + (seen[pad .. i .. pad] == i and 1 or 0) end "
+           "return count",
+           ":60000\r\n");
+    script_engine_free(engine);
+}
+END_TEST
+
+/* Equal strings must be one object, whatever is collected or rehashed between their births. */
+START_TEST(equal_strings_stay_equal) {
+    struct script_engine *engine;
+    ck_assert_int_eq(script_engine_new(&engine), RD_OK);
+    expect(engine,
+           "local kept, wrong = {}, 0 "
+           "for i = 1, 1e5 do "
+           "  local n = math.random(5000) local text = ('y'):rep(n % 70) .. '-' .. n "
+           "  if kept[n] and kept[n] ~= text then wrong = wrong + 1 end "
+           "  kept[n] = math.random(3) == 1 and text or nil "
+           "  if i % 2e4 == 0 then kept = {} end "
+           "end return wrong",
+           ":0\r\n");
+    script_engine_free(engine);
+}
+END_TEST
+
+#define TOO_LARGE "-ERR the script was stopped: it needed more than 64 MB"
+
+START_TEST(only_what_is_held_counts_as_memory) {
+    static const struct {
+        const char *body, *reply;
+    } cases[] = {
+        {"local s = ('x'):rep(6e6) for i = 1, 40 do local copy = s .. i end return 1", ":1\r\n"},
+        {"local s, t = ('x'):rep(1e6), {} for i = 1, 200 do t[i % 60] = s .. i end return 1",
+         ":1\r\n"},
+        {"local s, t = ('x'):rep(1e6), {} for i = 1, 60 do t[i] = s .. i end "
+         "local half = table.concat(t, '', 1, 4) t = nil return #(half .. half .. half):rep(2)",
+         ":24000024\r\n"},
+        {"local s, t = ('x'):rep(1e6), {} for i = 1, 90 do t[i] = s .. i end return 1", TOO_LARGE},
+        {"return coroutine.wrap(function() local s, t = ('x'):rep(1e6), {} "
+         "for i = 1, 1e3 do pcall(function() t[i] = s .. i end) end end)()",
+         TOO_LARGE},
+    };
+    struct script_engine *engine;
+    ck_assert_int_eq(script_engine_new(&engine), RD_OK);
+    expect_within(engine, cases[_i].body, ENOUGH_CPU_US, cases[_i].reply);
+    script_engine_free(engine);
+}
+END_TEST
+
+/* With sanitizers this is 0, and they report leaks themselves. */
+static size_t allocated_bytes(void) {
+    const struct mallinfo2 info = mallinfo2();
+    return info.uordblks + info.hblkhd;
+}
+
+/* Each ends with one call that takes several ticks of the system's clock. */
+START_TEST(json_is_stopped_and_leaks_nothing) {
+    static const char *const bodies[] = {
+        "local s = '[' .. ('{},'):rep(1e6) .. '1]' redis.call('kill') return #cjson.decode(s)",
+        "local s = '{' .. ('\"a\":1e-300,'):rep(5e5) .. '\"a\":1}' "
+        "redis.call('kill') return cjson.decode(s).a",
+        "local a, b = {}, {} for i = 1, 400 do a[i] = 1e300 / i b[i] = a end "
+        "redis.call('kill') return #cjson.encode(b)",
+    };
+    const size_t before = allocated_bytes();
+    struct script_engine *engine;
+    ck_assert_int_eq(script_engine_new(&engine), RD_OK);
+    expect_within(engine, bodies[_i], ENOUGH_CPU_US, STOPPED "took more");
+    script_engine_free(engine);
+    ck_assert_uint_lt(allocated_bytes(), before + (1 << 20));
+}
+END_TEST
+
+/* ---- conventions ----------------------------------------------------------------------------- */
+
+/* What the Redis of check_scripts is too old for. */
+START_TEST(conventions_of_newer_servers) {
+    static const struct {
+        const char *body, *reply;
+    } cases[] = {
+        {"return redis.call('echo', 19.99)", "+19.99\r\n"},
+        {"return redis.call('echo', 1700000000.123)", "+1700000000.123\r\n"},
+        {"return redis.call('echo', 0.1 + 0.2)", "+0.30000000000000004\r\n"},
+        {"return redis.call('echo', 2^60)", "+1152921504606846976\r\n"},
+        {"return redis.call('echo', 1e22)", "+1e+22\r\n"},
+        {"return redis.call('echo', -1 / 0)", "+-inf\r\n"},
+        {"return redis.call('echo', tonumber('-0'))", "+0\r\n"},
+        {"return server.call('incr') + (server == redis and 1 or 0)", ":2\r\n"},
+        {"server.call = nil", "-ERR user_script:1: Attempt to modify a readonly table"},
+        {"#!lua\r\nreturn 1\r\n", ":1\r\n"},
+        {"#!lua\tflags=no-writes \r\nreturn nil + 1\r\n", "-ERR user_script:2: attempt"},
+    };
+    struct script_engine *engine;
+    ck_assert_int_eq(script_engine_new(&engine), RD_OK);
+    expect(engine, cases[_i].body, cases[_i].reply);
     script_engine_free(engine);
 }
 END_TEST
@@ -324,6 +453,11 @@ int main(void) {
     tcase_add_test(tcase, libraries_withstand_their_numbers);
     tcase_add_test(tcase, what_does_not_end_is_ended);
     tcase_add_test(tcase, a_run_leaves_nothing);
+    tcase_add_test(tcase, similar_long_strings_are_cheap);
+    tcase_add_test(tcase, equal_strings_stay_equal);
+    tcase_add_loop_test(tcase, only_what_is_held_counts_as_memory, 0, 5);
+    tcase_add_loop_test(tcase, json_is_stopped_and_leaks_nothing, 0, 3);
+    tcase_add_loop_test(tcase, conventions_of_newer_servers, 0, 11);
     tcase_add_test(tcase, patterns_are_luas);
     tcase_add_test(tcase, bytes_that_lie);
     tcase_add_test(tcase, memory_runs_out);

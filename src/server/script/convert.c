@@ -12,6 +12,7 @@
 
 struct reader {
     const char *at, *end;
+    struct script_run *run;
 };
 
 /* Takes a line; the writer has made it, so its end is there. */
@@ -119,6 +120,7 @@ static void push_bulk(lua_State *lua, struct reader *reader) {
 
 static void push_value(lua_State *lua, struct reader *reader) {
     luaL_checkstack(lua, 6, "a reply is nested too deeply");
+    script_count_work(lua, reader->run, 0); /* the allocator sees to long strings */
     switch (*reader->at++) {
     case '+':
         push_field(lua, "ok", take_line(reader));
@@ -164,18 +166,17 @@ static void push_value(lua_State *lua, struct reader *reader) {
 }
 
 void script_push_reply(lua_State *lua, struct resp_slice reply) {
-    struct reader reader = {(const char *)reply.data, (const char *)reply.data + reply.len};
+    struct reader reader = {(const char *)reply.data, (const char *)reply.data + reply.len,
+                            script_running(lua)};
     push_value(lua, &reader);
 }
 
 /* ---- to a reply ------------------------------------------------------------------------------ */
 
-#define LOOK_EVERY 4096 /* values */
-
 struct writing {
     lua_State *lua;
     struct resp_writer w;
-    uint32_t written;
+    struct script_run *run;
 };
 
 static void write_value(struct writing *writing);
@@ -304,9 +305,7 @@ static void write_value(struct writing *writing) {
     lua_State *lua = writing->lua;
     size_t len;
     const char *text;
-    if (++writing->written % LOOK_EVERY == 0) {
-        script_look(lua);
-    }
+    script_count_work(lua, writing->run, 0);
     if (buf_len(writing->w.out) > SCRIPT_MOST_REPLY) {
         script_give_up(lua, STOP_MEMORY);
     }
@@ -319,7 +318,7 @@ static void write_value(struct writing *writing) {
         resp_write_int(&writing->w, whole(lua_tonumber(lua, -1)));
         return;
     case LUA_TBOOLEAN:
-        if (script_running(lua)->proto == 3) { /* else as in RESP2, whatever the client speaks */
+        if (writing->run->proto == 3) { /* else as in RESP2, whatever the client speaks */
             resp_write_bool(&writing->w, lua_toboolean(lua, -1));
         } else if (lua_toboolean(lua, -1)) {
             resp_write_int(&writing->w, 1);
@@ -336,7 +335,7 @@ static void write_value(struct writing *writing) {
 }
 
 void script_write_reply(lua_State *lua, struct buf *out, int proto) {
-    struct writing writing = {.lua = lua};
+    struct writing writing = {.lua = lua, .run = script_running(lua)};
     resp_writer_init(&writing.w, out, proto);
     write_value(&writing);
     script_check_err(lua, resp_writer_end(&writing.w));

@@ -154,7 +154,7 @@ static void seal(lua_State *lua) {
 void script_push_library_globals(lua_State *lua, int functions) {
     static const char *const constants[] = {"LOG_DEBUG",   "LOG_VERBOSE",   "LOG_NOTICE",
                                             "LOG_WARNING", "REDIS_VERSION", "REDIS_VERSION_NUM"};
-    lua_createtable(lua, 0, 1);
+    lua_createtable(lua, 0, 2);
     lua_getglobal(lua, "redis");
     lua_createtable(lua, 0, 8);
     for (size_t i = 0; i < sizeof constants / sizeof constants[0]; i++) {
@@ -169,6 +169,8 @@ void script_push_library_globals(lua_State *lua, int functions) {
     lua_setfield(lua, -2, "register_function");
     lua_remove(lua, -2);
     seal(lua);
+    lua_pushvalue(lua, -1);
+    lua_setfield(lua, -3, "server");
     lua_setfield(lua, -2, "redis");
     seal(lua);
 }

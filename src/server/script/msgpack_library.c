@@ -7,23 +7,17 @@
 
 #include "server/script/script_private.h"
 
-#define MOST_NESTED 16   /* tables; deeper ones are nil */
-#define LOOK_EVERY 65536 /* values */
-#define KEPT_BYTES 65536
+#define MOST_NESTED 16 /* tables; deeper ones are nil */
 
 /* ---- pack ------------------------------------------------------------------------------------ */
 
 struct packer {
     lua_State *lua;
-    struct buf *out;
-    uint32_t values;
+    struct script_run *run;
 };
 
 static void add_bytes(struct packer *packer, const void *bytes, size_t len) {
-    if (buf_len(packer->out) > SCRIPT_MOST_MEMORY) {
-        script_give_up(packer->lua, STOP_MEMORY);
-    }
-    script_check_err(packer->lua, buf_append(packer->out, bytes, len));
+    script_add_scratch(packer->lua, packer->run, bytes, len);
 }
 
 /* A byte, and behind it `bytes` of `number`, the highest first. */
@@ -134,9 +128,6 @@ static void add_table(struct packer *packer, int depth) {
 static void add_value(struct packer *packer, int depth) {
     lua_State *lua = packer->lua;
     luaL_checkstack(lua, 5, "a value is nested too deeply");
-    if (++packer->values % LOOK_EVERY == 0) {
-        script_look(lua);
-    }
     int type = lua_type(lua, -1);
     if (type == LUA_TSTRING) {
         add_string(packer);
@@ -153,18 +144,18 @@ static void add_value(struct packer *packer, int depth) {
 }
 
 static int pack(lua_State *lua) {
-    struct packer packer = {.lua = lua, .out = &script_running(lua)->packed};
+    struct packer packer = {.lua = lua, .run = script_running(lua)};
     int argc = lua_gettop(lua);
     if (argc == 0) {
         return luaL_argerror(lua, 0, "MessagePack pack needs input.");
     }
-    buf_reset(packer.out, KEPT_BYTES);
+    script_clear_scratch(packer.run);
     for (int i = 1; i <= argc; i++) {
         luaL_checkstack(lua, 1, "too many values");
         lua_pushvalue(lua, i);
         add_value(&packer, 0);
     }
-    lua_pushlstring(lua, (const char *)buf_data(packer.out), buf_len(packer.out));
+    script_push_scratch(lua, packer.run);
     return 1;
 }
 
@@ -173,6 +164,7 @@ static int pack(lua_State *lua) {
 struct unpacker {
     lua_State *lua;
     const uint8_t *at, *end;
+    struct script_run *run;
 };
 
 static const uint8_t *take_bytes(struct unpacker *unpacker, size_t len) {
@@ -181,6 +173,7 @@ static const uint8_t *take_bytes(struct unpacker *unpacker, size_t len) {
         luaL_error(unpacker->lua, "Missing bytes in input.");
     }
     unpacker->at += len;
+    script_count_work(unpacker->lua, unpacker->run, len);
     return at;
 }
 
@@ -313,7 +306,7 @@ static int unpack_some(lua_State *lua, lua_Integer limit, lua_Integer offset, bo
         return luaL_error(lua, "Start offset %d greater than input length %d.", (int)offset,
                           (int)len);
     }
-    struct unpacker unpacker = {lua, data + offset, data + len};
+    struct unpacker unpacker = {lua, data + offset, data + len, script_running(lua)};
     int count = 0;
     lua_settop(lua, 1);
     for (; unpacker.at < unpacker.end && (limit == 0 || count < limit); count++) {

@@ -223,7 +223,7 @@ static const struct item *read_pattern(lua_State *lua, const uint8_t *at, size_t
 
 static void step(struct matcher *m) {
     if (++m->steps % LOOK_EVERY == 0) {
-        script_look(m->lua);
+        script_glance(m->lua);
     }
 }
 
@@ -430,7 +430,7 @@ static int find_plain(lua_State *lua, const uint8_t *text, size_t len, size_t fr
     const uint8_t *at =
         wanted_len == 0 ? text + from : memmem(text + from, len - from, wanted, wanted_len);
     if (len > LOOK_EVERY) {
-        script_look(lua);
+        script_glance(lua);
     }
     if (at == NULL) {
         lua_pushnil(lua);

@@ -1,12 +1,11 @@
 /* The table `redis` of scripts. */
 #include <lauxlib.h>
-#include <stdio.h>
 #include <string.h>
 
+#include "resp/double_text.h"
 #include "server/script/script_private.h"
 
 #define FEW_ARGUMENTS 32
-#define LOOK_EVERY 16 /* commands */
 #define KEPT_BYTES 65536
 
 /* What INFO says, too: the release of Redis that this is compatible with. */
@@ -78,9 +77,10 @@ static int error_reply(lua_State *lua) {
 static bool take_arguments(lua_State *lua, struct resp_slice *argv, int argc) {
     for (int i = 0; i < argc; i++) {
         if (lua_type(lua, i + 1) == LUA_TNUMBER) {
-            char digits[64]; /* Lua's own conversion has only 14 of them */
-            snprintf(digits, sizeof digits, "%.17g", lua_tonumber(lua, i + 1));
-            lua_pushstring(lua, digits);
+            char digits[DOUBLE_TEXT_BYTES]; /* Lua's own conversion has only 14 of them */
+            const lua_Number number = lua_tonumber(lua, i + 1);
+            lua_pushlstring(lua, digits,
+                            double_text(number == 0 ? 0 : number, digits)); /* not -0 */
             lua_replace(lua, i + 1);
         }
         if (lua_type(lua, i + 1) != LUA_TSTRING) {
@@ -105,9 +105,7 @@ static int run_command(lua_State *lua, bool raises) {
     if (!take_arguments(lua, argv, argc)) {
         return fail(lua, raises, "ERR Lua redis lib command arguments must be strings or integers");
     }
-    if (++run->calls % LOOK_EVERY == 0) {
-        script_look(lua);
-    }
+    script_glance(lua);
     buf_reset(&run->said, KEPT_BYTES);
     script_check_err(lua,
                      run->host->call(run->host->arg, argv, (size_t)argc, run->proto, &run->said));

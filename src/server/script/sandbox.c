@@ -7,7 +7,6 @@
  * run after another gets the same ones. */
 #include <lauxlib.h>
 #include <lua-bitop.h>
-#include <lua-cjson.h>
 #include <lualib.h>
 #include <math.h>
 #include <string.h>
@@ -17,7 +16,6 @@
 #define READ_ONLY "Attempt to modify a readonly table"
 #define BYTECODE 27          /* the first byte of a compiled chunk */
 #define SORTED_AT_ONCE 65536 /* elements; more are compared by a function, which can be ended */
-#define MOST_JSON (UINT64_C(256) << 20)
 #define SHORT_BYTES 128      /* of a string that is compared in no time */
 #define MOST_MOVED (1 << 23) /* elements; no list in a script's memory has so many */
 
@@ -27,27 +25,17 @@ static int refuse_change(lua_State *lua) {
     return luaL_error(lua, READ_ONLY);
 }
 
-/* Replaces the table on top by the metatable of a guard for it. */
-static void make_guard_rules(lua_State *lua) {
-    lua_createtable(lua, 0, 3);
-    lua_insert(lua, -2);
+void script_push_guard(lua_State *lua) {
+    lua_newtable(lua);
+    lua_createtable(lua, 0, 3); /* its metatable */
+    lua_pushvalue(lua, -3);
     lua_setfield(lua, -2, "__index");
     lua_rawgeti(lua, LUA_REGISTRYINDEX, script_engine_of(lua)->refusal);
     lua_setfield(lua, -2, "__newindex");
     lua_pushboolean(lua, 0);
     lua_setfield(lua, -2, "__metatable");
-}
-
-/* Replaces the metatable on top by an empty table that has it. */
-static void make_guard(lua_State *lua) {
-    lua_newtable(lua);
-    lua_insert(lua, -2);
     lua_setmetatable(lua, -2);
-}
-
-void script_push_guard(lua_State *lua) {
-    make_guard_rules(lua);
-    make_guard(lua);
+    lua_replace(lua, -2);
 }
 
 /* True if the table at `index` is such a one. */
@@ -325,136 +313,6 @@ static int math_randomseed(lua_State *lua) {
     return 0;
 }
 
-/* ---- JSON ------------------------------------------------------------------------------------ */
-
-struct json_size {
-    lua_State *lua;
-    uint64_t bytes;
-    lua_Number ratio, safe; /* of encode_sparse_array */
-    int depth, most_depth;  /* now, and by encode_max_depth */
-};
-
-static void add_json_bytes(struct json_size *size, lua_Number bytes) {
-    if (bytes > (lua_Number)(MOST_JSON - size->bytes)) {
-        script_give_up(size->lua, STOP_MEMORY);
-    }
-    size->bytes += (uint64_t)bytes;
-}
-
-/* A list has "null," for each gap, up to the length at which the library calls it too sparse. */
-static void count_gaps(struct json_size *size, lua_Number items, lua_Number highest) {
-    const lua_Number longest = size->ratio > 0 ? fmax(items * size->ratio, size->safe) : highest;
-    add_json_bytes(size, 5 * fmax(fmin(highest, longest) - items, 0));
-}
-
-/* Counts how long the value on top may become. The library has a buffer of its own, and ends the
- * process when there is no memory for that. */
-static void count_json(struct json_size *size) {
-    lua_State *lua = size->lua;
-    int type = lua_type(lua, -1);
-    lua_Number items = 0, highest = 0;
-    bool is_list = true;
-    add_json_bytes(size, type == LUA_TSTRING ? 6 * (lua_Number)lua_objlen(lua, -1) + 3 : 32);
-    if (type != LUA_TTABLE) {
-        return;
-    }
-    if (++size->depth > size->most_depth) { /* as the library would say */
-        luaL_error(lua, "Cannot serialise, excessive nesting (%d)", size->depth);
-    }
-    script_glance(lua);
-    luaL_checkstack(lua, 4, "a table is nested too deeply");
-    for (lua_pushnil(lua); lua_next(lua, -2) != 0; lua_pop(lua, 1)) {
-        count_json(size);
-        const int key = lua_type(lua, -2);
-        add_json_bytes(size, key == LUA_TSTRING ? 6 * (lua_Number)lua_objlen(lua, -2) : 32);
-        const lua_Number index = key == LUA_TNUMBER ? lua_tonumber(lua, -2) : 0;
-        is_list &= index >= 1 && floor(index) == index;
-        highest = is_list ? fmax(highest, index) : 0;
-        items++;
-    }
-    size->depth--;
-    count_gaps(size, items, highest);
-}
-
-static void keep_json_buffer(lua_State *lua, bool keep) {
-    lua_pushvalue(lua, lua_upvalueindex(2));
-    lua_pushboolean(lua, keep);
-    lua_call(lua, 1, 0);
-}
-
-/* Its values are the library's own function, and the three settings of mend_json. A buffer that the
- * library does not keep leaks if there is no memory for the result, so it is kept just while it is
- * in use. */
-static int json_encode(lua_State *lua) {
-    if (lua_gettop(lua) == 1) {
-        lua_pushvalue(lua, lua_upvalueindex(3));
-        lua_call(lua, 0, 3);
-        struct json_size size = {
-            .lua = lua, .ratio = lua_tonumber(lua, -2), .safe = lua_tonumber(lua, -1)};
-        lua_pushvalue(lua, lua_upvalueindex(4));
-        lua_call(lua, 0, 1);
-        size.most_depth = (int)lua_tointeger(lua, -1);
-        lua_settop(lua, 1);
-        count_json(&size);
-    }
-    keep_json_buffer(lua, true);
-    lua_pushvalue(lua, lua_upvalueindex(1));
-    lua_insert(lua, 1);
-    int failed = lua_pcall(lua, lua_gettop(lua) - 1, 1, 0);
-    keep_json_buffer(lua, false);
-    if (failed != 0) {
-        luaL_where(lua, 1); /* the library has looked for the line here */
-        lua_insert(lua, -2);
-        lua_concat(lua, 2);
-        return lua_error(lua);
-    }
-    return 1;
-}
-
-/* A function that changes settings: the next run gets a library of its own. */
-static int json_setting(lua_State *lua) {
-    script_engine_of(lua)->json_changed = true;
-    lua_pushvalue(lua, lua_upvalueindex(1));
-    lua_insert(lua, 1);
-    lua_call(lua, lua_gettop(lua) - 1, LUA_MULTRET);
-    return lua_gettop(lua);
-}
-
-/* Mends the table of the library that is on top. */
-static void mend_json(lua_State *lua);
-
-static int json_new(lua_State *lua) {
-    lua_settop(lua, 0);
-    lua_pushvalue(lua, lua_upvalueindex(1));
-    lua_call(lua, 0, 1);
-    mend_json(lua);
-    return 1;
-}
-
-static void mend_json(lua_State *lua) {
-    static const char *const settings[] = {"encode_sparse_array",     "encode_max_depth",
-                                           "encode_number_precision", "encode_keep_buffer",
-                                           "encode_invalid_numbers",  "decode_max_depth",
-                                           "decode_invalid_numbers"};
-    lua_getfield(lua, -1, "encode_keep_buffer");
-    lua_pushboolean(lua, 0);
-    lua_call(lua, 1, 0);
-    lua_getfield(lua, -1, "encode");
-    lua_getfield(lua, -2, "encode_keep_buffer");
-    lua_getfield(lua, -3, "encode_sparse_array");
-    lua_getfield(lua, -4, "encode_max_depth");
-    lua_pushcclosure(lua, json_encode, 4);
-    lua_setfield(lua, -2, "encode");
-    lua_getfield(lua, -1, "new");
-    lua_pushcclosure(lua, json_new, 1);
-    lua_setfield(lua, -2, "new");
-    for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++) {
-        lua_getfield(lua, -1, settings[i]);
-        lua_pushcclosure(lua, json_setting, 1);
-        lua_setfield(lua, -2, settings[i]);
-    }
-}
-
 /* ---- a state's libraries --------------------------------------------------------------------- */
 
 static void open_library(lua_State *lua, lua_CFunction open, const char *name) {
@@ -523,11 +381,11 @@ void script_open_libraries(lua_State *lua) {
     open_library(lua, luaopen_math, LUA_MATHLIBNAME);
     open_library(lua, luaopen_bit, "bit");
     mend_libraries(lua);
-    lua_pushcfunction(lua, luaopen_cjson);
-    lua_call(lua, 0, 1);
-    mend_json(lua);
+    script_open_json(lua);
     lua_setglobal(lua, "cjson");
     script_open_redis(lua);
+    lua_pushvalue(lua, -1);
+    lua_setglobal(lua, "server"); /* Valkey's name for it */
     lua_setglobal(lua, "redis");
     script_open_msgpack(lua);
     lua_setglobal(lua, "cmsgpack");
@@ -541,42 +399,26 @@ void script_open_libraries(lua_State *lua) {
 
 /* ---- a run's globals ------------------------------------------------------------------------- */
 
-/* A script has changed the settings of cjson: has the state forget them. Called by a function that
- * has the state's globals as its own. */
-static void renew_json(lua_State *lua) {
-    lua_getfield(lua, LUA_ENVIRONINDEX, "cjson");
-    lua_getfield(lua, -1, "new");
-    lua_call(lua, 0, 1);
-    lua_rawgeti(lua, LUA_REGISTRYINDEX, script_engine_of(lua)->guards);
-    lua_pushnil(lua);
-    lua_setfield(lua, -2, "cjson");
-    lua_pop(lua, 1);
-    lua_setfield(lua, LUA_ENVIRONINDEX, "cjson");
-    lua_pop(lua, 1);
-    script_engine_of(lua)->json_changed = script_engine_of(lua)->has_kept = false;
-}
-
 int script_no_such_global(lua_State *lua) {
     return luaL_error(lua, "Script attempted to access nonexistent global variable '%s'",
                       lua_isstring(lua, 2) ? lua_tostring(lua, 2) : luaL_typename(lua, 2));
 }
 
-/* Replaces the library on top, whose name is at 2, by a guard. */
+/* Replaces the library on top by a guard: the same one under each of its names, as long as the
+ * table of what there is, at 1, lasts. */
 static void guard_library(lua_State *lua) {
-    lua_rawgeti(lua, LUA_REGISTRYINDEX, script_engine_of(lua)->guards);
-    lua_pushvalue(lua, 2);
-    lua_rawget(lua, -2);
+    const int library = lua_gettop(lua);
+    lua_pushvalue(lua, library);
+    lua_rawget(lua, 1);
     if (lua_isnil(lua, -1)) {
-        lua_pop(lua, 1);
+        lua_pushvalue(lua, library);
+        script_push_guard(lua);
+        lua_pushvalue(lua, library);
         lua_pushvalue(lua, -2);
-        make_guard_rules(lua);
-        lua_pushvalue(lua, 2);
-        lua_pushvalue(lua, -2);
-        lua_rawset(lua, -4);
+        lua_rawset(lua, 1);
     }
-    lua_replace(lua, -3);
-    lua_pop(lua, 1);
-    make_guard(lua);
+    lua_replace(lua, library);
+    lua_settop(lua, library);
 }
 
 /* __index of the table of what there is: (table, name). */
@@ -600,8 +442,6 @@ void script_prepare_globals(lua_State *lua) {
     struct script_engine *engine = script_engine_of(lua);
     lua_pushcfunction(lua, refuse_change);
     engine->refusal = luaL_ref(lua, LUA_REGISTRYINDEX);
-    lua_newtable(lua);
-    engine->guards = luaL_ref(lua, LUA_REGISTRYINDEX);
     lua_createtable(lua, 0, 1);
     lua_pushcfunction(lua, find_global);
     lua_setfield(lua, -2, "__index");
@@ -637,9 +477,6 @@ static void renew_globals(lua_State *lua) {
 
 void script_push_globals(lua_State *lua, const struct script_order *order) {
     const struct script_engine *engine = script_engine_of(lua);
-    if (engine->json_changed) {
-        renew_json(lua);
-    }
     if (!engine->has_kept) {
         renew_globals(lua);
     }

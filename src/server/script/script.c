@@ -10,7 +10,6 @@
 #include "resp/writer.h"
 #include "server/script/script_private.h"
 
-#define LOOK_INSTRUCTIONS 100 /* one of them may take milliseconds, such as a call of sha1hex */
 #define MOST_COMPILED 1024
 
 /* ---- a state --------------------------------------------------------------------------------- */
@@ -26,6 +25,9 @@ static void drop_state(struct script_engine *engine) {
 /* Run by lua_cpcall. */
 static int set_up(lua_State *lua) {
     struct script_engine *engine = script_engine_of(lua);
+    /* Each step of the collector is a whole cycle, begun when the state has doubled. Small steps fall
+     * behind a script that makes long strings. */
+    lua_gc(lua, LUA_GCSETSTEPMUL, 0);
     script_open_libraries(lua);
     lua_pushvalue(lua, LUA_GLOBALSINDEX);
     engine->globals = luaL_ref(lua, LUA_REGISTRYINDEX);
@@ -50,6 +52,11 @@ static enum rd_err need_state(struct script_engine *engine) {
     return RD_OK;
 }
 
+/* Run by lua_cpcall: a collection allocates, and so may fail. */
+static int collect_garbage(lua_State *lua) {
+    return lua_gc(lua, LUA_GCCOLLECT, 0);
+}
+
 /* Behind a run: the next one finds a clean state, with little garbage. */
 static void clean_up(struct script_engine *engine) {
     lua_State *lua = engine->lua;
@@ -57,12 +64,9 @@ static void clean_up(struct script_engine *engine) {
     lua_settop(lua, 0);
     lua_rawgeti(lua, LUA_REGISTRYINDEX, engine->globals);
     lua_replace(lua, LUA_GLOBALSINDEX);
-    if (engine->bytes > SCRIPT_KEPT_MEMORY / 2) {
-        lua_gc(lua, LUA_GCCOLLECT, 0);
-    }
-    if (engine->bytes >
-        SCRIPT_KEPT_MEMORY / 2) { /* compiled scripts, or what they have left somewhere */
-        drop_state(engine);
+    if (engine->bytes > SCRIPT_KEPT_MEMORY &&
+        (lua_cpcall(lua, collect_garbage, NULL) != 0 || engine->bytes > SCRIPT_KEPT_MEMORY)) {
+        drop_state(engine); /* compiled scripts, or what they have left somewhere */
     }
 }
 
@@ -269,7 +273,7 @@ static int run_script(lua_State *lua) {
         write_error_text(lua, run, lua_tostring(lua, -1));
         return 0;
     }
-    lua_sethook(lua, script_on_count, LUA_MASKCOUNT, LOOK_INSTRUCTIONS);
+    lua_sethook(lua, script_on_count, LUA_MASKCOUNT, SCRIPT_HOOK_INSTRUCTIONS);
     if (is_library) {
         run_library(lua, run);
         return 0;
@@ -320,10 +324,10 @@ static enum rd_err carry_out(struct script_engine *engine, const struct script_o
                                  script_engine_cpu_us(engine) + order->most_cpu - order->used_cpu,
                              .random = order->seed,
                              .proto = 2,
+                             .json = json_default_settings(),
                              .reply = reply,
                              .found = found};
     engine->run = &run;
-    engine->grown = 0;
     bool done = lua_cpcall(engine->lua, run_script, NULL) == 0;
     engine->run = NULL;
     clean_up(engine);
@@ -334,7 +338,7 @@ static enum rd_err carry_out(struct script_engine *engine, const struct script_o
         err = say_stopped(&run, len);
     }
     buf_free(&run.said);
-    buf_free(&run.packed);
+    buf_free(&run.scratch);
     *end = run.stop == STOP_NOT    ? SCRIPT_ENDED
            : run.stop == STOP_TIME ? SCRIPT_LATE
                                    : SCRIPT_STOPPED;

@@ -37,6 +37,21 @@ static struct resp_slice take_part(struct resp_slice *text, char separator) {
     return part;
 }
 
+/* Takes the next word of a line, which may end in CR. It is empty if none is left. */
+static struct resp_slice take_word(struct resp_slice *line) {
+    size_t begin = 0;
+    while (begin < line->len && isspace(line->data[begin])) {
+        begin++;
+    }
+    size_t end = begin;
+    while (end < line->len && !isspace(line->data[end])) {
+        end++;
+    }
+    const struct resp_slice word = {line->data + begin, end - begin};
+    *line = (struct resp_slice){line->data + end, line->len - end};
+    return word;
+}
+
 const char *library_flag_name(unsigned index) {
     static const char *const names[LIBRARY_FLAG_COUNT] = {"no-writes", "allow-oom", "allow-stale",
                                                           "no-cluster", "allow-cross-slot-keys"};
@@ -75,14 +90,14 @@ bool script_read_header(struct resp_slice body, struct script_header *out,
         return false;
     }
     out->bytes = line.len;
-    struct resp_slice engine = take_part(&line, ' ');
+    struct resp_slice engine = take_word(&line);
     if (!is_word(engine, "#!lua")) {
         snprintf(error, SCRIPT_WRONG_BYTES, "ERR Unexpected engine in script shebang: %.*s",
                  (int)(engine.len - 2 < 80 ? engine.len - 2 : 80), (const char *)engine.data + 2);
         return false;
     }
     while (line.len > 0) {
-        struct resp_slice option = take_part(&line, ' ');
+        struct resp_slice option = take_word(&line);
         if (option.len == 0) {
             continue;
         }
@@ -128,7 +143,7 @@ static bool read_name(struct resp_slice line, struct resp_slice *name,
                       char error[SCRIPT_WRONG_BYTES]) {
     *name = (struct resp_slice){0};
     while (line.len > 0) {
-        const struct resp_slice option = take_part(&line, ' ');
+        const struct resp_slice option = take_word(&line);
         if (option.len == 0) {
             continue;
         }
@@ -159,10 +174,7 @@ bool library_read_header(struct resp_slice code, struct library_header *out,
         return refuse(error, "Invalid library metadata");
     }
     out->bytes = line.len;
-    while (isspace(line.data[line.len - 1])) { /* a file may have CR LF */
-        line.len--;
-    }
-    const struct resp_slice engine = take_part(&line, ' ');
+    const struct resp_slice engine = take_word(&line);
     if (!read_name(line, &out->name, error)) {
         return false;
     }

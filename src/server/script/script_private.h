@@ -4,6 +4,7 @@
 
 #include <lua.h>
 
+#include "server/script/json.h"
 #include "server/script/library.h"
 #include "server/script/script.h"
 
@@ -17,10 +18,11 @@ struct script_run {
     enum rd_err err;       /* with STOP_HOST: the host's */
     uint64_t deadline_us;  /* of processor time */
     uint64_t random;       /* state of math.random */
-    uint32_t calls;
-    int proto;         /* of replies to redis.call */
-    struct buf said;   /* a reply to redis.call */
-    struct buf packed; /* by cmsgpack */
+    size_t work;           /* since the last glance: see script_count_work */
+    int proto;             /* of replies to redis.call */
+    struct buf said;       /* a reply to redis.call */
+    struct buf scratch;    /* a string that cjson or cmsgpack is making */
+    struct json_settings json;
     struct buf *reply;
     bool loading;         /* the code of a library runs, and none of its functions yet */
     library_found *found; /* library_load: is told of them; else NULL */
@@ -29,7 +31,6 @@ struct script_run {
 struct script_engine {
     lua_State *lua;         /* owned; NULL until a script runs */
     int globals, functions; /* places in its registry: the state's globals, and compiled scripts */
-    int guards;             /* likewise: the metatables of the guards of libraries, by name */
     int finder;             /* and that of a run's table of what there is */
     int kept, kept_names;   /* and the globals of scripts, and their table of what there is, */
     bool has_kept;          /* if no script has changed them */
@@ -39,14 +40,16 @@ struct script_engine {
     uint64_t told_cpu_us;               /* what script_engine_cpu_us has last returned */
     uint64_t glanced_us;                /* the coarse clock at the last script_glance */
     uint64_t bytes;                     /* that Lua has */
-    uint64_t grown;                     /* by so many bytes since the clock was looked at */
     uint32_t compiled;                  /* scripts that are kept as functions */
     uint64_t secret;                    /* of the hashes by which they are found */
-    bool json_changed;                  /* a script has changed the settings of cjson */
 };
 
 /* What a state keeps between scripts at most. */
-#define SCRIPT_KEPT_MEMORY (UINT64_C(16) << 20)
+#define SCRIPT_KEPT_MEMORY (UINT64_C(8) << 20)
+
+/* The hook is called once in so many instructions. One of them may take milliseconds, such as a call
+ * of sha1hex. */
+#define SCRIPT_HOOK_INSTRUCTIONS 100
 
 /* ---- limits.c -------------------------------------------------------------------------------- */
 
@@ -62,18 +65,28 @@ void script_on_count(lua_State *lua, lua_Debug *where);
 /* The script that runs in `lua`; asserts that there is one. */
 struct script_run *script_running(lua_State *lua);
 
-/* Raises an error that no script can catch for long if the time is over. To be called now and then
- * by whatever takes long. */
-void script_look(lua_State *lua);
-
-/* The same, but only once in a tick of the system's coarse clock: cheap enough for every call. */
+/* Raises an error that no script can catch for long if the script is over a limit. To be called by
+ * whatever takes long; cheap enough for every call of a function. It may collect garbage. */
 void script_glance(lua_State *lua);
+
+/* Calls script_glance now and then, for loops whose steps are too short for that. `bytes`: that one
+ * step has handled. */
+void script_count_work(lua_State *lua, struct script_run *run, size_t bytes);
 
 /* Ends the script likewise, for another reason. Does not return. */
 int script_give_up(lua_State *lua, enum script_stop why);
 
 /* The same for an error of the node, if there is one: script_run returns it. */
 void script_check_err(lua_State *lua, enum rd_err err);
+
+/* Empties the run's scratch buffer. No Lua code may run from here to script_push_scratch. */
+void script_clear_scratch(struct script_run *run);
+
+/* Appends to it, within the limits of memory and time. Raises errors. */
+void script_add_scratch(lua_State *lua, struct script_run *run, const void *bytes, size_t len);
+
+/* Pushes what it holds as a string. Raises errors. */
+void script_push_scratch(lua_State *lua, const struct script_run *run);
 
 /* ---- sandbox.c ------------------------------------------------------------------------------- */
 
@@ -105,6 +118,9 @@ void script_push_library_globals(lua_State *lua, int functions);
 
 /* `redis`. */
 int script_open_redis(lua_State *lua);
+
+/* `cjson`. */
+int script_open_json(lua_State *lua);
 
 /* `cmsgpack`. */
 int script_open_msgpack(lua_State *lua);
