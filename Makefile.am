@@ -40,8 +40,9 @@ UP_TO_REAP = replication/reap/libreap.a $(UP_TO_REBALANCE)
 UP_TO_REPLICATION = replication/libreplication.a $(UP_TO_REAP)
 UP_TO_STORE = src/store/libstore.a $(UP_TO_REPLICATION) $(SQLITE_LIBS) $(LZ4_LIBS) $(URING_LIBS) -lpthread
 UP_TO_NET = src/net/libnet.a $(UP_TO_REPLICATION) $(LIBEVENT_LIBS) $(SSL_LIBS) $(URING_LIBS) -lpthread
-UP_TO_SIM = src/sim/libsim.a $(UP_TO_STORE) -lm
-UP_TO_SERVER = $(SERVER_LIBS) src/net/libnet.a $(UP_TO_STORE) $(LUA_LIBS) $(LIBEVENT_LIBS) $(SSL_LIBS) -lm
+UP_TO_EXEC = $(EXEC_LIBS) $(UP_TO_REPLICATION) $(LUA_LIBS) -lm
+UP_TO_SIM = src/sim/libsim.a $(EXEC_LIBS) $(UP_TO_STORE) $(LUA_LIBS) -lm
+UP_TO_SERVER = $(SERVER_LIBS) $(EXEC_LIBS) src/net/libnet.a $(UP_TO_STORE) $(LUA_LIBS) $(LIBEVENT_LIBS) $(SSL_LIBS) -lm
 
 # What tidy sees does not depend on sanitizers.
 if PLAIN
@@ -65,8 +66,9 @@ include replication/rebalance/local.mk
 include replication/reap/local.mk
 include replication/local.mk
 include src/net/local.mk
+include src/exec/local.mk
 include src/server/local.mk
-include src/server/values/local.mk
+include src/exec/types/local.mk
 include src/tools/local.mk
 include src/local.mk
 include tests/local.mk
@@ -75,18 +77,18 @@ include contrib/local.mk
 include bench/local.mk
 
 # What the server is made of; see configure.ac.
-base/%.o resp/%.o replication/%.o src/net/%.o src/server/%.o src/store/%.o: CFLAGS += $(LTO_CFLAGS)
+base/%.o resp/%.o replication/%.o src/exec/%.o src/net/%.o src/server/%.o src/store/%.o: CFLAGS += $(LTO_CFLAGS)
 
 # In a link -fno-lto wins even against a later -flto=auto. tests/linked checks the result.
 %/redynamo-server: NO_LTO =
 
-src/server/script/%.o tests/unit/check_script.o: CFLAGS += $(LUA_CFLAGS)
+src/exec/lua/%.o tests/unit/check_script.o: CFLAGS += $(LUA_CFLAGS)
 
 # The tests' own files are half of what a fresh build compiles, and need no optimizing: scripts/test gives TEST_CFLAGS.
 tests/%.o redis-tests/%.o src/sim/scenario%.o src/sim/experiment%.o: CFLAGS += $(TEST_CFLAGS)
 
 # And what the tests run, but spend little time in: with sanitizers an optimized file takes three times as long to compile.
-src/server/%.o src/net/%.o src/tools/%.o src/sim/check%.o src/sim/faults%.o bench/%.o: CFLAGS += $(EDGE_CFLAGS)
+src/exec/%.o src/server/%.o src/net/%.o src/tools/%.o src/sim/check%.o src/sim/faults%.o bench/%.o: CFLAGS += $(EDGE_CFLAGS)
 
 # The libFuzzer programs, only after configure --enable-fuzzers. What they reach counts the branches that were taken. What decodes tells them
 # besides what it compares with what, by calls that would cost the simulator a third of its speed anywhere else.

@@ -6,8 +6,8 @@
 #include <stdint.h>
 
 #include "base/err.h"
+#include "exec/table/transaction.h"
 #include "resp/slice.h"
-#include "server/table/transaction.h"
 
 struct command_table;
 struct server;

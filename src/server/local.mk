@@ -8,9 +8,6 @@ SERVER_LIBS = \
 	src/server/clients/libclients.a \
 	src/server/libserver.a \
 	src/server/acl/libacl.a \
-	src/server/table/libtable.a \
-	src/server/script/libscript.a \
-	src/server/values/libservervalues.a \
 	src/server/config/libconfig.a
 
 # A server's life: its parts are put together, run and taken apart.
@@ -58,7 +55,6 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/cmd_acl_change.c \
 	src/server/commands/user_sources.c src/server/commands/user_sources.h \
 	src/server/commands/blocking.c src/server/commands/blocking.h \
-	src/server/commands/blocking_rows.c src/server/commands/blocking_rows.h \
 	src/server/commands/client_rows.c src/server/commands/client_rows.h \
 	src/server/commands/cmd_adopt.c \
 	src/server/commands/cmd_backup.c \
@@ -95,7 +91,6 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/write_batch.c src/server/commands/write_batch.h \
 	src/server/commands/cmd_wait.c \
 	src/server/commands/cmd_xread.c src/server/commands/cmd_xread.h \
-	src/server/commands/collection_rows.c src/server/commands/collection_rows.h \
 	src/server/commands/command_docs.c src/server/commands/command_docs.h \
 	src/server/commands/command_notes.c src/server/commands/command_notes.h \
 	src/server/commands/command_rows.c src/server/commands/command_rows.h \
@@ -103,18 +98,16 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/commands.h \
 	src/server/commands/gather.c src/server/commands/gather.h \
 	src/server/commands/give_back.c src/server/commands/give_back.h \
-	src/server/commands/hll_rows.c src/server/commands/hll_rows.h \
 	src/server/commands/info.c src/server/commands/info.h \
 	src/server/commands/info_facts.c src/server/commands/info_facts.h \
 	src/server/commands/info_fields.c src/server/commands/info_fields.h \
 	src/server/commands/info_manual.c src/server/commands/info_value.c \
-	src/server/commands/joint_rows.c src/server/commands/joint_rows.h \
 	src/server/commands/master_view.c src/server/commands/master_view.h \
 	src/server/commands/options.c src/server/commands/options.h \
 	src/server/commands/order.c src/server/commands/order.h \
 	src/server/commands/pubsub_rows.c src/server/commands/pubsub_rows.h \
+	src/server/commands/routes.c src/server/commands/routes.h \
 	src/server/commands/reading.c src/server/commands/reading.h \
-	src/server/commands/row_words.h \
 	src/server/commands/cmd_function.c src/server/commands/cmd_function.h \
 	src/server/commands/cmd_function_load.c \
 	src/server/commands/cmd_script_flush.c \
@@ -127,7 +120,6 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/library_set.c src/server/commands/library_set.h \
 	src/server/commands/script_copies.c src/server/commands/script_copies.h \
 	src/server/commands/script_rows.c src/server/commands/script_rows.h \
-	src/server/commands/stream_rows.c src/server/commands/stream_rows.h \
 	src/server/commands/script_texts.c src/server/commands/script_texts.h \
 	src/server/commands/sibling_view.c src/server/commands/sibling_view.h
 
@@ -196,100 +188,6 @@ src_server_acl_libacl_a_SOURCES = \
 	src/server/acl/user.c src/server/acl/user.h \
 	src/server/acl/words.c
 
-# What a command is, and how one is found.
-noinst_LIBRARIES += src/server/table/libtable.a
-src_server_table_libtable_a_SOURCES = \
-	src/server/table/command.h \
-	src/server/table/command_access.c src/server/table/command_access.h \
-	src/server/table/command_table.c src/server/table/command_table.h \
-	src/server/table/key_event_rules.c src/server/table/key_event_rules.h \
-	src/server/table/key_events.c src/server/table/key_events.h \
-	src/server/table/key_names.c src/server/table/key_names.h \
-	src/server/table/single_events.c src/server/table/single_events.h \
-	src/server/table/transaction.c src/server/table/transaction.h \
-	src/server/table/transaction_run.c src/server/table/transaction_run.h \
-	src/server/table/snapshot.c src/server/table/snapshot.h \
-	src/server/table/pubsub_facts.c src/server/table/pubsub_facts.h \
-	src/server/table/questions.c src/server/table/questions.h \
-	src/server/table/key_listing.c src/server/table/key_listing.h \
-	src/server/table/transaction_script.c src/server/table/transaction_script.h \
-	src/server/table/value_compute.c src/server/table/value_compute.h
-
-# Lua.
-noinst_LIBRARIES += src/server/script/libscript.a
-src_server_script_libscript_a_SOURCES = \
-	src/server/script/convert.c \
-	src/server/script/intern.c \
-	src/server/script/json.h \
-	src/server/script/json_decode.c \
-	src/server/script/json_encode.c \
-	src/server/script/json_library.c \
-	src/server/script/library.c src/server/script/library.h \
-	src/server/script/limits.c \
-	src/server/script/msgpack_library.c \
-	src/server/script/patterns.c \
-	src/server/script/redis_library.c \
-	src/server/script/sandbox.c \
-	src/server/script/script.c src/server/script/script.h \
-	src/server/script/script_header.c \
-	src/server/script/script_private.h \
-	src/server/script/shelf.c src/server/script/shelf.h \
-	src/server/script/struct_library.c
-
-# Pure functions on values.
-noinst_LIBRARIES += src/server/values/libservervalues.a
-src_server_values_libservervalues_a_SOURCES = \
-	src/server/values/bits.h \
-	src/server/values/collection_values.h \
-	src/server/values/collections.c src/server/values/collections.h \
-	src/server/values/geo.c src/server/values/geo.h \
-	src/server/values/geo_value.h \
-	src/server/values/lcs.c src/server/values/lcs.h \
-	src/server/values/list.h \
-	src/server/values/joins.c src/server/values/joins.h \
-	src/server/values/places.c src/server/values/places.h \
-	src/server/values/rdb_collection.c src/server/values/rdb_collection.h \
-	src/server/values/rdb_packed.c src/server/values/rdb_packed.h \
-	src/server/values/hll_count.c src/server/values/hll_count.h \
-	src/server/values/hll_values.c src/server/values/hll_values.h \
-	src/server/values/rdb_stream.h src/server/values/rdb_stream_read.c src/server/values/rdb_stream_write.c \
-	src/server/values/rdb_string.c src/server/values/rdb_string.h src/server/values/rdb_types.h \
-	src/server/values/stream_text.c src/server/values/stream_text.h \
-	src/server/values/sort.h \
-	src/server/values/stream_read.h \
-	src/server/values/value.c src/server/values/value.h \
-	src/server/values/value_bitfield.c \
-	src/server/values/value_bitop.c \
-	src/server/values/value_bits.c \
-	src/server/values/value_expiry.c \
-	src/server/values/value_geo.c \
-	src/server/values/value_lcs.c \
-	src/server/values/value_geo_search.c \
-	src/server/values/value_hash.c \
-	src/server/values/value_hash_expiry.c \
-	src/server/values/shown_order.c src/server/values/shown_order.h \
-	src/server/values/value_kind.c src/server/values/value_kind.h \
-	src/server/values/value_list.c \
-	src/server/values/value_list_move.c \
-	src/server/values/value_numbers.c \
-	src/server/values/value_objects.c \
-	src/server/values/value_set.c \
-	src/server/values/value_set_algebra.c \
-	src/server/values/value_simple.c \
-	src/server/values/value_sort.c \
-	src/server/values/value_stream.c \
-	src/server/values/value_stream_group.c \
-	src/server/values/value_stream_info.c \
-	src/server/values/value_stream_pending.c \
-	src/server/values/value_stream_read.c \
-	src/server/values/value_strings.c \
-	src/server/values/value_waiting.c \
-	src/server/values/value_zset.c \
-	src/server/values/value_zset_algebra.c \
-	src/server/values/value_zset_range.c \
-	src/server/values/values.h \
-	src/server/values/zset_range.c src/server/values/zset_range.h
-
 # The configuration.
 noinst_LIBRARIES += src/server/config/libconfig.a
 src_server_config_libconfig_a_SOURCES = \
@@ -306,7 +204,6 @@ src_server_config_libconfig_a_SOURCES = \
 	src/server/config/config_users.c src/server/config/config_users.h \
 	src/server/config/config_value.c \
 	src/server/config/doors.c src/server/config/doors.h \
-	src/server/config/event_classes.c src/server/config/event_classes.h \
 	src/server/config/peer_secrets.c src/server/config/peer_secrets.h \
 	src/server/config/setup.c src/server/config/setup.h \
 	src/server/config/trial.c src/server/config/trial.h
@@ -351,10 +248,10 @@ tests_unit_check_order_SOURCES = tests/unit/check_order.c $(SERVER_FAKE)
 tests_unit_check_order_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
 check_PROGRAMS += tests/unit/check_script
-tests_unit_check_script_LDADD = $(TEST_LIBS) src/server/script/libscript.a $(UP_TO_RESP) $(LUA_LIBS) -lm
+tests_unit_check_script_LDADD = $(TEST_LIBS) src/exec/lua/liblua.a $(UP_TO_RESP) $(LUA_LIBS) -lm
 tests_unit_check_script_LDFLAGS = $(OOM_LDFLAGS)
 EXTRA_PROGRAMS += tests/fuzz/fuzz_json
-tests_fuzz_fuzz_json_LDADD = src/server/script/libscript.a $(UP_TO_RESP) $(LUA_LIBS) -lm
+tests_fuzz_fuzz_json_LDADD = src/exec/lua/liblua.a $(UP_TO_RESP) $(LUA_LIBS) -lm
 tests_fuzz_fuzz_json_LDFLAGS = $(FUZZ_LDFLAGS)
 EXTRA_DIST += tests/fuzz/corpus/fuzz_json/values
 
@@ -426,7 +323,7 @@ dist_check_SCRIPTS += redis-tests/compare_with_redis.py
 TESTS += redis-tests/compare_with_redis.py
 
 # The client side with the sockets below it: the fake stands in for driver, node and store.
-CLIENT_SIDE = $(SERVER_LIBS) src/net/libnet.a $(UP_TO_REPLICATION) $(LUA_LIBS) $(LIBEVENT_LIBS) $(SSL_LIBS) $(URING_LIBS)
+CLIENT_SIDE = $(SERVER_LIBS) $(EXEC_LIBS) src/net/libnet.a $(UP_TO_REPLICATION) $(LUA_LIBS) $(LIBEVENT_LIBS) $(SSL_LIBS) $(URING_LIBS)
 
 # Configuration, loop, driver.
 check_PROGRAMS += tests/unit/check_config

@@ -11,13 +11,13 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include "exec/lua/script.h"
+#include "exec/table/key_events.h"
+#include "exec/table/snapshot.h"
+#include "exec/table/transaction.h"
+#include "exec/types/value.h"
 #include "server/compute.h"
-#include "server/script/script.h"
 #include "server/server.h"
-#include "server/table/key_events.h"
-#include "server/table/snapshot.h"
-#include "server/table/transaction.h"
-#include "server/values/value.h"
 
 #define STACK_BYTES (8u << 20)    /* as the loop's: scripts may nest as deeply in both */
 #define MOST_LOG_BYTES (1u << 20) /* further lines of redis.log are dropped */

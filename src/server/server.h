@@ -8,9 +8,9 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "exec/lua/shelf.h"
+#include "exec/table/command_table.h"
 #include "server/config/config.h"
-#include "server/script/shelf.h"
-#include "server/table/command_table.h"
 
 #define SERVER_RUN_ID_HEX 40
 

@@ -10,7 +10,7 @@ src_redynamo_tools_SOURCES = src/redynamo-tools.c src/tools/tool.h \
 	src/tools/scan_key.c src/tools/scan_key.h \
 	src/tools/tool_export.c src/tools/tool_import.c \
 	src/tools/tool_convert.c
-src_redynamo_tools_LDADD = src/server/values/libservervalues.a $(UP_TO_STORE) $(SSL_LIBS) -lm
+src_redynamo_tools_LDADD = src/exec/types/libtypes.a $(UP_TO_STORE) $(SSL_LIBS) -lm
 
 # backup, verify and restore.
 BACKUP_RUNS = src/tools/row_run.c src/tools/row_run.h src/tools/row_sorter.c src/tools/row_sorter.h

@@ -3,10 +3,10 @@
 
 #include <stdlib.h>
 
+#include "exec/types/rdb_collection.h"
+#include "exec/types/rdb_types.h"
 #include "replication/values/page.h"
 #include "replication/values/score_order.h"
-#include "server/values/rdb_collection.h"
-#include "server/values/rdb_types.h"
 
 #define PIECE_BYTES ((size_t)256 << 10) /* a piece ends with the element that exceeds this */
 #define TIMED_FIELD_BYTES 16            /* lengths and time */

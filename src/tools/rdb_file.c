@@ -8,8 +8,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "exec/types/rdb_stream.h"
 #include "replication/values/stream.h"
-#include "server/values/rdb_stream.h"
 
 #define HEAD_BYTES 9
 #define CHECKSUM_BYTES 8

@@ -1,13 +1,13 @@
 /* An RDB file of Redis or Valkey, one key after the other.
  *
  * This only finds where each value ends. A value has the same bytes as in a DUMP payload, so
- * RESTORE decodes it (server/values/rdb_collection.h). Nothing is allocated for a count or a length
+ * RESTORE decodes it (exec/types/rdb_collection.h). Nothing is allocated for a count or a length
  * that the file claims. */
 #ifndef RD_TOOLS_RDB_FILE_H
 #define RD_TOOLS_RDB_FILE_H
 
+#include "exec/types/rdb_string.h"
 #include "resp/slice.h"
-#include "server/values/rdb_string.h"
 
 struct rdb_file {
     unsigned version;

@@ -6,6 +6,8 @@
  *     Their old dots would count as deleted or overwritten in their own cluster. */
 #include <string.h>
 
+#include "exec/types/rdb_collection.h"
+#include "exec/types/rdb_string.h"
 #include "replication/values/adoption.h"
 #include "replication/values/anchors.h"
 #include "replication/values/collection.h"
@@ -13,8 +15,6 @@
 #include "replication/values/database.h"
 #include "replication/values/lifetime.h"
 #include "replication/values/page.h"
-#include "server/values/rdb_collection.h"
-#include "server/values/rdb_string.h"
 #include "store/disk.h"
 #include "store/timing.h"
 #include "tools/restore_checks.h"

@@ -5,12 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "exec/types/collections.h"
+#include "exec/types/list.h"
+#include "exec/types/rdb_collection.h"
+#include "exec/types/value_kind.h"
+#include "exec/types/zset_range.h"
 #include "replication/values/page.h"
-#include "server/values/collections.h"
-#include "server/values/list.h"
-#include "server/values/rdb_collection.h"
-#include "server/values/value_kind.h"
-#include "server/values/zset_range.h"
 #include "tools/transfer.h"
 
 #define FIRST_STEP 5000 /* elements */

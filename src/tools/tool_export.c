@@ -9,8 +9,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "server/values/rdb_collection.h"
-#include "server/values/rdb_types.h"
+#include "exec/types/rdb_collection.h"
+#include "exec/types/rdb_types.h"
 #include "tools/pieces.h"
 
 #define WRITE_BYTES 65536

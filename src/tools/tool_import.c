@@ -4,9 +4,9 @@
  * take are listed. */
 #include <stdlib.h>
 
-#include "server/values/rdb_collection.h"
-#include "server/values/rdb_string.h"
-#include "server/values/rdb_types.h"
+#include "exec/types/rdb_collection.h"
+#include "exec/types/rdb_string.h"
+#include "exec/types/rdb_types.h"
 #include "tools/sender_pieces.h"
 
 struct import {

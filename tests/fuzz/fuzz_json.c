@@ -3,7 +3,7 @@
 #include <assert.h>
 #include <string.h>
 
-#include "server/script/script.h"
+#include "exec/lua/script.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "base/hash.h"
+#include "exec/types/collections.h"
 #include "redis-tests/lib/random_collection.h"
-#include "server/values/collections.h"
 #include "tests/lib/reader.h"
 #include "tests/lib/run.h"
 #include "tests/unit/collection_keys.h"

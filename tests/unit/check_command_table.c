@@ -1,5 +1,5 @@
 /* server/command_table and command_syntax: the rows keep their promises, lookups find them, documentation is complete. */
-#include "server/table/command_table.h"
+#include "exec/table/command_table.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -24,7 +24,8 @@ static void check_row(const struct command *row, const char *after) {
     for (const char *at = row->name; *at != '\0'; at++) {
         ck_assert_msg(islower((unsigned char)*at) || strchr("|_-", *at) != NULL, "%s", row->name);
     }
-    ck_assert_msg(row->run != NULL || row->subcommand_count > 0, "%s does nothing", row->name);
+    ck_assert_msg(command_function(command_rows(), row) != NULL || row->subcommand_count > 0,
+                  "%s does nothing", row->name);
     ck_assert_int_ne(row->arity, 0);
     ck_assert_ptr_nonnull(row->since);
     ck_assert_ptr_nonnull(row->complexity);
@@ -72,7 +73,7 @@ START_TEST(rows_keep_their_promises) {
             size_t len = strlen(rows[i].name);
             ck_assert_msg(strncmp(sub->name, rows[i].name, len) == 0 && sub->name[len] == '|', "%s",
                           sub->name);
-            ck_assert_ptr_nonnull(sub->run);
+            ck_assert_ptr_nonnull(command_function(command_rows(), sub));
         }
     }
 }

@@ -3,7 +3,7 @@
 #include <math.h>
 
 #include "base/prng.h"
-#include "server/values/geo.h"
+#include "exec/types/geo.h"
 #include "tests/lib/run.h"
 #include "tests/unit/must.h"
 

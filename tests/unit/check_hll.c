@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/prng.h"
-#include "server/values/hll_count.h"
+#include "exec/types/hll_count.h"
 #include "tests/lib/run.h"
 #include "tests/unit/must.h"
 

@@ -3,9 +3,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "exec/table/event_classes.h"
+#include "exec/table/key_events.h"
 #include "server/clients/observers.h"
-#include "server/config/event_classes.h"
-#include "server/table/key_events.h"
 #include "tests/lib/run.h"
 #include "tests/unit/server_fake.h"
 

@@ -1,5 +1,5 @@
 /* server/key_names: which arguments of a command become stored names, and which stay. */
-#include "server/table/key_names.h"
+#include "exec/table/key_names.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
-/* server/values/rdb_collection: collections come back as they went, packed ones as Redis writes
+/* exec/types/rdb_collection: collections come back as they went, packed ones as Redis writes
  * them are read, and payloads that lie do no harm. That Redis reads ours, and we what it writes of
  * any kind, is tested by redis-tests/check_differential_random. */
-#include "server/values/rdb_collection.h"
+#include "exec/types/rdb_collection.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -9,12 +9,12 @@
 #include <string.h>
 
 #include "base/prng.h"
-#include "server/values/list.h"
-#include "server/values/rdb_packed.h"
-#include "server/values/rdb_stream.h"
-#include "server/values/rdb_string.h"
-#include "server/values/rdb_types.h"
-#include "server/values/zset_range.h"
+#include "exec/types/list.h"
+#include "exec/types/rdb_packed.h"
+#include "exec/types/rdb_stream.h"
+#include "exec/types/rdb_string.h"
+#include "exec/types/rdb_types.h"
+#include "exec/types/zset_range.h"
 #include "tests/lib/run.h"
 #include "tests/unit/must.h"
 #include "tools/rdb_file.h"

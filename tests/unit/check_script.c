@@ -1,6 +1,6 @@
-/* server/script: limits that no script gets around, runs that know nothing of each other, patterns
+/* exec/lua: limits that no script gets around, runs that know nothing of each other, patterns
  * beside Lua's own, and memory that runs out. Beside Redis: redis-tests/check_scripts.c. */
-#include "server/script/script.h"
+#include "exec/lua/script.h"
 
 #include <lauxlib.h>
 #include <lualib.h>
@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "base/prng.h"
-#include "server/script/shelf.h"
+#include "exec/lua/shelf.h"
 #include "tests/lib/oom.h"
 #include "tests/lib/run.h"
 

@@ -6,16 +6,16 @@
 #include <string.h>
 
 #include "base/prng.h"
+#include "exec/commands/stream_rows.h"
+#include "exec/table/command_table.h"
+#include "exec/types/rdb_collection.h"
+#include "exec/types/rdb_string.h"
+#include "exec/types/stream_text.h"
+#include "exec/types/value_kind.h"
 #include "replication/replica/new_object.h"
 #include "replication/values/bundle.h"
 #include "replication/values/collection.h"
 #include "resp/words.h"
-#include "server/commands/stream_rows.h"
-#include "server/table/command_table.h"
-#include "server/values/rdb_collection.h"
-#include "server/values/rdb_string.h"
-#include "server/values/stream_text.h"
-#include "server/values/value_kind.h"
 #include "tests/lib/run.h"
 #include "tests/unit/must.h"
 

@@ -1,5 +1,5 @@
 /* server/transaction: what an order comes to on several keys, orders that lie, and memory that runs out. What single commands reply: check_commands.c. */
-#include "server/table/transaction.h"
+#include "exec/table/transaction.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,24 +1,24 @@
 /* server/transaction_script: scripts in an order: keys that were not named, limits, and orders that
  * lie. What clients see of it: redis-tests/check_scripts.c. */
-#include "server/table/pubsub_facts.h"
-#include "server/table/transaction_script.h"
+#include "exec/table/pubsub_facts.h"
+#include "exec/table/transaction_script.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/prng.h"
+#include "exec/lua/script.h"
+#include "exec/table/command_table.h"
+#include "exec/table/key_listing.h"
+#include "exec/table/questions.h"
+#include "exec/table/snapshot.h"
+#include "exec/types/value.h"
 #include "replication/core/client_op.h"
 #include "replication/values/database.h"
 #include "replication/values/elements.h"
 #include "resp/words.h"
 #include "server/commands/command_rows.h"
-#include "server/script/script.h"
-#include "server/table/command_table.h"
-#include "server/table/key_listing.h"
-#include "server/table/questions.h"
-#include "server/table/snapshot.h"
-#include "server/values/value.h"
 #include "tests/lib/run.h"
 
 #define MAX_BYTES (1u << 20)

@@ -4,13 +4,13 @@
 #include <string.h>
 
 #include "base/prng.h"
+#include "exec/table/command_table.h"
+#include "exec/table/value_compute.h"
+#include "exec/types/lcs.h"
+#include "exec/types/rdb_string.h"
+#include "exec/types/values.h"
 #include "resp/words.h"
 #include "server/commands/command_rows.h"
-#include "server/table/command_table.h"
-#include "server/table/value_compute.h"
-#include "server/values/lcs.h"
-#include "server/values/rdb_string.h"
-#include "server/values/values.h"
 #include "tests/lib/oom.h"
 #include "tests/lib/run.h"
 

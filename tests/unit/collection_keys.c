@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/commands/collection_rows.h"
-#include "server/values/value.h"
+#include "exec/commands/collection_rows.h"
+#include "exec/types/value.h"
 #include "tests/lib/oom.h"
 #include "tests/unit/must.h"
 

@@ -12,6 +12,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "exec/table/transaction.h"
 #include "net/volley.h"
 #include "replication/core/scan_page.h"
 #include "replication/node.h"
@@ -28,7 +29,6 @@
 #include "server/commands/script_copies.h"
 #include "server/driver.h"
 #include "server/log.h"
-#include "server/table/transaction.h"
 #include "server/vitals.h"
 #include "store/open.h"
 #include "store/spare_memory.h"

@@ -4,11 +4,11 @@
 #include <stdio.h>
 
 #include "base/text.h"
+#include "exec/table/command_access.h"
+#include "exec/types/collection_values.h"
+#include "exec/types/sort.h"
 #include "replication/values/database.h"
 #include "server/acl/selector.h"
-#include "server/table/command_access.h"
-#include "server/values/collection_values.h"
-#include "server/values/sort.h"
 
 #define SHOWN_BYTES 200 /* of a name in a sentence */
 

@@ -7,7 +7,7 @@
 #include <ctype.h>
 #include <stdlib.h>
 
-#include "server/table/command_access.h"
+#include "exec/table/command_access.h"
 
 #define UNKNOWN "Unknown command or category name in ACL"
 #define BEHIND_ALL(flag, reset, what)                                                              \

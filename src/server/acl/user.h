@@ -10,7 +10,7 @@
 
 #include "base/buf.h"
 #include "base/hash.h"
-#include "server/table/command_table.h"
+#include "exec/table/command_table.h"
 
 #define ACL_DEFAULT_USER "default"
 #define ACL_REASON_BYTES 512

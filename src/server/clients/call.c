@@ -17,6 +17,7 @@
 #include <string.h>
 
 #include "base/prefetch.h"
+#include "exec/table/command_table.h"
 #include "replication/node_settled.h"
 #include "replication/values/object.h"
 #include "server/clients/client.h"
@@ -26,7 +27,6 @@
 #include "server/config/config.h"
 #include "server/driver.h"
 #include "server/server.h"
-#include "server/table/command_table.h"
 #include "server/vitals.h"
 
 #define FREE_CALLS_MAX 4096
@@ -538,7 +538,7 @@ enum call_progress call_carry_out(struct call *call) {
         resp_write_error(call_reply(call), "ERR the connection has gone");
         return CALL_DONE;
     }
-    return call->row->run(call);
+    return command_function(call->clients->commands, call->row)(call);
 }
 
 static void start(struct call *call) {

@@ -14,13 +14,13 @@
 #define RD_SERVER_CLIENTS_CALL_H
 
 #include "base/buf.h"
+#include "exec/table/command.h"
+#include "exec/table/key_names.h"
 #include "replication/core/client_op.h"
 #include "resp/slice.h"
 #include "resp/writer.h"
 #include "server/clients/lanes.h"
 #include "server/clients/observation.h"
-#include "server/table/command.h"
-#include "server/table/key_names.h"
 
 #define CALL_LARGE_BYTES (16U << 10) /* smaller values are never read twice */
 

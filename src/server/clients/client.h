@@ -20,11 +20,11 @@
 #include <sys/types.h>
 
 #include "base/buf.h"
+#include "exec/table/key_names.h"
+#include "exec/table/transaction.h"
 #include "resp/command.h"
 #include "server/clients/channels.h"
 #include "server/clients/large_line.h"
-#include "server/table/key_names.h"
-#include "server/table/transaction.h"
 
 #define CLIENT_MAX_IN_FLIGHT 1024
 #define CLIENT_MAX_UNSENT_BYTES (4u << 20)

@@ -14,6 +14,7 @@
 #include "base/hash.h"
 #include "base/prefetch.h"
 #include "base/touch.h"
+#include "exec/table/command_table.h"
 #include "net/tls.h"
 #include "net/volley.h"
 #include "server/allocator.h"
@@ -25,7 +26,6 @@
 #include "server/driver.h"
 #include "server/log.h"
 #include "server/server.h"
-#include "server/table/command_table.h"
 #include "server/topology.h"
 #include "store/spare_memory.h"
 

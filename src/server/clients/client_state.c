@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "exec/table/command.h"
 #include "server/clients/access.h"
 #include "server/clients/call.h"
 #include "server/clients/client_list.h"
@@ -13,7 +14,6 @@
 #include "server/config/config.h"
 #include "server/log.h"
 #include "server/server.h"
-#include "server/table/command.h"
 
 #define LARGE_BUFFER_BYTES (1u << 20)
 

@@ -3,10 +3,10 @@
 
 #include <string.h>
 
+#include "exec/table/command_table.h"
 #include "server/clients/access.h"
 #include "server/clients/client_list.h"
 #include "server/server.h"
-#include "server/table/command_table.h"
 
 void client_stats_count_error(struct clients *clients, const char *text, size_t len) {
     clients->server->counters.errors_replied++;

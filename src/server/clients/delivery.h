@@ -9,8 +9,8 @@
 #ifndef RD_SERVER_CLIENTS_DELIVERY_H
 #define RD_SERVER_CLIENTS_DELIVERY_H
 
+#include "exec/table/command.h"
 #include "replication/core/message.h"
-#include "server/table/command.h"
 
 struct call;
 

@@ -12,6 +12,8 @@
 #include <strings.h>
 
 #include "base/hash.h"
+#include "exec/table/command_table.h"
+#include "exec/types/values.h"
 #include "replication/values/database.h"
 #include "replication/values/slot.h"
 #include "server/clients/access.h"
@@ -22,8 +24,6 @@
 #include "server/config/config.h"
 #include "server/log.h"
 #include "server/server.h"
-#include "server/table/command_table.h"
-#include "server/values/values.h"
 
 #define SHOWN_ARGUMENT_BYTES 128
 #define HTTP_LOG_US 60000000 /* one complaint a minute */
@@ -85,7 +85,7 @@ static bool refuse(struct call *call, const struct command *parent) {
         unknown_subcommand(call, parent);
         return true;
     }
-    if (!command_arity_ok(call->row, call->argc) || call->row->run == NULL) {
+    if (!command_arity_ok(call->row, call->argc) || !command_can_run(call->row)) {
         wrong_arity(call);
         return true;
     }
@@ -132,7 +132,7 @@ static void queue(struct call *call) {
         argv = selecting;
     }
     if (!transaction->failed) { /* else EXEC will refuse: nothing need be kept */
-        err = transaction_add(transaction, argv, call->argc, transaction_max_bytes(config));
+        err = transaction_add(transaction, argv, call->argc, config_transaction_bytes(config));
     }
     if (err != RD_OK) {
         transaction_fail(transaction);
@@ -261,11 +261,6 @@ static bool is_http_request(struct client *client, const struct resp_slice *name
     return true;
 }
 
-static bool is_whole(const struct command *row) {
-    return !command_has_keys(row) ? (row->flags & COMMAND_AT_ONCE) == 0
-                                  : (row->flags & COMMAND_WHOLE) != 0;
-}
-
 /* The call waits for all before it, and all behind it for the call. */
 static void take_turns(struct call *call) {
     struct client *client = call->client;
@@ -287,7 +282,7 @@ static enum rd_err line_up(struct call *call, const struct command_keys *keys) {
     }
     enum rd_err err = claim_keys(call, keys);
     if (err == RD_OK &&
-        (is_whole(call->row) || ((ordered || client->by_slot) && keys->count > 0))) {
+        (command_is_whole(call->row) || ((ordered || client->by_slot) && keys->count > 0))) {
         take_turns(call);
     }
     return err;

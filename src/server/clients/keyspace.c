@@ -3,15 +3,15 @@
 
 #include <assert.h>
 
+#include "exec/table/event_classes.h"
+#include "exec/table/key_events.h"
 #include "replication/node_level.h"
 #include "replication/values/database.h"
 #include "server/clients/call.h"
 #include "server/clients/client_list.h"
 #include "server/clients/tracking.h"
-#include "server/config/event_classes.h"
 #include "server/driver.h"
 #include "server/server.h"
-#include "server/table/key_events.h"
 
 /* In the number of a request's part: events follow its reply. */
 #define PART_WITH_EVENTS (UINT32_C(1) << 31)

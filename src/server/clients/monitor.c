@@ -6,12 +6,12 @@
 #include <strings.h>
 #include <utlist.h>
 
+#include "exec/types/values.h"
 #include "replication/values/database.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
 #include "server/clock.h"
-#include "server/values/values.h"
 
 void monitor_start(struct client *client) {
     if (!client->monitors) {

@@ -1,6 +1,7 @@
 /* The hooks of observation.h, and the node's notices. See observers.h. */
 #include "server/clients/observers.h"
 
+#include "exec/table/event_classes.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
@@ -8,7 +9,6 @@
 #include "server/clients/keyspace.h"
 #include "server/clients/monitor.h"
 #include "server/clients/tracking.h"
-#include "server/config/event_classes.h"
 #include "server/server.h"
 
 static void begin(struct call *call) {

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <utlist.h>
 
+#include "exec/types/values.h"
 #include "replication/node_clock.h"
 #include "replication/values/bytes.h"
 #include "replication/values/database.h"
@@ -18,7 +19,6 @@
 #include "server/clients/key_timers.h"
 #include "server/driver.h"
 #include "server/server.h"
-#include "server/values/values.h"
 
 #define TIMER_MARGIN_MS 10           /* libevent's clock is coarse */
 #define TIMER_MOST_MS (86400 * 1000) /* a field that lives longer is invalidated early */

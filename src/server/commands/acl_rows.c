@@ -1,8 +1,8 @@
 /* ACL and its subcommands, as data like those of command_rows.c, with the same invariants. */
 #include "server/commands/cmd_acl.h"
 
+#include "exec/commands/row_words.h"
 #include "server/commands/client_rows.h"
-#include "server/commands/row_words.h"
 
 #define SERVER .group = "server"
 #define ALL_USERS .complexity = "O(N) where N is the number of users"

@@ -10,6 +10,8 @@
 #include <string.h>
 #include <sys/socket.h>
 
+#include "exec/table/command_table.h"
+#include "exec/types/collection_values.h"
 #include "replication/node.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
@@ -23,8 +25,6 @@
 #include "server/driver.h"
 #include "server/log.h"
 #include "server/server.h"
-#include "server/table/command_table.h"
-#include "server/values/collection_values.h"
 
 #define GIVE_BACK_PAUSE_S 1
 #define GIVE_BACK_TRIES 60

@@ -27,8 +27,8 @@
 
 #include <stdint.h>
 
+#include "exec/table/command.h"
 #include "resp/slice.h"
-#include "server/table/command.h"
 
 struct call;
 

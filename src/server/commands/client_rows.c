@@ -2,9 +2,9 @@
  * same invariants. */
 #include "server/commands/client_rows.h"
 
-#include "server/commands/collection_rows.h"
+#include "exec/commands/row_words.h"
 #include "server/commands/commands.h"
-#include "server/commands/row_words.h"
+#include "server/commands/script_rows.h"
 
 const struct command client_subcommands[CLIENT_SUBCOMMANDS] = {
     {"client|caching", cmd_client_caching, 3, .flags = ALWAYS, .acl = CONNECTION,
@@ -91,4 +91,4 @@ static const struct command rows[] = {
 };
 
 const struct command_table monitor_rows = {
-    .rows = rows, .count = COUNT(rows), .next = &collection_rows};
+    .rows = rows, .count = COUNT(rows), .next = &script_rows};

@@ -2,7 +2,7 @@
 #ifndef RD_SERVER_COMMANDS_CLIENT_ROWS_H
 #define RD_SERVER_COMMANDS_CLIENT_ROWS_H
 
-#include "server/table/command_table.h"
+#include "exec/table/command_table.h"
 
 #define CLIENT_SUBCOMMANDS 18
 

@@ -5,6 +5,8 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "exec/table/command_access.h"
+#include "exec/table/command_table.h"
 #include "server/acl/describe.h"
 #include "server/clients/access.h"
 #include "server/clients/call.h"
@@ -15,8 +17,6 @@
 #include "server/config/config_users.h"
 #include "server/log.h"
 #include "server/server.h"
-#include "server/table/command_access.h"
-#include "server/table/command_table.h"
 
 #define GENPASS_MOST_BITS 4096
 #define LOG_ENTRIES 10

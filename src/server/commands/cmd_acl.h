@@ -2,7 +2,7 @@
 #ifndef RD_SERVER_COMMANDS_CMD_ACL_H
 #define RD_SERVER_COMMANDS_CMD_ACL_H
 
-#include "server/table/command_table.h"
+#include "exec/table/command_table.h"
 
 struct transaction;
 

@@ -2,12 +2,12 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "exec/table/command_table.h"
 #include "server/clients/call.h"
 #include "server/clients/client_list.h"
 #include "server/commands/command_docs.h"
 #include "server/commands/commands.h"
 #include "server/commands/options.h"
-#include "server/table/command_table.h"
 
 enum call_progress cmd_command(struct call *call) {
     const struct command_table *table = call->clients->commands;

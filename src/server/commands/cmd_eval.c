@@ -9,6 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "exec/table/command_table.h"
+#include "exec/table/transaction_script.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
@@ -18,8 +20,6 @@
 #include "server/commands/script_copies.h"
 #include "server/commands/script_texts.h"
 #include "server/server.h"
-#include "server/table/command_table.h"
-#include "server/table/transaction_script.h"
 
 #define NO_SCRIPT "NOSCRIPT No matching script. Please use EVAL."
 
@@ -73,8 +73,8 @@ static enum rd_err add_changed(struct call *call, struct transaction *transactio
     }
     memcpy(copy, argv, argc * sizeof *copy);
     memcpy(copy, first_two, 2 * sizeof *copy);
-    enum rd_err err =
-        transaction_add(transaction, copy, argc, transaction_max_bytes(call_server(call)->config));
+    enum rd_err err = transaction_add(transaction, copy, argc,
+                                      config_transaction_bytes(call_server(call)->config));
     free(copy);
     return err;
 }
@@ -102,14 +102,14 @@ static enum rd_err add_fcall(struct call *call, struct transaction *transaction,
 static enum rd_err add_script(struct call *call, struct transaction *transaction,
                               const struct command *row, const struct resp_slice *argv,
                               size_t argc) {
-    if (row->run == cmd_fcall) {
+    if (row->route == ROUTE_FCALL) {
         return add_fcall(call, transaction, argv, argc);
     }
     const struct blob *body =
         scripted_is_by_name(row) ? shelf_find(&call_server(call)->shelf, argv[1]) : NULL;
     if (body == NULL) {
         return transaction_add(transaction, argv, argc,
-                               transaction_max_bytes(call_server(call)->config));
+                               config_transaction_bytes(call_server(call)->config));
     }
     const struct resp_slice words[] = {
         resp_slice_text(strstr(row->name, "_ro") != NULL ? "eval_ro" : "eval"),
@@ -219,7 +219,7 @@ static enum rd_err add_script_once(struct call *call, struct transaction *transa
     const struct command *parent;
     const struct command *row = command_resolve(call->clients->commands, argv, argc, &parent);
     char name[SCRIPT_SHA_HEX + 1];
-    if (row->run == cmd_eval && sent->count < SCRIPTED_MOST_TEXTS) {
+    if (row->route == ROUTE_EVAL && sent->count < SCRIPTED_MOST_TEXTS) {
         script_name(argv[1], sent->names[sent->count++]);
     } else if (scripted_is_by_name(row) && lower_name(argv[1], name)) {
         if (was_sent(sent, name)) {
@@ -276,7 +276,7 @@ static enum rd_err find_unknown(struct call *call, const struct transaction *tra
             return err;
         }
         const struct command *row = command_resolve(call->clients->commands, argv, argc, &parent);
-        if (row->run == cmd_eval) {
+        if (row->route == ROUTE_EVAL) {
             struct buf wrong = {0}; /* that is told when the script is to run */
             bool known;
             err = shelve(call_server(call), argv[1], name, &known, &wrong);
@@ -331,7 +331,8 @@ static bool calls_function(const struct call *call, const struct transaction *tr
         if (value_take_args(resp_slice_of(&transaction->commands), &at, &argv, &argc) != RD_OK) {
             return true;
         }
-        found = command_find(call->clients->commands, argv[0].data, argv[0].len)->run == cmd_fcall;
+        found =
+            command_find(call->clients->commands, argv[0].data, argv[0].len)->route == ROUTE_FCALL;
         free(argv);
     }
     return found;

@@ -2,7 +2,7 @@
 #ifndef RD_SERVER_COMMANDS_CMD_EVAL_H
 #define RD_SERVER_COMMANDS_CMD_EVAL_H
 
-#include "server/table/command.h"
+#include "exec/table/command.h"
 
 struct call;
 struct transaction;

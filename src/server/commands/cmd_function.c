@@ -2,12 +2,12 @@
 #include "server/commands/cmd_function.h"
 
 #include "base/text.h"
+#include "exec/table/command_table.h"
+#include "exec/types/rdb_string.h"
 #include "server/clients/call.h"
 #include "server/clients/client_list.h"
 #include "server/commands/command_docs.h"
 #include "server/commands/script_copies.h"
-#include "server/table/command_table.h"
-#include "server/values/rdb_string.h"
 
 #define ENGINE "LUA"
 #define MATCH_STEPS 10000000 /* for all names together: some milliseconds */

@@ -4,6 +4,8 @@
  * watches what was read. If another change came between, it begins again. */
 #include <stdlib.h>
 
+#include "exec/table/transaction.h"
+#include "exec/types/rdb_string.h"
 #include "server/clients/call.h"
 #include "server/commands/cmd_function.h"
 #include "server/commands/cmd_multi.h"
@@ -11,8 +13,6 @@
 #include "server/commands/script_copies.h"
 #include "server/compute.h"
 #include "server/server.h"
-#include "server/table/transaction.h"
-#include "server/values/rdb_string.h"
 
 #define MOST_TRIES 100
 #define LOAD_CPU_US 500000 /* as in Redis; busy-reply-threshold, if that is more */
@@ -89,7 +89,7 @@ static enum rd_err make_transaction(struct call *call, const struct change *chan
                                     struct transaction *out) {
     uint8_t room[DATABASE_HEAD_BYTES + LEASE_NAME_BYTES];
     const struct resp_slice key = lease_key(&script_libraries, room);
-    const uint64_t most = transaction_max_bytes(call_server(call)->config);
+    const uint64_t most = config_transaction_bytes(call_server(call)->config);
     enum rd_err err = transaction_watch(out, key, script_libraries.lease(call)->version, most);
     if (err == RD_OK && change->policy == DELETE_ALL) {
         const struct resp_slice argv[] = {resp_slice_text("del"), key};
@@ -180,7 +180,7 @@ static struct library_loader loader_of(const struct call *call) {
     uint64_t limit_us = server_script_hold_us(server);
     return (struct library_loader){.engine = server->scripts,
                                    .most_cpu_us = limit_us > LOAD_CPU_US ? limit_us : LOAD_CPU_US,
-                                   .most_bytes = transaction_max_bytes(server->config),
+                                   .most_bytes = config_transaction_bytes(server->config),
                                    .log = server_script_log,
                                    .log_arg = server};
 }

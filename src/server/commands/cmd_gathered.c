@@ -1,6 +1,8 @@
 /* Commands that read several keys and then compute: MSETNX, BITOP, LCS. Each key is read on its own. */
 #include <stdlib.h>
 
+#include "exec/table/event_classes.h"
+#include "exec/types/values.h"
 #include "replication/values/object.h"
 #include "server/clients/call.h"
 #include "server/clients/keyspace.h"
@@ -9,9 +11,7 @@
 #include "server/commands/commands.h"
 #include "server/commands/gather.h"
 #include "server/config/config.h"
-#include "server/config/event_classes.h"
 #include "server/server.h"
-#include "server/values/values.h"
 
 /* ---- MSETNX ----------------------------------------------------------------------------------------- */
 

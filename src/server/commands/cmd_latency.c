@@ -2,13 +2,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "exec/table/command_table.h"
 #include "server/clients/call.h"
 #include "server/clients/client_list.h"
 #include "server/clock.h"
 #include "server/commands/commands.h"
 #include "server/config/config.h"
 #include "server/server.h"
-#include "server/table/command_table.h"
 #include "server/vitals.h"
 
 static struct spikes *spikes_of(struct call *call) {

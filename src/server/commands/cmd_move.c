@@ -10,6 +10,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "exec/table/event_classes.h"
+#include "exec/table/transaction.h"
+#include "exec/types/rdb_collection.h"
+#include "exec/types/rdb_string.h"
+#include "exec/types/values.h"
 #include "replication/node.h"
 #include "replication/values/anchors.h"
 #include "replication/values/collection.h"
@@ -25,13 +30,8 @@
 #include "server/commands/options.h"
 #include "server/commands/reading.h"
 #include "server/config/config.h"
-#include "server/config/event_classes.h"
 #include "server/driver.h"
 #include "server/server.h"
-#include "server/table/transaction.h"
-#include "server/values/rdb_collection.h"
-#include "server/values/rdb_string.h"
-#include "server/values/values.h"
 
 /* ---- SELECT, SWAPDB -------------------------------------------------------------------------- */
 
@@ -127,7 +127,7 @@ static enum rd_err add_restore(struct call *call, const struct move *move,
         const struct resp_slice argv[] = {resp_slice_text("restore"), resp_slice_of(&move->to),
                                           resp_slice_text(time),      resp_slice_of(&payload),
                                           resp_slice_text("absttl"),  resp_slice_text("replace")};
-        err = transaction_add(out, argv, 6, transaction_max_bytes(call_server(call)->config));
+        err = transaction_add(out, argv, 6, config_transaction_bytes(call_server(call)->config));
     }
     buf_free(&payload);
     return err;

@@ -6,7 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "server/table/command.h"
+#include "exec/table/command.h"
 
 struct call;
 

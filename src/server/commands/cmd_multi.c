@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "exec/table/command_table.h"
 #include "replication/node_level.h"
 #include "replication/values/collection.h"
 #include "server/clients/call.h"
@@ -23,7 +24,6 @@
 #include "server/config/config.h"
 #include "server/driver.h"
 #include "server/server.h"
-#include "server/table/command_table.h"
 
 enum call_progress cmd_multi(struct call *call) {
     if (call->client->transaction.open) {
@@ -192,7 +192,7 @@ enum call_progress multi_submit(struct call *call, uint32_t part,
 static enum rd_err make_alone(struct call *call, const struct resp_slice *argv, size_t argc,
                               struct transaction *transaction, struct transaction_keys *keys) {
     const struct config *config = call_server(call)->config;
-    enum rd_err err = transaction_add(transaction, argv, argc, transaction_max_bytes(config));
+    enum rd_err err = transaction_add(transaction, argv, argc, config_transaction_bytes(config));
     return err != RD_OK ? err
                         : transaction_keys(transaction, call->clients->commands,
                                            (enum partitioner)config->partitioner, keys);
@@ -227,7 +227,7 @@ bool multi_is_better(const struct call *call) {
 enum call_progress multi_alone(struct call *call) {
     struct transaction transaction = {0};
     enum rd_err err = transaction_add(&transaction, call->argv, call->argc,
-                                      transaction_max_bytes(call_server(call)->config));
+                                      config_transaction_bytes(call_server(call)->config));
     call->on_reply = only_reply;
     enum call_progress progress =
         err != RD_OK ? call_fail(call, err, NULL) : multi_submit(call, 0, &transaction);
@@ -252,7 +252,7 @@ static void note_version(struct call *call, size_t index, struct client_reply *r
     }
     struct transaction *transaction = &call->client->transaction;
     const struct resp_slice key = call->argv[call->row->first_key + index];
-    const uint64_t most = transaction_max_bytes(call_server(call)->config);
+    const uint64_t most = config_transaction_bytes(call_server(call)->config);
     const uint64_t version =
         winner != NULL ? collection_version(&reply->object, winner) : reply->number;
     const uint64_t since = version == 0 ? version_name(&reply->object.version) : now_ms;

@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "server/table/command.h"
+#include "exec/table/command.h"
 
 struct call;
 struct transaction;

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "exec/types/value.h"
 #include "replication/node.h"
 #include "replication/values/object.h"
 #include "server/clients/call.h"
@@ -22,7 +23,6 @@
 #include "server/config/config.h"
 #include "server/driver.h"
 #include "server/server.h"
-#include "server/values/value.h"
 
 /* ---- COPY, RENAME, RENAMENX ------------------------------------------------------------------------- */
 

@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "exec/table/command_table.h"
+#include "exec/table/pubsub_facts.h"
 #include "replication/values/bytes.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
@@ -14,8 +16,6 @@
 #include "server/commands/commands.h"
 #include "server/driver.h"
 #include "server/server.h"
-#include "server/table/command_table.h"
-#include "server/table/pubsub_facts.h"
 
 /* ---- subscriptions ------------------------------ */
 

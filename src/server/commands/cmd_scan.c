@@ -11,6 +11,7 @@
 #include "base/bounds.h"
 #include "base/hash.h"
 #include "base/text.h"
+#include "exec/types/value_kind.h"
 #include "replication/values/database.h"
 #include "server/clients/call.h"
 #include "server/clients/client_list.h"
@@ -20,7 +21,6 @@
 #include "server/driver.h"
 #include "server/server.h"
 #include "server/topology.h"
-#include "server/values/value_kind.h"
 
 #define PAGE_KEYS 1024
 #define SCAN_MOST_KEYS 16384       /* looked at for one SCAN, whatever its COUNT */

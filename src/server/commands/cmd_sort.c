@@ -8,6 +8,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "exec/table/command_table.h"
+#include "exec/table/transaction.h"
+#include "exec/types/rdb_collection.h"
+#include "exec/types/sort.h"
+#include "exec/types/value_kind.h"
 #include "replication/values/anchors.h"
 #include "replication/values/collection.h"
 #include "server/clients/call.h"
@@ -20,11 +25,6 @@
 #include "server/commands/order.h"
 #include "server/commands/reading.h"
 #include "server/server.h"
-#include "server/table/command_table.h"
-#include "server/table/transaction.h"
-#include "server/values/rdb_collection.h"
-#include "server/values/sort.h"
-#include "server/values/value_kind.h"
 
 #define MOST_LOOKUPS (UINT64_C(1) << 21)
 #define PUSHED_AT_ONCE 1024
@@ -83,7 +83,7 @@ static struct sort_op make_sort(const struct call *call) {
 static enum call_progress sort_in_one_step(struct call *call) {
     struct transaction transaction = {0};
     enum rd_err err = transaction_add(&transaction, call->argv, call->argc,
-                                      transaction_max_bytes(call_server(call)->config));
+                                      config_transaction_bytes(call_server(call)->config));
     if (err != RD_OK) {
         transaction_free(&transaction);
         return fail(call, err);
@@ -107,7 +107,7 @@ static enum call_progress on_stored(struct call *call, uint32_t part, struct cli
 static enum call_progress store(struct call *call, struct resp_slice key,
                                 const struct elements *list) {
     struct sorting *sorting = call->state;
-    const uint64_t most = transaction_max_bytes(call_server(call)->config);
+    const uint64_t most = config_transaction_bytes(call_server(call)->config);
     struct resp_slice argv[2 + PUSHED_AT_ONCE] = {resp_slice_text("del"), key};
     struct transaction transaction = {0};
     enum rd_err err = transaction_add(&transaction, argv, 2, most);

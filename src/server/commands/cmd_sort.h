@@ -2,7 +2,7 @@
 #ifndef RD_SERVER_COMMANDS_CMD_SORT_H
 #define RD_SERVER_COMMANDS_CMD_SORT_H
 
-#include "server/table/command.h"
+#include "exec/table/command.h"
 
 /* The function of both. */
 command_fn cmd_sort;

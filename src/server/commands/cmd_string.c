@@ -1,4 +1,5 @@
 /* GET, SET, SETEX, STRLEN: what reads a value or replaces it without a look. Other commands on one value: cmd_value.c. */
+#include "exec/types/values.h"
 #include "replication/values/object.h"
 #include "server/clients/call.h"
 #include "server/commands/commands.h"
@@ -8,7 +9,6 @@
 #include "server/config/config.h"
 #include "server/driver.h"
 #include "server/server.h"
-#include "server/values/values.h"
 
 static enum call_progress read_reply(struct call *call, uint32_t part, struct client_reply *reply) {
     (void)part;
@@ -111,7 +111,7 @@ static enum rd_err make_write(const struct call *call, const struct resp_slice *
 static bool fits_batch(const struct call *call) {
     struct plain_set set;
     uint64_t expires_ms;
-    return call->row->run == cmd_set && parse_set(call, &set) &&
+    return call->row->route == ROUTE_SET && parse_set(call, &set) &&
            expiry_time(call, &set.expiry, &expires_ms) &&
            set.value->len <= (uint64_t)call_server(call)->config->max_object_bytes / 2;
 }

@@ -4,13 +4,14 @@
 
 #include <assert.h>
 
+#include "exec/table/command_table.h"
+#include "exec/table/key_events.h"
+#include "exec/table/requests.h"
+#include "exec/table/value_compute.h"
+#include "exec/types/values.h"
 #include "replication/values/anchors.h"
-#include "replication/values/collection.h"
 #include "replication/values/hlc.h"
-#include "replication/values/lapse_times.h"
-#include "replication/values/lifetime.h"
 #include "replication/values/object.h"
-#include "replication/values/score_order.h"
 #include "server/clients/call.h"
 #include "server/clients/client_list.h"
 #include "server/clients/keyspace.h"
@@ -23,10 +24,6 @@
 #include "server/config/config.h"
 #include "server/driver.h"
 #include "server/server.h"
-#include "server/table/command_table.h"
-#include "server/table/key_events.h"
-#include "server/table/value_compute.h"
-#include "server/values/values.h"
 
 #define KEPT_REPLY_BYTES 16384
 
@@ -60,8 +57,8 @@ static enum rd_err check_arguments(const struct call *call, struct buf *reply) {
 /* True of a call that cmd_value_change would send to a home replica. */
 static bool is_right_change(const struct call *call) {
     struct buf reply = {0};
-    const bool right = call->row->run == cmd_value_change &&
-                       check_arguments(call, &reply) == RD_OK && buf_len(&reply) == 0;
+    const bool right = call->row->route == ROUTE_CHANGE && check_arguments(call, &reply) == RD_OK &&
+                       buf_len(&reply) == 0;
     buf_free(&reply);
     return right;
 }
@@ -92,32 +89,14 @@ static enum call_progress change_reply(struct call *call, uint32_t part,
     return CALL_DONE;
 }
 
-static enum call_progress submit(struct call *call, struct client_request *request) {
-    const struct resp_slice *key = &call->argv[call->row->first_key];
-    request->key = key->data;
-    request->key_len = key->len;
-    enum rd_err err = (request->op == CLIENT_RMW ? keyspace_submit : call_submit)(call, 0, request);
-    return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
-}
-
 /* Has a home replica compute the command. `w`: the write quorum; 0: the connection's. */
 static enum call_progress compute_at_home(struct call *call, uint32_t w, reply_fn *on_reply) {
-    struct client_request request = {.op = CLIENT_RMW,
-                                     .w = w,
-                                     .only_reads = !command_writes(call->row),
-                                     .level = command_level(call->row, call->argv, call->argc)};
-    enum rd_err err = value_pack(call->argv, call->argc, call->proto, &request.value);
-    if (err != RD_OK) {
-        return call_fail(call, err, NULL);
-    }
-    if (call->row->element_at != 0) {
-        request.element =
-            value_packed_arg(request.value, call->argv, (size_t)call->row->element_at);
-    }
+    struct client_request request = {.w = w};
+    enum rd_err err = request_for_command(call->row, call->argv, call->argc, call->proto, &request);
     call->on_reply = on_reply;
-    enum call_progress progress = submit(call, &request);
+    err = err != RD_OK ? err : keyspace_submit(call, 0, &request);
     blob_unref(request.value);
-    return progress;
+    return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
 }
 
 /* The same for a command that only reads, but needs pages. */
@@ -190,17 +169,10 @@ static enum call_progress read_reply(struct call *call, uint32_t part, struct cl
     op.seed = driver_now(call_server(call)->driver).mono_us ^
               call_server(call)->counters.commands_processed << 40;
     struct node *node = driver_node(call_server(call)->driver);
-    lapse_times_offer(node_lapse_times(node), &reply->object, op.now_ms);
-    if (collection_read(&reply->object, winner, op.now_ms, op.seed, &elements) != RD_OK) {
+    const struct read_caches caches = {node_lapse_times(node), node_score_orders(node)};
+    if (request_open_object(&caches, call->argv[call->row->first_key], &reply->object, winner, &op,
+                            &elements) != RD_OK) {
         return call_fail(call, RD_ENOMEM, NULL);
-    }
-    score_orders_offer(node_score_orders(node), call->argv[call->row->first_key], &elements);
-    op.elements = &elements;
-    if (winner != NULL) {
-        bool string = winner->kind == KIND_STRING;
-        op.value = string ? winner->value : NULL;
-        op.expires_ms = string ? winner->expires_ms : lifetime_of_key(&reply->object, op.now_ms);
-        op.written_ms = collection_written_ms(&reply->object, winner);
     }
     if (is_tracked(call)) {
         tracking_field_expires(
@@ -220,6 +192,11 @@ static struct client_request begin_read(struct call *call, bool brief) {
     call->on_reply = read_reply;
     return (struct client_request){
         .op = CLIENT_READ, .key = key.data, .key_len = key.len, .unpaged = brief};
+}
+
+static enum call_progress submit(struct call *call, struct client_request *request) {
+    const enum rd_err err = call_submit(call, 0, request);
+    return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
 }
 
 static enum call_progress read_whole(struct call *call) {

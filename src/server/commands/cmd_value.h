@@ -6,9 +6,9 @@
 #include <stddef.h>
 
 #include "base/err.h"
+#include "exec/table/command.h"
 #include "replication/core/client_op.h"
 #include "resp/slice.h"
-#include "server/table/command.h"
 
 struct call;
 

@@ -19,6 +19,9 @@
 #include <string.h>
 #include <utlist.h>
 
+#include "exec/table/transaction.h"
+#include "exec/types/stream_read.h"
+#include "exec/types/stream_text.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
@@ -29,9 +32,6 @@
 #include "server/commands/reading.h"
 #include "server/driver.h"
 #include "server/server.h"
-#include "server/table/transaction.h"
-#include "server/values/stream_read.h"
-#include "server/values/stream_text.h"
 
 #define FIRST_PAUSE_MS 20
 #define LONGEST_PAUSE_MS 200

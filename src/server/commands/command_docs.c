@@ -5,10 +5,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "exec/table/command_access.h"
+#include "exec/table/command_table.h"
 #include "server/commands/command_notes.h"
 #include "server/commands/command_syntax.h"
-#include "server/table/command_access.h"
-#include "server/table/command_table.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
@@ -334,15 +334,26 @@ static enum rd_err describe_absences(const struct command_table *table, struct b
     return err;
 }
 
+/* The command of `group` whose name comes next behind `after`; NULL: there is none. */
+static const struct command *next_of_group(const struct command_table *table, const char *group,
+                                           const char *after) {
+    const struct command *next = NULL;
+    for (size_t i = 0; i < command_count(table); i++) {
+        const struct command *row = command_by_ordinal(table, i);
+        if (strcmp(row->group, group) == 0 && strcmp(row->name, after) > 0 &&
+            (next == NULL || strcmp(row->name, next->name) < 0)) {
+            next = row;
+        }
+    }
+    return next;
+}
+
 static enum rd_err describe_group(const struct command_table *table, const char *group,
                                   struct buf *out) {
     enum rd_err err = RD_OK;
-    for (size_t i = 0; i < command_count(table) && err == RD_OK; i++) {
-        const struct command *row = command_by_ordinal(table, i);
-        if (strcmp(row->group, group) != 0) {
-            continue;
-        }
-        err = row->run != NULL ? describe(row, out) : RD_OK;
+    for (const struct command *row = next_of_group(table, group, ""); row != NULL && err == RD_OK;
+         row = next_of_group(table, group, row->name)) {
+        err = command_can_run(row) ? describe(row, out) : RD_OK;
         for (size_t j = 0; j < row->subcommand_count && err == RD_OK; j++) {
             err = describe(&row->subcommands[j], out);
         }

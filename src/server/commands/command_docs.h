@@ -4,8 +4,8 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "exec/table/command_table.h"
 #include "resp/writer.h"
-#include "server/table/command_table.h"
 
 /* Writes the entry of one row in COMMAND and COMMAND INFO, with its subcommands. */
 void command_write_info(const struct command *row, struct resp_writer *w);

@@ -2,7 +2,7 @@
 #ifndef RD_SERVER_COMMANDS_COMMANDS_H
 #define RD_SERVER_COMMANDS_COMMANDS_H
 
-#include "server/table/command.h"
+#include "exec/table/command.h"
 
 /* Each runs one call of the command of its name, as call.h says. */
 command_fn cmd_asking;

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "exec/table/command_table.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
@@ -12,7 +13,6 @@
 #include "server/commands/cmd_acl.h"
 #include "server/commands/exec_reply.h"
 #include "server/server.h"
-#include "server/table/command_table.h"
 
 static const struct resp_slice exec_name = {(const uint8_t *)"exec", 4};
 

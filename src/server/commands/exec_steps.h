@@ -7,7 +7,7 @@
 #ifndef RD_SERVER_COMMANDS_EXEC_STEPS_H
 #define RD_SERVER_COMMANDS_EXEC_STEPS_H
 
-#include "server/table/command.h"
+#include "exec/table/command.h"
 
 struct transaction;
 

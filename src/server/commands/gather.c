@@ -10,6 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "exec/table/command_table.h"
+#include "exec/types/value.h"
 #include "replication/values/object.h"
 #include "server/clients/client_list.h"
 #include "server/clients/keyspace.h"
@@ -17,8 +19,6 @@
 #include "server/commands/reading.h"
 #include "server/config/config.h"
 #include "server/server.h"
-#include "server/table/command_table.h"
-#include "server/values/value.h"
 
 /* In the number of a part, beside the index of its key: what is asked about a long collection. */
 #define PART_TYPE (UINT32_C(1) << 29)  /* its type, at a home replica */

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/text.h"
-#include "server/values/value.h"
+#include "exec/types/value.h"
 
 /* The next line, without its end, and *at behind it. False: there is none. */
 static bool take_line(struct resp_slice reply, size_t *at, struct resp_slice *out) {

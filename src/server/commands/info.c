@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "exec/table/command_table.h"
 #include "server/clients/client_list.h"
 #include "server/commands/info_facts.h"
 #include "server/commands/info_fields.h"
-#include "server/table/command_table.h"
 
 #define ULL(x) ((unsigned long long)(x))
 

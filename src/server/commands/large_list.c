@@ -7,13 +7,13 @@
 #include <string.h>
 
 #include "base/bounds.h"
+#include "exec/types/collection_values.h"
 #include "replication/values/anchors.h"
 #include "replication/values/bundle.h"
 #include "replication/values/large.h"
 #include "replication/values/large_walk.h"
 #include "server/commands/reading.h"
 #include "server/server.h"
-#include "server/values/collection_values.h"
 
 /* Left free at the beginning of the reply for its first line, which has the count. */
 #define FIRST_LINE_BYTES 32

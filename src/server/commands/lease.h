@@ -11,8 +11,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "exec/table/command.h"
 #include "replication/values/database.h"
-#include "server/table/command.h"
 
 #define LEASE_US 100000
 

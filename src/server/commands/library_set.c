@@ -5,7 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "server/values/value.h"
+#include "exec/types/value.h"
 
 /* A record is a list for the library (name, code), then one for each function: name, one byte of
  * flags, and the description if there is one. */

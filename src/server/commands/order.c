@@ -20,6 +20,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "exec/table/command_table.h"
+#include "exec/table/key_events.h"
+#include "exec/table/pubsub_facts.h"
+#include "exec/table/questions.h"
+#include "exec/types/value.h"
 #include "replication/values/bytes.h"
 #include "replication/values/slot.h"
 #include "server/acl/describe.h"
@@ -39,11 +44,6 @@
 #include "server/driver.h"
 #include "server/script_worker.h"
 #include "server/server.h"
-#include "server/table/command_table.h"
-#include "server/table/key_events.h"
-#include "server/table/pubsub_facts.h"
-#include "server/table/questions.h"
-#include "server/values/value.h"
 
 /* A script is sent so often: each time it may have found the name of another key in the last. One
  * that takes the next job of a queue finds a new name whenever another worker has been quicker. */
@@ -296,7 +296,7 @@ static enum call_progress answer_questions(struct call *call);
 static enum rd_err tell(struct call *call, struct resp_slice question, const struct buf *facts) {
     struct order *order = call->state;
     return questions_tell(&order->transaction.told, question, resp_slice_of(facts),
-                          transaction_max_bytes(call_server(call)->config));
+                          config_transaction_bytes(call_server(call)->config));
 }
 
 static enum call_progress on_listed(struct call *call, const struct scan_result *result) {

@@ -1,8 +1,8 @@
 /* The subcommands of PUBSUB, as data like those of command_rows.c, with the same invariants. */
 #include "server/commands/pubsub_rows.h"
 
+#include "exec/commands/row_words.h"
 #include "server/commands/commands.h"
-#include "server/commands/row_words.h"
 
 const struct command pubsub_subcommands[PUBSUB_SUBCOMMANDS] = {
     {"pubsub|channels", cmd_pubsub_facts, -2, .flags = MESSAGES, .group = "pubsub",

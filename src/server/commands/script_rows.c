@@ -1,17 +1,13 @@
 /* The commands about scripts, as data like those of command_rows.c, with the same invariants. */
 #include "server/commands/script_rows.h"
 
+#include "exec/commands/exec_rows.h"
+#include "exec/commands/row_words.h"
 #include "server/commands/cmd_eval.h"
 #include "server/commands/cmd_function.h"
 #include "server/commands/commands.h"
-#include "server/commands/row_words.h"
-#include "server/table/transaction.h"
 
 #define SCRIPTING COMMAND_ACL_SCRIPTING
-#define RUNS (COMMAND_NOSCRIPT | COMMAND_STALE | COMMAND_WHOLE)
-#define ANY_KEY .key_note = "A script may do with its keys what it likes."
-#define ITS_TIME .complexity = "Depends on the script that is executed."
-#define SCRIPT_SYNTAX(what) .syntax = what " numkeys [key...] [arg...]"
 
 static const struct command script_subcommands[] = {
     {"script|exists", cmd_script_exists, -3, .flags = COMMAND_NOSCRIPT, .acl = SCRIPTING,
@@ -68,30 +64,6 @@ static const struct command function_subcommands[] = {
 };
 
 static const struct command rows[] = {
-    {"eval", cmd_eval, -3, KEYS(0, 0, 0, "RW access update"), .count_at = 2, ANY_KEY,
-     .flags = RUNS | COMMAND_MAY_WRITE, .acl = SCRIPTING, .group = "scripting", .since = "2.6.0",
-     ITS_TIME, .summary = "Runs a Lua script.", SCRIPT_SYNTAX("script"), .value = value_script,
-     .joint = VALUE_SCRIPT},
-    {"eval_ro", cmd_eval, -3, KEYS(0, 0, 0, "RO access"), .count_at = 2, ANY_KEY,
-     .flags = RUNS | READS, .acl = SCRIPTING, .group = "scripting", .since = "7.0.0", ITS_TIME,
-     .summary = "Runs a Lua script that only reads.", SCRIPT_SYNTAX("script"),
-     .value = value_script, .joint = VALUE_SCRIPT},
-    {"evalsha", cmd_evalsha, -3, KEYS(0, 0, 0, "RW access update"), .count_at = 2,
-     .flags = RUNS | COMMAND_MAY_WRITE | COMMAND_BY_SLOT, .acl = SCRIPTING, .group = "scripting",
-     .since = "2.6.0", ITS_TIME, .summary = "Runs a Lua script by its SHA-1.",
-     SCRIPT_SYNTAX("sha1"), .value = value_script, .joint = VALUE_SCRIPT},
-    {"evalsha_ro", cmd_evalsha, -3, KEYS(0, 0, 0, "RO access"), .count_at = 2,
-     .flags = RUNS | READS | COMMAND_BY_SLOT, .acl = SCRIPTING, .group = "scripting",
-     .since = "7.0.0", ITS_TIME, .summary = "Runs a Lua script that only reads by its SHA-1.",
-     SCRIPT_SYNTAX("sha1"), .value = value_script, .joint = VALUE_SCRIPT},
-    {"fcall", cmd_fcall, -3, KEYS(0, 0, 0, "RW access update"), .count_at = 2, ANY_KEY,
-     .flags = RUNS | COMMAND_MAY_WRITE, FUNCTIONS, ITS_TIME,
-     .summary = "Calls a function of a library.", SCRIPT_SYNTAX("function"), .value = value_script,
-     .joint = VALUE_SCRIPT},
-    {"fcall_ro", cmd_fcall, -3, KEYS(0, 0, 0, "RO access"), .count_at = 2, ANY_KEY,
-     .flags = RUNS | READS, FUNCTIONS, ITS_TIME,
-     .summary = "Calls a function that has the flag no-writes.", SCRIPT_SYNTAX("function"),
-     .value = value_script, .joint = VALUE_SCRIPT},
     {"function", NULL, -2, .group = "scripting", .since = "7.0.0",
      .complexity = "Depends on subcommand.",
      .summary = "Holds the commands about libraries of functions.",
@@ -101,4 +73,4 @@ static const struct command rows[] = {
      SUBCOMMANDS(script_subcommands)},
 };
 
-const struct command_table script_rows = {.rows = rows, .count = COUNT(rows)};
+const struct command_table script_rows = {.rows = rows, .count = COUNT(rows), .next = &exec_rows};

@@ -2,7 +2,7 @@
 #ifndef RD_SERVER_COMMANDS_SCRIPT_ROWS_H
 #define RD_SERVER_COMMANDS_SCRIPT_ROWS_H
 
-#include "server/table/command_table.h"
+#include "exec/table/command_table.h"
 
 extern const struct command_table script_rows;
 

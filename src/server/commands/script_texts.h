@@ -7,8 +7,8 @@
 #ifndef RD_SERVER_COMMANDS_SCRIPT_TEXTS_H
 #define RD_SERVER_COMMANDS_SCRIPT_TEXTS_H
 
-#include "server/script/script.h"
-#include "server/table/command.h"
+#include "exec/lua/script.h"
+#include "exec/table/command.h"
 
 struct call;
 

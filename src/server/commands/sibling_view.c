@@ -1,9 +1,9 @@
 /* Siblings as users see them. See sibling_view.h. */
 #include "server/commands/sibling_view.h"
 
+#include "exec/types/value_kind.h"
 #include "replication/values/packed.h"
 #include "replication/values/score.h"
-#include "server/values/value_kind.h"
 
 /* False: it is a note of a stream, and no entry. */
 static bool show_element(const struct sibling *sibling, struct sibling_view *out) {

@@ -2,10 +2,10 @@
 #ifndef RD_SERVER_COMMANDS_SIBLING_VIEW_H
 #define RD_SERVER_COMMANDS_SIBLING_VIEW_H
 
+#include "exec/types/stream_text.h"
 #include "replication/values/lifetime.h"
 #include "resp/double_text.h"
 #include "resp/writer.h"
-#include "server/values/stream_text.h"
 
 struct sibling_view {
     const char *type;          /* as TYPE names it */

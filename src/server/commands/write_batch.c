@@ -8,6 +8,8 @@
 #include <stdlib.h>
 
 #include "base/bounds.h"
+#include "exec/table/command_table.h"
+#include "exec/table/transaction.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
@@ -15,8 +17,6 @@
 #include "server/commands/exec_reply.h"
 #include "server/config/config.h"
 #include "server/server.h"
-#include "server/table/command_table.h"
-#include "server/table/transaction.h"
 
 /* A home replica does nothing else while it computes a batch, and some commands take milliseconds
  * on a long key. So a batch is to take this share of request-timeout, judged by the write before

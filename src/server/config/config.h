@@ -201,4 +201,11 @@ static inline uint32_t config_databases(const struct config *config) {
     return config->databases < DATABASE_SCRIPTS ? (uint32_t)config->databases : DATABASE_SCRIPTS;
 }
 
+/* How long the commands of a transaction may be together, and its watched keys. */
+static inline uint64_t config_transaction_bytes(const struct config *config) {
+    return config->client_query_buffer_bytes < config->max_object_bytes
+               ? config->client_query_buffer_bytes
+               : config->max_object_bytes;
+}
+
 #endif

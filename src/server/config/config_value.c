@@ -10,8 +10,8 @@
 #include <strings.h>
 
 #include "base/text.h"
+#include "exec/table/event_classes.h"
 #include "resp/words.h"
-#include "server/config/event_classes.h"
 
 typedef enum rd_err setter(struct config *config, const struct config_directive *d,
                            const struct resp_slice *words, size_t count,

@@ -14,6 +14,8 @@
 
 #include "base/hash.h"
 #include "base/text.h"
+#include "exec/table/command_table.h"
+#include "exec/table/value_compute.h"
 #include "net/listener.h"
 #include "net/socket.h"
 #include "net/tls.h"
@@ -39,8 +41,6 @@
 #include "server/log.h"
 #include "server/run/settings.h"
 #include "server/run/user_setup.h"
-#include "server/table/command_table.h"
-#include "server/table/value_compute.h"
 #include "server/vitals.h"
 #include "server/web/web.h"
 #include "store/aside.h"

@@ -6,11 +6,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "exec/table/command_table.h"
 #include "server/clients/client_list.h"
 #include "server/commands/info_facts.h"
 #include "server/commands/info_fields.h"
 #include "server/describe.h"
-#include "server/table/command_table.h"
 #include "server/web/exposition.h"
 #include "server/web/http.h"
 #include "server/web/survey.h"

@@ -5,12 +5,12 @@
 
 #include "base/hash.h"
 #include "base/text.h"
+#include "exec/table/command_table.h"
 #include "replication/values/preflist.h"
 #include "server/clients/client_list.h"
 #include "server/commands/info_facts.h"
 #include "server/commands/info_fields.h"
 #include "server/describe.h"
-#include "server/table/command_table.h"
 #include "server/web/http.h"
 #include "server/web/page_files.h"
 #include "server/web/survey.h"

@@ -5,13 +5,13 @@
 #include <stdio.h>
 #include <strings.h>
 
+#include "exec/table/command_table.h"
 #include "server/clients/access.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
 #include "server/clock.h"
 #include "server/log.h"
 #include "server/server.h"
-#include "server/table/command_table.h"
 #include "server/web/http.h"
 
 /* True if the Host header is missing, an address, or localhost. Any other name may be that of a

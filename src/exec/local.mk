@@ -1,0 +1,116 @@
+# Floor 3: executing commands, without sockets, clocks or the server. The server and the simulator link it.
+
+# A library for each folder. It uses only those below it in this list.
+EXEC_LIBS = \
+	src/exec/commands/librows.a \
+	src/exec/table/libtable.a \
+	src/exec/lua/liblua.a \
+	src/exec/types/libtypes.a
+
+# The commands, as data.
+noinst_LIBRARIES += src/exec/commands/librows.a
+src_exec_commands_librows_a_SOURCES = \
+	src/exec/commands/blocking_rows.c src/exec/commands/blocking_rows.h \
+	src/exec/commands/collection_rows.c src/exec/commands/collection_rows.h \
+	src/exec/commands/eval_rows.c src/exec/commands/eval_rows.h \
+	src/exec/commands/exec_rows.c src/exec/commands/exec_rows.h \
+	src/exec/commands/hll_rows.c src/exec/commands/hll_rows.h \
+	src/exec/commands/joint_rows.c src/exec/commands/joint_rows.h \
+	src/exec/commands/stream_rows.c src/exec/commands/stream_rows.h \
+	src/exec/commands/row_words.h
+
+# What a command is, and how one is found.
+noinst_LIBRARIES += src/exec/table/libtable.a
+src_exec_table_libtable_a_SOURCES = \
+	src/exec/table/command.h \
+	src/exec/table/command_access.c src/exec/table/command_access.h \
+	src/exec/table/command_table.c src/exec/table/command_table.h \
+	src/exec/table/event_classes.c src/exec/table/event_classes.h \
+	src/exec/table/key_event_rules.c src/exec/table/key_event_rules.h \
+	src/exec/table/key_events.c src/exec/table/key_events.h \
+	src/exec/table/key_names.c src/exec/table/key_names.h \
+	src/exec/table/single_events.c src/exec/table/single_events.h \
+	src/exec/table/transaction.c src/exec/table/transaction.h \
+	src/exec/table/transaction_run.c src/exec/table/transaction_run.h \
+	src/exec/table/requests.c src/exec/table/requests.h \
+	src/exec/table/snapshot.c src/exec/table/snapshot.h \
+	src/exec/table/pubsub_facts.c src/exec/table/pubsub_facts.h \
+	src/exec/table/questions.c src/exec/table/questions.h \
+	src/exec/table/key_listing.c src/exec/table/key_listing.h \
+	src/exec/table/transaction_script.c src/exec/table/transaction_script.h \
+	src/exec/table/value_compute.c src/exec/table/value_compute.h
+
+# Lua.
+noinst_LIBRARIES += src/exec/lua/liblua.a
+src_exec_lua_liblua_a_SOURCES = \
+	src/exec/lua/convert.c \
+	src/exec/lua/intern.c \
+	src/exec/lua/json.h \
+	src/exec/lua/json_decode.c \
+	src/exec/lua/json_encode.c \
+	src/exec/lua/json_library.c \
+	src/exec/lua/library.c src/exec/lua/library.h \
+	src/exec/lua/limits.c \
+	src/exec/lua/msgpack_library.c \
+	src/exec/lua/patterns.c \
+	src/exec/lua/redis_library.c \
+	src/exec/lua/sandbox.c \
+	src/exec/lua/script.c src/exec/lua/script.h \
+	src/exec/lua/script_header.c \
+	src/exec/lua/script_private.h \
+	src/exec/lua/shelf.c src/exec/lua/shelf.h \
+	src/exec/lua/struct_library.c
+
+# Pure functions on values.
+noinst_LIBRARIES += src/exec/types/libtypes.a
+src_exec_types_libtypes_a_SOURCES = \
+	src/exec/types/bits.h \
+	src/exec/types/collection_values.h \
+	src/exec/types/collections.c src/exec/types/collections.h \
+	src/exec/types/geo.c src/exec/types/geo.h \
+	src/exec/types/geo_value.h \
+	src/exec/types/lcs.c src/exec/types/lcs.h \
+	src/exec/types/list.h \
+	src/exec/types/joins.c src/exec/types/joins.h \
+	src/exec/types/places.c src/exec/types/places.h \
+	src/exec/types/rdb_collection.c src/exec/types/rdb_collection.h \
+	src/exec/types/rdb_packed.c src/exec/types/rdb_packed.h \
+	src/exec/types/hll_count.c src/exec/types/hll_count.h \
+	src/exec/types/hll_values.c src/exec/types/hll_values.h \
+	src/exec/types/rdb_stream.h src/exec/types/rdb_stream_read.c src/exec/types/rdb_stream_write.c \
+	src/exec/types/rdb_string.c src/exec/types/rdb_string.h src/exec/types/rdb_types.h \
+	src/exec/types/stream_text.c src/exec/types/stream_text.h \
+	src/exec/types/sort.h \
+	src/exec/types/stream_read.h \
+	src/exec/types/value.c src/exec/types/value.h \
+	src/exec/types/value_bitfield.c \
+	src/exec/types/value_bitop.c \
+	src/exec/types/value_bits.c \
+	src/exec/types/value_expiry.c \
+	src/exec/types/value_geo.c \
+	src/exec/types/value_lcs.c \
+	src/exec/types/value_geo_search.c \
+	src/exec/types/value_hash.c \
+	src/exec/types/value_hash_expiry.c \
+	src/exec/types/shown_order.c src/exec/types/shown_order.h \
+	src/exec/types/value_kind.c src/exec/types/value_kind.h \
+	src/exec/types/value_list.c \
+	src/exec/types/value_list_move.c \
+	src/exec/types/value_numbers.c \
+	src/exec/types/value_objects.c \
+	src/exec/types/value_set.c \
+	src/exec/types/value_set_algebra.c \
+	src/exec/types/value_simple.c \
+	src/exec/types/value_sort.c \
+	src/exec/types/value_stream.c \
+	src/exec/types/value_stream_group.c \
+	src/exec/types/value_stream_info.c \
+	src/exec/types/value_stream_pending.c \
+	src/exec/types/value_stream_read.c \
+	src/exec/types/value_strings.c \
+	src/exec/types/value_waiting.c \
+	src/exec/types/value_zset.c \
+	src/exec/types/value_zset_algebra.c \
+	src/exec/types/value_zset_range.c \
+	src/exec/types/values.h \
+	src/exec/types/zset_range.c src/exec/types/zset_range.h

@@ -1,0 +1,110 @@
+/* Lua scripts: runs one as Redis 7 would, in Lua 5.1 and a sandbox.
+ *
+ * What a script may do to keys is the host's business: redis.call hands it the command, and gets a
+ * reply as a client would. An engine runs one script at a time, and nothing that a script leaves
+ * behind is seen by the next one.
+ *
+ * A script has a limit of processor time and one of memory. Past either it is stopped, which it
+ * cannot prevent: what it has changed is then to be forgotten. */
+#ifndef RD_EXEC_LUA_SCRIPT_H
+#define RD_EXEC_LUA_SCRIPT_H
+
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "resp/slice.h"
+
+#define SCRIPT_SHA_HEX 40
+
+/* What one script may have in memory, its replies from commands included. */
+#define SCRIPT_MOST_MEMORY (UINT64_C(64) << 20)
+
+/* How long its reply may be. */
+#define SCRIPT_MOST_REPLY (UINT64_C(128) << 20)
+
+struct script_engine;
+
+/* Whoever runs a script. */
+struct script_host {
+    void *arg;
+
+    /* Carries out a command of redis.call and appends its reply, also an error, to `reply`, which
+     * is empty, in protocol `proto`. An error that is returned ends the script, as of
+     * script_run. */
+    enum rd_err (*call)(void *arg, const struct resp_slice *argv, size_t argc, int proto,
+                        struct buf *reply);
+
+    /* True if there is a command that is called so (redis.acl_check_cmd). */
+    bool (*knows)(void *arg, const struct resp_slice *argv, size_t argc);
+
+    /* redis.log: `level` is 0 (debug) to 3 (warning). */
+    void (*log)(void *arg, int level, struct resp_slice text);
+
+    /* True if the user may make this call, which `knows` (redis.acl_check_cmd). */
+    bool (*allows)(void *arg, const struct resp_slice *argv, size_t argc);
+};
+
+/* One run. All is borrowed. */
+struct script_order {
+    struct resp_slice body;
+    struct resp_slice function; /* to call, if `body` is a library (library.h); else empty */
+    const struct resp_slice *keys, *args; /* KEYS and ARGV */
+    size_t key_count, arg_count;
+    int proto;                    /* of the reply */
+    uint64_t seed;                /* of math.random */
+    uint64_t most_cpu;            /* microseconds of processor time, */
+    uint64_t used_cpu;            /* of which others have had so many */
+    const atomic_bool *cancelled; /* another thread may set it: the time is over then. Or NULL */
+};
+
+/* How a script came to its end. */
+enum script_end {
+    SCRIPT_ENDED,   /* the reply is its own, or says what its mistake was */
+    SCRIPT_STOPPED, /* it took too much memory: the reply says so */
+    SCRIPT_LATE     /* the same of time */
+};
+
+/* Makes an engine; it takes little until a script runs. Error: RD_ENOMEM. */
+enum rd_err script_engine_new(struct script_engine **out);
+
+/* What Lua has in memory. */
+uint64_t script_engine_bytes(const struct script_engine *engine);
+
+/* Frees it. NULL is ignored. */
+void script_engine_free(struct script_engine *engine);
+
+/* Processor time of this thread, in microseconds. */
+uint64_t script_cpu_us(void);
+
+/* The same without a system call for each script, but up to a millisecond too much. It never goes
+ * back. */
+uint64_t script_engine_cpu_us(struct script_engine *engine);
+
+/* Runs a script and appends its reply. Errors, nothing appended: RD_ENOMEM, and the host's own. */
+enum rd_err script_run(struct script_engine *engine, const struct script_order *order,
+                       const struct script_host *host, struct buf *reply, enum script_end *end);
+
+/* Looks whether a script can be compiled; else appends the error that a client gets. Error:
+ * RD_ENOMEM. */
+enum rd_err script_check(struct script_engine *engine, struct resp_slice body, struct buf *error);
+
+/* The name by which EVALSHA knows a script: the SHA-1 of its text, in hex digits, and a zero. */
+void script_name(struct resp_slice body, char out[SCRIPT_SHA_HEX + 1]);
+
+/* What the first line of a script says of it: "#!lua flags=no-writes". */
+struct script_header {
+    size_t bytes; /* its length, without the end of the line; 0: there is none */
+    bool no_writes;
+};
+
+#define SCRIPT_WRONG_BYTES 160
+
+/* Reads it. On a wrong one returns false and writes the error that a client gets. */
+bool script_read_header(struct resp_slice body, struct script_header *out,
+                        char error[SCRIPT_WRONG_BYTES]);
+
+#endif

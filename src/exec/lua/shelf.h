@@ -1,0 +1,50 @@
+/* The texts of scripts that EVALSHA finds by name, in the memory of one node.
+ *
+ * It has a size: past it those that have not been used for longest are forgotten, as if the node
+ * had been started anew. */
+#ifndef RD_EXEC_LUA_SHELF_H
+#define RD_EXEC_LUA_SHELF_H
+
+#include "base/blob.h"
+#include "exec/lua/script.h"
+
+#define SHELF_MOST_BYTES (UINT64_C(64) << 20)
+
+struct shelf_item;
+
+/* Zeroed: empty. */
+struct shelf {
+    struct shelf_item *items; /* hash, the longest unused first; owned */
+    uint64_t bytes;           /* of the texts */
+};
+
+/* Keeps a script, of which a copy is taken. Error: RD_ENOMEM. */
+enum rd_err shelf_put(struct shelf *shelf, const char name[SCRIPT_SHA_HEX + 1],
+                      struct resp_slice body);
+
+/* The text of the script of that name, in any case, or NULL. Borrowed until the next call. */
+const struct blob *shelf_find(struct shelf *shelf, struct resp_slice name);
+
+/* True if there is a script of that name, in lower case, whose text names none of the commands that
+ * reach beyond its slot: PUBLISH, KEYS and SCAN. */
+bool shelf_has_quiet(struct shelf *shelf, struct resp_slice name);
+
+/* True if an argument of a script is the name of such a command, in any case. */
+bool shelf_is_ordered_command(struct resp_slice word);
+
+/* What is known of a script's copy for other nodes (script_texts.h), in wall ms. Begins zeroed. */
+struct shelf_storing {
+    uint64_t expires_ms; /* of the copy that is known to be stored */
+    uint64_t tried_ms;   /* when this node last began to store one */
+};
+
+/* Borrowed until the shelf changes; NULL: there is no such script. `name` is in lower case. */
+struct shelf_storing *shelf_storing(struct shelf *shelf, const char name[SCRIPT_SHA_HEX]);
+
+/* How many there are. */
+uint32_t shelf_count(const struct shelf *shelf);
+
+/* Forgets all. */
+void shelf_clear(struct shelf *shelf);
+
+#endif

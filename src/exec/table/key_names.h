@@ -1,0 +1,39 @@
+/* Where the arguments of a command become keys: each key that a client names gets the name under
+ * which it is stored (replication/values/database.h).
+ *
+ * Everything behind that point has stored names only: calls, queued transactions, orders that go to
+ * other nodes. Whoever replies a key, or shows one, takes database_shown of it.
+ */
+#ifndef RD_EXEC_TABLE_KEY_NAMES_H
+#define RD_EXEC_TABLE_KEY_NAMES_H
+
+#include "base/err.h"
+#include "exec/table/command_table.h"
+#include "resp/slice.h"
+
+/* Room for the arguments of one command; a zeroed struct is fine, and it can be used again. */
+struct key_names {
+    struct resp_slice *argv; /* owned, and behind them the bytes of the keys */
+    size_t bytes;            /* of the allocation */
+};
+
+/* Puts the keys of database `number` in place of what the client calls them. `keys`: command_keys
+ * of these arguments. *argv is left alone or becomes names->argv, which borrows all that is no key,
+ * and lasts until `names` is used again.
+ * Errors, nothing changed: RD_ENOMEM; RD_EREFUSED: a key of database 0 has a reserved name, which
+ * KEY_NAMES_RESERVED tells the client. */
+enum rd_err key_names_make(struct key_names *names, uint32_t number,
+                           const struct command_keys *keys, const struct resp_slice **argv,
+                           size_t argc);
+
+#define KEY_NAMES_RESERVED                                                                         \
+    "ERR names of keys that begin with the bytes {\\x00\\xffredynamo\\xff\\x00 are kept for the "  \
+    "databases above 0"
+
+/* Appends the name that a stored key has in database `number`. Errors as key_names_make. */
+enum rd_err key_names_elsewhere(struct resp_slice key, uint32_t number, struct buf *out);
+
+/* Gives memory above `keep` bytes back. */
+void key_names_trim(struct key_names *names, size_t keep);
+
+#endif

@@ -1,0 +1,51 @@
+/* Questions of scripts, and their facts. See questions.h.
+ *
+ * `told` has each question with its facts behind it, packed by client_reply_add_key. */
+#include "exec/table/questions.h"
+
+#include "exec/types/value.h"
+#include "replication/core/client_op.h"
+
+/* Moves *at behind the question in a list that has `step` items for each; false: it is absent. */
+static bool find(const struct buf *list, size_t step, struct resp_slice question, size_t *at) {
+    struct resp_slice item;
+    for (size_t i = 0; client_reply_take_key(list, at, &item) == RD_OK; i++) {
+        if (i % step == 0 && resp_slice_compare(item, question) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Appends the facts of the question to `facts`, or notes that they are missing. */
+static enum rd_err look_up(const struct buf *told, struct buf *questions,
+                           struct resp_slice question, struct buf *facts) {
+    struct resp_slice found;
+    size_t at = 0;
+    if (find(told, 2, question, &at) && client_reply_take_key(told, &at, &found) == RD_OK) {
+        return buf_append(facts, found.data, found.len);
+    }
+    at = 0;
+    if (find(questions, 1, question, &at)) {
+        return RD_OK;
+    }
+    return buf_len(questions) + question.len > QUESTIONS_MOST_BYTES
+               ? RD_ETOOLARGE
+               : client_reply_add_key(questions, question);
+}
+
+enum rd_err questions_ask(const struct buf *told, struct buf *open, const struct resp_slice *argv,
+                          size_t argc, struct buf *facts) {
+    struct buf question = {0};
+    enum rd_err err = value_add_args(&question, argv, argc);
+    err = err != RD_OK ? err : look_up(told, open, resp_slice_of(&question), facts);
+    buf_free(&question);
+    return err;
+}
+
+enum rd_err questions_tell(struct buf *told, struct resp_slice question, struct resp_slice facts,
+                           uint64_t most_bytes) {
+    enum rd_err err = client_reply_add_key(told, question);
+    err = err != RD_OK ? err : client_reply_add_key(told, facts);
+    return err == RD_OK && buf_len(told) > most_bytes ? RD_ETOOLARGE : err;
+}

@@ -1,0 +1,59 @@
+/* From commands to requests of a node. See requests.h. */
+#include "exec/table/requests.h"
+
+#include "exec/table/command_table.h"
+#include "exec/table/transaction.h"
+#include "exec/types/values.h"
+#include "replication/values/collection.h"
+#include "replication/values/lapse_times.h"
+#include "replication/values/lifetime.h"
+#include "replication/values/score_order.h"
+
+enum rd_err request_for_command(const struct command *row, const struct resp_slice *argv,
+                                size_t argc, int proto, struct client_request *request) {
+    request->op = CLIENT_RMW;
+    request->key = argv[row->first_key].data;
+    request->key_len = argv[row->first_key].len;
+    request->only_reads = !command_writes(row);
+    request->level = command_level(row, argv, argc);
+    const enum rd_err err = value_pack(argv, argc, proto, &request->value);
+    if (err == RD_OK && row->element_at != 0) {
+        request->element = value_packed_arg(request->value, argv, (size_t)row->element_at);
+    }
+    return err;
+}
+
+enum rd_err request_for_keys(const struct transaction_keys *keys, struct buf *others,
+                             struct client_request *request) {
+    enum rd_err err = RD_OK;
+    for (size_t i = 1; i < keys->count && err == RD_OK; i++) {
+        err = client_reply_add_key(others, keys->items[i]);
+    }
+    request->op = CLIENT_RMW;
+    request->w = keys->writes ? 0 : 1;
+    request->only_reads = !keys->writes;
+    request->level = keys->level;
+    request->key = keys->items[0].data;
+    request->key_len = keys->items[0].len;
+    request->others = resp_slice_of(others);
+    return err;
+}
+
+enum rd_err request_open_object(const struct read_caches *caches, struct resp_slice key,
+                                struct object *object, const struct sibling *winner,
+                                struct value_op *op, struct elements *elements) {
+    lapse_times_offer(caches->lapse_times, object, op->now_ms);
+    const enum rd_err err = collection_read(object, winner, op->now_ms, op->seed, elements);
+    if (err != RD_OK) {
+        return err;
+    }
+    score_orders_offer(caches->score_orders, key, elements);
+    op->elements = elements;
+    if (winner != NULL) {
+        const bool is_string = winner->kind == KIND_STRING;
+        op->value = is_string ? winner->value : NULL;
+        op->expires_ms = is_string ? winner->expires_ms : lifetime_of_key(object, op->now_ms);
+        op->written_ms = collection_written_ms(object, winner);
+    }
+    return RD_OK;
+}

@@ -1,0 +1,37 @@
+/* What a node is asked for a command or a transaction, and how a command that only reads is
+ * computed from the object that a read has brought. The server and the simulator's clients both go
+ * through these. */
+#ifndef RD_EXEC_TABLE_REQUESTS_H
+#define RD_EXEC_TABLE_REQUESTS_H
+
+#include "exec/table/command.h"
+#include "replication/core/client_op.h"
+
+struct lapse_times;
+struct score_orders;
+struct transaction_keys;
+
+/* Fills `request` so that a home replica computes a command on one key. request->value is a new
+ * reference, and the key is borrowed from `argv`. Errors: RD_ENOMEM, RD_ETOOBIG. */
+enum rd_err request_for_command(const struct command *row, const struct resp_slice *argv,
+                                size_t argc, int proto, struct client_request *request);
+
+/* Completes `request`, whose value is a packed transaction on `keys`: one or more, of one slot. It
+ * borrows from `keys` and from `others`, which is empty before and the caller's to free. Error:
+ * RD_ENOMEM. */
+enum rd_err request_for_keys(const struct transaction_keys *keys, struct buf *others,
+                             struct client_request *request);
+
+/* What a node keeps in order to read long collections faster. */
+struct read_caches {
+    struct lapse_times *lapse_times;
+    struct score_orders *score_orders;
+};
+
+/* Makes `op`, which has its time and seed, see what `object` holds under `key`. `winner` is
+ * object_winner of it. Free `*elements` with elements_free after a success. Error: RD_ENOMEM. */
+enum rd_err request_open_object(const struct read_caches *caches, struct resp_slice key,
+                                struct object *object, const struct sibling *winner,
+                                struct value_op *op, struct elements *elements);
+
+#endif

@@ -1,0 +1,203 @@
+/* A transaction: the commands between MULTI and EXEC, which take effect as one step or not at all.
+ *
+ * They are kept as bytes until EXEC makes them one order of a read-modify-write (rmw_port.h). That is computed at a home of the keys by the same
+ * functions on values that serve single commands (value.h): each sees what those before it have done, and an error of one does not keep
+ * the others from taking effect, as in Redis. So a command can be part of a transaction if its row names such a function.
+ *
+ * WATCH adds keys with the write that was read of each: if another one is there when the order is computed, nothing is done, and the reply is nil.
+ *
+ * What a transaction may hold, and cause, is bounded: see the limits below. */
+#ifndef RD_EXEC_TABLE_TRANSACTION_H
+#define RD_EXEC_TABLE_TRANSACTION_H
+
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/blob.h"
+#include "base/buf.h"
+#include "replication/core/level.h"
+#include "replication/core/message.h"
+#include "replication/core/rmw_port.h"
+#include "replication/values/slot.h"
+#include "resp/slice.h"
+
+struct command;
+struct command_table;
+struct script_engine;
+struct value_op;
+
+#define TRANSACTION_MOST_COMMANDS 65536
+
+/* So many keys at most, watched ones included: each takes a request's place at the node that computes it. */
+#define TRANSACTION_MOST_KEYS RMW_MOST_KEYS
+
+/* Nodes of release 0.1.0 take no more. Nor is it exceeded by what need not be one step. */
+#define TRANSACTION_FEW_KEYS 256
+
+/* So often may its commands name keys, the same ones again and again: each takes its time, and a node does nothing else meanwhile. */
+#define TRANSACTION_MOST_NAMES (1u << 18)
+
+/* So many bytes of values may its commands read and write, replies included, each command counted for itself: a node does nothing else meanwhile. */
+#define TRANSACTION_MOST_WORK (UINT64_C(512) << 20)
+
+/* So many bytes may its reply have: it may have to go to another node in one frame, and leave room for others on that link (net/link.h). */
+#define TRANSACTION_MOST_REPLY (UINT64_C(128) << 20)
+
+/* Zeroed: there is none. */
+struct transaction {
+    bool open;           /* since MULTI */
+    bool failed;         /* a command could not be queued, or a WATCH failed: EXEC will refuse */
+    bool has_local;      /* transaction_is_local is true of one of the commands */
+    uint32_t count;      /* commands */
+    uint32_t began_in;   /* the database when MULTI came, */
+    uint32_t database;   /* and that of the next command: SELECT may be one of them */
+    uint32_t watched;    /* keys */
+    struct buf commands; /* packed, one behind the other */
+    struct buf watches;  /* packed: key, version */
+    struct buf marks;    /* to find those keys quickly */
+    struct buf asked;    /* packed: keys that only its scripts know of (TRANSACTION_ASKS) */
+    struct buf told;     /* what its scripts have asked of this node (questions.h) */
+};
+
+/* True of a command without a function on values that may be queued all the same: it is about the
+ * connection or the node, which runs it itself (commands/exec_steps.h). */
+bool transaction_is_local(const struct command *row);
+
+/* Forgets everything, watched keys too. */
+void transaction_free(struct transaction *transaction);
+
+/* Forgets the commands: EXEC will refuse. */
+void transaction_fail(struct transaction *transaction);
+
+/* Adds a command, so that there are `max_bytes` of them at most. Errors: RD_ETOOLARGE, RD_ENOMEM: nothing was added. */
+enum rd_err transaction_add(struct transaction *transaction, const struct resp_slice *argv,
+                            size_t argc, uint64_t max_bytes);
+
+/* Adds a key whose value was written by `version` (dot_name; 0: there was none); one that is watched already stays as it was then. All of them have `max_bytes` at
+ * most. Errors as above. */
+enum rd_err transaction_watch(struct transaction *transaction, struct resp_slice key,
+                              uint64_t version, uint64_t max_bytes);
+
+/* The same for keys that can change and keep their version. An absent one may come and go: `since`
+ * is its history, as of an rmw_place. The elements of a collection may expire: `since` is the wall
+ * time in ms. Nodes of 0.1.0 refuse such an order. */
+enum rd_err transaction_watch_since(struct transaction *transaction, struct resp_slice key,
+                                    uint64_t version, uint64_t since, uint64_t max_bytes);
+
+/* The keys of a transaction, each once. */
+struct transaction_keys {
+    struct resp_slice *items; /* sorted; owned, what they point to is the transaction's */
+    size_t count;
+    bool one_slot;                  /* they are all of the same */
+    bool writes;                    /* there is a command that may write */
+    struct resp_slice last_written; /* with `writes` */
+    enum level level;               /* that its commands may need */
+    bool scripted;                  /* there is a script among them */
+};
+
+/* Finds them. `*out` is overwritten; free out->items. Errors: RD_ENOMEM, RD_ETOOLARGE: they are named too often. */
+enum rd_err transaction_keys(const struct transaction *transaction,
+                             const struct command_table *commands, enum partitioner partitioner,
+                             struct transaction_keys *out);
+
+/* Makes the order. Errors: RD_ENOMEM, RD_ETOOBIG. */
+enum rd_err transaction_pack(const struct transaction *transaction, int proto, struct blob **out);
+
+/* ---- with scripts ---------------------------------------------------------------------------- */
+
+/* What a home replica is to do with such an order. Scripts that take too long there run at the
+ * client's node instead, between the last two steps (snapshot.h). The numbers stand in orders. */
+enum transaction_task {
+    TRANSACTION_COMPUTE = 0,  /* run its commands */
+    TRANSACTION_SNAPSHOT = 4, /* reply a snapshot of its keys, behind one byte */
+    TRANSACTION_APPLY = 8     /* its one command has two arguments: changes, and their events */
+};
+
+/* What an order with scripts is computed with besides. */
+struct transaction_head {
+    enum transaction_task task;
+    const struct resp_slice *key; /* the first one; NULL: there is none */
+    uint64_t now_ms;              /* 0: the time at the node that computes it */
+    uint64_t seed;                /* of what is left to chance */
+    uint32_t database;            /* in which its scripts are */
+    struct resp_slice rights;     /* of their user, for transaction_tools.permits; empty: all */
+};
+
+/* Makes the order of a transaction that has scripts. Errors: RD_ENOMEM, RD_ETOOBIG. */
+enum rd_err transaction_pack_scripted(const struct transaction *transaction,
+                                      const struct transaction_head *head, int proto,
+                                      struct blob **out);
+
+/* The function of EVAL and its like, PUBLISH, KEYS and SCAN: it runs nothing. */
+void value_script(struct value_op *op);
+
+/* What the computation of such an order replies. */
+enum transaction_outcome {
+    TRANSACTION_DONE,      /* `reply` is that of EXEC */
+    TRANSACTION_STOPPED,   /* nothing was written: `reply` is an error that says why */
+    TRANSACTION_ASKS,      /* nothing was written: it needs other keys, too */
+    TRANSACTION_LATE,      /* as STOPPED, because the time of its scripts was over */
+    TRANSACTION_OVERTAKEN, /* TRANSACTION_APPLY: nothing was written, since a key has changed */
+    TRANSACTION_ASKS_NODE  /* as ASKS, but `keys` are questions to the client's node */
+};
+
+struct transaction_answer {
+    enum transaction_outcome outcome;
+    struct resp_slice reply;    /* as all below borrowed */
+    struct resp_slice messages; /* DONE: to be published, see transaction_next_message */
+    uint64_t now_ms;            /* ASKS: the time at which it was computed */
+    struct resp_slice keys;     /* ASKS: as client_reply_add_key packs them */
+};
+
+/* Reads it. Error: RD_EREFUSED. */
+enum rd_err transaction_read_answer(struct resp_slice bytes, struct transaction_answer *out);
+
+/* Takes the message at *at (0 at first), and moves *at behind it. False: there is none left. */
+bool transaction_next_message(struct resp_slice messages, size_t *at, struct message *out);
+
+/* A call that a script's user may not make. */
+struct transaction_denial {
+    uint8_t reason;           /* enum acl_reason */
+    struct resp_slice object; /* the command, key or channel; borrowed */
+};
+
+/* Like transaction_next_message, for the calls that were denied: they are among the messages. */
+bool transaction_next_denial(struct resp_slice messages, size_t *at,
+                             struct transaction_denial *out);
+
+/* ---- computing ------------------------------------------------------------------------------- */
+
+/* What a node computes with. */
+struct transaction_tools {
+    const struct command_table *commands;
+    uint64_t max_bytes;           /* proto-max-bulk-len */
+    struct script_engine *engine; /* NULL: orders with scripts are refused */
+    enum partitioner partitioner;
+    uint64_t most_script_us;                                   /* of processor time */
+    const atomic_bool *cancelled;                              /* as of struct script_order */
+    void (*log)(void *arg, int level, struct resp_slice text); /* redis.log (script.h) */
+    void *log_arg;
+
+    /* NULL if a user with `rights`, which are the same for all calls of an order, may make this
+     * call. Else the sentence that says why not, which lasts until the next call, and *out is
+     * filled. The function is NULL where orders with rights are refused. */
+    const char *(*permits)(void *arg, struct resp_slice rights, const struct command *row,
+                           const struct resp_slice *argv, size_t argc,
+                           struct transaction_denial *out);
+    void *permits_arg;
+    uint32_t databases; /* that scripts can select */
+};
+
+/* The computation of read-modify-writes: of an order of value_pack, transaction_pack or
+ * transaction_pack_scripted. Errors as for value_compute; also RD_ETOOLARGE: the transaction is too
+ * much work. */
+enum rd_err transaction_run(const struct transaction_tools *tools, const struct rmw_input *in,
+                            struct rmw_output *out);
+
+/* The same where there are no scripts. */
+enum rd_err transaction_compute(const struct command_table *commands, uint64_t max_bytes,
+                                const struct rmw_input *in, struct rmw_output *out);
+
+#endif

@@ -1,0 +1,530 @@
+/* Computing a transaction: each of its commands runs on the places of its keys. */
+#include "exec/table/transaction_run.h"
+
+#include <stdlib.h>
+
+#include "base/bounds.h"
+#include "exec/table/command_table.h"
+#include "exec/table/key_events.h"
+#include "exec/table/single_events.h"
+#include "exec/table/transaction_script.h"
+#include "exec/table/value_compute.h"
+#include "exec/types/collection_values.h"
+#include "exec/types/value_kind.h"
+#include "exec/types/values.h"
+#include "replication/values/bytes.h"
+#include "replication/values/database.h"
+
+/* The slowest commands, such as ZUNIONSTORE, do so many bytes of work in a microsecond. */
+#define WORK_PER_US 256
+
+/* A look at an element counts as so many bytes of work. Commands on several keys also sort or copy
+ * what they look at, and those on streams decode it. */
+#define LOOK_BYTES 2
+#define STREAM_LOOK_BYTES 12
+#define JOINT_LOOK_BYTES 64
+
+static struct rmw_place *find_place(const struct run *run, const struct resp_slice *key) {
+    size_t low = 0, high = run->count;
+    if (run->one_place) {
+        return run->places;
+    }
+    while (low < high) {
+        size_t middle = (low + high) / 2;
+        int order = resp_slice_compare(run->places[middle].key, *key);
+        if (order == 0) {
+            return &run->places[middle];
+        }
+        low = order < 0 ? middle + 1 : low;
+        high = order < 0 ? high : middle;
+    }
+    return run->scripted == NULL ? NULL : scripted_place(run->scripted, *key);
+}
+
+/* The work that a command has done on `elements`, which may be NULL. Each look costs `look_bytes`,
+ * except in a script: the time of that has a limit of its own. */
+static uint64_t take_effort(const struct run *run, struct elements *elements, uint64_t look_bytes) {
+    if (elements == NULL) {
+        return 0;
+    }
+    const struct elements_effort effort = elements->effort;
+    elements->effort = (struct elements_effort){0};
+    return effort.bytes + (run->in_script ? 0 : effort.looks * look_bytes);
+}
+
+/* A script that runs again is to meet the same chance. */
+static uint64_t next_seed(struct run *run, struct elements *elements) {
+    if (run->scripted != NULL) {
+        return run->scripted->seed += UINT64_C(0x9e3779b97f4a7c15);
+    }
+    return elements != NULL ? elements_next_seed(elements) : 0;
+}
+
+/* Runs a command's function on one place (NULL: it has no key); the reply is in run->one. */
+static enum rd_err apply(struct run *run, const struct command *row, const struct resp_slice *argv,
+                         size_t argc, struct rmw_place *place) {
+    struct value_op op = {.argv = argv,
+                          .argc = argc,
+                          .name = row->name,
+                          .now_ms = run->now_ms,
+                          .max_bytes = run->tools->max_bytes,
+                          .value = place != NULL ? place->value : NULL,
+                          .elements = place != NULL ? place->elements : NULL,
+                          .expires_ms = place != NULL ? place->expires_ms : 0,
+                          .written_ms = place != NULL ? place->written_ms : 0};
+    buf_reset(&run->one, TRANSACTION_KEPT_BYTES);
+    op.seed = next_seed(run, op.elements);
+    /* MGET: a key that holds something else than a string counts as absent. */
+    value_fn *fn = row->joint == VALUE_LISTED ? row->value : command_value(row, op.elements);
+    enum rd_err err = value_run_on_key(fn, &op, run->proto, &run->one);
+    if (err != RD_OK) {
+        return err;
+    }
+    run->work += buf_len(&run->one) + ((row->flags & COMMAND_FAST) == 0 ? value_len(&op) : 0) +
+                 (op.next != NULL && op.next != op.value ? op.next->len : 0);
+    if (op.elements != NULL) {
+        op.elements->effort.looks += op.looks;
+        run->work += take_effort(run, op.elements,
+                                 op.elements->kind == KIND_STREAM ? STREAM_LOOK_BYTES : LOOK_BYTES);
+    } else if (!run->in_script) {
+        run->work += op.looks * LOOK_BYTES;
+    }
+    if (op.change != RMW_KEEP && place != NULL) {
+        const struct rmw_output out = {.change = op.change,
+                                       .value = op.next,
+                                       .expires_ms = op.next_expires_ms,
+                                       .increment = op.increment};
+        rmw_place_change(place, &out, run->now_ms);
+    }
+    return transaction_check_limits(run);
+}
+
+/* Of a command that does the same to several keys: runs it on each, and makes one reply of theirs.
+ */
+static enum rd_err apply_to_each(struct run *run, const struct command *row,
+                                 const struct resp_slice *argv, size_t argc) {
+    struct command_keys keys = command_keys(row, argv, argc);
+    int64_t sum = 0;
+    enum rd_err err = RD_OK;
+    if ((argc - keys.first) % keys.step != 0) {
+        return buf_printf(run->reply, "-ERR wrong number of arguments for '%s' command\r\n",
+                          row->name);
+    }
+    if (row->joint == VALUE_LISTED) {
+        err = buf_printf(run->reply, "*%zu\r\n", keys.count);
+    }
+    for (size_t i = 0; i < keys.count && err == RD_OK; i++) {
+        const struct resp_slice *key = &argv[command_key(&keys, i)];
+        const struct resp_slice one[] = {argv[0], key[0], keys.step > 1 ? key[1] : key[0]};
+        struct rmw_place *place = find_place(run, key);
+        err = place == NULL ? RD_EREFUSED : apply(run, row, one, 1 + keys.step, place);
+        if (err == RD_OK && row->joint == VALUE_LISTED) {
+            err = buf_append(run->reply, buf_data(&run->one), buf_len(&run->one));
+        } else if (err == RD_OK && row->joint == VALUE_SUMMED) {
+            sum += buf_data(&run->one)[1] == '1'; /* :0 or :1 */
+        }
+    }
+    if (err != RD_OK || row->joint == VALUE_LISTED) {
+        return err;
+    }
+    return row->joint == VALUE_SUMMED
+               ? buf_printf(run->reply, ":%lld\r\n", (long long)sum)
+               : buf_append(run->reply, buf_data(&run->one), buf_len(&run->one));
+}
+
+/* Of a command that looks at all its keys before it changes any. */
+static enum rd_err apply_to_all(struct run *run, const struct command *row,
+                                const struct resp_slice *argv, size_t argc) {
+    struct command_keys keys = command_keys(row, argv, argc);
+    struct rmw_place **places = calloc(keys.count + 1, sizeof *places);
+    const uint64_t allowed =
+        run->work < TRANSACTION_MOST_WORK ? TRANSACTION_MOST_WORK - run->work : 0;
+    uint64_t work_left = allowed;
+    struct value_op op = {.argv = argv,
+                          .argc = argc,
+                          .name = row->name,
+                          .now_ms = run->now_ms,
+                          .max_bytes = run->tools->max_bytes,
+                          .places = places,
+                          .place_count = keys.count,
+                          .work_left = &work_left,
+                          .seed = next_seed(run, NULL)};
+    enum rd_err err = places == NULL ? RD_ENOMEM : RD_OK;
+    for (size_t i = 0; i < keys.count && err == RD_OK; i++) {
+        places[i] = find_place(run, &argv[command_key(&keys, i)]);
+        err = places[i] == NULL ? RD_EREFUSED : RD_OK;
+    }
+    buf_reset(&run->one, TRANSACTION_KEPT_BYTES);
+    if (err == RD_OK) {
+        err = run->scripted != NULL && row->value == value_sort
+                  ? scripted_sort(run, &op)
+                  : value_run(row->value, &op, run->proto, &run->one);
+    }
+    uint64_t effort = 0;
+    for (size_t i = 0; i < keys.count && err == RD_OK; i++) { /* pages may have been missing */
+        effort += take_effort(run, places[i]->elements, JOINT_LOOK_BYTES);
+        err = places[i]->elements != NULL ? elements_error(places[i]->elements) : RD_OK;
+    }
+    run->work += most(allowed - work_left, effort); /* joins have paid beforehand */
+    free(places);
+    err = err != RD_OK ? err : buf_append(run->reply, buf_data(&run->one), buf_len(&run->one));
+    return err != RD_OK ? err : transaction_check_limits(run);
+}
+
+static enum rd_err run_unwatched(struct run *run, const struct resp_slice *argv, size_t argc) {
+    const struct command *parent;
+    const struct command *row = command_resolve(run->tools->commands, argv, argc, &parent);
+    if (row == NULL || row->value == NULL || !command_arity_ok(row, argc)) {
+        return RD_EREFUSED;
+    }
+    run->writes |= command_writes(row); /* a script may look first whether its work is done */
+    if (row->joint == VALUE_SCRIPT) {
+        return run->scripted == NULL ? RD_EREFUSED : scripted_run(run, row, argv, argc);
+    }
+    if (row->joint == VALUE_PLACES) {
+        return apply_to_all(run, row, argv, argc);
+    }
+    if (row->joint != VALUE_ALONE) {
+        return apply_to_each(run, row, argv, argc);
+    }
+    struct rmw_place *place = NULL;
+    if (row->first_key != 0 && (place = find_place(run, &argv[row->first_key])) == NULL) {
+        return RD_EREFUSED;
+    }
+    if (run->scripted != NULL && (row->flags & COMMAND_SELECTS) != 0) {
+        (void)value_parse_database(argv[1], DATABASE_SCRIPTS, &run->scripted->database);
+    }
+    enum rd_err err = apply(run, row, argv, argc, place);
+    return err != RD_OK ? err : buf_append(run->reply, buf_data(&run->one), buf_len(&run->one));
+}
+
+static const struct rmw_place *find_watched(void *run, const struct resp_slice *key) {
+    return find_place(run, key);
+}
+
+static enum rd_err run_command(struct run *run, const struct resp_slice *argv, size_t argc) {
+    const struct command *parent;
+    const struct command *row =
+        run->events == NULL ? NULL : command_resolve(run->tools->commands, argv, argc, &parent);
+    if (row == NULL || !command_arity_ok(row, argc)) {
+        return run_unwatched(run, argv, argc);
+    }
+    struct key_watch watch = {.commands = run->tools->commands,
+                              .row = row,
+                              .argv = argv,
+                              .argc = argc,
+                              .find = find_watched,
+                              .arg = run};
+    struct resp_slice reply = {0};
+    size_t before = buf_len(run->reply);
+    key_watch_begin(&watch);
+    enum rd_err err = run_unwatched(run, argv, argc);
+    if (err == RD_OK && buf_len(run->reply) > before) {
+        reply = (struct resp_slice){buf_data(run->reply) + before, buf_len(run->reply) - before};
+    }
+    key_watch_end(&watch, reply, run->events);
+    return err;
+}
+
+static enum rd_err take_count(struct run *run, uint64_t *out) {
+    if (run->order.len - run->at < sizeof *out) {
+        return RD_EREFUSED;
+    }
+    *out = bytes_get_u64(run->order.data + run->at);
+    run->at += sizeof *out;
+    return RD_OK;
+}
+
+/* `noted`: a version, and perhaps a history or a time (transaction.h). Of a key that has been
+ * forgotten nobody can tell whether it was written in between. */
+static bool is_as_watched(const struct rmw_place *place, struct resp_slice noted) {
+    if (bytes_get_u64(noted.data) != place->version) {
+        return false;
+    }
+    if (noted.len == sizeof place->version) {
+        return true;
+    }
+    const uint64_t since = bytes_get_u64(noted.data + sizeof place->version);
+    return place->version == 0 ? place->history == 0 || place->history == since
+                               : place->lapsed_ms < since;
+}
+
+/* Looks whether the watched keys are as they were. */
+static enum rd_err check_watched(struct run *run, bool *same) {
+    uint64_t count = 0;
+    enum rd_err err = take_count(run, &count);
+    *same = true;
+    for (uint64_t i = 0; i < count && err == RD_OK; i++) {
+        struct resp_slice *pair;
+        size_t argc;
+        err = value_take_args(run->order, &run->at, &pair, &argc);
+        if (err != RD_OK) {
+            return err;
+        }
+        const struct rmw_place *place = argc == 2 ? find_place(run, &pair[0]) : NULL;
+        if (place == NULL ||
+            (pair[1].len != sizeof(uint64_t) && pair[1].len != 2 * sizeof(uint64_t))) {
+            err = RD_EREFUSED;
+        } else if (!is_as_watched(place, pair[1])) {
+            *same = false;
+        } else if (place->elements != NULL) {
+            place->elements->examined = true; /* the client has most likely read it */
+        }
+        free(pair);
+    }
+    return err;
+}
+
+static enum rd_err run_all(struct run *run) {
+    uint64_t count = 0;
+    bool same;
+    enum rd_err err = check_watched(run, &same);
+    if (err == RD_OK) {
+        err = take_count(run, &count);
+    }
+    if (err == RD_OK && !same) {
+        run->writes = true; /* so the next WATCH finds what only one replica has had */
+        return buf_printf(run->reply, run->proto == 2 ? "*-1\r\n" : "_\r\n");
+    }
+    if (err == RD_OK) {
+        err = count == 1 ? buf_append(run->reply, "*1\r\n", 4) /* one script, mostly */
+                         : buf_printf(run->reply, "*%llu\r\n", (unsigned long long)count);
+    }
+    for (uint64_t i = 0; i < count && err == RD_OK; i++) {
+        struct resp_slice *argv, room[VALUE_FEW_ARGS];
+        size_t argc;
+        err = value_take_args_in(run->order, &run->at, room, &argv, &argc);
+        if (err == RD_OK) {
+            err = run_command(run, argv, argc);
+            value_free_args(argv, room);
+        }
+    }
+    return err != RD_OK ? err : transaction_check_limits(run);
+}
+
+/* True if the key ends as a collection, or as one whose last elements were removed: then what
+ * others have added stays. */
+static bool changes_elements(const struct rmw_place *place) {
+    const struct elements *elements = place->elements;
+    return value_collects(elements) ||
+           (elements != NULL && !elements->replaced && elements_change_count(elements) > 0);
+}
+
+/* ---- orders ---------------------------------------------------------------------------------- */
+
+/* What comes of a transaction on one key, whose place is the caller's no more. */
+static void take_one(struct rmw_place *place, struct rmw_output *out) {
+    if (!place->changed) {
+        blob_unref(place->value);
+        return;
+    }
+    out->change = place->value != NULL      ? RMW_SET
+                  : changes_elements(place) ? RMW_ELEMENTS
+                                            : RMW_DELETE;
+    out->value = place->value;
+    out->expires_ms = place->expires_ms;
+    out->increment = place->increment;
+}
+
+static struct rmw_place place_of(const struct rmw_input *in) {
+    return (struct rmw_place){.value = in->value != NULL ? blob_ref(in->value) : NULL,
+                              .elements = in->elements,
+                              .expires_ms = in->expires_ms,
+                              .written_ms = in->written_ms,
+                              .version = in->version,
+                              .history = in->history,
+                              .lapsed_ms = in->lapsed_ms};
+}
+
+/* Makes a place of the one key. */
+static enum rd_err run_on_one(struct run *run, const struct rmw_input *in, struct rmw_output *out) {
+    struct rmw_place place = place_of(in);
+    run->places = &place;
+    run->count = 1;
+    run->one_place = true;
+    enum rd_err err = run_all(run);
+    if (err != RD_OK) {
+        blob_unref(place.value);
+        return err;
+    }
+    take_one(&place, out);
+    return RD_OK;
+}
+
+/* ---- orders with scripts --------------------------------------------------------------------- */
+
+/* Does to `to` what was done to a copy of it. */
+static enum rd_err repeat_changes(const struct elements *from, struct elements *to) {
+    to->examined |= from->consumed;
+    if (from->replaced) {
+        elements_clear(to);
+    }
+    for (uint32_t i = 0; i < elements_change_count(from); i++) {
+        const struct element *change = elements_change_at(from, i);
+        if (change->removed) {
+            elements_remove(to, change->name);
+            continue;
+        }
+        to->kind = from->kind; /* another one, if all were removed before this was put */
+        (void)elements_increment(
+            to, elements_keep(to, change->name.data, change->name.len),
+            elements_keep(to, change->value.data, change->value.len), change->expires_ms,
+            change->increment != NULL ? change->increment : &(struct increment){0});
+    }
+    return elements_error(to);
+}
+
+static enum rd_err run_task(struct run *run) {
+    if (run->scripted->task == TRANSACTION_COMPUTE) {
+        return run_all(run);
+    }
+    run->writes = true; /* the script runs elsewhere, and may */
+    return scripted_exchange(run);
+}
+
+/* The key may have a turn together with others, whose changes stay when this order gives up: so it
+ * works on a copy. A large collection is not copied: its source is told instead. */
+static enum rd_err run_scripts_on_one(struct run *run, const struct rmw_input *in,
+                                      struct resp_slice key, struct rmw_output *out) {
+    struct rmw_place place = place_of(in);
+    struct elements copy = {0};
+    enum rd_err err = RD_OK;
+    place.key = key;
+    struct elements_source *source = in->elements != NULL ? in->elements->source : NULL;
+    if (in->elements != NULL && source == NULL) {
+        err = elements_fork(in->elements, &copy);
+        place.elements = &copy;
+    }
+    run->places = &place;
+    run->count = 1;
+    if (err == RD_OK) {
+        err = run_task(run);
+    }
+    place.changed = place.changed && !scripted_is_void(run->scripted);
+    if (source != NULL) {
+        source->spoiled |= err != RD_OK || scripted_is_void(run->scripted);
+    } else if (err == RD_OK && place.changed && in->elements != NULL) {
+        err = repeat_changes(&copy, in->elements);
+    }
+    if (copy.copied && in->elements != NULL) {
+        in->elements->copied = true;
+    }
+    place.elements = in->elements;
+    if (err == RD_OK && place.changed) {
+        take_one(&place, out);
+    } else {
+        blob_unref(place.value);
+    }
+    elements_free(&copy);
+    return err;
+}
+
+/* Reads what stands in front of such an order: time, chance, facts, database, rights, and its
+ * first key if it has one. */
+static enum rd_err read_head(struct run *run, const struct rmw_input *in, bool *has_key,
+                             struct resp_slice *key) {
+    struct resp_slice *parts;
+    size_t count;
+    enum rd_err err = value_take_args(run->order, &run->at, &parts, &count);
+    if (err != RD_OK) {
+        return err;
+    }
+    bool right =
+        (count == 3 || count == 4) && parts[0].len == 8 && parts[1].len >= 8 && parts[2].len >= 8;
+    if (right) {
+        uint64_t now_ms = bytes_get_u64(parts[0].data);
+        run->now_ms = now_ms != 0 ? now_ms : in->now_ms;
+        run->scripted->seed = bytes_get_u64(parts[1].data);
+        run->scripted->database = (uint32_t)bytes_get_u64(parts[2].data);
+        run->scripted->rights = (struct resp_slice){parts[2].data + 8, parts[2].len - 8};
+        right = run->scripted->database < DATABASE_MOST &&
+                (parts[2].len == 8 || run->tools->permits != NULL);
+        *has_key = count == 4;
+        *key = count == 4 ? parts[3] : (struct resp_slice){0};
+        err = buf_append(&run->scripted->told, parts[1].data + 8, parts[1].len - 8);
+    }
+    free(parts);
+    return right ? err : RD_EREFUSED;
+}
+
+static enum rd_err run_scripts(struct run *run, enum transaction_task task,
+                               const struct rmw_input *in, struct rmw_output *out) {
+    struct scripted scripted = {.task = task};
+    struct resp_slice key = {0};
+    bool has_key = false;
+    run->scripted = &scripted;
+    run->command = run_command;
+    enum rd_err err = run->tools->engine == NULL ? RD_EREFUSED : read_head(run, in, &has_key, &key);
+    if (err == RD_OK && in->places == NULL && has_key) {
+        err = run_scripts_on_one(run, in, key, out);
+    } else if (err == RD_OK) {
+        err = run_task(run);
+    }
+    if (scripted_is_void(&scripted)) {
+        for (size_t i = 0; i < in->place_count; i++) {
+            in->places[i].changed = false;
+        }
+        if (run->events != NULL) {
+            buf_truncate(run->events, 0);
+        }
+    }
+    if (err == RD_OK || scripted.stop != SCRIPTED_GOES_ON) {
+        err = scripted_answer(run, &out->reply);
+    }
+    out->busy_us = scripted.cpu_us;
+    scripted_free(&scripted);
+    run->scripted = NULL;
+    return err;
+}
+
+static enum rd_err run_order(const struct transaction_tools *tools, const struct rmw_input *in,
+                             struct rmw_output *out, struct buf *events) {
+    const struct blob *order = in->order;
+    unsigned first = order->len == 0 ? 0 : order->bytes[0] & ~KEY_EVENTS_WANTED;
+    unsigned mark = first & ~3u, proto = first & 3u;
+    unsigned task = mark - TRANSACTION_SCRIPTED_MARK;
+    bool scripted = task <= TRANSACTION_APPLY;
+    if (proto < 2 || (mark != TRANSACTION_MARK && !scripted)) {
+        return in->places != NULL ? RD_EREFUSED
+               : events != NULL
+                   ? single_events_compute(tools->commands, tools->max_bytes, in, out, events)
+                   : value_compute(tools->commands, tools->max_bytes, in, out);
+    }
+    struct run run = {.tools = tools,
+                      .events = events,
+                      .now_ms = in->now_ms,
+                      .places = in->places,
+                      .count = in->place_count,
+                      .order = {order->bytes, order->len},
+                      .at = 1,
+                      .proto = (int)proto,
+                      .reply = &out->reply};
+    (void)take_effort(&run, in->elements, 0); /* that of others who share the turn */
+    enum rd_err err = scripted             ? run_scripts(&run, (enum transaction_task)task, in, out)
+                      : in->places != NULL ? run_all(&run)
+                                           : run_on_one(&run, in, out);
+    out->busy_us = most(out->busy_us, run.work / WORK_PER_US);
+    out->only_reads = !run.writes;
+    buf_free(&run.one);
+    return err;
+}
+
+enum rd_err transaction_run(const struct transaction_tools *tools, const struct rmw_input *in,
+                            struct rmw_output *out) {
+    if (in->order->len == 0 || (in->order->bytes[0] & KEY_EVENTS_WANTED) == 0) {
+        return run_order(tools, in, out, NULL);
+    }
+    struct buf events = {0};
+    enum rd_err err = run_order(tools, in, out, &events);
+    if (err == RD_OK) {
+        err = key_events_attach(&out->reply, &events);
+    }
+    buf_free(&events);
+    return err;
+}
+
+enum rd_err transaction_compute(const struct command_table *commands, uint64_t max_bytes,
+                                const struct rmw_input *in, struct rmw_output *out) {
+    const struct transaction_tools tools = {.commands = commands, .max_bytes = max_bytes};
+    return transaction_run(&tools, in, out);
+}

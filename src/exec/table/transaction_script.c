@@ -1,0 +1,681 @@
+/* Scripts as commands of a transaction; see transaction_script.h.
+ *
+ * An answer ends with its outcome, a byte. Before that stands, of TRANSACTION_DONE, the reply, the
+ * messages and, in 8 bytes, how long these are; of TRANSACTION_ASKS the keys, and the time; of
+ * TRANSACTION_ASKS_NODE the questions, and the time. */
+#include "exec/table/transaction_script.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/text.h"
+#include "exec/lua/script.h"
+#include "exec/table/command_table.h"
+#include "exec/table/key_listing.h"
+#include "exec/table/key_names.h"
+#include "exec/table/pubsub_facts.h"
+#include "exec/table/snapshot.h"
+#include "exec/table/value_compute.h"
+#include "exec/types/sort.h"
+#include "exec/types/values.h"
+#include "replication/core/client_op.h"
+#include "replication/values/bytes.h"
+#include "replication/values/database.h"
+#include "replication/values/elements.h"
+
+#define GUESSES_AT_ONCE 64
+
+/* A key that the order does not name, as if it were absent. */
+struct guess {
+    struct rmw_place place;
+    struct elements elements;
+    uint8_t key[];
+};
+
+/* ---- places ---------------------------------------------------------------------------------- */
+
+/* Where a key is among the guesses, which are sorted, or where it belongs. */
+static size_t guess_index(const struct scripted *scripted, struct resp_slice key) {
+    size_t low = 0, high = scripted->guess_count;
+    while (low < high) {
+        size_t middle = (low + high) / 2;
+        if (resp_slice_compare(scripted->guesses[middle]->place.key, key) < 0) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+struct rmw_place *scripted_place(const struct scripted *scripted, struct resp_slice key) {
+    size_t at = guess_index(scripted, key);
+    bool found = at < scripted->guess_count &&
+                 resp_slice_compare(scripted->guesses[at]->place.key, key) == 0;
+    return found ? &scripted->guesses[at]->place : NULL;
+}
+
+static int compare_with_place(const void *key, const void *place) {
+    return resp_slice_compare(*(const struct resp_slice *)key,
+                              ((const struct rmw_place *)place)->key);
+}
+
+/* The place of a key that the order names, or NULL. */
+static const struct rmw_place *named_place(const struct run *run, struct resp_slice key) {
+    return run->count == 0
+               ? NULL
+               : bsearch(&key, run->places, run->count, sizeof *run->places, compare_with_place);
+}
+
+static const struct rmw_place *any_place(const struct run *run, struct resp_slice key) {
+    const struct rmw_place *named = named_place(run, key);
+    return named != NULL ? named : scripted_place(run->scripted, key);
+}
+
+/* Any place that there is, or NULL. */
+static struct rmw_place *first_place(const struct run *run) {
+    return run->count > 0                   ? run->places
+           : run->scripted->guess_count > 0 ? &run->scripted->guesses[0]->place
+                                            : NULL;
+}
+
+static enum rd_err add_guess(struct run *run, struct resp_slice key) {
+    struct scripted *scripted = run->scripted;
+    scripted->guesses_follow |= scripted->guess_count == 0 && buf_len(&scripted->questions) > 0;
+    if (run->count + scripted->guess_count == TRANSACTION_MOST_KEYS) {
+        scripted->stop = SCRIPTED_CROWDED;
+        return RD_EFULL;
+    }
+    if (scripted->guess_count % GUESSES_AT_ONCE == 0) {
+        struct guess **grown =
+            realloc(scripted->guesses, (scripted->guess_count + GUESSES_AT_ONCE) * sizeof *grown);
+        if (grown == NULL) {
+            return RD_ENOMEM;
+        }
+        scripted->guesses = grown;
+    }
+    run->work += key.len;
+    struct guess *guess = malloc(sizeof *guess + key.len);
+    if (guess == NULL) {
+        return RD_ENOMEM;
+    }
+    if (key.len > 0) {
+        memcpy(guess->key, key.data, key.len);
+    }
+    guess->place = (struct rmw_place){.key = {guess->key, key.len}, .elements = &guess->elements};
+    elements_init(&guess->elements, KIND_STRING, scripted->seed + scripted->guess_count);
+    struct guess **at = &scripted->guesses[guess_index(scripted, key)];
+    memmove(at + 1, at, (size_t)(scripted->guesses + scripted->guess_count - at) * sizeof *at);
+    *at = guess;
+    scripted->guess_count++;
+    return RD_OK;
+}
+
+#define OTHER_SLOT                                                                                 \
+    "-ERR Script attempted to access a non local key in a cluster node: all keys of a script "     \
+    "must be in one slot, as names with one hash tag are, such as {cart}:1 and {cart}:2, and all " \
+    "keys of a database above 0 (SELECT 1)\r\n"
+
+/* Makes sure that there is a place for each key of a command. Where there cannot be one `reply`
+ * says so. */
+static enum rd_err need_places(struct run *run, const struct command_keys *keys,
+                               const struct resp_slice *argv, struct buf *reply) {
+    enum partitioner partitioner = run->tools->partitioner;
+    for (size_t i = 0; i < keys->count; i++) {
+        struct resp_slice key = argv[command_key(keys, i)];
+        const struct rmw_place *named = named_place(run, key);
+        if (named != NULL && named->elements != NULL && named->elements->source != NULL) {
+            named->elements->source->branches = true;
+        }
+        if (named != NULL || scripted_place(run->scripted, key) != NULL) {
+            continue;
+        }
+        const struct rmw_place *first = first_place(run);
+        if (first != NULL && slot_of_key(partitioner, key.data, key.len) !=
+                                 slot_of_key(partitioner, first->key.data, first->key.len)) {
+            return buf_append(reply, OTHER_SLOT, strlen(OTHER_SLOT));
+        }
+        enum rd_err err = add_guess(run, key);
+        if (err != RD_OK) {
+            return err;
+        }
+    }
+    return RD_OK;
+}
+
+/* ---- SORT ------------------------------------------------------------------------------------ */
+
+#define MOST_LOOKUPS 65536 /* of one SORT; four such are all the work of a transaction */
+
+static enum rd_err find_for_sort(struct sort_op *sort, const struct sort_lookup *lookup,
+                                 struct resp_slice *value) {
+    struct run *run = sort->arg;
+    const struct rmw_place *place = named_place(run, lookup->key);
+    run->work += TRANSACTION_MOST_WORK / (4 * MOST_LOOKUPS);
+    if (place != NULL) {
+        *value = sort_value_of(lookup, place->value, place->elements);
+        return transaction_check_limits(run);
+    }
+    sort->incomplete = true;
+    return any_place(run, lookup->key) != NULL ? transaction_check_limits(run)
+                                               : add_guess(run, lookup->key);
+}
+
+enum rd_err scripted_sort(struct run *run, struct value_op *op) {
+    struct sort_op sort = {.op = *op,
+                           .partitioner = run->tools->partitioner,
+                           .most_lookups = MOST_LOOKUPS,
+                           .find = find_for_sort,
+                           .arg = run};
+    enum rd_err err = sort_run(&sort, run->proto, &run->one);
+    *op = sort.op;
+    return err;
+}
+
+/* ---- commands of a script -------------------------------------------------------------------- */
+
+static bool is_publish(const struct command *row) {
+    return strcmp(row->name, "publish") == 0 || strcmp(row->name, "spublish") == 0;
+}
+
+/* Why a script may not call this; NULL: it may. */
+static const char *refusal(const struct run *run, const struct command *row, size_t argc) {
+    if (row == NULL) {
+        return "-ERR Unknown Redis command called from script\r\n";
+    }
+    if (!command_arity_ok(row, argc) || !command_can_run(row)) {
+        return "-ERR Wrong number of args calling Redis command from script\r\n";
+    }
+    bool computed = row->value != NULL || is_publish(row) || pubsub_shape(row) != PUBSUB_NO_FACTS;
+    if ((row->flags & COMMAND_NOSCRIPT) != 0 || !computed) {
+        return "-ERR This Redis command is not allowed from script\r\n";
+    }
+    if (run->scripted->no_writes && ((row->flags & COMMAND_WRITE) != 0 || is_publish(row))) {
+        return "-ERR Write commands are not allowed from read-only scripts.\r\n";
+    }
+    return NULL;
+}
+
+static enum rd_err note_message(struct run *run, const struct resp_slice *argv, size_t argc,
+                                struct buf *reply) {
+    struct buf *messages = &run->scripted->messages;
+    uint64_t bytes = value_args_bytes(argv, argc);
+    if (bytes > TRANSACTION_MOST_REPLY || buf_len(messages) > TRANSACTION_MOST_REPLY - bytes) {
+        return RD_ETOOLARGE;
+    }
+    enum rd_err err = value_add_args(messages, argv, argc);
+    return err != RD_OK ? err : buf_printf(reply, ":0\r\n"); /* nobody has it yet */
+}
+
+/* What a collection is given must last until that is written, and what a script has does not. */
+static enum rd_err keep_arguments(struct run *run, const struct command *row,
+                                  const struct resp_slice **argv, size_t argc,
+                                  struct resp_slice **kept) {
+    struct rmw_place *first = first_place(run);
+    bool strings = (row->acl & (COMMAND_ACL_STRING | COMMAND_ACL_BITMAP)) != 0;
+    if ((row->flags & COMMAND_WRITE) == 0 || strings || first == NULL || first->elements == NULL) {
+        return RD_OK;
+    }
+    struct resp_slice *copy = malloc(argc * sizeof *copy);
+    if (copy == NULL) {
+        return RD_ENOMEM;
+    }
+    for (size_t i = 0; i < argc; i++) {
+        copy[i] = elements_keep(first->elements, (*argv)[i].data, (*argv)[i].len);
+    }
+    run->work += first->elements->effort.bytes; /* the command may be about another key */
+    first->elements->effort.bytes = 0;
+    *argv = *kept = copy;
+    return elements_error(first->elements);
+}
+
+/* Carries it out, and has its reply where the script wants it. */
+static enum rd_err run_apart(struct run *run, const struct resp_slice *argv, size_t argc, int proto,
+                             struct buf *reply) {
+    struct buf *whole = run->reply;
+    int client_proto = run->proto;
+    run->reply = reply;
+    run->proto = proto;
+    run->in_script = true;
+    enum rd_err err = run->command(run, argv, argc);
+    run->in_script = false;
+    run->reply = whole;
+    run->proto = client_proto;
+    return err;
+}
+
+#define MAY_WRITE "ERR Can not execute a script with write flag using *_ro command."
+
+#define MOST_DENIALS 128  /* of one order that ACL LOG hears of */
+#define DENIED_BYTES 1024 /* of the name of what was denied */
+
+/* Why the script's user may not make this call; NULL: it may. */
+static const char *denial(const struct run *run, const struct command *row,
+                          const struct resp_slice *argv, size_t argc,
+                          struct transaction_denial *out) {
+    const struct resp_slice rights = run->scripted->rights;
+    return rights.len == 0
+               ? NULL
+               : run->tools->permits(run->tools->permits_arg, rights, row, argv, argc, out);
+}
+
+/* Replies the error, and keeps the denial for the client's node: as a message of two parts. */
+static enum rd_err deny(struct run *run, const struct transaction_denial *denied, const char *why,
+                        struct buf *reply) {
+    struct resp_slice parts[] = {{&denied->reason, 1}, denied->object};
+    parts[1].len = parts[1].len < DENIED_BYTES ? parts[1].len : DENIED_BYTES;
+    enum rd_err err =
+        run->scripted->denials++ < MOST_DENIALS ? note_message(run, parts, 2, reply) : RD_OK;
+    buf_truncate(reply, 0);
+    return err != RD_OK ? err : buf_printf(reply, "-ERR ACL failure in script: %s\r\n", why);
+}
+
+/* redis.call, for script.h. */
+static enum rd_err call(void *arg, const struct resp_slice *argv, size_t argc, int proto,
+                        struct buf *reply) {
+    struct run *run = arg;
+    const struct command *parent;
+    const struct command *row = command_resolve(run->tools->commands, argv, argc, &parent);
+    const char *why_not = refusal(run, row, argc);
+    if (why_not != NULL) {
+        return buf_append(reply, why_not, strlen(why_not));
+    }
+    struct transaction_denial denied;
+    if ((why_not = denial(run, row, argv, argc, &denied)) != NULL) {
+        return deny(run, &denied, why_not, reply);
+    }
+    uint32_t database;
+    if ((row->flags & COMMAND_SELECTS) != 0 &&
+        (why_not = value_parse_database(argv[1], run->tools->databases, &database)) != NULL) {
+        return buf_printf(reply, "-%s\r\n", why_not);
+    }
+    if (is_publish(row)) {
+        return note_message(run, argv, argc, reply);
+    }
+    if (row->value == NULL) {
+        struct scripted *scripted = run->scripted;
+        return pubsub_facts_ask(&scripted->told, &scripted->questions, row, argv, argc, reply);
+    }
+    struct key_names names = {0};
+    struct resp_slice *kept = NULL;
+    struct command_keys keys = command_keys(row, argv, argc);
+    enum rd_err err = key_names_make(&names, run->scripted->database, &keys, &argv, argc);
+    if (err == RD_EREFUSED) {
+        return buf_printf(reply, "-" KEY_NAMES_RESERVED "\r\n");
+    }
+    if (err == RD_OK) {
+        err = need_places(run, &keys, argv, reply);
+    }
+    if (err == RD_OK && buf_len(reply) == 0) {
+        err = keep_arguments(run, row, &argv, argc, &kept);
+    }
+    if (err == RD_OK && buf_len(reply) == 0) {
+        err = run_apart(run, argv, argc, proto, reply);
+    }
+    free(kept);
+    key_names_trim(&names, 0);
+    return err;
+}
+
+static bool knows(void *arg, const struct resp_slice *argv, size_t argc) {
+    const struct run *run = arg;
+    const struct command *parent;
+    const struct command *row = command_resolve(run->tools->commands, argv, argc, &parent);
+    return row != NULL && command_arity_ok(row, argc);
+}
+
+static bool allows(void *arg, const struct resp_slice *argv, size_t argc) {
+    const struct run *run = arg;
+    const struct command *parent;
+    struct transaction_denial denied;
+    return denial(run, command_resolve(run->tools->commands, argv, argc, &parent), argv, argc,
+                  &denied) == NULL;
+}
+
+static void write_log(void *arg, int level, struct resp_slice text) {
+    const struct run *run = arg;
+    if (run->tools->log != NULL) {
+        run->tools->log(run->tools->log_arg, level, text);
+    }
+}
+
+/* ---- a script -------------------------------------------------------------------------------- */
+
+static bool is_fcall(const char *name) {
+    return strncmp(name, "fcall", 5) == 0;
+}
+
+bool scripted_is_by_name(const struct command *row) {
+    return strncmp(row->name, "evalsha", 7) == 0;
+}
+
+/* 'r' if it only reads, else 'w'; its name; LF; the code of its library. */
+enum rd_err scripted_pack_function(struct resp_slice name, bool no_writes, struct resp_slice code,
+                                   struct buf *out) {
+    enum rd_err err =
+        buf_printf(out, "%c%.*s\n", no_writes ? 'r' : 'w', (int)name.len, (const char *)name.data);
+    return err != RD_OK ? err : buf_append(out, code.data, code.len);
+}
+
+/* The text of an EVAL, which borrows from the order. */
+struct text {
+    struct resp_slice body;
+    char name[SCRIPT_SHA_HEX + 1]; /* empty until it is needed */
+};
+
+static enum rd_err note_text(struct scripted *scripted, struct resp_slice body) {
+    const struct text text = {.body = body};
+    return buf_len(&scripted->texts) < SCRIPTED_MOST_TEXTS * sizeof text
+               ? buf_append(&scripted->texts, &text, sizeof text)
+               : RD_OK;
+}
+
+/* Replaces the name of a script by its text. False: no EVAL before has had that. */
+static bool find_text(struct scripted *scripted, struct resp_slice *given) {
+    struct text *texts = (struct text *)(void *)buf_data(&scripted->texts);
+    for (size_t i = 0; i < buf_len(&scripted->texts) / sizeof *texts; i++) {
+        if (texts[i].name[0] == '\0') {
+            script_name(texts[i].body, texts[i].name);
+        }
+        if (resp_slice_compare(resp_slice_text(texts[i].name), *given) == 0) {
+            *given = texts[i].body;
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Fills in what is to run, and scripted->no_writes. False: there is nothing, and `wrong` has the
+ * error. */
+static bool find_code(struct scripted *scripted, const struct command *row, struct resp_slice given,
+                      struct script_order *order, char wrong[SCRIPT_WRONG_BYTES]) {
+    const bool read_only = strstr(row->name, "_ro") != NULL;
+    const char *error = NULL;
+    if (scripted_is_by_name(row) && !find_text(scripted, &given)) {
+        error = "NOSCRIPT No matching script. Please use EVAL.";
+    } else if (is_fcall(row->name)) {
+        const uint8_t *lf = given.len > 2 ? memchr(given.data + 2, '\n', given.len - 2) : NULL;
+        if (lf == NULL) {
+            error = "ERR Function not found";
+        } else if (read_only && given.data[0] != 'r') {
+            error = MAY_WRITE;
+        } else {
+            order->function = (struct resp_slice){given.data + 1, (size_t)(lf - given.data) - 1};
+            order->body = (struct resp_slice){lf + 1, given.len - order->function.len - 2};
+            scripted->no_writes = given.data[0] == 'r';
+        }
+    } else {
+        struct script_header header;
+        bool right = script_read_header(given, &header, wrong);
+        if (!right) {
+            return false;
+        }
+        error = read_only && header.bytes > 0 && !header.no_writes ? MAY_WRITE : NULL;
+        order->body = given;
+        scripted->no_writes = header.no_writes || read_only;
+    }
+    if (error != NULL) {
+        snprintf(wrong, SCRIPT_WRONG_BYTES, "%s", error);
+    }
+    return error == NULL;
+}
+
+void value_script(struct value_op *op) {
+    int64_t count;
+    const char *no_number = is_fcall(op->name) ? "ERR Bad number of keys provided" : NULL;
+    if (!value_arg_i64(op, 2, no_number, &count)) {
+        return;
+    }
+    if (count < 0) {
+        value_error(op, "ERR Number of keys can't be negative");
+    } else if ((uint64_t)count > op->argc - 3) {
+        value_error(op, "ERR Number of keys can't be greater than number of args");
+    }
+}
+
+/* Appends the error of wrong arguments; *count: of the keys. */
+static enum rd_err check_arguments(struct run *run, const struct command *row,
+                                   const struct resp_slice *argv, size_t argc, size_t *count) {
+    struct value_op op = {.argv = argv, .argc = argc, .name = row->name, .checking = true};
+    int64_t number = 0;
+    buf_reset(&run->one, TRANSACTION_KEPT_BYTES);
+    enum rd_err err = value_run(value_script, &op, run->proto, &run->one);
+    if (err == RD_OK && buf_len(&run->one) > 0) {
+        return buf_append(run->reply, buf_data(&run->one), buf_len(&run->one));
+    }
+    (void)text_i64((const char *)argv[2].data, argv[2].len, &number);
+    *count = (size_t)number;
+    return err;
+}
+
+/* Names of keys as scripts know them. NULL: no memory. */
+static struct resp_slice *show_keys(const struct resp_slice *keys, size_t count) {
+    struct resp_slice *shown = malloc((count + 1) * sizeof *shown);
+    for (size_t i = 0; i < count && shown != NULL; i++) {
+        shown[i] = database_shown(keys[i]);
+    }
+    return shown;
+}
+
+enum rd_err scripted_run(struct run *run, const struct command *row, const struct resp_slice *argv,
+                         size_t argc) {
+    if (is_publish(row)) {
+        return note_message(run, argv, argc, run->reply);
+    }
+    if (key_listing_is(row)) {
+        return key_listing_run(run, row, argv, argc, any_place);
+    }
+    struct scripted *scripted = run->scripted;
+    struct script_order order = {.proto = run->proto,
+                                 .seed = scripted->seed,
+                                 .most_cpu = run->tools->most_script_us,
+                                 .used_cpu = scripted->cpu_us,
+                                 .cancelled = run->tools->cancelled};
+    char wrong[SCRIPT_WRONG_BYTES];
+    size_t key_count = 0, replied = buf_len(run->reply);
+    /* No EVALSHA can name the text of the last command, and most orders have only one. */
+    const bool may_be_named =
+        run->at < run->order.len && !scripted_is_by_name(row) && !is_fcall(row->name);
+    enum rd_err err = may_be_named ? note_text(scripted, argv[1]) : RD_OK;
+    err = err != RD_OK ? err : check_arguments(run, row, argv, argc, &key_count);
+    if (err != RD_OK || buf_len(run->reply) > replied) {
+        return err;
+    }
+    if (!find_code(scripted, row, argv[1], &order, wrong)) {
+        return buf_printf(run->reply, "-%s\r\n", wrong);
+    }
+    struct resp_slice *keys = show_keys(&argv[3], key_count);
+    if (keys == NULL) {
+        return RD_ENOMEM;
+    }
+    uint64_t begun_us = script_engine_cpu_us(run->tools->engine);
+    uint32_t database = scripted->database;
+    order.keys = keys;
+    order.key_count = key_count;
+    order.args = &argv[3 + key_count];
+    order.arg_count = argc - 3 - key_count;
+    const struct script_host host = {run, call, knows, write_log, allows};
+    enum script_end end = SCRIPT_ENDED;
+    err = script_run(run->tools->engine, &order, &host, run->reply, &end);
+    scripted->cpu_us += script_engine_cpu_us(run->tools->engine) - begun_us;
+    scripted->database = database; /* its own SELECT holds no longer */
+    free(keys);
+    if (err == RD_OK && end != SCRIPT_ENDED) {
+        scripted->stop = end == SCRIPT_LATE ? SCRIPTED_LATE : SCRIPTED_LARGE;
+        scripted->stopped_at = replied;
+        err = RD_EFULL;
+    }
+    return err != RD_OK ? err : transaction_check_limits(run);
+}
+
+/* ---- scripts that run elsewhere -------------------------------------------------------------- */
+
+enum rd_err scripted_exchange(struct run *run) {
+    const size_t counts = 2 * sizeof(uint64_t); /* of watched keys and of commands */
+    struct resp_slice *parts;
+    size_t count, at = run->at + counts;
+    bool applied = true;
+    enum rd_err err = buf_append(run->reply, "+", 1); /* no reply is empty */
+    if (err != RD_OK || run->scripted->task == TRANSACTION_SNAPSHOT) {
+        return err != RD_OK ? err : snapshot_take(run->places, run->count, run->reply);
+    }
+    err = at > run->order.len ? RD_EREFUSED : value_take_args(run->order, &at, &parts, &count);
+    if (err != RD_OK) {
+        return err;
+    }
+    err = count != 2 ? RD_EREFUSED : snapshot_apply(parts[0], run->places, run->count, &applied);
+    if (err == RD_OK && !applied) {
+        run->scripted->stop = SCRIPTED_OVERTAKEN;
+    } else if (err == RD_OK && run->events != NULL) {
+        err = buf_append(run->events, parts[1].data, parts[1].len);
+    }
+    free(parts);
+    return err;
+}
+
+/* ---- the answer ------------------------------------------------------------------------------ */
+
+bool scripted_is_void(const struct scripted *scripted) {
+    return scripted->guess_count > 0 || buf_len(&scripted->questions) > 0 ||
+           scripted->stop != SCRIPTED_GOES_ON;
+}
+
+static enum rd_err put_end(struct buf *reply, uint64_t number, enum transaction_outcome outcome) {
+    uint8_t end[9];
+    bytes_put_u64(end, number);
+    end[8] = (uint8_t)outcome;
+    return buf_append(reply, end, sizeof end);
+}
+
+static enum rd_err ask_for_keys(struct run *run, struct buf *reply) {
+    const struct scripted *scripted = run->scripted;
+    enum rd_err err = RD_OK;
+    buf_truncate(reply, 0);
+    for (size_t i = 0; i < scripted->guess_count && err == RD_OK; i++) {
+        err = client_reply_add_key(reply, scripted->guesses[i]->place.key);
+    }
+    return err != RD_OK ? err : put_end(reply, run->now_ms, TRANSACTION_ASKS);
+}
+
+static enum rd_err ask_node(struct run *run, struct buf *reply) {
+    const struct buf *questions = &run->scripted->questions;
+    buf_truncate(reply, 0);
+    enum rd_err err = buf_append(reply, buf_data(questions), buf_len(questions));
+    return err != RD_OK ? err : put_end(reply, run->now_ms, TRANSACTION_ASKS_NODE);
+}
+
+enum rd_err scripted_answer(struct run *run, struct buf *reply) {
+    const struct scripted *scripted = run->scripted;
+    const struct buf *messages = &scripted->messages;
+    if (scripted->guesses_follow) {
+        return ask_node(run, reply);
+    }
+    if (scripted->stop == SCRIPTED_CROWDED) {
+        buf_truncate(reply, 0);
+        enum rd_err err = buf_printf(reply,
+                                     "-ERR the script was stopped: it is about more than %d keys. "
+                                     "Nothing was written\r\n",
+                                     TRANSACTION_MOST_KEYS);
+        return err != RD_OK ? err : put_end(reply, 0, TRANSACTION_STOPPED);
+    }
+    if (scripted->guess_count > 0) {
+        return ask_for_keys(run, reply);
+    }
+    if (buf_len(&scripted->questions) > 0) {
+        return ask_node(run, reply);
+    }
+    if (scripted->stop == SCRIPTED_OVERTAKEN) {
+        return put_end(reply, 0, TRANSACTION_OVERTAKEN);
+    }
+    if (scripted->stop != SCRIPTED_GOES_ON) {
+        buf_consume(reply, scripted->stopped_at); /* what came before it in a transaction */
+        return put_end(reply, 0,
+                       scripted->stop == SCRIPTED_LATE ? TRANSACTION_LATE : TRANSACTION_STOPPED);
+    }
+    enum rd_err err = buf_append(reply, buf_data(messages), buf_len(messages));
+    return err != RD_OK ? err : put_end(reply, buf_len(messages), TRANSACTION_DONE);
+}
+
+enum rd_err transaction_read_answer(struct resp_slice bytes, struct transaction_answer *out) {
+    if (bytes.len < 9) {
+        return RD_EREFUSED;
+    }
+    size_t len = bytes.len - 9;
+    uint64_t number = bytes_get_u64(bytes.data + len);
+    uint8_t outcome = bytes.data[len + 8];
+    *out = (struct transaction_answer){.outcome = (enum transaction_outcome)outcome,
+                                       .reply = {bytes.data, len}};
+    switch (outcome) {
+    case TRANSACTION_STOPPED:
+    case TRANSACTION_LATE:
+    case TRANSACTION_OVERTAKEN:
+        return len > 0 ? RD_OK : RD_EREFUSED;
+    case TRANSACTION_ASKS:
+    case TRANSACTION_ASKS_NODE:
+        out->keys = out->reply;
+        out->now_ms = number;
+        return len > 0 ? RD_OK : RD_EREFUSED;
+    case TRANSACTION_DONE:
+        if (number >= len) {
+            return RD_EREFUSED;
+        }
+        out->reply.len = len - number;
+        out->messages = (struct resp_slice){bytes.data + out->reply.len, number};
+        return RD_OK;
+    default:
+        return RD_EREFUSED;
+    }
+}
+
+/* Takes the next of the messages that has `count` parts, of which the first is not empty. */
+static bool next_with(struct resp_slice messages, size_t *at, size_t count,
+                      struct resp_slice *parts) {
+    struct resp_slice *argv;
+    size_t argc;
+    bool found = false;
+    while (!found && *at < messages.len && value_take_args(messages, at, &argv, &argc) == RD_OK) {
+        found = argc == count && argv[0].len > 0;
+        if (found) {
+            memcpy(parts, argv, count * sizeof *parts);
+        }
+        free(argv);
+    }
+    return found;
+}
+
+bool transaction_next_message(struct resp_slice messages, size_t *at, struct message *out) {
+    struct resp_slice parts[3];
+    if (!next_with(messages, at, 3, parts)) {
+        return false;
+    }
+    bool sharded = parts[0].data[0] == 's' || parts[0].data[0] == 'S';
+    *out = (struct message){.sharded = sharded, .channel = parts[1], .text = parts[2]};
+    return true;
+}
+
+bool transaction_next_denial(struct resp_slice messages, size_t *at,
+                             struct transaction_denial *out) {
+    struct resp_slice parts[2];
+    if (!next_with(messages, at, 2, parts)) {
+        return false;
+    }
+    *out = (struct transaction_denial){parts[0].data[0], parts[1]};
+    return true;
+}
+
+void scripted_free(struct scripted *scripted) {
+    for (size_t i = 0; i < scripted->guess_count; i++) {
+        struct guess *guess = scripted->guesses[i];
+        blob_unref(guess->place.value);
+        elements_free(&guess->elements);
+        free(guess);
+    }
+    free(scripted->guesses);
+    buf_free(&scripted->messages);
+    buf_free(&scripted->told);
+    buf_free(&scripted->texts);
+    buf_free(&scripted->questions);
+    *scripted = (struct scripted){0};
+}

@@ -1,0 +1,52 @@
+/* Scripts as commands of a transaction.
+ *
+ * redis.call runs the same functions on the same places as any command. A key that the order does
+ * not name, but which is in its slot, is taken to be absent, and the script goes on: whatever comes
+ * of that is thrown away, and the answer asks for all keys that were missed. The order is then sent
+ * again with them. So a script that is right about its keys runs once, and others twice, or three
+ * times if what one key holds names the next. */
+#ifndef RD_EXEC_TABLE_TRANSACTION_SCRIPT_H
+#define RD_EXEC_TABLE_TRANSACTION_SCRIPT_H
+
+#include "exec/table/transaction_run.h"
+
+/* An EVALSHA in an order can name one of its first so many texts, if that stands before it. So a
+ * thousand calls of a long script carry its text once. */
+#define SCRIPTED_MOST_TEXTS 64
+
+/* True of EVALSHA and EVALSHA_RO. */
+bool scripted_is_by_name(const struct command *row);
+
+/* Runs the script of an EVAL, keeps the message of a PUBLISH, or lists keys, and appends the reply.
+ * Errors as of run->command. */
+enum rd_err scripted_run(struct run *run, const struct command *row, const struct resp_slice *argv,
+                         size_t argc);
+
+/* Appends what stands in place of the function's name in an FCALL that is sent to a home replica:
+ * all that this needs to run it. An empty argument says that there is no such function. Error:
+ * RD_ENOMEM. */
+enum rd_err scripted_pack_function(struct resp_slice name, bool no_writes, struct resp_slice code,
+                                   struct buf *out);
+
+/* Runs SORT, as value_run would, with its reply in run->one. The keys that its patterns name are
+ * asked for as those of a script are. Errors as of run->command. */
+enum rd_err scripted_sort(struct run *run, struct value_op *op);
+
+/* Does TRANSACTION_SNAPSHOT or TRANSACTION_APPLY; run->at is behind the order's head. Errors as of
+ * run->command. */
+enum rd_err scripted_exchange(struct run *run);
+
+/* The place of a key that a script has asked for, or NULL. */
+struct rmw_place *scripted_place(const struct scripted *scripted, struct resp_slice key);
+
+/* Makes of `reply`, which has the transaction's, an answer for transaction_read_answer. Error:
+ * RD_ENOMEM. */
+enum rd_err scripted_answer(struct run *run, struct buf *reply);
+
+/* True if the places are to stay as they were. */
+bool scripted_is_void(const struct scripted *scripted);
+
+/* Frees what it owns. */
+void scripted_free(struct scripted *scripted);
+
+#endif

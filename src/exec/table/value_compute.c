@@ -1,0 +1,92 @@
+/* The computation of read-modify-writes: takes the command out of its order and runs it. */
+#include "exec/table/value_compute.h"
+
+#include <stdlib.h>
+
+#include "exec/table/command_table.h"
+#include "exec/table/key_events.h"
+#include "exec/types/value_kind.h"
+#include "exec/types/values.h"
+
+value_fn *command_value(const struct command *row, const struct elements *elements) {
+    bool strings = (row->acl & (COMMAND_ACL_STRING | COMMAND_ACL_BITMAP)) != 0;
+    bool replaces =
+        row->value == value_set_options || row->value == value_setnx || row->value == value_setex;
+    return strings && !replaces && value_collects(elements) ? value_wrong_type : row->value;
+}
+
+/* The command of an order. */
+struct unpacked {
+    const struct command *row;
+    int proto;
+    size_t argc;
+    struct resp_slice *argv, room[VALUE_FEW_ARGS]; /* for value_free_args */
+};
+
+/* Errors: as value_compute; nothing is to be freed then. */
+static inline enum rd_err unpack(const struct command_table *commands, const struct blob *packed,
+                                 struct unpacked *out) {
+    const struct resp_slice order = {packed->bytes, packed->len};
+    const struct command *parent;
+    size_t at = 1;
+    out->proto = order.len == 0 ? 0 : order.data[0] & ~KEY_EVENTS_WANTED;
+    if (out->proto != 2 && out->proto != 3) {
+        return RD_EREFUSED;
+    }
+    enum rd_err err = value_take_args_in(order, &at, out->room, &out->argv, &out->argc);
+    if (err != RD_OK) {
+        return err;
+    }
+    const struct command *row = command_resolve(commands, out->argv, out->argc, &parent);
+    if (row == NULL || row->value == NULL || row->joint != VALUE_ALONE ||
+        !command_arity_ok(row, out->argc)) {
+        value_free_args(out->argv, out->room);
+        return RD_EREFUSED;
+    }
+    out->row = row;
+    return RD_OK;
+}
+
+struct resp_slice value_compute_element(const struct command_table *commands,
+                                        const struct blob *order) {
+    struct resp_slice element = {0};
+    struct unpacked command;
+    if (unpack(commands, order, &command) != RD_OK) {
+        return element;
+    }
+    if (command.row->element_at != 0 && command.argc == (size_t)abs(command.row->arity)) {
+        element = command.argv[command.row->element_at];
+    }
+    value_free_args(command.argv, command.room);
+    return element;
+}
+
+enum rd_err value_compute(const struct command_table *commands, uint64_t max_bytes,
+                          const struct rmw_input *in, struct rmw_output *out) {
+    struct unpacked command;
+    enum rd_err err = unpack(commands, in->order, &command);
+    if (err != RD_OK) {
+        return err;
+    }
+    const struct command *row = command.row;
+    struct value_op op = {.argv = command.argv,
+                          .argc = command.argc,
+                          .name = row->name,
+                          .now_ms = in->now_ms,
+                          .max_bytes = max_bytes,
+                          .value = in->value,
+                          .elements = in->elements,
+                          .seed = in->elements != NULL ? elements_next_seed(in->elements) : 0,
+                          .expires_ms = in->expires_ms,
+                          .written_ms = in->written_ms};
+    err = value_run_on_key(command_value(row, in->elements), &op, command.proto, &out->reply);
+    value_free_args(command.argv, command.room);
+    if (err == RD_OK) {
+        out->change = op.change;
+        out->value = op.next;
+        out->expires_ms = op.next_expires_ms;
+        out->increment = op.increment;
+        out->only_reads = !command_writes(row);
+    }
+    return err;
+}

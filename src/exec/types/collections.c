@@ -1,0 +1,532 @@
+/* What commands on collections share: arguments, chance, and walks with a cursor. */
+#include "exec/types/collections.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <float.h>
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/bounds.h"
+#include "base/text.h"
+#include "exec/types/shown_order.h"
+#include "replication/values/page.h"
+
+#define MOST_VISITED_IN_STRETCHES 32768 /* then it is quicker to read all elements */
+
+#define FEW_NAMES 8 /* so few cannot multiply a value much: they are not looked up twice */
+
+#define LONGEST_DOUBLE 5120 /* digits of a double, and more than enough */
+
+static bool is_of_kind(const struct blob *string, struct elements *elements, enum kind kind) {
+    if (string != NULL || (elements_count(elements) > 0 && elements->kind != kind)) {
+        return false;
+    }
+    elements->kind = kind;
+    elements->examined = true;
+    return true;
+}
+
+bool collection_is(struct value_op *op, enum kind kind) {
+    if (is_of_kind(op->value, op->elements, kind)) {
+        return true;
+    }
+    value_error(op, VALUE_WRONG_TYPE);
+    return false;
+}
+
+void collection_arity(struct value_op *op) {
+    value_errorf(op, "ERR wrong number of arguments for '%s' command", op->name);
+}
+
+bool collection_arg_range(struct value_op *op, size_t index, int64_t min, int64_t max,
+                          const char *error, int64_t *out) {
+    int64_t number;
+    if (!value_arg_i64(op, index, error, &number)) {
+        return false;
+    }
+    if (number < min || number > max) {
+        if (error != NULL) {
+            value_error(op, error);
+        } else {
+            value_errorf(op, "ERR value is out of range, value must between %lld and %lld",
+                         (long long)min, (long long)max);
+        }
+        return false;
+    }
+    *out = number;
+    return true;
+}
+
+bool collection_arg_count(struct value_op *op, size_t index, int64_t *out) {
+    return collection_arg_range(op, index, 0, INT64_MAX,
+                                "ERR value is out of range, must be positive", out);
+}
+
+uint32_t collection_range(int64_t start, int64_t end, uint32_t count, uint32_t *first) {
+    start = start < 0 ? start + count : start;
+    end = end < 0 ? end + count : end;
+    start = start < 0 ? 0 : start;
+    end = end >= count ? (int64_t)count - 1 : end;
+    if (start > end) {
+        return 0;
+    }
+    *first = (uint32_t)start;
+    return (uint32_t)(end - start + 1);
+}
+
+const struct element *collection_write_value(struct value_op *op, struct resp_slice name) {
+    const struct element *element = elements_find(op->elements, name);
+    if (element == NULL) {
+        resp_write_null(&op->w);
+    } else {
+        resp_write_bulk(&op->w, element->value.data, element->value.len);
+    }
+    return element;
+}
+
+/* ---- numbers --------------------------------------------------------------------------------- */
+
+/* Reads up to 15 digits, with a minus and a point or without. They are exact in a double, and so is
+ * their power of ten: one division then rounds as strtod does. False: it is something else. */
+static bool read_short_decimal(struct resp_slice text, double *out) {
+    const bool is_negative = text.len > 0 && text.data[0] == '-';
+    int64_t digits = 0, scale = 0; /* 0: there was no point */
+    if (text.len == is_negative || text.len - is_negative > DBL_DIG || FLT_EVAL_METHOD != 0) {
+        return false;
+    }
+    for (size_t i = is_negative; i < text.len; i++) {
+        const unsigned digit = text.data[i] - (unsigned)'0';
+        if (digit <= 9) {
+            digits = 10 * digits + digit;
+            scale *= 10;
+        } else if (text.data[i] == '.' && scale == 0 && i > is_negative) {
+            scale = 1;
+        } else {
+            return false;
+        }
+    }
+    const double number = scale == 0 ? (double)digits : (double)digits / (double)scale;
+    *out = is_negative ? -number : number;
+    return true;
+}
+
+bool collection_double(struct resp_slice text, double *out) {
+    char copy[LONGEST_DOUBLE], *end;
+    if (read_short_decimal(text, out)) {
+        return true;
+    }
+    if (text.len == 0 || text.len >= sizeof copy || isspace(text.data[0])) {
+        return false;
+    }
+    memcpy(copy, text.data, text.len);
+    copy[text.len] = '\0';
+    errno = 0;
+    double number = strtod(copy, &end);
+    bool lost = errno == ERANGE && (isinf(number) || number == 0);
+    if ((size_t)(end - copy) != text.len || lost || isnan(number)) {
+        return false;
+    }
+    *out = number;
+    return true;
+}
+
+void collection_write_members(struct value_op *op, const struct elements *set) {
+    const uint32_t count = elements_count(set);
+    struct shown_order order;
+    shown_order_find(set, &order);
+    resp_write_set(&op->w, count);
+    for (uint32_t i = 0; i < count; i++) {
+        const struct resp_slice member = elements_at(set, shown_order_index(&order, i))->name;
+        resp_write_bulk(&op->w, member.data, member.len);
+    }
+}
+
+/* ---- chance ---------------------------------------------------------------------------------- */
+
+void collection_chance(const struct value_op *op, struct prng *prng) {
+    prng_seed(prng, op->seed);
+}
+
+struct resp_slice collection_draw_one(const struct value_op *op) {
+    struct prng prng;
+    collection_chance(op, &prng);
+    uint32_t drawn = (uint32_t)prng_below(&prng, elements_count(op->elements));
+    elements_draw(op->elements, op->seed, &drawn, 1, false);
+    return elements_drawn(op->elements, drawn)->name;
+}
+
+bool collection_parse_draw(struct value_op *op, const char *word, struct collection_draw *out) {
+    int64_t count;
+    *out = (struct collection_draw){.one = op->argc == 2, .count = 1};
+    if (out->one) {
+        return true;
+    }
+    if (word == NULL && op->argc > 3) {
+        value_error(op, "ERR syntax error");
+        return false;
+    }
+    if (!collection_arg_range(op, 2, -INT64_MAX, INT64_MAX, NULL, &count)) {
+        return false;
+    }
+    out->values = word != NULL && value_arg_is(op, 3, word);
+    if (op->argc > 4 || (op->argc == 4 && !out->values)) {
+        value_error(op, "ERR syntax error");
+        return false;
+    }
+    if (out->values && (count < -INT64_MAX / 2 || count > INT64_MAX / 2)) {
+        value_error(op, "ERR value is out of range");
+        return false;
+    }
+    out->repeats = count < 0;
+    out->count = (uint64_t)(count < 0 ? -count : count);
+    return true;
+}
+
+/* Without repeats: Floyd's way, which draws each set of `count` equally often. */
+uint32_t *collection_draw(struct prng *prng, uint32_t total, bool repeats, uint32_t count) {
+    uint32_t *out = calloc(count + 1, sizeof *out);
+    uint8_t *taken = repeats ? NULL : calloc(total / 8 + 1, 1);
+    if (out == NULL || (!repeats && taken == NULL)) {
+        free(out);
+        free(taken);
+        return NULL;
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        uint32_t most = repeats ? total : total - count + i + 1;
+        uint32_t drawn = (uint32_t)prng_below(prng, most);
+        if (!repeats) {
+            drawn = (taken[drawn / 8] >> drawn % 8 & 1) != 0 ? most - 1 : drawn;
+            taken[drawn / 8] |= (uint8_t)(1u << drawn % 8);
+        }
+        out[i] = drawn;
+    }
+    free(taken);
+    return out;
+}
+
+bool collection_repeats_fit(struct value_op *op, uint64_t bytes) {
+    if (bytes > COLLECTION_MOST_REPEATED_BYTES) {
+        value_errorf(op, "TOOLARGE the reply would have more than %u bytes: ask for fewer elements",
+                     COLLECTION_MOST_REPEATED_BYTES);
+    }
+    return bytes <= COLLECTION_MOST_REPEATED_BYTES;
+}
+
+bool collection_values_fit(struct value_op *op, size_t first, size_t count) {
+    uint64_t bytes = 0;
+    if (count <= FEW_NAMES) {
+        return true;
+    }
+    for (size_t i = first; i < first + count; i++) {
+        const struct element *element = elements_find(op->elements, op->argv[i]);
+        bytes += element != NULL ? element->value.len : 0;
+    }
+    return collection_repeats_fit(op, bytes);
+}
+
+/* True if a reply of what was drawn is not larger than all of `op` may hold. */
+static bool draw_fits(struct value_op *op, const uint32_t *drawn, uint32_t count) {
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        const struct element *element = elements_drawn(op->elements, drawn[i]);
+        bytes += element->name.len + element->value.len;
+    }
+    return collection_repeats_fit(op, bytes);
+}
+
+void collection_reply_draw(struct value_op *op, const struct collection_draw *draw,
+                           void (*write_value)(struct value_op *op,
+                                               const struct element *element)) {
+    uint32_t total = elements_count(op->elements);
+    struct prng prng;
+    collection_chance(op, &prng);
+    if (draw->one) {
+        if (total == 0) {
+            resp_write_null(&op->w);
+        } else {
+            struct resp_slice name = collection_draw_one(op);
+            resp_write_bulk(&op->w, name.data, name.len);
+        }
+        return;
+    }
+    if (total > 0 && draw->repeats && draw->count > COLLECTION_MOST_REPEATS) {
+        value_errorf(op, "TOOLARGE a negative count can ask for %u elements at most: ask for fewer",
+                     COLLECTION_MOST_REPEATS);
+        return;
+    }
+    uint32_t count = draw->count < total || draw->repeats ? (uint32_t)draw->count : total;
+    count = total == 0 ? 0 : count;
+    uint32_t *drawn = collection_draw(&prng, total, draw->repeats, count);
+    if (drawn == NULL) {
+        op->err = RD_ENOMEM;
+        return;
+    }
+    elements_draw(op->elements, op->seed, drawn, count, draw->repeats);
+    if (draw->repeats && !draw_fits(op, drawn, count)) {
+        free(drawn);
+        return;
+    }
+    bool nested = draw->values && op->w.proto == 3;
+    resp_write_array(&op->w, draw->values && !nested ? 2 * (size_t)count : count);
+    for (uint32_t i = 0; i < count; i++) {
+        const struct element *element = elements_drawn(op->elements, drawn[i]);
+        if (nested) {
+            resp_write_array(&op->w, 2);
+        }
+        resp_write_bulk(&op->w, element->name.data, element->name.len);
+        if (draw->values) {
+            write_value(op, element);
+        }
+    }
+    free(drawn);
+}
+
+/* ---- HSCAN, SSCAN, ZSCAN --------------------------------------------------------------------- */
+
+/* A cursor is the hash from which on the walk goes on: so whatever comes and goes meanwhile,
+ * what is there all the time is met. */
+#define AT_ONCE 128 /* elements, as in Redis */
+
+/* How long matching may hold up everybody else, as of SCAN. */
+#define MATCH_STEPS 2000000
+#define MATCH_STEPS_PER_BYTE 16
+#define MATCH_STEPS_PER_LOOK 3 /* so many take as long as a look at an element */
+
+struct scan {
+    uint64_t cursor;
+    int64_t count;
+    struct resp_slice pattern;
+    bool match;      /* only names that fit the pattern */
+    bool names;      /* NOVALUES */
+    uint64_t beyond; /* the cursor behind the elements that are looked at; 0: there are no others */
+};
+
+/* As Redis does, with strtoul. */
+static bool parse_cursor(struct value_op *op, uint64_t *out) {
+    char text[32], *end;
+    struct resp_slice arg = op->argv[2];
+    size_t len = arg.len < sizeof text ? arg.len : sizeof text - 1;
+    if (len > 0) {
+        memcpy(text, arg.data, len);
+    }
+    text[len] = '\0';
+    errno = 0;
+    *out = strtoul(text, &end, 10);
+    if (isspace((unsigned char)text[0]) || *end != '\0' || errno == ERANGE || len < arg.len) {
+        value_error(op, "ERR invalid cursor");
+        return false;
+    }
+    return true;
+}
+
+static bool parse_scan(struct value_op *op, struct scan *scan) {
+    scan->count = 10;
+    for (size_t i = 3; i < op->argc; i += 2) {
+        bool more = i + 1 < op->argc;
+        if (value_arg_is(op, i, "count") && more) {
+            if (!value_arg_i64(op, i + 1, NULL, &scan->count)) {
+                return false;
+            }
+            if (scan->count < 1) {
+                value_error(op, "ERR syntax error");
+                return false;
+            }
+        } else if (value_arg_is(op, i, "match") && more) {
+            scan->pattern = op->argv[i + 1];
+            scan->match = true;
+        } else if (value_arg_is(op, i, "novalues") && op->name[0] == 'h') {
+            scan->names = true;
+            i--;
+        } else {
+            value_error(op, "ERR syntax error");
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Moves the first of `count` numbers, the greatest of which is to be first, to where it belongs
+ * among them. */
+static void sink(uint64_t *heap, size_t count, size_t at) {
+    for (size_t child; (child = 2 * at + 1) < count; at = child) {
+        child += child + 1 < count && heap[child + 1] > heap[child];
+        if (heap[at] >= heap[child]) {
+            return;
+        }
+        uint64_t moved = heap[at];
+        heap[at] = heap[child];
+        heap[child] = moved;
+    }
+}
+
+/* The last place of a page: that of the count-th element from the cursor on; UINT64_MAX: there
+ * are no more than these. `heap` has room for `count` numbers. */
+static uint64_t page_end(const uint64_t *places, uint32_t total, uint64_t cursor, uint64_t *heap,
+                         size_t count) {
+    size_t held = 0;
+    bool more = false;
+    for (uint32_t i = 0; i < total; i++) {
+        if (places[i] < cursor) {
+            continue;
+        }
+        if (held < count) {
+            heap[held++] = places[i];
+            for (size_t k = held / 2; held == count && k > 0; k--) {
+                sink(heap, count, k - 1);
+            }
+            continue;
+        }
+        more = true;
+        if (places[i] < heap[0]) {
+            heap[0] = places[i];
+            sink(heap, count, 0);
+        }
+    }
+    return more ? heap[0] : UINT64_MAX;
+}
+
+/* Finds where each element has its place in the walk, and where this page ends. Returns the
+ * places, to be freed; NULL without memory. */
+static uint64_t *find_page(const struct elements *elements, const struct scan *scan,
+                           uint64_t *end) {
+    uint32_t total = elements_count(elements);
+    size_t count = least(most((uint64_t)scan->count, total / ELEMENTS_SCAN_STEPS), total);
+    uint64_t *places = calloc(total + count + 1, sizeof *places);
+    if (places == NULL) {
+        return NULL;
+    }
+    for (uint32_t i = 0; i < total; i++) {
+        places[i] = page_hash(elements_at(elements, i)->name);
+    }
+    *end = total <= AT_ONCE ? UINT64_MAX
+                            : page_end(places, total, scan->cursor, places + total, count);
+    return places;
+}
+
+/* 1: yes, 0: no, -1: it takes too long. */
+static int is_wanted(const struct scan *scan, const struct element *element, size_t *steps) {
+    return !scan->match
+               ? 1
+               : text_glob_within((const char *)scan->pattern.data, scan->pattern.len,
+                                  (const char *)element->name.data, element->name.len, 0, steps);
+}
+
+static void write_page(struct value_op *op, const struct scan *scan, const uint64_t *places,
+                       uint64_t end,
+                       void (*write_value)(struct value_op *, const struct element *)) {
+    struct resp_deferred found;
+    struct shown_order order;
+    uint64_t next = scan->beyond;
+    size_t steps = MATCH_STEPS;
+    uint32_t total = elements_count(op->elements);
+    for (uint32_t i = 0; i < total; i++) {
+        next = places[i] > end && (next == 0 || places[i] < next) ? places[i] : next;
+    }
+    op->looks += (uint64_t)ELEMENTS_SCAN_LOOKS * total;
+    resp_write_array(&op->w, 2);
+    resp_write_textf(&op->w, "%llu", (unsigned long long)next);
+    resp_write_open(&op->w, &found);
+    shown_order_find(op->elements, &order);
+    for (uint32_t k = 0; k < total; k++) {
+        const uint32_t i = shown_order_index(&order, k);
+        const struct element *element = elements_at(op->elements, i);
+        if (places[i] > end || (places[i] < scan->cursor && total > AT_ONCE)) {
+            continue;
+        }
+        const size_t allowed = steps += MATCH_STEPS_PER_BYTE * element->name.len;
+        int wanted = is_wanted(scan, element, &steps);
+        op->looks += (allowed - steps) / MATCH_STEPS_PER_LOOK;
+        if (wanted < 0) {
+            resp_writer_cancel(&op->w);
+            value_error(op, "ERR matching this pattern takes too long");
+            return;
+        }
+        if (wanted > 0) {
+            resp_write_bulk(&op->w, element->name.data, element->name.len);
+            if (write_value != NULL && !scan->names) {
+                write_value(op, element);
+            }
+        }
+    }
+    resp_write_close_array(&op->w, &found);
+}
+
+/* Makes `*out` the elements of a large collection that come next. */
+static void take_stretch(struct elements *elements, struct scan *scan, struct elements *out) {
+    struct elements_source *source = elements->source;
+    uint64_t last = 0;
+    if (!source->scan(source, scan->cursor, (uint64_t)scan->count, out, &last)) {
+        return;
+    }
+    for (uint32_t i = 0; i < elements_count(elements) - source->count; i++) { /* the taken ones */
+        const struct element *at = elements_taken_at(elements, i);
+        if (page_hash(at->name) >= scan->cursor && page_hash(at->name) <= last) {
+            (void)elements_add(out, at->name, at->value, at->expires_ms);
+        }
+    }
+    scan->beyond = (last + 1) % page_width(0);
+    scan->count = INT64_MAX; /* they have been read, so all are replied */
+}
+
+/* False: `visit` has had enough. */
+static bool visit_all(const struct elements *elements, collection_visit_fn *visit, void *arg) {
+    bool goes_on = true;
+    for (uint32_t i = 0; goes_on && i < elements_count(elements); i++) {
+        goes_on = visit(arg, elements_at(elements, i)->name);
+    }
+    return goes_on;
+}
+
+void collection_visit(struct elements *elements, bool may_stop, collection_visit_fn *visit,
+                      void *arg) {
+    if (!may_stop || elements->source == NULL || elements->source->reach != NULL) {
+        (void)visit_all(elements, visit, arg);
+        return;
+    }
+    struct scan scan = {0};
+    uint32_t seen = 0;
+    bool goes_on;
+    do {
+        struct elements stretch = {0};
+        scan = (struct scan){.cursor = scan.beyond, .count = 1 + 3 * (int64_t)seen};
+        take_stretch(elements, &scan, &stretch);
+        seen += elements_count(&stretch);
+        goes_on = visit_all(&stretch, visit, arg) && scan.beyond != 0;
+        elements_note(elements, elements_error(&stretch));
+        elements_free(&stretch);
+    } while (goes_on && (seen < MOST_VISITED_IN_STRETCHES || elements_have_all(elements)));
+}
+
+void collection_scan(struct value_op *op, enum kind kind,
+                     void (*write_value)(struct value_op *, const struct element *)) {
+    struct scan scan = {0};
+    struct elements *all = op->elements, stretch = {0};
+    uint64_t end = 0;
+    if (!parse_cursor(op, &scan.cursor) || value_checked(op) || !collection_is(op, kind)) {
+        return;
+    }
+    if (elements_count(op->elements) == 0) { /* before any look at the options */
+        resp_write_array(&op->w, 2);
+        resp_write_text(&op->w, "0");
+        resp_write_array(&op->w, 0);
+        return;
+    }
+    if (!parse_scan(op, &scan)) {
+        return;
+    }
+    if (all->source != NULL && all->source->reach == NULL) { /* else it was a list just before */
+        take_stretch(all, &scan, &stretch);
+        op->elements = &stretch;
+    }
+    uint64_t *places = find_page(op->elements, &scan, &end);
+    if (places == NULL || elements_error(&stretch) != RD_OK) {
+        op->err = RD_ENOMEM;
+    } else {
+        write_page(op, &scan, places, end, write_value);
+    }
+    op->elements = all;
+    elements_free(&stretch);
+    free(places);
+}

@@ -1,0 +1,160 @@
+/* Writing a stream in Redis's format. See rdb_stream.h. Nodes have no field names of their own:
+ * each entry carries its fields. */
+#include "exec/types/rdb_packed.h"
+#include "exec/types/rdb_stream.h"
+#include "replication/values/stream_group.h"
+
+/* Where Redis begins a new node, by default. */
+#define NODE_ENTRIES 100
+#define NODE_BYTES 4096
+
+/* Keeps the first error, so that a payload is written without looking and checked once. */
+struct pen {
+    struct buf *out;
+    enum rd_err err;
+};
+
+static void note(struct pen *pen, enum rd_err err) {
+    pen->err = pen->err != RD_OK ? pen->err : err;
+}
+
+static void put_count(struct pen *pen, uint64_t count) {
+    note(pen, rdb_put_count(pen->out, count));
+}
+
+static void put_string(struct pen *pen, struct resp_slice string) {
+    note(pen, rdb_put_string(pen->out, string.data, string.len));
+}
+
+static void put_id(struct pen *pen, struct stream_id id) {
+    put_count(pen, id.ms);
+    put_count(pen, id.seq);
+}
+
+static void put_raw_id(struct pen *pen, struct stream_id id) {
+    uint8_t bytes[STREAM_ID_BYTES];
+    stream_id_put(bytes, id);
+    note(pen, buf_append(pen->out, bytes, sizeof bytes));
+}
+
+static void put_time(struct pen *pen, uint64_t ms) {
+    uint8_t bytes[8];
+    rdb_put_le(bytes, ms, sizeof bytes);
+    note(pen, buf_append(pen->out, bytes, sizeof bytes));
+}
+
+/* ---- entries ------------------------------ */
+
+/* The index behind the last entry of the node that begins at `first`. */
+static uint32_t node_end(const struct elements *elements, uint32_t first) {
+    uint32_t end = first;
+    for (size_t bytes = 0;
+         end < elements_count(elements) && end - first < NODE_ENTRIES && bytes < NODE_BYTES;) {
+        bytes += elements_at(elements, end++)->value.len;
+    }
+    return end;
+}
+
+/* False: the entry is damaged. */
+static bool pack_entry(struct rdb_listpack *pack, const struct elements *elements, uint32_t index,
+                       struct stream_id base) {
+    const struct stream_id id = stream_id_at(elements, index);
+    struct stream_strings strings;
+    struct resp_slice string;
+    if (!stream_strings_open(elements_at(elements, index)->value, &strings)) {
+        return false;
+    }
+    uint64_t count = strings.left;
+    rdb_listpack_number(pack, 0);
+    rdb_listpack_number(pack, id.ms - base.ms);
+    rdb_listpack_number(pack, id.seq - base.seq);
+    rdb_listpack_number(pack, count / 2);
+    while (stream_strings_next(&strings, &string)) {
+        rdb_listpack_string(pack, string);
+    }
+    rdb_listpack_number(pack, 4 + count);
+    return true;
+}
+
+static void put_node(struct pen *pen, const struct elements *elements, struct stream_span node) {
+    const struct stream_id base = stream_id_at(elements, node.first);
+    struct rdb_listpack pack = {0};
+    rdb_listpack_number(&pack, node.end - node.first);
+    for (int i = 0; i < 3; i++) { /* none deleted, no names, the end of the names */
+        rdb_listpack_number(&pack, 0);
+    }
+    for (uint32_t i = node.first; i < node.end; i++) {
+        note(pen, pack_entry(&pack, elements, i, base) ? RD_OK : RD_ECORRUPT);
+    }
+    put_count(pen, STREAM_ID_BYTES);
+    put_raw_id(pen, base);
+    note(pen, rdb_listpack_end(&pack, pen->out));
+}
+
+static void put_entries(struct pen *pen, const struct elements *elements) {
+    uint32_t count = elements_count(elements), nodes = 0;
+    for (uint32_t i = stream_first(elements); i < count; i = node_end(elements, i)) {
+        nodes++;
+    }
+    put_count(pen, nodes);
+    for (uint32_t i = stream_first(elements); i < count; i = node_end(elements, i)) {
+        put_node(pen, elements, (struct stream_span){i, node_end(elements, i)});
+    }
+}
+
+/* ---- groups ------------------------------ */
+
+static void put_consumers(struct pen *pen, const struct stream_group *group,
+                          struct stream_span all) {
+    uint32_t count;
+    const struct stream_consumer *consumers = group_consumers(group, &count);
+    put_count(pen, count);
+    for (uint32_t i = 0; i < count; i++) {
+        put_string(pen, consumers[i].name);
+        put_time(pen, consumers[i].seen_ms);
+        put_count(pen, consumers[i].pending);
+        for (uint32_t k = all.first, left = consumers[i].pending; k < all.end && left > 0; k++) {
+            const struct stream_pending pending = group_pending_at(group, k);
+            if (resp_slice_compare(pending.consumer, consumers[i].name) == 0) {
+                put_raw_id(pen, pending.id);
+                left--;
+            }
+        }
+    }
+}
+
+static void put_group(struct pen *pen, const struct stream_group *group) {
+    const struct stream_span all = group_pending_from(group, STREAM_NONE);
+    struct stream_id due = STREAM_NONE;
+    bool behind = group_next_due(group, STREAM_NONE, &due) && stream_id_previous(&due) &&
+                  stream_id_compare(due, group->last) < 0;
+    put_string(pen, group->name);
+    put_id(pen, behind ? due : group->last);
+    put_count(pen, (uint64_t)(behind ? GROUP_UNKNOWN : group->entries_read));
+    put_count(pen, all.end - all.first);
+    for (uint32_t i = all.first; i < all.end; i++) {
+        const struct stream_pending pending = group_pending_at(group, i);
+        put_raw_id(pen, pending.id);
+        put_time(pen, pending.delivered_ms);
+        put_count(pen, pending.deliveries);
+    }
+    put_consumers(pen, group, all);
+}
+
+enum rd_err rdb_put_stream(struct elements *elements, struct buf *out) {
+    struct pen pen = {.out = out};
+    const struct stream_state state = stream_state(elements);
+    uint32_t count;
+    const struct stream_group *groups = group_list(elements, &state, &count);
+    put_entries(&pen, elements);
+    put_count(&pen, stream_length(elements));
+    put_id(&pen, state.last);
+    put_id(&pen, stream_oldest(elements));
+    put_id(&pen, state.deleted);
+    put_count(&pen, state.added);
+    put_count(&pen, count);
+    for (uint32_t i = 0; i < count; i++) {
+        put_group(&pen, &groups[i]);
+    }
+    return elements_error(elements) != RD_OK ? elements_error(elements) : pen.err;
+}

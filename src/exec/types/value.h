@@ -1,0 +1,145 @@
+/* Commands on one value: pure functions from arguments and what a key holds to a reply and what the key is to hold.
+ *
+ * The same function serves a command that reads (it runs where the client is, on what a read found) and one that changes
+ * (it runs at a home of the key, as a read-modify-write). The row of the command names it. A function first looks at its arguments only; when it has found
+ * nothing wrong with them it asks value_checked, and returns if that says so: so a wrong command is answered at once, whatever the cluster is
+ * doing.
+ *
+ * A function writes one reply, with op->w. It may write an error at any time before it has written anything else. */
+#ifndef RD_EXEC_TYPES_VALUE_H
+#define RD_EXEC_TYPES_VALUE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/blob.h"
+#include "base/buf.h"
+#include "replication/core/rmw_port.h"
+#include "replication/values/elements.h"
+#include "resp/slice.h"
+#include "resp/writer.h"
+
+/* One command stores so many elements at most that are not among its arguments. */
+#define VALUE_MOST_STORED (UINT64_C(1) << 21)
+
+struct value_op {
+    const struct resp_slice *argv; /* the whole command; borrowed */
+    size_t argc;
+    const char *name; /* of the command, lower case */
+    uint64_t now_ms;
+    uint64_t max_bytes; /* proto-max-bulk-len */
+    bool checking;      /* there is no value yet: only the arguments are to be looked at */
+
+    struct rmw_place **
+        places; /* VALUE_PLACES: of its keys, in their order; changed with value_put. Nothing of what follows is set then */
+    size_t place_count;
+    uint64_t *work_left; /* VALUE_PLACES: bytes, see value_may_work; NULL: there is no limit */
+
+    struct blob *value;  /* what the key holds, borrowed; NULL: there is no such key */
+    uint64_t expires_ms; /* 0: never */
+    uint64_t written_ms; /* when it was written; 0: just now */
+
+    struct elements *
+        elements; /* what it holds if it is no string: of commands on collections, which change it where it stands. Borrowed */
+    uint64_t seed; /* of what is left to chance; the same when the same order is computed again */
+
+    uint64_t looks; /* what it has done beside the effort of its elements, in the same unit */
+
+    struct resp_writer w;
+    enum rmw_change change;
+    struct blob *next; /* VALUE_SET: one reference */
+    uint64_t next_expires_ms;
+    struct increment increment; /* VALUE_SET: how `next` came about, if by an increment */
+    enum rd_err err;            /* RD_ENOMEM, RD_ETOOLARGE */
+    bool replied;               /* an error was written */
+};
+
+typedef void value_fn(struct value_op *op);
+
+/* True if the function is to go no further: the arguments are wrong (the error is written), or nothing but them was to be checked. */
+bool value_checked(const struct value_op *op);
+
+/* What a command says of a key that holds something else than it is about. */
+#define VALUE_WRONG_TYPE "WRONGTYPE Operation against a key holding the wrong kind of value"
+
+/* Writes an error, once. */
+void value_error(struct value_op *op, const char *text);
+void value_errorf(struct value_op *op, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
+/* Parses argument `index`; on failure writes `error` (NULL: Redis's words for no integer) and returns false. */
+bool value_arg_i64(struct value_op *op, size_t index, const char *error, int64_t *out);
+
+/* True if argument `index` is there and is `word`, in any case. */
+bool value_arg_is(const struct value_op *op, size_t index, const char *word);
+
+/* The bytes of the value: "" if there is none. */
+const uint8_t *value_bytes(const struct value_op *op);
+size_t value_len(const struct value_op *op);
+
+/* Makes the key hold `blob` (a reference is taken over; NULL: there was no memory for it) until `expires_ms`. */
+void value_set(struct value_op *op, struct blob *blob, uint64_t expires_ms);
+
+/* Makes it hold a copy of `bytes`, with the expiry it has. */
+void value_set_bytes(struct value_op *op, const void *bytes, size_t len);
+
+/* A blob of the old value, grown with zeros to `len` bytes at least; NULL and op->err without memory. */
+struct blob *value_grown(struct value_op *op, size_t len);
+
+/* VALUE_PLACES: makes a key hold `blob` (a reference is taken over; NULL: nothing) until `expires_ms`. */
+void value_put(struct rmw_place *place, struct blob *blob, uint64_t expires_ms);
+
+/* Before a function goes over many more bytes than its command and its reply have: takes them from
+ * *op->work_left. False, and op->err is RD_ETOOLARGE, if so many are not left. */
+bool value_may_work(struct value_op *op, uint64_t bytes);
+
+/* Removes the key. */
+void value_delete(struct value_op *op);
+
+/* Computes the absolute milliseconds of argument `index`, a time in seconds or not, from now or not. On a wrong one writes Redis's error and returns false. */
+bool value_time(struct value_op *op, size_t index, bool seconds, bool relative, int64_t *out_ms);
+
+/* Writes the error and returns false if a string of `len` + `more` bytes is longer than a string may be. */
+bool value_fits(struct value_op *op, uint64_t len, uint64_t more);
+
+/* Redis's name for how it would hold these bytes: int, embstr, raw. */
+const char *value_encoding(const void *bytes, size_t len);
+
+/* ---- running --------------------------------------------------------------------------------------- */
+
+/* Runs `fn` and ends the reply, in `out`, which must be empty. `op` has all inputs filled in. Returns RD_OK, or RD_ENOMEM: nothing is in `out`, and
+ * nothing is to be changed. */
+enum rd_err value_run(value_fn *fn, struct value_op *op, int proto, struct buf *out);
+
+/* Packs a command as the order of a read-modify-write. Errors: RD_ENOMEM, RD_ETOOBIG. */
+enum rd_err value_pack(const struct resp_slice *argv, size_t argc, int proto, struct blob **out);
+
+/* Where `argv[index]` lies in what value_pack has made of `argv`; borrowed from that. */
+struct resp_slice value_packed_arg(const struct blob *packed, const struct resp_slice *argv,
+                                   size_t index);
+
+/* The arguments of a command as they stand in an order: how many bytes they take, how they are put at `at` (returns where they end), and
+ * taken from *at on, which moves behind them; `argv` is then to be freed, and borrows `bytes`. Errors: RD_EREFUSED, RD_ENOMEM. */
+uint64_t value_args_bytes(const struct resp_slice *argv, size_t argc);
+uint8_t *value_put_args(uint8_t *at, const struct resp_slice *argv, size_t argc);
+enum rd_err value_take_args(struct resp_slice bytes, size_t *at, struct resp_slice **argv,
+                            size_t *argc);
+
+#define VALUE_FEW_ARGS 8
+
+/* The same, but few arguments are put into `room`, which has VALUE_FEW_ARGS places. */
+enum rd_err value_take_args_in(struct resp_slice bytes, size_t *at, struct resp_slice *room,
+                               struct resp_slice **argv, size_t *argc);
+
+/* Frees the `argv` of value_take_args_in, unless it is the `room`. */
+static inline void value_free_args(struct resp_slice *argv, const struct resp_slice *room) {
+    if (argv != room) {
+        free(argv);
+    }
+}
+
+/* Appends arguments to `to` as value_put_args puts them. Error: RD_ENOMEM. */
+enum rd_err value_add_args(struct buf *to, const struct resp_slice *argv, size_t argc);
+
+#endif

@@ -1,0 +1,51 @@
+/* What kind of thing a key holds, for commands that take any, and those that take strings only. */
+#ifndef RD_EXEC_TYPES_VALUE_KIND_H
+#define RD_EXEC_TYPES_VALUE_KIND_H
+
+#include "exec/types/value.h"
+#include "replication/values/elements.h"
+
+/* True if these are the elements of a collection: there is no empty one. */
+static inline bool value_collects(const struct elements *elements) {
+    return elements != NULL && elements_count(elements) > 0;
+}
+
+/* True if the key exists, whatever it holds. */
+static inline bool value_is_there(const struct value_op *op) {
+    return op->value != NULL || value_collects(op->elements);
+}
+
+/* Redis's name for a kind: string, hash, set, zset, list, stream. */
+const char *value_kind_name(enum kind kind);
+
+/* The same for what a place holds; none, if there is nothing. */
+const char *value_type_name(const struct blob *value, const struct elements *elements);
+
+/* Redis's name for how it would hold the collection: listpack, hashtable, intset... */
+const char *value_collection_encoding(const struct elements *elements);
+
+/* Replies WRONGTYPE. */
+value_fn value_wrong_type;
+
+/* As value_run. Then notes in `op` that the elements have changed, if they may have and the
+ * function has not said anything else. */
+enum rd_err value_run_on_key(value_fn *fn, struct value_op *op, int proto, struct buf *reply);
+
+/* Puts copies of all elements into `to`, which must be empty, and gets the kind. Error:
+ * RD_ENOMEM. */
+enum rd_err value_copy_elements(const struct elements *from, struct elements *to);
+
+/* Makes one place hold what another holds, instead of what it held. Error: RD_ENOMEM. */
+enum rd_err value_copy_place(const struct rmw_place *from, struct rmw_place *to);
+
+/* Makes a place hold nothing. */
+void value_clear_place(struct rmw_place *place);
+
+/* Removes the elements, so that others can be put in their place. A key with pages that shows none
+ * is not replaced, but added to: a replica that is offline may have more. */
+void value_clear_for_others(struct elements *elements);
+
+/* The same for a place, which may hold a string. */
+void value_make_room(struct rmw_place *place);
+
+#endif
