@@ -94,7 +94,7 @@ src/exec/%.o src/server/%.o src/net/%.o src/tools/%.o src/sim/check%.o src/sim/f
 # besides what it compares with what, by calls that would cost the simulator a third of its speed anywhere else.
 if FUZZERS_ENABLED
 base/%.o replication/%.o: AM_CFLAGS += $(FUZZ_COUNTERS)
-resp/%.o tests/fuzz/%.o src/server/script/json_%.o $(FUZZED_DECODERS:.c=.o): AM_CFLAGS += $(FUZZ_CFLAGS)
+resp/%.o tests/fuzz/%.o src/exec/lua/json_%.o $(FUZZED_DECODERS:.c=.o): AM_CFLAGS += $(FUZZ_CFLAGS)
 fuzzers: $(filter tests/fuzz/%,$(EXTRA_PROGRAMS))
 else
 fuzzers:

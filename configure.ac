@@ -124,7 +124,7 @@ PKG_CHECK_MODULES([URING], [liburing >= 2.0])
 PKG_CHECK_MODULES([LUA], [lua5.1 = 5.1.5 lua5.1-bitop >= 1.0], [],
     [AC_MSG_ERROR([scripts (EVAL) need Lua 5.1.5 and its library bitop, both as static libraries
 (Debian: liblua5.1-0-dev lua-bitop-dev; scripts/deps installs them)])])
-# src/server/script/intern.c stands in for a function inside Lua, which only a static link allows.
+# src/exec/lua/intern.c stands in for a function inside Lua, which only a static link allows.
 LUA_LIBS="-Wl,--wrap=luaS_newlstr,-u,__wrap_luaS_newlstr,--push-state,-Bstatic $LUA_LIBS -Wl,--pop-state"
 # For the server; sanitizers bring an allocator of their own.
 AC_ARG_WITH([jemalloc], [AS_HELP_STRING([--without-jemalloc], [allocate with the C library])])
