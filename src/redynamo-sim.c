@@ -117,6 +117,13 @@ static void print_count(uint64_t count, const char *text) {
     }
 }
 
+static void print_facts(const struct facts *facts) {
+    struct buf text = {0};
+    facts_text(facts, &text);
+    printf("facts:\n%.*s", (int)buf_len(&text), (const char *)buf_data(&text));
+    buf_free(&text);
+}
+
 static void print_sum(const struct tally *tally) {
     const struct fuzz_result *sum = &tally->sum;
     printf("%llu requests, %llu of them acknowledged, the longest in %llu ms; %llu faults; %llu "
@@ -131,12 +138,14 @@ static void print_sum(const struct tally *tally) {
     for (int i = 0; i < FAULT_KINDS; i++) {
         print_count(sum->fault_counts[i], fuzz_fault_text((enum plan_fault)i));
     }
+    print_facts(&sum->facts);
 }
 
 static int trace_seed(const struct options *options) {
     struct fuzz_result result;
     fuzz_run(&(struct fuzz_order){.seed = options->first, .mode = options->mode, .trace = stdout},
              &result);
+    print_facts(&result.facts);
     printf("trace hash %016llx\n", (unsigned long long)result.trace_hash);
     if (!result.passed) {
         print_failure(&result, options->mode);

@@ -8,6 +8,7 @@
 #include "replication/node_clock.h"
 #include "sim/cluster_internal.h"
 #include "sim/mem.h"
+#include "sim/reply.h"
 
 /* ---- begin and end --------------------------------------------------------------------------- */
 
@@ -191,6 +192,29 @@ struct op *cluster_append(struct cluster *c, unsigned node, const char *key, con
     return succeed(c, cluster_append_later(c, node, key, text));
 }
 
+static struct op *ask_command(struct cluster *c, unsigned node, const char *format, va_list args) {
+    struct op request = {.node = node - 1, .command = mem_format(format, args)};
+    struct op *op = world_ask(c->world, &request);
+    blob_unref(request.command);
+    return op;
+}
+
+struct op *cluster_command_later(struct cluster *c, unsigned node, const char *format, ...) {
+    va_list args;
+    va_start(args, format);
+    struct op *op = ask_command(c, node, format, args);
+    va_end(args);
+    return op;
+}
+
+struct op *cluster_command(struct cluster *c, unsigned node, const char *format, ...) {
+    va_list args;
+    va_start(args, format);
+    struct op *op = ask_command(c, node, format, args);
+    va_end(args);
+    return succeed(c, op);
+}
+
 struct op *cluster_set(struct cluster *c, unsigned node, const char *key, const char *value) {
     return succeed(c, cluster_set_later(c, node, key, value));
 }
@@ -221,6 +245,19 @@ void cluster_expect_outcome(struct cluster *c, struct op *op, enum rd_err err) {
     mem_printf(&what, ": %s", op->text);
     mem_append(&what, "", 1);
     cluster_fail(c, (const char *)buf_data(&what), rd_err_text(err), rd_err_text(op->err));
+}
+
+void cluster_expect_reply(struct cluster *c, struct op *op, const char *text) {
+    cluster_expect_outcome(c, op, RD_OK);
+    if (reply_is(op->result, text)) {
+        return;
+    }
+    struct buf what = {0}, got = {0};
+    history_text_request(op, &what);
+    mem_append(&what, "", 1);
+    reply_text(op->result, &got);
+    mem_append(&got, "", 1);
+    cluster_fail(c, (const char *)buf_data(&what), text, (const char *)buf_data(&got));
 }
 
 /* The values a reader sees at `wall_ms`, equal ones once, separated by spaces, as a string in

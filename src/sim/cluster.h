@@ -49,6 +49,15 @@ struct op *cluster_del(struct cluster *c, unsigned node, const char *key);
 /* A read-modify-write that appends `text` (sim/sums.h). Expects success. */
 struct op *cluster_append(struct cluster *c, unsigned node, const char *key, const char *text);
 
+/* A real command, as redis-cli takes it: cluster_command(c, 1, "HSET %s x %d", key, 12). Several
+ * lines are a transaction. Expects that the node does not refuse it; an error of the command itself
+ * is its reply. Until the world runs, the op of cluster_command_later can be given its r, w and the
+ * like. */
+struct op *cluster_command(struct cluster *c, unsigned node, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+struct op *cluster_command_later(struct cluster *c, unsigned node, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
 /* GET or DYNGET: the op has object and token. Expects success. */
 struct op *cluster_get(struct cluster *c, unsigned node, const char *key);
 
@@ -83,6 +92,9 @@ void cluster_expect(struct cluster *c, unsigned node, const char *key, const cha
 
 /* The same through every running node. */
 void cluster_expect_everywhere(struct cluster *c, const char *key, const char *values);
+
+/* The reply of a command, waited for, as reply_text (sim/reply.h) writes it. */
+void cluster_expect_reply(struct cluster *c, struct op *op, const char *text);
 
 /* The op's outcome, waited for. */
 void cluster_expect_outcome(struct cluster *c, struct op *op, enum rd_err err);

@@ -41,6 +41,7 @@ struct run {
     struct faults *faults;
     struct dots *dots;
     struct kept *kept;
+    struct facts facts;
     struct buf violation; /* empty: none so far */
     uint64_t rows;        /* stored so far */
     uint64_t longest_us;  /* a node took to answer */
@@ -651,6 +652,7 @@ static void collect(const struct run *run, struct fuzz_result *out) {
     out->sometimes[SOMETIMES_UNREADABLE] = run->unreadable;
     out->sometimes[SOMETIMES_ADOPTED] = run->adopted;
     out->sometimes[SOMETIMES_BEYOND] = run->plan.beyond;
+    out->facts = run->facts;
     out->longest_us = run->longest_us;
     out->steps = world_steps(run->world);
     out->trace_hash = world_trace(run->world)->hash;
@@ -721,6 +723,7 @@ void fuzz_add(struct fuzz_result *sum, const struct fuzz_result *one) {
     sum->requests += one->requests;
     sum->acknowledged += one->acknowledged;
     sum->steps += one->steps;
+    facts_add(&sum->facts, &one->facts);
     sum->faults += one->faults;
     sum->longest_us = one->longest_us > sum->longest_us ? one->longest_us : sum->longest_us;
     for (int i = 0; i < SOMETIMES_COUNT; i++) {

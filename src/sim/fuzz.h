@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "replication/core/planted.h"
+#include "sim/facts.h"
 #include "sim/plan.h"
 #include "sim/trace.h"
 
@@ -76,6 +77,7 @@ struct fuzz_result {
     uint64_t trace_hash;
     uint64_t requests, acknowledged, steps, faults;
     uint64_t longest_us; /* that a node took to answer a request */
+    struct facts facts;
     uint64_t sometimes[SOMETIMES_COUNT];
     uint64_t fault_counts[FAULT_KINDS];
 };

@@ -14,6 +14,12 @@ static void op_free(struct op *op) {
     blob_unref(op->context);
     blob_unref(op->token);
     blob_unref(op->result);
+    blob_unref(op->command);
+    blob_unref(op->order);
+    for (size_t i = 0; i < op->computation_count; i++) {
+        blob_unref(op->computations[i].reply);
+    }
+    free(op->computations);
     object_free(&op->object);
     buf_free(&op->keys);
     for (size_t i = 0; i < op->report_count; i++) {
@@ -41,6 +47,7 @@ struct op *history_add(struct history *history, const struct op *request, uint64
     blob_ref(op->others);
     blob_ref(op->value);
     blob_ref(op->context);
+    blob_ref(op->command);
     history->ops[history->count++] = op;
     history->open++;
     return op;
@@ -75,7 +82,8 @@ void history_answer(struct history *history, struct op *op, struct client_reply 
     op->next_cursor = reply->cursor;
     op->keys = reply->keys;
     reply->keys = (struct buf){0};
-    if ((op->kind == CLIENT_RMW || op->kind == CLIENT_ADOPT) && reply->err == RD_OK) {
+    if ((op->command != NULL || op->kind == CLIENT_RMW || op->kind == CLIENT_ADOPT) &&
+        reply->err == RD_OK) {
         op->result = mem_blob(buf_data(&reply->reply), buf_len(&reply->reply));
     }
     op->reports = reply->reports;

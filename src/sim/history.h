@@ -5,6 +5,19 @@
 
 #include "replication/node.h"
 
+/* A node has computed an op's command. That may happen several times, or on several machines. */
+struct computation {
+    uint64_t number; /* among all of the world, from 1 */
+    uint32_t node;
+    uint64_t at_us;     /* true time */
+    uint64_t node_ms;   /* the node's time */
+    bool changes;       /* it is about one key, and has changed that */
+    struct blob *reply; /* owned */
+};
+
+/* What stands around the reply of a command when a node gives it. */
+enum wrapping { WRAPPED_NOT, WRAPPED_AS_TRANSACTION, WRAPPED_WITH_SCRIPTS };
+
 /* One request. `tag` is its place in the history plus one. */
 struct op {
     uint64_t tag;
@@ -32,6 +45,18 @@ struct op {
     bool only_reads;
     uint64_t asked_us; /* true time */
 
+    /* A real command (commands.h). Whoever asks leaves kind, key and value out. */
+    struct blob *command;          /* its words; NULL: the op is a bare request */
+    uint32_t database;             /* of its keys */
+    uint64_t computes_us;          /* a fault: its computation says that it has taken so long, */
+    enum rd_err computation_fails; /* or fails with this after it has made its changes */
+    bool is_whole;                 /* as command_is_whole; true of a transaction too */
+    uint64_t repeated_us;          /* when a read was sent on to a home replica; 0: it was not */
+    enum wrapping wrapping;
+    struct blob *order;               /* `value` of an RMW, without the tag */
+    struct computation *computations; /* owned; oldest first */
+    size_t computation_count, computation_cap;
+
     bool answered; /* by the node, or because it died */
     uint64_t answered_us;
     enum rd_err err; /* also RD_EREFUSED: nobody listened; RD_ECLOSED: the node died first */
@@ -50,7 +75,7 @@ struct op {
     uint64_t next_cursor;           /* of SCAN and FLUSH: 0 at the end */
     struct buf keys;                /* of a SCAN: as in client_reply */
     struct object object;           /* of a read: what came back */
-    struct blob *result;            /* of a read-modify-write; NULL: none */
+    struct blob *result;            /* of a command or an RMW: its reply; NULL: none */
     struct blob *token;             /* the context that came back; NULL: none */
     struct replica_report *reports; /* of DYNREPLICAS; owned */
     size_t report_count;

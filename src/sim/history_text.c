@@ -1,13 +1,21 @@
 /* sim/history: requests and answers as text, for traces and failure reports. */
 #include "sim/history.h"
 #include "sim/mem.h"
+#include "sim/reply.h"
 #include "sim/trace.h"
 
 static void blob_text(struct buf *out, const struct blob *blob) {
     trace_text_bytes(out, blob->bytes, blob->len);
 }
 
-void history_text_request(const struct op *op, struct buf *out) {
+/* The lines of a transaction are shown as one. */
+static void command_text(struct buf *out, const struct blob *command) {
+    for (size_t i = 0; i < command->len; i++) {
+        mem_printf(out, command->bytes[i] == '\n' ? "; " : "%c", command->bytes[i]);
+    }
+}
+
+static void bare_request_text(const struct op *op, struct buf *out) {
     switch (op->kind) {
     case CLIENT_READ:
         mem_printf(out, "GET ");
@@ -68,6 +76,14 @@ void history_text_request(const struct op *op, struct buf *out) {
         blob_text(out, op->key);
         break;
     }
+}
+
+void history_text_request(const struct op *op, struct buf *out) {
+    if (op->command != NULL) {
+        command_text(out, op->command);
+    } else {
+        bare_request_text(op, out);
+    }
     if (op->r > 0) {
         mem_printf(out, " R=%u", op->r);
     }
@@ -81,6 +97,8 @@ void history_text_answer(const struct op *op, struct buf *out) {
         mem_printf(out, "(no answer)");
     } else if (op->err != RD_OK) {
         mem_printf(out, "%s", rd_err_text(op->err));
+    } else if (op->command != NULL) {
+        reply_text(op->result, out);
     } else if (op->kind == CLIENT_READ) {
         trace_text_object(out, &op->object);
     } else if (op->kind == CLIENT_RMW) {

@@ -1,4 +1,4 @@
-# Floor 4: the simulator. Uses floors 0-2 and the memory store.
+# Floor 4: the simulator. Uses floors 0-2, src/exec and the memory store.
 
 noinst_LIBRARIES += src/sim/libsim.a
 src_sim_libsim_a_SOURCES = \
@@ -20,11 +20,13 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/check_sums.c \
 	src/sim/clock.c src/sim/clock.h \
 	src/sim/cluster.c src/sim/cluster.h src/sim/cluster_faults.c src/sim/cluster_internal.h src/sim/cluster_story.c \
+	src/sim/commands.c src/sim/commands.h src/sim/reply.c src/sim/reply.h \
 	src/sim/disk.c src/sim/disk.h \
 	src/sim/experiment.c src/sim/experiment.h src/sim/experiment_availability.c src/sim/experiment_split.c \
 	src/sim/experiment_drops.c src/sim/experiment_failures.c src/sim/experiment_latency.c src/sim/experiment_list.c \
 	src/sim/experiment_quorum.c src/sim/experiment_repair.c src/sim/experiment_scale.c \
 	src/sim/experiment_staleness.c src/sim/experiment_sync.c src/sim/experiment_anti_entropy.c \
+	src/sim/facts.c src/sim/facts.h \
 	src/sim/faults.c src/sim/faults.h src/sim/faults_basics.c src/sim/faults_disk.c src/sim/faults_internal.h src/sim/faults_members.c \
 	src/sim/fuzz.c src/sim/fuzz.h \
 	src/sim/history.c src/sim/history.h src/sim/history_text.c \
@@ -51,7 +53,7 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/scenario_handover.c \
 	src/sim/scenario_flushing.c \
 	src/sim/scenario_groups.c src/sim/scenario_hints.c src/sim/scenario_husks.c src/sim/scenario_leaving.c src/sim/scenario_levels.c src/sim/scenario_large_slot.c src/sim/scenario_members.c src/sim/scenario_moving.c src/sim/scenario_multi.c src/sim/scenario_pauses.c \
- src/sim/scenario_overtaken.c src/sim/scenario_places.c src/sim/scenario_places.h src/sim/scenario_reap.c src/sim/scenario_repair.c src/sim/scenario_replaced.c src/sim/scenario_reads.c \
+	src/sim/scenario_overtaken.c src/sim/scenario_places.c src/sim/scenario_places.h src/sim/scenario_reap.c src/sim/scenario_repair.c src/sim/scenario_replaced.c src/sim/scenario_reads.c \
 	src/sim/scenario_rmw.c src/sim/scenario_turns.c src/sim/scenario_two_places.c src/sim/scenario_waiting.c src/sim/scenario_wiped.c \
 	src/sim/scenario_merged.c \
 	src/sim/scenario_conditional.c \
@@ -91,6 +93,9 @@ tests_unit_check_sim_judge_LDADD = $(TEST_LIBS) $(UP_TO_SIM)
 tests_unit_check_sim_checkers_LDADD = $(TEST_LIBS) $(UP_TO_SIM)
 tests_unit_check_sim_faults_LDADD = $(TEST_LIBS) $(UP_TO_SIM)
 tests_unit_check_sim_kept_LDADD = $(TEST_LIBS) $(UP_TO_SIM)
+
+check_PROGRAMS += tests/unit/check_sim_facts
+tests_unit_check_sim_facts_LDADD = $(TEST_LIBS) $(UP_TO_SIM)
 
 check_PROGRAMS += tests/unit/check_sim_history tests/unit/check_sim_jobs tests/unit/check_sim_world tests/unit/check_sim_workload
 tests_unit_check_sim_history_LDADD = $(TEST_LIBS) $(UP_TO_SIM)

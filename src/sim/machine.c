@@ -132,9 +132,26 @@ void machine_note_times(struct world *world, struct op *op) {
     op->most_ahead_ms = world->latest_ms - true_ms;
 }
 
+void machine_submit(struct world *world, const struct op *op) {
+    queue_push(&world->queue, &(struct sim_event){.at_us = world->now_us,
+                                                  .kind = WORLD_CLIENT,
+                                                  .node = op->node,
+                                                  .life = world->machines[op->node].life,
+                                                  .a = op->tag});
+}
+
 static void give_reply(struct world *world, uint32_t i, uint64_t tag, struct client_reply *reply) {
     struct op *op = history_op(&world->history, tag);
+    struct node *node = world->machines[i].node;
     assert(op->node == i);
+    if (op->command != NULL &&
+        !commands_answer(&world->commands, node,
+                         node_clock_ms(node, clock_read(&world->machines[i].clock, world->now_us)),
+                         op, reply)) {
+        op->repeated_us = world->now_us;
+        machine_submit(world, op);
+        return;
+    }
     machine_note_homes(world, i, op);
     machine_note_times(world, op);
     trace_mark(&world->trace, world->now_us, EFF_REPLY, i, tag << 8 | reply->err);
@@ -302,8 +319,16 @@ void machine_step(struct world *world, uint32_t i, const struct event *event) {
 
 bool machine_glance(struct world *world, uint32_t i, struct client_request *request) {
     struct machine *machine = &world->machines[i];
+    const struct instant now = clock_read(&machine->clock, world->now_us);
     struct client_glance glance;
-    if (!node_glance(machine->node, clock_read(&machine->clock, world->now_us), request, &glance)) {
+    struct client_reply reply;
+    client_reply_init(&reply);
+    if (request->unpaged && node_open_collection(machine->node, now, request, &reply.object)) {
+        give_reply(world, i, request->tag, &reply);
+        client_reply_release(&reply);
+        return true;
+    }
+    if (request->unpaged || !node_glance(machine->node, now, request, &glance)) {
         return false;
     }
     give_glance(world, i, request->tag, &glance);

@@ -4,6 +4,7 @@
 #define RD_SIM_MACHINE_H
 
 #include "resp/command.h"
+#include "sim/commands.h"
 #include "sim/trace.h"
 #include "sim/world_conf.h"
 
@@ -15,6 +16,7 @@ struct outgoing {
 };
 
 struct machine {
+    struct world *world; /* that it is part of */
     enum world_node_state state;
     uint64_t life;     /* counts starts */
     struct node *node; /* NULL: off */
@@ -51,6 +53,7 @@ struct world {
     struct network *network;
     struct machine *machines;
     struct history history;
+    struct commands commands;
     size_t first_open; /* all ops before it have been answered */
     struct trace trace;
     struct world_hooks hooks;
@@ -93,7 +96,10 @@ void machine_note_times(struct world *world, struct op *op);
 /* Steps a running node and carries out what it wants; a turn begins if none is open. */
 void machine_step(struct world *world, uint32_t i, const struct event *event);
 
-/* Answers a read at once if the running node can (node_glance); else false: it is to be stepped. */
+/* The op reaches its node next. */
+void machine_submit(struct world *world, const struct op *op);
+
+/* Answers a read at once if the running node can (node_glance, node_open_collection); else false: it is to be stepped. */
 bool machine_glance(struct world *world, uint32_t i, struct client_request *request);
 
 /* Ends the node's turn: EV_TURN_END, frames, commit, timer. */

@@ -70,6 +70,22 @@ static enum rd_err make_node(struct world *world, struct machine *machine) {
     return err;
 }
 
+static enum rd_err compute(void *arg, const struct rmw_input *in, struct rmw_output *out) {
+    const struct machine *machine = arg;
+    struct world *world = machine->world;
+    if (in->order->len == 0 || in->order->bytes[in->order->len - 1] != 0) {
+        return sums_compute(NULL, in, out);
+    }
+    return commands_compute(&world->commands, &world->history,
+                            (uint32_t)(machine - world->machines), world->now_us, in, out);
+}
+
+static struct resp_slice element_of(void *arg, const struct blob *order) {
+    const struct machine *machine = arg;
+    return bags_is_order(order) ? bags_element(NULL, order)
+                                : commands_element(&machine->world->commands, order);
+}
+
 enum rd_err machine_start(struct world *world, uint32_t i) {
     struct machine *machine = &world->machines[i];
     assert(machine->state == NODE_OFF);
@@ -99,8 +115,8 @@ enum rd_err machine_start(struct world *world, uint32_t i) {
     }
     store_mem_set_resident(machine->disk.store, world->conf.resident);
     node_set_store_view(machine->node, &view);
-    node_set_rmw(machine->node, sums_compute, NULL);
-    node_set_rmw_element(machine->node, bags_element);
+    node_set_rmw(machine->node, compute, machine);
+    node_set_rmw_element(machine->node, element_of);
     network_listen(world->network, i, machine->conf.cluster_port, machine->life);
     machine->resumed_us = world->now_us;
     machine_step(

@@ -37,6 +37,15 @@ struct blob *mem_blob(const void *bytes, size_t len) {
     return blob;
 }
 
+struct blob *mem_format(const char *format, va_list args) {
+    char *text = NULL;
+    const int len = vasprintf(&text, format, args);
+    mem_must(len < 0 ? RD_ENOMEM : RD_OK);
+    struct blob *blob = mem_blob(text, (size_t)len);
+    free(text);
+    return blob;
+}
+
 void mem_append(struct buf *buf, const void *bytes, size_t len) {
     mem_must(buf_append(buf, bytes, len));
 }

@@ -35,10 +35,9 @@ static struct stage begin(const struct pause *pause) {
     return stage;
 }
 
-/* Sends `order` to the first home replica, and suspends that when the others have answered it. */
+/* Sends `command` to the first home replica, and suspends that when the others have answered it. */
 static struct op *suspend_behind_reading(const struct stage *stage, const struct pause *pause,
-                                         const char *order) {
-    static const char *const keys[] = {KEY, "{k}2"};
+                                         const char *command) {
     struct cluster *c = stage->c;
     const unsigned first = stage->homes[0];
     const enum wire_kind answer = pause->confirms ? WIRE_COMPARE_ANSWER : WIRE_READ_ANSWER;
@@ -48,7 +47,7 @@ static struct op *suspend_behind_reading(const struct stage *stage, const struct
         cluster_keep(c, stage->homes[i], first, answer,
                      pause->transaction && !pause->confirms ? 2 : 1);
     }
-    struct op *op = cluster_append_all_later(c, first, keys, pause->transaction ? 2 : 1, order);
+    struct op *op = cluster_command_later(c, first, "%s", command);
     op->r = 3; /* so that it is no conditional write */
     cluster_elapse_ms(c, 5);
     world_pause(cluster_world(c), first - 1);
@@ -87,7 +86,8 @@ static void append_meets_set(const struct pause *pause) {
     struct cluster *c = stage.c;
     cluster_set(c, stage.homes[0], KEY, "old");
     cluster_set(c, stage.homes[0], "{k}2", "old");
-    struct op *append = suspend_behind_reading(&stage, pause, "+");
+    struct op *append = suspend_behind_reading(
+        &stage, pause, pause->transaction ? "APPEND " KEY " +\nAPPEND {k}2 +" : "APPEND " KEY " +");
     const struct instant before = world_instant(cluster_world(c), stage.homes[0] - 1);
     cluster_set(c, stage.homes[1], KEY, "newer");
     cluster_elapse_ms(c, pause->ms);
@@ -125,10 +125,11 @@ void scenario_pause_gives_a_lock_twice(struct cluster *none) {
     for (unsigned i = 0; i < 4 * ORDERS; i++) {
         const struct pause pause = {.seed = i, .confirms = i % 2 == 0};
         struct stage stage = begin(&pause);
-        struct op *late = suspend_behind_reading(&stage, &pause, "?first");
+        struct op *late = suspend_behind_reading(&stage, &pause, "SET " KEY " first NX");
         const struct instant before = world_instant(cluster_world(stage.c), stage.homes[0] - 1);
         cluster_elapse_ms(stage.c, 1000);
-        cluster_append(stage.c, stage.homes[1], KEY, "?second");
+        cluster_expect_reply(
+            stage.c, cluster_command_later(stage.c, stage.homes[1], "SET " KEY " second NX"), "OK");
         cluster_elapse_ms(stage.c, 200);
         resume(&stage, &pause, before);
         cluster_expect_outcome(stage.c, late, RD_ENOQUORUM);

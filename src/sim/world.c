@@ -56,6 +56,7 @@ struct world *world_new(const struct world_conf *conf) {
         network_new(&world->queue, &world->conf.network, conf->nodes, prng_u64(&world->prng));
     world->machines = mem_zero(conf->nodes * sizeof *world->machines);
     world->seeds = mem_zero(conf->nodes * sizeof *world->seeds);
+    commands_init(&world->commands, conf->node.partitioner);
     resp_limits_default(&world->limits);
     world->limits.allow_inline = false;
     for (uint32_t i = 0; i < conf->nodes; i++) {
@@ -63,6 +64,7 @@ struct world *world_new(const struct world_conf *conf) {
         snprintf(world->seeds[i].host, sizeof world->seeds[i].host, "%s",
                  network_name(world->network, i));
         world->seeds[i].port = WORLD_CLUSTER_PORT;
+        machine->world = world;
         machine->conf = conf->node;
         machine->conf.seeds = world->seeds;
         machine->conf.seed_count = conf->nodes;
@@ -99,6 +101,7 @@ void world_free(struct world **handle) {
     network_free(&world->network);
     queue_free(&world->queue);
     history_free(&world->history);
+    commands_free(&world->commands);
     free(world->machines);
     free(world->seeds);
     free(world);
@@ -200,6 +203,7 @@ static void handle_client(struct world *world, const struct sim_event *event) {
         .w = op->w,
         .monotonic = op->monotonic,
         .brief = op->brief,
+        .unpaged = op->brief && op->command != NULL,
         .by_digest = op->by_digest,
         .others = op->others != NULL ? (struct resp_slice){op->others->bytes, op->others->len}
                                      : (struct resp_slice){0},
@@ -316,16 +320,14 @@ void world_at(struct world *world, uint64_t at_us, uint32_t kind, uint64_t a, ui
 
 struct op *world_ask(struct world *world, const struct op *request) {
     struct op *op = history_add(&world->history, request, world->now_us);
-    struct machine *machine = &world->machines[op->node];
-    if (machine->state == NODE_OFF) {
-        history_break(&world->history, op, RD_EREFUSED, world->now_us);
-        return op;
+    if (op->command != NULL) {
+        commands_prepare(&world->commands, op);
     }
-    queue_push(&world->queue, &(struct sim_event){.at_us = world->now_us,
-                                                  .kind = WORLD_CLIENT,
-                                                  .node = op->node,
-                                                  .life = machine->life,
-                                                  .a = op->tag});
+    if (world->machines[op->node].state == NODE_OFF) {
+        history_break(&world->history, op, RD_EREFUSED, world->now_us);
+    } else {
+        machine_submit(world, op);
+    }
     return op;
 }
 

@@ -1,0 +1,263 @@
+/* sim/commands: see commands.h. */
+#include "sim/commands.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "exec/commands/exec_rows.h"
+#include "exec/lua/script.h"
+#include "exec/table/key_names.h"
+#include "exec/table/requests.h"
+#include "exec/table/transaction.h"
+#include "exec/table/value_compute.h"
+#include "replication/values/anchors.h"
+#include "replication/values/bytes.h"
+#include "replication/values/elements.h"
+#include "resp/words.h"
+#include "sim/mem.h"
+
+#define PROTO 2
+#define TAG_BYTES 8
+#define MOST_BYTES (UINT64_C(512) << 20)
+#define MOST_SCRIPT_US 5000000
+#define DATABASES 16
+#define ONE_REPLY "*1\r\n" /* in front of the reply of a transaction of one command */
+
+void commands_init(struct commands *commands, enum partitioner partitioner) {
+    *commands = (struct commands){.partitioner = partitioner};
+    command_index_make(&commands->index, &exec_rows);
+    mem_must(script_engine_new(&commands->engine));
+}
+
+void commands_free(struct commands *commands) {
+    script_engine_free(commands->engine);
+}
+
+/* ---- from words to a request ----------------------------------------------------------------- */
+
+/* One line of an op. Free with line_free. */
+struct line {
+    const struct command *row;
+    const struct resp_slice *argv; /* keys have their stored names */
+    size_t argc;
+    struct resp_words words;
+    struct key_names names;
+};
+
+/* Parses the line at `*at` of the op's command, and moves behind it. False: there is none left. */
+static bool line_next(const struct commands *commands, const struct op *op, size_t *at,
+                      struct line *line) {
+    if (*at >= op->command->len) {
+        return false;
+    }
+    const uint8_t *text = op->command->bytes + *at;
+    const uint8_t *end = memchr(text, '\n', op->command->len - *at);
+    const size_t len = end != NULL ? (size_t)(end - text) : op->command->len - *at;
+    const struct command *parent;
+    *at += len + 1;
+    mem_must(resp_words_split(&line->words, text, len, SIZE_MAX));
+    line->argv = line->words.items;
+    line->argc = line->words.count;
+    line->row = command_resolve(&commands->index.table, line->argv, line->argc, &parent);
+    if (line->row == NULL || line->row->value == NULL || !command_arity_ok(line->row, line->argc)) {
+        fprintf(stderr, "redynamo-sim: not a command on keys: %.*s\n", (int)len, text);
+        abort();
+    }
+    const struct command_keys keys = command_keys(line->row, line->argv, line->argc);
+    mem_must(key_names_make(&line->names, op->database, &keys, &line->argv, line->argc));
+    return true;
+}
+
+static void line_free(struct line *line) {
+    resp_words_free(&line->words);
+    key_names_trim(&line->names, 0);
+}
+
+static bool is_transaction(const struct op *op) {
+    return memchr(op->command->bytes, '\n', op->command->len) != NULL;
+}
+
+/* Makes a read-modify-write the op's request. Takes request->value. */
+static void take_request(struct op *op, const struct client_request *request) {
+    op->kind = CLIENT_RMW;
+    op->order = request->value;
+    op->only_reads = request->only_reads;
+    op->level = request->level;
+    op->w = op->w != 0 ? op->w : request->w;
+    op->brief = false;
+    blob_unref(op->key);
+    op->key = mem_blob(request->key, request->key_len);
+    op->others =
+        request->others.len > 0 ? mem_blob(request->others.data, request->others.len) : NULL;
+    mem_must(blob_alloc(op->order->len + TAG_BYTES, &op->value));
+    memcpy(op->value->bytes, op->order->bytes, op->order->len);
+    bytes_put_u64(op->value->bytes + op->order->len, op->tag << 8);
+}
+
+static void prepare_computed(struct op *op, const struct line *line) {
+    struct client_request request = {0};
+    mem_must(request_for_command(line->row, line->argv, line->argc, PROTO, &request));
+    take_request(op, &request);
+}
+
+static void prepare_transaction(const struct commands *commands, struct op *op, struct line *line) {
+    struct transaction transaction = {.began_in = op->database};
+    struct transaction_keys keys;
+    struct client_request request = {0};
+    struct buf others = {0};
+    for (size_t at = 0; line_next(commands, op, &at, line);) {
+        mem_must(transaction_add(&transaction, line->argv, line->argc, MOST_BYTES));
+    }
+    mem_must(transaction_keys(&transaction, &commands->index.table, commands->partitioner, &keys));
+    assert(keys.count > 0 && keys.one_slot);
+    const struct transaction_head head = {
+        .key = keys.items, .seed = op->tag, .database = op->database};
+    mem_must(keys.scripted ? transaction_pack_scripted(&transaction, &head, PROTO, &request.value)
+                           : transaction_pack(&transaction, PROTO, &request.value));
+    mem_must(request_for_keys(&keys, &others, &request));
+    take_request(op, &request);
+    op->wrapping = keys.scripted ? WRAPPED_WITH_SCRIPTS : WRAPPED_AS_TRANSACTION;
+    buf_free(&others);
+    free(keys.items);
+    transaction_free(&transaction);
+}
+
+/* A read, a plain SET or a DEL: the node needs no more than the key, and a value. */
+static void prepare_plain(struct op *op, const struct line *line, enum client_op kind) {
+    const struct resp_slice key = line->argv[line->row->first_key];
+    op->kind = kind;
+    op->key = mem_blob(key.data, key.len);
+    op->brief = line->row->route == ROUTE_READ;
+    if (line->row->route == ROUTE_SET) {
+        op->value = mem_blob(line->argv[2].data, line->argv[2].len);
+    }
+}
+
+void commands_prepare(const struct commands *commands, struct op *op) {
+    struct line line = {0};
+    size_t at = 0;
+    assert(op->key == NULL && op->value == NULL && op->command->len > 0);
+    (void)line_next(commands, op, &at, &line);
+    const enum command_route route = is_transaction(op) ? ROUTE_NONE : line.row->route;
+    op->is_whole = is_transaction(op) || command_is_whole(line.row);
+    if (route == ROUTE_READ || route == ROUTE_GET || route == ROUTE_STRLEN) {
+        prepare_plain(op, &line, CLIENT_READ);
+    } else if ((route == ROUTE_SET && line.argc == 3) || (route == ROUTE_DEL && line.argc == 2)) {
+        prepare_plain(op, &line, CLIENT_WRITE);
+    } else if (route == ROUTE_CHANGE || route == ROUTE_SET) {
+        prepare_computed(op, &line);
+    } else {
+        prepare_transaction(commands, op, &line);
+    }
+    line_free(&line);
+}
+
+/* ---- computing ------------------------------------------------------------------------------- */
+
+/* What the client is to see of what a computation has replied. */
+static struct resp_slice unwrap(const struct op *op, struct resp_slice reply) {
+    struct transaction_answer answer;
+    if (op->wrapping == WRAPPED_WITH_SCRIPTS) {
+        mem_must(transaction_read_answer(reply, &answer));
+        assert(answer.outcome != TRANSACTION_ASKS && answer.outcome != TRANSACTION_ASKS_NODE);
+        reply = answer.reply;
+    }
+    if (op->wrapping != WRAPPED_NOT && !is_transaction(op) && resp_slice_begins(reply, ONE_REPLY)) {
+        reply = (struct resp_slice){reply.data + strlen(ONE_REPLY), reply.len - strlen(ONE_REPLY)};
+    }
+    return reply;
+}
+
+static void note_computation(struct op *op, struct computation computation,
+                             const struct rmw_output *out) {
+    const struct resp_slice reply = unwrap(op, resp_slice_of(&out->reply));
+    computation.reply = mem_blob(reply.data, reply.len);
+    op->computations = mem_grow(op->computations, &op->computation_cap, op->computation_count + 1,
+                                sizeof *op->computations);
+    op->computations[op->computation_count++] = computation;
+}
+
+enum rd_err commands_compute(struct commands *commands, const struct history *history,
+                             uint32_t node, uint64_t now_us, const struct rmw_input *in,
+                             struct rmw_output *out) {
+    const struct transaction_tools tools = {.commands = &commands->index.table,
+                                            .max_bytes = MOST_BYTES,
+                                            .engine = commands->engine,
+                                            .partitioner = commands->partitioner,
+                                            .most_script_us = MOST_SCRIPT_US,
+                                            .databases = DATABASES};
+    struct op *op =
+        history_op(history, bytes_get_u64(in->order->bytes + in->order->len - TAG_BYTES) >> 8);
+    struct rmw_input untagged = *in;
+    untagged.order = op->order;
+    const enum rd_err err = transaction_run(&tools, &untagged, out);
+    out->busy_us = op->computes_us;
+    if (err != RD_OK || op->computation_fails != RD_OK) {
+        return err != RD_OK ? err : op->computation_fails;
+    }
+    const struct computation computation = {.number = ++commands->computations,
+                                            .node = node,
+                                            .at_us = now_us,
+                                            .node_ms = in->now_ms,
+                                            .changes = out->change != RMW_KEEP};
+    note_computation(op, computation, out);
+    return RD_OK;
+}
+
+struct resp_slice commands_element(const struct commands *commands, const struct blob *order) {
+    return value_compute_element(&commands->index.table, order);
+}
+
+/* ---- from an answer to a reply --------------------------------------------------------------- */
+
+static void compute_read(struct node *node, uint64_t now_ms, const struct op *op,
+                         const struct line *line, struct client_reply *reply) {
+    const struct read_caches caches = {node_lapse_times(node), node_score_orders(node)};
+    struct value_op read = {.argv = line->argv,
+                            .argc = line->argc,
+                            .name = line->row->name,
+                            .now_ms = now_ms,
+                            .seed = op->tag,
+                            .max_bytes = MOST_BYTES};
+    struct elements elements;
+    mem_must(request_open_object(&caches, line->argv[line->row->first_key], &reply->object,
+                                 object_winner(&reply->object, now_ms), &read, &elements));
+    mem_must(value_run(command_value(line->row, &elements), &read, PROTO, &reply->reply));
+    elements_free(&elements);
+}
+
+static bool answer_read(const struct commands *commands, struct node *node, uint64_t now_ms,
+                        struct op *op, struct client_reply *reply) {
+    const bool is_long = op->brief && (reply->err == RD_ETOOBIG || reply->err == RD_EAGAIN);
+    const bool has_pages = op->brief && anchors_are_shown(&reply->object, now_ms);
+    struct line line = {0};
+    size_t at = 0;
+    (void)line_next(commands, op, &at, &line);
+    if (is_long || has_pages) {
+        op->w = is_long ? op->w : 1;
+        prepare_computed(op, &line);
+    } else if (reply->err == RD_OK) {
+        compute_read(node, now_ms, op, &line, reply);
+    }
+    line_free(&line);
+    return !is_long && !has_pages;
+}
+
+bool commands_answer(const struct commands *commands, struct node *node, uint64_t now_ms,
+                     struct op *op, struct client_reply *reply) {
+    if (op->kind == CLIENT_READ) {
+        return answer_read(commands, node, now_ms, op, reply);
+    }
+    if (reply->err == RD_OK && op->kind == CLIENT_WRITE) {
+        mem_printf(&reply->reply, op->value != NULL ? "+OK\r\n" : ":%d\r\n", reply->existed);
+    } else if (reply->err == RD_OK) {
+        const struct resp_slice shown = unwrap(op, resp_slice_of(&reply->reply));
+        struct buf own = {0};
+        mem_append(&own, shown.data, shown.len);
+        buf_free(&reply->reply);
+        reply->reply = own;
+    }
+    return true;
+}

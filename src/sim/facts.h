@@ -1,0 +1,93 @@
+/* The account of a fuzz run: how many facts its checkers have checked, and how many they have
+ * excused, by reason.
+ *
+ * A fact is one thing that a promise says about one request, key or element. It counts as checked
+ * only if the run would have failed had it not held. So a checker asks for the excuse first, and
+ * looks at the outcome afterwards.
+ *
+ * EXCUSES is the one list of what the checkers let pass. Each is a promise that the product does not
+ * make, with the words of the manual that say so; tests/unit/check_sim_facts looks them up. */
+#ifndef RD_SIM_FACTS_H
+#define RD_SIM_FACTS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/buf.h"
+
+/* X(name, text). Those up to FACT_LAST_WRITE are one for each acknowledged change of an element, or
+ * of a string: it is there in the end, or what has replaced it. */
+#define FACTS(X)                                                                                   \
+    X(STRING, "writes of strings")                                                                 \
+    X(COUNTER, "writes of counters")                                                               \
+    X(HASH, "writes of hashes")                                                                    \
+    X(SET, "writes of sets")                                                                       \
+    X(ZSET, "writes of sorted sets")                                                               \
+    X(LIST, "writes of lists")                                                                     \
+    X(STREAM, "writes of streams")                                                                 \
+    X(READ, "reads that must show earlier writes")                                                 \
+    X(HANDED_OUT, "jobs and entries that only one client gets")                                    \
+    X(LOCK, "locks with one holder")                                                               \
+    X(TOTAL, "totals of accounts")                                                                 \
+    X(NOT_HIDDEN, "SETs that no older APPEND hides")                                               \
+    X(ANNOUNCED, "announcements that come behind their write")                                     \
+    X(SERIAL, "replies that equal those of one node")
+
+/* X(name, text, page of the manual, its words) */
+#define EXCUSES(X)                                                                                 \
+    X(COPIES_DESTROYED, "W of its copies were destroyed", "README.md",                             \
+      "as long as fewer than W of the replicas that")                                              \
+    X(POWER_FAILED, "its copies lost power before they were synced", "doc/guarantees.md",          \
+      "all W lose power within that second")                                                       \
+    X(UNKNOWN_OUTCOME, "a request without an acknowledgement may have changed it",                 \
+      "doc/guarantees.md", "A write that was *not* acknowledged may appear later")                 \
+    X(FALLBACKS, "fallback replicas counted for a quorum", "doc/guarantees.md",                    \
+      "may be missed until its hints are delivered")                                               \
+    X(SMALL_QUORUMS, "the quorums need not meet", "doc/guarantees.md",                             \
+      "With a smaller R or W you get what the numbers say")                                        \
+    X(WRONG_CLOCKS, "the nodes' clocks differed", "doc/guarantees.md",                             \
+      "Clocks decide two things only")
+
+/* The same for faults of the product that wait for a new design. Whoever replaces that code removes
+ * the row. X(name, text, page of the manual, its words) */
+#define KNOWN_FAILURES(X)                                                                          \
+    X(TWO_NODES_COMPUTE, "turns: two nodes computed on one key at once", "doc/guarantees.md",      \
+      "two nodes may both believe that they are the first")
+
+#define FACTS_ENUM(name, text) FACT_##name,
+enum fact { FACTS(FACTS_ENUM) FACT_COUNT };
+#undef FACTS_ENUM
+#define FACT_LAST_WRITE FACT_STREAM
+
+#define FACTS_EXCUSE(name, text, page, words) EXCUSE_##name,
+#define FACTS_KNOWN(name, text, page, words) KNOWN_##name,
+enum excuse { EXCUSE_NONE, EXCUSES(FACTS_EXCUSE) KNOWN_FAILURES(FACTS_KNOWN) EXCUSE_COUNT };
+#undef FACTS_EXCUSE
+#undef FACTS_KNOWN
+
+/* A plain value; zeroed, it is empty. */
+struct facts {
+    uint64_t counts[FACT_COUNT][EXCUSE_COUNT]; /* [fact][EXCUSE_NONE]: those that were checked */
+};
+
+/* Counts one fact. Returns true if there is no excuse: then the caller must check it. */
+static inline bool facts_must_hold(struct facts *facts, enum fact fact, enum excuse excuse) {
+    facts->counts[fact][excuse]++;
+    return excuse == EXCUSE_NONE;
+}
+
+/* The first of two that is one. */
+static inline enum excuse excuse_or(enum excuse first, enum excuse second) {
+    return first != EXCUSE_NONE ? first : second;
+}
+
+/* How many facts of a kind there were, checked or not. */
+uint64_t facts_total(const struct facts *facts, enum fact fact);
+
+/* Adds the counts of `one` to those of `sum`. */
+void facts_add(struct facts *sum, const struct facts *one);
+
+/* Appends a line for each kind of fact, and below it one for each excuse that was used. */
+void facts_text(const struct facts *facts, struct buf *out);
+
+#endif
