@@ -41,7 +41,7 @@ START_TEST(killed_when_it_says_so) {
     if (_i == 0) {
         WAIT_FOR(node_log_lines(leaver, "left the cluster") > 0);
     } else {
-        WAIT_FOR(answers(leaver, "this node has left the cluster"));
+        WAIT_FOR(answers(leaver, "-REMOVED"));
     }
     node_kill(leaver);
     WAIT_FOR(all_know(c, 2));

@@ -91,9 +91,10 @@ static const struct {
 } bad_seeds[] = {
     {"", "", AWAY, "127.0.0.1", "Connection refused"},
     {"", "", AWAY, "no-such-host.invalid", ""}, /* in the words of the system */
-    {"", "", CLIENT_PORT, "127.0.0.1", "the program at that port is not a Redynamo node"},
+    {"", "", CLIENT_PORT, "127.0.0.1",
+     "that is not a peer port (a node's is its client port + 10000"},
     {"cluster-secret right\n", "cluster-secret wrong\n", PEER_PORT, "127.0.0.1",
-     "this node told it: you do not know the cluster-secret"},
+     "this node told it: your cluster-secret differs from mine"},
     {"cluster-name a\n", "cluster-name b\n", PEER_PORT, "127.0.0.1", ""},
     {"tls-cluster yes\ntls-cert-file %s/node.crt\ntls-key-file %s/node.key\n"
      "tls-ca-cert-file %s/ca.crt\n",
@@ -123,6 +124,9 @@ START_TEST(a_seed_that_is_not_met_is_named) {
     WAIT_FOR(strncmp(ask(&client, "GET a"), text, strlen(text)) == 0);
     WAIT_FOR(node_log_lines(&lonely->nodes[0], seed) > 0);
     ck_assert_uint_le(node_log_lines(&lonely->nodes[0], seed), 3); /* not one for each dial */
+    if (bad_seeds[_i].port == AWAY) { /* it may just not have been started yet: no warning so far */
+        ck_assert_uint_gt(node_log_lines(&lonely->nodes[0], "* Cannot reach the peer"), 0);
+    }
     client_close(&client);
     cluster_free(&lonely);
     cluster_free(&other);
@@ -149,6 +153,7 @@ START_TEST(members_go_and_come) {
         cluster_wait(c);
         WAIT_FOR(strstr(ask(&client, "DYNCLUSTER NODES"), "\"down\"") != NULL);
         expect(&client, "\"*fail*\"", "CLUSTER NODES");
+        WAIT_FOR(node_log_lines(&c->nodes[0], "# The node ") > (size_t)round); /* a warning */
         ck_assert_int_eq(node_info(&c->nodes[0], "members"), 3);
         node_start(&c->nodes[2]);
         cluster_wait(c);
@@ -264,10 +269,10 @@ static const struct {
 } strangers[] = {
     {"cluster-name red\n", "cluster-name blue\n", "your cluster-name is 'blue', mine is 'red'",
      "your cluster-name is 'red', mine is 'blue'"},
-    {"cluster-secret one\n", "cluster-secret two\n", "you do not know the cluster-secret",
-     "you do not know the cluster-secret"},
-    {"cluster-secret one\n", "", "you do not know the cluster-secret",
-     "you do not know the cluster-secret"},
+    {"cluster-secret one\n", "cluster-secret two\n", "your cluster-secret differs from mine",
+     "your cluster-secret differs from mine"},
+    {"cluster-secret one\n", "", "your cluster-secret differs from mine",
+     "your cluster-secret differs from mine"},
     {"replication-factor 3\n", "replication-factor 2\nread-quorum 1\n",
      "your replication-factor is 2, mine is 3", "your replication-factor is 3, mine is 2"},
     {"partitions 4096\n", "partitions 1024\n", "your partitions is 1024, mine is 4096",
@@ -600,7 +605,7 @@ START_TEST(settings_fixed_at_birth) {
         node_launch(node);
         ck_assert_int_eq(proc_wait(node->pid), 1);
         node->pid = 0;
-        snprintf(text, sizeof text, "'%s' differs from what it was when the cluster was founded",
+        snprintf(text, sizeof text, "'%s' cannot be changed: the cluster was founded with",
                  changes[i].named);
         ck_assert_uint_ge(node_log_lines(node, text), 1);
         ck_assert_uint_le(proc_count_lines(node->log, ""), lines + 2); /* logged, and said */

@@ -192,13 +192,14 @@ START_TEST(a_wrong_secret) {
                           : i == 1 ? "PROOF \"\" 0 \"\" 0 0"
                                    : "PROOF x 0 \"\" 0 0");
         ck_assert(
-            show_matches("[\"REFUSE\", \"0\", \"you do not know the cluster-secret\"] closed ",
+            show_matches("[\"REFUSE\", \"0\", \"your cluster-secret differs from mine\"] closed ",
                          last_words(&raw, &words)));
         raw_close(&raw);
     }
     ck_assert_uint_eq(
         node_log_lines(
-            node, "Refused the peer at 127.0.0.1, telling it: you do not know the cluster-secret"),
+            node,
+            "Refused the peer at 127.0.0.1, telling it: your cluster-secret differs from mine"),
         1);
     /* Unproven still: nothing else counts instead of the proof, nor is a large frame taken. */
     static const char *const instead[] = {"READ 1 key", "WELCOME 127.0.0.1", "GOSSIP 1", "HELLO"};

@@ -247,12 +247,11 @@ START_TEST(settings_of_the_birth) {
     for (int i = 0; i < 2; i++) {
         int status = proc_run(&out, "'%s' '%s' --partitions 64 --check-config", proc_built(SERVER),
                               node->conf);
-        ck_assert_msg(
-            status == 1 &&
-                strstr(show_text(&out),
-                       "'partitions' differs from what it was when the cluster was founded") !=
-                    NULL,
-            "%d: %s", status, show_text(&out));
+        ck_assert_msg(status == 1 &&
+                          strstr(show_text(&out),
+                                 "'partitions' cannot be changed: the cluster was founded with") !=
+                              NULL,
+                      "%d: %s", status, show_text(&out));
         status = proc_run(&out, "'%s' '%s' --check-config", proc_built(SERVER), node->conf);
         ck_assert_msg(status == 0, "%d: %s", status, show_text(&out));
         if (i == 0) {

@@ -54,7 +54,8 @@ START_TEST(a_change_without_a_stop) {
     }
     load_free(&load);
     struct cluster *late = make_newcomer(c, "cluster-secret one\n");
-    WAIT_FOR(node_log_lines(&late->nodes[0], "you do not know the cluster-secret") > 0);
+    WAIT_FOR(
+        node_log_lines(&late->nodes[0], "my cluster-secret differs from that of your cluster") > 0);
     ck_assert_int_eq(node_info(&c->nodes[0], "members"), NODES);
     cluster_free(&late);
     late = make_newcomer(c, "cluster-secret two\n");
@@ -67,9 +68,9 @@ END_TEST
 static const struct {
     const char *directives, *said; /* NULL: it is let in */
 } newcomers[] = {
-    {"", "you do not know the cluster-secret, nor"},
-    {"requirepass guess\n", "you do not know the cluster-secret, nor"},
-    {"cluster-secret open\n", "you do not know the cluster-secret"},
+    {"", "(requirepass counts where none is set)"},
+    {"requirepass guess\n", "(requirepass counts where none is set)"},
+    {"cluster-secret open\n", "my cluster-secret differs from that of your cluster"},
     {"requirepass open\n", NULL},
 };
 
@@ -85,6 +86,8 @@ START_TEST(a_password_keeps_new_nodes_out) {
     if (newcomers[_i].said != NULL) {
         WAIT_FOR(node_log_lines(&newcomer->nodes[0], newcomers[_i].said) > 0);
         WAIT_FOR(node_log_lines(&c->nodes[0], newcomers[_i].said) > 0);
+        ck_assert_uint_gt(node_log_lines(&c->nodes[0], "Could not admit the peer"), 0);
+        ck_assert_uint_eq(node_log_lines(&c->nodes[0], "Was refused"), 0);
     } else {
         WAIT_FOR(node_log_lines(&newcomer->nodes[0], "has joined cluster") > 0);
     }
@@ -127,8 +130,7 @@ START_TEST(a_password_is_set_on_all) {
     static const char *const strangers[] = {"", "requirepass one\n"};
     for (size_t i = 0; i < sizeof strangers / sizeof *strangers; i++) {
         struct cluster *stranger = make_newcomer(c, strangers[i]);
-        WAIT_FOR(node_log_lines(&stranger->nodes[0], "you do not know the cluster-secret, nor") >
-                 0);
+        WAIT_FOR(node_log_lines(&stranger->nodes[0], "(requirepass counts where none is set)") > 0);
         ck_assert_int_eq(client_info(&clients[0], "members"), NODES);
         cluster_free(&stranger);
     }

@@ -252,8 +252,7 @@ static void acllog_max_len(struct client *c) {
 
 /* Whether a node that has `secret` is let in. */
 static bool lets_join(const char *secret) {
-    static const char refused[] = "you do not know the cluster-secret",
-                      born[] = "has joined cluster";
+    static const char refused[] = "cluster-secret differs", born[] = "has joined cluster";
     char directives[128];
     struct cluster *other = cluster_make(1, "");
     struct node *node = &other->nodes[0];

@@ -11,7 +11,7 @@
 #define MEETING_US 300000
 
 /* True of a node that takes no more requests since it leaves, and may still have the only copy of
- * a write. It does not answer -REMOVED, upon which operators empty its dir. */
+ * a write. */
 static bool leaves_with_hints(const struct node *node) {
     const struct hint_ledger *ledger = &node->hints.ledger;
     return node_has_left(node) && !node->birth.gone && (!ledger->counted || ledger->bytes > 0);
@@ -23,7 +23,7 @@ static const char *closed_reason(const struct node *node) {
                "offline; keep it running, and ask another one";
     if (node_has_left(node) && !node->birth.gone)
         return "this node has handed over all its data, and leaves the cluster as soon as the "
-               "other members know; its log says when";
+               "other members know; keep it running until its log says so, and ask another one";
     if (node_has_left(node))
         return "this node has left the cluster, or was replaced, and no longer serves requests; "
                "ask another one";
@@ -56,8 +56,8 @@ bool node_admits(struct node *node, const struct client_request *client) {
     const struct requester from = {.tag = client->tag};
     budget_note_client(&node->budget, node->core.now.mono_us);
     if (!node_is_open(node)) {
-        bool removed = node_has_left(node) && !leaves_with_hints(node);
-        coordinator_turn_away(&node->co, &from, removed ? RD_EREMOVED : RD_ECLUSTERDOWN,
+        /* Upon -REMOVED operators stop the node and empty its dir, so the members must know. */
+        coordinator_turn_away(&node->co, &from, node->birth.gone ? RD_EREMOVED : RD_ECLUSTERDOWN,
                               closed_reason(node));
         return false;
     }

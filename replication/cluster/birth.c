@@ -184,7 +184,8 @@ static void log_adopted(struct birth *birth) {
         effects_log(effects, LOG_NOTICE, "Cluster %.8s has been founded with %u members", hex,
                     (unsigned)born->members.count);
     }
-    uint32_t missing = index == MEMBER_NONE ? 0 : peers_seeds_missing(birth->peers);
+    uint32_t missing =
+        index == MEMBER_NONE ? 0 : peers_seeds_outside(birth->peers, born->members.count);
     if (birth->members->items[MEMBER_SELF].came) {
         effects_log(effects, LOG_NOTICE,
                     "This node replaces a member whose data is lost. It is being rebuilt from the "

@@ -151,7 +151,11 @@ enum rd_err birth_on_layout(struct birth *birth, uint16_t member, const struct w
     *same = false;
     if (birth->state != BIRTH_BORN)
         return RD_OK; /* BORN says it once more */
+    const struct node_id sender = birth->members->items[member].id;
+    const bool was_gone = layout_is_gone(&birth->certificate.layout, &sender);
     enum rd_err err = birth_merge_layout(birth, msg->layout.changes);
+    if (!was_gone && layout_is_gone(&birth->certificate.layout, &sender))
+        tell_all(birth, NULL, 0); /* it has left, and may stop before the others have heard it */
     *same = err == RD_OK && msg->layout.hash == birth->certificate.layout.hash;
     if (err == RD_OK &&
         (*same ? msg->layout.wanted == LAYOUT_ECHO : msg->layout.wanted != LAYOUT_NEWS))

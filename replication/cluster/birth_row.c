@@ -74,6 +74,24 @@ enum rd_err birth_born_row(const struct node_conf *conf, const struct certificat
     return err;
 }
 
+static enum rd_err refuse_change(const char *directive, const char *before, const char *now,
+                                 char reason[256]) {
+    snprintf(
+        reason, 256,
+        "'%s' cannot be changed: the cluster was founded with %s, and now it is %s. Set it "
+        "back, or found a new cluster and copy the data with redynamo-tools backup and restore",
+        directive, before, now);
+    return RD_ECONF;
+}
+
+static enum rd_err refuse_number(const char *directive, unsigned before, unsigned now,
+                                 char reason[256]) {
+    char texts[2][12];
+    snprintf(texts[0], sizeof(texts[0]), "%u", before);
+    snprintf(texts[1], sizeof(texts[1]), "%u", now);
+    return refuse_change(directive, texts[0], texts[1], reason);
+}
+
 /* Names what is not as it was at birth (scenario n_val_change). */
 static enum rd_err compare_settings(const struct node_conf *conf,
                                     const uint8_t born[BIRTH_SETTINGS_BYTES], char reason[256]) {
@@ -89,15 +107,15 @@ static enum rd_err compare_settings(const struct node_conf *conf,
                        "remove 'replica-group'");
         return RD_ECONF;
     }
-    const char *what = now[0] != born[0]   ? "replication-factor"
-                       : now[1] != born[1] ? "partitioner"
-                       : now[2] != born[2] ? "conflict-resolution"
-                                           : "partitions";
-    snprintf(reason, 256,
-             "'%s' differs from what it was when the cluster was founded, and cannot be changed "
-             "any more",
-             what);
-    return RD_ECONF;
+    if (now[0] != born[0])
+        return refuse_number("replication-factor", born[0], now[0], reason);
+    if (now[1] != born[1])
+        return refuse_change("partitioner", node_conf_partitioner_name(born[1] & ~NODE_HAS_GROUPS),
+                             node_conf_partitioner_name(conf->partitioner), reason);
+    if (now[2] != born[2])
+        return refuse_change("conflict-resolution", node_conf_conflict_name(born[2]),
+                             node_conf_conflict_name(now[2]), reason);
+    return refuse_number("partitions", (unsigned)born[3] << 8 | born[4], conf->partitions, reason);
 }
 
 /* Takes what put_part has written from the front of `rest`. */

@@ -8,10 +8,6 @@
 #include "base/text.h"
 #include "replication/values/bytes.h"
 
-#define CHOICES 3 /* of one setting, at most */
-static const char *const partitioner_names[CHOICES] = {"crc16", "md5", "database"};
-static const char *const conflict_names[CHOICES] = {"siblings", "last-write-wins"};
-
 /* How the nonce of a node ends that speaks more than the oldest protocol. That of an older one does
  * so by chance, once in 2^48 links: it dials again. */
 static const uint8_t newer_mark[HANDSHAKE_MARK_BYTES] = {'n', 'e', 'w', 'e', 'r', '!'};
@@ -65,14 +61,13 @@ static bool same_number(const char *what, uint64_t theirs, uint64_t ours, char *
     return false;
 }
 
-/* Compares one cluster-wide choice between two names. */
-static bool same_choice(const char *what, const char *const names[CHOICES], uint64_t theirs,
+/* Compares one cluster-wide choice, whose values have names. */
+static bool same_choice(const char *what, const char *(*name)(uint64_t), uint64_t theirs,
                         uint64_t ours, char *reason) {
-    assert(ours < CHOICES && names[ours] != NULL);
     if (theirs == ours)
         return true;
-    snprintf(reason, HANDSHAKE_REASON_BYTES, "your %s is %s, mine is %s", what,
-             theirs < CHOICES && names[theirs] != NULL ? names[theirs] : "unknown", names[ours]);
+    snprintf(reason, HANDSHAKE_REASON_BYTES, "your %s is %s, mine is %s", what, name(theirs),
+             name(ours));
     return false;
 }
 
@@ -149,10 +144,10 @@ static bool same_settings(const struct node_conf *conf, const struct wire_hello 
            same_number("partitions", hello->partitions, conf->partitions, reason) &&
            same_use_of_groups((hello->partitioner & NODE_HAS_GROUPS) != 0, conf->group != 0,
                               reason) &&
-           same_choice("partitioner", partitioner_names,
+           same_choice("partitioner", node_conf_partitioner_name,
                        hello->partitioner & ~(uint64_t)NODE_HAS_GROUPS, conf->partitioner,
                        reason) &&
-           same_choice("conflict-resolution", conflict_names, hello->conflict_resolution,
+           same_choice("conflict-resolution", node_conf_conflict_name, hello->conflict_resolution,
                        conf->conflict_resolution, reason);
 }
 

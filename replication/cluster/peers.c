@@ -612,16 +612,31 @@ void peers_tick(struct peers *peers) {
     dial_seeds(peers);
 }
 
-uint32_t peers_seeds_missing(const struct peers *peers) {
+static uint32_t seeds_missing(const struct peers *peers) {
     uint32_t missing = 0;
     for (uint32_t i = 0; i < peers->seed_count; i++)
         missing += !peers->seeds[i].met;
     return missing;
 }
 
+/* True if some seed has turned out to be `member`. */
+static bool is_seed(const struct peers *peers, uint16_t member) {
+    for (uint32_t i = 0; i < peers->seed_count; i++)
+        if (peers->seeds[i].is_self ? member == MEMBER_SELF : peers->seeds[i].member == member)
+            return true;
+    return false;
+}
+
+uint32_t peers_seeds_outside(const struct peers *peers, uint32_t founders) {
+    uint32_t nodes = seeds_missing(peers); /* two seeds that were met may name one node */
+    for (uint16_t i = 0; i < peers->members->count; i++)
+        nodes += is_seed(peers, i);
+    return nodes > founders ? nodes - founders : 0;
+}
+
 const char *peers_unmet(const struct peers *peers) {
     const struct seed *first = NULL;
-    uint32_t missing = peers_seeds_missing(peers);
+    uint32_t missing = seeds_missing(peers);
     int len = snprintf(peers->unmet, PEERS_UNMET_BYTES, "this node has not reached its seeds yet");
     for (uint32_t i = 0; i < peers->seed_count && first == NULL; i++)
         if (!peers->seeds[i].met && peers->seeds[i].why[0] != 0)

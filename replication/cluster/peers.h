@@ -92,7 +92,7 @@ struct peer {                         /* by member index */
     struct latency_counts times; /* of its answers to reads and writes */
 };
 
-#define PEERS_WHY_BYTES 120 /* with the terminating zero */
+#define PEERS_WHY_BYTES 160 /* with the terminating zero */
 #define PEERS_UNMET_BYTES 320
 
 struct seed {
@@ -369,8 +369,9 @@ void peers_send_everywhere(struct peers *peers, struct blob *frame);
  * before over links that are gone is lost. False: there is none, or a link may be its own that has not proven it. */
 bool peers_fence(const struct peers *peers, uint16_t member, uint64_t *start, uint64_t *number);
 
-/* How many of the seeds have not been met since the start. */
-uint32_t peers_seeds_missing(const struct peers *peers);
+/* How many of the seeds are surely not among the `founders` members of a new cluster. A seed that
+ * was not met may be a founder all the same: that one has dialled first, or others have told of it. */
+uint32_t peers_seeds_outside(const struct peers *peers, uint32_t founders);
 
 /* "this node has not reached its seeds yet", and, as far as that is known, the first that is missing
  * and why. Borrowed until the next call. */

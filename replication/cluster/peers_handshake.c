@@ -197,7 +197,7 @@ static void on_challenge(struct peers *peers, struct link *link, const struct wi
     }
     if (node_id_compare(&link->theirs.node, &peers->core->self) == 0 ||
         !peers_take_proof(peers, link, hello->proof, hello->proofs, known)) {
-        peers_refuse(peers, link, peers_wrong_secret(peers), REFUSED);
+        peers_refuse_secret(peers, link);
         return;
     }
     const struct link *twin = twin_of(peers, link);
@@ -370,7 +370,7 @@ static void on_proof(struct peers *peers, struct link *link, const struct wire_m
     const struct resp_slice none = {NULL, 0};
     assert(!link->outgoing && link->state == LINK_AWAIT_PROOF);
     if (!peers_take_proof(peers, link, claims ? msg->claim.proof : msg->proof.proof, none, known)) {
-        peers_refuse(peers, link, peers_wrong_secret(peers), REFUSED);
+        peers_refuse_secret(peers, link);
         return;
     }
     link->status = claims ? 0 : msg->proof.status;
@@ -444,7 +444,10 @@ static void on_refuse(struct peers *peers, struct link *link, struct resp_slice 
             reason[i] = '?';
     link->early = why == REFUSED_OUTCAST && peers->birth == NULL &&
                   now_us(peers) < peers->started_us + PEERS_EARLY_US;
-    peers_log_refusal(peers, "Was refused by", link, ", which said", reason);
+    bool is_newcomer =
+        peers->birth != NULL && link->state == LINK_AWAIT_PROOF && !link->theirs.born;
+    peers_log_refusal(peers, is_newcomer ? "Could not admit" : "Was refused by", link,
+                      ", which said", reason);
     peers_note_unmet(peers, link, true, reason);
     bool copied = why == REFUSED_COPY && is_believed(link);
     if (why == REFUSED_OUTDATED && is_believed(link))

@@ -50,8 +50,8 @@ void peers_prove_all(struct peers *peers, struct link *link, uint8_t proofs[PEER
 bool peers_take_proof(struct peers *peers, struct link *link, struct resp_slice proof,
                       struct resp_slice others, bool known);
 
-/* What a peer is told that has proven none. */
-const char *peers_wrong_secret(const struct peers *peers);
+/* Refuses a peer that has proven none. `link` is gone afterwards. */
+void peers_refuse_secret(struct peers *peers, struct link *link);
 
 /* Whose dial it is: a member's or a seed's; NULL: nobody's. */
 struct dialler *peers_find_dial(struct peers *peers, uint64_t dial, uint16_t *member,

@@ -82,10 +82,16 @@ bool peers_take_proof(struct peers *peers, struct link *link, struct resp_slice 
     return proven != NULL;
 }
 
-const char *peers_wrong_secret(const struct peers *peers) {
-    return peers->secrets.set.by_birth ? "you do not know the cluster-secret, nor, where none is "
-                                         "set, the requirepass of this cluster"
-                                       : "you do not know the cluster-secret";
+/* Neither node can know which secret is the right one, unless only one of them has a cluster. */
+void peers_refuse_secret(struct peers *peers, struct link *link) {
+    char reason[HANDSHAKE_REASON_BYTES];
+    snprintf(
+        reason, sizeof(reason), "%s%s",
+        peers->birth == NULL && link->theirs.born
+            ? "my cluster-secret differs from that of your cluster, so mine has to be corrected"
+            : "your cluster-secret differs from mine",
+        peers->secrets.set.by_birth ? " (requirepass counts where none is set)" : "");
+    peers_refuse(peers, link, reason, REFUSED);
 }
 
 /* ---- changes --------------------------------------------------------------------------------- */

@@ -51,11 +51,12 @@ static void log_state(struct peers *peers, uint16_t member) {
         return; /* of who is gone for good, or never was a node, nobody expects anything */
     char id[NODE_ID_HEX + 1];
     text_hex(named->id.bytes, NODE_ID_BYTES, id);
-    bool serious = state == WATCH_DOWN || peer->said == WATCH_DOWN;
+    enum log_level level = state == WATCH_DOWN        ? LOG_WARNING
+                           : peer->said == WATCH_DOWN ? LOG_NOTICE
+                                                      : LOG_VERBOSE;
     peers->turned |= peer->said == WATCH_UP;
-    effects_log(peers->core->effects, serious ? LOG_NOTICE : LOG_VERBOSE,
-                "The node %s at %s:%u is %s", id, named->address.host, named->cluster_port,
-                watch_state_text(state));
+    effects_log(peers->core->effects, level, "The node %s at %s:%u is %s", id, named->address.host,
+                named->cluster_port, watch_state_text(state));
     peer->said = state;
 }
 

@@ -97,6 +97,19 @@ static inline uint16_t node_conf_partition(const struct node_conf *conf, struct 
     return slot_partition(slot_of_key(conf->partitioner, key.data, key.len), conf->partitions);
 }
 
+/* The value of 'partitioner' as the configuration names it. A number from
+ * a peer or a disk may be "unknown". Static storage. */
+static inline const char *node_conf_partitioner_name(uint64_t partitioner) {
+    static const char *const names[] = {"crc16", "md5", "database"};
+    return partitioner <= PARTITIONER_DATABASE ? names[partitioner] : "unknown";
+}
+
+/* The same for 'conflict-resolution'. */
+static inline const char *node_conf_conflict_name(uint64_t resolution) {
+    static const char *const names[] = {"siblings", "last-write-wins"};
+    return resolution <= CONFLICT_LAST_WRITE_WINS ? names[resolution] : "unknown";
+}
+
 /* The partitioner as it is said and stored. */
 static inline uint8_t node_conf_packed_partitioner(const struct node_conf *conf) {
     return (uint8_t)(conf->partitioner | (conf->group != 0 ? NODE_HAS_GROUPS : 0));

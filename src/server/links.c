@@ -127,15 +127,17 @@ static const char *skip_address(const char *to, const char *reason) {
     return end != NULL && strncmp(reason, to, (size_t)(end - reason)) == 0 ? end + 2 : reason;
 }
 
-/* Tells why a peer cannot be had, unless that was told lately. */
-static void tell_unreached(struct links *links, const char *to, const char *reason) {
+/* Tells why a peer cannot be had, unless that was told lately. The first failure is logged at level
+ * `first`; one that lasts is a warning. */
+static void tell_unreached(struct links *links, enum log_level first, const char *to,
+                           const char *reason) {
     unsigned count = unreached_note(links->unreached, clock_now().mono_us, to, reason);
-    enum log_level level = count > 0 ? LOG_WARNING : LOG_DEBUG;
     if (count > 1) {
-        log_line(links->log, level, "Cannot reach the peer at %s, tried %u times: %s", to, count,
-                 reason);
+        log_line(links->log, LOG_WARNING, "Cannot reach the peer at %s, tried %u times: %s", to,
+                 count, reason);
     } else {
-        log_line(links->log, level, "Cannot reach the peer at %s: %s", to, reason);
+        log_line(links->log, count > 0 ? first : LOG_DEBUG, "Cannot reach the peer at %s: %s", to,
+                 reason);
     }
 }
 
@@ -144,16 +146,18 @@ static void tell_unreached(struct links *links, const char *to, const char *reas
 static void tell_ungreeted(struct entry *e, enum rd_err err, const char *reason) {
     char text[256];
     if (err == RD_ECLOSED) {
-        snprintf(text, sizeof(text),
-                 "it closed the connection without a reason (wrong port? tls-cluster on one side "
-                 "only? no cluster-secret?)");
+        snprintf(
+            text, sizeof(text),
+            "it closed the connection without a reason (not the peer port, which is port + 10000 "
+            "by default? tls-cluster on one side only? no cluster-secret?)");
     } else {
-        snprintf(text, sizeof(text),
-                 "the program at that port is not a Redynamo node, or tls-cluster differs between "
-                 "the two: %s",
-                 reason);
+        snprintf(
+            text, sizeof(text),
+            "that is not a peer port (a node's is its client port + 10000, or cluster-port), or "
+            "tls-cluster differs between the two: %s",
+            reason);
     }
-    tell_unreached(e->links, e->dialled->to, text);
+    tell_unreached(e->links, LOG_WARNING, e->dialled->to, text);
     lose(e, text);
 }
 
@@ -347,7 +351,7 @@ static void on_connected(void *arg, uint64_t dial, int fd, const struct net_addr
     struct links *links = arg;
     struct dialled *dialled = take_dial(links, dial);
     if (!add(links, fd, dialled, peer)) {
-        tell_unreached(links, dialled->to, "too many links, or out of memory");
+        tell_unreached(links, LOG_WARNING, dialled->to, "too many links, or out of memory");
         free(dialled);
         dial_failed(links, dial, "too many links, or out of memory");
     }
@@ -357,7 +361,7 @@ static void on_dial_failed(void *arg, uint64_t dial, const char *reason) {
     struct links *links = arg;
     struct dialled *dialled = take_dial(links, dial);
     reason = skip_address(dialled->to, reason);
-    tell_unreached(links, dialled->to, reason);
+    tell_unreached(links, LOG_NOTICE, dialled->to, reason); /* it may not have started yet */
     free(dialled);
     dial_failed(links, dial, reason);
 }

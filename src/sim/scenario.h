@@ -441,6 +441,7 @@ void scenario_join_is_stored_when_answered(struct cluster *c);
 void scenario_late_handshake_of_the_dead(struct cluster *c);
 void scenario_member_with_places_to_come(struct cluster *c);
 void scenario_given_up_and_knows_nobody(struct cluster *c);
+void scenario_leaver_is_stopped_at_once(struct cluster *c);
 
 /* scenario_two_places.c: a member that holds two places of one partition, or seems to. */
 void scenario_two_places_for_one_member(struct cluster *c);
@@ -498,6 +499,7 @@ void scenario_narrow_write_overtakes_a_set(struct cluster *c);
 void scenario_bootstrap_race(struct cluster *c);
 void scenario_birth_answer_lost(struct cluster *c);
 void scenario_birth_news_lost(struct cluster *c);
+void scenario_offline_seeds_are_counted(struct cluster *c);
 void scenario_welcomed_and_left_alone(struct cluster *c);
 void scenario_wrong_neighbour(struct cluster *c);
 void scenario_handoff_to_self(struct cluster *c);

@@ -301,3 +301,37 @@ void scenario_handoff_to_self(struct cluster *c) {
     cluster_expect_true(c, hints_owed_in_all(c) == 0, "and come where they belong");
     cluster_stop(&c);
 }
+
+/* ---- offline_seeds_are_counted --------------------------------------------------------------- */
+
+/* Founds a cluster with `started` of five seeds, of which the first and the last cannot connect to
+ * each other. Expects that `warning` is in the log; NULL: that no seed is said to be offline. */
+static void found_with_seeds(unsigned started, const char *warning) {
+    struct world_conf conf;
+    cluster_conf(&conf, FIVE);
+    conf.node.partitions = 64;
+    struct cluster *c = cluster_make(&conf);
+    cluster_record(c, true);
+    cluster_cut(c, 1, started);
+    for (unsigned node = 1; node <= started; node++) {
+        cluster_restart(c, node);
+    }
+    cluster_elapse_ms(c, 11000); /* for so long they wait for their seeds */
+    cluster_set(c, 2, "k", "v");
+    cluster_elapse_ms(c, 100);
+    unsigned warnings = 0;
+    for (const char *at = cluster_story(c); (at = strstr(at, " of the seeds")) != NULL; at++) {
+        cluster_expect_true(c, warning != NULL && strncmp(at - 1, warning, strlen(warning)) == 0,
+                            "only seeds that are no members are said to be offline");
+        warnings++;
+    }
+    cluster_expect_true(c, warnings == (warning == NULL ? 0 : started), "each founder says so");
+    cluster_stop(&c);
+}
+
+/* A founder need not have reached every other founder itself. */
+void scenario_offline_seeds_are_counted(struct cluster *c) {
+    assert(c == NULL);
+    found_with_seeds(FIVE, NULL);
+    found_with_seeds(FIVE - 1, "1 of the seeds");
+}

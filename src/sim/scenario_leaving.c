@@ -71,7 +71,7 @@ static enum member_status own_status(struct cluster *c, unsigned node) {
 /* Runs until n4, which leaves, takes no more requests. */
 static void await_closed(struct cluster *c) {
     struct op *op = cluster_get_later(c, 4, "k");
-    for (unsigned tick = 0; cluster_await(c, op)->err != RD_EREMOVED; tick++) {
+    for (unsigned tick = 0; cluster_await(c, op)->err != RD_ECLUSTERDOWN; tick++) {
         cluster_expect_true(c, tick < 600, "it has given away all within a minute");
         cluster_elapse_ms(c, 100);
         op = cluster_get_later(c, 4, "k");
@@ -244,7 +244,7 @@ void scenario_leaver_restarts_after_its_word(struct cluster *c) {
     cluster_expect_true(c, own_status(c, 4) == MEMBER_LEAVING, "its own disk has not");
     struct op *op = cluster_set_later(c, 4, "k", "v");
     op->w = 1;
-    cluster_expect_outcome(c, op, RD_EREMOVED);
+    cluster_expect_outcome(c, op, RD_ECLUSTERDOWN);
     cluster_heal_all(c);
     places_await(c, 4, MEMBER_REMOVED);
     cluster_stop(&c);
@@ -260,6 +260,33 @@ void scenario_leaver_keeps_no_hint(struct cluster *c) {
     cluster_expect_outcome(c, cluster_set_later(c, 1, "k", "v"), RD_EUNKNOWN);
     cluster_release(c);
     places_await(c, 4, MEMBER_REMOVED);
+    cluster_stop(&c);
+}
+
+/* ---- leaver_is_stopped_at_once ---------------------------------------------------------------- */
+
+/* Only n1 hears that n4 has left. n4 is stopped as soon as it answers -REMOVED, and the other
+ * members must not list it as a failed node, not even until the next round of gossip. */
+void scenario_leaver_is_stopped_at_once(struct cluster *c) {
+    assert(c == NULL);
+    c = places_begin(4, 4);
+    cluster_set(c, 1, "k", "v");
+    places_leave(c, 4);
+    await_closed(c);
+    cluster_lose(c, 4, 2, WIRE_LAYOUT, UINT32_MAX);
+    cluster_lose(c, 4, 3, WIRE_LAYOUT, UINT32_MAX);
+    for (unsigned ms = 0; cluster_await(c, cluster_get_later(c, 4, "k"))->err != RD_EREMOVED;
+         ms++) {
+        cluster_expect_true(c, ms < 60000, "it leaves within a minute");
+        cluster_elapse_ms(c, 1);
+    }
+    cluster_crash(c, 4);
+    cluster_elapse_ms(c, 5);
+    for (unsigned node = 1; node <= 3; node++) {
+        struct node_stats stats;
+        node_stats(world_node(cluster_world(c), node - 1), &stats);
+        cluster_expect_true(c, stats.members == 3, "each member knows that it has left");
+    }
     cluster_stop(&c);
 }
 

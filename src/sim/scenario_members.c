@@ -53,7 +53,7 @@ static void set_somewhere(struct cluster *c, unsigned first, const char *key, co
             continue;
         }
         struct op *op = cluster_await(c, cluster_set_later(c, node, key, value));
-        if (op->err != RD_EREMOVED) {
+        if (op->err != RD_EREMOVED && op->err != RD_ECLUSTERDOWN) { /* else it leaves */
             cluster_expect_outcome(c, op, RD_OK);
             return;
         }

@@ -168,6 +168,8 @@ END_TEST
 START_TEST(settings_are_fixed_at_birth) {
     static const char *const names[] = {"replication-factor", "partitioner", "conflict-resolution",
                                         "partitions", "partitions"};
+    static const char *const before[] = {"3", "crc16", "siblings", "16", "16"};
+    static const char *const now[] = {"4", "md5", "last-write-wins", "32", "4096"};
     const uint64_t seed[4] = {9, 9, 9, 9};
     start_born();
     for (size_t i = 0; i <= sizeof(names) / sizeof(names[0]); i++) {
@@ -186,10 +188,11 @@ START_TEST(settings_are_fixed_at_birth) {
             node_free(&node);
             break;
         }
-        snprintf(expected, sizeof(expected),
-                 "'%s' differs from what it was when the cluster was founded, and cannot be "
-                 "changed any more",
-                 names[i]);
+        snprintf(
+            expected, sizeof(expected),
+            "'%s' cannot be changed: the cluster was founded with %s, and now it is %s. Set it "
+            "back, or found a new cluster and copy the data with redynamo-tools backup and restore",
+            names[i], before[i], now[i]);
         ck_assert_int_eq(err, RD_ECONF);
         ck_assert_str_eq(reason, expected);
     }

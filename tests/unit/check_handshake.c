@@ -212,7 +212,8 @@ START_TEST(the_dialler_refuses_as_well) {
         mismatches[_i].change == set_unknown) /* it may have joined */
         rig_take_on(&rig, peer.link, WIRE_PROOF);
     else if (mismatches[_i].change == set_copy)
-        expect_refusal(&peer, "you do not know the cluster-secret", false); /* it answered itself */
+        expect_refusal(&peer, "your cluster-secret differs from mine",
+                       false); /* it answered itself */
     else
         expect_refusal(&peer, mismatches[_i].text, mismatches[_i].outcast);
 }
@@ -262,15 +263,6 @@ START_TEST(an_empty_node_at_a_members_address_takes_its_places) {
     rig_elapse(&rig, 100);
     struct stranger again = meet_empty(5, dial_of(17001));
     rig_take_on(&rig, again.link, WIRE_PROOF);
-}
-END_TEST
-
-START_TEST(an_empty_node_waits_for_enough_replicas) {
-    struct stranger peer = meet_empty(5, dial_of(17001));
-    expect_refusal(&peer,
-                   "you are not node 22222222, and cannot replace it yet: without node "
-                   "22222222 partition 0 has 1 complete replicas online, 2 are needed",
-                   true);
 }
 END_TEST
 
@@ -453,7 +445,7 @@ START_TEST(a_wrong_secret_is_refused) {
     meet(&peer);
     handshake_prove("t", true, &peer.mine, &peer.theirs, proof);
     say_proof(&peer, proof, sizeof(proof));
-    expect_refusal(&peer, "you do not know the cluster-secret", false);
+    expect_refusal(&peer, "your cluster-secret differs from mine", false);
 }
 END_TEST
 
@@ -463,7 +455,7 @@ START_TEST(a_short_proof_is_refused) {
     meet(&peer);
     handshake_prove("s", true, &peer.mine, &peer.theirs, proof);
     say_proof(&peer, proof, _i == 0 ? 0 : sizeof(proof) - 1);
-    expect_refusal(&peer, "you do not know the cluster-secret", false);
+    expect_refusal(&peer, "your cluster-secret differs from mine", false);
 }
 END_TEST
 
@@ -471,7 +463,7 @@ START_TEST(a_reflected_proof_is_refused) {
     struct stranger peer = make_stranger(1, true);
     struct resp_slice theirs = meet(&peer);
     say_proof(&peer, theirs.data, theirs.len);
-    expect_refusal(&peer, "you do not know the cluster-secret", false);
+    expect_refusal(&peer, "your cluster-secret differs from mine", false);
 }
 END_TEST
 
@@ -488,7 +480,7 @@ START_TEST(a_replayed_proof_is_refused) {
     meet(&again); /* the same hello, and the proof that was overheard */
     ck_assert_mem_ne(again.theirs.nonce, peer.theirs.nonce, HANDSHAKE_NONCE_BYTES);
     say_proof(&again, proof, sizeof(proof));
-    expect_refusal(&again, "you do not know the cluster-secret", false);
+    expect_refusal(&again, "your cluster-secret differs from mine", false);
 }
 END_TEST
 
@@ -505,7 +497,7 @@ START_TEST(a_proof_for_other_facts_is_refused) {
         other.cluster = rig_id(3);
     handshake_prove("s", true, &other, &peer.theirs, proof);
     say_proof(&peer, proof, sizeof(proof));
-    expect_refusal(&peer, "you do not know the cluster-secret", false);
+    expect_refusal(&peer, "your cluster-secret differs from mine", false);
 }
 END_TEST
 
@@ -518,7 +510,7 @@ START_TEST(the_acceptor_must_prove_itself_too) {
     handshake_prove("t", false, &peer.theirs, &peer.mine, proof);
     handshake_hello(&peer.core, &peer.mine, WIRE_CHALLENGE, proof, &msg);
     rig_say_on(&rig, peer.link, &msg);
-    expect_refusal(&peer, "you do not know the cluster-secret", false);
+    expect_refusal(&peer, "your cluster-secret differs from mine", false);
 }
 END_TEST
 
@@ -753,7 +745,6 @@ static Suite *make_suite(void) {
     tcase_add_loop_test(tcase, a_mismatch_is_refused_with_its_sentence, 0, count - 1);
     tcase_add_loop_test(tcase, the_dialler_refuses_as_well, 0, count);
     tcase_add_test(tcase, an_empty_node_at_a_members_address_takes_its_places);
-    tcase_add_test(tcase, an_empty_node_waits_for_enough_replicas);
     tcase_add_test(tcase, one_at_a_time_takes_places);
     tcase_add_test(tcase, a_fresh_node_without_a_wish_waits_for_those_away);
     tcase_add_test(tcase, nobody_is_warned_of_a_node_that_has_just_come);

@@ -260,7 +260,7 @@ START_TEST(proofs_cover_the_versions) {
     dial_node(&peer);
     peer.mine.newest = 13; /* it had said so, but it was changed on the way */
     prove(&peer);
-    expect_refusal(peer.link, "you do not know the cluster-secret");
+    expect_refusal(peer.link, "your cluster-secret differs from mine");
 }
 END_TEST
 

@@ -140,7 +140,7 @@ START_TEST(two_secrets_count) {
     if (_i < 2)
         expect_welcome(&peer);
     else
-        expect_refusal(&peer, "you do not know the cluster-secret");
+        expect_refusal(&peer, "your cluster-secret differs from mine");
 }
 END_TEST
 
@@ -150,7 +150,7 @@ START_TEST(and_both_when_the_node_dials) {
     if (_i < 2)
         rig_take_on(&rig, peer.link, WIRE_PROOF);
     else
-        expect_refusal(&peer, "you do not know the cluster-secret");
+        expect_refusal(&peer, "your cluster-secret differs from mine");
 }
 END_TEST
 
@@ -206,7 +206,7 @@ END_TEST
 
 /* ---- a password, and no cluster-secret ------------------------------------------------------- */
 
-#define NEEDS_PASSWORD "you do not know the cluster-secret, nor"
+#define NEEDS_PASSWORD "your cluster-secret differs from mine (requirepass"
 
 START_TEST(newcomers_need_the_password) {
     start("of the password", "", true);
