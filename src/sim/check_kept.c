@@ -357,7 +357,7 @@ static bool holds(struct kept *kept, uint32_t node, const struct op *op,
 void kept_answer(struct kept *kept, const struct op *op, struct buf *violation) {
     const struct node_conf *conf = &kept->from.plan->world.node;
     if (op->kind != CLIENT_WRITE || op->err != RD_OK || op->value_id == 0 || op->value == NULL ||
-        kept->from.plan->beyond || buf_len(violation) > 0) {
+        op->command != NULL || kept->from.plan->beyond || buf_len(violation) > 0) {
         return;
     }
     const struct written *written = find(kept, hash_of(op->key), op->value_id);

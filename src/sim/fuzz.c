@@ -18,45 +18,22 @@
 #include "sim/check_dots.h"
 #include "sim/check_kept.h"
 #include "sim/check_left.h"
+#include "sim/ending.h"
 #include "sim/faults.h"
 #include "sim/feeds.h"
 #include "sim/judge.h"
 #include "sim/mem.h"
 #include "sim/releases.h"
+#include "sim/run.h"
 #include "sim/sums.h"
 #include "sim/workload.h"
 
 #define SECOND_US UINT64_C(1000000)
 #define FORM_US (60 * SECOND_US)
 #define HEAL_US (180 * SECOND_US)
-#define READ_US (30 * SECOND_US)
-#define NIGHT_SLOWER 10          /* a tenth as many requests in all of a night as in the attack */
-#define QUIET_US (3 * SECOND_US) /* by then all frames that were under way have arrived */
-#define CHECKER UINT32_MAX       /* the client that the checkers are */
-
-struct run {
-    struct plan plan;
-    struct world *world;
-    struct workload *workload;
-    struct faults *faults;
-    struct dots *dots;
-    struct kept *kept;
-    struct facts facts;
-    struct buf violation; /* empty: none so far */
-    uint64_t rows;        /* stored so far */
-    uint64_t longest_us;  /* a node took to answer */
-    uint64_t unreadable;  /* keys of which only damaged copies were left */
-    uint64_t adopted;     /* objects that came back from the disks of lost nodes */
-    bool grown;           /* all machines run that are to */
-    bool judged;          /* what clients were promised no longer counts replicas */
-    FILE *trace;
-};
+#define NIGHT_SLOWER 10 /* a tenth as many requests in all of a night as in the attack */
 
 /* ---- hooks ----------------------------------------------------------------------------------- */
-
-static bool fine(const struct run *run) {
-    return buf_len(&run->violation) == 0;
-}
 
 static void on_answer(void *arg, struct op *op) {
     struct run *run = arg;
@@ -66,7 +43,7 @@ static void on_answer(void *arg, struct op *op) {
     if (op->err != RD_ECLOSED && took_us > run->longest_us) {
         run->longest_us = took_us;
     }
-    if (op->err != RD_ECLOSED && took_us > world_answer_us(run->world, op) && fine(run)) {
+    if (op->err != RD_ECLOSED && took_us > world_answer_us(run->world, op) && run_fine(run)) {
         mem_printf(&run->violation, "not alive: request %llu was answered after %llu us",
                    (unsigned long long)op->tag, (unsigned long long)took_us);
     }
@@ -128,12 +105,6 @@ static bool all_up(const struct run *run, bool idle) {
     return true;
 }
 
-static void violated(struct run *run, const char *text) {
-    if (fine(run)) {
-        mem_printf(&run->violation, "%s", text);
-    }
-}
-
 /* Says of the first node that is not as it should be what it is like. */
 static void say_what_is_missing(struct run *run) {
     for (uint32_t i = 0; i < expected(run); i++) {
@@ -165,12 +136,12 @@ static void settle(struct run *run, uint64_t bound_us, const char *what) {
         if (!calm) {
             since_us = world_now_us(run->world);
         }
-        if (!fine(run) ||
+        if (!run_fine(run) ||
             (calm && world_now_us(run->world) >= since_us + lasting_us && all_up(run, true))) {
             return;
         }
         if (world_now_us(run->world) >= until_us) {
-            if (fine(run)) {
+            if (run_fine(run)) {
                 mem_printf(&run->violation, "%s: ", what);
                 say_what_is_missing(run);
             }
@@ -180,46 +151,10 @@ static void settle(struct run *run, uint64_t bound_us, const char *what) {
     }
 }
 
-static struct op *ask(struct run *run, struct op *request) {
-    request->client = CHECKER;
-    struct op *op = world_ask(run->world, request);
-    uint64_t until_us = world_now_us(run->world) + READ_US;
-    while (!op->answered && world_step(run->world, until_us)) {
-    }
-    return op;
-}
-
-/* A write of the checkers, beside what there is; false: it fails. A key that has all the siblings that it may have is served, too. */
-static bool try_to_write(struct run *run, uint32_t key) {
-    char text[32];
-    uint64_t id = world_history(run->world)->count + 1;
-    int len = snprintf(text, sizeof text, "w%llu.", (unsigned long long)id);
-    struct op request = {.kind = CLIENT_WRITE,
-                         .key = workload_key(key),
-                         .value = mem_blob(text, (size_t)len),
-                         .value_id = id,
-                         .with_context = true};
-    struct op *op = ask(run, &request);
-    blob_unref(request.key);
-    blob_unref(request.value);
-    return op->answered && (op->err == RD_OK || op->err == RD_ETOOMANYSIBLINGS);
-}
-
-/* The same, again and again for a while: a node may not have noticed yet that all is well. */
-static bool write_beside(struct run *run, uint32_t key) {
-    for (unsigned tries = 0; tries < 10; tries++) {
-        if (try_to_write(run, key)) {
-            return true;
-        }
-        world_elapse(run->world, SECOND_US / 2);
-    }
-    return false;
-}
-
 /* The first write makes the cluster a cluster, unless it has come already. */
 static void first_write(struct run *run) {
-    if (!write_beside(run, 0)) {
-        violated(run, "not alive: the first write of a calm cluster fails");
+    if (!run_write_beside(run, 0)) {
+        run_violated(run, "not alive: the first write of a calm cluster fails");
     }
     world_elapse(run->world, SECOND_US);
 }
@@ -253,7 +188,7 @@ static void form(struct run *run) {
         form_in_peace(run);
     }
     settle(run, FORM_US, "not alive: the cluster does not form");
-    if (fine(run)) {
+    if (run_fine(run)) {
         first_write(run);
     }
     *world_network_conf(run->world) = weather;
@@ -273,7 +208,7 @@ static void say_overdue(struct run *run, const struct op *op) {
 
 static void elapse(struct run *run, uint64_t us) {
     uint64_t until_us = world_now_us(run->world) + us;
-    while (fine(run) && world_now_us(run->world) < until_us) {
+    while (run_fine(run) && world_now_us(run->world) < until_us) {
         world_elapse(run->world, 500000);
         const struct op *op = world_overdue(run->world);
         if (op != NULL) {
@@ -297,7 +232,7 @@ static void attack(struct run *run) {
     workload_start(run->workload);
     faults_start(run->faults);
     elapse(run, run->plan.attack_us / (night ? 2 : 1));
-    if (night && fine(run)) {
+    if (night && run_fine(run)) {
         pass_night(run);
         elapse(run, run->plan.attack_us / 2);
     }
@@ -314,70 +249,6 @@ static void await_late_frames(struct run *run) {
     }
 }
 
-/* Reads all replicas of the key through some node; NULL if that does not succeed in time. */
-static const struct op *read_all(struct run *run, const struct blob *key, uint32_t node) {
-    for (unsigned tries = 0; tries < 20; tries++) {
-        struct op request = {.kind = CLIENT_READ,
-                             .node = (node + tries) % world_nodes(run->world),
-                             .key = (struct blob *)key,
-                             .r = run->plan.world.node.n};
-        const struct op *op = ask(run, &request);
-        if (op->answered && op->err == RD_OK && op->stand_ins == 0) {
-            return op;
-        }
-        world_elapse(run->world, SECOND_US / 2);
-    }
-    violated(run, "not alive: after everything has healed a key cannot be read from all replicas");
-    return NULL;
-}
-
-/* A key of which only damaged copies are left: nobody says that it is absent, and a write heals
- * it. */
-static void mend(struct run *run, const struct left *left, const struct blob *key, uint32_t k) {
-    struct op request = {
-        .kind = CLIENT_READ, .key = (struct blob *)key, .r = run->plan.world.node.n};
-    run->unreadable++;
-    check_left(left, ask(run, &request), &run->violation);
-    if (fine(run) && !write_beside(run, k)) {
-        violated(run, "not alive: a key whose copies are damaged cannot be written");
-    }
-}
-
-/* The first reading: it shows what is there, and repairs. */
-static void read_and_repair(struct run *run) {
-    bool lww = run->plan.world.node.conflict_resolution == CONFLICT_LAST_WRITE_WINS;
-    world_elapse(run->world, QUIET_US);
-    for (uint32_t k = 0; k < run->plan.keys && fine(run); k++) {
-        struct blob *key = workload_key(k);
-        struct left left = left_look(run->world, key, lww);
-        if (left_is_unreadable(&left)) {
-            mend(run, &left, key, k);
-        } else {
-            const struct op *read = read_all(run, key, k % world_nodes(run->world));
-            if (read != NULL) {
-                check_left(&left, read, &run->violation);
-            }
-        }
-        object_free(&left.merged);
-        blob_unref(key);
-    }
-    world_elapse(run->world, 2 * SECOND_US);
-}
-
-static void check_key(struct run *run, struct judge *judge, const struct judged_key *key,
-                      uint32_t k) {
-    const struct op *last = read_all(run, key->key, k % world_nodes(run->world));
-    if (last == NULL) {
-        return;
-    }
-    check_identical(judge, run->world, key);
-    check_siblings(judge, key, last);
-    if (!run->plan.beyond) {
-        check_acknowledged(judge, key, last);
-        check_quorum(judge, key);
-    }
-}
-
 /* Sends an order that only reads to a key with pages. NULL: it has failed again and again. */
 static const struct op *ask_large(struct run *run, const struct blob *key, const char *order) {
     for (unsigned tries = 0; tries < 20; tries++) {
@@ -385,14 +256,14 @@ static const struct op *ask_large(struct run *run, const struct blob *key, const
                              .node = tries % world_nodes(run->world),
                              .key = (struct blob *)key,
                              .value = mem_blob(order, strlen(order))};
-        const struct op *op = ask(run, &request);
+        const struct op *op = run_ask(run, &request);
         blob_unref(request.value);
         if (op->answered && op->err == RD_OK) {
             return op;
         }
         world_elapse(run->world, SECOND_US / 2);
     }
-    violated(run, "not alive: after everything has healed a large collection cannot be read");
+    run_violated(run, "not alive: after everything has healed a large collection cannot be read");
     return NULL;
 }
 
@@ -416,29 +287,29 @@ static const struct op *list_bag(struct run *run, const struct blob *key, uint32
     }
     size_t len = (size_t)snprintf(text, sizeof text, "%u", listed);
     if (count->result->len != len || memcmp(count->result->bytes, text, len) != 0) {
-        violated(run, "miscounted: a large collection has not as many elements as it says");
+        run_violated(run, "miscounted: a large collection has not as many elements as it says");
     }
     const struct op *ordered = bags_kind(i) >= KIND_ZSET ? ask_bag(run, key, i, '^') : NULL;
     if (ordered != NULL && !check_bag_order(bags_kind(i), list, ordered)) {
-        violated(run, "disordered: ranges of a large collection do not show its elements");
+        run_violated(run, "disordered: ranges of a large collection do not show its elements");
     }
     return list;
 }
 
 static void judge_bags(struct run *run) {
     size_t ops = world_history(run->world)->count;
-    for (uint32_t i = 0; i < BAGS_KEYS && fine(run) && !run->plan.beyond; i++) {
+    for (uint32_t i = 0; i < BAGS_KEYS && run_fine(run) && !run->plan.beyond; i++) {
         struct blob *key = bags_key(i);
         char text[160];
         struct left left = left_look(run->world, key, false);
         const struct op *last =
-            left_is_unreadable(&left) ? NULL : read_all(run, key, i % world_nodes(run->world));
+            left_is_unreadable(&left) ? NULL : run_read_all(run, key, i % world_nodes(run->world));
         if (last != NULL && anchors_are_shown(&last->object, 0)) {
             last = judge_destroys(&run->plan) ? NULL : list_bag(run, key, i);
         }
         world_elapse(run->world, last == NULL ? 0 : SECOND_US); /* it has repaired who was behind */
         if (last != NULL && !check_bags(run->world, &run->plan, ops, i, last, text)) {
-            violated(run, text);
+            run_violated(run, text);
         }
         object_free(&left.merged);
         blob_unref(key);
@@ -447,15 +318,15 @@ static void judge_bags(struct run *run) {
 
 static void judge_feed(struct run *run) {
     size_t ops = world_history(run->world)->count;
-    if (!fine(run) || run->plan.beyond || run->plan.request_weights[REQUEST_EDIT] == 0) {
+    if (!run_fine(run) || run->plan.beyond || run->plan.request_weights[REQUEST_EDIT] == 0) {
         return;
     }
     struct blob *key = mem_blob(FEEDS_KEY, strlen(FEEDS_KEY));
     char text[160];
     struct left left = left_look(run->world, key, false);
-    const struct op *last = left_is_unreadable(&left) ? NULL : read_all(run, key, 0);
+    const struct op *last = left_is_unreadable(&left) ? NULL : run_read_all(run, key, 0);
     if (last != NULL && !check_feed(&run->plan, world_history(run->world), ops, last, text)) {
-        violated(run, text);
+        run_violated(run, text);
     }
     object_free(&left.merged);
     blob_unref(key);
@@ -465,7 +336,7 @@ static void judge_tally(struct run *run, uint32_t lane, uint32_t number) {
     char field[16], text[160];
     struct blob *key = tallies_key(lane, number, field);
     struct left left = left_look(run->world, key, false);
-    const struct op *last = left_is_unreadable(&left) ? NULL : read_all(run, key, number);
+    const struct op *last = left_is_unreadable(&left) ? NULL : run_read_all(run, key, number);
     if (last != NULL && !judge_destroys(&run->plan) && anchors_are_shown(&last->object, 0)) {
         snprintf(text, sizeof text, "#%s?", field);
         last = ask_large(run, key, text);
@@ -475,7 +346,7 @@ static void judge_tally(struct run *run, uint32_t lane, uint32_t number) {
         !(check_tally(workload_tallies(run->workload), world_history(run->world), lane, number,
                       last, text) &&
           check_copies(run->world, key, text))) {
-        violated(run, text);
+        run_violated(run, text);
     }
     object_free(&left.merged);
     blob_unref(key);
@@ -484,7 +355,7 @@ static void judge_tally(struct run *run, uint32_t lane, uint32_t number) {
 static void judge_tallies(struct run *run) {
     const struct tallies *tallies = workload_tallies(run->workload);
     for (uint32_t lane = 0; lane < TALLIES_LANES && !run->plan.beyond; lane++) {
-        for (uint32_t i = 0; i * TALLIES_DIGITS < tallies->increments[lane] && fine(run); i++) {
+        for (uint32_t i = 0; i * TALLIES_DIGITS < tallies->increments[lane] && run_fine(run); i++) {
             judge_tally(run, lane, i);
         }
     }
@@ -492,83 +363,27 @@ static void judge_tallies(struct run *run) {
 
 static void judge_sums(struct run *run) {
     size_t ops = world_history(run->world)->count;
-    for (uint32_t i = 0; i < SUMS_KEYS && fine(run) && !run->plan.beyond; i++) {
+    for (uint32_t i = 0; i < SUMS_KEYS && run_fine(run) && !run->plan.beyond; i++) {
         struct blob *key = sums_key(i);
         char text[160];
         struct left left = left_look(run->world, key, false);
-        const struct op *last = left_is_unreadable(&left) ? NULL : read_all(run, key, i);
+        const struct op *last = left_is_unreadable(&left) ? NULL : run_read_all(run, key, i);
         if (last != NULL &&
             !check_sums(&run->plan, world_history(run->world), ops, key, last, text)) {
-            violated(run, text);
+            run_violated(run, text);
         }
         object_free(&left.merged);
         blob_unref(key);
     }
 }
 
-/* A read that meets the reaper's last step leaves the tombstone at one home alone, and the next
- * round needs it at all of them. Without anti-entropy only another read brings it there. */
-static void judge_reaped(struct run *run) {
-    bool was_fine = fine(run);
-    check_reaped(run->world, &run->plan, &run->violation);
-    if (was_fine && !fine(run) && !run->plan.world.node.anti_entropy) {
-        buf_truncate(&run->violation, 0);
-        read_and_repair(run);
-        check_reaped(run->world, &run->plan, &run->violation);
-    }
-}
-
 static void judge_all(struct run *run) {
-    struct judge judge;
-    struct node_stats nodes;
-    if (run->plan.world.node.anti_entropy && fine(run)) {
-        check_antientropy(run->world, &run->plan, &run->violation);
-    }
-    read_and_repair(run); /* finds damaged rows that the scrub has not come to */
-    judge_init(&judge, &(struct judge_input){.plan = &run->plan,
-                                             .nodes = world_nodes(run->world),
-                                             .history = world_history(run->world),
-                                             .losses = faults_losses(run->faults)});
-    world_stats(run->world, &nodes);
-    judge.renames = nodes.fresh_incarnations;
+    ending_repair(run);
     judge_sums(run);
     judge_feed(run);
     judge_bags(run);
     judge_tallies(run);
-    check_husks(run->world, &run->plan, &run->violation);
-    judge_reaped(run);
-    if (fine(run)) {
-        read_and_repair(
-            run); /* where the reaper and the first reading met, homes may have other vectors */
-    }
-    if (fine(run)) {
-        check_counts(run->world, &run->violation);
-    }
-    uint64_t rows = run->rows;
-    for (uint32_t k = 0; k < judge.key_count && fine(run); k++) {
-        if (judge.keys[k].key != NULL) {
-            check_key(run, &judge, &judge.keys[k], k);
-        }
-    }
-    if (!run->plan.beyond && fine(run)) {
-        check_scans(&judge, world_history(run->world));
-        check_accepted(&judge, world_history(run->world));
-    }
-    world_elapse(run->world, SECOND_US);
-    if (kept_hints(run->world) > 0 && fine(run)) {
-        judge_violated(&judge, "left: all has healed, and hints are still kept");
-    }
-    for (unsigned i = 0; i < 5 && run->rows != rows; i++) { /* values may expire just then, once */
-        rows = run->rows;
-        read_and_repair(run);
-    }
-    if (run->rows != rows) {
-        judge_violated(&judge, "restless: a second reading of everything still stores rows");
-    }
-    if (buf_len(&judge.violation) > 0 && fine(run)) {
-        mem_append(&run->violation, buf_data(&judge.violation), buf_len(&judge.violation));
-    }
-    judge_free(&judge);
+    ending_judge(run);
 }
 
 /* ---- results --------------------------------------------------------------------------------- */
@@ -690,23 +505,23 @@ void fuzz_run(const struct fuzz_order *order, struct fuzz_result *out) {
     struct run run;
     prepare(&run, order);
     form(&run);
-    if (fine(&run)) {
+    if (run_fine(&run)) {
         attack(&run);
     }
-    if (fine(&run)) {
+    if (run_fine(&run)) {
         settle(&run, HEAL_US,
                "not alive: after the faults the cluster does not come together again");
     }
-    if (fine(&run)) {
+    if (run_fine(&run)) {
         await_late_frames(&run);
         world_discount_outages(run.world);
         judge_all(&run);
     }
-    if (fine(&run) && check_adopted_suits(&run.plan)) {
+    if (run_fine(&run) && check_adopted_suits(&run.plan)) {
         run.judged = true;
         run.adopted = check_adopted(run.world, &run.plan, &run.violation);
     }
-    *out = (struct fuzz_result){.seed = order->seed, .passed = fine(&run)};
+    *out = (struct fuzz_result){.seed = order->seed, .passed = run_fine(&run)};
     size_t len = buf_len(&run.violation) < sizeof out->violation ? buf_len(&run.violation)
                                                                  : sizeof out->violation - 1;
     memcpy(out->violation, len > 0 ? (const char *)buf_data(&run.violation) : "", len);

@@ -251,8 +251,7 @@ static void add(struct judge *judge, const struct op *op) {
                                   sizeof *judge->flushes);
         judge->flushes[judge->flush_count++] = op;
     }
-    if (op->key == NULL || op->kind == CLIENT_RMW || op->kind == CLIENT_REPLACE ||
-        op->kind == CLIENT_REMOVE) {
+    if (op->key == NULL || !workload_is_key(op->key)) {
         return;
     }
     struct judged_key *key = &judge->keys[workload_key_number(op->key)];

@@ -29,6 +29,7 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/facts.c src/sim/facts.h \
 	src/sim/faults.c src/sim/faults.h src/sim/faults_basics.c src/sim/faults_disk.c src/sim/faults_internal.h src/sim/faults_members.c \
 	src/sim/fuzz.c src/sim/fuzz.h \
+	src/sim/ending.c src/sim/ending.h src/sim/run.c src/sim/run.h \
 	src/sim/history.c src/sim/history.h src/sim/history_text.c \
 	src/sim/jobs.c src/sim/jobs.h \
 	src/sim/judge.c src/sim/judge.h \
