@@ -725,6 +725,24 @@ START_TEST(random_scripts_beside_redis) {
 }
 END_TEST
 
+/* Clients split INFO into lines, and each line at its first colon. */
+START_TEST(no_text_breaks_the_lines_of_info) {
+    struct cluster *cluster = cluster_start(1, "cluster-name \"a\\r\\nrole:slave\"\n");
+    struct client c;
+    client_open(&c, cluster->nodes[0].port);
+    expect(&c, "\"*\\ncluster_name:a__role:slave\\r\\n*", "INFO dynamo");
+    expect(&c, "-user:5#*", "EVAL \"return {err = 'user:5#1 is missing'}\" 0");
+    expect(&c, "*\\nerrorstat_user_5_1:count=1\\r\\n*", "INFO errorstats");
+    for (int i = 0; i < 200; i++) {
+        expect(&c, "-job*", "EVAL \"return {err = ARGV[1]}\" 0 job%d", i);
+    }
+    expect(&c, "-NOSCRIPT *", "EVALSHA %040d 0", 0);
+    expect(&c, "*\\nerrorstat_NOSCRIPT:count=1\\r\\n*", "INFO errorstats");
+    client_close(&c);
+    cluster_free(&cluster);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("scripts");
     TCase *tcase = tcase_create("scripts");
@@ -745,6 +763,7 @@ int main(void) {
     tcase_add_test(tcase, a_script_ranks_what_it_has_changed);
     tcase_add_test(tcase, a_script_gives_a_key_another_type);
     tcase_add_test(tcase, random_scripts_beside_redis);
+    tcase_add_test(tcase, no_text_breaks_the_lines_of_info);
     suite_add_tcase(suite, tcase);
     return run_tests(suite);
 }

@@ -37,7 +37,7 @@ struct command_stats {
 
 /* What `INFO errorstats` shows of one error code. */
 #define ERROR_CODE_BYTES 32
-#define ERROR_CODES_MAX 128
+#define ERROR_CODES_MAX 256
 struct error_stats {
     char code[ERROR_CODE_BYTES];
     uint64_t count;

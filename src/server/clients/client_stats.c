@@ -8,25 +8,31 @@
 #include "server/clients/client_list.h"
 #include "server/server.h"
 
+/* Takes the first word of an error. A script can make that any text, and it becomes part of a name
+ * in INFO and of a metric's label: so what would confuse their parsers is replaced. */
+static void take_code(const char *text, size_t len, char code[ERROR_CODE_BYTES]) {
+    for (size_t used = 0;
+         used < len && used < ERROR_CODE_BYTES - 1 && text[used] != ' ' && text[used] != '\r';
+         used++) {
+        const bool is_safe = text[used] > ' ' && text[used] <= '~' && !strchr(":#", text[used]);
+        code[used] = is_safe ? text[used] : '_';
+        code[used + 1] = '\0';
+    }
+}
+
 void client_stats_count_error(struct clients *clients, const char *text, size_t len) {
     clients->server->counters.errors_replied++;
     char code[ERROR_CODE_BYTES] = "ERR";
-    size_t code_len = 0;
-    while (code_len < len && text[code_len] != ' ' && text[code_len] != '\r' &&
-           code_len < sizeof(code) - 1) {
-        code_len++;
-    }
-    if (code_len > 0) {
-        memcpy(code, text, code_len);
-        code[code_len] = '\0';
-    }
+    take_code(text, len, code);
     for (size_t i = 0; i < clients->error_count; i++) {
         if (strcmp(clients->errors[i].code, code) == 0) {
             clients->errors[i].count++;
             return;
         }
     }
-    if (clients->error_count < ERROR_CODES_MAX) {
+    /* Texts of scripts, which may each be new, must leave room for codes such as NOQUORUM. */
+    const bool is_usual = code[strspn(code, "ABCDEFGHIJKLMNOPQRSTUVWXYZ")] == '\0';
+    if (clients->error_count < (is_usual ? ERROR_CODES_MAX : ERROR_CODES_MAX / 2)) {
         struct error_stats *stats = &clients->errors[clients->error_count++];
         memcpy(stats->code, code, sizeof(code));
         stats->count = 1;

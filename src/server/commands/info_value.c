@@ -1,5 +1,6 @@
 /* The value of a field of INFO: as INFO shows it, and in base units for its metric. */
 #include <assert.h>
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -69,6 +70,15 @@ static enum rd_err put_human(double bytes, struct buf *out) {
     return buf_printf(out, "%.*f%c", unit == 0 ? 0 : 2, bytes, units[unit]);
 }
 
+/* A name or a path may have a line break, which would begin another field. */
+static enum rd_err put_text(const char *text, struct buf *out) {
+    enum rd_err err = RD_OK;
+    for (; *text != '\0' && err == RD_OK; text++) {
+        err = buf_append(out, iscntrl((unsigned char)*text) ? "_" : text, 1);
+    }
+    return err;
+}
+
 enum rd_err info_put_value(const struct info_field *field, const struct info_facts *facts,
                            struct buf *out) {
     if (field->kind == INFO_FIXED) {
@@ -80,7 +90,7 @@ enum rd_err info_put_value(const struct info_field *field, const struct info_fac
     switch (field->type) {
     case INFO_TEXT:
     case INFO_CHARS:
-        return buf_printf(out, "%s", info_text(field, facts));
+        return put_text(info_text(field, facts), out);
     case INFO_U64:
         return buf_printf(out, "%" PRIu64, MEMBER(uint64_t, field, facts));
     case INFO_I64:
