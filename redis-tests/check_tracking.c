@@ -250,6 +250,11 @@ END_TEST
 
 /* ---- MONITOR --------------------------------------------------------------------------------- */
 
+static void expect_nothing_shown(void) {
+    raw_command(&cache, "PING");
+    expect_shown("*] 'PING'");
+}
+
 START_TEST(monitors_see_commands_but_no_passwords) {
     say(&cache, "MONITOR", "+OK");
     expect(&writer, "*flags=O *", "CLIENT LIST");
@@ -275,6 +280,31 @@ START_TEST(monitors_see_commands_but_no_passwords) {
 }
 END_TEST
 
+START_TEST(monitors_see_one_run_of_a_long_script) {
+    expect(&writer, "+OK", "CONFIG SET busy-reply-threshold 1");
+    say(&cache, "MONITOR", "+OK");
+    expect(&writer, ":2",
+           "EVAL \"redis.call('incr', KEYS[1]) local t = os.clock() while os.clock() < t + 0.05 do "
+           "end return redis.call('incr', KEYS[1])\" 1 n");
+    expect_shown("*'EVAL' *");
+    expect_shown("* [0 lua] 'incr' 'n'");
+    expect_shown("* [0 lua] 'incr' 'n'");
+    expect_nothing_shown();
+}
+END_TEST
+
+START_TEST(a_monitor_makes_no_script_fail) {
+    say(&cache, "MONITOR", "+OK");
+    expect(&writer, ":1",
+           "EVAL \"redis.call('ping') redis.call('echo', ('x'):rep(5e6)) redis.call('ping') "
+           "return 1\" 0");
+    expect_shown("*'EVAL' *");
+    expect_shown("* [0 lua] 'ping'");
+    expect_shown("* [0 lua] '(further calls are not shown)'");
+    expect_nothing_shown();
+}
+END_TEST
+
 START_TEST(a_slow_monitor_is_closed) {
     static char text[65536];
     const char *argv[] = {"ECHO", text};
@@ -289,6 +319,31 @@ START_TEST(a_slow_monitor_is_closed) {
 END_TEST
 
 /* ---- four nodes ------------------------------------------------------------------------------ */
+
+/* The scripts run at whichever node is home of their keys, and twice, as they do not name them. */
+START_TEST(monitors_see_what_scripts_call) {
+    struct client near;
+    client_open(&near, cluster->nodes[0].port);
+    say(&cache, "MONITOR", "+OK");
+    for (int i = 0; i < 8; i++) {
+        expect(&near, "\"1\"",
+               "EVAL \"redis.call('set', ARGV[1], 1) redis.pcall('nosuch') "
+               "redis.call('publish', 'c', 'm') return redis.call('GET', ARGV[1])\" 0 key%d",
+               i);
+        expect_shown("* [0 127.0.0.1:*] 'EVAL' *");
+        expect_shown("+*.* [0 lua] 'set' 'key*' '1'");
+        expect_shown("* [0 lua] 'publish' 'c' 'm'");
+        expect_shown("* [0 lua] 'GET' 'key*'");
+    }
+    expect(&near, "nil", "EVAL \"redis.call('select', 2) return redis.call('get', 'k')\" 0");
+    expect_shown("*'EVAL' *");
+    expect_shown("* [2 lua] 'select' '2'");
+    expect_shown("* [2 lua] 'get' 'k'");
+    expect(&writer, "nil", "EVAL \"return redis.call('get', KEYS[1])\" 1 of-another-node");
+    expect_nothing_shown();
+    client_close(&near);
+}
+END_TEST
 
 /* What a client library does: it keeps the last reply until that is invalidated. */
 #define KEYS 16
@@ -447,11 +502,14 @@ int main(void) {
     tcase_add_loop_test(one, a_client_that_waits_is_told_at_once, 0, 2);
     tcase_add_test(one, wrong_options_get_the_errors_of_redis);
     tcase_add_test(one, monitors_see_commands_but_no_passwords);
+    tcase_add_test(one, monitors_see_one_run_of_a_long_script);
+    tcase_add_test(one, a_monitor_makes_no_script_fail);
     tcase_add_test(one, a_slow_monitor_is_closed);
     suite_add_tcase(suite, one);
     tcase_add_checked_fixture(four, setup, teardown);
     tcase_set_timeout(four, 120);
     tcase_add_loop_test(four, nothing_stale_stays_cached, 0, 2);
+    tcase_add_test(four, monitors_see_what_scripts_call);
     tcase_add_test(four, what_expires_is_invalidated);
     tcase_add_test(four, a_lost_link_empties_the_cache);
     suite_add_tcase(suite, four);

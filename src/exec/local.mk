@@ -22,6 +22,7 @@ src_exec_commands_librows_a_SOURCES = \
 # What a command is, and how one is found.
 noinst_LIBRARIES += src/exec/table/libtable.a
 src_exec_table_libtable_a_SOURCES = \
+	src/exec/table/call_trace.c src/exec/table/call_trace.h \
 	src/exec/table/command.h \
 	src/exec/table/command_access.c src/exec/table/command_access.h \
 	src/exec/table/command_table.c src/exec/table/command_table.h \

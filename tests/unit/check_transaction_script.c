@@ -307,6 +307,32 @@ START_TEST(lists_that_lie) {
 }
 END_TEST
 
+/* A trace comes from a peer: of one that is cut or changed only calls within its bytes are read. */
+START_TEST(traces_that_lie) {
+    const struct resp_slice argv[] = {resp_slice_text("get"), resp_slice_text("key")};
+    struct call_trace trace = {0};
+    struct prng prng;
+    unsigned outside = 0, whole = 0;
+    prng_seed(&prng, 10);
+    ck_assert(call_trace_add(&trace, 1, argv, 2) == RD_OK &&
+              call_trace_add(&trace, 2, argv, 1) == RD_OK);
+    for (int round = 0; round < test_share(4000); round++) {
+        const size_t len = 1 + prng_below(&prng, buf_len(&trace.calls));
+        uint8_t *bytes = memcpy(malloc(len), buf_data(&trace.calls), len);
+        struct traced_call call;
+        bytes[prng_below(&prng, len)] = (uint8_t)prng_below(&prng, round % 2 == 0 ? 256 : 4);
+        for (size_t at = 0; call_trace_next((struct resp_slice){bytes, len}, &at, &call); whole++) {
+            const struct resp_slice last = call.argv[call.argc - 1];
+            outside += at > len || last.data + last.len != bytes + at;
+            free(call.argv);
+        }
+        free(bytes);
+    }
+    ck_assert(outside == 0 && whole > 0);
+    buf_free(&trace.calls);
+}
+END_TEST
+
 START_TEST(orders_that_lie) {
     static const char *const lines[] = {"set {k}a 1",
                                         "eval 'return redis.call(\"incr\", \"{k}b\")' 1 {k}a x y"};
@@ -452,6 +478,7 @@ int main(void) {
     tcase_add_test(tcase, messages_come_with_the_answer);
     tcase_add_loop_test(tcase, facts_that_lie, 0, 2);
     tcase_add_loop_test(tcase, lists_that_lie, 0, 2);
+    tcase_add_test(tcase, traces_that_lie);
     tcase_add_test(tcase, orders_that_lie);
     tcase_add_loop_test(tcase, changes_of_a_copy_apply_to_unchanged_keys, 0, 4);
     tcase_add_test(tcase, changes_do_not_apply_to_a_write_of_another_turn);

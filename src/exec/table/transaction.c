@@ -160,7 +160,7 @@ enum rd_err transaction_pack_scripted(const struct transaction *transaction,
     struct buf packed = {0}, client = {0}; /* its database, and its rights behind that */
     bytes_put_u64(now, head->now_ms);
     bytes_put_u64(seed, head->seed);
-    bytes_put_u64(database, head->database);
+    bytes_put_u64(database, head->database | (head->traced ? TRANSACTION_TRACED : 0));
     if (head->key != NULL) {
         parts[3] = *head->key;
     }

@@ -123,6 +123,7 @@ struct transaction_head {
     uint64_t seed;                /* of what is left to chance */
     uint32_t database;            /* in which its scripts are */
     struct resp_slice rights;     /* of their user, for transaction_tools.permits; empty: all */
+    bool traced; /* the answer is to tell what they have called: transaction_call_trace */
 };
 
 /* Makes the order of a transaction that has scripts. Errors: RD_ENOMEM, RD_ETOOBIG. */
@@ -166,6 +167,10 @@ struct transaction_denial {
 /* Like transaction_next_message, for the calls that were denied: they are among the messages. */
 bool transaction_next_denial(struct resp_slice messages, size_t *at,
                              struct transaction_denial *out);
+
+/* The bytes of the call trace (call_trace.h) among the messages. Empty if none was asked for, or if
+ * the order was computed by a node with a peer protocol before 15. */
+struct resp_slice transaction_call_trace(struct resp_slice messages);
 
 /* ---- computing ------------------------------------------------------------------------------- */
 

@@ -436,6 +436,7 @@ static enum rd_err read_head(struct run *run, const struct rmw_input *in, bool *
         run->now_ms = now_ms != 0 ? now_ms : in->now_ms;
         run->scripted->seed = bytes_get_u64(parts[1].data);
         run->scripted->database = (uint32_t)bytes_get_u64(parts[2].data);
+        run->scripted->traced = (bytes_get_u64(parts[2].data) & TRANSACTION_TRACED) != 0;
         run->scripted->rights = (struct resp_slice){parts[2].data + 8, parts[2].len - 8};
         right = run->scripted->database < DATABASE_MOST &&
                 (parts[2].len == 8 || run->tools->permits != NULL);

@@ -2,12 +2,16 @@
 #ifndef RD_EXEC_TABLE_TRANSACTION_RUN_H
 #define RD_EXEC_TABLE_TRANSACTION_RUN_H
 
+#include "exec/table/call_trace.h"
 #include "exec/table/transaction.h"
 
 /* The first byte of an order is the protocol of the reply (2 or 3) and one of these; without one it
  * is of value_pack. */
 #define TRANSACTION_MARK 0x10
 #define TRANSACTION_SCRIPTED_MARK 0x20 /* there are scripts; enum transaction_task is added */
+
+/* Added to the database in an order's head, where nodes before peer protocol 15 ignore it. */
+#define TRANSACTION_TRACED (UINT64_C(1) << 32)
 
 #define TRANSACTION_KEPT_BYTES 4096
 
@@ -35,6 +39,8 @@ struct scripted {
     struct buf messages;        /* packed: the calls of PUBLISH and SPUBLISH */
     struct buf told, questions; /* those with facts, and those without (questions.h) */
     struct buf texts;           /* of the EVALs so far: see SCRIPTED_MOST_TEXTS */
+    struct call_trace trace;    /* stays empty unless `traced` */
+    bool traced;
     enum scripted_stop stop;
     size_t stopped_at;   /* LARGE, LATE: where in the reply the error begins */
     bool guesses_follow; /* its first guess came after an open question, and so may be needless */

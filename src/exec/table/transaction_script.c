@@ -2,7 +2,9 @@
  *
  * An answer ends with its outcome, a byte. Before that stands, of TRANSACTION_DONE, the reply, the
  * messages and, in 8 bytes, how long these are; of TRANSACTION_ASKS the keys, and the time; of
- * TRANSACTION_ASKS_NODE the questions, and the time. */
+ * TRANSACTION_ASKS_NODE the questions, and the time.
+ *
+ * A message of three parts is to be published, one of two is a denial, one of one the call trace. */
 #include "exec/table/transaction_script.h"
 
 #include <assert.h>
@@ -272,32 +274,10 @@ static enum rd_err deny(struct run *run, const struct transaction_denial *denied
     return err != RD_OK ? err : buf_printf(reply, "-ERR ACL failure in script: %s\r\n", why);
 }
 
-/* redis.call, for script.h. */
-static enum rd_err call(void *arg, const struct resp_slice *argv, size_t argc, int proto,
-                        struct buf *reply) {
-    struct run *run = arg;
-    const struct command *parent;
-    const struct command *row = command_resolve(run->tools->commands, argv, argc, &parent);
-    const char *why_not = refusal(run, row, argc);
-    if (why_not != NULL) {
-        return buf_append(reply, why_not, strlen(why_not));
-    }
-    struct transaction_denial denied;
-    if ((why_not = denial(run, row, argv, argc, &denied)) != NULL) {
-        return deny(run, &denied, why_not, reply);
-    }
-    uint32_t database;
-    if ((row->flags & COMMAND_SELECTS) != 0 &&
-        (why_not = value_parse_database(argv[1], run->tools->databases, &database)) != NULL) {
-        return buf_printf(reply, "-%s\r\n", why_not);
-    }
-    if (is_publish(row)) {
-        return note_message(run, argv, argc, reply);
-    }
-    if (row->value == NULL) {
-        struct scripted *scripted = run->scripted;
-        return pubsub_facts_ask(&scripted->told, &scripted->questions, row, argv, argc, reply);
-    }
+/* Carries out a call of a command on keys. */
+static enum rd_err call_on_keys(struct run *run, const struct command *row,
+                                const struct resp_slice *argv, size_t argc, int proto,
+                                struct buf *reply) {
     struct key_names names = {0};
     struct resp_slice *kept = NULL;
     struct command_keys keys = command_keys(row, argv, argc);
@@ -317,6 +297,40 @@ static enum rd_err call(void *arg, const struct resp_slice *argv, size_t argc, i
     free(kept);
     key_names_trim(&names, 0);
     return err;
+}
+
+/* redis.call, for script.h. */
+static enum rd_err call(void *arg, const struct resp_slice *argv, size_t argc, int proto,
+                        struct buf *reply) {
+    struct run *run = arg;
+    struct scripted *scripted = run->scripted;
+    const struct command *parent;
+    const struct command *row = command_resolve(run->tools->commands, argv, argc, &parent);
+    const char *why_not = refusal(run, row, argc);
+    if (why_not != NULL) {
+        return buf_append(reply, why_not, strlen(why_not));
+    }
+    struct transaction_denial denied;
+    if ((why_not = denial(run, row, argv, argc, &denied)) != NULL) {
+        return deny(run, &denied, why_not, reply);
+    }
+    uint32_t database = scripted->database;
+    if ((row->flags & COMMAND_SELECTS) != 0 &&
+        (why_not = value_parse_database(argv[1], run->tools->databases, &database)) != NULL) {
+        return buf_printf(reply, "-%s\r\n", why_not);
+    }
+    enum rd_err err =
+        scripted->traced ? call_trace_add(&scripted->trace, database, argv, argc) : RD_OK;
+    if (err != RD_OK) {
+        return err;
+    }
+    if (is_publish(row)) {
+        return note_message(run, argv, argc, reply);
+    }
+    if (row->value == NULL) {
+        return pubsub_facts_ask(&scripted->told, &scripted->questions, row, argv, argc, reply);
+    }
+    return call_on_keys(run, row, argv, argc, proto, reply);
 }
 
 static bool knows(void *arg, const struct resp_slice *argv, size_t argc) {
@@ -566,9 +580,19 @@ static enum rd_err ask_node(struct run *run, struct buf *reply) {
     return err != RD_OK ? err : put_end(reply, run->now_ms, TRANSACTION_ASKS_NODE);
 }
 
+static enum rd_err end_with_messages(const struct scripted *scripted, struct buf *reply) {
+    const struct resp_slice trace = resp_slice_of(&scripted->trace.calls);
+    const size_t begin = buf_len(reply);
+    enum rd_err err =
+        buf_append(reply, buf_data(&scripted->messages), buf_len(&scripted->messages));
+    if (err == RD_OK && trace.len > 0) {
+        err = value_add_args(reply, &trace, 1);
+    }
+    return err != RD_OK ? err : put_end(reply, buf_len(reply) - begin, TRANSACTION_DONE);
+}
+
 enum rd_err scripted_answer(struct run *run, struct buf *reply) {
     const struct scripted *scripted = run->scripted;
-    const struct buf *messages = &scripted->messages;
     if (scripted->guesses_follow) {
         return ask_node(run, reply);
     }
@@ -594,8 +618,7 @@ enum rd_err scripted_answer(struct run *run, struct buf *reply) {
         return put_end(reply, 0,
                        scripted->stop == SCRIPTED_LATE ? TRANSACTION_LATE : TRANSACTION_STOPPED);
     }
-    enum rd_err err = buf_append(reply, buf_data(messages), buf_len(messages));
-    return err != RD_OK ? err : put_end(reply, buf_len(messages), TRANSACTION_DONE);
+    return end_with_messages(scripted, reply);
 }
 
 enum rd_err transaction_read_answer(struct resp_slice bytes, struct transaction_answer *out) {
@@ -665,6 +688,13 @@ bool transaction_next_denial(struct resp_slice messages, size_t *at,
     return true;
 }
 
+struct resp_slice transaction_call_trace(struct resp_slice messages) {
+    struct resp_slice trace = {0};
+    size_t at = 0;
+    (void)next_with(messages, &at, 1, &trace);
+    return trace;
+}
+
 void scripted_free(struct scripted *scripted) {
     for (size_t i = 0; i < scripted->guess_count; i++) {
         struct guess *guess = scripted->guesses[i];
@@ -674,6 +704,7 @@ void scripted_free(struct scripted *scripted) {
     }
     free(scripted->guesses);
     buf_free(&scripted->messages);
+    buf_free(&scripted->trace.calls);
     buf_free(&scripted->told);
     buf_free(&scripted->texts);
     buf_free(&scripted->questions);

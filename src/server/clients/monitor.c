@@ -6,6 +6,7 @@
 #include <strings.h>
 #include <utlist.h>
 
+#include "exec/table/call_trace.h"
 #include "exec/types/values.h"
 #include "replication/values/database.h"
 #include "server/clients/call.h"
@@ -70,20 +71,21 @@ static bool is_secret(const struct command *row, const struct resp_slice *argv, 
     return index > 0 && strcmp(row->name, "auth") == 0;
 }
 
-static void show(const struct call *call, const struct command *row, const struct resp_slice *argv,
-                 size_t argc, uint32_t database) {
+/* `row` is NULL for a call of a script, which cannot authenticate. */
+static void show_line(const struct clients *clients, const char *source, const struct command *row,
+                      const struct resp_slice *argv, size_t argc, uint32_t database) {
     uint64_t now_us = clock_now().wall_us;
     struct buf line = {0};
     enum rd_err err =
         buf_printf(&line, "+%llu.%06u [%u %s]", (unsigned long long)(now_us / 1000000),
-                   (unsigned)(now_us % 1000000), (unsigned)database,
-                   call->client == NULL ? "?:0" : call->client->address);
+                   (unsigned)(now_us % 1000000), (unsigned)database, source);
     for (size_t i = 0; i < argc && err == RD_OK; i++) {
-        err = add_quoted(&line, is_secret(row, argv, i) ? resp_slice_text("(redacted)")
-                                                        : database_shown(argv[i]));
+        err =
+            add_quoted(&line, row != NULL && is_secret(row, argv, i) ? resp_slice_text("(redacted)")
+                                                                     : database_shown(argv[i]));
     }
     err = err != RD_OK ? err : buf_append(&line, "\r\n", 2);
-    for (struct client *at = call->clients->monitors; at != NULL; at = at->next_monitor) {
+    for (struct client *at = clients->monitors; at != NULL; at = at->next_monitor) {
         /* Without memory it is closed: it could not know that it has missed something. */
         at->doomed = at->doomed || err != RD_OK ||
                      buf_append(&at->out, buf_data(&line), buf_len(&line)) != RD_OK;
@@ -91,6 +93,12 @@ static void show(const struct call *call, const struct command *row, const struc
         client_touch(at);
     }
     buf_free(&line);
+}
+
+static void show(const struct call *call, const struct command *row, const struct resp_slice *argv,
+                 size_t argc, uint32_t database) {
+    const char *source = call->client == NULL ? "?:0" : call->client->address;
+    show_line(call->clients, source, row, argv, argc, database);
 }
 
 /* Returns the database in which the transaction ends. */
@@ -123,4 +131,12 @@ void monitor_show(const struct call *call) {
         database = show_queued(call, &call->client->transaction);
     }
     show(call, call->row, call->argv, call->argc, database);
+}
+
+void monitor_show_script(const struct clients *clients, struct resp_slice trace) {
+    struct traced_call traced;
+    for (size_t at = 0; call_trace_next(trace, &at, &traced);) {
+        show_line(clients, "lua", NULL, traced.argv, traced.argc, traced.database);
+        free(traced.argv);
+    }
 }

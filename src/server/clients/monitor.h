@@ -5,8 +5,11 @@
 #ifndef RD_SERVER_CLIENTS_MONITOR_H
 #define RD_SERVER_CLIENTS_MONITOR_H
 
+#include "resp/slice.h"
+
 struct call;
 struct client;
+struct clients;
 
 /* Makes the connection a monitor, and an ordinary one again. Both are fine if it is so already. */
 void monitor_start(struct client *client);
@@ -14,5 +17,8 @@ void monitor_stop(struct client *client);
 
 /* Shows a call that is about to run to all monitors; of EXEC, the queued commands before it. */
 void monitor_show(const struct call *call);
+
+/* Shows what scripts have called, when they have ended. Borrows the bytes of a call trace. */
+void monitor_show_script(const struct clients *clients, struct resp_slice trace);
 
 #endif

@@ -33,6 +33,7 @@
 #include "server/clients/channels.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
+#include "server/clients/monitor.h"
 #include "server/commands/cmd_pubsub.h"
 #include "server/commands/cmd_scan.h"
 #include "server/commands/exec_reply.h"
@@ -451,6 +452,7 @@ static enum call_progress take_answer(struct call *call, struct resp_slice bytes
     }
     publish(call, answer.messages);
     note_denials(call, answer.messages);
+    monitor_show_script(call->clients, transaction_call_trace(answer.messages));
     return conclude(call, &(struct outcome){.reply = answer.reply, .stopped = !done});
 }
 
@@ -515,6 +517,7 @@ static enum rd_err pack(const struct call *call, const struct transaction *trans
         .seed = order->seed,
         .database = order->only ? call->database : transaction->began_in,
         .rights = resp_slice_of(&rights),
+        .traced = call->clients->monitors != NULL,
     };
     if (err == RD_OK && order->stage == STAGE_APPLY) {
         const struct script_result result = script_worker_result(order->worker);
