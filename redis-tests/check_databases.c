@@ -102,6 +102,31 @@ START_TEST(each_counts_its_own_keys_that_expire) {
 }
 END_TEST
 
+START_TEST(a_ttl_is_counted_at_once) {
+    static const struct exchange table[] = {
+        {"MSET a v b v c v", "+OK"},
+        {"EXPIRE a 1000", ":1"},
+        {"SET b v EX 1000", "+OK"},
+        {"SET b w EX 2000", "+OK"},
+        {"HSET h f v", ":1"},
+        {"EXPIRE h 1000", ":1"},
+        {"HSET h g v", ":1"},
+        {"INFO keyspace", "*db1:keys=4,expires=3,avg_ttl=1*"},
+        {"PERSIST a", ":1"},
+        {"SET b v", "+OK"},
+        {"INFO keyspace", "*db1:keys=4,expires=1,*"},
+        {"DEL h", ":1"},
+        {"INFO keyspace", "*db1:keys=3,expires=0,avg_ttl=0*"},
+    };
+    struct client client;
+    open_empty(&client, 0);
+    expect(&client, "+OK", "SELECT 1");
+    expect(&client, "[\"n\", *", "DYNQUORUM W 3");
+    PLAY(&client, table);
+    client_close(&client);
+}
+END_TEST
+
 /* A node stores them as keys that expire in 30 days. */
 START_TEST(scripts_are_not_counted_as_keys_that_expire) {
     struct client client;
@@ -482,6 +507,7 @@ int main(void) {
     tcase_add_test(shared, choosing_one);
     tcase_add_test(shared, bits_are_combined_in_one_step);
     tcase_add_test(shared, each_counts_its_own_keys_that_expire);
+    tcase_add_test(shared, a_ttl_is_counted_at_once);
     tcase_add_test(shared, scripts_are_not_counted_as_keys_that_expire);
     tcase_add_test(shared, each_has_its_own_keys);
     tcase_add_test(shared, commands_take_any_keys);

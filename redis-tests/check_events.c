@@ -341,6 +341,63 @@ START_TEST(a_node_that_was_offline_learns_the_setting) {
 }
 END_TEST
 
+/* ---- many keys, in the one slot of `partitioner database` ---- */
+
+static void setup_database(void) {
+    cluster = cluster_start(1, "partitioner database\nnotify-keyspace-events xE\n");
+}
+
+static void take_replies(struct client *writer, int count) {
+    int refused = 0;
+    for (int i = 0; i < count; i++) {
+        redisReply *reply = NULL;
+        refused += redisGetReply(writer->redis, (void **)&reply) != REDIS_OK ||
+                   reply->type == REDIS_REPLY_ERROR;
+        freeReplyObject(reply);
+    }
+    ck_assert_int_eq(refused, 0);
+}
+
+/* Waits until each of the keys 0..count-1 has been announced. */
+static void await_expiries(struct raw *listener, int count) {
+    bool *seen = calloc((size_t)count, sizeof *seen);
+    ck_assert_ptr_nonnull(seen);
+    for (int missing = count; missing > 0;) {
+        const long key = strtol(strrchr(raw_reply(listener), ' ') + 2, NULL, 10);
+        missing -= !seen[key];
+        seen[key] = true;
+    }
+    free(seen);
+}
+
+/* Some are due in the very millisecond in which a walk begins. */
+START_TEST(keys_of_each_millisecond_are_announced) {
+    enum { MANY = 2000 };
+    struct pair pair;
+    pair_open(&pair, cluster->nodes[0].port, cluster->nodes[0].port);
+    for (int i = 0; i < MANY; i++) {
+        (void)redisAppendCommand(pair.writer.redis, "SET %d v PX %d", i, 200 + i % 500);
+    }
+    take_replies(&pair.writer, MANY);
+    await_expiries(&pair.listener, MANY);
+    pair_close(&pair);
+}
+END_TEST
+
+START_TEST(many_keys_with_an_older_sibling_are_announced) {
+    enum { MANY = 18000 };
+    struct pair pair;
+    pair_open(&pair, cluster->nodes[0].port, cluster->nodes[0].port);
+    for (int i = 0; i < MANY; i++) {
+        (void)redisAppendCommand(pair.writer.redis, "DYNSET %d old PX 300", i);
+        (void)redisAppendCommand(pair.writer.redis, "DYNSET %d new PX 1500", i);
+    }
+    take_replies(&pair.writer, 2 * MANY);
+    await_expiries(&pair.listener, MANY);
+    pair_close(&pair);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("events");
     TCase *tcase = tcase_create("events");
@@ -352,5 +409,11 @@ int main(void) {
     tcase_add_test(tcase, what_expires_is_announced_once);
     tcase_add_test(tcase, a_node_that_was_offline_learns_the_setting);
     suite_add_tcase(suite, tcase);
+    TCase *many = tcase_create("many");
+    tcase_add_checked_fixture(many, setup_database, teardown);
+    tcase_set_timeout(many, 180);
+    tcase_add_test(many, keys_of_each_millisecond_are_announced);
+    tcase_add_test(many, many_keys_with_an_older_sibling_are_announced);
+    suite_add_tcase(suite, many);
     return run_tests(suite);
 }

@@ -127,6 +127,10 @@ check_PROGRAMS += tests/unit/check_handshake
 tests_unit_check_handshake_SOURCES = tests/unit/check_handshake.c $(NODE_RIG)
 tests_unit_check_handshake_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
+check_PROGRAMS += tests/unit/check_key_deadlines
+tests_unit_check_key_deadlines_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+tests_unit_check_key_deadlines_LDFLAGS = $(OOM_LDFLAGS)
+
 check_PROGRAMS += tests/unit/check_notices
 tests_unit_check_notices_SOURCES = tests/unit/check_notices.c $(NODE_RIG)
 tests_unit_check_notices_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)

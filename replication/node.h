@@ -244,7 +244,7 @@ struct lapse_times *node_lapse_times(struct node *node);
  * long as somebody may want to know. */
 void node_count_expiring(struct node *node);
 
-/* Returns how many keys of a database had a TTL at the last count, and gives their average TTL. */
+/* Returns how many keys of a database have a TTL (due_count.h), and gives their average TTL. */
 uint64_t node_expiring(const struct node *node, uint32_t database, uint64_t *mean_ttl_ms);
 
 /* Counters and states for INFO. */

@@ -29,6 +29,8 @@ void node_notice_rows(struct node *node, size_t first) {
         if (put.kind != EFF_STORE_PUT)
             continue;
         const struct resp_slice key = {put.store_put.at.key->bytes, put.store_put.at.key->len};
+        if (put.store_put.at.space == SPACE_OBJECTS)
+            expirations_rescheduled(&node->expirations, &put);
         if (put.store_put.at.space == SPACE_OBJECTS && is_news(&put)) {
             if (tracked)
                 notices_changed(&node->notices, key, fingerprint_of(node, put.store_put.value));

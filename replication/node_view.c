@@ -230,7 +230,8 @@ void node_stats(const struct node *node, struct node_stats *out) {
     out->leaves_mended = node->scrub.mended;
     int64_t tombstones = node->core.tombstones.count;
     out->tombstones = tombstones > 0 ? (uint64_t)tombstones : 0;
-    out->expiring_ms = node->reap.expiring.mean_ms;
+    (void)due_count_keys(&node->reap.expiring, 0, UINT32_MAX, node->core.now.wall_us / 1000,
+                         &out->expiring_ms);
     out->requests_in_flight = node_in_flight(node);
     out->keys_in_flight = node->replica.entry_count + node->hints.copies.entry_count;
     out->hints_pending = 0;
@@ -265,10 +266,8 @@ void node_count_expiring(struct node *node) {
 }
 
 uint64_t node_expiring(const struct node *node, uint32_t database, uint64_t *mean_ttl_ms) {
-    const struct due_sums *sums = &node->reap.expiring.last;
-    struct due_sum sum = database < sums->count ? sums->items[database] : (struct due_sum){0};
-    *mean_ttl_ms = sum.keys == 0 ? 0 : sum.ttl_ms / sum.keys;
-    return sum.keys;
+    return due_count_keys(&node->reap.expiring, database, database, node->core.now.wall_us / 1000,
+                          mean_ttl_ms);
 }
 
 void node_quorum(const struct node *node, uint32_t *n, uint32_t *r, uint32_t *w) {

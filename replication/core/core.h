@@ -35,6 +35,7 @@ struct tombstones {
 };
 
 struct budget;
+struct due_count;
 
 struct core {
     struct node_conf conf; /* seeds and meta rows are nulled: their owners copied them */
@@ -54,9 +55,10 @@ struct core {
     struct store_view view;  /* zeroed: there is none */
     struct watched watched;  /* keys that a reaper has asked about */
     struct tombstones tombstones;
-    struct budget *budget; /* of all that nobody waits for; borrowed */
-    struct cargo cargo;    /* large values that this node takes in, sends and stores */
-    struct blob *lent;     /* borrowed; see node_lend.h */
+    struct due_count *expiring; /* keys with a TTL; borrowed. NULL: nobody counts them */
+    struct budget *budget;      /* of all that nobody waits for; borrowed */
+    struct cargo cargo;         /* large values that this node takes in, sends and stores */
+    struct blob *lent;          /* borrowed; see node_lend.h */
     uint64_t
         husks_ms; /* values that expired before this, in wall ms, are stored as husks (husks.h); 0: none */
     uint64_t users_hash;         /* of the roster of users (users.h); 0: there are none */

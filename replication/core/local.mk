@@ -7,6 +7,8 @@ replication_core_libcore_a_SOURCES = \
 	replication/core/budget.h \
 	replication/core/client_op.h \
 	replication/core/core.h \
+	replication/core/due_count.c \
+	replication/core/due_count.h \
 	replication/core/due_walk.c \
 	replication/core/due_walk.h \
 	replication/core/effects.c \

@@ -24,7 +24,7 @@ struct node_stats {
     uint64_t antientropy_exchanges, antientropy_keys_repaired, antientropy_bytes;
     uint64_t antientropy_messages, leaves_mended;
     uint64_t tombstones;  /* rows of this node that are one, as far as they have been counted */
-    uint64_t expiring_ms; /* the average TTL of the keys that had one at the last count */
+    uint64_t expiring_ms; /* the average TTL of the keys that have one */
     uint64_t tombstones_reaped, vectors_pruned; /* by rounds that this node drove */
     uint64_t expired_reaped;                    /* of those reaped: they had expired */
     uint64_t reap_messages;                     /* sent, fences not counted */

@@ -1,8 +1,6 @@
 /* The walk over keys that have just expired. See expirations.h. */
 #include "replication/reap/expirations.h"
 
-#include <stdlib.h>
-
 #include "base/hash.h"
 #include "replication/replica/shrink.h"
 #include "replication/values/bundle.h"
@@ -12,10 +10,12 @@
 #include "replication/values/slot.h"
 
 #define PAGE_BYTES 262144
-#define PATIENCE_US 10000000 /* for a page: there may have been no memory for the answer */
-#define LATE_MS 5000         /* what arrives longer after its expiry is old data that is moved */
-#define PEEKED_BYTES 16384   /* larger collections are not copied when they are replaced */
-#define MOST_FIELDS (EXPIRATIONS_MOST_POSTPONED / 2) /* leaves room for keys */
+#define PATIENCE_US 10000000    /* for a page: there may have been no memory for the answer */
+#define LATE_MS 5000            /* what arrives longer after its expiry is old data that is moved */
+#define PEEKED_BYTES 16384      /* larger collections are not copied when they are replaced */
+#define LOOK_BACK_MS 120000     /* a sibling that expired earlier has been cleared (husks.h) */
+#define DEADLINES_AT_ONCE 16384 /* so many are looked at in one step */
+#define MOST_LOADING 256
 
 void expirations_init(struct expirations *expirations, struct core *core,
                       struct placement *placement, struct replica *replica,
@@ -24,16 +24,17 @@ void expirations_init(struct expirations *expirations, struct core *core,
                                         .placement = placement,
                                         .replica = replica,
                                         .notices = notices,
-                                        .walk = {.user = SCAN_EXPIRATIONS}};
+                                        .walk = {.user = SCAN_EXPIRATIONS},
+                                        .keys.seed = core->conf.hash_secret,
+                                        .fields.seed = core->conf.hash_secret};
 }
 
 void expirations_free(struct expirations *expirations) {
     due_walk_rewind(&expirations->walk, 0);
     buf_free(&expirations->expired);
     buf_free(&expirations->thinned);
-    for (size_t i = 0; i < expirations->postponed_count; i++)
-        blob_unref(expirations->postponed[i].key);
-    free(expirations->postponed);
+    key_deadlines_free(&expirations->keys);
+    key_deadlines_free(&expirations->fields);
 }
 
 /* The latest time of expiry that has passed: a key can be read during its last millisecond. */
@@ -102,29 +103,6 @@ static uint64_t end_ms(const struct object *object) {
                                                         : shrink_gone_ms(object);
 }
 
-static void postpone(struct expirations *expirations, const struct row_name *row, uint64_t at_ms) {
-    struct postponed later = {
-        .slot = row->slot, .at_ms = at_ms, .key_hash = hash_key(expirations, row)};
-    if (expirations->postponed == NULL)
-        expirations->postponed = malloc(EXPIRATIONS_MOST_POSTPONED * sizeof later);
-    if (expirations->postponed != NULL &&
-        expirations->postponed_count < EXPIRATIONS_MOST_POSTPONED &&
-        blob_new(row->key.data, row->key.len, &later.key) == RD_OK)
-        expirations->postponed[expirations->postponed_count++] = later;
-}
-
-/* True if the row will be looked at by `at_ms` anyway. */
-static bool is_noted(const struct expirations *expirations, const struct row_name *row,
-                     uint64_t at_ms) {
-    const uint64_t hash = hash_key(expirations, row), passed = passed_ms(expirations);
-    for (size_t i = 0; i < expirations->postponed_count; i++) {
-        const struct postponed *later = &expirations->postponed[i];
-        if (later->key_hash == hash && later->at_ms > passed && later->at_ms <= at_ms)
-            return true;
-    }
-    return false;
-}
-
 /* Of the fields of a hash that were alive after some time: when the last has expired (0: none
  * has), and when the next will (UINT64_MAX: never). */
 struct field_times {
@@ -166,9 +144,10 @@ static void look_at_fields(struct expirations *expirations, const struct row_nam
     if (times.last_ms > since_ms && object_winner(object, times.last_ms) != NULL &&
         is_first_time(expirations, ~hash_key(expirations, row), times.last_ms))
         (void)client_reply_add_key(&expirations->thinned, row->key);
-    if (times.next_ms != UINT64_MAX && expirations->postponed_count < MOST_FIELDS &&
-        !is_noted(expirations, row, times.next_ms))
-        postpone(expirations, row, times.next_ms);
+    const uint64_t noted_ms = key_deadlines_of(&expirations->fields, row->key);
+    if (times.next_ms < noted_ms &&
+        (noted_ms != KEY_DEADLINES_NEVER || expirations->fields.bytes < EXPIRATIONS_FIELDS_BYTES))
+        (void)key_deadlines_set(&expirations->fields, row->key, times.next_ms);
 }
 
 /* A row that is due. An expiry at `since_ms` or before is not reported. `known_whole`: it has just
@@ -180,10 +159,12 @@ static void look_at_row(struct expirations *expirations, const struct row_name *
                      : object_decode_stored(value, &object)) != RD_OK)
         return;
     uint64_t at_ms = end_ms(&object);
-    if (at_ms > passed_ms(expirations))
-        postpone(expirations, row, at_ms);
-    else if (at_ms > since_ms)
+    if (at_ms > passed_ms(expirations)) {
+        (void)key_deadlines_set(&expirations->keys, row->key, at_ms); /* events may be lost */
+    } else if (at_ms > since_ms) {
+        key_deadlines_cancel(&expirations->keys, row->key);
         report(expirations, row, &object, at_ms);
+    }
     object_free(&object);
 }
 
@@ -193,52 +174,69 @@ static enum rd_err open_peeked(const struct peeked_row *row, struct object *out)
                               : object_decode_whole(row->bytes.data, row->bytes.len, out);
 }
 
-/* The object may be another one than that which was noted for `at_ms`. */
+/* ---- deadlines ------------------------------ */
+
+/* A deadline that has come. While its row is read it is packed into the id of the request. */
+struct deadline {
+    uint64_t at_ms;
+    bool of_field;
+};
+
+/* The object may be another one than that which got the deadline. */
 static void look_at_noted(struct expirations *expirations, const struct row_name *row,
-                          const struct object *object, uint64_t at_ms) {
-    look_at_fields(expirations, row, object, at_ms - 1);
-    report(expirations, row, object, at_ms);
+                          const struct object *object, struct deadline deadline) {
+    if (deadline.of_field)
+        look_at_fields(expirations, row, object, deadline.at_ms - 1);
+    else
+        report(expirations, row, object, deadline.at_ms);
 }
 
 /* A row that memory does not have is read, if anybody wants events. Caches are told at once. */
-static void look_again(struct expirations *expirations, const struct postponed *later) {
+static void look_again(struct expirations *expirations, struct blob *key,
+                       struct deadline deadline) {
     const struct store_view *view = &expirations->core->view;
-    const struct row_name row = {later->slot, {later->key->bytes, later->key->len}};
-    const struct asker asker = {.kind = ASKER_EXPIRY, .member = MEMBER_SELF, .id = later->at_ms};
+    const struct row_name row = {
+        slot_of_key(expirations->core->conf.partitioner, key->bytes, key->len),
+        {key->bytes, key->len}};
+    const struct asker asker = {
+        .kind = ASKER_EXPIRY, .member = MEMBER_SELF, .id = deadline.at_ms << 1 | deadline.of_field};
     struct peeked_row now;
     struct object object;
     if (view->peek == NULL || !view->peek(view->arg, row.slot, row.key, &now)) {
         notices_changed(expirations->notices, row.key, 0);
         if (events_wanted(expirations) && is_first_home(expirations, row.slot))
-            (void)replica_load(expirations->replica, later->key, &asker); /* events may be lost */
+            expirations->loading += replica_load(expirations->replica, key, &asker) == RD_OK;
     } else if (now.bytes.data != NULL && open_peeked(&now, &object) == RD_OK) {
-        look_at_noted(expirations, &row, &object, later->at_ms);
+        look_at_noted(expirations, &row, &object, deadline);
         object_free(&object);
     }
 }
 
-void expirations_loaded(struct expirations *expirations, const struct replica_answer *answer) {
-    if (answer->err != RD_OK)
-        return;
-    const struct row_name row = replica_name(answer->entry);
-    look_at_noted(expirations, &row, replica_held(answer->entry), answer->asker.id);
+/* Those that are left over wait for the next row that is read, or the next tick. */
+static void look_at_deadlines(struct expirations *expirations) {
+    const uint64_t passed = passed_ms(expirations);
+    for (size_t i = 0; i < DEADLINES_AT_ONCE && expirations->loading < MOST_LOADING; i++) {
+        struct deadline deadline;
+        struct blob *key = key_deadlines_take(&expirations->fields, passed, &deadline.at_ms);
+        deadline.of_field = key != NULL;
+        if (key == NULL)
+            key = key_deadlines_take(&expirations->keys, passed, &deadline.at_ms);
+        if (key == NULL)
+            break;
+        look_again(expirations, key, deadline);
+        blob_unref(key);
+    }
     expirations_flush(expirations);
 }
 
-/* Looking at a row may note it once more, at the end of the list. */
-static void look_at_postponed(struct expirations *expirations) {
-    size_t kept = 0;
-    for (size_t i = 0; i < expirations->postponed_count; i++) {
-        struct postponed later = expirations->postponed[i];
-        if (later.at_ms > passed_ms(expirations)) {
-            expirations->postponed[kept++] = later;
-            continue;
-        }
-        look_again(expirations, &later);
-        blob_unref(later.key);
+void expirations_loaded(struct expirations *expirations, const struct replica_answer *answer) {
+    const struct deadline deadline = {answer->asker.id >> 1, (answer->asker.id & 1) != 0};
+    expirations->loading--;
+    if (answer->err == RD_OK) {
+        const struct row_name row = replica_name(answer->entry);
+        look_at_noted(expirations, &row, replica_held(answer->entry), deadline);
     }
-    expirations->postponed_count = kept;
-    expirations_flush(expirations);
+    look_at_deadlines(expirations);
 }
 
 static void emit(struct expirations *expirations, enum notice_kind kind, struct buf *keys) {
@@ -288,6 +286,12 @@ static void look_at_new_fields(struct expirations *expirations, const struct row
     object_free(&object);
 }
 
+void expirations_rescheduled(struct expirations *expirations, const struct effect *put) {
+    const struct blob *key = put->store_put.at.key;
+    if (put->store_put.due_ms == 0 || put->store_put.due_ms > expirations->until_ms)
+        key_deadlines_cancel(&expirations->keys, (struct resp_slice){key->bytes, key->len});
+}
+
 void expirations_storing(struct expirations *expirations, const struct effect *put) {
     const struct blob *key = put->store_put.at.key;
     const struct row_name row = {put->store_put.at.slot, {key->bytes, key->len}};
@@ -314,16 +318,22 @@ void expirations_go_on(struct expirations *expirations) {
                  PAGE_BYTES);
 }
 
+/* The first walk looks back, for keys whose older siblings expired while nobody asked. */
+static uint64_t walk_start_ms(const struct expirations *expirations) {
+    const uint64_t back_ms = expirations->follows ? 0 : LOOK_BACK_MS;
+    return expirations->done_ms > back_ms ? expirations->done_ms - back_ms : 0;
+}
+
 void expirations_tick(struct expirations *expirations) {
     struct due_walk *walk = &expirations->walk;
     uint64_t now = passed_ms(expirations);
-    look_at_postponed(expirations);
+    look_at_deadlines(expirations);
     if (walk->scanning && expirations->core->now.mono_us - expirations->asked_us >= PATIENCE_US)
         walk->scanning = false; /* the page is asked for again */
     if (!expirations_wanted(expirations) || expirations->done_ms == 0 ||
         now <= expirations->until_ms) {
         if (now != expirations->until_ms) { /* nobody asks, or the clock was set back */
-            walk->walking = walk->scanning = false;
+            walk->walking = walk->scanning = expirations->follows = false;
             expirations->done_ms = expirations->until_ms = now;
         }
         return;
@@ -331,7 +341,8 @@ void expirations_tick(struct expirations *expirations) {
     if (!walk->walking) {
         walk->walking = true;
         expirations->until_ms = now;
-        due_walk_rewind(walk, expirations->done_ms + 1);
+        due_walk_rewind(walk, walk_start_ms(expirations));
+        expirations->follows = true;
     }
     expirations_go_on(expirations);
 }
@@ -343,7 +354,7 @@ void expirations_scanned(struct expirations *expirations, uint64_t token, enum r
         return;
     for (size_t i = 0; i < count; i++) {
         const struct row_name row = {rows[i].slot, rows[i].key};
-        if (rows[i].value != NULL && rows[i].is_live && rows[i].due_ms > expirations->done_ms)
+        if (rows[i].value != NULL && rows[i].is_live)
             look_at_row(expirations, &row, rows[i].value, false, expirations->done_ms);
     }
     expirations_flush(expirations);

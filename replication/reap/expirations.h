@@ -6,8 +6,9 @@
  * when it arrives, and one that is replaced between its expiry and the next walk.
  *
  * A row may be due before its key expires: an older sibling expires first, or its vector is to be
- * shortened. The walk meets it only then, so it is noted, and looked at again at the right time.
- * No row is due for a field of a hash: such a one is noted when it is stored.
+ * shortened. The walk meets it only then, so the key gets a deadline in memory. That lasts until the
+ * row is stored with a due time that the walk will meet, as it is when the older sibling has been
+ * cleared (husks.h). No row is due for a field of a hash: a hash gets a deadline when it is stored.
  *
  * Every replica reports the key as changed (notices.h). Only the first healthy home replica reports
  * it as expired (NOTICE_EXPIRED), so that the cluster announces it once. It goes by its own copy
@@ -18,18 +19,11 @@
 #include "replication/cluster/notices.h"
 #include "replication/cluster/placement.h"
 #include "replication/core/due_walk.h"
+#include "replication/reap/key_deadlines.h"
 #include "replication/replica/replica.h"
 
 #define EXPIRATIONS_REMEMBERED 256
-#define EXPIRATIONS_MOST_POSTPONED 16384 /* further ones are not reported */
-
-/* A key that expires later than its row was due, or a hash of which a field will. */
-struct postponed {
-    struct blob *key; /* owned */
-    uint16_t slot;
-    uint64_t at_ms;
-    uint64_t key_hash;
-};
+#define EXPIRATIONS_FIELDS_BYTES (64u << 20) /* for deadlines of hashes: further ones get none */
 
 struct expirations {
     struct core *core; /* all borrowed */
@@ -42,8 +36,10 @@ struct expirations {
     uint64_t asked_us;  /* when the last page was asked for */
     struct buf expired; /* keys for the next NOTICE_EXPIRED */
     struct buf thinned; /* and for the next NOTICE_FIELDS_EXPIRED */
-    struct postponed *postponed; /* owned, in no order; NULL: there never was one */
-    size_t postponed_count;
+    struct key_deadlines keys;   /* that expire later than their rows were due */
+    struct key_deadlines fields; /* hashes, by the field that expires next */
+    size_t loading;              /* rows that are being read because their deadline has come */
+    bool follows;                /* the walks have met the rows that were due before done_ms */
     uint64_t reported[EXPIRATIONS_REMEMBERED]; /* hashes of key and time: each is reported once */
 };
 
@@ -73,7 +69,10 @@ void expirations_scanned(struct expirations *expirations, uint64_t token, enum r
 /* The replica's answer to ASKER_EXPIRY. */
 void expirations_loaded(struct expirations *expirations, const struct replica_answer *answer);
 
-/* Looks at an EFF_STORE_PUT of an object that has not been carried out yet. Pushes no effect
+/* An object is stored, changed or not: the key's deadline goes if the walk will meet the row. */
+void expirations_rescheduled(struct expirations *expirations, const struct effect *put);
+
+/* Looks at an EFF_STORE_PUT that changes an object, and has not been carried out yet. Pushes no effect
  * itself, but may have notices_changed do so: `put` must be a copy. */
 void expirations_storing(struct expirations *expirations, const struct effect *put);
 

@@ -37,6 +37,7 @@ void reap_init(struct reap *reap, const struct cluster *cluster, const struct co
                           .walk = {.user = SCAN_REAP},
                           .expiring = {.walk = {.user = SCAN_COUNT}},
                           .pause_us = PAUSE_US};
+    core->expiring = &reap->expiring;
 }
 
 void reap_free(struct reap *reap) {

@@ -192,7 +192,7 @@ enum rd_err replica_redeem(struct replica *replica, struct replica_entry *entry,
 struct replica_packed {
     struct blob *row, *delta; /* references: its encoding, and that of its bundle or NULL */
     uint64_t digest, due_ms;
-    uint64_t old_digest; /* of the copy that it was made of */
+    uint64_t old_digest, old_due_ms; /* of the copy that it was made of */
 };
 
 /* Frees what it owns, and zeroes it. */
@@ -216,6 +216,7 @@ struct replica_past {
     struct replica_entry *entry; /* the key's, if it is in flight */
     uint64_t hash;               /* of the key */
     uint64_t digest;             /* of its row, or of that entry's object; 0: there is none */
+    uint64_t due_ms;             /* of its row, as far as the count of keys with a TTL needs it */
     uint16_t slot;
     bool is_bare; /* see replica_past_for */
 };

@@ -64,6 +64,7 @@ enum rd_err replica_store_packed(struct replica *replica, struct blob *key, uint
     }
     entry->loaded = true;
     entry->stored_digest = packed->old_digest;
+    entry->stored_due_ms = packed->old_due_ms;
     entry->stored_live = packed->old_digest != 0;
     put(replica, entry, packed, waiter);
     return RD_OK;

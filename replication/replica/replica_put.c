@@ -6,6 +6,7 @@
  * row is stored. Whatever is not plain goes the long way: load, merge or replace, encode. */
 #include <assert.h>
 
+#include "replication/core/due_count.h"
 #include "replication/replica/replica_private.h"
 #include "replication/values/anchors.h"
 #include "replication/values/bundle.h"
@@ -15,8 +16,28 @@
 /* A counter has no more siblings than this, unless it has seen many restarts and partitions. */
 #define FEW_SIBLINGS 8
 
+static uint64_t read_due_ms(struct replica *replica, const struct peeked_row *row) {
+    struct object_glance seen;
+    struct object object;
+    if (object_glance(row->bytes.data, row->bytes.len, 0, &seen) == RD_OK && seen.count == 1)
+        return seen.expires_ms;
+    if (recent_open(&replica->recent, row, &object) != RD_OK)
+        return 0;
+    const uint64_t due_ms = replica_due_ms(replica, &object);
+    object_free(&object);
+    return due_ms;
+}
+
+/* Notes the digest of the row, and when it is due. That is only read while any key has a TTL. */
+static inline void note_row(struct replica *replica, const struct peeked_row *row,
+                            struct replica_past *past) {
+    past->digest = row->digest;
+    if (row->digest != 0 && due_count_has_keys(replica->core->expiring))
+        past->due_ms = read_due_ms(replica, row);
+}
+
 /* Reads the past of a key that is not in flight. */
-static bool past_of_row(const struct replica *replica, struct resp_slice key, uint16_t slot,
+static bool past_of_row(struct replica *replica, struct resp_slice key, uint16_t slot,
                         struct replica_past *out) {
     const struct store_view *view = &replica->core->view;
     struct peeked_row row;
@@ -25,7 +46,7 @@ static bool past_of_row(const struct replica *replica, struct resp_slice key, ui
         return false;
     if (row.bytes.data == NULL)
         return true;
-    out->digest = row.digest;
+    note_row(replica, &row, out);
     if (row.digest == 0 || object_decode_past(row.bytes.data, row.bytes.len, &out->object,
                                               &siblings, &out->stamp) != RD_OK)
         return false;
@@ -87,7 +108,7 @@ bool replica_past_for(struct replica *replica, struct resp_slice key, uint16_t s
                copy_of_entry(out->entry, &out->object);
     if (!replica_peek_row(replica, &(struct row_name){slot, key}, &row))
         return false;
-    out->digest = row.digest;
+    note_row(replica, &row, out);
     if (row.digest == 0)
         return !may_be_refused(replica, key, out);
     out->is_bare = sent != NULL && object_has_value(sent) &&
@@ -112,19 +133,20 @@ bool replica_at_hand(struct replica *replica, struct resp_slice key, struct obje
            recent_open(&replica->recent, &row, out) == RD_OK;
 }
 
-/* As replica_store_packed of `next`, whose encoding is `row`. */
-static enum rd_err store_packed(struct replica *replica, struct blob *key, uint16_t slot,
-                                uint64_t hash, uint64_t old_digest, const struct object *next,
+/* As replica_store_packed of `next`, whose encoding is `row`, in place of the row of `past`. */
+static enum rd_err store_packed(struct replica *replica, struct blob *key,
+                                const struct replica_past *past, const struct object *next,
                                 struct blob *row, const struct asker *asker) {
     const struct replica_packed packed = {.row = row,
                                           .delta =
                                               next->bundle != NULL ? next->bundle->delta : NULL,
                                           .digest = object_digest(next),
                                           .due_ms = replica_due_ms(replica, next),
-                                          .old_digest = old_digest};
+                                          .old_digest = past->digest,
+                                          .old_due_ms = past->due_ms};
     assert(next->count > 0 && row != NULL);
     replica_note_lifetimes(replica, (struct resp_slice){key->bytes, key->len}, next);
-    return replica_store_packed(replica, key, slot, hash, &packed, asker);
+    return replica_store_packed(replica, key, past->slot, past->hash, &packed, asker);
 }
 
 enum rd_err replica_put(struct replica *replica, struct blob *key, struct replica_past *past,
@@ -136,8 +158,7 @@ enum rd_err replica_put(struct replica *replica, struct blob *key, struct replic
     struct blob *made = NULL;
     enum rd_err err = row != NULL ? RD_OK : object_encode_blob(&past->object, &made);
     if (err == RD_OK)
-        err = store_packed(replica, key, past->slot, past->hash, past->digest, &past->object,
-                           row != NULL ? row : made, asker);
+        err = store_packed(replica, key, past, &past->object, row != NULL ? row : made, asker);
     blob_unref(made);
     object_free(&past->object);
     return err;
@@ -211,35 +232,34 @@ static bool follows(const struct core *core, const struct object *sent, const st
 }
 
 /* The same of the key's row, which memory must have, and which holds a value or is not there.
- * `*digest`: the row's. */
-static bool follows_row(struct replica *replica, struct resp_slice key, uint16_t slot,
-                        const struct object *sent, uint64_t *digest) {
+ * `past` has the key's slot, and gets the rest but an object. */
+static bool follows_row(struct replica *replica, struct resp_slice key, const struct object *sent,
+                        struct replica_past *past) {
     const struct core *core = replica->core;
-    struct replica_past past = {0};
+    const uint16_t slot = past->slot;
     struct peeked_row row;
     bool good;
     if (sent->count == 1 && object_is_plain(sent)) {
-        good = past_of_row(replica, key, slot, &past) && follows(core, sent, &past.object);
+        good = past_of_row(replica, key, slot, past) && follows(core, sent, &past->object);
     } else if (anchors_are_involved(key, sent) || /* see describe_collection */
                !replica_peek_row(replica, &(struct row_name){slot, key}, &row) || row.digest == 0) {
         return false;
     } else if (sent->count == 1 && sent->bundle == NULL &&
-               object_decode_string_past(row.bytes.data, row.bytes.len, &past.object)) {
-        past.digest = row.digest;
-        good = follows(core, sent, &past.object);
+               object_decode_string_past(row.bytes.data, row.bytes.len, &past->object)) {
+        note_row(replica, &row, past);
+        good = follows(core, sent, &past->object);
     } else if (sent->bundle != NULL) {
-        past.digest = row.digest;
-        good = bundle_follows(sent->bundle, row.bytes, &past.object.version) &&
-               !actors_forgot(&core->actors, &past.object.version, &sent->version);
+        note_row(replica, &row, past);
+        good = bundle_follows(sent->bundle, row.bytes, &past->object.version) &&
+               !actors_forgot(&core->actors, &past->object.version, &sent->version);
     } else {
-        past.digest = row.digest;
+        note_row(replica, &row, past);
         good = sent->count <= FEW_SIBLINGS && !object_is_plain(sent) &&
-               recent_open(&replica->recent, &row, &past.object) == RD_OK &&
-               past.object.count <= FEW_SIBLINGS && object_has_value(&past.object) &&
-               follows(core, sent, &past.object);
+               recent_open(&replica->recent, &row, &past->object) == RD_OK &&
+               past->object.count <= FEW_SIBLINGS && object_has_value(&past->object) &&
+               follows(core, sent, &past->object);
     }
-    object_free(&past.object);
-    *digest = past.digest;
+    object_free(&past->object);
     return good;
 }
 
@@ -247,12 +267,12 @@ enum rd_err replica_take(struct replica *replica, struct blob *key, uint16_t slo
                          struct object *sent, struct blob *row, const struct asker *asker) {
     struct core *core = replica->core;
     const struct resp_slice name = {key->bytes, key->len};
-    uint64_t hash, digest;
+    struct replica_past past = {.slot = slot};
     if (asker->repair || !object_has_value(sent) ||
         core->conf.conflict_resolution != CONFLICT_SIBLINGS ||
-        replica_find(replica, name, &hash) != NULL ||
-        !follows_row(replica, name, slot, sent, &digest) ||
-        store_packed(replica, key, slot, hash, digest, sent, row, asker) != RD_OK)
+        replica_find(replica, name, &past.hash) != NULL ||
+        !follows_row(replica, name, sent, &past) ||
+        store_packed(replica, key, &past, sent, row, asker) != RD_OK)
         return replica_merge(replica, key, sent, asker);
     hlc_seen(&core->hlc, object_newest_stamp(sent));
     object_free(sent);

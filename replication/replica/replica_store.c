@@ -5,6 +5,7 @@
 
 #include <utlist.h>
 
+#include "replication/core/due_count.h"
 #include "replication/replica/replica_private.h"
 #include "replication/values/anchors.h"
 #include "replication/values/bundle.h"
@@ -154,6 +155,13 @@ static void count_tombstone(struct tombstones *tombstones, uint64_t digest, bool
         tombstones->count += change;
 }
 
+/* Keeps the count of keys with a TTL. */
+static void count_expiring(const struct replica *replica, const struct effect *put, bool live,
+                           uint64_t due_ms, int change) {
+    if (due_ms != 0 && live && replica->core->expiring != NULL)
+        due_count_change(replica->core->expiring, &put->store_put.at, due_ms, change);
+}
+
 static uint64_t due_ms(const struct replica *replica, const struct replica_entry *entry) {
     return entry->packed ? entry->packed_due_ms : replica_due_ms(replica, &entry->held);
 }
@@ -189,6 +197,7 @@ static void describe_row(struct replica *replica, struct replica_entry *entry, u
                          struct effect *effect) {
     struct tombstones *tombstones = &replica->core->tombstones;
     count_tombstone(tombstones, entry->stored_digest, entry->stored_live, entry->stored_due_ms, -1);
+    count_expiring(replica, effect, entry->stored_live, entry->stored_due_ms, -1);
     effect->store_put.old_digest = entry->stored_digest;
     effect->store_put.new_digest = entry->digest;
     effect->store_put.due_ms = due;
@@ -202,6 +211,7 @@ static void describe_row(struct replica *replica, struct replica_entry *entry, u
     entry->stored_due_ms = effect->store_put.due_ms;
     count_tombstone(tombstones, effect->store_put.new_digest, effect->store_put.is_live,
                     entry->stored_due_ms, 1);
+    count_expiring(replica, effect, effect->store_put.is_live, due, 1);
 }
 
 /* Emits one entry's row. */

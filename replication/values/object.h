@@ -311,8 +311,9 @@ bool object_decode_string_past(const void *bytes, size_t len, struct object *out
 /* What a reader wants to know of an encoded object: how many siblings it has, and which value object_winner would give. */
 struct object_glance {
     uint32_t count;
-    uint64_t stamp; /* the newest sibling's; 0: there is none */
-    bool found;     /* there is one, and it has not expired */
+    uint64_t stamp;      /* the newest sibling's; 0: there is none */
+    uint64_t expires_ms; /* the newest sibling's; 0: never */
+    bool found;          /* there is one, and it has not expired */
     struct resp_slice value;
 };
 

@@ -693,14 +693,13 @@ enum rd_err object_glance(const void *bytes, size_t len, uint64_t wall_ms,
     }
     struct object_glance glance = {.count = (uint32_t)count};
     if (count > 0) { /* the newest decides */
-        uint64_t expires_ms;
         if (varint_get(from, end, &at, &index) != RD_OK ||
             varint_get(from, end, &at, &counter) != RD_OK || end - at < 8) {
             return RD_EPROTO;
         }
         glance.stamp = bytes_get_u64(from + at);
         at += 8;
-        if (varint_get(from, end, &at, &expires_ms) != RD_OK ||
+        if (varint_get(from, end, &at, &glance.expires_ms) != RD_OK ||
             varint_get(from, end, &at, &value_len) != RD_OK) {
             return RD_EPROTO;
         }
@@ -708,7 +707,7 @@ enum rd_err object_glance(const void *bytes, size_t len, uint64_t wall_ms,
         if (value_len > end - at) {
             return RD_EPROTO;
         }
-        glance.found = !husk && !expiry_passed(expires_ms, wall_ms);
+        glance.found = !husk && !expiry_passed(glance.expires_ms, wall_ms);
         glance.value = (struct resp_slice){from + at, (size_t)value_len};
     }
     *out = glance;

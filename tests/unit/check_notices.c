@@ -244,6 +244,72 @@ START_TEST(the_newest_sibling_decides) {
 }
 END_TEST
 
+START_TEST(the_older_sibling_has_expired_before_anybody_listens) {
+    char first[16], text[64];
+    snprintf(text, sizeof text, "expired:%s ", key_with(true, first));
+    give(NOTICE_OWN_CLASSES, 1);
+    store(first, "A1 B1 | A1@5=old/100000200 B1@6=new/100000800");
+    play(400);
+    say_listen(1, 1, true, false);
+    play(600);
+    expect_notices(text);
+}
+END_TEST
+
+START_TEST(a_key_has_one_deadline_as_long_as_it_needs_it) {
+    char first[16];
+    give(NOTICE_OWN_CLASSES, 1);
+    say_listen(1, 1, true, false);
+    store(key_with(true, first), "A1 B1 | A1@5=old/100000100 B1@6=new/100900000");
+    play(300);
+    store(first, "A1 B2 | A1@5=old/100000100 B2@7=newer/100800000");
+    ck_assert_uint_eq(rig.node->expirations.keys.count, 1);
+    store(first, "A1 B3 | B3@8=alone/100800000");
+    ck_assert_uint_eq(rig.node->expirations.keys.count, 0);
+}
+END_TEST
+
+static uint64_t count_none(void *arg, uint16_t first_slot, uint16_t last_slot) {
+    (void)arg, (void)first_slot, (void)last_slot;
+    return 0;
+}
+
+static uint64_t expiring(void) {
+    uint64_t mean_ttl_ms;
+    return node_expiring(rig.node, 0, &mean_ttl_ms);
+}
+
+/* Rows change behind the position of the walk that counts them, and ahead of it. */
+START_TEST(keys_with_a_ttl_are_counted_as_they_are_stored) {
+    enum { KEYS = SCAN_MAX_ROWS + 10 };
+    struct due_count *count = &rig.node->reap.expiring;
+    for (int i = 0; i < KEYS; i++) {
+        char key[16], text[64];
+        snprintf(key, sizeof key, "k%d", i);
+        snprintf(text, sizeof text, "A1 | A1@5=v/%d", START_MS + 100000 + i);
+        rig_put_object(&rig, key, text);
+    }
+    rig.node->core.view.live_count = count_none; /* without it nothing is counted */
+    node_count_expiring(rig.node);
+    while (!count->walk.walking)
+        play(50);
+    store("k0", "A2 | A2@6=v");
+    store("k1", "A2 | A2@6=v/100900000");
+    store("k260", "A2 | | deleted 7");
+    store("k261", "A2 | A2@6=v/100050000");
+    store("soon", "A1 | A1@5=v/100002000");
+    play(100);
+    ck_assert(!count->walk.walking);
+    ck_assert_uint_eq(expiring(), KEYS - 1);
+    store("k2", "A2 | A2@6=v");
+    ck_assert_uint_eq(expiring(), KEYS - 2);
+    play(3000);
+    node_count_expiring(rig.node);
+    play(2000);
+    ck_assert_uint_eq(expiring(), KEYS - 3);
+}
+END_TEST
+
 /* Any bytes are either a list of keys, or end the link. */
 START_TEST(malformed_lists_end_the_link) {
     struct wire_msg msg = {.kind = WIRE_CHANGED};
@@ -285,6 +351,9 @@ int main(void) {
     tcase_add_test(tcase, the_first_home_announces_an_expiry);
     tcase_add_test(tcase, each_of_many_short_keys_is_announced);
     tcase_add_loop_test(tcase, the_newest_sibling_decides, 0, 2);
+    tcase_add_test(tcase, the_older_sibling_has_expired_before_anybody_listens);
+    tcase_add_test(tcase, a_key_has_one_deadline_as_long_as_it_needs_it);
+    tcase_add_test(tcase, keys_with_a_ttl_are_counted_as_they_are_stored);
     tcase_add_test(tcase, malformed_lists_end_the_link);
     suite_add_tcase(suite, tcase);
     return test_run(suite);

@@ -133,8 +133,7 @@ static const struct command_note notes[] = {
     {"incrby", ONE_HOME},
     {"incrbyfloat", ONE_HOME},
     {"info", "Redis's sections, and `# Dynamo`. `redis_version` is the level of compatibility, "
-             "`redynamo_version` its own. `expires` and `avg_ttl` are of the last count, some "
-             "seconds ago."},
+             "`redynamo_version` its own."},
     {"keys", "Lists the whole cluster, not the node alone" BY_MASTER
              " In the order of slots. " LONG_PATTERN},
     {"lmove", ONE_SLOT " " BOTH_SIDES},

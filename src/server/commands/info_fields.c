@@ -361,8 +361,9 @@ static const struct info_field keyspace_fields[] = {
     LIST("db", INFO_DATABASES,
          "For each database: the `keys` that this node has a replica of, so the sum over all "
          "nodes is N times the cluster's. On `cluster-client-port`, `db0` has only the keys of"
-         " which the node is master, and the sum is the cluster's. `expires` and `avg_ttl` are"
-         " as of the last count: a second old, or minutes with millions of such keys. On"
+         " which the node is master, and the sum is the cluster's. A key that has expired"
+         " leaves `expires` and `avg_ttl` within seconds, or minutes among millions of keys with a "
+         "TTL. On"
          " `cluster-client-port`, `expires` of `db0` is an estimate."),
 };
 

@@ -139,7 +139,7 @@ static void put_errors(struct scrapes *scrapes) {
 static void put_databases(struct scrapes *scrapes) {
     static const char *const families[][2] = {
         {"redynamo_db_keys", "Keys of a database that this node has a replica of."},
-        {"redynamo_db_keys_expiring", "How many of them had a TTL at the last count."},
+        {"redynamo_db_keys_expiring", "How many of them have a TTL."},
     };
     struct exposition *text = &scrapes->text;
     const struct info_facts *facts = &scrapes->facts;
