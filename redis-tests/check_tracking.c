@@ -184,6 +184,41 @@ START_TEST(own_writes_are_left_out_with_noloop) {
 }
 END_TEST
 
+START_TEST(a_write_is_answered_before_its_invalidation) {
+    static const struct exchange writes[] = {
+        {"SET a 1", "+OK"},      {"INCR a", ":2"},
+        {"MSET a 1 b 1", "+OK"}, {"EVAL \"return redis.call('del', 'a')\" 0", ":1"},
+        {"RPUSH a x y", ":2"},   {"BLPOP a 0", "[\"a\", \"x\"]"},
+        {"DEL a", ":1"},
+    };
+    say(&cache, _i == 0 ? "CLIENT TRACKING on" : "CLIENT TRACKING on BCAST PREFIX a", "+OK");
+    for (size_t i = 0; i < sizeof writes / sizeof *writes; i++) {
+        say(&cache, "EXISTS a", ":*");
+        say(&cache, writes[i].command, writes[i].reply);
+        expect_invalidation("a");
+    }
+    say(&cache, "EXISTS a", ":0");
+    say(&cache, "MULTI", "+OK");
+    say(&cache, "SET a 1", "+QUEUED");
+    say(&cache, "EXEC", "[+OK]");
+    expect_invalidation("a");
+    expect_nothing();
+}
+END_TEST
+
+START_TEST(bcast_sends_one_message_for_each_prefix) {
+    say(&cache, "CLIENT TRACKING on BCAST PREFIX b: PREFIX a:", "+OK");
+    if (_i == 0) {
+        expect(&writer, "+OK", "MSET b:2 v a:2 v c v a:1 v b:1 v");
+    } else {
+        say(&cache, "MSET b:2 v a:2 v c v a:1 v b:1 v", "+OK");
+    }
+    raw_expect(&cache, ">[\"invalidate\", [\"a:1\", \"a:2\"]]");
+    raw_expect(&cache, ">[\"invalidate\", [\"b:1\", \"b:2\"]]");
+    expect_nothing();
+}
+END_TEST
+
 START_TEST(invalidations_are_redirected) {
     struct raw target;
     char line[64];
@@ -359,7 +394,8 @@ static bool take_push(struct local_copies *copies, const char *reply) {
     }
     if (name == NULL) {
         memset(copies->values, 0, sizeof copies->values);
-    } else {
+    }
+    for (; name != NULL; name = strstr(name + 1, "\"key:")) {
         copies->values[strtol(name + 5, NULL, 10)][0] = '\0';
     }
     copies->invalidations++;
@@ -497,6 +533,8 @@ int main(void) {
     tcase_add_test(one, clients_opt_in_and_out);
     tcase_add_test(one, tracking_begins_in_a_transaction);
     tcase_add_test(one, own_writes_are_left_out_with_noloop);
+    tcase_add_loop_test(one, a_write_is_answered_before_its_invalidation, 0, 2);
+    tcase_add_loop_test(one, bcast_sends_one_message_for_each_prefix, 0, 2);
     tcase_add_test(one, invalidations_are_redirected);
     tcase_add_test(one, the_table_is_bounded);
     tcase_add_loop_test(one, a_client_that_waits_is_told_at_once, 0, 2);

@@ -200,6 +200,24 @@ void channels_each_of(const struct listener *listener, enum channel_kind kind,
     }
 }
 
+bool channels_has_prefix(struct resp_slice name, struct resp_slice prefix) {
+    return prefix.len <= name.len &&
+           resp_slice_equal((struct resp_slice){name.data, prefix.len}, prefix);
+}
+
+bool channels_prefix_of(const struct listener *listener, struct resp_slice name,
+                        struct resp_slice *out) {
+    for (const struct subscription *at = listener->names[CHANNEL_PLAIN]; at != NULL;
+         at = at->hh.next) {
+        const struct resp_slice prefix = {at->channel->name, at->channel->len};
+        if (channels_has_prefix(name, prefix)) {
+            *out = prefix;
+            return true;
+        }
+    }
+    return false;
+}
+
 bool channels_oldest(const struct channels *channels, enum channel_kind kind,
                      struct resp_slice *out) {
     const struct channel *oldest = channels->names[kind];

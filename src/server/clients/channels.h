@@ -75,6 +75,13 @@ void channels_each(const struct channels *channels, enum channel_kind kind,
 void channels_each_of(const struct listener *listener, enum channel_kind kind,
                       void (*fn)(void *arg, struct resp_slice name), void *arg);
 
+/* True if `name` begins with `prefix`. */
+bool channels_has_prefix(struct resp_slice name, struct resp_slice prefix);
+
+/* Finds a plain name of the listener's with which `name` begins; false: there is none. Borrowed. */
+bool channels_prefix_of(const struct listener *listener, struct resp_slice name,
+                        struct resp_slice *out);
+
 /* The name that has had listeners longest; false: there is none. Borrowed while it has any. */
 bool channels_oldest(const struct channels *channels, enum channel_kind kind,
                      struct resp_slice *out);

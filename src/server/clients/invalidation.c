@@ -9,7 +9,7 @@
 #include "server/clients/client_list.h"
 #include "server/clients/tracker.h"
 
-/* The keys that a call holds are a set, kept as the subscriptions of one listener. */
+/* The keys that a call holds, or of a batch, are a set, kept as the subscriptions of one listener. */
 struct held_invalidations {
     struct channels names;
     struct listener keys;
@@ -32,9 +32,10 @@ static void end_push(struct client *client, struct resp_writer *w) {
     client_touch(client);
 }
 
-/* RESP2 has no pushes: there it is a message, for a connection that is subscribed. */
+/* RESP2 has no pushes: there it is a message, for a connection that is subscribed. `names`: as
+ * clients know them; NULL: all keys. */
 static void write_invalidation(struct client *client, struct buf *out,
-                               const struct resp_slice *key) {
+                               const struct resp_slice *names, size_t count) {
     struct resp_writer w;
     resp_writer_init(&w, out, client->proto);
     resp_write_push(&w, client->proto == 3 ? 2 : 3);
@@ -44,12 +45,13 @@ static void write_invalidation(struct client *client, struct buf *out,
         resp_write_text(&w, "message");
         resp_write_text(&w, "__redis__:invalidate");
     }
-    if (key == NULL) {
+    if (names == NULL) {
         resp_write_null(&w);
     } else {
-        const struct resp_slice shown = database_shown(*key);
-        resp_write_array(&w, 1);
-        resp_write_bulk(&w, shown.data, shown.len);
+        resp_write_array(&w, count);
+        for (size_t i = 0; i < count; i++) {
+            resp_write_bulk(&w, names[i].data, names[i].len);
+        }
     }
     end_push(client, &w);
 }
@@ -64,40 +66,95 @@ static void write_broken(struct client *client, struct buf *out) {
 }
 
 /* `out`: where it goes if it is for the client's own connection. */
-static void deliver(struct client *client, struct buf *out, const struct resp_slice *key) {
+static void deliver(struct client *client, struct buf *out, const struct resp_slice *names,
+                    size_t count) {
     struct client *target = client->tracker->target;
     if (target != NULL && target != client) {
         if (!target->doomed && (target->proto == 3 || listening_is(target))) {
-            write_invalidation(target, &target->out, key);
+            write_invalidation(target, &target->out, names, count);
         }
     } else if (client->doomed || client->proto != 3) {
         return;
     } else if (target == NULL && client->tracker->options.redirect != 0) {
         write_broken(client, out);
     } else {
-        write_invalidation(client, out, key);
+        write_invalidation(client, out, names, count);
     }
 }
 
-/* ---- holding ------------------------------ */
+/* ---- sets of keys ------------------------------ */
 
-static void hold(struct call *call, const struct resp_slice *key) {
-    struct held_invalidations *held = call->observation.held;
+/* Adds `key` (NULL: all) to a set, which is made if it is NULL. */
+static void add_key(struct client *client, struct held_invalidations **set,
+                    const struct resp_slice *key) {
+    struct held_invalidations *held = *set;
     if (held == NULL) {
-        held = call->observation.held = calloc(1, sizeof *held);
+        held = *set = calloc(1, sizeof *held);
         if (held == NULL) {
-            give_up(call->client);
+            give_up(client);
             return;
         }
-        held->names.seed = call->clients->listening.channels.seed;
+        held->names.seed = client->clients->listening.channels.seed;
     }
     held->all = held->all || key == NULL ||
                 channels_add(&held->names, &held->keys, CHANNEL_PLAIN, *key) != RD_OK;
 }
 
+static void free_set(struct held_invalidations **set) {
+    if (*set != NULL) {
+        channels_leave(&(*set)->names, &(*set)->keys);
+        free(*set);
+        *set = NULL;
+    }
+}
+
+static void append_name(void *arg, struct resp_slice key) {
+    struct resp_slice **end = arg;
+    *(*end)++ = database_shown(key);
+}
+
+static int compare_names(const void *a, const void *b) {
+    return resp_slice_compare(*(const struct resp_slice *)a, *(const struct resp_slice *)b);
+}
+
+/* How many of the sorted names have the prefix of the first one: prefixes do not overlap. */
+static size_t count_of_prefix(const struct tracker *tracker, const struct resp_slice *names,
+                              size_t count) {
+    struct resp_slice prefix;
+    size_t same = 1;
+    if (channels_prefix_of(&tracker->prefixes, names[0], &prefix)) {
+        while (same < count && channels_has_prefix(names[same], prefix)) {
+            same++;
+        }
+    }
+    return same;
+}
+
+static void deliver_set(struct client *client, struct buf *out,
+                        const struct held_invalidations *set) {
+    const size_t count = channels_of(&set->keys);
+    struct resp_slice *names = set->all ? NULL : calloc(count + 1, sizeof *names), *end = names;
+    if (names == NULL) {
+        deliver(client, out, NULL, 0);
+        return;
+    }
+    channels_each(&set->names, CHANNEL_PLAIN, append_name, (void *)&end);
+    qsort(names, count, sizeof *names, compare_names);
+    for (size_t i = 0; i < count;) {
+        const size_t same = count_of_prefix(client->tracker, names + i, count - i);
+        deliver(client, out, names + i, same);
+        i += same;
+    }
+    free(names);
+}
+
+/* ---- holding ------------------------------ */
+
 /* True if an invalidation has to come behind the call's reply. */
 static bool goes_first(const struct call *call) {
-    return call->done ? !call->muted : call->observation.holds_back && call->end_wait == NULL;
+    const struct observation *observation = &call->observation;
+    return call->done ? !call->muted
+                      : observation->holds_back && (call->end_wait == NULL || observation->takes);
 }
 
 static struct call *last_to_go_first(const struct client *client) {
@@ -111,15 +168,32 @@ static struct call *last_to_go_first(const struct client *client) {
     return last;
 }
 
-void invalidation_send(struct client *client, const struct resp_slice *key) {
+/* Where an invalidation goes now; NULL: a call holds it. Calls `hold` with each call that is to
+ * hold it. */
+static struct buf *route(struct client *client, void (*hold)(struct call *call, const void *arg),
+                         const void *arg) {
     struct call *waiting = client->alone, *last = last_to_go_first(client);
     if (waiting != NULL && waiting->end_wait != NULL && waiting->observation.reads) {
-        hold(waiting, key); /* XREAD BLOCK may wait for ever: the client is told now, and again */
+        hold(waiting, arg); /* XREAD BLOCK may wait for ever: the client is told now, and again */
     }
     if (last != NULL && !last->done) {
-        hold(last, key);
-    } else {
-        deliver(client, last != NULL ? &last->out : &client->out, key);
+        hold(last, arg);
+        return NULL;
+    }
+    return last != NULL ? &last->out : &client->out;
+}
+
+static void hold_key(struct call *call, const void *key) {
+    add_key(call->client, &call->observation.held, key);
+}
+
+void invalidation_send(struct client *client, const struct resp_slice *key) {
+    struct buf *out = route(client, hold_key, key);
+    if (out != NULL && key == NULL) {
+        deliver(client, out, NULL, 0);
+    } else if (out != NULL) {
+        const struct resp_slice name = database_shown(*key);
+        deliver(client, out, &name, 1);
     }
 }
 
@@ -130,30 +204,59 @@ void invalidation_cancel(struct call *call, struct resp_slice key) {
     }
 }
 
-static void deliver_held(void *arg, struct resp_slice key) {
-    struct call *call = arg;
-    deliver(call->client, call->direct ? &call->client->out : &call->out, &key);
+/* Sends what the call holds. */
+static void pass_on(struct call *call, bool to_client) {
+    struct client *client = call->client;
+    if (call->observation.held != NULL && client != NULL && client->tracker != NULL) {
+        deliver_set(client, to_client ? &client->out : &call->out, call->observation.held);
+    }
+    free_set(&call->observation.held);
+}
+
+void invalidation_note_taking(struct call *call, bool takes) {
+    call->observation.takes = takes && call->observation.holds_back;
+    if (!takes) {
+        pass_on(call, true); /* a call that waits is the connection's only one */
+    }
 }
 
 void invalidation_release(struct call *call) {
-    const struct held_invalidations *held = call->observation.held;
-    struct client *client = call->client;
-    if (held != NULL && client != NULL && client->tracker != NULL) {
-        if (held->all) {
-            deliver(client, call->direct ? &client->out : &call->out, NULL);
-        } else {
-            channels_each(&held->names, CHANNEL_PLAIN, deliver_held, call);
-        }
-    }
+    pass_on(call, call->direct);
     invalidation_drop(call);
 }
 
 void invalidation_drop(struct call *call) {
-    struct held_invalidations *held = call->observation.held;
-    if (held != NULL) {
-        channels_leave(&held->names, &held->keys);
-        free(held);
+    free_set(&call->observation.held);
+    call->observation.holds_back = call->observation.takes = false;
+}
+
+/* ---- batches ------------------------------ */
+
+void invalidation_add(struct client *client, struct resp_slice key) {
+    add_key(client, &client->tracker->batch, &key);
+}
+
+static void hold_name(void *call, struct resp_slice key) {
+    hold_key(call, &key);
+}
+
+static void hold_batch(struct call *call, const void *arg) {
+    const struct held_invalidations *batch = arg;
+    if (batch->all) {
+        hold_key(call, NULL);
     }
-    call->observation.held = NULL;
-    call->observation.holds_back = false;
+    channels_each(&batch->names, CHANNEL_PLAIN, hold_name, call);
+}
+
+void invalidation_send_batch(struct client *client) {
+    const struct held_invalidations *batch = client->tracker->batch;
+    struct buf *out = batch != NULL ? route(client, hold_batch, batch) : NULL;
+    if (out != NULL) {
+        deliver_set(client, out, batch);
+    }
+    invalidation_drop_batch(client);
+}
+
+void invalidation_drop_batch(struct client *client) {
+    free_set(&client->tracker->batch);
 }

@@ -24,6 +24,7 @@ struct observation {
     bool reads_first; /* SET has to find out whether the key is new */
     bool reads;       /* its client may cache the reply */
     bool holds_back;  /* invalidations for its client wait until it has ended */
+    bool takes;       /* it waits for elements, and its attempt to take one is under way */
     struct held_invalidations *held; /* owned; NULL: none wait */
     /* The command's own, while call->on_reply is that of keyspace.c. */
     enum call_progress (*on_reply)(struct call *call, uint32_t part, struct client_reply *reply);

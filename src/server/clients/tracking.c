@@ -4,6 +4,7 @@
  * clients->tracking exists as long as any connection tracks. */
 #include "server/clients/tracking.h"
 
+#include <event2/event.h>
 #include <stdlib.h>
 #include <string.h>
 #include <utlist.h>
@@ -29,6 +30,7 @@ struct tracking {
     struct tracker *trackers;
     struct channels keys, prefixes;
     struct key_timers gathering; /* for BCAST. count: notices so far; number: their fingerprint */
+    struct event *batch_timer;   /* owned: ends the wait of batches for the keys in `gathering` */
     struct key_timers fields;    /* number: when the first field expires, in wall ms */
 };
 
@@ -66,12 +68,7 @@ static void invalidate_readers(struct tracking *tracking, struct resp_slice key)
     }
 }
 
-static bool begins_with(struct resp_slice name, struct resp_slice prefix) {
-    return prefix.len <= name.len &&
-           (prefix.len == 0 || memcmp(name.data, prefix.data, prefix.len) == 0);
-}
-
-/* Whether a connection has a prefix of a key. */
+/* Whether any connection has a prefix of a key. */
 struct prefix_search {
     struct resp_slice name;
     bool found;
@@ -79,7 +76,7 @@ struct prefix_search {
 
 static void try_prefix(void *arg, struct resp_slice prefix) {
     struct prefix_search *search = arg;
-    search->found |= begins_with(search->name, prefix);
+    search->found |= channels_has_prefix(search->name, prefix);
 }
 
 static bool is_broadcast(const struct tracking *tracking, struct resp_slice key) {
@@ -88,29 +85,54 @@ static bool is_broadcast(const struct tracking *tracking, struct resp_slice key)
     return search.found && database_of(key) < DATABASE_SCRIPTS;
 }
 
+static void send_batches(struct tracking *tracking) {
+    (void)evtimer_del(tracking->batch_timer);
+    for (struct tracker *tracker = tracking->trackers; tracker != NULL; tracker = tracker->next) {
+        invalidation_send_batch(tracker->client);
+    }
+}
+
+static void on_batch_timer(evutil_socket_t fd, short what, void *tracking) {
+    (void)fd, (void)what;
+    send_batches(tracking);
+}
+
+/* Sends the batches, unless `gathering` keys may still join them: then they wait for a while. */
+static void end_batches(struct tracking *tracking, size_t gathering) {
+    static const struct timeval delay = {.tv_usec = TRACKING_GATHER_MS * 1000L};
+    if (gathering == 0 || (!evtimer_pending(tracking->batch_timer, NULL) &&
+                           evtimer_add(tracking->batch_timer, &delay) != 0)) {
+        send_batches(tracking);
+    }
+}
+
+/* Adds the key to the batches of those who have a prefix of it. end_batches is to follow. */
 static void broadcast(struct tracking *tracking, struct resp_slice key, uint64_t fingerprint) {
     for (struct tracker *tracker = tracking->trackers; tracker != NULL; tracker = tracker->next) {
-        struct prefix_search search = {.name = database_shown(key)};
-        channels_each_of(&tracker->prefixes, CHANNEL_PLAIN, try_prefix, &search);
-        if (!search.found) {
+        struct resp_slice prefix;
+        if (!channels_prefix_of(&tracker->prefixes, database_shown(key), &prefix)) {
             continue;
         }
         uint64_t *own = own_value(tracker->client, key);
         if (fingerprint == 0 || *own != (hash_key(tracker->client, key) ^ fingerprint)) {
             *own = 0;
-            invalidation_send(tracker->client, &key);
+            invalidation_add(tracker->client, key);
         }
     }
 }
 
 static void on_gathered(void *arg, const struct key_timer *timer) {
-    broadcast(arg, timer->key, timer->number);
+    struct tracking *tracking = arg;
+    broadcast(tracking, timer->key, timer->number);
+    end_batches(tracking, key_timers_count(&tracking->gathering) - 1);
 }
 
 static void gather(struct tracking *tracking, struct resp_slice key, uint64_t fingerprint) {
     struct key_timer *timer = key_timers_find(&tracking->gathering, key);
+    const struct node *node = driver_node(tracking->clients->server->driver);
     uint32_t n = 0, r = 0, w = 0;
-    node_quorum(driver_node(tracking->clients->server->driver), &n, &r, &w);
+    node_quorum(node, &n, &r, &w);
+    n = node_member_count(node) < n ? (uint32_t)node_member_count(node) : n;
     if (timer == NULL && n > 1) {
         timer = key_timers_add(&tracking->gathering, key, TRACKING_GATHER_MS);
     }
@@ -129,12 +151,17 @@ void tracking_changed(struct clients *clients, const struct buf *keys) {
     struct tracking *tracking = clients->tracking;
     struct resp_slice key, fingerprint;
     size_t at = 0;
+    bool broadcasts = false;
     while (tracking != NULL && client_reply_next_key(keys, &at, &key) &&
            client_reply_next_key(keys, &at, &fingerprint)) {
         invalidate_readers(tracking, key);
         if (is_broadcast(tracking, key)) {
             gather(tracking, key, fingerprint.len == 8 ? bytes_get_u64(fingerprint.data) : 0);
+            broadcasts = true;
         }
+    }
+    if (broadcasts) {
+        end_batches(tracking, key_timers_count(&tracking->gathering));
     }
 }
 
@@ -148,6 +175,7 @@ void tracking_all_changed(struct clients *clients) {
         channels_leave(&tracking->keys, &tracker->keys);
         memset(tracker->own_values, 0, sizeof tracker->own_values);
         count_bytes(tracker);
+        invalidation_drop_batch(tracker->client);
         invalidation_send(tracker->client, NULL);
     }
 }
@@ -157,6 +185,7 @@ void tracking_all_changed(struct clients *clients) {
 static void invalidate_now(struct tracking *tracking, struct resp_slice key) {
     invalidate_readers(tracking, key);
     broadcast(tracking, key, 0);
+    end_batches(tracking, key_timers_count(&tracking->gathering));
 }
 
 static void on_field_expired(void *arg, const struct key_timer *timer) {
@@ -279,8 +308,9 @@ void tracking_begin(struct call *call) {
         }
     }
     /* What a write replies may be cached, too: the value that the client has sent. */
-    bool writes = command_writes(call->row) || strcmp(call->row->name, "exec") == 0;
-    call->observation.holds_back |= writes && options->noloop && !call->muted;
+    bool writes = command_writes(call->row) || call->row->joint == VALUE_SCRIPT ||
+                  strcmp(call->row->name, "exec") == 0;
+    call->observation.holds_back |= writes && !call->muted;
     const struct resp_slice *value = options->bcast && options->noloop ? plain_value(call) : NULL;
     if (value != NULL) {
         *own_value(client, call->argv[1]) =
@@ -322,13 +352,17 @@ static struct tracking *new_tracking(struct clients *clients) {
     struct tracking *tracking = calloc(1, sizeof *tracking);
     uint64_t seed = clients->listening.channels.seed;
     struct event_base *base = clients->server->base;
-    if (tracking != NULL) {
-        *tracking = (struct tracking){.clients = clients,
-                                      .keys.seed = seed,
-                                      .prefixes.seed = seed,
-                                      .gathering = {base, seed, on_gathered, tracking, NULL},
-                                      .fields = {base, seed, on_field_expired, tracking, NULL}};
+    struct event *timer = tracking != NULL ? evtimer_new(base, on_batch_timer, tracking) : NULL;
+    if (timer == NULL) {
+        free(tracking);
+        return NULL;
     }
+    *tracking = (struct tracking){.clients = clients,
+                                  .keys.seed = seed,
+                                  .prefixes.seed = seed,
+                                  .gathering = {base, seed, on_gathered, tracking, NULL},
+                                  .batch_timer = timer,
+                                  .fields = {base, seed, on_field_expired, tracking, NULL}};
     return tracking;
 }
 
@@ -372,6 +406,7 @@ void tracking_stop(struct client *client) {
     }
     channels_leave(&tracking->keys, &tracker->keys);
     channels_leave(&tracking->prefixes, &tracker->prefixes);
+    invalidation_drop_batch(client);
     DL_DELETE(tracking->trackers, tracker);
     free(tracker);
     client->tracker = NULL;
@@ -380,6 +415,7 @@ void tracking_stop(struct client *client) {
     if (tracking->trackers == NULL) {
         key_timers_clear(&tracking->gathering);
         key_timers_clear(&tracking->fields);
+        event_free(tracking->batch_timer);
         free(tracking);
         clients->tracking = NULL;
         listening_ended(clients);

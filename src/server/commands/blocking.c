@@ -16,6 +16,7 @@
 #include "server/clients/call.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
+#include "server/clients/invalidation.h"
 #include "server/clients/wait_lines.h"
 #include "server/commands/cmd_value.h"
 #include "server/commands/cmd_xread.h"
@@ -192,6 +193,7 @@ static enum call_progress take(struct blocking *blocking, struct wait_line *line
         .awaited_at = place_of_source(blocking),
     };
     line->covered = false;
+    invalidation_note_taking(call, true);
     enum rd_err err = argv == NULL ? RD_ENOMEM : RD_OK;
     if (err == RD_OK) {
         err = cmd_value_send(call, PART_TAKE, argv, narrow(blocking, argv), &request);
@@ -299,6 +301,7 @@ static enum call_progress go_on(struct blocking *blocking) {
     if (client == NULL || client->ended) { /* nobody may be there to end it */
         return end(blocking);
     }
+    invalidation_note_taking(blocking->call, false);
     return CALL_WAITS;
 }
 
