@@ -37,7 +37,7 @@ START_TEST(messages_come_from_any_node) {
     }
     for (int i = 0; i < NODES; i++) {
         client_open(&publisher, cluster->nodes[i].port);
-        expect(&publisher, ":2", "PUBLISH news %d", i);
+        expect(&publisher, ":6", "PUBLISH news %d", i);
         expect(&publisher, ":0", "SPUBLISH news shard");
         expect(&publisher, ":0", "PUBLISH other %d", i);
         client_close(&publisher);
@@ -92,19 +92,20 @@ START_TEST(others_go_on_when_a_node_dies) {
     say(&lost, "SUBSCRIBE news", "[\"subscribe\", \"news\", :1]");
     node_kill(&cluster->nodes[2]);
     client_open(&publisher, cluster->nodes[1].port);
-    expect(&publisher, ":0", "PUBLISH news while");
+    WAIT_FOR(strcmp(ask(&publisher, "PUBSUB NUMSUB news"), "[\"news\", :1]") == 0);
+    expect(&publisher, ":1", "PUBLISH news while");
     raw_expect(&listener, "[\"message\", \"news\", \"while\"]");
     node_start(&cluster->nodes[2]);
     cluster_wait(cluster);
     raw_close(&lost);
     raw_open(&lost, cluster->nodes[2].port);
     say(&lost, "SUBSCRIBE news", "[\"subscribe\", \"news\", :1]");
-    expect(&publisher, ":0", "PUBLISH news again");
+    expect(&publisher, ":2", "PUBLISH news again");
     raw_expect(&listener, "[\"message\", \"news\", \"again\"]");
     raw_expect(&lost, "[\"message\", \"news\", \"again\"]"); /* and not what it has missed */
     client_close(&publisher);
     client_open(&publisher, cluster->nodes[2].port); /* it has heard that others listen */
-    expect(&publisher, ":1", "PUBLISH news back");
+    expect(&publisher, ":2", "PUBLISH news back");
     raw_expect(&listener, "[\"message\", \"news\", \"back\"]");
     client_close(&publisher);
     raw_close(&listener);
@@ -165,8 +166,8 @@ START_TEST(one_connection_has_100000_channels) {
         raw_expect(&listener, "[*subscribe\", \"*999\", :*000]");
     }
     client_open(&publisher, cluster->nodes[1].port);
-    expect(&publisher, ":0", "PUBLISH 98999 plain");
-    expect(&publisher, ":0", "SPUBLISH 99999 shard");
+    expect(&publisher, ":1", "PUBLISH 98999 plain");
+    expect(&publisher, ":1", "SPUBLISH 99999 shard");
     raw_expect(&listener, "[\"message\", \"98999\", \"plain\"]");
     raw_expect(&listener, "[\"smessage\", \"99999\", \"shard\"]");
     client_close(&publisher);
@@ -220,10 +221,44 @@ START_TEST(subscribers_of_all_nodes_are_counted) {
     expect(&c, "[\"news\", :1]", "PUBSUB SHARDNUMSUB news");
     expect(&c, "[]", "PUBSUB NUMSUB");
     node_kill(&cluster->nodes[2]);
-    expect(&c, "[\"news\", :2]", "PUBSUB NUMSUB news");
+    WAIT_FOR(strcmp(ask(&c, "PUBSUB NUMSUB news"), "[\"news\", :2]") == 0);
     for (int i = 0; i < 3; i++) {
         raw_close(&raws[i]);
     }
+    client_close(&c);
+}
+END_TEST
+
+START_TEST(each_confirmed_subscription_counts_everywhere) {
+    struct raw here, there;
+    struct client c;
+    raw_open(&here, cluster->nodes[0].port);
+    raw_open(&there, cluster->nodes[1].port);
+    client_open(&c, cluster->nodes[0].port);
+    say(&there, "HELLO 3", "*");
+    for (int i = 0; i < 50; i++) {
+        say(&there, "SUBSCRIBE job", "*\"subscribe\"*");
+        expect(&c, ":1", "PUBLISH job done");
+        raw_expect(&there, "*\"message\"*");
+        say(&there, "UNSUBSCRIBE job", "*\"unsubscribe\"*");
+        expect(&c, ":0", "PUBLISH job done");
+    }
+    say(&here, "SUBSCRIBE both", "[\"subscribe\", *");
+    say(&here, "PSUBSCRIBE b*", "[\"psubscribe\", *");
+    say(&there, "SUBSCRIBE both", "*\"subscribe\"*");
+    say(&there, "SUBSCRIBE far", "*\"subscribe\"*");
+    say(&there, "PSUBSCRIBE b*", "*\"psubscribe\"*");
+    say(&there, "PSUBSCRIBE f*", "*\"psubscribe\"*");
+    say(&there, "SSUBSCRIBE foreign", "*\"ssubscribe\"*");
+    expect(&c, "[\"both\", \"far\"]", "PUBSUB CHANNELS");
+    expect(&c, "[\"far\"]", "PUBSUB CHANNELS f*");
+    expect(&c, "[\"foreign\"]", "PUBSUB SHARDCHANNELS");
+    expect(&c, ":2", "PUBSUB NUMPAT");
+    expect(&c, ":4", "PUBLISH both x");
+    expect(&c, ":1", "SPUBLISH foreign x");
+    raw_close(&there);
+    WAIT_FOR(strcmp(ask(&c, "PUBSUB CHANNELS"), "[\"both\"]") == 0);
+    raw_close(&here);
     client_close(&c);
 }
 END_TEST
@@ -237,9 +272,7 @@ START_TEST(a_script_asks_who_listens) {
     say(&raw, "PSUBSCRIBE n*", "[\"psubscribe\", *");
     for (int i = 0; i < 3; i++) {
         client_open(&c, cluster->nodes[i].port);
-        expect(&c,
-               i == 1 ? "[:1, [\"news\", :1, \"none\", :0], [\"news\"], :1, []]"
-                      : "[:1, [\"news\", :0, \"none\", :0], [], :0, []]",
+        expect(&c, "[:1, [\"news\", :1, \"none\", :0], [\"news\"], :1, []]",
                "EVAL \"local function ask(...) return redis.call('pubsub', ...) end "
                "return {redis.call('incr', '{k}' .. ARGV[1]), ask('numsub', 'news', 'none'), "
                "ask('channels', 'n*'), ask('numpat'), ask('shardchannels')}\" 1 {k} %d",
@@ -309,6 +342,7 @@ int main(void) {
     tcase_add_test(tcase, one_connection_has_100000_channels);
     tcase_add_test(tcase, a_transaction_subscribes);
     tcase_add_test(tcase, subscribers_of_all_nodes_are_counted);
+    tcase_add_test(tcase, each_confirmed_subscription_counts_everywhere);
     tcase_add_test(tcase, a_script_asks_who_listens);
     tcase_add_test(tcase, a_transaction_outlives_its_connection);
     tcase_add_test(tcase, a_transaction_begins_after_its_connection);

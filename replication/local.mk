@@ -135,6 +135,14 @@ check_PROGRAMS += tests/unit/check_notices
 tests_unit_check_notices_SOURCES = tests/unit/check_notices.c $(NODE_RIG)
 tests_unit_check_notices_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
+check_PROGRAMS += tests/unit/check_subscribers
+tests_unit_check_subscribers_SOURCES = tests/unit/check_subscribers.c $(NODE_RIG)
+tests_unit_check_subscribers_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+
+EXTRA_PROGRAMS += tests/fuzz/fuzz_subscriber_counts
+tests_fuzz_fuzz_subscriber_counts_LDADD = $(UP_TO_REPLICATION)
+tests_fuzz_fuzz_subscriber_counts_LDFLAGS = $(FUZZ_LDFLAGS)
+
 check_PROGRAMS += tests/unit/check_messages
 tests_unit_check_messages_SOURCES = tests/unit/check_messages.c $(NODE_RIG)
 tests_unit_check_messages_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)

@@ -105,6 +105,7 @@ static enum rd_err init_parts(struct node *node, const struct node_conf *conf, c
         return err;
     peers_init_secrets(&node->peers);
     messages_init(&node->messages, core, &node->peers);
+    subscribers_init(&node->subscribers, core, &node->peers);
     node->notices.messages = &node->messages;
     users_init(&node->users, core, &node->peers, &node->birth);
     budget_init(&node->budget, core->conf.handoff_rate, 0);
@@ -165,6 +166,7 @@ void node_free(struct node **node) {
     page_counts_free(&at->core.page_counts);
     lapse_times_free(&at->core.lapse_times);
     expirations_free(&at->expirations);
+    subscribers_free(&at->subscribers);
     notices_free(&at->notices);
     synced_answers_free(&at->synced_answers);
     leftovers_free(&at->leftovers);
@@ -278,6 +280,7 @@ static bool tell_lost(struct node *node) {
     exchange_lost(&node->exchange, member);
     transfer_lost(&node->transfer, member);
     messages_lost(&node->messages, member);
+    subscribers_lost(&node->subscribers, member);
     users_lost(&node->users, member);
     return true;
 }
@@ -430,6 +433,7 @@ static void on_timer(struct node *node) {
         settle_links(node);
         birth_tick(&node->birth);
         messages_tick(&node->messages);
+        subscribers_flush(&node->subscribers);
         notices_tick(&node->notices);
         users_tick(&node->users);
         awaited_tick(&node->co.awaited);
@@ -669,6 +673,8 @@ static void on_other_event(struct node *node, const struct event *event) {
     case EV_TURN_END:
         ask_and_settle(node);
         send_synced_answers(node);
+        if (node->subscribers.has_work)
+            subscribers_flush(&node->subscribers);
         on_turn_end(node);
         break;
     case EV_LINK_UP:
@@ -702,7 +708,7 @@ static void on_other_event(struct node *node, const struct event *event) {
         messages_publish(&node->messages, event->message);
         break;
     case EV_NOTICE:
-        notices_give(&node->notices, event->notice);
+        node_on_notice(node, event->notice);
         break;
     case EV_PASS:
         awaited_pass(&node->co.awaited, event->pass.member, event->pass.key);

@@ -298,6 +298,9 @@ void node_set_rmw_element(struct node *node, rmw_element_fn *element);
 /* Optional: says how other nodes learn of its subscribers. `arg` is borrowed for its life. */
 void node_set_subscribers(struct node *node, subscribers_fn *subscribers, void *arg);
 
+/* The subscribers at the other nodes (cluster/subscribers.h). Borrowed. */
+const struct subscriber_counts *node_subscribers_elsewhere(const struct node *node);
+
 /* True if there is a link to each other member, and they have told what their clocks show, or the
  * cluster is not born yet: a request meets all homes that are there, and a TTL is as long as it
  * should be. */

@@ -306,6 +306,9 @@ static enum rd_err dispatch_to_clients(struct node *node, const struct link *lin
     case WIRE_HEARD:
     case WIRE_MESSAGE:
         return messages_take(&node->messages, link, msg);
+    case WIRE_SUBSCRIBERS:
+    case WIRE_SUBSCRIBERS_ACK:
+        return subscribers_take(&node->subscribers, link, msg);
     case WIRE_CHANGED:
     case WIRE_CLASSES:
         return notices_take(&node->notices, msg);

@@ -37,6 +37,7 @@ void node_greet(struct node *node, uint16_t member, struct link *link) {
     introduce(node, member);
     clock_watch_met(&node->clock_watch, member);
     messages_met(&node->messages, member);
+    subscribers_met(&node->subscribers, link);
     notices_met(&node->notices, member);
 }
 

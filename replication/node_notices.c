@@ -43,3 +43,10 @@ void node_notice_rows(struct node *node, size_t first) {
     expirations_flush(&node->expirations);
     expirations_go_on(&node->expirations);
 }
+
+void node_on_notice(struct node *node, const struct notice *notice) {
+    if (notice->kind == NOTICE_SUBSCRIBERS)
+        subscribers_change(&node->subscribers, notice->count, notice->change);
+    else
+        notices_give(&node->notices, notice);
+}

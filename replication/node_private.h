@@ -10,6 +10,7 @@
 #include "replication/cluster/messages.h"
 #include "replication/cluster/peers.h"
 #include "replication/cluster/placement.h"
+#include "replication/cluster/subscribers.h"
 #include "replication/cluster/synced_answers.h"
 #include "replication/cluster/users.h"
 #include "replication/core/core.h"
@@ -88,6 +89,7 @@ struct node {
     struct peers peers;
     struct birth birth;
     struct messages messages;
+    struct subscribers subscribers;
     struct notices notices;
     struct users users;
     struct replica replica;
@@ -159,6 +161,9 @@ bool node_is_open(const struct node *node);
 /* Reports the rows that are about to be stored, the effects from index `first` on, to those who
  * want to know of changed or expired keys (node_notices.c). */
 void node_notice_rows(struct node *node, size_t first);
+
+/* Carries out an EV_NOTICE. */
+void node_on_notice(struct node *node, const struct notice *notice);
 
 /* True if this node serves the request; else the client has been told why not (node_client.c). */
 bool node_admits(struct node *node, const struct client_request *client);

@@ -49,6 +49,10 @@ replication_cluster_libcluster_a_SOURCES = \
 	replication/cluster/probe.h \
 	replication/cluster/secrets.c \
 	replication/cluster/secrets.h \
+	replication/cluster/subscriber_counts.c \
+	replication/cluster/subscriber_counts.h \
+	replication/cluster/subscribers.c \
+	replication/cluster/subscribers.h \
 	replication/cluster/successors.c \
 	replication/cluster/successors.h
 

@@ -3,7 +3,7 @@
  *
  * A node whose clients listen to any channel says so to all members that it has a link to (LISTEN),
  * and to each that it is linked to later. Who publishes sends a message (MESSAGE) to those nodes
- * alone. Which channels they are each node knows for itself.
+ * alone. How many subscribers each channel has there: subscribers.h.
  *
  * A client that has been told that it is subscribed is to get what is published anywhere from then
  * on. So the first subscription of a node waits until the members in reach have said that they know

@@ -14,7 +14,7 @@
 /* What CLIENT_COUNT counts. The numbers stand in frames. */
 enum count_of {
     COUNTED_KEYS,
-    COUNTED_SUBSCRIBERS,      /* of the channel that `key` names, at the other nodes */
+    COUNTED_SUBSCRIBERS,      /* of the channel that `key` names, at nodes with protocol 14 */
     COUNTED_SHARD_SUBSCRIBERS /* the same of a shard channel */
 };
 

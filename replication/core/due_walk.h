@@ -15,8 +15,8 @@ struct due_walk {
 };
 
 /* Goes back so that all rows that are due after `after_ms` are met; 0: all. Some that are due at
- * that very time may be met too, since no key is the first of a slot. Frees what the walk owns: with
- * 0 it is the end of it, too. */
+ * that very time may be met too, since no key is the first of a slot. Frees what the walk owns:
+ * with 0 it is the end of it, too. */
 void due_walk_rewind(struct due_walk *walk, uint64_t after_ms);
 
 /* Asks for the next page, of at most `max_rows` rows that are due until `before_ms`. `max_bytes` of values, about; 0: their names will do. */

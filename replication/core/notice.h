@@ -1,5 +1,6 @@
-/* A notice: what a node and its driver tell each other for keyspace notifications and client-side
- * caching (EV_NOTICE, EFF_NOTICE). How notices travel between nodes: cluster/notices.h. */
+/* A notice: what a node and its driver tell each other for keyspace notifications, client-side
+ * caching and counts of subscribers (EV_NOTICE, EFF_NOTICE). How notices travel between nodes:
+ * cluster/notices.h. */
 #ifndef RD_REPLICATION_CORE_NOTICE_H
 #define RD_REPLICATION_CORE_NOTICE_H
 
@@ -7,6 +8,7 @@
 
 #include "base/buf.h"
 #include "base/hash.h"
+#include "replication/core/message.h"
 #include "resp/slice.h"
 
 enum notice_kind {
@@ -14,10 +16,12 @@ enum notice_kind {
     NOTICE_TRACK,       /* clients of this node cache keys from now on; EFF_HEARD follows */
     NOTICE_UNTRACK,     /* none does any more */
     NOTICE_OWN_CLASSES, /* `classes` holds for this node, until the cluster has a value */
+    NOTICE_SUBSCRIBERS, /* `count` holds for the clients of this node (cluster/subscribers.h) */
     /* Both ways. */
     NOTICE_CLASSES,     /* `classes` holds for the whole cluster from now on */
     NOTICE_ALL_CHANGED, /* any key may have changed: caches are to be emptied */
     /* From the node. */
+    NOTICE_SUBSCRIBERS_KNOWN, /* the other nodes have all counts up to `change` */
     NOTICE_CHANGED, /* a replica has another copy of each of `keys`, or its copy has expired */
     NOTICE_EXPIRED, /* `keys` have expired, and this node is the one to announce that */
     NOTICE_FIELDS_EXPIRED /* the same of fields in the hashes `keys` */
@@ -26,6 +30,8 @@ enum notice_kind {
 struct notice {
     enum notice_kind kind;
     uint64_t classes; /* of notify-keyspace-events. The node only knows that 0 means off */
+    uint64_t change;  /* numbers the NOTICE_SUBSCRIBERS, from 1 */
+    const struct subscriber_count *count; /* borrowed during the step */
     /* As client_reply_add_key packs them. In NOTICE_CHANGED each key is followed by a second
      * entry: the 8 bytes of notice_fingerprint if the copy is one string, else none. */
     struct buf keys;

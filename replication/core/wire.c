@@ -170,6 +170,11 @@ static const struct form forms[WIRE_KINDS] = {
     [WIRE_STOPPING] = {NAME_SINCE(WIRE_STOPPING_SINCE, "STOPPING"), {NUM(stopping.process)}},
     [WIRE_STOPPING_ANSWER] = {NAME_SINCE(WIRE_STOPPING_SINCE, "STOPPING-ANSWER"),
                               {NUM(stopping.process)}},
+    [WIRE_SUBSCRIBERS] = {NAME_SINCE(WIRE_SUBSCRIBERS_SINCE, "SUBSCRIBERS"),
+                          {NUM(subscribers.number), NUM(subscribers.follows),
+                           BYTES(subscribers.counts)}},
+    [WIRE_SUBSCRIBERS_ACK] = {NAME_SINCE(WIRE_SUBSCRIBERS_SINCE, "SUBSCRIBERS-ACK"),
+                              {NUM(subscribers.number)}},
 };
 
 const char *wire_name(enum wire_kind kind) {

@@ -98,6 +98,9 @@ enum wire_kind {
     /* a node is about to stop (node_stop.h), from 14 on */
     WIRE_STOPPING,
     WIRE_STOPPING_ANSWER,
+    /* counts of subscribers (subscribers.h), from 15 on */
+    WIRE_SUBSCRIBERS,
+    WIRE_SUBSCRIBERS_ACK,
     WIRE_KINDS
 };
 
@@ -141,10 +144,11 @@ struct wire_hello {
 #define WIRE_SCAN_TOMBSTONES 2u
 #define WIRE_SCAN_HINTS 4u
 
-/* The first protocol that has SYNC, DELAY, and STOPPING. */
+/* The first protocol that has SYNC, DELAY, STOPPING, and SUBSCRIBERS. */
 #define WIRE_SYNC_SINCE 14
 #define WIRE_DELAY_SINCE 14
 #define WIRE_STOPPING_SINCE 14
+#define WIRE_SUBSCRIBERS_SINCE 15
 
 /* What a READ wants of a long collection: all, only RD_ETOOBIG, or that and its digest. */
 enum wire_brief { WIRE_WHOLE, WIRE_BRIEF, WIRE_BY_DIGEST };
@@ -386,6 +390,11 @@ struct wire_msg {
             uint64_t sharded; /* 1: see struct message */
             struct resp_slice channel, text;
         } message;
+        struct {
+            uint64_t number;          /* of the sender's frames, given back in SUBSCRIBERS-ACK */
+            uint64_t follows;         /* the number of the one before; 0: all counts begin anew */
+            struct resp_slice counts; /* packed (subscriber_counts.h) */
+        } subscribers;
         struct {
             struct resp_slice key;
         } awaited; /* FILLED, PASS */

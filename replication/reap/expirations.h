@@ -6,9 +6,10 @@
  * when it arrives, and one that is replaced between its expiry and the next walk.
  *
  * A row may be due before its key expires: an older sibling expires first, or its vector is to be
- * shortened. The walk meets it only then, so the key gets a deadline in memory. That lasts until the
- * row is stored with a due time that the walk will meet, as it is when the older sibling has been
- * cleared (husks.h). No row is due for a field of a hash: a hash gets a deadline when it is stored.
+ * shortened. The walk meets it only then, so the key gets a deadline in memory. That lasts until
+ * the row is stored with a due time that the walk will meet, as it is when the older sibling has
+ * been cleared (husks.h). No row is due for a field of a hash: a hash gets a deadline when it is
+ * stored.
  *
  * Every replica reports the key as changed (notices.h). Only the first healthy home replica reports
  * it as expired (NOTICE_EXPIRED), so that the cluster announces it once. It goes by its own copy
@@ -72,8 +73,8 @@ void expirations_loaded(struct expirations *expirations, const struct replica_an
 /* An object is stored, changed or not: the key's deadline goes if the walk will meet the row. */
 void expirations_rescheduled(struct expirations *expirations, const struct effect *put);
 
-/* Looks at an EFF_STORE_PUT that changes an object, and has not been carried out yet. Pushes no effect
- * itself, but may have notices_changed do so: `put` must be a copy. */
+/* Looks at an EFF_STORE_PUT that changes an object, and has not been carried out yet. Pushes no
+ * effect itself, but may have notices_changed do so: `put` must be a copy. */
 void expirations_storing(struct expirations *expirations, const struct effect *put);
 
 /* Emits what has been found, and what the notices have collected. */

@@ -6,7 +6,7 @@
 #include "replication/requests/coordinator.h"
 #include "replication/values/database.h"
 
-#define SUBSCRIBERS_SINCE 14 /* the protocol whose COUNT can name a channel */
+#define SUBSCRIBERS_PROTOCOL 14 /* its nodes are asked for their subscribers */
 
 static void finish(struct coordinator *co, struct request *request) {
     struct client_reply *reply = coordinator_reply_new(co, RD_OK);
@@ -80,8 +80,8 @@ void op_count_start(struct coordinator *co, struct request *request,
     }
     op->sum = of_keys ? count_own(co, client->database) : 0;
     for (uint16_t i = 1; i < co->members->count; i++) {
-        if (!of_keys && peers_protocol(co->peers, i) < SUBSCRIBERS_SINCE)
-            continue; /* it would count its keys */
+        if (!of_keys && peers_protocol(co->peers, i) != SUBSCRIBERS_PROTOCOL)
+            continue; /* an older one would count its keys, and a newer one sends its counts */
         if (!coordinator_healthy(co, i) || !peers_say(co->peers, i, &msg))
             continue; /* others count for it */
         op->awaited[i / 8] |= (uint8_t)(1u << i % 8);

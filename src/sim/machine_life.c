@@ -41,7 +41,7 @@ static enum rd_err make_node(struct world *world, struct machine *machine) {
     struct node_conf conf = machine->conf;
     if (world->conf.mixed && conf.protocol == 0) {
         conf.protocol =
-            runs_old_release(world, machine) ? NODE_PROTOCOL_OLDEST : level_protocol(LEVELS - 1);
+            runs_old_release(world, machine) ? NODE_PROTOCOL_OLDEST : NODE_PROTOCOL_NEWEST;
     }
     enum rd_err err = read_meta(machine, "identity", &conf.meta_identity);
     if (err == RD_OK) {

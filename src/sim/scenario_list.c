@@ -72,6 +72,8 @@ static const struct scenario scenarios[] = {
      scenario_expiry_is_announced_once},
     {"expiry_of_a_row_on_disk", "a key that is not in memory is announced when it expires", 0,
      scenario_expiry_of_a_row_on_disk},
+    {"subscribers_are_counted_everywhere", "counts of subscribers are right after cuts and crashes",
+     5, scenario_subscribers_are_counted_everywhere},
     {"del_comes_late", "a deletion that may still come is not said to be done", 4,
      scenario_del_comes_late},
     {"rmw_at_a_woken_home", "nobody computes beside a home that has only been suspended", 0,

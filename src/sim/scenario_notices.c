@@ -1,9 +1,10 @@
-/* Scenarios: clients that cache keys, and the setting of keyspace events, while nodes are cut off
- * and crash (replication/cluster/notices.h). */
+/* Scenarios: clients that cache keys, the setting of keyspace events, and counts of subscribers,
+ * while nodes are cut off and crash (replication/cluster/notices.h, subscribers.h). */
 #include <stdio.h>
 #include <string.h>
 
 #include "base/prng.h"
+#include "replication/cluster/subscriber_counts.h"
 #include "sim/mem.h"
 #include "sim/scenario.h"
 
@@ -170,4 +171,53 @@ void scenario_expiry_of_a_row_on_disk(struct cluster *c) {
     cluster_elapse_ms(c, 1500);
     cluster_expect_true(c, all_expired(c) == 1, "it is announced");
     cluster_stop(&c);
+}
+
+static void set_subscribers(struct cluster *c, unsigned node, uint64_t subscribers,
+                            uint64_t change) {
+    const struct subscriber_count count = {CHANNEL_PLAIN, resp_slice_text("news"), subscribers};
+    const struct notice notice = {.kind = NOTICE_SUBSCRIBERS, .count = &count, .change = change};
+    world_give(cluster_world(c), node - 1, &(struct event){.kind = EV_NOTICE, .notice = &notice});
+}
+
+static bool all_count(struct cluster *c, const uint64_t subscribers[NODES]) {
+    uint64_t sum = 0;
+    bool right = true;
+    for (unsigned i = 0; i < NODES; i++) {
+        sum += subscribers[i];
+    }
+    for (unsigned i = 0; i < NODES; i++) {
+        const struct node *node = world_node(cluster_world(c), i);
+        right &= subscriber_counts_get(node_subscribers_elsewhere(node), CHANNEL_PLAIN,
+                                       resp_slice_text("news")) == sum - subscribers[i];
+    }
+    return right;
+}
+
+/* Subscribers come and go while a node is cut off, and a node that crashes loses its own. */
+void scenario_subscribers_are_counted_everywhere(struct cluster *c) {
+    uint64_t subscribers[NODES] = {0}, change = 0;
+    struct prng prng;
+    prng_seed(&prng, 15);
+    cluster_set(c, 1, "k", "v");
+    for (unsigned round = 0; round < 15; round++) {
+        const unsigned victim = 1 + (unsigned)prng_below(&prng, NODES);
+        if (round % 3 == 0) {
+            cluster_isolate(c, victim);
+        }
+        for (unsigned node = 1; node <= NODES; node++) {
+            subscribers[node - 1] = prng_below(&prng, 3);
+            set_subscribers(c, node, subscribers[node - 1], ++change);
+            cluster_elapse_ms(c, prng_below(&prng, 1500));
+        }
+        if (round % 3 == 1) {
+            cluster_crash(c, victim);
+            cluster_restart(c, victim);
+            subscribers[victim - 1] = 0;
+        }
+        cluster_heal_all(c);
+        cluster_form(c);
+        cluster_elapse_ms(c, 3000);
+        cluster_expect_true(c, all_count(c, subscribers), "each node has the others' counts");
+    }
 }

@@ -75,6 +75,8 @@ static const struct {
     [WIRE_SYNC_ANSWER] = {"SYNC-ANSWER", "nn"},
     [WIRE_STOPPING] = {"STOPPING", "n"},
     [WIRE_STOPPING_ANSWER] = {"STOPPING-ANSWER", "n"},
+    [WIRE_SUBSCRIBERS] = {"SUBSCRIBERS", "nnb"},
+    [WIRE_SUBSCRIBERS_ACK] = {"SUBSCRIBERS-ACK", "n"},
 };
 
 static const char *const numbers[] = {"0", "1", "10", "4294967296", "18446744073709551615"};

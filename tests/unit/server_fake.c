@@ -578,6 +578,7 @@ static void give_messages(struct fake *fake) {
         fake->to_confirm = false;
         delivery_on_heard(fake->server.clients);
     }
+    listening_known(fake->server.clients, UINT64_MAX);
     while (buf_len(&fake->published) > 0) {
         struct message message = {.sharded = buf_data(&fake->published)[0] == 1};
         buf_consume(&fake->published, 1);

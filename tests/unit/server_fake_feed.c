@@ -1,5 +1,6 @@
 /* The store of the fake server (server_fake.h) has no rows to glance at, to back up or to count as
  * expiring, and only database 0. */
+#include "replication/cluster/subscriber_counts.h"
 #include "replication/node.h"
 #include "store/feed.h"
 
@@ -16,6 +17,12 @@ struct score_orders *node_score_orders(struct node *node) {
 struct lapse_times *node_lapse_times(struct node *node) {
     (void)node;
     return NULL;
+}
+
+const struct subscriber_counts *node_subscribers_elsewhere(const struct node *node) {
+    static const struct subscriber_counts none;
+    (void)node;
+    return &none;
 }
 
 void node_count_expiring(struct node *node) {

@@ -91,6 +91,14 @@ size_t channels_of(const struct listener *listener) {
            listener->counts[CHANNEL_SHARD];
 }
 
+static void note_change(const struct channels *channels, const struct listener *listener,
+                        enum channel_kind kind, const struct channel *channel) {
+    const struct subscriber_count count = {kind, {channel->name, channel->len}, channel->count};
+    if (channels->on_change != NULL) {
+        channels->on_change(listener->owner, &count);
+    }
+}
+
 enum rd_err channels_add(struct channels *channels, struct listener *listener,
                          enum channel_kind kind, struct resp_slice name) {
     if (find_own(channels, listener, kind, name) != NULL) {
@@ -119,6 +127,7 @@ enum rd_err channels_add(struct channels *channels, struct listener *listener,
     channels->listeners += channels_of(listener) == 0;
     listener->counts[kind]++;
     listener->bytes += cost(channel);
+    note_change(channels, listener, kind, channel);
     return RD_OK;
 }
 
@@ -134,6 +143,7 @@ static void end(struct channels *channels, enum channel_kind kind,
     listener->bytes -= cost(channel);
     channels->listeners -= channels_of(listener) == 0;
     channel->count--;
+    note_change(channels, listener, kind, channel);
     forget_if_unused(channels, kind, channel);
 }
 

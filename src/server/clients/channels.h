@@ -15,8 +15,6 @@
 #include "replication/core/message.h"
 #include "resp/slice.h"
 
-enum channel_kind { CHANNEL_PLAIN, CHANNEL_PATTERN, CHANNEL_SHARD, CHANNEL_KINDS };
-
 struct subscription;
 
 /* What one connection is subscribed to. Zeroed: nothing. */
@@ -29,11 +27,13 @@ struct listener {
 
 struct channel;
 
-/* Zeroed but for the seed: nobody listens to anything. */
+/* Zeroed but for the seed and on_change: nobody listens to anything. */
 struct channels {
     struct channel *names[CHANNEL_KINDS];
     uint64_t seed;    /* random: so nobody can choose names that are hard to find in memory */
     size_t listeners; /* that are subscribed to anything */
+    /* Called with the listener's owner when a subscription has begun or ended; NULL: nothing is. */
+    void (*on_change)(void *owner, const struct subscriber_count *count);
 };
 
 /* Subscribes. Nothing changes if that was done before. Error: RD_ENOMEM. */

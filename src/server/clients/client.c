@@ -1,7 +1,7 @@
 /* One connection. Not here: what commands mean (dispatch.c, cmd_*.c), and the order of replies (call.c).
  *
  * Invariants: `readable` is armed unless the peer has ended, the connection says its last words, or
- * commands wait for room or in the line of large values;
+ * commands wait for room or in the line of large values, or the output is held;
  * `writable` only while the socket refused bytes. A connection is freed only from the loop's callbacks and clients_flush,
  * never while one of its calls is on the stack; until then `doomed` marks it.
  */
@@ -34,6 +34,7 @@
 #define RECV_MOST_BYTES (1u << 20)
 #define RECV_SLICE_BYTES (256u << 10) /* of a long argument, whose memory is new and so slow */
 #define KEPT_BYTES (64u << 10)
+#define MOST_HELD_BYTES (8u << 20) /* more output does not wait for other nodes (listening.h) */
 #define COMMANDS_AHEAD 16
 #define ARGS_AHEAD 8
 #define COMMANDS_PER_TURN 16 /* of a connection that has waited for the pace */
@@ -146,6 +147,7 @@ void client_free(struct client *client) {
         waiting->end_wait(waiting, WAIT_ENDS_GONE);
     }
     client_stop_listening(client);
+    listening_release(client);
     if (client->clients->observed) {
         client->clients->hooks->leave(client, true);
     }
@@ -179,6 +181,11 @@ void client_free(struct client *client) {
 /* What the connection costs once all that is in flight has been answered. */
 static size_t bytes_ahead(const struct client *client) {
     return buf_len(&client->out) + client->held_bytes + client->in_flight * client->expected_bytes;
+}
+
+/* Nothing is read meanwhile: further subscriptions would prolong it. */
+static bool is_output_held(const struct client *client) {
+    return client->awaited_change != 0 && buf_len(&client->out) < MOST_HELD_BYTES;
 }
 
 /* True while the connection itself does not forbid to take one more command from the input. */
@@ -245,7 +252,8 @@ static void follow_room(struct client *client) {
     bool full = client->large.held || (client->starved && buf_len(&client->in) >= KEPT_BYTES);
     bool on_trust = client->stalled && !client->last_words && !client->doomed;
     bool waits = client->alone != NULL && buf_len(&client->in) < KEPT_BYTES; /* for its end */
-    bool wanted = (may_take(client) || on_trust || waits) && !client->ended && !full;
+    bool wanted = (may_take(client) || on_trust || waits) && !client->ended && !full &&
+                  !is_output_held(client);
     if (on_trust) {
         check_input(client);
     }
@@ -600,6 +608,9 @@ static void on_sent(void *arg, ssize_t sent) {
 
 void client_send(struct client *client) {
     const struct iovec all = {(void *)buf_data(&client->out), buf_len(&client->out)};
+    if (is_output_held(client)) {
+        return;
+    }
     if (client->tls != NULL) {
         if (tls_can_write(client->tls, all.iov_len > 0)) {
             tls_write(client->tls, client->clients->server->volley, &all, 1, on_sent, client);
@@ -618,7 +629,8 @@ bool client_goes_on(struct client *client) {
         buf_reset(&client->out, KEPT_BYTES);
         client->soft_since_us = 0;
     }
-    bool wait = client->tls == NULL ? rest : tls_can_write(client->tls, rest);
+    bool wait =
+        !is_output_held(client) && (client->tls == NULL ? rest : tls_can_write(client->tls, rest));
     if (client->watched && !wait) {
         client->watched = false;
         (void)event_remove_timer(client->writable); /* else it stays for the next time */

@@ -114,6 +114,8 @@ struct client {
 
     /* Output. */
     struct buf out;
+    uint64_t awaited_change; /* `out` is held until all nodes have it (listening.h); 0: it is not */
+    struct client *previous_held, *next_held;
     struct buf wrote;       /* a byte, and the key that this connection wrote last; empty: none */
     uint64_t wrote_us;      /* when that write began, monotonic */
     bool has_written;       /* also without naming a key, as FLUSHALL does */

@@ -48,6 +48,7 @@ enum rd_err clients_new(struct server *server, const struct command_table *comma
     pace_init(&clients->pace);
     clients->large_line.share.percent = 100; /* until follow_config */
     hash_random_bytes(&clients->listening.channels.seed, sizeof clients->listening.channels.seed);
+    clients->listening.channels.on_change = listening_on_change;
     hash_random_bytes(&clients->waits.seed, sizeof clients->waits.seed);
     clients->readers.seed = clients->waits.seed;
     clients->now_us = clock_now().mono_us;

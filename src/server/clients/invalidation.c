@@ -9,7 +9,8 @@
 #include "server/clients/client_list.h"
 #include "server/clients/tracker.h"
 
-/* The keys that a call holds, or of a batch, are a set, kept as the subscriptions of one listener. */
+/* The keys that a call holds, or of a batch, are a set, kept as the subscriptions of one
+ * listener. */
 struct held_invalidations {
     struct channels names;
     struct listener keys;

@@ -3,11 +3,11 @@
  * A read may have fetched the old value while the notice of the change overtakes it. If the
  * invalidation came first, the client would cache the old value for ever. So an invalidation never
  * passes the reply of a read that has begun: it is held until the last such read has ended, and
- * goes to the output behind that reply. Writes hold invalidations in the same way, since Redis sends
- * a write's reply first, and a client may cache the value that it has written.
+ * goes to the output behind that reply. Writes hold invalidations in the same way, since Redis
+ * sends a write's reply first, and a client may cache the value that it has written.
  *
- * A BCAST client gets one invalidation for each prefix, with all keys of a batch; others get one for
- * each key. */
+ * A BCAST client gets one invalidation for each prefix, with all keys of a batch; others get one
+ * for each key. */
 #ifndef RD_SERVER_CLIENTS_INVALIDATION_H
 #define RD_SERVER_CLIENTS_INVALIDATION_H
 

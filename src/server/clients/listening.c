@@ -1,6 +1,8 @@
 /* Counts of subscriptions. See listening.h. */
 #include "server/clients/listening.h"
 
+#include <utlist.h>
+
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
 #include "server/driver.h"
@@ -18,6 +20,32 @@ void listening_ended(struct clients *clients) {
     if (listening->changes == HEARING_ALL && clients->tracking == NULL) {
         listening->changes = HEARING_NOTHING;
         driver_notice(clients->server->driver, &(struct notice){.kind = NOTICE_UNTRACK});
+    }
+}
+
+void listening_release(struct client *client) {
+    if (client->awaited_change != 0) {
+        DL_DELETE2(client->clients->listening.held, client, previous_held, next_held);
+        client->awaited_change = 0;
+    }
+}
+
+void listening_on_change(void *owner, const struct subscriber_count *count) {
+    struct client *client = owner;
+    struct listening *listening = &client->clients->listening;
+    const struct notice notice = {
+        .kind = NOTICE_SUBSCRIBERS, .count = count, .change = ++listening->changed};
+    listening_release(client);
+    client->awaited_change = notice.change;
+    DL_APPEND2(listening->held, client, previous_held, next_held);
+    driver_notice(client->clients->server->driver, &notice);
+}
+
+void listening_known(struct clients *clients, uint64_t change) {
+    struct client *client;
+    while ((client = clients->listening.held) != NULL && client->awaited_change <= change) {
+        listening_release(client);
+        client_touch(client);
     }
 }
 

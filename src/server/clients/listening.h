@@ -1,5 +1,9 @@
 /* Which connections are subscribed to channels, and whether the other nodes know that some are.
  *
+ * When a connection's subscriptions change, its output is held until the other nodes count that
+ * (replication/cluster/subscribers.h). Commands that it has sent meanwhile go on, so a pipeline
+ * waits once.
+ *
  * How they begin, and what they are sent: delivery.h. */
 #ifndef RD_SERVER_CLIENTS_LISTENING_H
 #define RD_SERVER_CLIENTS_LISTENING_H
@@ -20,7 +24,18 @@ struct listening {
     enum hearing hearing;
     enum hearing changes;   /* the same for the names of keys that change (tracking.h) */
     struct waiter *waiters; /* of delivery.c */
+    uint64_t changed;       /* how many times a subscription has begun or ended */
+    struct client *held;    /* whose output is held, in order of their `awaited_change` */
 };
+
+/* The on_change of `channels`: tells the node, and holds the output of the client `owner`. */
+void listening_on_change(void *owner, const struct subscriber_count *count);
+
+/* The other nodes have all changes up to this one. */
+void listening_known(struct clients *clients, uint64_t change);
+
+/* The connection's output is not held any more. Fine if it was not. */
+void listening_release(struct client *client);
 
 /* To be called when subscriptions have ended, or tracking has. */
 void listening_ended(struct clients *clients);

@@ -57,6 +57,9 @@ void observers_on_notice(void *arg, const struct notice *notice) {
             keyspace_publish(clients, EVENTS_HASH, resp_slice_text("hexpired"), key);
         }
         break;
+    case NOTICE_SUBSCRIBERS_KNOWN:
+        listening_known(clients, notice->change);
+        break;
     case NOTICE_CHANGED:
         tracking_changed(clients, &notice->keys);
         break;

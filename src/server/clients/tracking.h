@@ -12,8 +12,8 @@
  * A write is reported by each of its N replicas. A client that has read the key is told at the
  * first notice. BCAST clients are told when N notices have come, or TRACKING_GATHER_MS after the
  * first, so that they hear of one write once as a rule. Such a key waits for the others of which
- * notices are missing, again TRACKING_GATHER_MS at most, so that the keys of one command come in one
- * batch. */
+ * notices are missing, again TRACKING_GATHER_MS at most, so that the keys of one command come in
+ * one batch. */
 #ifndef RD_SERVER_CLIENTS_TRACKING_H
 #define RD_SERVER_CLIENTS_TRACKING_H
 

@@ -1,16 +1,16 @@
-/* PUBSUB NUMSUB and SHARDNUMSUB: the subscribers at all nodes. Socket.IO, for one, goes by them to
- * know how many servers will answer. Cluster-aware clients add up the nodes' counts themselves. */
+/* PUBSUB NUMSUB and SHARDNUMSUB: the subscribers that this node knows of, and those at nodes with
+ * protocol 14, which have to be asked. */
 #include <stdlib.h>
 #include <string.h>
 
+#include "replication/cluster/subscriber_counts.h"
 #include "server/clients/call.h"
-#include "server/clients/delivery.h"
+#include "server/commands/cmd_pubsub.h"
 #include "server/commands/commands.h"
 #include "server/commands/master_view.h"
 
-#define FIRST_CHANNEL 2                /* among the arguments */
-#define AT_ONCE 64                     /* channels that are being asked about */
-#define MOST_CHANNEL_BYTES (64u << 10) /* of a longer one only the own subscribers are counted */
+#define FIRST_CHANNEL 2 /* among the arguments */
+#define AT_ONCE 64      /* channels that are being asked about */
 
 struct counts {
     size_t next;          /* the argument to ask about */
@@ -27,9 +27,10 @@ static enum call_progress finish(struct call *call, const struct counts *counts)
     resp_write_array(w, 2 * (call->argc - FIRST_CHANNEL));
     for (size_t i = FIRST_CHANNEL; i < call->argc; i++) {
         const struct resp_slice channel = call->argv[i];
-        const uint64_t own = delivery_count_subscribers(call->clients, is_sharded(call), channel);
+        const uint64_t known =
+            cmd_pubsub_subscribers(call, is_sharded(call) ? CHANNEL_SHARD : CHANNEL_PLAIN, channel);
         resp_write_bulk(w, channel.data, channel.len);
-        resp_write_int(w, (int64_t)(own + counts->elsewhere[i]));
+        resp_write_int(w, (int64_t)(known + counts->elsewhere[i]));
     }
     return CALL_DONE;
 }
@@ -44,7 +45,7 @@ static enum call_progress go_on(struct call *call) {
                                                                      : COUNTED_SUBSCRIBERS,
                                          .key = channel.data,
                                          .key_len = channel.len};
-        counts->open += channel.len <= MOST_CHANNEL_BYTES &&
+        counts->open += channel.len <= SUBSCRIBER_NAME_BYTES &&
                         call_submit(call, (uint32_t)counts->next, &request) == RD_OK;
     }
     return counts->open > 0 ? CALL_WAITS : finish(call, counts);

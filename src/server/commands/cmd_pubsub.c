@@ -7,6 +7,7 @@
 
 #include "exec/table/command_table.h"
 #include "exec/table/pubsub_facts.h"
+#include "replication/cluster/subscriber_counts.h"
 #include "replication/values/bytes.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
@@ -14,6 +15,7 @@
 #include "server/clients/delivery.h"
 #include "server/clients/listening.h"
 #include "server/commands/commands.h"
+#include "server/commands/master_view.h"
 #include "server/driver.h"
 #include "server/server.h"
 
@@ -122,10 +124,37 @@ enum call_progress cmd_sunsubscribe(struct call *call) {
 
 /* ---- messages ------------------------------ */
 
+static const struct subscriber_counts *elsewhere_of(const struct call *call) {
+    return node_subscribers_elsewhere(driver_node(call_server(call)->driver));
+}
+
+struct receivers {
+    struct resp_slice channel;
+    uint64_t count;
+};
+
+static void add_if_matches(void *arg, const struct subscriber_count *pattern) {
+    struct receivers *receivers = arg;
+    receivers->count += channels_match(pattern->name, receivers->channel) ? pattern->count : 0;
+}
+
+/* The subscriptions at other nodes that the message is for. */
+static uint64_t count_elsewhere(const struct call *call, const struct message *message) {
+    const struct subscriber_counts *elsewhere = elsewhere_of(call);
+    const enum channel_kind kind = message->sharded ? CHANNEL_SHARD : CHANNEL_PLAIN;
+    struct receivers receivers = {message->channel,
+                                  subscriber_counts_get(elsewhere, kind, message->channel)};
+    if (!message->sharded) {
+        subscriber_counts_each(elsewhere, CHANNEL_PATTERN, add_if_matches, &receivers);
+    }
+    return receivers.count;
+}
+
 static enum call_progress publish(struct call *call, bool sharded) {
     const struct message message = {
         .sharded = sharded, .channel = call->argv[1], .text = call->argv[2]};
-    size_t receivers = channels_give(&call->clients->listening.channels, &message, NULL);
+    uint64_t receivers = channels_give(&call->clients->listening.channels, &message, NULL) +
+                         count_elsewhere(call, &message);
     driver_publish(call_server(call)->driver, &message);
     resp_write_int(call_reply(call), (int64_t)receivers);
     return CALL_DONE;
@@ -141,17 +170,35 @@ enum call_progress cmd_spublish(struct call *call) {
 
 /* ---- PUBSUB ------------------------------ */
 
+/* The names that have subscribers at any node, each once. */
 struct names {
-    struct buf *facts;
+    const struct channels *own;
+    struct buf *facts;                /* NULL: they are only counted */
     const struct resp_slice *pattern; /* NULL: all */
+    uint64_t count;
     enum rd_err err;
 };
 
 static void add_name(void *arg, struct resp_slice name) {
     struct names *names = arg;
-    if (names->err == RD_OK && (names->pattern == NULL || channels_match(*names->pattern, name))) {
+    names->count++;
+    if (names->facts != NULL && names->err == RD_OK &&
+        (names->pattern == NULL || channels_match(*names->pattern, name))) {
         names->err = client_reply_add_key(names->facts, name);
     }
+}
+
+static void add_name_of_elsewhere(void *arg, const struct subscriber_count *count) {
+    const struct names *names = arg;
+    if (channels_listeners(names->own, count->kind, count->name) == 0) {
+        add_name(arg, count->name);
+    }
+}
+
+static void find_names(const struct subscriber_counts *elsewhere, enum channel_kind kind,
+                       struct names *names) {
+    channels_each(names->own, kind, add_name, names);
+    subscriber_counts_each(elsewhere, kind, add_name_of_elsewhere, names);
 }
 
 static enum rd_err add_count(struct buf *facts, uint64_t count) {
@@ -160,29 +207,42 @@ static enum rd_err add_count(struct buf *facts, uint64_t count) {
     return buf_append(facts, bytes, sizeof bytes);
 }
 
-enum rd_err cmd_pubsub_find_facts(const struct clients *clients, const struct command *row,
+/* Clients that know the cluster ask each node, and add the answers up. */
+static const struct subscriber_counts *shown_elsewhere(const struct call *call) {
+    static const struct subscriber_counts none;
+    return master_view(call) != NULL ? &none : elsewhere_of(call);
+}
+
+uint64_t cmd_pubsub_subscribers(const struct call *call, enum channel_kind kind,
+                                struct resp_slice channel) {
+    return channels_listeners(&call->clients->listening.channels, kind, channel) +
+           subscriber_counts_get(shown_elsewhere(call), kind, channel);
+}
+
+enum rd_err cmd_pubsub_find_facts(const struct call *call, const struct command *row,
                                   const struct resp_slice *argv, size_t argc, struct buf *facts) {
-    const struct channels *channels = &clients->listening.channels;
     enum channel_kind kind = strstr(row->name, "shard") != NULL ? CHANNEL_SHARD : CHANNEL_PLAIN;
+    struct names names = {.own = &call->clients->listening.channels};
     enum rd_err err = RD_OK;
     if (pubsub_shape(row) == PUBSUB_COUNT) {
-        return add_count(facts, channels_count(channels, CHANNEL_PATTERN));
+        find_names(shown_elsewhere(call), CHANNEL_PATTERN, &names);
+        return add_count(facts, names.count);
     }
     if (pubsub_shape(row) == PUBSUB_NAMES) {
-        struct names names = {.facts = facts, .pattern = argc > 2 ? &argv[2] : NULL};
-        channels_each(channels, kind, add_name, &names);
+        names.facts = facts;
+        names.pattern = argc > 2 ? &argv[2] : NULL;
+        find_names(shown_elsewhere(call), kind, &names);
         return names.err;
     }
     for (size_t i = 2; i < argc && err == RD_OK; i++) {
-        err = add_count(facts, channels_listeners(channels, kind, argv[i]));
+        err = add_count(facts, cmd_pubsub_subscribers(call, kind, argv[i]));
     }
     return err;
 }
 
 enum call_progress cmd_pubsub_facts(struct call *call) {
     struct buf facts = {0};
-    enum rd_err err =
-        cmd_pubsub_find_facts(call->clients, call->row, call->argv, call->argc, &facts);
+    enum rd_err err = cmd_pubsub_find_facts(call, call->row, call->argv, call->argc, &facts);
     if (err == RD_OK) {
         pubsub_facts_write(call->row, call->argv, call->argc, &facts, call_reply(call));
     }

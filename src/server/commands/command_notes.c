@@ -32,11 +32,8 @@
     "A pattern of many thousand characters that would hold up other clients is an error."
 
 #define ALL_SUBSCRIBERS                                                                            \
-    "Counts the subscribers at all nodes that are online. On `cluster-client-port`, in scripts, "  \
-    "and for names above 64 KB it counts only those at the node that is asked."
-#define OWN_CLIENTS                                                                                \
-    "Speaks of the clients of the node that is asked, as in Redis Cluster. For all, ask each "     \
-    "node."
+    "Covers the subscribers at all nodes that are online. On `cluster-client-port`, and for "      \
+    "names above 64 KB, only those at the node that is asked."
 
 #define BY_MASTER                                                                                  \
     "; on `cluster-client-port`, for clients that ask all masters, only the keys of which the "    \
@@ -181,15 +178,13 @@ static const struct command_note notes[] = {
     {"pfmerge", ONE_SLOT},
     {"psubscribe", "A pattern that needs a million steps or more for a name does not match it: "
                    "others would wait meanwhile."},
-    {"publish",
-     "The reply counts the subscriptions at the node that is asked, as in Redis Cluster: 0 may "
-     "mean "
-     "that all subscribers are at other nodes, which get the message all the same. In a "
-     "transaction or script it replies 0, and the message leaves when that has taken effect."},
-    {"pubsub|channels", OWN_CLIENTS},
-    {"pubsub|numpat", OWN_CLIENTS},
+    {"publish", "The reply counts the subscriptions at all nodes that are online; of a name above "
+                "64 KB, only those at the node that is asked. In a transaction or script it "
+                "replies 0, and the message leaves when that has taken effect."},
+    {"pubsub|channels", ALL_SUBSCRIBERS},
+    {"pubsub|numpat", ALL_SUBSCRIBERS},
     {"pubsub|numsub", ALL_SUBSCRIBERS},
-    {"pubsub|shardchannels", OWN_CLIENTS},
+    {"pubsub|shardchannels", ALL_SUBSCRIBERS},
     {"pubsub|shardnumsub", ALL_SUBSCRIBERS},
     {"randomkey", "Keys in crowded slots come less often."},
     {"rename",
@@ -236,9 +231,9 @@ static const struct command_note notes[] = {
     {"spublish", "Any node takes it, whatever the slot of the channel. The reply counts as that of "
                  "`PUBLISH`."},
     {"ssubscribe", "Any node takes it, whatever the slots of the channels."},
-    {"subscribe",
-     "The first subscription at a node is confirmed when the other nodes know of it, at most a "
-     "second later: from then on it gets what is published anywhere."},
+    {"subscribe", "It is confirmed when the other nodes know of it: from then on it gets what is "
+                  "published anywhere, and is counted there. A node that does not respond delays "
+                  "that by a second or two, once."},
     {"sunion", ONE_SLOT},
     {"sunionstore", ONE_SLOT},
     {"swapdb", "Always an error: the number of its database is part of each stored key."},

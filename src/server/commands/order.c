@@ -331,7 +331,7 @@ static enum rd_err answer_one(struct call *call, struct resp_slice question,
     if (row != NULL && key_listing_is(row)) {
         err = key_listing_read(row, argv, argc, listing) == RD_OK ? RD_EAGAIN : RD_EREFUSED;
     } else if (row != NULL && pubsub_shape(row) != PUBSUB_NO_FACTS) {
-        err = cmd_pubsub_find_facts(call->clients, row, argv, argc, &facts);
+        err = cmd_pubsub_find_facts(call, row, argv, argc, &facts);
         err = err != RD_OK ? err : tell(call, question, &facts);
     } else {
         err = RD_EREFUSED;
