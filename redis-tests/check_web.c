@@ -378,6 +378,25 @@ START_TEST(endless_requests_are_cut_off) {
 }
 END_TEST
 
+/* As nc -N does. Both answers come later, and that of the lookup takes several writes. */
+START_TEST(a_client_that_closes_its_sending_side_gets_the_whole_answer) {
+    static const char *const cases[][2] = {
+        {"GET /metrics HTTP/1.0\r\nAccept: application/openmetrics-text\r\n\r\n", "# EOF\n"},
+        {"GET /lookup?key=k HTTP/1.0\r\n\r\n", "precious"}};
+    start(1, "");
+    expect(&client, ":50008", "SETRANGE k 50000 precious");
+    for (size_t i = 0; i < COUNT(cases); i++) {
+        int fd = dial(LOOPBACK);
+        expect(&client, "+OK", "CLIENT PAUSE 50");
+        ck_assert(say(fd, cases[i][0]));
+        ck_assert_int_eq(shutdown(fd, SHUT_WR), 0);
+        ck_assert_int_eq(hear(fd), 200);
+        ck_assert_msg(find(cases[i][1]) != NULL, "%s", cases[i][0]);
+    }
+    stop();
+}
+END_TEST
+
 START_TEST(lookups_are_few_and_small) {
     int fds[8];
     start(1, "");
@@ -445,6 +464,7 @@ int main(void) {
     tcase_add_test(own, bind_and_protected_mode_count);
     tcase_add_test(own, half_open_connections_keep_nobody_out);
     tcase_add_test(own, endless_requests_are_cut_off);
+    tcase_add_test(own, a_client_that_closes_its_sending_side_gets_the_whole_answer);
     tcase_add_test(own, lookups_are_few_and_small);
     tcase_add_test(own, damaged_requests_do_no_harm);
     return run_tests(suite);

@@ -31,6 +31,8 @@ struct http {
     struct evhttp *evhttp;    /* owned */
     struct event *tick;       /* owned: each second */
     struct event *resume;     /* owned: accepts again */
+    http_on_request *on_request;
+    void *arg; /* of on_request */
     uint64_t accepted;
     struct connection connections[HTTP_CONNECTIONS];
 };
@@ -129,6 +131,20 @@ static void on_tick(evutil_socket_t fd, short what, void *arg) {
     on_resume(fd, what, http);
 }
 
+/* evhttp takes the end of the input for the end of the connection, and would drop the answer to a
+ * client that has only closed its sending side. No further request is served, so reading stops. */
+static void stop_reading(struct evhttp_connection *connection) {
+    if (connection != NULL) {
+        bufferevent_disable(evhttp_connection_get_bufferevent(connection), EV_READ);
+    }
+}
+
+static void on_whole_request(struct evhttp_request *request, void *arg) {
+    const struct http *http = arg;
+    stop_reading(evhttp_request_get_connection(request));
+    http->on_request(request, http->arg);
+}
+
 /* ---- life ------------------------------------------------------------------------------------ */
 
 static bool accept_from(struct http *http, struct event_base *base, int fd) {
@@ -145,8 +161,7 @@ static bool accept_from(struct http *http, struct event_base *base, int fd) {
     return true;
 }
 
-static bool start(struct http *http, struct event_base *base, http_on_request *on_request,
-                  void *arg) {
+static bool start(struct http *http, struct event_base *base) {
     static const struct timeval second = {1, 0};
     http->evhttp = evhttp_new(base);
     http->tick = event_new(base, -1, EV_PERSIST, on_tick, http);
@@ -159,7 +174,7 @@ static bool start(struct http *http, struct event_base *base, http_on_request *o
     evhttp_set_max_body_size(http->evhttp, 0);
     evhttp_set_timeout(http->evhttp, HTTP_SECONDS);
     evhttp_set_bevcb(http->evhttp, on_connection, http);
-    evhttp_set_gencb(http->evhttp, on_request, arg);
+    evhttp_set_gencb(http->evhttp, on_whole_request, http);
     bool fine = event_add(http->tick, &second) == 0;
     for (size_t i = 0; i < listener_count(http->sockets) && fine; i++) {
         fine = accept_from(http, base, listener_socket(http->sockets, i));
@@ -174,8 +189,10 @@ enum rd_err http_new(struct event_base *base, const struct listener_conf *where,
     if (http == NULL) {
         return RD_ENOMEM;
     }
+    http->on_request = on_request;
+    http->arg = where->arg;
     enum rd_err err = listener_new(base, where, &http->sockets, reason);
-    if (err == RD_OK && !start(http, base, on_request, where->arg)) {
+    if (err == RD_OK && !start(http, base)) {
         err = RD_ENOMEM;
     }
     if (err != RD_OK) {
@@ -278,7 +295,9 @@ static void send_answer(struct evhttp_request *request, int status, const char *
     http_add_header(request, "Cache-Control", "no-store");
     http_add_header(request, "X-Content-Type-Options", "nosniff");
     http_add_header(request, "Cross-Origin-Resource-Policy", "same-origin");
-    evhttp_send_reply(request, status, NULL, NULL);
+    struct evhttp_connection *connection = evhttp_request_get_connection(request);
+    evhttp_send_reply(request, status, NULL, NULL); /* which begins to read again */
+    stop_reading(connection);
 }
 
 enum rd_err http_add_body(struct evhttp_request *request, struct resp_slice part) {
