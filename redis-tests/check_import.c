@@ -188,6 +188,7 @@ START_TEST(a_bad_file_imports_nothing) {
                  {"sed s/hello/jello/", "its checksum is wrong"},
                  {"sed s/REDIS0010/REDIS0099/", "has RDB version 99"},
                  {"gzip", "is not an RDB file"},
+                 {"sed '$s/$/*1\\r\\n$5\\r\\nMULTI\\r\\n/'", "append-only"},
                  {"head -c 0", "is empty"}};
     start(1, "");
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
@@ -246,6 +247,120 @@ START_TEST(there_and_back_again) {
              redis_port, port);
     expect_said("Imported 723 keys and 1 library");
     expect_data(&client, files[REDIS_7_0].has);
+    stop_redis(pid, &redis);
+    finish();
+}
+END_TEST
+
+/* Imports what matches `pattern` in the folder of Redis's append-only files. */
+static void import_append_only(const char *pattern, int status) {
+    run_tool(status, "import %s/appendonlydir/%s --to 127.0.0.1:%d --replace", dir, pattern, port);
+    if (status == FAILED) {
+        expect_said("append-only");
+        expect_said("SAVE");
+    }
+}
+
+START_TEST(an_append_only_base_does_not_pass_for_all_data) {
+    static const char *const parts[] = {"*.base.rdb", "*.incr.aof", "*.manifest", ""};
+    struct client redis;
+    int redis_port = proc_port();
+    start(1, "");
+    pid_t pid = start_redis(redis_port, "SYNC", &redis);
+    expect(&redis, "+OK", "SET balance old");
+    expect(&redis, "+OK", "CONFIG SET appendfsync always appendonly yes");
+    WAIT_FOR(proc_run(NULL, "grep -qs base %s/appendonlydir/*.manifest", dir) == 0);
+    import_append_only("*.base.rdb", DONE); /* nothing has been written since */
+    expect(&client, "\"old\"", "GETDEL balance");
+    expect(&redis, "+OK", "SET balance new");
+    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
+        import_append_only(parts[i], FAILED);
+    }
+    ck_assert_int_eq(proc_run(NULL, "cd %s/appendonlydir && cp *.base.rdb copy", dir), 0);
+    import_append_only("copy", FAILED);
+    expect(&client, ":0", "DBSIZE");
+    stop_redis(pid, &redis);
+    finish();
+}
+END_TEST
+
+/* Into a pipe, redis-cli cannot take back the mark that ends a diskless transfer. */
+START_TEST(a_dump_that_redis_cli_has_piped_is_read) {
+    struct client redis;
+    int redis_port = proc_port();
+    start(1, "");
+    pid_t pid = start_redis(redis_port, "MONITOR", &redis);
+    expect(&redis, "+OK", "CONFIG SET repl-diskless-sync yes repl-diskless-sync-delay 0");
+    expect(&redis, "+OK", "SET k v");
+    ck_assert_int_eq(
+        proc_run(NULL, "redis-cli -p %d --rdb - 2>/dev/null | cat >%s/piped", redis_port, dir), 0);
+    run_tool(DONE, "import %s/piped --to 127.0.0.1:%d", dir, port);
+    expect(&client, "\"v\"", "GET k");
+    stop_redis(pid, &redis);
+    finish();
+}
+END_TEST
+
+START_TEST(a_compressed_string_that_is_too_long_names_the_limit) {
+    struct client redis;
+    int redis_port = proc_port();
+    start(1, "proto-max-bulk-len 1mb\n");
+    pid_t pid = start_redis(redis_port, "SYNC", &redis);
+    expect(&redis, ":2000001", "SETRANGE bitmap 2000000 x");
+    expect(&redis, "\"1-1\"",
+           "EVAL \"return redis.call('xadd', 'log', '1-1', 'f', redis.call('get', 'bitmap'))\" 0");
+    run_tool(PARTLY, "import --from 127.0.0.1:%d --to 127.0.0.1:%d", redis_port, port);
+    ck_assert_msg(show_matches("*proto-max-bulk-len*proto-max-bulk-len*", show_text(&said)), "%s",
+                  show_text(&said));
+    ck_assert_int_eq(
+        proc_run(&said, "redis-cli -p %d -D '' dump bitmap | redis-cli -p %d -x restore bitmap 0",
+                 redis_port, port),
+        0);
+    expect_said("ERR string exceeds maximum allowed size (proto-max-bulk-len)");
+    stop_redis(pid, &redis);
+    finish();
+}
+END_TEST
+
+static void expect_awkward_stream(struct client *c) {
+    static const struct exchange table[] = {
+        {"XRANGE s - 1-1", "[[\"1-1\", [\"a\", \"1\", \"b\", \"\"]]]"},
+        {"EVAL \"return #redis.call('xrange', KEYS[1], 2, 2)[1][2][2]\" 1 s", ":16378"},
+        {"XLEN s", ":3"},
+        {"EVAL \"return {unpack(redis.call('xinfo', 'stream', KEYS[1]), 7, 12)}\" 1 s",
+         "[\"last-generated-id\", \"4-1\", \"max-deleted-entry-id\", \"4-1\", \"entries-added\", "
+         ":4]"},
+        {"PEXPIRETIME s", ":4102444800123"},
+        {"XPENDING s g", "[:2, \"1-1\", \"2-1\", [[\"ann\", \"2\"]]]"},
+        {"XREADGROUP GROUP g bob STREAMS s >", "[[\"s\", [[\"3-1\", [\"c\", \"3\"]]]]]"}};
+    PLAY(c, table);
+}
+
+/* No listpack with a string of 16,378 bytes is read by both Redis 7 and Redis 8.8. */
+START_TEST(a_stream_without_a_portable_payload_is_exported_as_commands) {
+    static const struct exchange table[] = {
+        {"XADD s 1-1 a 1 b \"\"", "\"1-1\""},
+        {"EVAL \"return redis.call('xadd', KEYS[1], '2-1', 'f', string.rep('x', 16378))\" 1 s",
+         "\"2-1\""},
+        {"XGROUP CREATE s g 0", "+OK"},
+        {"EVAL \"return #redis.call('xreadgroup', 'GROUP', 'g', 'ann', 'STREAMS', KEYS[1], '>')\" "
+         "1 s",
+         ":1"},
+        {"XADD s 3-1 c 3", "\"3-1\""},
+        {"XADD s 4-1 d 4", "\"4-1\""},
+        {"XDEL s 4-1", ":1"},
+        {"PEXPIREAT s 4102444800123", ":1"}};
+    struct client redis;
+    int redis_port = proc_port();
+    start(1, "");
+    pid_t pid = start_redis(redis_port, "SYNC", &redis);
+    PLAY(&client, table);
+    run_tool(DONE, "export --from 127.0.0.1:%d >%s/out", port, dir);
+    ck_assert_int_eq(proc_run(NULL, "grep -aq XADD %s/out", dir), 0);
+    ck_assert_int_eq(proc_run(NULL, "redis-cli -p %d --pipe <%s/out", redis_port, dir), 0);
+    expect_awkward_stream(&redis);
+    ck_assert_int_eq(proc_run(NULL, "redis-cli -p %d --pipe <%s/out", port, dir), 0);
+    expect_awkward_stream(&client);
     stop_redis(pid, &redis);
     finish();
 }
@@ -523,6 +638,10 @@ int main(void) {
     tcase_add_test(own, what_does_not_fit_is_listed);
     tcase_add_test(own, a_bad_file_imports_nothing);
     tcase_add_test(own, there_and_back_again);
+    tcase_add_test(own, an_append_only_base_does_not_pass_for_all_data);
+    tcase_add_test(own, a_dump_that_redis_cli_has_piped_is_read);
+    tcase_add_test(own, a_compressed_string_that_is_too_long_names_the_limit);
+    tcase_add_test(own, a_stream_without_a_portable_payload_is_exported_as_commands);
     tcase_add_test(own, a_source_without_pexpiretime_prolongs_no_key);
     tcase_add_test(own, an_export_has_the_expiries_of_fields);
     tcase_add_test(own, large_collections_go_in_pieces);

@@ -5,6 +5,7 @@
  * After a failure every read gives zero, so all loops end. */
 #include "tools/rdb_file.h"
 
+#include <ctype.h>
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -14,6 +15,7 @@
 #define HEAD_BYTES 9
 #define CHECKSUM_BYTES 8
 #define TIME_BYTES 8
+#define MARK_BYTES 40   /* hex digits that end a diskless transfer */
 #define FIRST_VERSION 5 /* the first with a checksum, of Redis 2.6 */
 
 enum {
@@ -174,15 +176,24 @@ __attribute__((format(printf, 2, 3))) static enum rd_err refuse(struct rdb_file 
     return RD_ECORRUPT;
 }
 
+static void read_note(struct rdb_file *file) {
+    /* The name with its length, and 1 as a number of one byte. */
+    file->is_aof_base |=
+        resp_slice_begins((struct resp_slice){file->r.at, file->r.left}, "\010aof-base\300\001");
+    skip(file, "ss");
+}
+
 /* Reads a record that is neither a key nor a library. False: `code` begins no such record. */
 static bool read_other(struct rdb_file *file, uint8_t code, struct rdb_entry *entry) {
     static const char *const forms[] = {
-        [SLOT_SIZES] = "ccc", [IDLE_TIME] = "c", [NOTE] = "ss", [TABLE_SIZES] = "cc"};
+        [SLOT_SIZES] = "ccc", [IDLE_TIME] = "c", [TABLE_SIZES] = "cc"};
     if (code == DATABASE) {
         file->db = count(file);
     } else if (code == EXPIRY_MS || code == EXPIRY_S) {
         uint64_t ms = code == EXPIRY_MS ? number(file, TIME_BYTES) : number(file, 4) * 1000;
         entry->expires_ms = ms > INT64_MAX ? 0 : (int64_t)ms; /* before 1970 */
+    } else if (code == NOTE) {
+        read_note(file);
     } else if (code == FREQUENCY) {
         (void)take(file, 1);
     } else if (code == MODULE_DATA) {
@@ -240,8 +251,24 @@ static unsigned version_of(struct resp_slice bytes) {
     return version;
 }
 
+/* `redis-cli --rdb -` cannot cut the mark off. No file without one ends so: END is no digit. */
+static size_t length_without_mark(struct resp_slice bytes) {
+    size_t digits = 0;
+    while (digits < MARK_BYTES && digits < bytes.len &&
+           isxdigit(bytes.data[bytes.len - 1 - digits])) {
+        digits++;
+    }
+    return digits == MARK_BYTES ? bytes.len - MARK_BYTES : bytes.len;
+}
+
 enum rd_err rdb_file_open(struct resp_slice bytes, struct rdb_file *out) {
+    bytes.len = length_without_mark(bytes);
     *out = (struct rdb_file){.version = version_of(bytes), .start = bytes.data};
+    if (resp_slice_begins(bytes, "*") || resp_slice_begins(bytes, "#TS:") ||
+        resp_slice_begins(bytes, "file ")) {
+        return refuse(
+            out, "has commands, or lists append-only files, and is not read. " RDB_FILE_AOF_ADVICE);
+    }
     if (out->version == 0) {
         return refuse(out, "is not an RDB file: it does not begin with REDIS or VALKEY and a "
                            "version. If it is compressed, unpack it first");
@@ -252,7 +279,7 @@ enum rd_err rdb_file_open(struct resp_slice bytes, struct rdb_file *out) {
     size_t len = bytes.len - CHECKSUM_BYTES;
     if (len <= HEAD_BYTES || bytes.data[len - 1] != END) {
         return refuse(out, "does not end as an RDB file does: it is truncated, or it is an "
-                           "append-only file");
+                           "append-only file. In that case: " RDB_FILE_AOF_ADVICE);
     }
     uint64_t checksum = rdb_get_le(bytes.data + len, CHECKSUM_BYTES);
     if (checksum != 0 && checksum != rdb_crc64(0, bytes.data, len)) {
@@ -265,7 +292,18 @@ enum rd_err rdb_file_open(struct resp_slice bytes, struct rdb_file *out) {
     enum rd_err err;
     while ((err = rdb_file_next(&trial, &entry)) == RD_OK) {
     }
+    out->is_aof_base = trial.is_aof_base;
     return err == RD_ENOTFOUND ? RD_OK : refuse(out, "%s", trial.error);
+}
+
+uint64_t rdb_file_longest_string(struct resp_slice payload) {
+    struct rdb_file file = {0};
+    uint8_t type;
+    if (rdb_open(payload.data, payload.len, &file.r, &type) != RD_OK) {
+        return 0;
+    }
+    file.version = rdb_version(payload.data, payload.len);
+    return skip_value(&file, type) && !file.failed ? file.longest_bytes : 0;
 }
 
 double rdb_file_share(const struct rdb_file *file) {

@@ -9,9 +9,15 @@
 #include "exec/types/rdb_string.h"
 #include "resp/slice.h"
 
+/* What to do about append-only files. */
+#define RDB_FILE_AOF_ADVICE                                                                        \
+    "Start Redis on its append-only files; then have it SAVE and import dump.rdb, or import with " \
+    "--from"
+
 struct rdb_file {
     unsigned version;
-    char error[256]; /* after RD_ECORRUPT: what is wrong, to be put behind the file's name */
+    bool is_aof_base; /* it says that it is the first of several append-only files */
+    char error[384];  /* after RD_ECORRUPT: what is wrong, to be put behind the file's name */
     /* The rest is private. */
     const uint8_t *start;
     struct rdb_reader r;
@@ -36,6 +42,9 @@ enum rd_err rdb_file_open(struct resp_slice bytes, struct rdb_file *out);
 
 /* The next entry. Errors: RD_ENOTFOUND (the end); RD_ECORRUPT (the bytes have changed). */
 enum rd_err rdb_file_next(struct rdb_file *file, struct rdb_entry *out);
+
+/* The length of the longest string in a payload of DUMP, once it is decompressed; 0: not known. */
+uint64_t rdb_file_longest_string(struct resp_slice payload);
 
 /* How much of the file has been read, from 0 to 1. */
 double rdb_file_share(const struct rdb_file *file);

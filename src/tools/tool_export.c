@@ -2,7 +2,8 @@
  * redis-cli --pipe.
  *
  * Redis and Valkey do not read each other's payloads of hashes whose fields expire. Such a hash is
- * written as a plain one, followed by HPEXPIREAT, which both have. */
+ * written as a plain one, followed by HPEXPIREAT, which both have. Nor do all of them read the same
+ * listpacks: a stream that has none which all read is written as XADDs. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -10,12 +11,16 @@
 #include <unistd.h>
 
 #include "exec/types/rdb_collection.h"
+#include "exec/types/rdb_packed.h"
+#include "exec/types/rdb_stream.h"
 #include "exec/types/rdb_types.h"
+#include "replication/values/stream.h"
 #include "tools/pieces.h"
 
 #define WRITE_BYTES 65536
-#define BULK_BYTES ((uint64_t)16 << 20) /* Redynamo takes that by default, and Redis more */
-#define REDIS_DATABASES 16              /* by default */
+#define BULK_BYTES ((uint64_t)16 << 20) /* any Redynamo, and Redis, take that by default */
+#define ID_TEXT_BYTES (2 * (size_t)TRANSFER_NUMBER_BYTES)
+#define REDIS_DATABASES 16 /* by default */
 
 struct export {
     struct transfer transfer; /* first */
@@ -105,7 +110,108 @@ static enum rd_err put_timed_hash(struct export *export, struct transfer_key key
     return err;
 }
 
+/* ---- streams --------------------------------------------------------------------------------- */
+
+static bool is_portable(const struct elements *stream) {
+    for (uint32_t i = stream_first(stream); i < elements_count(stream); i++) {
+        struct stream_strings strings;
+        struct resp_slice string;
+        bool is_open = stream_strings_open(elements_at(stream, i)->value, &strings);
+        while (is_open && stream_strings_next(&strings, &string)) {
+            if (!rdb_listpack_is_portable(string.len)) {
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
+static struct resp_slice id_text(char text[ID_TEXT_BYTES], struct stream_id id) {
+    snprintf(text, ID_TEXT_BYTES, "%" PRIu64 "-%" PRIu64, id.ms, id.seq);
+    return resp_slice_text(text);
+}
+
+static enum rd_err put_entry(struct export *export, struct resp_slice key,
+                             const struct elements *stream, uint32_t index) {
+    char id[ID_TEXT_BYTES];
+    struct stream_strings strings;
+    if (!stream_strings_open(elements_at(stream, index)->value, &strings)) {
+        return RD_ECORRUPT;
+    }
+    struct resp_slice *words = calloc(strings.left + 4, sizeof *words);
+    if (words == NULL) {
+        return RD_ENOMEM;
+    }
+    size_t count = 3;
+    words[0] = resp_slice_text("XADD");
+    words[1] = key;
+    words[2] = id_text(id, stream_id_at(stream, index));
+    while (stream_strings_next(&strings, &words[count])) {
+        count++;
+    }
+    put_command(export, count, words);
+    free(words);
+    return RD_OK;
+}
+
+static void put_stream_state(struct export *export, struct resp_slice key,
+                             struct stream_state state) {
+    char last[ID_TEXT_BYTES];
+    char deleted[ID_TEXT_BYTES];
+    char added[TRANSFER_NUMBER_BYTES];
+    const struct resp_slice words[] = {
+        resp_slice_text("XSETID"),           key,
+        id_text(last, state.last),           resp_slice_text("ENTRIESADDED"),
+        transfer_number(added, state.added), resp_slice_text("MAXDELETEDID"),
+        id_text(deleted, state.deleted)};
+    put_command(export, sizeof words / sizeof words[0], words);
+}
+
+/* The expiry comes last: an XADD behind it might make a new stream, which would stay. */
+static enum rd_err put_stream_by_entries(struct export *export, const struct transfer_key *key,
+                                         struct elements *stream) {
+    struct buf payload = {0};
+    enum rd_err err = rdb_dump_stream_groups(stream, &payload);
+    if (err == RD_OK) {
+        const struct transfer_key groups = {
+            .db = key->db, .name = key->name, .payload = resp_slice_of(&payload)};
+        put_restore(export, &groups);
+    }
+    buf_free(&payload);
+    for (uint32_t i = stream_first(stream); err == RD_OK && i < elements_count(stream); i++) {
+        err = put_entry(export, key->name, stream, i);
+    }
+    if (err == RD_OK) {
+        put_stream_state(export, key->name, stream_state(stream));
+    }
+    if (err == RD_OK && key->expires_ms != 0) {
+        char time[TRANSFER_NUMBER_BYTES];
+        const struct resp_slice words[] = {resp_slice_text("PEXPIREAT"), key->name,
+                                           transfer_number(time, key->expires_ms)};
+        put_command(export, sizeof words / sizeof words[0], words);
+    }
+    return err;
+}
+
+static enum rd_err put_stream(struct export *export, const struct transfer_key *key) {
+    struct elements stream;
+    elements_init(&stream, KIND_STRING, 0);
+    enum rd_err err = rdb_restore_elements(key->payload, TRANSFER_MOST_STRING_BYTES, &stream);
+    if (err == RD_OK && is_portable(&stream)) {
+        put_restore(export, key);
+    } else if (err == RD_OK) {
+        err = put_stream_by_entries(export, key, &stream);
+    }
+    elements_free(&stream);
+    return err;
+}
+
+/* ---- keys and libraries ---------------------------------------------------------------------- */
+
 static enum rd_err put_whole(struct export *export, const struct transfer_key *key) {
+    if (key->payload.len > 0 && key->payload.data[0] == RDB_STREAM_7_0) { /* as Redynamo dumps it */
+        return put_stream(export, key);
+    }
     if (key->payload.len > 0 && key->payload.data[0] == RDB_HASH_TIMED) {
         return put_timed_hash(export, *key);
     }

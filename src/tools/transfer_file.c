@@ -2,6 +2,9 @@
  * than memory. */
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
+#include <glob.h>
+#include <limits.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -46,11 +49,43 @@ static enum rd_err hand_entry(struct transfer *transfer, const struct rdb_file *
     return err;
 }
 
+/* ---- append-only files ----------------------------------------------------------------------- */
+
+/* Redis 7 and Valkey keep a snapshot, NAME.N.base.rdb, and the commands since then in
+ * NAME.N.incr.aof. The snapshot is all there is only if those are there, and empty. */
+static bool has_no_later_commands(const char *base) {
+    char pattern[PATH_MAX];
+    const char *slash = strrchr(base, '/');
+    glob_t found = {0};
+    snprintf(pattern, sizeof pattern, "%.*s*.incr.aof", slash == NULL ? 0 : (int)(slash + 1 - base),
+             base);
+    bool none = glob(pattern, 0, NULL, &found) == 0;
+    for (size_t i = 0; none && i < found.gl_pathc; i++) {
+        struct stat status;
+        none = stat(found.gl_pathv[i], &status) == 0 && status.st_size == 0;
+    }
+    globfree(&found);
+    return none;
+}
+
+/* The name counts, too: a replica may keep the snapshot of its primary as its base. */
+static bool lacks_later_writes(const struct rdb_file *file, const char *path) {
+    return fnmatch("*.base.rdb", path, 0) == 0 ? !has_no_later_commands(path) : file->is_aof_base;
+}
+
+/* ---- the file -------------------------------------------------------------------------------- */
+
 static void hand_all(struct transfer *transfer, const char *path, struct resp_slice bytes) {
     struct rdb_file file;
     struct rdb_entry entry;
     transfer_show(transfer, 0);
     enum rd_err err = rdb_file_open(bytes, &file);
+    if (err == RD_OK && lacks_later_writes(&file, path)) {
+        transfer_fail(transfer,
+                      "%s is only the base of append-only files: it lacks the writes since their "
+                      "last rewrite. " RDB_FILE_AOF_ADVICE,
+                      path);
+    }
     while (err == RD_OK && transfer_goes_on(transfer) &&
            (err = rdb_file_next(&file, &entry)) == RD_OK) {
         err = hand_entry(transfer, &file, &entry);
@@ -68,6 +103,11 @@ void transfer_from_file(struct transfer *transfer, const char *path) {
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (fd < 0 || fstat(fd, &status) != 0) {
         transfer_fail(transfer, "cannot open %s: %s", path, strerror(errno));
+    } else if (S_ISDIR(status.st_mode)) {
+        transfer_fail(transfer,
+                      "%s is a folder: name an RDB file. If it is Redis's "
+                      "appendonlydir: " RDB_FILE_AOF_ADVICE,
+                      path);
     } else if (!S_ISREG(status.st_mode) || status.st_size == 0) {
         transfer_fail(transfer, "%s is %s", path,
                       S_ISREG(status.st_mode) ? "empty" : "not a regular file");

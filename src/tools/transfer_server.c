@@ -2,6 +2,7 @@
  * DUMP, so it may be Redis, Valkey or Redynamo, and needs no right to replicate. */
 #include "base/arena.h"
 #include "store/timing.h"
+#include "tools/rdb_file.h"
 #include "tools/scan_key.h"
 #include "tools/transfer.h"
 
@@ -101,6 +102,7 @@ static void hand_key(struct source *source, struct found_key *found, struct aren
         }
     } else if (reply->text.len > 0) {
         key.payload = reply->text;
+        key.longest_bytes = rdb_file_longest_string(key.payload);
         transfer->take_key(transfer, &key);
     }
 }

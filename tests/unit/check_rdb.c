@@ -198,6 +198,7 @@ static int decode(struct resp_slice bytes) {
         MUST(buf_append(&payload, &entry.type, 1) == RD_OK &&
              buf_append(&payload, entry.value.data, entry.value.len) == RD_OK &&
              rdb_close_as(&payload, 0, file.version) == RD_OK);
+        MUST(rdb_file_longest_string(resp_slice_of(&payload)) == entry.longest_bytes);
         right += rdb_restore_elements(resp_slice_of(&payload), 1 << 16, &elements) == RD_OK;
         elements_free(&elements);
         buf_free(&payload);

@@ -66,6 +66,11 @@ static size_t back_bytes(size_t bytes) {
     return bytes <= 127 ? 1 : bytes < 16383 ? 2 : bytes < 2097151 ? 3 : bytes < 268435455 ? 4 : 5;
 }
 
+bool rdb_listpack_is_portable(size_t string_bytes) {
+    size_t bytes = 5 + string_bytes; /* with the head of a long string */
+    return bytes <= 128 || back_bytes(bytes) == back_bytes(bytes - 1);
+}
+
 static void put_item(struct rdb_listpack *pack, const uint8_t *head, size_t head_len,
                      struct resp_slice body) {
     size_t bytes = head_len + body.len, back_len = back_bytes(bytes);

@@ -45,6 +45,10 @@ struct rdb_listpack {
 void rdb_listpack_number(struct rdb_listpack *pack, uint64_t number);
 void rdb_listpack_string(struct rdb_listpack *pack, struct resp_slice string);
 
+/* False for the few lengths of a string behind which Redis 7 expects one byte more than Redis 8.8
+ * and Valkey 9.1 do. Listpacks are written as Redis 7 reads them; the others may crash. */
+bool rdb_listpack_is_portable(size_t string_bytes);
+
 /* Appends the listpack to a payload as one string, and frees it. Error: RD_ENOMEM, also of an
  * earlier item. */
 enum rd_err rdb_listpack_end(struct rdb_listpack *pack, struct buf *out);

@@ -25,6 +25,10 @@
  * RD_ENOMEM, RD_ECORRUPT (an entry is damaged). */
 enum rd_err rdb_put_stream(struct elements *elements, struct buf *out);
 
+/* Appends the whole payload of the stream without its entries, and with 0-0 as its last id, so that
+ * XADD can add them. Groups keep their positions and pending entries. Error: RD_ENOMEM. */
+enum rd_err rdb_dump_stream_groups(struct elements *elements, struct buf *out);
+
 /* Reads one of that type into `elements`, which must be empty. `max_bytes`: of one string;
  * `all_bytes`: of all, once they are unpacked. Errors: RD_EPROTO, RD_ENOMEM, RD_ETOOLARGE (it has
  * more than that, or its entries would take many times `max_bytes`), RD_ETOOBIG (the name of a

@@ -141,20 +141,38 @@ static void put_group(struct pen *pen, const struct stream_group *group) {
     put_consumers(pen, group, all);
 }
 
-enum rd_err rdb_put_stream(struct elements *elements, struct buf *out) {
+static enum rd_err put_stream(struct elements *elements, bool with_entries, struct buf *out) {
     struct pen pen = {.out = out};
     const struct stream_state state = stream_state(elements);
     uint32_t count;
     const struct stream_group *groups = group_list(elements, &state, &count);
-    put_entries(&pen, elements);
-    put_count(&pen, stream_length(elements));
-    put_id(&pen, state.last);
-    put_id(&pen, stream_oldest(elements));
-    put_id(&pen, state.deleted);
+    if (with_entries) {
+        put_entries(&pen, elements);
+        put_count(&pen, stream_length(elements));
+        put_id(&pen, state.last);
+        put_id(&pen, stream_oldest(elements));
+        put_id(&pen, state.deleted);
+    } else {
+        for (int i = 0; i < 8; i++) { /* nodes, length, and those three ids */
+            put_count(&pen, 0);
+        }
+    }
     put_count(&pen, state.added);
     put_count(&pen, count);
     for (uint32_t i = 0; i < count; i++) {
         put_group(&pen, &groups[i]);
     }
     return elements_error(elements) != RD_OK ? elements_error(elements) : pen.err;
+}
+
+enum rd_err rdb_put_stream(struct elements *elements, struct buf *out) {
+    return put_stream(elements, true, out);
+}
+
+enum rd_err rdb_dump_stream_groups(struct elements *elements, struct buf *out) {
+    static const uint8_t type = RDB_STREAM_7_0;
+    size_t from = buf_len(out);
+    enum rd_err err = buf_append(out, &type, 1);
+    err = err == RD_OK ? put_stream(elements, false, out) : err;
+    return err == RD_OK ? rdb_close(out, from) : err;
 }

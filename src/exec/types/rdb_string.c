@@ -284,5 +284,10 @@ enum rd_err rdb_restore(const void *payload, size_t len, uint64_t max_bytes, str
     if (err != RD_OK) {
         return err;
     }
-    return type == RDB_STRING ? rdb_read_string(&r, max_bytes, out) : RD_EPROTO;
+    struct rdb_reader ahead = r;
+    uint64_t bytes;
+    if (type != RDB_STRING || !rdb_skip_string(&ahead, &bytes)) {
+        return RD_EPROTO;
+    }
+    return bytes > max_bytes ? RD_ETOOLARGE : rdb_read_string(&r, max_bytes, out);
 }

@@ -23,7 +23,8 @@ static inline bool rdb_version_is_read(uint64_t version) {
 /* Appends the payload of a string. It is never compressed. Error: RD_ENOMEM. */
 enum rd_err rdb_dump(const void *bytes, size_t len, struct buf *out);
 
-/* Reads a payload into a new blob of at most `max_bytes`. Errors: RD_ECORRUPT (version or checksum), RD_EPROTO (no string, or a damaged one), RD_ENOMEM. */
+/* Reads a payload into a new blob of at most `max_bytes`. Errors: RD_ECORRUPT (version or checksum), RD_EPROTO (no string, or a damaged one),
+ * RD_ETOOLARGE (it is longer), RD_ENOMEM. */
 enum rd_err rdb_restore(const void *payload, size_t len, uint64_t max_bytes, struct blob **out);
 
 /* ---- pieces ---------------------------------------------------------------------------------- */
@@ -47,7 +48,7 @@ const uint8_t *rdb_take(struct rdb_reader *r, uint64_t bytes);
 /* Reads a count; false if there is none. */
 bool rdb_read_count(struct rdb_reader *r, uint64_t *out);
 
-/* Reads a string into a new blob. Errors: as rdb_restore, but RD_ECORRUPT. */
+/* Reads a string into a new blob. Errors: RD_EPROTO (damaged, or above `max_bytes`), RD_ENOMEM. */
 enum rd_err rdb_read_string(struct rdb_reader *r, uint64_t max_bytes, struct blob **out);
 
 /* Passes over a string; `*len`: how long it is once decompressed. False if there is none. */

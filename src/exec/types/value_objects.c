@@ -207,6 +207,8 @@ void value_restore(struct value_op *op) {
         value_error(op, "ERR DUMP payload version or checksum are wrong");
     } else if (err == RD_EPROTO) {
         value_error(op, "ERR Bad data format");
+    } else if (err == RD_ETOOLARGE && !collects) {
+        (void)value_fits(op, op->max_bytes, 1); /* for its error */
     } else if (err == RD_ETOOBIG && collects) {
         stream_refuse_name(op);
     } else if (err != RD_OK) {
