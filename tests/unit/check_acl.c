@@ -57,6 +57,8 @@ static const struct {
     {"+GET +@hash -get +client|id -client +select|0 -psync",
      "off sanitize-payload resetchannels -@all +@hash -get -client +select|0 -psync"},
     {"+psync|first", "off sanitize-payload resetchannels -@all +psync|first"},
+    {"~* &* alldbs +@all (alldbs +get)",
+     "off sanitize-payload ~* &* +@all (resetchannels -@all +get)"},
     {"+get +@all -set", "off sanitize-payload resetchannels +@all -set"},
     {"(~a +get) ( &* ) ()",
      "off sanitize-payload resetchannels -@all (~a resetchannels -@all +get) "
@@ -96,6 +98,9 @@ static const struct {
     {"(+get >secret)", "(+get >(redacted)", "Syntax error"},
     {"(~a))", "(~a))", "Syntax error"},
     {"requirepass", "requirepass", "Syntax error"},
+    {"db=1,2", "db=1,2", "Rights cannot be limited to some databases"},
+    {"resetdbs", "resetdbs", "Rights cannot be limited to some databases"},
+    {"on\u00a0>secret", "on\u00a0>(redacted)", "Syntax error"},
     {"(+get ~a", "(+get", NULL},
 };
 
@@ -335,6 +340,14 @@ static const struct {
 } bad_files[] = {
     {"\nusr a on", "f:2 should start with user keyword followed by the username"},
     {"user", "f:1 should start with user keyword followed by the username"},
+    {"# users\ruser a\r\nuser a\r", "f:3: Duplicate user 'a' found"},
+    {"user a\n\xef\xbb\xbfuser a # again", "f:2: Duplicate user 'a' found"},
+    {"user\u00a0a on",
+     "f:1 should start with user keyword followed by the username (the line has a "
+     "no-break space in it)"},
+    {"\xff\xfeu", "f: it is saved as UTF-16 or UTF-32: save it as UTF-8"},
+    {"user a\nuser a\nuser b\nuser b",
+     "f:2: Duplicate user 'a' found. f:4: Duplicate user 'b' found"},
     {"user b\nuser a\nuser b", "f:3: Duplicate user 'b' found"},
     {"user a <secret", "f:1: Error in applying operation '<(redacted)': The password you are "
                        "trying to remove from the user does not exist"},

@@ -8,6 +8,7 @@
 #include "server/acl/accounts.h"
 #include "server/acl/describe.h"
 #include "server/acl/selector.h"
+#include "server/config/config_text.h"
 
 struct acl_listed {
     struct buf name, packed;
@@ -89,7 +90,7 @@ static enum rd_err read_line(struct acl_listing *listing, const struct acl_synta
     }
     if (count > 1 && acl_is(words[0], "user")) {
         err = acl_listing_add(listing, syntax, words + 1, count - 1, place, reason);
-    } else if (count > 0 && words[0].data[0] != '#') {
+    } else if (count > 0) {
         snprintf(reason, ACL_REASON_BYTES,
                  "%.200s should start with user keyword followed by the username", place);
         err = RD_ECONF;
@@ -98,21 +99,48 @@ static enum rd_err read_line(struct acl_listing *listing, const struct acl_synta
     return err;
 }
 
+/* Appends what is wrong with a line to the `reason` so far, if there is room for all of it. */
+static void add_mistake(char reason[ACL_REASON_BYTES], const char *why, struct resp_slice line) {
+    const char *odd = config_odd_character(&line);
+    char note[64] = "";
+    size_t len = strlen(reason);
+    if (odd != NULL) {
+        snprintf(note, sizeof note, " (the line has %s in it)", odd);
+    }
+    int added =
+        snprintf(reason + len, ACL_REASON_BYTES - len, "%s%s%s", len > 0 ? ". " : "", why, note);
+    if (len > 0 && (size_t)added >= ACL_REASON_BYTES - len) {
+        reason[len] = '\0';
+    }
+}
+
 enum rd_err acl_listing_read(struct acl_listing *listing, const struct acl_syntax *syntax,
                              struct resp_slice text, const char *name,
                              char reason[ACL_REASON_BYTES]) {
-    enum rd_err err = RD_OK;
-    size_t at = resp_slice_begins(text, "\xef\xbb\xbf") ? 3 : 0; /* as some editors save it */
-    for (size_t number = 1; at < text.len && err == RD_OK; number++) {
-        const uint8_t *end = memchr(text.data + at, '\n', text.len - at);
-        const struct resp_slice line = {
-            text.data + at, end == NULL ? text.len - at : (size_t)(end - text.data) - at};
-        char place[160];
-        snprintf(place, sizeof place, "%.128s:%zu", name, number);
-        err = read_line(listing, syntax, line, place, reason);
-        at += line.len + 1;
+    char mistakes[ACL_REASON_BYTES] = "";
+    struct resp_slice line;
+    struct resp_slice said;
+    const char *wrong = config_text_wrong(text.data, text.len);
+    if (wrong != NULL) {
+        snprintf(reason, ACL_REASON_BYTES, "%.128s: %s", name, wrong);
+        return RD_ECONF;
     }
-    return err;
+    for (size_t number = 1; config_next_line(&text, &line, &said); number++) {
+        char place[160];
+        char why[ACL_REASON_BYTES];
+        snprintf(place, sizeof place, "%.128s:%zu", name, number);
+        enum rd_err err = read_line(listing, syntax, said, place, why);
+        if (err == RD_ECONF) {
+            add_mistake(mistakes, why, said);
+        } else if (err != RD_OK) {
+            return err;
+        }
+    }
+    if (mistakes[0] == '\0') {
+        return RD_OK;
+    }
+    memcpy(reason, mistakes, sizeof mistakes);
+    return RD_ECONF;
 }
 
 enum rd_err acl_listing_roster(const struct acl_listing *listing, struct buf *out) {

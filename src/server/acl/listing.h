@@ -18,7 +18,8 @@ enum rd_err acl_listing_add(struct acl_listing *listing, const struct acl_syntax
                             const struct resp_slice *words, size_t count, const char *place,
                             char reason[ACL_REASON_BYTES]);
 
-/* Adds the users of the text of an ACL file, which reasons call `name`. Errors as above. */
+/* Adds the users of the text of an ACL file, which reasons call `name`. Its lines and comments are
+ * those of a configuration file. Errors as above; `reason` names as many wrong lines as fit. */
 enum rd_err acl_listing_read(struct acl_listing *listing, const struct acl_syntax *syntax,
                              struct resp_slice text, const char *name,
                              char reason[ACL_REASON_BYTES]);

@@ -173,6 +173,11 @@ static enum rd_err add_commands(struct acl_selector *selector, const struct acl_
     if (!acl_is_word(text)) {
         return refuse(why, UNKNOWN);
     }
+    /* A category without commands is not kept: older releases could not read the user. */
+    if (text.len > 1 && text.data[1] == '@' && syntax->tolerates != NULL &&
+        syntax->tolerates(behind(text, 1))) {
+        return RD_OK;
+    }
     struct acl_command_rule *rules =
         realloc(selector->rules, (selector->rule_count + 1) * sizeof *rules);
     if (rules == NULL) {
@@ -216,7 +221,11 @@ enum rd_err acl_selector_apply(struct acl_selector *selector, const struct acl_s
         return add_channels(selector, syntax, behind(rule, 1), why);
     } else if (rule.data[0] == '+' || rule.data[0] == '-') {
         return add_commands(selector, syntax, rule, why);
-    } else {
+    } else if (acl_is(rule, "resetdbs") ||
+               (rule.len > 3 && acl_is((struct resp_slice){rule.data, 3}, "db="))) {
+        return refuse(why, "Rights cannot be limited to some databases here. Give the user key "
+                           "patterns, which hold in all of them");
+    } else if (!acl_is(rule, "alldbs")) { /* Valkey writes that; here it always holds */
         return refuse(why, ACL_SYNTAX_ERROR);
     }
     return RD_OK;

@@ -177,7 +177,8 @@ static void note_rule(struct resp_slice rule, struct acl_mistake *mistake) {
     size_t len = 0;
     bool secret = false;
     for (; len < rule.len && len < 128 && !secret; len++) {
-        bool begins_word = len == 0 || rule.data[len - 1] <= ' ' || rule.data[len - 1] == '(';
+        bool begins_word = len == 0 || rule.data[len - 1] <= ' ' || rule.data[len - 1] == '(' ||
+                           rule.data[len - 1] > '~'; /* such as a no-break space */
         secret = begins_word && is_about_password((struct resp_slice){rule.data + len, 1});
     }
     snprintf(mistake->rule, sizeof mistake->rule, "%.*s%s", (int)len, (const char *)rule.data,

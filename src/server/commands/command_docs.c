@@ -320,7 +320,7 @@ static enum rd_err describe_absences(const struct command_table *table, struct b
     const struct command_absence *absences = command_absences(&count);
     enum rd_err err = buf_printf(
         out,
-        "\n## Commands of Redis 7.2 to 8.8 that are not here\n\n"
+        "\n## Commands of Redis and Valkey that are not here\n\n"
         "They answer `-ERR unknown command ...` with the reason that is given here; subcommands "
         "answer `-ERR unknown subcommand ...`. The commands of the modules that come with Redis 8 "
         "(`JSON.*`, `FT.*`, `TS.*`, `BF.*` and their kin) are unknown too.\n\n");

@@ -106,8 +106,9 @@ static const struct command_note notes[] = {
     {"dump",
      "In the format of Redis 7.0, which all later ones read too, and never compressed; a hash "
      "whose fields expire in that of Redis 7.4. It does not say when a consumer of a stream was "
-     "last active. Redis 8.8 misreads a stream in that format, and may crash, if a field or value "
-     "has exactly 16,378 or 2,097,146 bytes; with `sanitize-dump-payload yes` it refuses it."},
+     "last active. Redis 8.8 and Valkey 9.1 misread a stream in that format, and may crash, if a "
+     "field or value "
+     "has exactly 16,378 or 2,097,146 bytes. `redynamo-tools export` copies such a stream safely."},
     {"exists", EACH_ON_ITS_OWN},
     {"expire", ONE_HOME},
     {"flushall",
@@ -334,6 +335,12 @@ static const struct command_absence absences[] = {
      "hotkeys|reset hotkeys|start hotkeys|stop trimslots",
      "Partitions move by themselves, as `DYNCLUSTER TRANSFERS` shows. Nothing is counted by slot "
      "or by key; `MONITOR` shows which keys are used."},
+    {"Of Valkey 8 and 9 only",
+     "client|capa client|import-source cluster|cancelslotmigrations cluster|flushslot "
+     "cluster|getslotmigrations cluster|migrateslots clusterscan commandlog commandlog|get "
+     "commandlog|help commandlog|len commandlog|reset delifeq script|show",
+     "Not built. `SCAN` covers the whole cluster, `SLOWLOG` shows slow commands, and a script can "
+     "delete a key that has a given value."},
 };
 
 const struct command_note *command_notes(size_t *count) {

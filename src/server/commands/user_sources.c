@@ -3,6 +3,7 @@
 
 #include <assert.h>
 #include <stdio.h>
+#include <strings.h>
 
 #include "server/acl/listing.h"
 #include "server/commands/command_notes.h"
@@ -11,7 +12,18 @@
 static_assert(ACL_REASON_BYTES == CONFIG_REASON_BYTES, "one is passed as the other");
 
 static bool is_absent(struct resp_slice name) {
-    return command_why_absent(name) != NULL;
+    /* Of Redis 8 and the modules that come with it. The commands of modules have a dot. */
+    static const char *const categories[] = {"@array", "@bloom",    "@cms",     "@cuckoo",
+                                             "@json",  "@search",   "@tdigest", "@timeseries",
+                                             "@topk",  "@vectorset"};
+    for (size_t i = 0; i < sizeof categories / sizeof categories[0]; i++) {
+        if (name.len == strlen(categories[i]) &&
+            strncasecmp((const char *)name.data, categories[i], name.len) == 0) {
+            return true;
+        }
+    }
+    return command_why_absent(name) != NULL ||
+           (name.len > 0 && name.data[0] != '@' && memchr(name.data, '.', name.len) != NULL);
 }
 
 struct acl_syntax user_sources_syntax(const struct config *config,

@@ -1,5 +1,5 @@
-/* The text of a configuration file, as people save it: its lines, and what they say. Private to
- * config*.c.
+/* The text of a configuration file, as people save it: its lines, and what they say. An ACL file
+ * is read in the same way.
  *
  * A line ends with LF, CR LF or CR. What it says has no blanks around it, no byte-order mark
  * before it and no comment: that is a '#' at its beginning, or one behind a value. So that no
