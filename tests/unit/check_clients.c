@@ -396,8 +396,8 @@ START_TEST(bad_input_ends_that_connection_only) {
         ck_assert_str_eq(fake_received(fd, NULL), expected);
         ck_assert(fake_is_closed(fd));
         close(fd);
-        ck_assert_uint_eq(fake->server.clients->count, 1);
         ck_assert_str_eq(fake_ask(fake, other, "PING"), "+PONG\r\n");
+        ck_assert_uint_eq(fake->server.clients->count, 1);
     }
     close(other);
     fake_free(fake);

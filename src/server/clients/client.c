@@ -1,6 +1,6 @@
 /* One connection. Not here: what commands mean (dispatch.c, cmd_*.c), and the order of replies (call.c).
  *
- * Invariants: `readable` is armed unless the peer has ended, the connection says its last words, or
+ * Invariants: `readable` is armed unless the peer has ended, the connection says its last words and discards nothing, or
  * commands wait for room or in the line of large values, or the output is held;
  * `writable` only while the socket refused bytes. A connection is freed only from the loop's callbacks and clients_flush,
  * never while one of its calls is on the stack; until then `doomed` marks it.
@@ -15,6 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "net/tls.h"
@@ -252,8 +253,8 @@ static void follow_room(struct client *client) {
     bool full = client->large.held || (client->starved && buf_len(&client->in) >= KEPT_BYTES);
     bool on_trust = client->stalled && !client->last_words && !client->doomed;
     bool waits = client->alone != NULL && buf_len(&client->in) < KEPT_BYTES; /* for its end */
-    bool wanted = (may_take(client) || on_trust || waits) && !client->ended && !full &&
-                  !is_output_held(client);
+    bool wanted = (may_take(client) || on_trust || waits || client->discard_bytes > 0) &&
+                  !client->ended && !full && !is_output_held(client);
     if (on_trust) {
         check_input(client);
     }
@@ -269,7 +270,13 @@ static void follow_room(struct client *client) {
     client->reading = wanted;
 }
 
-static void refuse_input(struct client *client) {
+static void discard_input(struct client *client) {
+    size_t bytes = buf_len(&client->in);
+    client->discard_bytes -= bytes < client->discard_bytes ? bytes : client->discard_bytes;
+    buf_consume(&client->in, bytes);
+}
+
+static void refuse_input(struct client *client, enum rd_err err) {
     struct server *server = client->clients->server;
     if (buf_len(&client->in) >= server->config->client_query_buffer_bytes) {
         server->counters.query_limit_disconnects++;
@@ -277,6 +284,12 @@ static void refuse_input(struct client *client) {
     log_line(server->log, LOG_VERBOSE, "Protocol error from client id=%llu addr=%s: %s",
              (unsigned long long)client->id, client->address, resp_command_error(&client->reader));
     dispatch_protocol_error(client, resp_command_error(&client->reader));
+    /* Libraries send all of a command before they read. Closing with input unread resets the
+     * connection, and they would never see the error. */
+    if (err == RD_ETOOBIG && client->authenticated) {
+        discard_input(client);
+        client->discard_bytes = CLIENT_DISCARD_BYTES;
+    }
 }
 
 /* The keys that the connection's next commands read, as they lie in its input `in`; at most
@@ -342,7 +355,7 @@ static bool take_command(struct client *client) {
         return false;
     }
     if (err == RD_EPROTO || err == RD_ETOOBIG) {
-        refuse_input(client);
+        refuse_input(client, err);
         return false;
     }
     if (err != RD_OK) {
@@ -475,6 +488,9 @@ static void take_input(struct client *client, ssize_t got) {
     } else if (got > 0) {
         client->active_us = client->clients->now_us =
             driver_read_clock(client->clients->server->driver).mono_us;
+        if (client->discard_bytes > 0) {
+            discard_input(client);
+        }
         client_parse(client);
     }
 }
@@ -643,7 +659,10 @@ bool client_goes_on(struct client *client) {
     }
     bool no_more =
         client->last_words || (client->ended && (client->hungry || buf_len(&client->in) == 0));
-    return rest || client->in_flight > 0 || !no_more;
+    if (rest || client->in_flight > 0 || !no_more) {
+        return true;
+    }
+    return client->discard_bytes > 0 && !client->ended && shutdown(client->fd, SHUT_WR) == 0;
 }
 
 static void on_writable(evutil_socket_t fd, short what, void *arg) {

@@ -34,6 +34,8 @@
 #define CLIENT_HANDSHAKE_US 10000000 /* for TLS: who has no certificate must not keep others out */
 #define CLIENT_TEXT_BYTES 1024       /* of a name, or of what the client's library says of itself */
 #define CLIENT_TEXT_TOO_LONG "Client names, library names and versions have at most 1024 bytes."
+#define CLIENT_DISCARD_BYTES (1u << 30) /* of a command that was refused as too long */
+#define CLIENT_DISCARD_IDLE_US 5000000
 #define CLIENT_PATIENCE_MS 50
 #define CLIENT_STRANGER_INPUT_BYTES (1u << 20) /* of commands that wait, before the password */
 #define CLIENT_TURN_BYTES (1u << 20)           /* of commands, before the loop looks at others */
@@ -98,7 +100,8 @@ struct client {
     bool in_read;                 /* the next volley reads from it */
     bool ended;                   /* the peer sends no more */
     bool hungry;                  /* the input holds no whole command */
-    size_t turn_bytes; /* so many of commands may be taken before others have their turn */
+    size_t turn_bytes;    /* so many of commands may be taken before others have their turn */
+    size_t discard_bytes; /* so many more are read and thrown away before it is closed */
     struct large_place large;
 
     /* Calls, oldest first. */

@@ -394,7 +394,9 @@ static void on_tick(evutil_socket_t fd, short what, void *arg) {
                      (unsigned long long)client->id, client->address);
             client->doomed = true;
             client_touch(client);
-        } else if (client->tls != NULL && client_is_late_for_tls(client, now)) {
+        } else if ((client->tls != NULL && client_is_late_for_tls(client, now)) ||
+                   (client->discard_bytes > 0 && idle_us > CLIENT_DISCARD_IDLE_US &&
+                    client->in_flight == 0)) {
             client->doomed = true;
             client_touch(client);
         } else if (idle_us > IDLE_TRIM_US && client->in_flight == 0 && buf_len(&client->in) == 0) {
