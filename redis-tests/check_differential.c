@@ -254,7 +254,7 @@ static const char *const commands[] = {
     "CONFIG SET nosuch 1",
     "CONFIG SET timeout x",
     "CONFIG SET timeout -1",
-    "CONFIG SET loglevel loud",
+    "CONFIG SET acl-pubsub-default loud",
     "CONFIG SET appendfsync sometimes",
     "CONFIG SET protected-mode maybe",
     "CONFIG SET daemonize yes",

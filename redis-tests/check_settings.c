@@ -288,7 +288,7 @@ static void proto_max_bulk_len(struct client *c) {
     raw_send(&raw, "*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1048577\r\n", 30);
     raw_expect(&raw, "-ERR Protocol error: invalid bulk length");
     raw_close(&raw);
-    set(c, "proto-max-bulk-len", "16mb");
+    set(c, "proto-max-bulk-len", "64mb");
 }
 
 static void client_query_buffer_limit(struct client *c) {
@@ -677,18 +677,28 @@ static bool is_tried(const char *name) {
     return tried;
 }
 
+/* No directive takes a zero byte, so the error tells whether it could be changed. The sample file
+ * has those that have an effect, under their own names. */
 START_TEST(none_is_missing) {
     static const char *all[] = {"CONFIG", "GET", "*"};
     struct client c;
+    struct buf sample = {0};
     size_t changeable = 0;
+    ck_assert(proc_read_file(proc_source("redynamo.conf"), &sample));
     cluster = cluster_start(1, "");
     client_open(&c, cluster->nodes[0].port);
     redisReply *values = client_call(&c, 3, all, NULL);
     ck_assert_ptr_nonnull(values);
     for (size_t i = 0; i + 1 < values->elements; i += 2) {
         const char *name = values->element[i]->str;
-        const char *change[] = {"CONFIG", "SET", name, values->element[i + 1]->str};
-        redisReply *reply = client_call(&c, 4, change, NULL);
+        char line[128];
+        snprintf(line, sizeof line, "\n%s ", name);
+        if (strstr(show_text(&sample), line) == NULL) {
+            continue;
+        }
+        const char *change[] = {"CONFIG", "SET", name, ""};
+        const size_t lengths[] = {6, 3, strlen(name), 1};
+        redisReply *reply = client_call(&c, 4, change, lengths);
         ck_assert_ptr_nonnull(reply);
         bool fixed = reply->type == REDIS_REPLY_ERROR && strstr(reply->str, "immutable") != NULL;
         changeable += !fixed;
@@ -696,6 +706,7 @@ START_TEST(none_is_missing) {
         freeReplyObject(reply);
     }
     ck_assert_uint_eq(changeable, COUNT(of_one) + COUNT(of_three) + COUNT(while_one_is_off));
+    buf_free(&sample);
     freeReplyObject(values);
     client_close(&c);
     cluster_free(&cluster);

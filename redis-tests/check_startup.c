@@ -118,6 +118,52 @@ START_TEST(bad_file) {
 }
 END_TEST
 
+START_TEST(all_mistakes_are_reported_at_once) {
+    struct buf out = {0};
+    char dir[PROC_PATH];
+    char file[PROC_PATH];
+    char arguments[2 * PROC_PATH];
+    proc_temp_dir(dir);
+    snprintf(file, sizeof file, "%.400s/bad.conf", dir);
+    proc_write_file(file,
+                    "nosuch 1\ntimeout 5\ninclude /nonexistent.conf\nport x\nmaxmemory 1gb\n");
+    snprintf(arguments, sizeof arguments, "%s --neither 1 --nor 2", file);
+    ck_assert_int_eq(run(&out, arguments), 1);
+    ck_assert_msg(line_count(&out) == 6 &&
+                      show_matches("*line 1: 'nosuch'*line 3: cannot read*line 4: 'port'*line 5: "
+                                   "'maxmemory'*'neither'*\nredynamo-server: command line: 'nor'*",
+                                   show_text(&out)),
+                  "%s", show_text(&out));
+    buf_free(&out);
+}
+END_TEST
+
+/* _i: an RDB file, or append-only files. */
+START_TEST(a_new_node_beside_data_of_redis_names_the_import) {
+    struct cluster *c = cluster_make(1, "");
+    struct node *node = &c->nodes[0];
+    struct buf out = {0};
+    char arguments[2 * PROC_PATH];
+    ck_assert_int_eq(proc_run(NULL, "mkdir -p '%s/data' && cd '%s/data' && %s", node->dir,
+                              node->dir,
+                              _i == 0 ? "touch mine.rdb" : "mkdir log && touch log/a.aof.manifest"),
+                     0);
+    snprintf(arguments, sizeof arguments, "%s --check-config", node->conf);
+    ck_assert_int_eq(run(&out, arguments), 0);
+    ck_assert_msg(show_matches(_i == 0 ? "*mine.rdb*redynamo-tools import*"
+                                       : "*a.aof.manifest*redynamo-tools import*",
+                               show_text(&out)),
+                  "%s", show_text(&out));
+    node_start(node);
+    ck_assert_uint_eq(node_log_lines(node, "redynamo-tools import"), 1);
+    buf_truncate(&out, 0);
+    ck_assert_int_eq(run(&out, arguments), 0); /* it has data of its own now */
+    ck_assert_ptr_null(strstr(show_text(&out), "import"));
+    buf_free(&out);
+    cluster_free(&c);
+}
+END_TEST
+
 /* What another process holds is not taken: ports, and the folder of a running node. */
 START_TEST(taken) {
     struct cluster *c = cluster_start(1, "");
@@ -379,9 +425,14 @@ START_TEST(config_commands) {
     struct raw raw;
     raw_open(&raw, c->nodes[0].port);
     raw_send(&raw, "*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1048577\r\n", 30);
+    static const char piece[1 << 16];
+    for (int i = 0; i < 400; i++) { /* libraries send all of a command before they read */
+        ck_assert_msg(raw_send(&raw, piece, sizeof piece), "the connection was reset");
+    }
     raw_expect(&raw, "-ERR Protocol error: invalid bulk length");
     raw_expect(&raw, "closed");
     raw_close(&raw);
+    WAIT_FOR(client_info(&client, "connected_clients") == 1);
     client_close(&client);
     cluster_free(&c);
 }
@@ -548,6 +599,8 @@ int main(void) {
     tcase_add_loop_test(own, command_line, 0, (int)COUNT(command_lines));
     tcase_add_loop_test(own, bad_file, 0, (int)COUNT(bad_files));
     tcase_add_test(own, taken);
+    tcase_add_test(own, all_mistakes_are_reported_at_once);
+    tcase_add_loop_test(own, a_new_node_beside_data_of_redis_names_the_import, 0, 2);
     tcase_add_test(own, stock_redis_conf);
     tcase_add_test(own, daemonized);
     tcase_add_test(own, restarted_when_the_pidfile_has_gone);

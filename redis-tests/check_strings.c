@@ -187,7 +187,7 @@ static void round_trip(struct client clients[NODES], int writer, size_t key_len,
     free(bytes);
 }
 
-/* Values of 1 MB, long keys, and a value as long as proto-max-bulk-len allows. */
+/* Values of 1 MB, long keys, one of 25 MB, and one beyond proto-max-bulk-len. */
 START_TEST(large_keys_and_values) {
     struct client clients[NODES];
     open_all(clients);
@@ -196,11 +196,11 @@ START_TEST(large_keys_and_values) {
         round_trip(clients, i, 300000, 10);
         round_trip(clients, i, (size_t)1 << 20, (size_t)1 << 20);
     }
-    round_trip(clients, 0, 3, (size_t)16 << 20);
+    round_trip(clients, 0, 3, (size_t)25 << 20);
     close_all(clients);
     struct raw raw;
     raw_open(&raw, cluster->nodes[0].port);
-    raw_send(&raw, "*3\r\n$3\r\nSET\r\n$1\r\na\r\n$16777217\r\n", 32);
+    raw_send(&raw, "*3\r\n$3\r\nSET\r\n$1\r\na\r\n$67108865\r\n", 32);
     raw_expect(&raw, "-ERR Protocol error: invalid bulk length");
     raw_expect(&raw, "closed");
     raw_close(&raw);

@@ -284,6 +284,19 @@ START_TEST(requirepass_is_the_default_users) {
 }
 END_TEST
 
+START_TEST(rules_may_name_what_only_redis_or_valkey_has) {
+    struct cluster *c = cluster_start(1, "user ann on nopass alldbs +@all -@array -commandlog "
+                                         "-delifeq -script|show -@json +json.get -flushall\n");
+    struct client client;
+    client_open(&client, c->nodes[0].port);
+    expect(&client, "*\"+@all -commandlog -delifeq -script|show +json.get -flushall\"*",
+           "ACL GETUSER ann");
+    expect(&client, "-ERR *Unknown command or category*", "ACL SETUSER ann -@arrays");
+    client_close(&client);
+    cluster_free(&c);
+}
+END_TEST
+
 START_TEST(users_in_files) {
     struct cluster *c = cluster_make(2, "");
     struct client first, second;
@@ -297,6 +310,16 @@ START_TEST(users_in_files) {
                               c->nodes[0].dir, proc_built("src/redynamo-server"), c->nodes[0].conf),
                      1);
     ck_assert(show_matches("*users.acl:1: *'+nosuch': Unknown command*", show_text(&says)));
+    static const char *const doubtful[][2] = {
+        {"", "*users.acl: the ACL file is empty*"},
+        {"\nuser ann +@all ~*\u00a0-flushall", "*users.acl:2: a no-break space is taken as part*"}};
+    for (size_t i = 0; i < sizeof doubtful / sizeof doubtful[0]; i++) {
+        proc_write_file(path, doubtful[i][0]);
+        ck_assert_int_eq(proc_run(&says, "'%s' '%s' --check-config",
+                                  proc_built("src/redynamo-server"), c->nodes[0].conf),
+                         0);
+        ck_assert_msg(show_matches(doubtful[i][1], show_text(&says)), "%s", show_text(&says));
+    }
     proc_write_file(path, "user ann on >a +@all\n");
     node_launch(&c->nodes[0]);
     node_launch(&c->nodes[1]);
@@ -457,6 +480,7 @@ int main(void) {
     tcase_add_test(own, rights_hold_at_every_node);
     tcase_add_test(own, no_node_is_open_by_ignorance);
     tcase_add_test(own, requirepass_is_the_default_users);
+    tcase_add_test(own, rules_may_name_what_only_redis_or_valkey_has);
     tcase_add_test(own, users_in_files);
     tcase_add_test(own, users_and_functions_in_a_transaction);
     tcase_add_test(own, rights_that_change_during_a_transaction);

@@ -217,12 +217,13 @@ static int adopt(const struct options *options) {
 }
 
 /* Everything below `dir` is found from there, by a check as by a start. */
-static bool enter_dir(const struct config *config) {
+static bool enter_dir(struct config *config) {
     if (chdir(config->dir) != 0) {
         fprintf(stderr, "redynamo-server: cannot change to dir '%s': %s\n", config->dir,
                 strerror(errno));
         return false;
     }
+    (void)trial_warn_of_files(config); /* a start does not depend on them */
     return true;
 }
 
@@ -309,6 +310,15 @@ static void make_dir_absolute(struct config *config) {
     }
 }
 
+/* Prints each wrong directive, or else `reason`. */
+static void print_mistakes(const struct config *config, const char *reason) {
+    size_t count = config == NULL ? 0 : config->mistake_count;
+    const char *text = count == 0 ? reason : (const char *)buf_data(&config->mistakes);
+    for (size_t i = 0; i == 0 || i < count; i++, text += strlen(text) + 1) {
+        print_line(stderr, "redynamo-server: ", text, strlen(text));
+    }
+}
+
 static int configure_and(const struct options *options, const char *executable) {
     char reason[CONFIG_REASON_BYTES] = "out of memory";
     struct config *config = NULL;
@@ -322,7 +332,7 @@ static int configure_and(const struct options *options, const char *executable) 
     }
     int status = EXIT_FAILURE;
     if (err != RD_OK) {
-        print_line(stderr, "redynamo-server: ", reason, strlen(reason));
+        print_mistakes(config, reason);
     } else if (options->task == CHECK_CONFIG) {
         status = check_config(config);
     } else {

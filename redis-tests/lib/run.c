@@ -63,8 +63,8 @@ int run_tests(Suite *suite) {
         status = EXIT_FAILURE;
     }
     if (status != EXIT_SUCCESS) {
-        shell("find \"$" PROC_TEMP_VARIABLE
-              "\" -name log | while read -r log; do echo \"---- $log\"; tail -n 60 \"$log\"; done");
+        shell("find \"$" PROC_TEMP_VARIABLE "\" -name log -type f | while read -r log; do echo "
+              "\"---- $log\"; tail -n 60 \"$log\"; done");
     }
     shell("rm -rf \"$" PROC_TEMP_VARIABLE "\"");
     return status;

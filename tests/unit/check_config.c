@@ -1,5 +1,5 @@
-/* The configuration: tables of good and bad input with the exact sentence, every directive, CONFIG GET and SET, the sample file, a
- * stock redis.conf, and every allocation failing once. */
+/* The configuration: tables of good and bad input with the exact sentence, every directive, CONFIG GET and SET, the sample file,
+ * and every allocation failing once. */
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -109,6 +109,9 @@ static const struct {
     {"daemonize yes", "daemonize", "yes"},
     {"pidfile /tmp/x.pid", "pidfile", "/tmp/x.pid"},
     {"loglevel WARNING", "loglevel", "warning"},
+    {"loglevel nothing", "loglevel", "nothing"},
+    {"commandlog-execution-slower-than 5", "slowlog-log-slower-than", "5"},
+    {"slowlog-max-len 5", "commandlog-slow-execution-max-len", "5"},
     {"logfile ''", "logfile", ""},
     {"dir /tmp", "dir", "/tmp"},
     {"slowlog-log-slower-than -1", "slowlog-log-slower-than", "-1"},
@@ -194,7 +197,7 @@ START_TEST(every_directive_is_tried) {
         while (j < COUNT(good) && strcmp(good[j].name, all[i].name) != 0) {
             j++;
         }
-        ck_assert_msg(j < COUNT(good), "%s", all[i].name);
+        ck_assert_msg(j < COUNT(good) || all[i].doc == NULL, "%s", all[i].name);
     }
 }
 END_TEST
@@ -228,7 +231,9 @@ static const struct {
     {"cache-size 1", RANGE("cache-size", "1048576", "1099511627776"), 1},
     {"cache-size 99999999999999999gb", RANGE("cache-size", "1048576", "1099511627776"), 1},
     {"loglevel loud",
-     "'loglevel': argument(s) must be one of the following: debug, verbose, notice, warning", 1},
+     "'loglevel': argument(s) must be one of the following: debug, verbose, notice, warning, "
+     "nothing",
+     1},
     {"appendfsync sometimes",
      "'appendfsync': argument(s) must be one of the following: everysec, always, no", 1},
     {"partitioner crc32",
@@ -269,6 +274,8 @@ static const struct {
     {"maxmemory 100mb",
      "'maxmemory' is refused: nothing is evicted; keys live on disk, cache-size bounds the memory "
      "for them",
+     1},
+    {"primaryauth x", "'primaryauth' is refused: there are no masters; peers use 'cluster-secret'",
      1},
     {"user", "'user': wrong number of arguments", 1},
     {"rename-command FLUSHALL \"\"",
@@ -342,79 +349,20 @@ START_TEST(finish_fills_in) {
 }
 END_TEST
 
-/* ---- strangers ---------------------------------------------------------------------------------------- */
-
-START_TEST(harmless_strangers_warn_once_each) {
-    struct config *config = fresh();
-    char reason[CONFIG_REASON_BYTES] = "";
-    const char *text = "save 3600 1 300 100\n\nmaxmemory 0\nHz 10\ntls-session-caching "
-                       "no\nlist-max-listpack-size -2\n"
-                       "notify-keyspace-events \"\"\n"; /* this one has a meaning */
-    ck_assert_msg(parse(config, text, reason) == RD_OK, "%s", reason);
-    ck_assert_int_eq(buf_append(&config->warnings, "", 1), RD_OK);
-    ck_assert_str_eq(
-        (const char *)buf_data(&config->warnings),
-        "test.conf, line 1: 'save' has no meaning here and is ignored\n"
-        "test.conf, line 3: 'maxmemory' has no meaning here and is ignored\n"
-        "test.conf, line 4: 'Hz' has no meaning here and is ignored\n"
-        "test.conf, line 5: 'tls-session-caching' has no meaning here and is ignored\n"
-        "test.conf, line 6: 'list-max-listpack-size' has no meaning here and is ignored\n");
-    config_free(&config);
-}
-END_TEST
-
-/* The directives that Debian's redis.conf sets, of Redis 7.0 and 7.2. */
-static const char stock[] =
-    "bind 127.0.0.1 -::1\nprotected-mode yes\nport 6379\ntcp-backlog 511\ntimeout 0\ntcp-keepalive "
-    "300\n"
-    "daemonize yes\npidfile /run/redis/redis-server.pid\nloglevel notice\n"
-    "logfile /var/log/redis/redis-server.log\ndatabases 16\nalways-show-logo no\nset-proc-title "
-    "yes\n"
-    "proc-title-template \"{title} {listen-addr} {server-mode}\"\nlocale-collate \"\"\n"
-    "stop-writes-on-bgsave-error yes\nrdbcompression yes\nrdbchecksum yes\ndbfilename dump.rdb\n"
-    "rdb-del-sync-files no\ndir /var/lib/redis\nreplica-serve-stale-data yes\nreplica-read-only "
-    "yes\n"
-    "repl-diskless-sync yes\nrepl-diskless-sync-delay 5\nrepl-diskless-sync-max-replicas 0\n"
-    "repl-diskless-load disabled\nrepl-disable-tcp-nodelay no\nreplica-priority "
-    "100\nacllog-max-len 128\n"
-    "lazyfree-lazy-eviction no\nlazyfree-lazy-expire no\nlazyfree-lazy-server-del no\n"
-    "replica-lazy-flush no\nlazyfree-lazy-user-del no\nlazyfree-lazy-user-flush no\noom-score-adj "
-    "no\n"
-    "oom-score-adj-values 0 200 800\ndisable-thp yes\nappendonly no\nappendfilename "
-    "\"appendonly.aof\"\n"
-    "appenddirname \"appendonlydir\"\nappendfsync everysec\nno-appendfsync-on-rewrite no\n"
-    "auto-aof-rewrite-percentage 100\nauto-aof-rewrite-min-size 64mb\naof-load-truncated yes\n"
-    "aof-use-rdb-preamble yes\naof-timestamp-enabled no\nslowlog-log-slower-than 10000\n"
-    "slowlog-max-len 128\nlatency-monitor-threshold 0\nnotify-keyspace-events \"\"\n"
-    "hash-max-listpack-entries 512\nhash-max-listpack-value 64\nlist-max-listpack-size -2\n"
-    "list-compress-depth 0\nset-max-intset-entries 512\nset-max-listpack-entries 128\n"
-    "zset-max-listpack-entries 128\nzset-max-listpack-value 64\nhll-sparse-max-bytes 3000\n"
-    "stream-node-max-bytes 4096\nstream-node-max-entries 100\nactiverehashing yes\n"
-    "client-output-buffer-limit normal 0 0 0\nclient-output-buffer-limit replica 256mb 64mb 60\n"
-    "client-output-buffer-limit pubsub 32mb 8mb 60\nhz 10\ndynamic-hz yes\n"
-    "aof-rewrite-incremental-fsync yes\nrdb-save-incremental-fsync yes\njemalloc-bg-thread yes\n";
-
-START_TEST(stock_file_is_accepted) {
-    struct config *config = fresh();
-    char reason[CONFIG_REASON_BYTES] = "";
-    ck_assert_msg(parse(config, stock, reason) == RD_OK, "%s", reason);
-    ck_assert_msg(config_finish(config, reason) == RD_OK, "%s", reason);
-    expect_value(config, "dir", "/var/lib/redis");
-    expect_value(config, "pidfile", "/run/redis/redis-server.pid");
-    expect_value(config, "logfile", "/var/log/redis/redis-server.log");
-    expect_value(config, "daemonize", "yes");
-    /* One warning a line, and none for what has a meaning. */
-    const char *text = (const char *)buf_data(&config->warnings);
-    size_t warnings = 0;
-    for (size_t i = 0; i < buf_len(&config->warnings); i++) {
-        warnings += text[i] == '\n';
+START_TEST(the_longest_argument_follows_the_largest_object) {
+    static const char *const cases[][2] = {
+        {"", "67108864"},
+        {"max-object-size 1mb", "67108864"},
+        {"max-object-size 100mb", "104857600"},
+        {"proto-max-bulk-len 64mb\nmax-object-size 100mb", "67108864"}};
+    for (size_t i = 0; i < COUNT(cases); i++) {
+        struct config *config = fresh();
+        char reason[CONFIG_REASON_BYTES];
+        ck_assert_int_eq(parse(config, cases[i][0], reason), RD_OK);
+        ck_assert_int_eq(config_finish(config, reason), RD_OK);
+        expect_value(config, "proto-max-bulk-len", cases[i][1]);
+        config_free(&config);
     }
-    size_t lines = 0;
-    for (const char *p = stock; *p != '\0'; p++) {
-        lines += *p == '\n';
-    }
-    ck_assert_uint_eq(warnings, lines - 21);
-    config_free(&config);
 }
 END_TEST
 
@@ -480,7 +428,8 @@ START_TEST(bad_files) {
         {"a.conf", "\ninclude b.conf", "b.conf, line 1: 'nonsense': unknown directive"},
         {"a.conf", "include none.conf",
          "a.conf, line 1: cannot read 'none.conf': No such file or directory"},
-        {"self.conf", "include self.conf", "self.conf, line 1: 'include': more than 16 files deep"},
+        {"self.conf", "include self.conf\ninclude self.conf\ninclude self.conf",
+         "self.conf, line 1: 'include': more than 16 files deep"},
     };
     struct config *config = fresh();
     char reason[CONFIG_REASON_BYTES] = "";
@@ -580,9 +529,35 @@ static const struct {
     {{"client-output-buffer-limit"}, {"normal 1 2 3"}, 1, RD_OK, 9, NULL},
     {{"read-quorum", "write-quorum"}, {"1", "3"}, 2, RD_OK, 9, NULL},
     {{"timeout", "nothing"}, {"7", "1"}, 2, RD_ENOTFOUND, 1, "unknown directive"},
-    {{"hz"}, {"7"}, 1, RD_ENOTFOUND, 0, "can't set immutable config"},
+    {{"hz"}, {"7"}, 1, RD_OK, 9, NULL},
+    {{"hz"}, {"often"}, 1, RD_ECONF, 0, "argument couldn't be parsed into an integer"},
     {{"timeout", "port"}, {"7", "1"}, 2, RD_ECONF, 1, "can't set immutable config"},
-    {{"save"}, {""}, 1, RD_ECONF, 0, "can't set immutable config"},
+    {{"timeout", "maxmemory-policy"},
+     {"7", "allkeys-lru"},
+     2,
+     RD_ECONF,
+     1,
+     "it is always 'noeviction': nothing is evicted; keys live on disk, cache-size bounds the "
+     "memory for them"},
+    {{"replicaof"},
+     {"a 1"},
+     1,
+     RD_ECONF,
+     0,
+     "there are no masters; name the other nodes with 'seed'"},
+    {{"port", "timeout"},
+     {"6379", "x"},
+     2,
+     RD_ECONF,
+     1,
+     "argument couldn't be parsed into an integer"},
+    {{"port"}, {"x"}, 1, RD_ECONF, 0, "can't set immutable config"},
+    {{"lua-time-limit", "busy-reply-threshold"},
+     {"1", "2"},
+     2,
+     RD_EEXIST,
+     1,
+     "duplicate parameter"},
     {{"replication-factor"}, {"1"}, 1, RD_ECONF, 0, "can't set immutable config"},
     {{"timeout", "timeout"}, {"7", "8"}, 2, RD_EEXIST, 1, "duplicate parameter"},
     {{"requirepass", "timeout"},
@@ -718,8 +693,8 @@ END_TEST
 START_TEST(changing_without_memory) {
     struct config *config = fresh();
     char reason[CONFIG_REASON_BYTES];
-    struct resp_slice names[] = {slice("requirepass"), slice("timeout")};
-    struct resp_slice values[] = {slice("new"), slice("7")};
+    struct resp_slice names[] = {slice("requirepass"), slice("timeout"), slice("port")};
+    struct resp_slice values[] = {slice("new"), slice("7"), slice("6379")};
     struct shown before, after;
     size_t failed_at;
     struct owner owner = {0};
@@ -728,7 +703,7 @@ START_TEST(changing_without_memory) {
     get(config, "*", &before);
     for (unsigned n = 1;; n++) {
         oom_fail_at(n);
-        enum rd_err err = config_set(config, names, values, 2, &failed_at, reason);
+        enum rd_err err = config_set(config, names, values, COUNT(names), &failed_at, reason);
         if (!oom_stop()) {
             ck_assert_int_eq(err, RD_OK);
             break;
@@ -768,8 +743,7 @@ int main(void) {
     tcase_add_loop_test(tc, bad_lines, 0, (int)COUNT(bad));
     tcase_add_loop_test(tc, cross_checks, 0, (int)COUNT(together));
     tcase_add_test(tc, finish_fills_in);
-    tcase_add_test(tc, harmless_strangers_warn_once_each);
-    tcase_add_test(tc, stock_file_is_accepted);
+    tcase_add_test(tc, the_longest_argument_follows_the_largest_object);
     suite_add_tcase(suite, tc);
     tc = tcase_create("sources");
     tcase_add_checked_fixture(tc, enter_folder, leave_folder);

@@ -53,7 +53,8 @@ START_TEST(manual_names_every_directive) {
     for (size_t i = 0; i < count; i++) {
         char item[128];
         snprintf(item, sizeof item, "\n.It Ic %s ", all[i].name);
-        ck_assert_msg(strstr((const char *)buf_data(&manual), item) != NULL, "%s", all[i].name);
+        ck_assert_msg(all[i].doc == NULL || strstr((const char *)buf_data(&manual), item) != NULL,
+                      "%s", all[i].name);
     }
     buf_free(&manual);
 }

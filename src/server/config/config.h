@@ -22,6 +22,8 @@
 #include "resp/slice.h"
 
 #define CONFIG_REASON_BYTES 512
+#define CONFIG_MOST_MISTAKES 100
+#define CONFIG_INERT_VALUES 20
 
 enum config_appendfsync { APPENDFSYNC_ALWAYS, APPENDFSYNC_EVERYSEC, APPENDFSYNC_NO };
 enum config_debug { DEBUG_COMMAND_NO, DEBUG_COMMAND_YES, DEBUG_COMMAND_LOCAL };
@@ -131,10 +133,19 @@ struct config {
     uint64_t cache_bytes;
     bool huge_pages;
 
+    /* Redis's tuning, which CONFIG GET and SET know and nothing else reads. */
+    union {
+        int64_t number;
+        uint64_t bytes;
+        bool yes;
+    } inert[CONFIG_INERT_VALUES];
+
     /* About the configuration itself. */
     char *file;       /* absolute path of the configuration file; "": none */
     char *started_in; /* where relative names of included files begin; "": in the current folder */
     struct buf warnings; /* lines, each ended by LF: what was accepted and ignored */
+    struct buf mistakes; /* sentences, each ended by a zero: why loading has failed */
+    size_t mistake_count;
     unsigned seeds_from; /* private: the source (file, command line) of the seeds so far */
     struct buf places;   /* private: lines "name<TAB>place", what was given where, in order */
 
@@ -154,8 +165,9 @@ enum rd_err config_new(struct config **out);
 void config_free(struct config **config);
 
 /* Reads a configuration file (NULL: none), then the directives of the command line, `--name value...` in argv[0..argc), then checks what
- * belongs together. `reason`: one line naming file, line and cause. Errors: RD_ENOMEM, RD_EIO, RD_ECONF. After an error the
- * configuration is only good for config_free. */
+ * belongs together. `reason`: one line naming file, line and cause of the first mistake. Reading goes on
+ * behind a wrong directive, and `mistakes` gets up to CONFIG_MOST_MISTAKES of them. Errors: RD_ENOMEM, RD_EIO,
+ * RD_ECONF. After an error the configuration is only good for its `mistakes` and config_free. */
 enum rd_err config_load(struct config *config, const char *file, int argc, char *const *argv,
                         char reason[CONFIG_REASON_BYTES]);
 
@@ -178,7 +190,8 @@ enum rd_err config_finish(struct config *config, char reason[CONFIG_REASON_BYTES
 enum rd_err config_get(const struct config *config, const struct resp_slice *patterns, size_t count,
                        void (*emit)(void *arg, const char *name, const char *value), void *arg);
 
-/* CONFIG SET: `count` pairs of name and value, all or none. On error `*failed` is the index of the pair, and `reason` what Redis says
+/* CONFIG SET: `count` pairs of name and value, all or none. A directive that cannot change may be set to the value
+ * in force, and one of Redis that means nothing here to any. On error `*failed` is the index of the pair, and `reason` what Redis says
  * behind "CONFIG SET failed (possibly related to argument 'name') - ", such as "can't set immutable config".
  * Errors: RD_ENOTFOUND (no such directive), RD_EEXIST (named twice), RD_ECONF, RD_ENOMEM. */
 enum rd_err config_set(struct config *config, const struct resp_slice *names,

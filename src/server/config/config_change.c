@@ -23,6 +23,14 @@ static bool matches(const char *name, const struct resp_slice *patterns, size_t 
     return false;
 }
 
+/* Replaces what is in `out` by the value and a zero. */
+static enum rd_err show(const struct config *config, const struct config_directive *directive,
+                        struct buf *out) {
+    buf_truncate(out, 0);
+    enum rd_err err = config_value_show(config, directive, out);
+    return err != RD_OK ? err : buf_append(out, "", 1);
+}
+
 enum rd_err config_get(const struct config *config, const struct resp_slice *patterns, size_t count,
                        void (*emit)(void *arg, const char *name, const char *value), void *arg) {
     size_t directive_count, stranger_count;
@@ -31,21 +39,21 @@ enum rd_err config_get(const struct config *config, const struct resp_slice *pat
     struct buf value = {0};
     enum rd_err err = RD_OK;
     for (size_t i = 0; i < directive_count && err == RD_OK; i++) {
-        if (!matches(directives[i].name, patterns, count)) {
-            continue;
-        }
-        buf_reset(&value, 4096);
-        err = config_value_show(config, &directives[i], &value);
-        if (err == RD_OK) {
-            err = buf_append(&value, "", 1);
-        }
-        if (err == RD_OK) {
+        if (matches(directives[i].name, patterns, count) &&
+            (err = show(config, &directives[i], &value)) == RD_OK) {
             emit(arg, directives[i].name, (const char *)buf_data(&value));
         }
     }
     for (size_t i = 0; i < stranger_count && err == RD_OK; i++) {
-        if (strangers[i].shown != NULL && matches(strangers[i].name, patterns, count)) {
-            emit(arg, strangers[i].name, strangers[i].shown);
+        const struct config_stranger *stranger = &strangers[i];
+        if (!matches(stranger->name, patterns, count)) {
+            continue;
+        }
+        if (stranger->shown != NULL) {
+            emit(arg, stranger->name, stranger->shown);
+        } else if (stranger->alias != NULL &&
+                   (err = show(config, config_find_aliased(stranger), &value)) == RD_OK) {
+            emit(arg, stranger->name, (const char *)buf_data(&value));
         }
     }
     buf_free(&value);
@@ -57,6 +65,7 @@ enum rd_err config_get(const struct config *config, const struct resp_slice *pat
 /* A value moved aside. Only types that own at most one pointer are mutable. */
 struct saved {
     const struct config_directive *directive;
+    size_t pair; /* its index among the names and values of the command */
     union {
         bool yes;
         int choice;
@@ -117,31 +126,88 @@ static void forget(const struct saved *saved, size_t count) {
     }
 }
 
-/* Looks the names up and refuses what cannot be changed, before anything is. */
-static enum rd_err find_all(const struct resp_slice *names, size_t count, struct saved *saved,
-                            size_t *failed, char reason[CONFIG_REASON_BYTES]) {
+/* RD_OK if `value`, in whatever spelling, is the one in force. */
+static enum rd_err check_immutable(const struct config *config,
+                                   const struct config_directive *directive,
+                                   struct resp_slice value, char reason[CONFIG_REASON_BYTES]) {
+    struct config other = {0};
+    struct buf in_force = {0};
+    struct buf wanted = {0};
+    char why[CONFIG_REASON_BYTES];
+    enum rd_err err = config_value_set(&other, directive, &value, 1, why);
+    err = err == RD_OK ? show(&other, directive, &wanted) : err;
+    err = err == RD_OK ? show(config, directive, &in_force) : err;
+    if (err == RD_OK && resp_slice_compare(resp_slice_of(&wanted), resp_slice_of(&in_force)) != 0) {
+        err = RD_ECONF;
+    }
+    if (err == RD_ECONF) {
+        snprintf(reason, CONFIG_REASON_BYTES, "can't set immutable config");
+    }
+    config_value_free(&other, directive);
+    buf_free(&in_force);
+    buf_free(&wanted);
+    return err;
+}
+
+/* RD_OK if a file may have this line, and CONFIG GET will not contradict it. */
+static enum rd_err check_stranger(const struct config_stranger *stranger, struct resp_slice value,
+                                  char reason[CONFIG_REASON_BYTES]) {
+    if (stranger->shown != NULL && !config_word_is(value, stranger->shown)) {
+        snprintf(reason, CONFIG_REASON_BYTES, "it is always '%s': %s", stranger->shown,
+                 stranger->why);
+        return RD_ECONF;
+    }
+    if (stranger->kind == STRANGER_REFUSED ||
+        (stranger->kind == STRANGER_ONLY && !config_word_is(value, stranger->value))) {
+        snprintf(reason, CONFIG_REASON_BYTES, "%s", stranger->why);
+        return RD_ECONF;
+    }
+    return RD_OK;
+}
+
+/* Looks one name up, and refuses what cannot be changed. *out: the directive that is to be set;
+ * untouched if the pair is accepted and changes nothing. */
+static enum rd_err find_one(const struct config *config, struct resp_slice name,
+                            struct resp_slice value, const struct config_directive **out,
+                            char reason[CONFIG_REASON_BYTES]) {
+    const struct config_stranger *stranger =
+        config_find_stranger((const char *)name.data, name.len);
+    const struct config_directive *directive = config_find((const char *)name.data, name.len);
+    directive = directive != NULL ? directive : config_find_aliased(stranger);
+    if (directive == NULL && stranger == NULL) {
+        snprintf(reason, CONFIG_REASON_BYTES, "unknown directive");
+        return RD_ENOTFOUND;
+    }
+    if (directive == NULL) {
+        return check_stranger(stranger, value, reason);
+    }
+    if (directive->change != CONFIG_MUTABLE) {
+        return check_immutable(config, directive, value, reason);
+    }
+    *out = directive;
+    return RD_OK;
+}
+
+/* Checks all pairs before anything is changed. `saved` gets the *changes that are to be made. */
+static enum rd_err find_all(const struct config *config, const struct resp_slice *names,
+                            const struct resp_slice *values, size_t count, struct saved *saved,
+                            size_t *changes, size_t *failed, char reason[CONFIG_REASON_BYTES]) {
     for (size_t i = 0; i < count; i++) {
+        const struct config_directive *directive = NULL;
         *failed = i;
-        const struct config_directive *directive =
-            config_find((const char *)names[i].data, names[i].len);
-        if (directive == NULL) {
-            const struct config_stranger *stranger =
-                config_find_stranger((const char *)names[i].data, names[i].len);
-            snprintf(reason, CONFIG_REASON_BYTES, "%s",
-                     stranger == NULL ? "unknown directive" : "can't set immutable config");
-            return stranger == NULL || stranger->shown == NULL ? RD_ENOTFOUND : RD_ECONF;
+        enum rd_err err = find_one(config, names[i], values[i], &directive, reason);
+        if (err != RD_OK) {
+            return err;
         }
-        if (directive->change != CONFIG_MUTABLE) {
-            snprintf(reason, CONFIG_REASON_BYTES, "can't set immutable config");
-            return RD_ECONF;
-        }
-        for (size_t j = 0; j < i; j++) {
+        for (size_t j = 0; j < *changes; j++) {
             if (saved[j].directive == directive) {
                 snprintf(reason, CONFIG_REASON_BYTES, "duplicate parameter");
                 return RD_EEXIST;
             }
         }
-        saved[i].directive = directive;
+        if (directive != NULL) {
+            saved[(*changes)++] = (struct saved){.directive = directive, .pair = i};
+        }
     }
     return RD_OK;
 }
@@ -185,19 +251,19 @@ enum rd_err config_set(struct config *config, const struct resp_slice *names,
         *failed = 0;
         return RD_ENOMEM;
     }
-    enum rd_err err = find_all(names, count, saved, &at, reason);
-    if (err == RD_OK) {
+    size_t changes = 0;
+    enum rd_err err = find_all(config, names, values, count, saved, &changes, &at, reason);
+    if (err == RD_OK && changes > 0) {
         size_t done = 0;
-        while (done < count && err == RD_OK) {
-            at = done;
+        for (; done < changes && err == RD_OK; done++) {
+            at = saved[done].pair;
             move_aside(config, saved[done].directive, &saved[done]);
-            done++;
-            err = config_value_set(config, saved[at].directive, &values[at], 1, reason);
+            err = config_value_set(config, saved[done].directive, &values[at], 1, reason);
         }
         if (err != RD_OK) {
             move_back(config, saved, done);
-        } else if ((err = approve(config, saved, count, reason)) == RD_OK) {
-            forget(saved, count);
+        } else if ((err = approve(config, saved, changes, reason)) == RD_OK) {
+            forget(saved, changes);
         }
     }
     if (err != RD_OK) {

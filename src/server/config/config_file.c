@@ -48,45 +48,46 @@ static enum rd_err fail(char reason[CONFIG_REASON_BYTES], const struct config_so
     return RD_ECONF;
 }
 
+/* Keeps the reason of a directive that has failed, so that reading can go on: returns RD_OK, or
+ * RD_ETOOBIG once there are enough. Any other `err` is returned as it is. */
+static enum rd_err note_mistake(struct config *config, enum rd_err err, const char *reason) {
+    if (err != RD_ECONF && err != RD_EIO) {
+        return err;
+    }
+    err = buf_append(&config->mistakes, reason, strlen(reason) + 1);
+    return err == RD_OK && ++config->mistake_count >= CONFIG_MOST_MISTAKES ? RD_ETOOBIG : err;
+}
+
+enum rd_err config_first_mistake(const struct config *config, enum rd_err err,
+                                 char reason[CONFIG_REASON_BYTES]) {
+    if (err == RD_ENOMEM || config->mistake_count == 0) {
+        return err;
+    }
+    snprintf(reason, CONFIG_REASON_BYTES, "%s", (const char *)buf_data(&config->mistakes));
+    return RD_ECONF;
+}
+
 /* ---- strangers ------------------------------------------------------------------------------------ */
 
-/* True if the words, joined by spaces, are `value`. */
-static bool words_are(const struct resp_slice *words, size_t count, const char *value) {
-    if (count == 0) {
-        return false;
-    }
-    for (size_t i = 0; i < count; i++) {
-        size_t rest = strlen(value);
-        if (i > 0) {
-            if (rest == 0 || value[0] != ' ') {
-                return false;
-            }
-            value++;
-            rest--;
-        }
-        if (rest < words[i].len ||
-            strncasecmp(value, (const char *)words[i].data, words[i].len) != 0) {
-            return false;
-        }
-        value += words[i].len;
-    }
-    return value[0] == '\0';
+static enum rd_err warn_ignored(struct config *config, const struct config_source *source,
+                                struct resp_slice name) {
+    char place[CONFIG_REASON_BYTES];
+    place_of(source, place);
+    return buf_printf(&config->warnings, "%s: '%.*s' has no meaning here and is ignored\n", place,
+                      (int)name.len, (const char *)name.data);
 }
 
 static enum rd_err meet_stranger(struct config *config, const struct config_source *source,
                                  const struct config_stranger *stranger,
                                  const struct resp_slice *words, size_t count,
                                  char reason[CONFIG_REASON_BYTES]) {
-    int len = (int)words[0].len;
-    const char *name = (const char *)words[0].data;
     if (stranger->kind == STRANGER_REFUSED ||
-        (stranger->kind == STRANGER_ONLY && !words_are(words + 1, count - 1, stranger->value))) {
-        return fail(reason, source, "'%.*s' is refused: %s", len, name, stranger->why);
+        (stranger->kind == STRANGER_ONLY &&
+         (count != 2 || !config_word_is(words[1], stranger->value)))) {
+        return fail(reason, source, "'%.*s' is refused: %s", (int)words[0].len,
+                    (const char *)words[0].data, stranger->why);
     }
-    char place[CONFIG_REASON_BYTES];
-    place_of(source, place);
-    return buf_printf(&config->warnings, "%s: '%.*s' has no meaning here and is ignored\n", place,
-                      len, name);
+    return warn_ignored(config, source, words[0]);
 }
 
 /* ---- one directive -------------------------------------------------------------------------------- */
@@ -136,7 +137,10 @@ enum rd_err config_apply(struct config *config, const struct config_source *sour
         if (stranger == NULL) {
             return fail(reason, source, "'%.*s': unknown directive", len, name);
         }
-        return meet_stranger(config, source, stranger, words, count, reason);
+        if (stranger->kind != STRANGER_ALIAS) {
+            return meet_stranger(config, source, stranger, words, count, reason);
+        }
+        directive = config_find_aliased(stranger);
     }
     if (directive->type == CONFIG_SEEDS && config->seeds_from != (unsigned)source->origin) {
         config_value_free(config, directive); /* the command line's list replaces the file's */
@@ -146,6 +150,9 @@ enum rd_err config_apply(struct config *config, const struct config_source *sour
     enum rd_err err = config_value_set(config, directive, words + 1, count - 1, why);
     if (err != RD_OK) {
         return err == RD_ECONF ? fail(reason, source, "'%s': %s", directive->name, why) : err;
+    }
+    if (directive->doc == NULL) {
+        return warn_ignored(config, source, words[0]);
     }
     char place[CONFIG_REASON_BYTES];
     place_of(source, place);
@@ -216,7 +223,7 @@ static enum rd_err parse(struct config *config, struct config_source *source, co
     while (err == RD_OK && config_next_line(&rest, &line, &said)) {
         source->line++;
         if (said.len > 0) {
-            err = apply_line(config, source, &words, &said, reason);
+            err = note_mistake(config, apply_line(config, source, &words, &said, reason), reason);
         }
     }
     resp_words_free(&words);
@@ -334,7 +341,7 @@ static enum rd_err include(struct config *config, const struct config_source *so
 enum rd_err config_parse(struct config *config, const char *name, const char *text, size_t len,
                          char reason[CONFIG_REASON_BYTES]) {
     struct config_source source = {.name = name, .origin = CONFIG_FROM_FILE};
-    return parse(config, &source, text, len, reason);
+    return config_first_mistake(config, parse(config, &source, text, len, reason), reason);
 }
 
 enum rd_err config_read_file(struct config *config, const char *path,
@@ -353,17 +360,20 @@ enum rd_err config_read_arguments(struct config *config, int argc, char *const *
     int i = 0;
     while (i < argc) {
         if (strncmp(argv[i], "--", 2) != 0 || argv[i][2] == '\0') {
-            return fail(reason, &source, "'%s': a directive must begin with \"--\"", argv[i]);
+            return note_mistake(
+                config, fail(reason, &source, "'%s': a directive must begin with \"--\"", argv[i]),
+                reason);
         }
         size_t count = 0;
         words[count++] = (struct resp_slice){(const uint8_t *)argv[i] + 2, strlen(argv[i]) - 2};
         for (i++; i < argc && strncmp(argv[i], "--", 2) != 0; i++) {
             if (count == MAX_ARGS) {
-                return fail(reason, &source, "too many arguments");
+                return note_mistake(config, fail(reason, &source, "too many arguments"), reason);
             }
             words[count++] = (struct resp_slice){(const uint8_t *)argv[i], strlen(argv[i])};
         }
-        enum rd_err err = config_apply(config, &source, words, count, reason);
+        enum rd_err err =
+            note_mistake(config, config_apply(config, &source, words, count, reason), reason);
         if (err != RD_OK) {
             return err;
         }

@@ -25,12 +25,18 @@ enum rd_err config_apply(struct config *config, const struct config_source *sour
                          const struct resp_slice *words, size_t count,
                          char reason[CONFIG_REASON_BYTES]);
 
-/* Applies a whole file; "-" is standard input. Errors as config_apply. */
+/* Applies a whole file; "-" is standard input. Wrong directives go to config->mistakes. Errors:
+ * RD_ETOOBIG (CONFIG_MOST_MISTAKES are reached); as config_apply for the file as a whole. */
 enum rd_err config_read_file(struct config *config, const char *path,
                              char reason[CONFIG_REASON_BYTES]);
 
-/* Applies `--name value... --name value...`. Errors as config_apply. */
+/* Applies `--name value... --name value...`. Mistakes and errors as above. */
 enum rd_err config_read_arguments(struct config *config, int argc, char *const *argv,
                                   char reason[CONFIG_REASON_BYTES]);
+
+/* What reading comes to that has ended with `err`: RD_ECONF and the first mistake in `reason` if
+ * there is one, else `err`. */
+enum rd_err config_first_mistake(const struct config *config, enum rd_err err,
+                                 char reason[CONFIG_REASON_BYTES]);
 
 #endif

@@ -59,6 +59,7 @@ void config_free(struct config **config) {
     free((*config)->file);
     free((*config)->started_in);
     buf_free(&(*config)->warnings);
+    buf_free(&(*config)->mistakes);
     buf_free(&(*config)->places);
     free(*config);
     *config = NULL;
@@ -122,30 +123,38 @@ static const char *check_all(const struct config *config) {
     return config_check_mutable(config);
 }
 
-/* Where the last of the directives was given that `wrong` names between quotes; "configuration" if none was. */
-static void find_place(const struct config *config, const char *wrong,
+/* Where the last of the directives was given that `wrong` names between quotes; "configuration", and false, if none was. */
+static bool find_place(const struct config *config, const char *wrong,
                        char out[CONFIG_REASON_BYTES]) {
     char name[CONFIG_REASON_BYTES];
     snprintf(out, CONFIG_REASON_BYTES, "configuration");
+    bool found = false;
     if (buf_len(&config->places) == 0) {
-        return;
+        return false;
     }
     const char *line = (const char *)buf_data(&config->places);
     const char *end = line + buf_len(&config->places);
     for (const char *next; line < end; line = next) {
         const char *tab = memchr(line, '\t', (size_t)(end - line));
         if (tab == NULL) {
-            return; /* a file's name with a line break in it */
+            break; /* a file's name with a line break in it */
         }
         next = (const char *)memchr(tab, '\n', (size_t)(end - tab)) + 1;
         snprintf(name, sizeof name, "'%.*s'", (int)(tab - line), line);
         if (strstr(wrong, name) != NULL) {
             snprintf(out, CONFIG_REASON_BYTES, "%.*s", (int)(next - 1 - (tab + 1)), tab + 1);
+            found = true;
         }
     }
+    return found;
 }
 
 enum rd_err config_derive(struct config *config) {
+    char place[CONFIG_REASON_BYTES];
+    if (config->max_object_bytes > config->proto_max_bulk_bytes &&
+        !find_place(config, "'proto-max-bulk-len'", place)) {
+        config->proto_max_bulk_bytes = config->max_object_bytes;
+    }
     if (config->cluster_port == 0) {
         config->cluster_port = (config->port != 0 ? config->port : config->tls_port) + 10000;
     }
@@ -167,7 +176,7 @@ enum rd_err config_finish(struct config *config, char reason[CONFIG_REASON_BYTES
     const char *wrong = check_all(config);
     if (wrong != NULL) {
         char place[CONFIG_REASON_BYTES];
-        find_place(config, wrong, place);
+        (void)find_place(config, wrong, place);
         snprintf(reason, CONFIG_REASON_BYTES, "%.250s: %.250s", place, wrong);
         return RD_ECONF;
     }
@@ -205,5 +214,6 @@ enum rd_err config_load(struct config *config, const char *file, int argc, char 
     if (err == RD_OK) {
         err = config_read_arguments(config, argc, argv, reason);
     }
+    err = config_first_mistake(config, err, reason);
     return err != RD_OK ? err : config_finish(config, reason);
 }

@@ -43,7 +43,7 @@ enum rd_err config_sample(struct buf *out) {
                         "reads another file.\n"
                         "# redynamo.conf(5) says more.\n\n");
     for (size_t i = 0; i < count && err == RD_OK; i++) {
-        err = sample_directive(out, &directives[i]);
+        err = directives[i].doc == NULL ? RD_OK : sample_directive(out, &directives[i]);
     }
     return err;
 }

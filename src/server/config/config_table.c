@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/text.h"
 #include "net/tls.h"
 #include "replication/values/preflist.h"
 #include "store/conf.h"
@@ -13,12 +14,12 @@
 #define MB (1024LL * KB)
 #define GB (1024LL * MB)
 #define DAY_MS (86400LL * 1000)
+#define INERT(slot, name, type, initial, min)                                                      \
+    { name, type, CONFIG_MUTABLE, AT(inert[slot]), initial, min, INT64_MAX, NULL, NULL, NULL }
 
-static const struct config_choice loglevels[] = {{"debug", LOG_DEBUG},
-                                                 {"verbose", LOG_VERBOSE},
-                                                 {"notice", LOG_NOTICE},
-                                                 {"warning", LOG_WARNING},
-                                                 {NULL, 0}};
+static const struct config_choice loglevels[] = {
+    {"debug", LOG_DEBUG},     {"verbose", LOG_VERBOSE},     {"notice", LOG_NOTICE},
+    {"warning", LOG_WARNING}, {"nothing", LOG_WARNING + 1}, {NULL, 0}};
 static const struct config_choice debug_choices[] = {{"no", DEBUG_COMMAND_NO},
                                                      {"yes", DEBUG_COMMAND_YES},
                                                      {"local", DEBUG_COMMAND_LOCAL},
@@ -93,8 +94,10 @@ static const struct config_directive directives[] = {
      "The channels that a new user may use: resetchannels (none) or allchannels."},
     {"acllog-max-len", CONFIG_INT, CONFIG_MUTABLE, AT(acllog_max_len), "128", 0, INT64_MAX, NULL,
      NULL, "How many denied commands and logins ACL LOG keeps."},
-    {"proto-max-bulk-len", CONFIG_BYTES, CONFIG_MUTABLE, AT(proto_max_bulk_bytes), "16mb", 1 * MB,
-     512 * MB, NULL, NULL, "The longest argument of a command, and so the longest value."},
+    {"proto-max-bulk-len", CONFIG_BYTES, CONFIG_MUTABLE, AT(proto_max_bulk_bytes), "64mb", 1 * MB,
+     512 * MB, NULL, NULL,
+     "The longest argument of a command, and so the longest value. Without this line it\n"
+     "rises with max-object-size."},
     {"client-query-buffer-limit", CONFIG_BYTES, CONFIG_MUTABLE, AT(client_query_buffer_bytes),
      "1gb", 1 * MB, INT64_MAX, NULL, NULL,
      "The longest command of a client, and how much may wait of one that reads no replies."},
@@ -127,7 +130,7 @@ static const struct config_directive directives[] = {
      "Where to write the process id; removed at exit. Empty: nowhere, but\n"
      "/run/redynamo.pid with daemonize."},
     {"loglevel", CONFIG_CHOICE, CONFIG_MUTABLE, AT(loglevel), "notice", 0, 0, loglevels, NULL,
-     "debug, verbose, notice or warning."},
+     "debug, verbose, notice, warning or nothing."},
     {"logfile", CONFIG_TEXT, CONFIG_AT_START, AT(logfile), "", 0, 4095, NULL, NULL,
      "The log; empty: standard output (with daemonize: nowhere)."},
     {"dir", CONFIG_TEXT, CONFIG_AT_START, AT(dir), "./", 1, 4095, NULL, NULL,
@@ -300,110 +303,184 @@ static const struct config_directive directives[] = {
     {"huge-pages", CONFIG_BOOL, CONFIG_AT_START, AT(huge_pages), "no", 0, 0, NULL, NULL,
      "yes: from 1 GB on, memory in use is brought into pages of 2 MB, a piece at a time.\n"
      "Commands on millions of keys may take less processor time; some wait for it."},
+
+    /* Programs read these, change them and put them back, so they need a value. */
+    INERT(0, "hash-max-listpack-entries", CONFIG_INT, "512", 0),
+    INERT(1, "hash-max-listpack-value", CONFIG_BYTES, "64", 0),
+    INERT(2, "list-max-listpack-size", CONFIG_INT, "-2", INT32_MIN),
+    INERT(3, "list-compress-depth", CONFIG_INT, "0", 0),
+    INERT(4, "set-max-intset-entries", CONFIG_INT, "512", 0),
+    INERT(5, "set-max-listpack-entries", CONFIG_INT, "128", 0),
+    INERT(6, "set-max-listpack-value", CONFIG_BYTES, "64", 0),
+    INERT(7, "zset-max-listpack-entries", CONFIG_INT, "128", 0),
+    INERT(8, "zset-max-listpack-value", CONFIG_BYTES, "64", 0),
+    INERT(9, "stream-node-max-bytes", CONFIG_BYTES, "4096", 0),
+    INERT(10, "stream-node-max-entries", CONFIG_INT, "100", 0),
+    INERT(11, "hll-sparse-max-bytes", CONFIG_BYTES, "3000", 0),
+    INERT(12, "hz", CONFIG_INT, "10", 0),
+    INERT(13, "maxmemory-samples", CONFIG_INT, "5", 0),
+    INERT(14, "activerehashing", CONFIG_BOOL, "yes", 0),
+    INERT(15, "lazyfree-lazy-eviction", CONFIG_BOOL, "no", 0),
+    INERT(16, "lazyfree-lazy-expire", CONFIG_BOOL, "no", 0),
+    INERT(17, "lazyfree-lazy-server-del", CONFIG_BOOL, "no", 0),
+    INERT(18, "lazyfree-lazy-user-del", CONFIG_BOOL, "no", 0),
+    INERT(19, "lazyfree-lazy-user-flush", CONFIG_BOOL, "no", 0),
 };
 
 #define NOT_YET "this version does not have it yet"
+#define NO_EVICTION "nothing is evicted; keys live on disk, cache-size bounds the memory for them"
+#define ON_DISK "all data is on disk all the time; 'appendfsync' says when it is synced"
+#define USE_SEED "there are no masters; name the other nodes with 'seed'"
+#define USE_SECRET "there are no masters; peers use 'cluster-secret'"
+
+#define IGNORED(called)                                                                            \
+    { .name = (called), .kind = STRANGER_IGNORED }
+#define FIXED(called, is, reason)                                                                  \
+    { .name = (called), .kind = STRANGER_IGNORED, .shown = (is), .why = (reason) }
+#define ONLY(called, harmless, reason)                                                             \
+    { .name = (called), .kind = STRANGER_ONLY, .value = (harmless), .why = (reason) }
+#define REFUSED(called, reason)                                                                    \
+    { .name = (called), .kind = STRANGER_REFUSED, .why = (reason) }
+#define ALIAS(called, ours)                                                                        \
+    { .name = (called), .kind = STRANGER_ALIAS, .alias = (ours) }
 
 /* Looked up from the top, so that exact names stand before patterns. */
 static const struct config_stranger strangers[] = {
     /* Shown because clients and tools ask. */
-    {"save", STRANGER_IGNORED, NULL, "", NULL},
-    {"appendonly", STRANGER_IGNORED, NULL, "yes", NULL},
-    {"maxmemory", STRANGER_ONLY, "0", "0",
-     "nothing is evicted; keys live on disk, cache-size bounds the memory for them"},
-    {"maxmemory-policy", STRANGER_IGNORED, NULL, "noeviction", NULL},
-    {"cluster-enabled", STRANGER_IGNORED, NULL, "yes", NULL},
-    {"unixsocket", STRANGER_ONLY, "", NULL,
-     "there are no Unix sockets; clients would not find the server"},
+    FIXED("save", "", ON_DISK),
+    FIXED("appendonly", "yes", ON_DISK),
+    {.name = "maxmemory", .kind = STRANGER_ONLY, .value = "0", .shown = "0", .why = NO_EVICTION},
+    FIXED("maxmemory-policy", "noeviction", NO_EVICTION),
+    FIXED("cluster-enabled", "yes", "a single node is a cluster, too"),
+
+    /* The names of Valkey, and of older releases of Redis. */
+    ALIAS("commandlog-execution-slower-than", "slowlog-log-slower-than"),
+    ALIAS("commandlog-slow-execution-max-len", "slowlog-max-len"),
+    ALIAS("hash-max-ziplist-entries", "hash-max-listpack-entries"),
+    ALIAS("hash-max-ziplist-value", "hash-max-listpack-value"),
+    ALIAS("list-max-ziplist-size", "list-max-listpack-size"),
+    ALIAS("zset-max-ziplist-entries", "zset-max-listpack-entries"),
+    ALIAS("zset-max-ziplist-value", "zset-max-listpack-value"),
+    /* Not in files: the stock ones of Redis 5 and 6 set it far above request-timeout. */
+    {.name = "lua-time-limit", .kind = STRANGER_IGNORED, .alias = "busy-reply-threshold"},
 
     /* Whoever wrote these relies on what they do. */
-    {"replicaof", STRANGER_REFUSED, NULL, NULL,
-     "there are no masters; name the other nodes with 'seed'"},
-    {"slaveof", STRANGER_REFUSED, NULL, NULL,
-     "there are no masters; name the other nodes with 'seed'"},
-    {"masterauth", STRANGER_ONLY, "", NULL, "there are no masters; peers use 'cluster-secret'"},
-    {"masteruser", STRANGER_ONLY, "", NULL, "there are no masters; peers use 'cluster-secret'"},
-    {"min-replicas-to-write", STRANGER_ONLY, "0", NULL, "use 'write-quorum'"},
-    {"min-slaves-to-write", STRANGER_ONLY, "0", NULL, "use 'write-quorum'"},
-    {"rename-command", STRANGER_REFUSED, NULL, NULL, "commands cannot be renamed or disabled"},
-    {"loadmodule", STRANGER_REFUSED, NULL, NULL, "there are no modules"},
-    {"bind-source-addr", STRANGER_ONLY, "", NULL,
-     "connections to peers leave from the address the system chooses"},
-    {"tls-replication", STRANGER_ONLY, "no", NULL, "there are no masters; peers use 'tls-cluster'"},
-    {"tls-session-*", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"tls-*", STRANGER_REFUSED, NULL, NULL, NOT_YET},
+    ONLY("unixsocket", "", "there are no Unix sockets; clients would not find the server"),
+    ONLY("rdma-port", "0", "there is no RDMA; clients would not find the server"),
+    ONLY("cluster-announce-client-ipv*", "", "clients and peers both use 'cluster-announce-ip'"),
+    REFUSED("replicaof", USE_SEED),
+    REFUSED("slaveof", USE_SEED),
+    ONLY("masterauth", "", USE_SECRET),
+    ONLY("masteruser", "", USE_SECRET),
+    ONLY("primaryauth", "", USE_SECRET),
+    ONLY("primaryuser", "", USE_SECRET),
+    ONLY("min-replicas-to-write", "0", "use 'write-quorum'"),
+    ONLY("min-slaves-to-write", "0", "use 'write-quorum'"),
+    REFUSED("rename-command", "commands cannot be renamed or disabled"),
+    REFUSED("loadmodule", "there are no modules"),
+    ONLY("bind-source-addr", "", "connections to peers leave from the address the system chooses"),
+    ONLY("tls-replication", "no", "there are no masters; peers use 'tls-cluster'"),
+    ONLY("tls-auth-clients-user", "off", NOT_YET),
+    ONLY("tls-auto-reload-interval", "0", NOT_YET),
+    ONLY("tls-prefer-server-ciphers", "no", NOT_YET),
+    IGNORED("tls-session-*"),
+    ONLY("tls-*", "", NOT_YET),
 
-    /* Of a stock redis.conf: tuning of what does not exist here. */
-    {"active-*", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"activedefrag", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"activerehashing", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"always-show-logo", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"aof-*", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"aof_rewrite_cpulist", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"appenddirname", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"appendfilename", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"auto-aof-rewrite-*", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"bgsave_cpulist", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"bgsave-cpulist", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"bio_cpulist", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"bio-cpulist", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"close-on-replica-write", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"close-on-slave-write", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"cluster-allow-*", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"cluster-announce-hostname", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"cluster-announce-human-nodename", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"cluster-config-file", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"cluster-link-sendbuf-limit", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"cluster-migration-barrier", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"cluster-node-timeout", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"cluster-preferred-endpoint-type", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"cluster-replica-*", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"cluster-require-full-coverage", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"cluster-slave-*", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"crash-*", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"dbfilename", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"disable-thp", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"dynamic-hz", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"enable-module-command", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"enable-protected-configs", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"gopher-enabled", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"hash-max-*", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"hll-sparse-max-bytes", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"hz", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"ignore-warnings", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"io-threads", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"io-threads-do-reads", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"jemalloc-bg-thread", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"latency-*", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"lazyfree-*", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"lfu-*", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"list-*", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"locale-collate", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"lua-time-limit", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"maxmemory-*", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"min-replicas-max-lag", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"min-slaves-max-lag", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"no-appendfsync-on-rewrite", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"oom-score-*", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"proc-title-template", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"propagation-error-behavior", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"rdb*", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"repl-*", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"replica-*", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"sanitize-dump-payload", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"server_cpulist", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"server-cpulist", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"set-max-*", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"set-proc-title", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"shutdown-*", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"slave-*", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"socket-mark-id", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"stop-writes-on-bgsave-error", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"stream-*", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"supervised", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"syslog-*", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"unixsocketperm", STRANGER_IGNORED, NULL, NULL, NULL},
-    {"zset-max-*", STRANGER_IGNORED, NULL, NULL, NULL},
+    /* Of a stock redis.conf or valkey.conf: tuning of what does not exist here. */
+    IGNORED("active-*"),
+    IGNORED("activedefrag"),
+    IGNORED("always-show-logo"),
+    IGNORED("aof-*"),
+    IGNORED("aof_rewrite_cpulist"),
+    IGNORED("appenddirname"),
+    IGNORED("appendfilename"),
+    IGNORED("array-*"),
+    IGNORED("auto-aof-rewrite-*"),
+    IGNORED("availability-zone"),
+    IGNORED("bgsave-cpulist"),
+    IGNORED("bgsave_cpulist"),
+    IGNORED("bio-cpulist"),
+    IGNORED("bio_cpulist"),
+    IGNORED("close-on-replica-write"),
+    IGNORED("close-on-slave-write"),
+    IGNORED("cluster-allow-*"),
+    IGNORED("cluster-announce-hostname"),
+    IGNORED("cluster-announce-human-nodename"),
+    IGNORED("cluster-blacklist-ttl"),
+    IGNORED("cluster-compatibility-sample-ratio"),
+    IGNORED("cluster-config-file"),
+    IGNORED("cluster-config-save-behavior"),
+    IGNORED("cluster-databases"),
+    IGNORED("cluster-link-sendbuf-limit"),
+    IGNORED("cluster-manual-failover-timeout"),
+    IGNORED("cluster-migration-barrier"),
+    IGNORED("cluster-node-timeout"),
+    IGNORED("cluster-preferred-endpoint-type"),
+    IGNORED("cluster-replica-*"),
+    IGNORED("cluster-require-full-coverage"),
+    IGNORED("cluster-slave-*"),
+    IGNORED("cluster-slot-*"),
+    IGNORED("commandlog-*"),
+    IGNORED("crash-*"),
+    IGNORED("dbfilename"),
+    IGNORED("disable-thp"),
+    IGNORED("dual-channel-replication-enabled"),
+    IGNORED("dynamic-hz"),
+    IGNORED("enable-module-command"),
+    IGNORED("enable-protected-configs"),
+    IGNORED("events-per-io-thread"),
+    IGNORED("extended-redis-compatibility"),
+    IGNORED("gopher-enabled"),
+    IGNORED("hash-max-*"),
+    IGNORED("hash-seed"),
+    IGNORED("hide-user-data-from-log"),
+    IGNORED("ignore-warnings"),
+    IGNORED("import-mode"),
+    IGNORED("io-threads"),
+    IGNORED("io-threads-do-reads"),
+    IGNORED("jemalloc-bg-thread"),
+    IGNORED("key-memory-histograms"),
+    IGNORED("latency-*"),
+    IGNORED("lazyfree-*"),
+    IGNORED("lfu-*"),
+    IGNORED("list-*"),
+    IGNORED("locale-collate"),
+    IGNORED("log-format"),
+    IGNORED("log-timestamp-format"),
+    IGNORED("lookahead"),
+    IGNORED("lua-enable-*"),
+    IGNORED("max-new-*"),
+    IGNORED("maxmemory-*"),
+    IGNORED("min-replicas-max-lag"),
+    IGNORED("min-slaves-max-lag"),
+    IGNORED("mptcp"),
+    IGNORED("no-appendfsync-on-rewrite"),
+    IGNORED("oom-score-*"),
+    IGNORED("prefetch-batch-max-size"),
+    IGNORED("proc-title-template"),
+    IGNORED("propagation-error-behavior"),
+    IGNORED("rdb*"),
+    IGNORED("rdma-*"),
+    IGNORED("repl-*"),
+    IGNORED("replica-*"),
+    IGNORED("sanitize-dump-payload"),
+    IGNORED("server-cpulist"),
+    IGNORED("server_cpulist"),
+    IGNORED("set-max-*"),
+    IGNORED("set-proc-title"),
+    IGNORED("shutdown-*"),
+    IGNORED("slave-*"),
+    IGNORED("slot-migration-*"),
+    IGNORED("slowlog-entry-*"),
+    IGNORED("socket-mark-id"),
+    IGNORED("stop-writes-on-bgsave-error"),
+    IGNORED("stream-*"),
+    IGNORED("supervised"),
+    IGNORED("syslog-*"),
+    IGNORED("unixsocketgroup"),
+    IGNORED("unixsocketperm"),
+    IGNORED("vset-*"),
+    IGNORED("zset-max-*"),
 };
 
 const struct config_directive *config_directives(size_t *count) {
@@ -443,6 +520,18 @@ const struct config_stranger *config_find_stranger(const char *name, size_t len)
         }
     }
     return NULL;
+}
+
+const struct config_directive *config_find_aliased(const struct config_stranger *stranger) {
+    const char *alias = stranger == NULL ? NULL : stranger->alias;
+    return alias == NULL ? NULL : config_find(alias, strlen(alias));
+}
+
+bool config_word_is(struct resp_slice word, const char *value) {
+    const char *text = word.len == 0 ? "" : (const char *)word.data;
+    uint64_t bytes;
+    return same(value, text, word.len) ||
+           (strcmp(value, "0") == 0 && text_memory(text, word.len, &bytes) == RD_OK && bytes == 0);
 }
 
 const char *config_check_mutable(const struct config *config) {

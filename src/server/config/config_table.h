@@ -39,23 +39,24 @@ struct config_directive {
     int64_t min, max;
     const struct config_choice *choices;
     const char *section; /* in the sample file: begins a new one; else NULL */
-    const char *doc;     /* plain sentences, lines separated by LF */
+    const char *doc; /* plain sentences, lines separated by LF; NULL: it has no effect (`inert`) */
 };
 
 /* What is done with a directive of Redis (or of a later Redynamo) that is none of ours. */
 enum config_stranger_kind {
     STRANGER_IGNORED, /* accepted with one warning */
     STRANGER_ONLY,    /* accepted, with one warning, with this value only; else refused */
-    STRANGER_REFUSED  /* refused whatever its value */
+    STRANGER_REFUSED, /* refused whatever its value */
+    STRANGER_ALIAS    /* another name of the directive `alias` */
 };
 
 struct config_stranger {
     const char *name; /* a '*' at the end stands for any rest */
     enum config_stranger_kind kind;
     const char *value; /* STRANGER_ONLY: the harmless value */
-    const char *shown; /* what CONFIG GET says; NULL: nothing */
-    const char
-        *why; /* STRANGER_ONLY, STRANGER_REFUSED: ends the sentence "'name' is refused: ..." */
+    const char *shown; /* what CONFIG GET says, and the only value for CONFIG SET; NULL: nothing */
+    const char *why;   /* where a value is refused: ends the sentence "'name' is refused: ..." */
+    const char *alias; /* the directive that CONFIG GET and SET take it for; NULL: none */
 };
 
 /* All directives, in the order in which they are shown. */
@@ -69,6 +70,12 @@ const struct config_directive *config_find(const char *name, size_t len);
 
 /* The stranger that `name` is, any case; NULL: none. */
 const struct config_stranger *config_find_stranger(const char *name, size_t len);
+
+/* The directive that a stranger (NULL is fine) is an alias of; NULL: none. */
+const struct config_directive *config_find_aliased(const struct config_stranger *stranger);
+
+/* True if `word` is `value`, in any case; for "0" also zero with a unit. */
+bool config_word_is(struct resp_slice word, const char *value);
 
 /* Sets a value from its words, which are borrowed. `reason`: why not, without the directive's name. Errors: RD_ECONF, RD_ENOMEM;
  * the old value is then still there. */

@@ -5,6 +5,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,6 +16,8 @@
 #include "net/listener.h"
 #include "net/tls.h"
 #include "replication/cluster/birth.h"
+#include "server/config/config_text.h"
+#include "server/config/config_users.h"
 #include "server/config/setup.h"
 #include "store/peek.h"
 
@@ -129,6 +132,59 @@ static enum rd_err try_pidfile(struct config *config) {
     return why == 0 ? RD_OK
                     : buf_printf(&config->warnings, "the pidfile '%s' cannot be written: %s\n",
                                  config->pidfile, strerror(why));
+}
+
+static enum rd_err warn_of_redis_data(struct config *config) {
+    static const char *const patterns[] = {"*.rdb", "*.aof", "*/*.aof.manifest"};
+    glob_t found = {0};
+    enum rd_err err = RD_OK;
+    if (access("data.db", F_OK) == 0) {
+        return RD_OK;
+    }
+    for (size_t i = 0; i < sizeof patterns / sizeof patterns[0]; i++) {
+        (void)glob(patterns[i], i > 0 ? GLOB_APPEND : 0, NULL, &found);
+    }
+    if (found.gl_pathc > 0) {
+        err =
+            buf_printf(&config->warnings,
+                       "'%s' in dir '%s' is data of Redis, which a node does not load. To copy it "
+                       "into the running cluster: redynamo-tools import FILE --to HOST:PORT\n",
+                       found.gl_pathv[0], config->dir);
+    }
+    globfree(&found);
+    return err;
+}
+
+/* Such a file is valid, but hardly what was meant: a no-break space behind a pattern makes the next
+ * rule a part of it. A file that cannot be read is reported when users are loaded. */
+static enum rd_err warn_of_acl_file(struct config *config) {
+    char reason[CONFIG_REASON_BYTES];
+    struct buf text = {0};
+    struct resp_slice line;
+    struct resp_slice said;
+    bool is_read = config->aclfile[0] != '\0' && config_users_read(config, &text, reason) == RD_OK;
+    struct resp_slice rest = resp_slice_of(&text);
+    enum rd_err err = RD_OK;
+    if (is_read && rest.len == 0) {
+        err = buf_printf(&config->warnings, "%s: the ACL file is empty: it sets no user\n",
+                         config->aclfile);
+    }
+    for (size_t number = 1; is_read && err == RD_OK && config_next_line(&rest, &line, &said);
+         number++) {
+        const char *odd = config_odd_character(&said);
+        if (odd != NULL) {
+            err = buf_printf(&config->warnings,
+                             "%s:%zu: %s is taken as part of a name, password or pattern\n",
+                             config->aclfile, number, odd);
+        }
+    }
+    buf_free(&text);
+    return err;
+}
+
+enum rd_err trial_warn_of_files(struct config *config) {
+    enum rd_err err = warn_of_redis_data(config);
+    return err != RD_OK ? err : warn_of_acl_file(config);
 }
 
 /* ---- addresses ------------------------------------------------------------------------------- */
