@@ -155,11 +155,16 @@ static void count_tombstone(struct tombstones *tombstones, uint64_t digest, bool
         tombstones->count += change;
 }
 
-/* Keeps the count of keys with a TTL. */
-static void count_expiring(const struct replica *replica, const struct effect *put, bool live,
-                           uint64_t due_ms, int change) {
-    if (due_ms != 0 && live && replica->core->expiring != NULL)
-        due_count_change(replica->core->expiring, &put->store_put.at, due_ms, change);
+/* Keeps the count of keys with a TTL. `was_due_ms`: of the row that `put` replaces. */
+static void count_expiring(struct due_count *count, const struct effect *put, uint64_t was_due_ms) {
+    const uint64_t old_ms = put->store_put.was_live ? was_due_ms : 0;
+    const uint64_t new_ms = put->store_put.is_live ? put->store_put.due_ms : 0;
+    if (old_ms == new_ms || count == NULL)
+        return;
+    if (old_ms != 0)
+        due_count_change(count, &put->store_put.at, old_ms, -1);
+    if (new_ms != 0)
+        due_count_change(count, &put->store_put.at, new_ms, 1);
 }
 
 static uint64_t due_ms(const struct replica *replica, const struct replica_entry *entry) {
@@ -197,7 +202,6 @@ static void describe_row(struct replica *replica, struct replica_entry *entry, u
                          struct effect *effect) {
     struct tombstones *tombstones = &replica->core->tombstones;
     count_tombstone(tombstones, entry->stored_digest, entry->stored_live, entry->stored_due_ms, -1);
-    count_expiring(replica, effect, entry->stored_live, entry->stored_due_ms, -1);
     effect->store_put.old_digest = entry->stored_digest;
     effect->store_put.new_digest = entry->digest;
     effect->store_put.due_ms = due;
@@ -208,10 +212,10 @@ static void describe_row(struct replica *replica, struct replica_entry *entry, u
         describe_collection(replica, entry, effect);
     else
         replica_note_lifetimes(replica, replica_name(entry).key, &entry->held);
+    count_expiring(replica->core->expiring, effect, entry->stored_due_ms);
     entry->stored_due_ms = effect->store_put.due_ms;
     count_tombstone(tombstones, effect->store_put.new_digest, effect->store_put.is_live,
                     entry->stored_due_ms, 1);
-    count_expiring(replica, effect, effect->store_put.is_live, due, 1);
 }
 
 /* Emits one entry's row. */
