@@ -37,7 +37,7 @@ static void start(void) {
     snprintf(number, sizeof number, "%d", redis_port);
     snprintf(log, sizeof log, "%.400s/redis.log", dir);
     char *const argv[] = {"redis-server", "--port", number, "--proto-max-bulk-len",
-                          "16mb",         "--save", "",     "--bind",
+                          "64mb",         "--save", "",     "--bind",
                           "127.0.0.1",    NULL};
     redis_pid = proc_start(argv, dir, log);
     WAIT_FOR(listens(redis_port));

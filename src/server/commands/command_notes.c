@@ -87,9 +87,8 @@ static const struct command_note notes[] = {
     {"config|rewrite", "Changes only lines that say something else than what is in force. The file "
                        "keeps its owner and rights, or stays as it is. A file from which no server "
                        "would start (edited meanwhile) is not touched; the error names the line."},
-    {"config|set", "What is fixed at start, or when the cluster is founded, is immutable, as are "
-                   "Redis's immutable "
-                   "parameters."},
+    {"config|set", "What is fixed at start, or when the cluster is founded, can only be set to the "
+                   "value in force. Redis's tuning parameters are accepted, and have no effect."},
     {"copy",
      "Reads the source and writes the destination: not one atomic step. A collection is copied "
      "in one step, between keys of one slot. In a database above 0 all is one step, except with "
