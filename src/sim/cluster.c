@@ -135,26 +135,17 @@ struct op *cluster_del_later(struct cluster *c, unsigned node, const char *key) 
 
 struct op *cluster_append_later(struct cluster *c, unsigned node, const char *key,
                                 const char *text) {
-    return ask(c, node, CLIENT_RMW, key, text, false, NULL);
+    return cluster_command_later(c, node, "APPEND %s %s", key, text);
 }
 
 struct op *cluster_append_all_later(struct cluster *c, unsigned node, const char *const *keys,
                                     size_t count, const char *text) {
-    struct buf others = {0};
-    for (size_t i = 1; i < count; i++) {
-        mem_must(client_reply_add_key(
-            &others, (struct resp_slice){(const uint8_t *)keys[i], strlen(keys[i])}));
+    struct buf lines = {0};
+    for (size_t i = 0; i < count; i++) {
+        mem_printf(&lines, "APPEND %s %s\n", keys[i], text);
     }
-    struct op request = {.kind = CLIENT_RMW,
-                         .node = node - 1,
-                         .key = mem_blob(keys[0], strlen(keys[0])),
-                         .others = mem_blob(buf_data(&others), buf_len(&others)),
-                         .value = mem_blob(text, strlen(text))};
-    struct op *op = world_ask(c->world, &request);
-    blob_unref(request.key);
-    blob_unref(request.others);
-    blob_unref(request.value);
-    buf_free(&others);
+    struct op *op = cluster_command_later(c, node, "%.*s", (int)buf_len(&lines), buf_data(&lines));
+    buf_free(&lines);
     return op;
 }
 
@@ -183,8 +174,20 @@ struct op *cluster_await(struct cluster *c, struct op *op) {
     return op;
 }
 
+static _Noreturn void fail_on_reply(struct cluster *c, const struct op *op, const char *expected) {
+    struct buf what = {0}, got = {0};
+    history_text_request(op, &what);
+    mem_append(&what, "", 1);
+    reply_text(op->result, &got);
+    mem_append(&got, "", 1);
+    cluster_fail(c, (const char *)buf_data(&what), expected, (const char *)buf_data(&got));
+}
+
 static struct op *succeed(struct cluster *c, struct op *op) {
     cluster_expect_outcome(c, op, RD_OK);
+    if (op->command != NULL && reply_has_error(op->result)) {
+        fail_on_reply(c, op, "no error");
+    }
     return op;
 }
 
@@ -249,15 +252,9 @@ void cluster_expect_outcome(struct cluster *c, struct op *op, enum rd_err err) {
 
 void cluster_expect_reply(struct cluster *c, struct op *op, const char *text) {
     cluster_expect_outcome(c, op, RD_OK);
-    if (reply_is(op->result, text)) {
-        return;
+    if (!reply_is(op->result, text)) {
+        fail_on_reply(c, op, text);
     }
-    struct buf what = {0}, got = {0};
-    history_text_request(op, &what);
-    mem_append(&what, "", 1);
-    reply_text(op->result, &got);
-    mem_append(&got, "", 1);
-    cluster_fail(c, (const char *)buf_data(&what), text, (const char *)buf_data(&got));
 }
 
 /* The values a reader sees at `wall_ms`, equal ones once, separated by spaces, as a string in

@@ -46,12 +46,12 @@ struct world *cluster_world(struct cluster *c);
 struct op *cluster_set(struct cluster *c, unsigned node, const char *key, const char *value);
 struct op *cluster_del(struct cluster *c, unsigned node, const char *key);
 
-/* A read-modify-write that appends `text` (sim/sums.h). Expects success. */
+/* APPEND key text. Expects success. */
 struct op *cluster_append(struct cluster *c, unsigned node, const char *key, const char *text);
 
 /* A real command, as redis-cli takes it: cluster_command(c, 1, "HSET %s x %d", key, 12). Several
- * lines are a transaction. Expects that the node does not refuse it; an error of the command itself
- * is its reply. Until the world runs, the op of cluster_command_later can be given its r, w and the
+ * lines are a transaction, and so is one line that ends with "\n". Expects success, and no error in
+ * the reply. Until the world runs, the op of cluster_command_later can be given its r, w and the
  * like. */
 struct op *cluster_command(struct cluster *c, unsigned node, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
@@ -72,7 +72,7 @@ struct op *cluster_set_later(struct cluster *c, unsigned node, const char *key, 
 struct op *cluster_del_later(struct cluster *c, unsigned node, const char *key);
 struct op *cluster_append_later(struct cluster *c, unsigned node, const char *key,
                                 const char *text);
-/* A transaction that appends `text` to all keys, which are of one slot and in ascending order. */
+/* A transaction that appends `text` to all keys, which are of one slot. */
 struct op *cluster_append_all_later(struct cluster *c, unsigned node, const char *const *keys,
                                     size_t count, const char *text);
 struct op *cluster_get_later(struct cluster *c, unsigned node, const char *key);

@@ -2,6 +2,7 @@
 #include "sim/reply.h"
 
 #include <assert.h>
+#include <ctype.h>
 #include <string.h>
 
 #include "base/text.h"
@@ -55,4 +56,16 @@ bool reply_is(const struct blob *reply, const char *text) {
     const bool same = resp_slice_compare(resp_slice_of(&shown), resp_slice_text(text)) == 0;
     buf_free(&shown);
     return same;
+}
+
+bool reply_has_error(const struct blob *reply) {
+    struct resp_words words = {0};
+    bool found = false;
+    reply_words(reply, &words);
+    for (size_t i = 0; i < words.count; i++) {
+        const struct resp_slice word = words.items[i];
+        found |= word.len > 1 && word.data[0] == '-' && isupper(word.data[1]);
+    }
+    resp_words_free(&words);
+    return found;
 }

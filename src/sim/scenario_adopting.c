@@ -303,7 +303,7 @@ static void adopt_in_halves(bool pages_first) {
     struct store *disk = world_disk(cluster_world(c), 2)->store;
     cluster_key_at(c, homes, 3, lost.tag);
     cluster_set(c, 1, "first", "v");
-    cluster_append(c, 3, name(&lost, "set"), "*2a b c d e");
+    shown_run(c, 3, name(&lost, "set"), "SADD $k a b c d e");
     lose_all(&lost);
     for (unsigned node = 3; node <= 5 && !pages_first; node++) { /* as for a restore */
         cluster_expect_outcome(c, tell(&lost, CLIENT_ADOPTED, node, 0), RD_OK);
@@ -315,13 +315,12 @@ static void adopt_in_halves(bool pages_first) {
     }
     cluster_elapse_ms(c, 3000);
     if (pages_first) { /* then the read finds them dead, as the scrub would */
-        cluster_append(c, 1, lost.key, "*2x y z");
+        shown_run(c, 1, lost.key, "SADD $k x y z");
     }
-    cluster_append(c, 1, lost.key, "*2#");
+    shown_run(c, 1, lost.key, "SCARD $k");
     cluster_elapse_ms(c, 3000);
     store_mem_each(disk, offer_partly, &(struct partly){&lost, !pages_first});
-    shown_expect_reply(c, cluster_append_later(c, 1, lost.key, "*2?"),
-                       pages_first ? "a,b,c,d,e,x,y,z," : "a,b,c,d,e,");
+    shown_ask(c, 1, lost.key, "SMEMBERS $k", pages_first ? "a b c d e x y z" : "a b c d e");
     cluster_stop(&c);
 }
 

@@ -1,9 +1,9 @@
-/* Scenarios: collections that are changed in several places at once (sim/bags.h has the orders).
+/* Scenarios: collections that are changed in several places at once.
  * Each is named after what goes wrong with a simpler rule. */
 #include <stdio.h>
 #include <string.h>
 
-#include "sim/bags.h"
+#include "exec/types/value.h"
 #include "sim/mem.h"
 #include "sim/scenario.h"
 #include "sim/scenario_shown.h"
@@ -17,14 +17,14 @@ static void expect_shown(struct cluster *c, unsigned node, const char *key, cons
 void scenario_both_sides_add(struct cluster *c) {
     char key[32];
     shown_begin(c, key);
-    cluster_append(c, 1, key, "*1a=1 b=1 c=1");
-    shown_expect_reply(c, cluster_append_later(c, 2, key, "*1a=2"), "1,");
+    shown_run(c, 1, key, "HSET $k a 1 b 1 c 1");
+    shown_ask(c, 2, key, "HGET $k a\nHSET $k a 2", "1 0");
     shown_part(c);
-    cluster_append(c, 1, key, "*1x=left b=left -c");
+    shown_run(c, 1, key, "HSET $k x left b left\nHDEL $k c");
     cluster_elapse_ms(c, 100);
-    cluster_append(c, 2, key, "*1y=right b=right");
-    cluster_append(c, 4, key, "*1z=left");
-    cluster_append(c, 5, key, "*1w=right -a");
+    shown_run(c, 2, key, "HSET $k y right b right");
+    shown_run(c, 4, key, "HSET $k z left");
+    shown_run(c, 5, key, "HSET $k w right\nHDEL $k a");
     shown_expect_in_the_end(c, key, "b=right w=right x=left y=right z=left");
 }
 
@@ -35,13 +35,13 @@ void scenario_cover_without_merge(struct cluster *c) {
     shown_begin(c, key);
     cluster_crash(c, 3);
     cluster_elapse_ms(c, 10);
-    cluster_append(c, 1, key, "*1b=1");
-    cluster_append(c, 1, key, "*1a=1");
+    shown_run(c, 1, key, "HSET $k b 1");
+    shown_run(c, 1, key, "HSET $k a 1");
     cluster_restart(c, 3);
     cluster_await_up(c, 3);
     cluster_isolate(c, 1);
     cluster_elapse_ms(c, 10);
-    cluster_append(c, 3, key, "*1a=2");
+    shown_run(c, 3, key, "HSET $k a 2");
     shown_expect_in_the_end(c, key, "a=2 b=1");
 }
 
@@ -50,13 +50,13 @@ void scenario_second_round_deletes_own_later_write(struct cluster *c) {
     char key[32];
     shown_begin(c, key);
     for (unsigned delay = 0; delay < 6; delay++) {
-        struct op *first = cluster_append_later(c, 1, key, "*1x=first y=1");
+        struct op *first = shown_send(c, 1, key, "HSET $k x first y 1");
         cluster_elapse_ms(c, delay);
-        struct op *second = cluster_append_later(c, 2, key, "*1x=second");
+        struct op *second = shown_send(c, 2, key, "HSET $k x second");
         cluster_expect_outcome(c, first, RD_OK);
         cluster_expect_outcome(c, second, RD_OK);
         expect_shown(c, 3, key, "x=second y=1");
-        cluster_append(c, 3, key, "*1-x -y");
+        shown_run(c, 3, key, "HDEL $k x y");
         expect_shown(c, 1, key, "");
     }
 }
@@ -67,13 +67,13 @@ void scenario_set_replaces_a_collection(struct cluster *c) {
     char key[32];
     shown_begin(c, key);
     cluster_skew_ms(c, 1, 2000);
-    cluster_append(c, 1, key, "*1a=1");
+    shown_run(c, 1, key, "HSET $k a 1");
     cluster_set(c, 3, key, "v");
-    shown_expect_reply(c, cluster_append_later(c, 2, key, "*1c=1"), "WRONGTYPE");
+    shown_ask(c, 2, key, "HSET $k c 1", "-" VALUE_WRONG_TYPE);
     shown_expect_in_the_end(c, key, "v");
     cluster_del(c, 2, key);
-    cluster_append(c, 3, key, "*2m");
-    shown_expect_reply(c, cluster_append_later(c, 2, key, "*1c=1"), "WRONGTYPE");
+    shown_run(c, 3, key, "SADD $k m");
+    shown_ask(c, 2, key, "HSET $k c 1", "-" VALUE_WRONG_TYPE);
     shown_expect_in_the_end(c, key, "m");
 }
 
@@ -85,9 +85,9 @@ void scenario_string_behind_the_hash(struct cluster *c) {
     shown_part(c);
     cluster_set(c, 1, key, "v");
     cluster_elapse_ms(c, 9000);
-    cluster_append(c, 2, key, "*1x=1");
+    shown_run(c, 2, key, "HSET $k x 1");
     shown_expect_in_the_end(c, key, "x=1");
-    shown_expect_reply(c, cluster_append_later(c, 1, key, "*1-x"), "1,");
+    shown_ask(c, 1, key, "HGETDEL $k FIELDS 1 x", "1");
     shown_expect_in_the_end(c, key, "");
 }
 
@@ -96,15 +96,15 @@ void scenario_string_behind_the_hash(struct cluster *c) {
 void scenario_stale_copy_thinks_expired(struct cluster *c) {
     char key[32];
     shown_begin(c, key);
-    cluster_append(c, 1, key, "*1x=1 y=1");
-    shown_expire_in(c, 1, key, KIND_HASH, 2000);
+    shown_run(c, 1, key, "HSET $k x 1 y 1");
+    shown_expire_in(c, 1, key, 2000);
     cluster_elapse_ms(c, 20);
     cluster_crash(c, 3);
-    shown_expire_in(c, 2, key, KIND_HASH, 0);
+    shown_expire_in(c, 2, key, 0);
     cluster_elapse_ms(c, 3000);
     cluster_restart(c, 3);
     cluster_await_up(c, 3);
-    cluster_append(c, 3, key, "*1z=1");
+    shown_run(c, 3, key, "HSET $k z 1");
     shown_expect_in_the_end(c, key, "x=1 y=1 z=1");
 }
 
@@ -113,26 +113,26 @@ void scenario_stale_copy_thinks_expired(struct cluster *c) {
 void scenario_late_expire_kills_the_new_life(struct cluster *c) {
     char key[32];
     shown_begin(c, key);
-    cluster_append(c, 1, key, "*1x=1");
+    shown_run(c, 1, key, "HSET $k x 1");
     cluster_elapse_ms(c, 20);
     shown_part(c);
-    shown_expire_in(c, 1, key, KIND_HASH, 2000);
-    cluster_append(c, 4, key, "*1y=1");
-    cluster_append(c, 2, key, "*1z=1"); /* has not heard of it */
+    shown_expire_in(c, 1, key, 2000);
+    shown_run(c, 4, key, "HSET $k y 1");
+    shown_run(c, 2, key, "HSET $k z 1"); /* has not heard of it */
     shown_expect_by(c, 1, key, 2, "x=1 y=1");
     cluster_elapse_ms(c, 3000);
-    cluster_append(c, 1, key, "*1new=1");
+    shown_run(c, 1, key, "HSET $k new 1");
     shown_expect_in_the_end(c, key, "new=1 z=1");
 }
 
 /* One side gives the key a later expiry, or none. The other writes, and knows only the old one. */
 static void write_beside_a_prolongation(struct cluster *c, const char *key, uint64_t ms) {
-    cluster_append(c, 1, key, "*1a=1 b=1 c=1");
-    shown_expire_in(c, 1, key, KIND_HASH, 30000);
+    shown_run(c, 1, key, "HSET $k a 1 b 1 c 1");
+    shown_expire_in(c, 1, key, 30000);
     cluster_elapse_ms(c, 20);
     shown_part(c);
-    shown_expire_in(c, 2, key, KIND_HASH, ms);
-    cluster_append(c, 1, key, "*1b=2 +c x=1");
+    shown_expire_in(c, 2, key, ms);
+    shown_run(c, 1, key, "HSET $k b 2\nHINCRBY $k c 1\nHSET $k x 1");
 }
 
 /* Those writes last as long as the key, with and without pages. But what has expired before the
@@ -151,13 +151,9 @@ void scenario_additions_keep_the_old_expiry(struct cluster *c) {
         cluster_elapse_ms(c, heals_late ? 31000 : 0);
         cluster_heal_all(c);
         cluster_elapse_ms(c, 40000);
-        shown_expect_reply(c, cluster_append_later(c, 3, key, "*1?"),
-                           heals_late ? "1,1," : "1,2,2,1,");
+        shown_ask(c, 3, key, "HVALS $k", heals_late ? "1 1" : "1 2 2 1");
         cluster_elapse_ms(c, 60000);
-        shown_expect_reply(c, cluster_append_later(c, 3, key, "*1#"),
-                           heals_late ? "2"
-                           : persists ? "4"
-                                      : "0");
+        shown_ask(c, 3, key, "HLEN $k", heals_late ? "2" : persists ? "4" : "0");
         cluster_stop(&c);
     }
 }
@@ -170,7 +166,7 @@ void scenario_renewal_overrules_a_persist(struct cluster *c) {
     write_beside_a_prolongation(c, key, 90000);
     cluster_elapse_ms(c, 100);
     cluster_cut(c, 3, 2);
-    shown_expire_in(c, 3, key, KIND_HASH, 0);
+    shown_expire_in(c, 3, key, 0);
     cluster_heal_all(c);
     cluster_isolate(c, 3);
     cluster_isolate(c, 5);
@@ -186,18 +182,18 @@ void scenario_renewal_overrules_a_persist(struct cluster *c) {
 void scenario_twins(struct cluster *c) {
     char key[32];
     shown_begin(c, key);
-    cluster_append(c, 1, key, "*4>m");
+    shown_run(c, 1, key, "RPUSH $k m");
     cluster_elapse_ms(c, 20);
     shown_part(c);
-    cluster_append(c, 1, key, "*4>a >b <c");
-    cluster_append(c, 2, key, "*4>A >B <C");
+    shown_run(c, 1, key, "RPUSH $k a b\nLPUSH $k c");
+    shown_run(c, 2, key, "RPUSH $k A B\nLPUSH $k C");
     cluster_heal_all(c);
     cluster_await_up(c, 1);
     cluster_elapse_ms(c, 3000);
     cluster_repair(c);
     struct op *read = cluster_get(c, 2, key);
     struct buf shown = {0};
-    bags_text(&read->object, shown_wall_ms(c), &shown);
+    shown_text(c, &read->object, &shown);
     mem_append(&shown, "", 1);
     shown_expect_in_the_end(c, key, (const char *)buf_data(&shown));
     cluster_expect_true(c, buf_len(&shown) == 14, "all seven are there");
@@ -210,19 +206,18 @@ void scenario_two_pops_leave_no_trace(struct cluster *c) {
     char key[32], got[64] = "";
     struct op *ops[12];
     shown_begin(c, key);
-    cluster_append(c, 1, key, "*4>a >b >c >d >e >f >g >h");
+    shown_run(c, 1, key, "RPUSH $k a b c d e f g h");
     cluster_cut(c, 4, 1);
     cluster_elapse_ms(c, 10);
     for (unsigned i = 0; i < 12; i++) {
-        ops[i] = cluster_append_later(c, 4 + i % 2, key, "*4!");
+        ops[i] = shown_send(c, 4 + i % 2, key, "LPOP $k");
         cluster_elapse_ms(c, i % 3);
     }
     for (unsigned i = 0; i < 12; i++) {
-        const struct blob *result = cluster_await(c, ops[i])->result;
-        cluster_expect_true(c, ops[i]->err == RD_OK, "each is answered");
-        if (result != NULL && result->len > 0) {
-            cluster_expect_true(c, strchr(got, result->bytes[0]) == NULL, "each is popped once");
-            got[strlen(got)] = (char)result->bytes[0];
+        const struct resp_slice popped = shown_word(c, ops[i]);
+        if (popped.data != NULL) {
+            cluster_expect_true(c, strchr(got, popped.data[0]) == NULL, "each is popped once");
+            got[strlen(got)] = (char)popped.data[0];
         }
     }
     cluster_expect_true(c, strlen(got) == 8, "all are popped");
@@ -235,11 +230,10 @@ void scenario_delta_meets_an_older_copy(struct cluster *c) {
     char key[32], big[1400], text[1500];
     shown_begin(c, key);
     memset(big, 'v', sizeof big);
-    snprintf(text, sizeof text, "*1big=%.*s", (int)sizeof big, big);
-    cluster_append(c, 1, key, text);
+    shown_run(c, 1, key, "HSET $k big %.*s", (int)sizeof big, big);
     cluster_lose(c, 1, 3, WIRE_WRITE, 1);
-    cluster_append(c, 1, key, "*1missed=1");
-    cluster_append(c, 1, key, "*1last=1");
+    shown_run(c, 1, key, "HSET $k missed 1");
+    shown_run(c, 1, key, "HSET $k last 1");
     cluster_elapse_ms(c, 20);
     snprintf(text, sizeof text, "big=%.*s last=1 missed=1", (int)sizeof big, big);
     shown_expect_by(c, 3, key, 1, text);
@@ -262,7 +256,7 @@ static bool scan_shows_a_key(struct cluster *c, uint64_t *bytes) {
 void scenario_scan_meets_other_samples(struct cluster *c) {
     char key[32];
     struct world_conf conf;
-    struct buf order = {0};
+    struct buf fields = {0};
     uint64_t bytes;
     cluster_conf(&conf, 3);
     conf.node.anti_entropy = conf.node.read_repair = conf.node.hinted_handoff = false;
@@ -271,16 +265,15 @@ void scenario_scan_meets_other_samples(struct cluster *c) {
     cluster_form(c);
     shown_begin(c, key);
     for (unsigned i = 0; i < 500; i++)
-        mem_printf(&order, "%sa%u=1", i == 0 ? "*1" : " ", i);
-    mem_append(&order, " b=1 c=1", sizeof " b=1 c=1");
-    cluster_append(c, 1, key, (const char *)buf_data(&order));
-    buf_free(&order);
+        mem_printf(&fields, " a%u 1", i);
+    shown_run(c, 1, key, "HSET $k%.*s b 1 c 1", (int)buf_len(&fields), buf_data(&fields));
+    buf_free(&fields);
     cluster_elapse_ms(c, 20);
     cluster_expect_true(c, scan_shows_a_key(c, &bytes) && bytes < 3000, "little is listed");
     cluster_isolate(c, 1);
     cluster_elapse_ms(c, 8000);
-    cluster_append(c, 1, key, "*1-c");
-    cluster_append(c, 2, key, "*1-b");
+    shown_run(c, 1, key, "HDEL $k c");
+    shown_run(c, 2, key, "HDEL $k b");
     cluster_heal_all(c);
     cluster_await_up(c, 1);
     cluster_expect_true(c, scan_shows_a_key(c, &bytes) && bytes > 10000, "all is listed");
@@ -291,13 +284,13 @@ void scenario_scan_meets_other_samples(struct cluster *c) {
 void scenario_next_expire_revives(struct cluster *c) {
     char key[32];
     shown_begin(c, key);
-    cluster_append(c, 1, key, "*1x=1");
+    shown_run(c, 1, key, "HSET $k x 1");
     cluster_elapse_ms(c, 20);
     shown_part(c);
-    shown_expire_in(c, 1, key, KIND_HASH, 2000);
-    cluster_append(c, 2, key, "*1y=1");
+    shown_expire_in(c, 1, key, 2000);
+    shown_run(c, 2, key, "HSET $k y 1");
     shown_expect_in_the_end(c, key, "y=1");
-    shown_expire_in(c, 1, key, KIND_HASH, 3600000);
+    shown_expire_in(c, 1, key, 3600000);
     shown_expect_in_the_end(c, key, "y=1");
 }
 
@@ -306,13 +299,13 @@ void scenario_next_expire_revives(struct cluster *c) {
 void scenario_expired_returns_by_the_register(struct cluster *c) {
     char key[32];
     shown_begin(c, key);
-    cluster_append(c, 1, key, "*1x=1");
-    shown_expire_in(c, 1, key, KIND_HASH, 3000);
+    shown_run(c, 1, key, "HSET $k x 1");
+    shown_expire_in(c, 1, key, 3000);
     cluster_elapse_ms(c, 20);
     shown_part(c);
-    cluster_append(c, 2, key, "*1old=1");
+    shown_run(c, 2, key, "HSET $k old 1");
     cluster_elapse_ms(c, 4000);
-    cluster_append(c, 1, key, "*1new=1");
+    shown_run(c, 1, key, "HSET $k new 1");
     shown_expect_in_the_end(c, key, "new=1");
 }
 
@@ -320,16 +313,16 @@ void scenario_expired_returns_by_the_register(struct cluster *c) {
 void scenario_addition_without_inheritance(struct cluster *c) {
     char key[32];
     shown_begin(c, key);
-    cluster_append(c, 1, key, "*1x=1");
+    shown_run(c, 1, key, "HSET $k x 1");
     cluster_elapse_ms(c, 20);
     cluster_isolate(c, 3);
-    shown_expire_in(c, 1, key, KIND_HASH, 20000);
+    shown_expire_in(c, 1, key, 20000);
     cluster_crash(c, 1);
     cluster_crash(c, 4); /* with its hint */
     cluster_heal_all(c);
     cluster_await_up(c, 3);
     cluster_cut(c, 5, 2);
-    cluster_append(c, 5, key, "*1y=1");
+    shown_run(c, 5, key, "HSET $k y 1");
     cluster_restart(c, 1);
     cluster_restart(c, 4);
     cluster_elapse_ms(c, 20000);

@@ -6,6 +6,7 @@
 
 #include "replication/values/cargo.h"
 #include "sim/mem.h"
+#include "sim/reply.h"
 #include "sim/scenario.h"
 #include "sim/scenario_shown.h"
 
@@ -73,10 +74,10 @@ void scenario_turn_in_one_trip(struct cluster *c) {
         cluster_keep(c, 1, node, WIRE_READ, 1);
         cluster_keep(c, 1, node, WIRE_COMPARE, 1);
     }
-    struct op *first = cluster_append_later(c, 1, key, "a");
-    struct op *second = cluster_append_later(c, 1, key, "b");
-    shown_expect_reply(c, first, "0a");
-    shown_expect_reply(c, second, "0ab");
+    struct op *first = shown_send(c, 1, key, "APPEND $k a\nGET $k");
+    struct op *second = shown_send(c, 1, key, "APPEND $k b\nGET $k");
+    cluster_expect_reply(c, first, "2 0a");
+    cluster_expect_reply(c, second, "3 0ab");
     cluster_expect_true(c, cluster_release(c) == 0, "nobody has been asked before the writes");
     expect_counts(c, 2, 0);
     end(c, key, "0ab");
@@ -88,13 +89,13 @@ void scenario_hint_of_an_attempt(struct cluster *c) {
     c = begin(5, key);
     set_behind_n1(c, key, "x");
     cluster_keep(c, 3, 1, WIRE_WRITE_ANSWER, 1);
-    struct op *append = cluster_append_later(c, 1, key, "a");
+    struct op *append = shown_send(c, 1, key, "APPEND $k a\nGET $k");
     cluster_elapse_ms(c, 20);
     cluster_expect_stored(c, 1, key, "{0}");
     cluster_expect_stored(c, 2, key, "{x}");
     cluster_expect_true(c, shown_stats(c).hints_kept == 0, "nobody keeps it as a hint");
     cluster_release(c);
-    shown_expect_reply(c, append, "xa");
+    cluster_expect_reply(c, append, "2 xa");
     expect_counts(c, 1, 1);
     end(c, key, "xa");
 }
@@ -152,7 +153,7 @@ void scenario_write_beside_an_attempt(struct cluster *c) {
     char key[32];
     c = begin(5, key);
     keep_answers(c);
-    struct op *append = cluster_append_later(c, 1, key, "a");
+    struct op *append = shown_send(c, 1, key, "APPEND $k a\nGET $k");
     cluster_elapse_ms(c, 20);
     cluster_set(c, 2, key, "x");
     struct op *beside = cluster_dynset_later(c, 1, key, "y", NULL);
@@ -161,17 +162,15 @@ void scenario_write_beside_an_attempt(struct cluster *c) {
                         "a read does not wait");
     cluster_expect_stored(c, 1, key, "{0}");
     cluster_expect_true(c, cluster_release(c) == 2, "both have taken it");
-    shown_expect_reply(c, append, "0a");
+    cluster_expect_reply(c, append, "2 0a");
     cluster_expect_outcome(c, beside, RD_OK);
     cluster_expect_true(c, shown_stats(c).fresh_incarnations == 0, "n1 has forgotten nothing");
     end(c, key, "y x");
 }
 
-static void expect_popped_once(struct cluster *c, struct op *slow, struct op *quick) {
-    cluster_expect_outcome(c, slow, RD_OK);
-    cluster_expect_outcome(c, quick, RD_OK);
-    cluster_expect_true(c, slow->result->bytes[0] != quick->result->bytes[0],
-                        "each is popped once");
+static void expect_popped_once(struct cluster *c, struct op *one, struct op *other) {
+    const char first = (char)shown_word(c, one).data[0];
+    cluster_expect_true(c, (char)shown_word(c, other).data[0] != first, "each is popped once");
 }
 
 /* n4 has lost sight of n1, so its pop goes to n2, which has read n1 and n3 and not written yet. */
@@ -179,14 +178,14 @@ void scenario_attempt_overtakes_a_turn(struct cluster *c) {
     char key[32];
     c = begin(5, key);
     cluster_del(c, 1, key);
-    cluster_append(c, 1, key, "*4>a >b >c");
+    shown_run(c, 1, key, "RPUSH $k a b c");
     cluster_cut(c, 4, 1);
     hear_homes(c, key);
     cluster_keep(c, 3, 2, WIRE_COMPARE_ANSWER, 1);
-    struct op *slow = cluster_append_later(c, 4, key, "*4!");
+    struct op *slow = shown_send(c, 4, key, "LPOP $k");
     cluster_elapse_ms(c, 20);
     cluster_keep(c, 1, 2, WIRE_WRITE, 1);
-    struct op *quick = cluster_append_later(c, 1, key, "*4!");
+    struct op *quick = shown_send(c, 1, key, "LPOP $k");
     cluster_elapse_ms(c, 20);
     cluster_expect_true(c, cluster_release(c) > 0, "n2 has a turn");
     cluster_elapse_ms(c, 20);
@@ -201,18 +200,18 @@ void scenario_attempt_overtakes_a_long_turn(struct cluster *c) {
     char key[32], other[40];
     c = begin(5, key);
     cluster_del(c, 1, key);
-    cluster_append(c, 1, key, "*4>a >b >c");
+    shown_run(c, 1, key, "RPUSH $k a b c");
     cluster_cut(c, 4, 1);
     snprintf(other, sizeof other, "{%s}other", key);
     set_large(c, 2, other);
     cluster_keep(c, 2, 1, WIRE_WRITE, 1);
     cluster_keep(c, 2, 3, WIRE_WRITE, 1);
-    struct op *slow = cluster_append_later(c, 4, key, "*4!");
+    struct op *slow = shown_send(c, 4, key, "LPOP $k");
     cluster_elapse_ms(c, 600); /* request-timeout is 500 */
     cluster_expect_true(c, !slow->answered, "n2 still has its turn");
     snprintf(other, sizeof other, "{%s}none", key);
     hear_homes(c, other);
-    struct op *quick = cluster_append_later(c, 1, key, "*4!");
+    struct op *quick = shown_send(c, 1, key, "LPOP $k");
     cluster_elapse_ms(c, 20);
     cluster_release(c);
     expect_popped_once(c, slow, quick);
@@ -226,11 +225,11 @@ void scenario_attempt_meets_a_partition(struct cluster *c) {
         c = begin(5, key);
         cluster_silence(c, 1, 2);
         cluster_silence(c, 1, 3);
-        struct op *append = cluster_append_later(c, 1, key, "a");
+        struct op *append = shown_send(c, 1, key, "APPEND $k a\nGET $k");
         cluster_elapse_ms(c, 20);
         for (unsigned node = 2; breaks && node <= 3; node++)
             cluster_cut(c, 1, node);
-        shown_expect_reply(c, append, "0a");
+        cluster_expect_reply(c, append, "2 0a");
         expect_counts(c, 1, 0);
         end(c, key, "0a");
     }
@@ -255,7 +254,7 @@ void scenario_yes_forgotten(struct cluster *c) {
     c = begin(5, key);
     world_network_conf(cluster_world(c))->duplicate_ppm = 1000000;
     world_disk_conf(cluster_world(c))->commit_min_us = 20000;
-    shown_expect_reply(c, cluster_append_later(c, 1, key, "a"), "0a");
+    shown_ask(c, 1, key, "APPEND $k a\nGET $k", "2 0a");
     expect_counts(c, 1, 0);
     end(c, key, "0a");
 }
@@ -268,14 +267,14 @@ void scenario_two_agree_after_a_partition(struct cluster *c) {
         c = begin(5, key);
         cluster_key_at(c, (const unsigned[]){2, 1, 3}, 3, other);
         cluster_del(c, 1, key);
-        cluster_append(c, 1, key, "*4>a >b");
+        shown_run(c, 1, key, "RPUSH $k a b");
         for (unsigned home = 1; home <= 2; home++)
             for (unsigned node = 3; node <= 5; node++) {
                 cluster_cut(c, home, node);
                 cluster_lose(c, node, home, WIRE_WRITE, UINT32_MAX);
             }
         cluster_elapse_ms(c, 10);
-        const struct op *pop = cluster_append(c, 3, key, "*4!");
+        struct op *pop = shown_run(c, 3, key, "LPOP $k");
         cluster_heal_all(c);
         cluster_await_up(c, 1);
         for (unsigned i = 0; i < 2 * late_s; i++) { /* n2 keeps a hint for n1, and delivers it */
@@ -284,9 +283,7 @@ void scenario_two_agree_after_a_partition(struct cluster *c) {
             cluster_elapse_ms(c, 500);
         }
         hear_homes(c, other);
-        cluster_expect_true(
-            c, cluster_append(c, 1, key, "*4!")->result->bytes[0] != pop->result->bytes[0],
-            "each is popped once");
+        expect_popped_once(c, pop, shown_send(c, 1, key, "LPOP $k"));
         cluster_stop(&c);
     }
 }
@@ -295,11 +292,11 @@ void scenario_two_agree_after_a_partition(struct cluster *c) {
 void scenario_nothing_to_write(struct cluster *c) {
     char key[32];
     c = begin(5, key);
-    shown_expect_reply(c, cluster_append_later(c, 1, key, "?x"), "0");
+    shown_ask(c, 1, key, "SETNX $k x", "0");
     cluster_lose(c, 2, 1, WIRE_WRITE, 1);
     cluster_dynset(c, 2, key, NULL, cluster_get(c, 2, key));
     cluster_elapse_ms(c, 10);
-    shown_expect_reply(c, cluster_append_later(c, 1, key, "?x"), "1");
+    shown_ask(c, 1, key, "SETNX $k x", "1");
     expect_counts(c, 0, 0);
     end(c, key, "x");
 }
@@ -309,7 +306,7 @@ void scenario_nothing_to_write(struct cluster *c) {
 /* n2 and n3 each hear from n1 and from the other, and learn the incarnation of n1. */
 static void introduce(struct cluster *c, const char *key) {
     for (unsigned node = 2; node <= 3; node++) {
-        cluster_append(c, node, key, "?x");
+        shown_run(c, node, key, "SETNX $k x");
         cluster_await(c, cluster_get_r_later(c, node, key, 3));
     }
     hear_homes(c, key);
@@ -326,11 +323,11 @@ void scenario_proposal_saves_the_hop(struct cluster *c) {
     c = begin(5, key);
     introduce(c, key);
     const uint64_t forwarded = shown_stats(c).requests_forwarded;
-    shown_expect_reply(c, cluster_append_later(c, 2, key, "a"), "0a");
+    shown_ask(c, 2, key, "APPEND $k a\nGET $k", "2 0a");
     cluster_elapse_ms(c, 10);
-    shown_expect_reply(c, cluster_append_later(c, 3, key, "b"), "0ab");
+    shown_ask(c, 3, key, "APPEND $k b\nGET $k", "3 0ab");
     cluster_elapse_ms(c, 10);
-    shown_expect_reply(c, cluster_append_later(c, 1, key, "c"), "0abc");
+    shown_ask(c, 1, key, "APPEND $k c\nGET $k", "4 0abc");
     expect_proposals(c, 2, 0);
     cluster_expect_true(c, shown_stats(c).requests_forwarded == forwarded, "none was forwarded");
     cluster_expect_true(c, cluster_get(c, 2, key)->object.version.count == 1, "one actor wrote");
@@ -343,15 +340,13 @@ void scenario_proposals_at_once(struct cluster *c) {
     char key[32];
     for (unsigned first = 1; first <= 2; first++) {
         struct op *ops[4];
-        size_t lengths = 0;
+        int64_t lengths = 0;
         c = begin(5, key);
         introduce(c, key);
         for (unsigned node = first; node <= 3; node++)
             ops[node] = cluster_append_later(c, node, key, "+");
-        for (unsigned node = first; node <= 3; node++) {
-            cluster_expect_outcome(c, ops[node], RD_OK);
-            lengths += ops[node]->result->len;
-        }
+        for (unsigned node = first; node <= 3; node++)
+            lengths += reply_number(shown_word(c, ops[node]));
         cluster_expect_true(c, lengths == (first == 1 ? 9 : 5), "each goes on from another");
         expect_proposals(c, 2, first == 1 ? 2 : 1);
         end(c, key, first == 1 ? "0+++" : "0++");
@@ -365,9 +360,9 @@ void scenario_proposal_from_an_old_copy(struct cluster *c) {
     introduce(c, key);
     cluster_lose(c, 1, 3, WIRE_WRITE, 1);
     cluster_set(c, 1, key, "x");
-    shown_expect_reply(c, cluster_append_later(c, 3, key, "a"), "xa");
+    shown_ask(c, 3, key, "APPEND $k a\nGET $k", "2 xa");
     cluster_elapse_ms(c, 10);
-    shown_expect_reply(c, cluster_append_later(c, 3, key, "b"), "xab");
+    shown_ask(c, 3, key, "APPEND $k b\nGET $k", "3 xab");
     expect_proposals(c, 1, 1);
     end(c, key, "xab");
 }
@@ -387,7 +382,7 @@ void scenario_proposal_of_a_burnt_dot(struct cluster *c) {
         cluster_key_at(c, (const unsigned[]){3, node}, 2, other);
         cluster_await(c, cluster_get_r_later(c, 3, other, 3));
     }
-    shown_expect_reply(c, cluster_append_later(c, 3, key, "b"), "0ab");
+    shown_ask(c, 3, key, "APPEND $k b\nGET $k", "3 0ab");
     expect_proposals(c, 1, 1);
     end(c, key, "0ab");
 }
@@ -436,7 +431,7 @@ void scenario_proposal_by_another_clock(struct cluster *c) {
     blob_unref(lock.key);
     blob_unref(lock.value);
     cluster_elapse_ms(c, 10);
-    shown_expect_reply(c, cluster_append_later(c, 2, key, "?y"), "0");
+    shown_ask(c, 2, key, "SETNX $k y", "0");
     cluster_stop(&c);
 }
 
@@ -446,19 +441,13 @@ void scenario_proposal_wakes_nobody(struct cluster *c) {
     c = begin(5, key);
     introduce(c, key);
     cluster_del(c, 1, key);
-    cluster_append(c, 1, key, "*4>a");
-    cluster_append(c, 1, key, "*4!");
+    shown_run(c, 1, key, "RPUSH $k a");
+    shown_run(c, 1, key, "LPOP $k");
     cluster_elapse_ms(c, 10);
-    struct op pop = {.kind = CLIENT_RMW,
-                     .node = 3,
-                     .key = mem_blob(key, strlen(key)),
-                     .value = mem_blob("*4!", 3),
-                     .waits_us = 1,
-                     .level = LEVEL_ELEMENTS};
-    cluster_expect_outcome(c, cluster_ask(c, &pop), RD_OK);
-    blob_unref(pop.key);
-    blob_unref(pop.value);
-    cluster_append(c, 2, key, "*4>b");
+    struct op *pop = shown_send(c, 4, key, "BLPOP $k 0");
+    pop->waits_us = 1;
+    cluster_expect_reply(c, pop, "(nil)");
+    shown_run(c, 2, key, "RPUSH $k b");
     cluster_elapse_ms(c, 10);
     expect_proposals(c, 1, 1);
     cluster_expect_true(c, world_filled(cluster_world(c), 3) == 1, "n4 has been told");

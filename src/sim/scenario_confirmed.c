@@ -4,10 +4,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "sim/reply.h"
 #include "sim/scenario.h"
 #include "sim/scenario_shown.h"
 
-/* A cluster in which the key is what the order `first` makes of it. `n3_speaks`: its protocol. */
+/* A cluster in which the key is what the command `first` makes of it. `n3_speaks`: its protocol. */
 static struct cluster *begin_with(char key[32], const char *first, uint64_t n3_speaks) {
     struct world_conf conf;
     cluster_conf(&conf, 5);
@@ -17,19 +18,13 @@ static struct cluster *begin_with(char key[32], const char *first, uint64_t n3_s
     world_node_conf(cluster_world(c), 2)->protocol = n3_speaks;
     cluster_form(c);
     shown_begin(c, key);
-    cluster_append(c, 1, key, first);
+    shown_run(c, 1, key, "%s", first);
     cluster_elapse_ms(c, 20);
     return c;
 }
 
 static struct cluster *begin(char key[32], const char *first) {
     return begin_with(key, first, NODE_PROTOCOL_NEWEST);
-}
-
-static bool replies(struct cluster *c, struct op *op, const char *text) {
-    const struct blob *result = cluster_await(c, op)->result;
-    return op->err == RD_OK && result != NULL && result->len == strlen(text) &&
-           memcmp(result->bytes, text, result->len) == 0;
 }
 
 /* Keeps the next frame of a kind from n1 to each of the other homes. */
@@ -47,23 +42,23 @@ static void end(struct cluster *c, const char *key, const char *values) {
 
 void scenario_turn_without_a_read(struct cluster *c) {
     char key[32];
-    c = begin(key, "0");
+    c = begin(key, "APPEND $k 0");
     keep_from_n1(c, WIRE_READ);
-    cluster_expect_true(c, replies(c, cluster_append_later(c, 4, key, "a"), "0a"), "it appends");
+    shown_ask(c, 4, key, "APPEND $k a\nGET $k", "2 0a");
     cluster_elapse_ms(c, 20);
-    cluster_expect_true(c, replies(c, cluster_append_later(c, 2, key, "?x"), "0"), "it is there");
+    shown_ask(c, 2, key, "SETNX $k x", "0");
     cluster_expect_true(c, cluster_release(c) == 0, "nobody has been read");
     cluster_stop(&c);
 }
 
 /* n4 has lost sight of n1, so its requests go to n2, and those of n5 to n1. Both homes begin a turn
  * within a few ms, on equal copies. Neither waits for the other until its time is over. */
-static void race(struct cluster *c, const char *key, const char *order, unsigned offset_ms,
+static void race(struct cluster *c, const char *key, const char *command, unsigned offset_ms,
                  struct op *ops[2]) {
     uint64_t began_ms = shown_wall_ms(c);
-    ops[0] = cluster_append_later(c, 4 + offset_ms % 2, key, order);
+    ops[0] = shown_send(c, 4 + offset_ms % 2, key, "%s", command);
     cluster_elapse_ms(c, offset_ms / 2);
-    ops[1] = cluster_append_later(c, 5 - offset_ms % 2, key, order);
+    ops[1] = shown_send(c, 5 - offset_ms % 2, key, "%s", command);
     cluster_elapse_ms(c, 10);
     cluster_release(c);
     cluster_expect_outcome(c, ops[0], RD_OK);
@@ -74,14 +69,14 @@ static void race(struct cluster *c, const char *key, const char *order, unsigned
 
 void scenario_removal_without_a_dot(struct cluster *c) {
     char key[32], got[32] = "";
-    c = begin(key, "*4>a >b >c >d >e >f >g >h >i >j >k >l >m >n >o >p");
+    c = begin(key, "RPUSH $k a b c d e f g h i j k l m n o p");
     cluster_cut(c, 4, 1);
     cluster_elapse_ms(c, 10);
     for (unsigned i = 0; i < 8; i++) {
         struct op *ops[2];
-        race(c, key, "*4!", i, ops);
+        race(c, key, "LPOP $k", i, ops);
         for (unsigned k = 0; k < 2; k++) {
-            char popped = (char)ops[k]->result->bytes[0];
+            char popped = (char)shown_word(c, ops[k]).data[0];
             cluster_expect_true(c, strchr(got, popped) == NULL, "each is popped once");
             got[2 * i + k] = popped;
         }
@@ -92,15 +87,16 @@ void scenario_removal_without_a_dot(struct cluster *c) {
 
 void scenario_counts_its_own_attempt(struct cluster *c) {
     char key[32];
-    c = begin(key, "0");
+    c = begin(key, "APPEND $k 0");
     cluster_cut(c, 4, 1);
     cluster_elapse_ms(c, 10);
     for (unsigned i = 0; i < 8; i++) {
         struct op *ops[2];
         cluster_keep(c, 1, 2, WIRE_COMPARE_ANSWER, i < 4); /* n1 reads while n2 waits for this */
-        race(c, key, "+", i % 4, ops);
-        cluster_expect_true(c, ops[0]->result->len + ops[1]->result->len == 4 * i + 5,
-                            "one goes on from the other");
+        race(c, key, "APPEND $k +", i % 4, ops);
+        const int64_t lengths =
+            reply_number(shown_word(c, ops[0])) + reply_number(shown_word(c, ops[1]));
+        cluster_expect_true(c, lengths == 4 * i + 5, "one goes on from the other");
     }
     struct node_stats stats;
     world_stats(cluster_world(c), &stats);
@@ -111,27 +107,27 @@ void scenario_counts_its_own_attempt(struct cluster *c) {
 /* n1 has missed a deletion. By its own copy a SETNX has nothing to do. */
 void scenario_nothing_to_do_unasked(struct cluster *c) {
     char key[32];
-    c = begin(key, "0");
+    c = begin(key, "APPEND $k 0");
     cluster_lose(c, 2, 1, WIRE_WRITE, 1);
     cluster_dynset(c, 2, key, NULL, cluster_get(c, 2, key));
     cluster_elapse_ms(c, 20);
-    cluster_expect_true(c, replies(c, cluster_append_later(c, 1, key, "?x"), "1"), "it is set");
+    cluster_expect_reply(c, shown_send(c, 1, key, "SETNX $k x"), "1");
     end(c, key, "x");
 }
 
 /* A SET has reached only n3, whose answer comes behind that of n2. */
 void scenario_knows_no_more_is_not_equal(struct cluster *c) {
     char key[32];
-    c = begin(key, "0");
+    c = begin(key, "APPEND $k 0");
     cluster_lose(c, 3, 1, WIRE_WRITE, 1);
     cluster_lose(c, 3, 2, WIRE_WRITE, 1);
     struct op *set = cluster_set_later(c, 3, key, "x");
     cluster_elapse_ms(c, 20);
     cluster_keep(c, 3, 1, WIRE_COMPARE_ANSWER, 1);
-    struct op *append = cluster_append_later(c, 1, key, "a");
+    struct op *append = shown_send(c, 1, key, "APPEND $k a\nGET $k");
     cluster_elapse_ms(c, 20);
     cluster_expect_true(c, cluster_release(c) == 1, "n3 was asked to confirm");
-    cluster_expect_true(c, replies(c, append, "xa"), "it goes on from the SET");
+    cluster_expect_reply(c, append, "2 xa");
     cluster_await(c, set);
     end(c, key, "xa");
 }
@@ -140,9 +136,9 @@ void scenario_knows_no_more_is_not_equal(struct cluster *c) {
  * is on disk. A SETNX must not have said that the key is there. */
 void scenario_same_but_not_on_disk(struct cluster *c) {
     char key[32];
-    c = begin(key, "-");
+    c = begin(key, "GETDEL $k");
     cluster_keep(c, 3, 1, WIRE_COMPARE_ANSWER, 1);
-    struct op *setnx = cluster_append_later(c, 1, key, "?y");
+    struct op *setnx = shown_send(c, 1, key, "SETNX $k y");
     cluster_elapse_ms(c, 20);
     world_disk_conf(cluster_world(c))->commit_min_us = 100000;
     cluster_lose(c, 1, 2, WIRE_WRITE, 1);
@@ -158,23 +154,23 @@ void scenario_same_but_not_on_disk(struct cluster *c) {
 /* A SET reaches n1 while a confirmation is on its way, and a second one only the other homes. */
 void scenario_own_copy_left_open(struct cluster *c) {
     char key[32];
-    c = begin(key, "0");
+    c = begin(key, "APPEND $k 0");
     cluster_keep(c, 3, 1, WIRE_COMPARE_ANSWER, 1);
-    struct op *setnx = cluster_append_later(c, 1, key, "?y");
+    struct op *setnx = shown_send(c, 1, key, "SETNX $k y");
     cluster_elapse_ms(c, 20);
     const struct op *written = cluster_dynset(c, 2, key, "x", cluster_get(c, 2, key));
     cluster_lose(c, 2, 1, WIRE_WRITE, 1);
     cluster_dynset(c, 2, key, NULL, written);
     cluster_elapse_ms(c, 20);
     cluster_expect_true(c, cluster_release(c) == 1, "n3 was asked to confirm");
-    cluster_expect_true(c, replies(c, setnx, "1"), "it finds the key deleted");
+    cluster_expect_reply(c, setnx, "1");
     end(c, key, "y");
 }
 
 /* n1 hears nothing after it has asked. There is no attempt that a repair or a hint could spread. */
 void scenario_attempt_leaks_by_repair(struct cluster *c) {
     char key[32];
-    c = begin(key, "0");
+    c = begin(key, "APPEND $k 0");
     for (unsigned node = 2; node <= 5; node++) {
         cluster_silence(c, node, 1);
     }
@@ -188,24 +184,24 @@ void scenario_attempt_leaks_by_repair(struct cluster *c) {
 /* One confirmation is lost. Another comes when its turn has begun to read. */
 void scenario_silence_taken_for_no(struct cluster *c) {
     char key[32];
-    c = begin(key, "0");
+    c = begin(key, "APPEND $k 0");
     cluster_lose(c, 3, 1, WIRE_COMPARE_ANSWER, 1);
-    cluster_expect_true(c, replies(c, cluster_append_later(c, 1, key, "a"), "0a"), "once");
+    shown_ask(c, 1, key, "APPEND $k a\nGET $k", "2 0a");
     cluster_elapse_ms(c, 1000);
     cluster_keep(c, 3, 1, WIRE_COMPARE_ANSWER, 1);
     keep_from_n1(c, WIRE_READ);
-    struct op *append = cluster_append_later(c, 1, key, "b");
+    struct op *append = shown_send(c, 1, key, "APPEND $k b\nGET $k");
     cluster_elapse_ms(c, world_node_conf(cluster_world(c), 0)->request_timeout_ms / 3);
     cluster_expect_true(c, cluster_release(c) == 3, "it has asked, and then begun to read");
-    cluster_expect_true(c, replies(c, append, "0ab"), "once");
+    cluster_expect_reply(c, append, "3 0ab");
     end(c, key, "0ab");
 }
 
 void scenario_older_nodes_confirm_nothing(struct cluster *c) {
     char key[32];
-    c = begin_with(key, "0", NODE_PROTOCOL_OLDEST);
+    c = begin_with(key, "APPEND $k 0", NODE_PROTOCOL_OLDEST);
     keep_from_n1(c, WIRE_COMPARE);
-    cluster_expect_true(c, replies(c, cluster_append_later(c, 1, key, "a"), "0a"), "it appends");
+    shown_ask(c, 1, key, "APPEND $k a\nGET $k", "2 0a");
     cluster_expect_true(c, cluster_release(c) == 0, "nobody was asked to confirm");
     cluster_stop(&c);
 }

@@ -1,4 +1,4 @@
-/* Scenarios: counters that are changed in several places at once (sim/tallies.h has the orders).
+/* Scenarios: counters that are changed in several places at once.
  * Most are named after what goes wrong with a simpler rule, and are told twice: of a string, and
  * of the field of a hash. */
 #include <stdio.h>
@@ -18,38 +18,26 @@ struct tale {
     const char *field; /* "": a string */
 };
 
-static void order(const struct tale *t, unsigned node, const char *what) {
-    char text[64];
-    snprintf(text, sizeof text, "#%s%s", t->field, what);
-    cluster_append(t->c, node, t->key, text);
+static void add(const struct tale *t, unsigned node, int amount) {
+    shown_run(t->c, node, t->key, "%sINCRBY $k %s %d", t->field[0] != 0 ? "H" : "", t->field,
+              amount);
     cluster_elapse_ms(t->c, 20);
 }
 
 /* A string is set and deleted by plain writes, which read nothing first. */
 static void set(const struct tale *t, unsigned node, const char *value) {
-    char text[32];
-    snprintf(text, sizeof text, "=%s", value);
-    if (t->field[0] != 0) {
-        order(t, node, text);
-        return;
-    }
-    cluster_set(t->c, node, t->key, value);
+    shown_run(t->c, node, t->key, "%sSET $k %s %s", t->field[0] != 0 ? "H" : "", t->field, value);
     cluster_elapse_ms(t->c, 20);
 }
 
 static void delete (const struct tale *t, unsigned node) {
-    if (t->field[0] != 0) {
-        order(t, node, "!");
-        return;
-    }
-    cluster_del(t->c, node, t->key);
+    shown_run(t->c, node, t->key, "%sDEL $k %s", t->field[0] != 0 ? "H" : "", t->field);
     cluster_elapse_ms(t->c, 20);
 }
 
 static void expire_in(const struct tale *t, unsigned node, uint64_t ms) {
-    char text[32];
-    snprintf(text, sizeof text, "@%llu", (unsigned long long)shown_wall_ms(t->c) + ms);
-    order(t, node, text);
+    shown_expire_in(t->c, node, t->key, ms);
+    cluster_elapse_ms(t->c, 20);
 }
 
 static void expect(const struct tale *t, const char *value) {
@@ -92,14 +80,14 @@ static void restart(struct cluster *c, unsigned node) {
 
 static void both_sides_count(const struct tale *t) {
     set(t, 3, "100");
-    order(t, 2, "+1");
+    add(t, 2, 1);
     shown_part(t->c);
-    order(t, 1, "+10");
-    order(t, 2, "+1000");
-    order(t, 4, "+10");
-    order(t, 5, "+-3");
+    add(t, 1, 10);
+    add(t, 2, 1000);
+    add(t, 4, 10);
+    add(t, 5, -3);
     expect(t, "1118");
-    order(t, 3, "+2");
+    add(t, 3, 2);
     expect(t, "1120");
 }
 
@@ -109,12 +97,12 @@ void scenario_both_sides_count(struct cluster *c) {
 
 /* n1 counts 5, n2 deletes that, n1 does not know it and counts 1. */
 static void del_forgets_what_it_saw(const struct tale *t) {
-    order(t, 1, "+5");
+    add(t, 1, 5);
     shown_part(t->c);
     delete (t, 2);
-    order(t, 1, "+1");
+    add(t, 1, 1);
     expect(t, "1");
-    order(t, 1, "+1");
+    add(t, 1, 1);
     expect(t, "2");
 }
 
@@ -124,26 +112,19 @@ void scenario_del_forgets_what_it_saw(struct cluster *c) {
 
 /* Of two SETs the older one has seen more of n1's part. */
 static void seen_of_the_winner_only(const struct tale *t) {
-    order(t, 1, "+5");
+    add(t, 1, 5);
     cluster_isolate(t->c, 3);
-    order(t, 1, "+20");
+    add(t, 1, 20);
     shown_part(t->c);
     set(t, 2, "100");
-    order(t, 1, "+1");
+    add(t, 1, 1);
     cluster_isolate(t->c, 2);
     cluster_crash(t->c, 5); /* with what it keeps for n3 */
     cluster_elapse_ms(t->c, 3000);
-    char text[16];
-    snprintf(text, sizeof text, "#%s=1000", t->field);
-    struct op alone = {.kind = CLIENT_RMW,
-                       .node = 2,
-                       .key = mem_blob(t->key, strlen(t->key)),
-                       .value = mem_blob(text, strlen(text)),
-                       .r = 1,
-                       .w = 1};
-    cluster_expect_outcome(t->c, cluster_ask(t->c, &alone), RD_OK);
-    blob_unref(alone.key);
-    blob_unref(alone.value);
+    struct op *alone =
+        shown_send(t->c, 3, t->key, "%sSET $k %s 1000", t->field[0] != 0 ? "H" : "GET", t->field);
+    alone->r = alone->w = 1;
+    (void)shown_word(t->c, alone);
     cluster_restart(t->c, 5);
     expect(t, "1001");
 }
@@ -154,10 +135,10 @@ void scenario_seen_of_the_winner_only(struct cluster *c) {
 
 /* n1 deletes its part and begins anew; n2 sets the counter, and has seen the old part only. */
 static void floor_of_an_older_part(const struct tale *t) {
-    order(t, 1, "+5");
+    add(t, 1, 5);
     shown_part(t->c);
     delete (t, 1);
-    order(t, 1, "+1");
+    add(t, 1, 1);
     set(t, 2, "7");
     expect(t, "8");
 }
@@ -168,11 +149,11 @@ void scenario_floor_of_an_older_part(struct cluster *c) {
 
 /* n1 starts again and goes on counting, while n2 sets the counter. */
 static void sum_moved_to_a_new_actor(const struct tale *t) {
-    order(t, 1, "+5");
+    add(t, 1, 5);
     restart(t->c, 1);
     shown_part(t->c);
     set(t, 2, "7");
-    order(t, 1, "+1");
+    add(t, 1, 1);
     expect(t, "8");
 }
 
@@ -183,20 +164,20 @@ void scenario_sum_moved_to_a_new_actor(struct cluster *c) {
 /* Both sides count and give the key an expiry, as a rate limiter does. Then n2 gives it one that
  * n1 does not hear of. */
 static void expire_takes_what_it_saw(const struct tale *t) {
-    order(t, 1, "+5");
+    add(t, 1, 5);
     shown_part(t->c);
     for (unsigned node = 1; node <= 2; node++) {
-        order(t, node, "+10");
+        add(t, node, 10);
         expire_in(t, node, 3600000);
     }
     expect(t, "25");
     shown_part(t->c);
     expire_in(t, 2, 60000);
-    order(t, 1, "+1");
+    add(t, 1, 1);
     expect(t, "26");
     cluster_elapse_ms(t->c, 60000);
     expect(t, "1");
-    order(t, 1, "+1");
+    add(t, 1, 1);
     expect(t, "2");
 }
 
@@ -209,11 +190,11 @@ static void increment_keeps_the_old_expiry(const struct tale *t) {
     for (unsigned has_counted = 0; has_counted < 2; has_counted++) {
         set(t, 1, has_counted ? "5" : "6");
         if (has_counted)
-            order(t, 1, "+1");
+            add(t, 1, 1);
         expire_in(t, 1, 60000);
         shown_part(t->c);
         expire_in(t, 2, 200000);
-        order(t, 1, "+10");
+        add(t, 1, 10);
         expect(t, "16");
         cluster_elapse_ms(t->c, 60000);
         expect(t, "16");
@@ -226,10 +207,10 @@ static void increment_keeps_the_old_expiry(const struct tale *t) {
  * increment on the other side has no expiry, but is no PERSIST. */
 static void increment_prolongs_nothing(const struct tale *t) {
     shown_part(t->c);
-    order(t, 1, "+1");
+    add(t, 1, 1);
     expire_in(t, 1, 60000);
-    order(t, 1, "+99");
-    order(t, 2, "+1");
+    add(t, 1, 99);
+    add(t, 2, 1);
     expect(t, "101");
     cluster_elapse_ms(t->c, 60000);
     expect(t, "1");
@@ -248,7 +229,7 @@ void scenario_increment_keeps_the_old_expiry(struct cluster *c) {
 static void a_part_for_each_start(const struct tale *t) {
     struct world *world = cluster_world(t->c);
     for (unsigned i = 0; i < 3 * COUNTING_PARTS; i++) {
-        order(t, 2, "+1");
+        add(t, 2, 1);
         struct object object = stored(t);
         cluster_expect_true(t->c, object.count <= COUNTING_PARTS + 2, "parts are gathered");
         object_free(&object);
@@ -271,14 +252,14 @@ void scenario_a_part_for_each_start(struct cluster *c) {
 void scenario_counters_begin_with_a_fault(struct cluster *c) {
     struct tale t = {.c = c, .field = ""};
     shown_begin(c, t.key);
-    order(&t, 2, "+5");
-    order(&t, 3, "+5");
+    add(&t, 2, 5);
+    add(&t, 3, 5);
     cluster_expect_stored(c, 1, t.key, "{10}");
     cluster_expect_true(c, node_level(world_node(cluster_world(c), 0)) == LEVEL_FIRST,
                         "an older release could still join");
     shown_part(c);
-    order(&t, 1, "+1");
-    order(&t, 2, "+100");
+    add(&t, 1, 1);
+    add(&t, 2, 100);
     expect(&t, "111");
 }
 
@@ -286,21 +267,21 @@ void scenario_counters_begin_with_a_fault(struct cluster *c) {
 void scenario_context_of_a_counter(struct cluster *c) {
     struct tale t = {.c = c, .field = ""};
     shown_begin(c, t.key);
-    cluster_append(c, 1, "hash", "#f+1");
+    cluster_command(c, 1, "HINCRBY hash f 1");
     set(&t, 2, "10");
-    order(&t, 1, "+1");
+    add(&t, 1, 1);
     const struct op *read = cluster_get(c, 2, t.key);
-    order(&t, 1, "+1");
+    add(&t, 1, 1);
     cluster_dynset(c, 2, t.key, NULL, read);
     cluster_expect(c, 3, t.key, "12");
     const struct op *written = cluster_dynset(c, 2, t.key, "100", read);
     cluster_expect(c, 3, t.key, "100 12");
     cluster_dynset(c, 2, t.key, NULL, written);
     cluster_expect(c, 3, t.key, "12");
-    order(&t, 1, "+1");
+    add(&t, 1, 1);
     cluster_expect(c, 3, t.key, "13");
     cluster_dynset(c, 2, t.key, "200", NULL);
-    order(&t, 1, "+1");
+    add(&t, 1, 1);
     cluster_expect(c, 3, t.key, "201");
     written = cluster_dynset(c, 2, t.key, "7", cluster_get(c, 2, t.key));
     cluster_dynset(c, 2, t.key, "8", written);

@@ -76,18 +76,15 @@ void scenario_long_string_changes_a_little(struct cluster *c) {
 void scenario_late_hint_gets_a_short_answer(struct cluster *c) {
     static const unsigned homes[] = {1, 2, 3};
     struct network_stats before, after;
-    struct buf order = {0};
     char key[32];
     cluster_key_at(c, homes, 3, key);
     cluster_isolate(c, 3);
     cluster_elapse_ms(c, 3000);
-    mem_printf(&order, "*1long=%0*d%c", (int)LONG_BYTES, 1, '\0');
-    cluster_append(c, 1, key, (const char *)buf_data(&order));
-    buf_free(&order);
+    cluster_command(c, 1, "HSET %s long %0*d", key, (int)LONG_BYTES, 1);
     cluster_keep(c, 4, 3, WIRE_WRITE, UINT32_MAX);
     cluster_heal_all(c);
     cluster_elapse_ms(c, 3000);
-    cluster_append(c, 1, key, "*1a=1");
+    cluster_command(c, 1, "HSET %s a 1", key);
     cluster_elapse_ms(c, 100);
     network_stats(world_network(cluster_world(c)), &before);
     const uint64_t hints = cluster_release(c);

@@ -15,32 +15,25 @@
 
 /* ---- half_written_append_returns ------------------------------------------------------------- */
 
-/* Appends the number of the request, as the clients of sums.h do. */
-static struct op *add_later(struct cluster *c, unsigned node, const char *key) {
-    char order[24];
-    snprintf(order, sizeof order, "%zu,", world_history(cluster_world(c))->count + 1);
-    return cluster_append_later(c, node, key, order);
-}
-
 /* n1 stores an APPEND that no other replica gets, while the clocks of those that run are
  * `ahead_ms` ahead. It dies, and the others go on by the right time. */
 static void strand_append(int64_t ahead_ms, const char *values) {
     static const unsigned n123[] = {1, 2, 3};
-    struct plan plan = {0};
-    char key[32], text[160];
-    cluster_conf(&plan.world, 3);
-    plan.world.node.sloppy_quorum = false;
-    struct cluster *c = cluster_make(&plan.world);
+    struct world_conf conf;
+    char key[32];
+    cluster_conf(&conf, 3);
+    conf.node.sloppy_quorum = false;
+    struct cluster *c = cluster_make(&conf);
     cluster_form(c);
     cluster_key_at(c, n123, 3, key);
-    cluster_expect_outcome(c, add_later(c, 1, key), RD_OK);
+    cluster_append(c, 1, key, "1,");
     cluster_elapse_ms(c, 100);
     cluster_crash(c, 2);
     cluster_skew_ms(c, 1, ahead_ms);
     cluster_skew_ms(c, 3, ahead_ms);
     cluster_elapse_ms(c, 10000);
     cluster_lose(c, 1, 3, WIRE_WRITE, UINT32_MAX);
-    add_later(c, 1, key);
+    cluster_append_later(c, 1, key, "2,");
     cluster_elapse_ms(c, 20);
     cluster_expect_stored(c, 1, key, "{1,2,}");
     cluster_crash(c, 1);
@@ -51,13 +44,11 @@ static void strand_append(int64_t ahead_ms, const char *values) {
     cluster_restart(c, 2);
     cluster_restart(c, 3);
     cluster_elapse_ms(c, 3000);
-    cluster_expect_outcome(c, add_later(c, 2, key), RD_OK);
+    cluster_append(c, 2, key, "3,");
     cluster_restart(c, 1);
     cluster_elapse_ms(c, 3000);
-    const struct history *history = world_history(cluster_world(c));
-    const struct op *last = cluster_await(c, cluster_get_r_later(c, 2, key, 3));
+    cluster_expect_outcome(c, cluster_get_r_later(c, 2, key, 3), RD_OK);
     cluster_expect(c, 2, key, values);
-    cluster_expect_true(c, check_sums(&plan, history, history->count, last->key, last, text), text);
     cluster_stop(&c);
 }
 
@@ -397,35 +388,29 @@ void scenario_copies_differ_for_a_moment(struct cluster *c) {
 
 /* ---- earlier_field_hides_a_later_one, page_comes_before_its_anchor --------------------------- */
 
-/* Gives a field of the first bag the number of the request. */
-static const struct op *set_field(struct cluster *c, unsigned node, char field) {
-    char order[32];
-    snprintf(order, sizeof order, "*1%c=%zu", field, world_history(cluster_world(c))->count + 1);
-    return cluster_append(c, node, "bag0", order);
-}
+#define HASH "bag0"
 
-static void expect_bag_excused(struct cluster *c, const struct plan *plan, const char *values) {
+static void expect_fields(struct cluster *c, const char *fields) {
     char text[160];
-    const size_t ops = world_history(cluster_world(c))->count;
-    struct op *listing = cluster_append_later(c, 1, "bag0", "*1?");
-    shown_expect_reply(c, listing, values);
-    cluster_expect_true(c, check_bags(cluster_world(c), plan, ops, 0, listing, text), text);
+    struct op *listing = shown_send(c, 1, HASH, "HGETALL $k");
+    cluster_expect_reply(c, listing, fields);
+    cluster_expect_true(c, check_copies(cluster_world(c), listing->key, text), text);
 }
 
 /* Two sides of a partition write one field of a hash with pages. The first side's clock is ahead,
  * so its value is the one that a listing shows. */
 void scenario_earlier_field_hides_a_later_one(struct cluster *c) {
-    struct plan plan = {0};
+    struct world_conf conf;
     assert(c == NULL);
-    cluster_conf(&plan.world, 5);
-    plan.world.node.inline_elements = 1;
-    c = cluster_make(&plan.world);
+    cluster_conf(&conf, 5);
+    conf.node.inline_elements = 1;
+    c = cluster_make(&conf);
     cluster_form(c);
-    set_field(c, 1, 'a');
-    set_field(c, 1, 'b');
+    shown_run(c, 1, HASH, "HSET $k a 1");
+    shown_run(c, 1, HASH, "HSET $k b 1");
     cluster_elapse_ms(c, 100);
     unsigned homes[3], fallback = 1;
-    cluster_homes(c, "bag0", homes, 3);
+    cluster_homes(c, HASH, homes, 3);
     while (fallback == homes[0] || fallback == homes[1] || fallback == homes[2]) {
         fallback++;
     }
@@ -438,23 +423,23 @@ void scenario_earlier_field_hides_a_later_one(struct cluster *c) {
     cluster_elapse_ms(c, 8000);
     cluster_skew_ms(c, homes[0], 900);
     cluster_elapse_ms(c, 500);
-    set_field(c, homes[0], 'b');
+    shown_run(c, homes[0], HASH, "HSET $k b earlier");
     cluster_elapse_ms(c, 10);
-    set_field(c, homes[1], 'b');
+    shown_run(c, homes[1], HASH, "HSET $k b later");
     cluster_heal_all(c);
     cluster_elapse_ms(c, 3000);
     cluster_repair(c);
-    expect_bag_excused(c, &plan, "1,3,");
+    expect_fields(c, "a 1 b earlier");
     cluster_stop(&c);
 }
 
-/* Has read repair bring the pages of a field of the first bag to all homes. */
+/* Has read repair bring the pages of a field of the hash to all homes. */
 static void repair_pages(struct cluster *c, const char *field) {
     const uint64_t hash = page_hash(resp_slice_text(field));
     for (uint8_t depth = 0; depth <= 2; depth++) {
         const struct page_id id = {KIND_HASH, depth, hash - hash % page_width(depth)};
         struct buf name = {0};
-        mem_must(page_key(resp_slice_text("bag0"), id, &name));
+        mem_must(page_key(resp_slice_text(HASH), id, &name));
         const struct op read = {
             .kind = CLIENT_READ, .key = mem_blob(buf_data(&name), buf_len(&name)), .r = 2};
         cluster_expect_outcome(c, cluster_ask(c, &read), RD_OK);
@@ -467,37 +452,37 @@ static void repair_pages(struct cluster *c, const char *field) {
 /* n2 gets the page of a field that n1 has added, but not the object of the key. It shows the field,
  * and deletes the key. The field stays. */
 void scenario_page_comes_before_its_anchor(struct cluster *c) {
-    struct plan plan = {0};
+    struct world_conf conf;
     assert(c == NULL);
-    cluster_conf(&plan.world, 2);
-    struct node_conf *conf = &plan.world.node;
-    conf->n = 2;
-    conf->r = conf->w = conf->inline_elements = 1;
-    conf->anti_entropy = conf->hinted_handoff = false;
-    c = cluster_make(&plan.world);
+    cluster_conf(&conf, 2);
+    conf.node.n = 2;
+    conf.node.r = conf.node.w = conf.node.inline_elements = 1;
+    conf.node.anti_entropy = conf.node.hinted_handoff = false;
+    c = cluster_make(&conf);
     cluster_form(c);
-    set_field(c, 1, 'a');
+    shown_run(c, 1, HASH, "HSET $k a 1");
     cluster_elapse_ms(c, 100);
     for (const char *at = "bc"; *at != 0; at++) { /* n2 gets the anchor of b alone */
         cluster_cut(c, 1, 2);
         cluster_elapse_ms(c, 8000);
-        set_field(c, 1, *at);
+        shown_run(c, 1, HASH, "HSET $k %c 1", *at);
         cluster_heal_all(c);
         cluster_elapse_ms(c, 8000);
         repair_pages(c, (const char[]){*at, 0});
         if (*at == 'b') {
-            cluster_expect_outcome(c, cluster_get_r_later(c, 1, "bag0", 2), RD_OK);
+            cluster_expect_outcome(c, cluster_get_r_later(c, 1, HASH, 2), RD_OK);
             cluster_elapse_ms(c, 100);
         }
     }
     cluster_cut(c, 1, 2);
     cluster_elapse_ms(c, 8000);
-    shown_expect_reply(c, cluster_append_later(c, 2, "bag0", "*1~"), "1,2,7,");
+    shown_ask(c, 2, HASH, "HGETALL $k", "a 1 b 1 c 1");
+    shown_ask(c, 2, HASH, "DEL $k\n", "1");
     cluster_heal_all(c);
     cluster_elapse_ms(c, 8000);
-    cluster_expect_outcome(c, cluster_get_r_later(c, 1, "bag0", 2), RD_OK);
+    cluster_expect_outcome(c, cluster_get_r_later(c, 1, HASH, 2), RD_OK);
     cluster_elapse_ms(c, 100);
-    expect_bag_excused(c, &plan, "7,");
+    expect_fields(c, "c 1");
     cluster_stop(&c);
 }
 

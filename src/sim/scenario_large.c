@@ -1,8 +1,9 @@
 /* Scenarios: sets and hashes with pages (replication/values/large.h), and a queue. The key's own
- * object takes two elements here, and a page one. sim/bags.h has the orders. */
+ * object takes two elements here, and a page one. */
 #include <stdio.h>
 #include <string.h>
 
+#include "exec/types/value.h"
 #include "replication/values/large_walk.h"
 #include "sim/mem.h"
 #include "sim/scenario.h"
@@ -30,21 +31,15 @@ static struct cluster *begin(unsigned nodes, char key[32]) {
     return begin_with(&conf, key);
 }
 
-/* One write that adds, or with `sign` "-" removes, the members `letter`10 and so on. */
-static void edit_many(struct cluster *c, unsigned node, const char *key, const char *sign,
+/* One SADD or SREM of the members `letter`10 and so on. */
+static void edit_many(struct cluster *c, unsigned node, const char *key, const char *command,
                       char letter, unsigned count) {
-    struct buf order = {0};
+    struct buf members = {0};
     for (unsigned i = 0; i < count; i++) {
-        mem_printf(&order, "%s%s%c%u", i == 0 ? "*2" : " ", sign, letter, 10 + i);
+        mem_printf(&members, " %c%u", letter, 10 + i);
     }
-    mem_append(&order, "", 1);
-    cluster_append(c, node, key, (const char *)buf_data(&order));
-    buf_free(&order);
-}
-
-static void ask(struct cluster *c, unsigned node, const char *key, const char *order,
-                const char *reply) {
-    shown_expect_reply(c, cluster_append_later(c, node, key, order), reply);
+    shown_run(c, node, key, "%s $k%.*s", command, (int)buf_len(&members), buf_data(&members));
+    buf_free(&members);
 }
 
 static void heal(struct cluster *c) {
@@ -56,16 +51,16 @@ static void heal(struct cluster *c) {
     cluster_repair(c);
 }
 
-/* The members of the set, each with a comma behind it; and the count, before they are looked at. */
+/* The members of the set, with spaces between them; and the count, before they are looked at. */
 static void expect_members(struct cluster *c, const char *key, const char *members) {
     char count[16];
-    unsigned commas = 0;
+    unsigned words = 1;
     for (const char *at = members; *at != '\0'; at++) {
-        commas += *at == ',';
+        words += *at == ' ';
     }
-    snprintf(count, sizeof count, "%u", commas);
-    ask(c, 1, key, "*2#", count);
-    ask(c, 2, key, "*2?", members);
+    snprintf(count, sizeof count, "%u", words);
+    shown_ask(c, 1, key, "SCARD $k", count);
+    shown_ask(c, 2, key, "SMEMBERS $k", members);
 }
 
 static void collect(void *arg, const struct element *element) {
@@ -84,7 +79,7 @@ static const struct object *read_page(struct cluster *c, const char *key, struct
     return &cluster_await(c, op)->object;
 }
 
-/* A walk over the hash meets each field once. `values`: by field, each with a comma behind it. */
+/* A walk over the hash meets each field once. `values`: by field, with spaces between them. */
 static void expect_walk(struct cluster *c, const char *key, const char *values) {
     struct elements all = {0};
     struct buf text = {0};
@@ -99,7 +94,7 @@ static void expect_walk(struct cluster *c, const char *key, const char *values) 
     }
     for (uint32_t i = 0; i < elements_count(&all); i++) {
         const struct resp_slice value = elements_at(&all, i)->value;
-        mem_printf(&text, "%.*s,", (int)value.len, (const char *)value.data);
+        mem_printf(&text, "%s%.*s", i > 0 ? " " : "", (int)value.len, (const char *)value.data);
     }
     cluster_expect_true(
         c, err == RD_OK && resp_slice_compare(resp_slice_of(&text), resp_slice_text(values)) == 0,
@@ -121,13 +116,13 @@ static void expect_nothing_left(struct cluster *c, uint64_t within_ms) {
 void scenario_split_meets_late_parent(struct cluster *c) {
     char key[32];
     c = begin(5, key);
-    cluster_append(c, 1, key, "*2a");
+    shown_run(c, 1, key, "SADD $k a");
     cluster_elapse_ms(c, 20);
     shown_part(c);
-    edit_many(c, 1, key, "", 'b', 4);
-    cluster_append(c, 2, key, "*2e -a");
+    edit_many(c, 1, key, "SADD", 'b', 4);
+    shown_run(c, 2, key, "SADD $k e\nSREM $k a");
     heal(c);
-    expect_members(c, key, "b10,b11,b12,b13,e,");
+    expect_members(c, key, "b10 b11 b12 b13 e");
     cluster_stop(&c);
 }
 
@@ -135,14 +130,14 @@ void scenario_split_meets_late_parent(struct cluster *c) {
 void scenario_child_forgets_removals(struct cluster *c) {
     char key[32];
     c = begin(5, key);
-    edit_many(c, 1, key, "", 'a', 30);
+    edit_many(c, 1, key, "SADD", 'a', 30);
     cluster_elapse_ms(c, 20);
     shown_part(c);
-    edit_many(c, 2, key, "-", 'a', 28);
-    edit_many(c, 1, key, "", 'b', 60);
-    edit_many(c, 1, key, "-", 'b', 59);
+    edit_many(c, 2, key, "SREM", 'a', 28);
+    edit_many(c, 1, key, "SADD", 'b', 60);
+    edit_many(c, 1, key, "SREM", 'b', 59);
     heal(c);
-    expect_members(c, key, "a38,a39,b69,");
+    expect_members(c, key, "a38 a39 b69");
     cluster_stop(&c);
 }
 
@@ -152,18 +147,18 @@ void scenario_same_dot_in_two_rows(struct cluster *c) {
     char key[32];
     c = begin(5, key);
     shown_part(c);
-    cluster_append(c, 1, key, "*1a=1 b=1");
-    cluster_append(c, 1, key, "*1+n +n x=left y=left");
+    shown_run(c, 1, key, "HSET $k a 1 b 1");
+    shown_run(c, 1, key, "HINCRBY $k n 1\nHINCRBY $k n 1\nHSET $k x left y left");
     cluster_elapse_ms(c, 100);
-    cluster_append(c, 2, key, "*1+n x=right");
-    cluster_append(c, 2, key, "*1y=right");
+    shown_run(c, 2, key, "HINCRBY $k n 1\nHSET $k x right");
+    shown_run(c, 2, key, "HSET $k y right");
     heal(c);
-    expect_walk(c, key, "1,1,3,right,right,");
-    ask(c, 3, key, "*1-x", "right,");
-    ask(c, 3, key, "*1?", "1,1,3,right,");
-    ask(c, 3, key, "*1#", "4");
-    cluster_append(c, 3, key, "*1+n -y");
-    ask(c, 3, key, "*1?", "1,1,4,");
+    expect_walk(c, key, "1 1 3 right right");
+    shown_ask(c, 3, key, "HGETDEL $k FIELDS 1 x", "right");
+    shown_ask(c, 3, key, "HVALS $k", "1 1 3 right");
+    shown_ask(c, 3, key, "HLEN $k", "4");
+    shown_run(c, 3, key, "HINCRBY $k n 1\nHDEL $k y");
+    shown_ask(c, 3, key, "HVALS $k", "1 1 4");
     cluster_stop(&c);
 }
 
@@ -173,20 +168,20 @@ void scenario_counter_in_two_rows(struct cluster *c) {
     char key[32];
     c = begin(5, key);
     shown_part(c);
-    cluster_append(c, 1, key, "*1a=1 b=1");
-    cluster_append(c, 1, key, "*1+n +n");
-    cluster_append(c, 2, key, "*1+n");
+    shown_run(c, 1, key, "HSET $k a 1 b 1");
+    shown_run(c, 1, key, "HINCRBY $k n 1\nHINCRBY $k n 1");
+    shown_run(c, 2, key, "HINCRBY $k n 1");
     heal(c);
     shown_part(c);
     for (unsigned i = 0; i < 4; i++) {
-        cluster_append(c, 1 + i % 2, key, "*1+n");
+        shown_run(c, 1 + i % 2, key, "HINCRBY $k n 1");
     }
-    ask(c, 1, key, "*1?", "1,1,5,");
+    shown_ask(c, 1, key, "HVALS $k", "1 1 5");
     heal(c);
-    ask(c, 3, key, "*1?", "1,1,7,");
-    cluster_append(c, 3, key, "*1+n");
-    ask(c, 2, key, "*1?", "1,1,8,");
-    ask(c, 2, key, "*1#", "3");
+    shown_ask(c, 3, key, "HVALS $k", "1 1 7");
+    shown_run(c, 3, key, "HINCRBY $k n 1");
+    shown_ask(c, 2, key, "HVALS $k", "1 1 8");
+    shown_ask(c, 2, key, "HLEN $k", "3");
     cluster_stop(&c);
 }
 
@@ -201,15 +196,15 @@ void scenario_counters_of_an_earlier_life(struct cluster *c) {
         for (unsigned life = 0; life < 3; life++) {
             if (!in_one_step)
                 cluster_del(c, 1, key);
-            cluster_append(c, 1, key, in_one_step ? "*1~ a=1 b=1 m=1 n=1" : "*1a=1 b=1 m=1 n=1");
-            cluster_append(c, 1, key, "*1+m +n");
-            cluster_append(c, 1, key, "*1+n");
-            ask(c, 2, key, "*1#", "4");
+            shown_run(c, 1, key, "%sHSET $k a 1 b 1 m 1 n 1", in_one_step ? "DEL $k\n" : "");
+            shown_run(c, 1, key, "HINCRBY $k m 1\nHINCRBY $k n 1");
+            shown_run(c, 1, key, "HINCRBY $k n 1");
+            shown_ask(c, 2, key, "HLEN $k", "4");
         }
         cluster_restart(c, 3);
         heal(c);
-        ask(c, 3, key, "*1#", "4");
-        ask(c, 3, key, "*1?", "1,1,2,3,");
+        shown_ask(c, 3, key, "HLEN $k", "4");
+        shown_ask(c, 3, key, "HVALS $k", "1 1 2 3");
         cluster_stop(&c);
     }
 }
@@ -224,43 +219,43 @@ void scenario_fallbacks_move_a_counter(struct cluster *c) {
     cluster_isolate(c, 2);
     cluster_isolate(c, 3);
     cluster_elapse_ms(c, 8000);
-    cluster_append(c, 1, key, "*1a=1 b=1");
-    cluster_append(c, 1, key, "*1+n +n");
+    shown_run(c, 1, key, "HSET $k a 1 b 1");
+    shown_run(c, 1, key, "HINCRBY $k n 1\nHINCRBY $k n 1");
     cluster_elapse_ms(c, 100);
     cluster_isolate(c, 4);
     cluster_isolate(c, 5);
     cluster_elapse_ms(c, 8000);
     for (unsigned node = 4; node <= 5; node++) {
-        cluster_append(c, node, key, "*1+n");
-        ask(c, node, key, "*1?", "1,1,3,");
+        shown_run(c, node, key, "HINCRBY $k n 1");
+        shown_ask(c, node, key, "HVALS $k", "1 1 3");
     }
     heal(c);
-    ask(c, 3, key, "*1?", "1,1,4,");
+    shown_ask(c, 3, key, "HVALS $k", "1 1 4");
     cluster_stop(&c);
 }
 
 /* Three nodes whose requests wait long enough for a link to break and come back. The key has been
- * written by n2 and by n1, with `order`. */
-static struct cluster *begin_patient(char key[32], const char *order) {
+ * written by n2 and by n1, with `command`. */
+static struct cluster *begin_patient(char key[32], const char *command) {
     struct world_conf conf = conf_for(3);
     conf.node.request_timeout_ms = 20000;
     struct cluster *c = begin_with(&conf, key);
     cluster_cut(c, 1, 2);
     cluster_elapse_ms(c, 100);
-    cluster_append(c, 2, key, order);
+    shown_run(c, 2, key, "%s", command);
     heal(c);
-    cluster_append(c, 1, key, order);
+    shown_run(c, 1, key, "%s", command);
     cluster_elapse_ms(c, 100);
     return c;
 }
 
-/* While a turn at n1 waits for n3's answers, n2 runs `order` without n1. Then all is well again,
+/* While a turn at n1 waits for n3's answers, n2 runs `command` without n1. Then all is well again,
  * but the write does not reach n1, whose turn goes on with the key's object from before. */
-static void write_behind_the_turn(struct cluster *c, const char *key, const char *order) {
+static void write_behind_the_turn(struct cluster *c, const char *key, const char *command) {
     cluster_elapse_ms(c, 200);
     cluster_cut(c, 1, 2);
     cluster_elapse_ms(c, 100);
-    cluster_append(c, 2, key, order);
+    shown_run(c, 2, key, "%s", command);
     cluster_lose(c, 2, 1, WIRE_WRITE, 1000);
     cluster_heal(c, 1, 2);
     cluster_await_up(c, 1);
@@ -271,17 +266,17 @@ static void write_behind_the_turn(struct cluster *c, const char *key, const char
  * increment has no anchor in what n1 has read, but it is not dead. */
 void scenario_page_newer_than_its_key(struct cluster *c) {
     char key[32];
-    c = begin_patient(key, "*1a=1 b=1");
-    cluster_append(c, 1, key, "*1c=1");
+    c = begin_patient(key, "HSET $k a 1 b 1");
+    shown_run(c, 1, key, "HSET $k c 1");
     cluster_elapse_ms(c, 100);
-    struct op *slow = cluster_append_later(c, 1, key, "*1+n");
+    struct op *slow = shown_send(c, 1, key, "HINCRBY $k n 1");
     cluster_elapse_ms(c, 2); /* it has found out that the key has pages */
     cluster_keep(c, 3, 1, WIRE_READ_ANSWER, 1000);
-    write_behind_the_turn(c, key, "*1+n");
+    write_behind_the_turn(c, key, "HINCRBY $k n 1");
     cluster_expect_outcome(c, slow, RD_OK);
     heal(c);
-    expect_walk(c, key, "1,1,1,2,"); /* two parts in one page */
-    ask(c, 3, key, "*1?", "1,1,1,2,");
+    expect_walk(c, key, "1 1 1 2"); /* two parts in one page */
+    shown_ask(c, 3, key, "HVALS $k", "1 1 1 2");
     cluster_stop(&c);
 }
 
@@ -290,7 +285,7 @@ static void increment_only_in_the_page(struct cluster *c, const char *key) {
     cluster_elapse_ms(c, 100);
     cluster_isolate(c, 1);
     cluster_elapse_ms(c, 100);
-    cluster_append(c, 2, key, "*1+n");
+    shown_run(c, 2, key, "HINCRBY $k n 1");
     cluster_isolate(c, 2);
     cluster_elapse_ms(c, 100);
     cluster_erase(c, 3, key);
@@ -302,49 +297,49 @@ static void increment_only_in_the_page(struct cluster *c, const char *key) {
  * repair has brought only one of them so far, and n2 is cut off. */
 void scenario_page_without_its_key(struct cluster *c) {
     char key[32];
-    c = begin_patient(key, "*1a=1 b=1");
-    cluster_append(c, 1, key, "*1c=1");
+    c = begin_patient(key, "HSET $k a 1 b 1");
+    shown_run(c, 1, key, "HSET $k c 1");
     increment_only_in_the_page(c, key);
-    cluster_append(c, 1, key, "*1+n +n");
-    cluster_append(c, 1, key, "*1+n");
-    ask(c, 1, key, "*1?", "1,1,1,3,");
+    shown_run(c, 1, key, "HINCRBY $k n 1\nHINCRBY $k n 1");
+    shown_run(c, 1, key, "HINCRBY $k n 1");
+    shown_ask(c, 1, key, "HVALS $k", "1 1 1 3");
     heal(c);
-    ask(c, 3, key, "*1?", "1,1,1,4,");
+    shown_ask(c, 3, key, "HVALS $k", "1 1 1 4");
     cluster_stop(&c);
 }
 
 /* The same, and n1 takes the field away and replies its value, or puts another one there. The
  * increment that is not in that reply still counts afterwards. */
-static void replace_without_the_key(const char *order, const char *values) {
+static void replace_without_the_key(const char *command, const char *reply, const char *values) {
     char key[32];
-    struct cluster *c = begin_patient(key, "*1a=1 b=1");
-    cluster_append(c, 1, key, "*1+n +n");
+    struct cluster *c = begin_patient(key, "HSET $k a 1 b 1");
+    shown_run(c, 1, key, "HINCRBY $k n 1\nHINCRBY $k n 1");
     increment_only_in_the_page(c, key);
-    ask(c, 1, key, order, "2,");
+    shown_ask(c, 1, key, command, reply);
     heal(c);
-    ask(c, 3, key, "*1?", values);
-    ask(c, 2, key, "*1#", "3");
+    shown_ask(c, 3, key, "HVALS $k", values);
+    shown_ask(c, 2, key, "HLEN $k", "3");
     cluster_stop(&c);
 }
 
 void scenario_removal_in_a_page_without_its_key(struct cluster *c) {
     (void)c;
-    replace_without_the_key("*1-n", "1,1,1,");
-    replace_without_the_key("*1n=5", "1,1,6,");
+    replace_without_the_key("HGETDEL $k FIELDS 1 n", "2", "1 1 1");
+    replace_without_the_key("HGET $k n\nHSET $k n 5", "2 0", "1 1 6");
 }
 
 /* The sweep after a DEL reads the key's object, then n2 adds members, then the sweep reads their
  * pages. It must not take them for dead ones. */
 void scenario_sweep_meets_a_new_member(struct cluster *c) {
     char key[32];
-    c = begin_patient(key, "*2a b");
-    edit_many(c, 1, key, "", 'c', 3);
+    c = begin_patient(key, "SADD $k a b");
+    edit_many(c, 1, key, "SADD", 'c', 3);
     cluster_elapse_ms(c, 100);
     cluster_keep(c, 3, 1, WIRE_READ_ANSWER, 1000);
     cluster_del(c, 1, key);
-    write_behind_the_turn(c, key, "*2d e f g");
+    write_behind_the_turn(c, key, "SADD $k d e f g");
     heal(c);
-    expect_members(c, key, "d,e,f,g,");
+    expect_members(c, key, "d e f g");
     cluster_stop(&c);
 }
 
@@ -356,14 +351,14 @@ void scenario_many_counts_in_doubt(struct cluster *c) {
     conf.check_every = 100000;
     conf.node.request_timeout_ms = 20000;
     c = begin_with(&conf, key);
-    edit_many(c, 1, key, "", 'a', 3);
+    edit_many(c, 1, key, "SADD", 'a', 3);
     shown_part(c);
-    edit_many(c, 1, key, "", 'b', 2500);
-    edit_many(c, 2, key, "", 'c', 2500);
+    edit_many(c, 1, key, "SADD", 'b', 2500);
+    edit_many(c, 2, key, "SADD", 'c', 2500);
     heal(c);
-    cluster_await(c, cluster_append_later(c, 1, key, "*2#"));
+    cluster_await(c, shown_send(c, 1, key, "SCARD $k"));
     cluster_elapse_ms(c, 3000);
-    ask(c, 1, key, "*2#", "5003");
+    shown_ask(c, 1, key, "SCARD $k", "5003");
     cluster_stop(&c);
 }
 
@@ -382,13 +377,13 @@ static unsigned pages_at(struct cluster *c, unsigned node) {
 void scenario_forgets_that_it_was_split(struct cluster *c) {
     char key[32];
     c = begin(5, key);
-    cluster_append(c, 1, key, "*2a b");
-    cluster_append(c, 1, key, "*2c d");
+    shown_run(c, 1, key, "SADD $k a b");
+    shown_run(c, 1, key, "SADD $k c d");
     cluster_expect_true(c, pages_at(c, 1) > 1, "the set has pages");
-    ask(c, 2, key, "*2-a -b", "a,b,");
-    ask(c, 2, key, "*1x=1", "WRONGTYPE");
-    expect_members(c, key, "c,d,");
-    ask(c, 2, key, "*2-c -d", "c,d,");
+    shown_ask(c, 2, key, "SREM $k a b", "2");
+    shown_ask(c, 2, key, "HSET $k x 1", "-" VALUE_WRONG_TYPE);
+    expect_members(c, key, "c d");
+    shown_ask(c, 2, key, "SREM $k c d", "2");
     shown_expect_by(c, 3, key, 3, "");
     expect_nothing_left(c, 60000);
     cluster_stop(&c);
@@ -399,10 +394,10 @@ void scenario_forgets_that_it_was_split(struct cluster *c) {
 void scenario_row_alone(struct cluster *c) {
     char key[32];
     c = begin(5, key);
-    cluster_append(c, 1, key, "*2a b c");
+    shown_run(c, 1, key, "SADD $k a b c");
     cluster_elapse_ms(c, 20);
     shown_part(c);
-    cluster_append(c, 1, key, "*2d e");
+    shown_run(c, 1, key, "SADD $k d e");
     cluster_crash(c, 4); /* with its hints */
     cluster_hold(c, 1, 3);
     cluster_heal(c, 1, 2);
@@ -412,12 +407,12 @@ void scenario_row_alone(struct cluster *c) {
     cluster_elapse_ms(c, 1000);
     cluster_isolate(c, 1);
     cluster_elapse_ms(c, 8000);
-    ask(c, 2, key, "*2-a -b -c", "a,b,c,");
-    ask(c, 2, key, "*2#", "0");
+    shown_ask(c, 2, key, "SREM $k a b c", "3");
+    shown_ask(c, 2, key, "SCARD $k", "0");
     cluster_lose(c, 1, 2, WIRE_WRITE, 0);
     cluster_restart(c, 4);
     heal(c);
-    expect_members(c, key, "d,e,");
+    expect_members(c, key, "d e");
     cluster_stop(&c);
 }
 
@@ -425,18 +420,18 @@ void scenario_row_alone(struct cluster *c) {
 void scenario_del_takes_the_pages_it_saw(struct cluster *c) {
     char key[32];
     c = begin(5, key);
-    edit_many(c, 1, key, "", 'a', 40);
+    edit_many(c, 1, key, "SADD", 'a', 40);
     cluster_elapse_ms(c, 20);
     shown_part(c);
-    cluster_append(c, 1, key, "*2b");
-    edit_many(c, 2, key, "", 'c', 5);
+    shown_run(c, 1, key, "SADD $k b");
+    edit_many(c, 2, key, "SADD", 'c', 5);
     for (unsigned i = 0; i < 100; i++) { /* more than there are anchors */
-        cluster_append(c, 1, key, i % 2 == 0 ? "*2a11" : "*2d");
+        shown_run(c, 1, key, "SADD $k %s", i % 2 == 0 ? "a11" : "d");
     }
     cluster_del(c, 2, key);
-    cluster_append(c, 2, key, "*2e f g");
+    shown_run(c, 2, key, "SADD $k e f g");
     heal(c);
-    expect_members(c, key, "a11,b,d,e,f,g,");
+    expect_members(c, key, "a11 b d e f g");
     cluster_stop(&c);
 }
 
@@ -444,11 +439,11 @@ void scenario_del_takes_the_pages_it_saw(struct cluster *c) {
 void scenario_counted_pages_die(struct cluster *c) {
     char key[32];
     c = begin(3, key);
-    edit_many(c, 1, key, "", 'a', 12);
-    expect_members(c, key, "a10,a11,a12,a13,a14,a15,a16,a17,a18,a19,a20,a21,");
+    edit_many(c, 1, key, "SADD", 'a', 12);
+    expect_members(c, key, "a10 a11 a12 a13 a14 a15 a16 a17 a18 a19 a20 a21");
     cluster_del(c, 1, key);
-    edit_many(c, 1, key, "", 'b', 12);
-    expect_members(c, key, "b10,b11,b12,b13,b14,b15,b16,b17,b18,b19,b20,b21,");
+    edit_many(c, 1, key, "SADD", 'b', 12);
+    expect_members(c, key, "b10 b11 b12 b13 b14 b15 b16 b17 b18 b19 b20 b21");
     cluster_stop(&c);
 }
 
@@ -456,23 +451,23 @@ void scenario_counted_pages_die(struct cluster *c) {
 void scenario_pages_expire_with_their_key(struct cluster *c) {
     char key[32];
     c = begin(5, key);
-    edit_many(c, 1, key, "", 'a', 4);
-    shown_expire_in(c, 1, key, KIND_SET, 20000);
+    edit_many(c, 1, key, "SADD", 'a', 4);
+    shown_expire_in(c, 1, key, 20000);
     cluster_elapse_ms(c, 20);
     shown_part(c);
-    shown_expire_in(c, 2, key, KIND_SET, 0);
-    cluster_append(c, 1, key, "*2b");
-    cluster_append(c, 1, key, "*2-b");
+    shown_expire_in(c, 2, key, 0);
+    shown_run(c, 1, key, "SADD $k b");
+    shown_run(c, 1, key, "SREM $k b");
     cluster_elapse_ms(c, 25000);
     heal(c);
-    expect_members(c, key, "a10,a11,a12,a13,");
+    expect_members(c, key, "a10 a11 a12 a13");
     shown_part(c);
-    shown_expire_in(c, 2, key, KIND_SET, 2000);
-    cluster_append(c, 1, key, "*2c");
+    shown_expire_in(c, 2, key, 2000);
+    shown_run(c, 1, key, "SADD $k c");
     cluster_elapse_ms(c, 5000);
     heal(c);
-    expect_members(c, key, "c,");
-    shown_expire_in(c, 2, key, KIND_SET, 1000);
+    expect_members(c, key, "c");
+    shown_expire_in(c, 2, key, 1000);
     expect_nothing_left(c, 200000);
     cluster_stop(&c);
 }
@@ -482,14 +477,14 @@ void scenario_pages_expire_with_their_key(struct cluster *c) {
 void scenario_deleted_pages_leave_nothing(struct cluster *c) {
     char key[32];
     c = begin(3, key);
-    edit_many(c, 1, key, "", 'a', 300);
+    edit_many(c, 1, key, "SADD", 'a', 300);
     cluster_set(c, 2, key, "v");
     cluster_del(c, 2, key);
-    edit_many(c, 1, key, "", 'b', 4);
-    expect_members(c, key, "b10,b11,b12,b13,");
+    edit_many(c, 1, key, "SADD", 'b', 4);
+    expect_members(c, key, "b10 b11 b12 b13");
     cluster_elapse_ms(c, 30000);
     cluster_expect_true(c, pages_at(c, 2) < 8, "only the pages of the new set are left");
-    expect_members(c, key, "b10,b11,b12,b13,");
+    expect_members(c, key, "b10 b11 b12 b13");
     cluster_crash(c, 3);
     cluster_del(c, 2, key);
     cluster_elapse_ms(c, 20);
@@ -511,7 +506,7 @@ static uint64_t bytes_for_one(struct cluster *c, const char *key, char letter) {
     for (int digit = '0'; digit <= '1'; digit++) { /* see scenario_deltas.c for why two */
         struct network_stats before, after;
         network_stats(world_network(cluster_world(c)), &before);
-        cluster_append(c, 1, key, (const char[]){'*', '2', letter, (char)digit, '\0'});
+        shown_run(c, 1, key, "SADD $k %c%c", letter, digit);
         cluster_elapse_ms(c, 20);
         network_stats(world_network(cluster_world(c)), &after);
         least = after.bytes - before.bytes < least ? after.bytes - before.bytes : least;
@@ -529,15 +524,15 @@ void scenario_paged_write_sends_little(struct cluster *c) {
     conf.node.anti_entropy = conf.node.read_repair = conf.node.hinted_handoff = false;
     conf.memory = true;
     c = begin_with(&conf, key);
-    edit_many(c, 1, key, "", 'a', 2500);
+    edit_many(c, 1, key, "SADD", 'a', 2500);
     cluster_elapse_ms(c, 20);
     cluster_expect_true(c, bytes_for_one(c, key, 'b') < 10000, "a write sends less than 10 KB");
     cluster_lose(c, 1, 3, WIRE_TOGETHER, 1);
-    cluster_append(c, 1, key, "*2c");
+    shown_run(c, 1, key, "SADD $k c");
     cluster_lose(c, 1, 3, WIRE_WRITE, 1000);
     cluster_lose(c, 1, 2, WIRE_TOGETHER, 1000);
-    cluster_append(c, 1, key, "*2d");
-    ask(c, 1, key, "*2#", "2504");
+    shown_run(c, 1, key, "SADD $k d");
+    shown_ask(c, 1, key, "SCARD $k", "2504");
     cluster_stop(&c);
 }
 
@@ -545,13 +540,10 @@ void scenario_paged_write_sends_little(struct cluster *c) {
 
 /* Begins a hash with one long field, whose other fields go to pages from the 60th on. */
 static struct cluster *begin_long(struct world_conf *conf, char key[32]) {
-    struct buf order = {0};
     conf->node.inline_elements = 60;
     conf->node.journals_changes = conf->memory = conf->resident = true;
     struct cluster *c = begin_with(conf, key);
-    mem_printf(&order, "*1long=%0*d%c", LONG_VALUE, 1, '\0');
-    cluster_append(c, 1, key, (const char *)buf_data(&order));
-    buf_free(&order);
+    shown_run(c, 1, key, "HSET $k long %0*d", LONG_VALUE, 1);
     cluster_elapse_ms(c, 1000);
     return c;
 }
@@ -561,9 +553,7 @@ static uint64_t add_fields(struct cluster *c, const char *key, char letter, unsi
     struct network_stats before, after;
     network_stats(world_network(cluster_world(c)), &before);
     for (unsigned i = 0; i < count; i++) {
-        char order[16];
-        snprintf(order, sizeof order, "*1%c%u=1", letter, i);
-        cluster_append(c, 1, key, order);
+        shown_run(c, 1, key, "HSET $k %c%u 1", letter, i);
         cluster_elapse_ms(c, 5);
     }
     network_stats(world_network(cluster_world(c)), &after);
@@ -593,7 +583,7 @@ void scenario_fallback_is_sent_little(struct cluster *c) {
     cluster_restart(c, 3);
     cluster_await_up(c, 2);
     cluster_elapse_ms(c, 8000);
-    ask(c, 2, key, "*1#", "71");
+    shown_ask(c, 2, key, "HLEN $k", "71");
     cluster_stop(&c);
 }
 
@@ -618,7 +608,7 @@ void scenario_deltas_outrun_a_whole_row(struct cluster *c) {
     cluster_heal_all(c); /* the refusal arrives after the reply */
     cluster_elapse_ms(c, 20);
     cluster_hold(c, 3, 1);
-    struct op *next = cluster_append_later(c, 1, key, "*1c=1");
+    struct op *next = shown_send(c, 1, key, "HSET $k c 1");
     cluster_elapse_ms(c, 100);
     cluster_expect_true(c, !next->answered, "the next write waits for n3");
     cluster_elapse_ms(c, 170);
@@ -627,7 +617,7 @@ void scenario_deltas_outrun_a_whole_row(struct cluster *c) {
     cluster_elapse_ms(c, 1000);
     (void)add_fields(c, key, 'd', 1); /* so that the next turn need not read n3 first */
     cluster_hold(c, 3, 1);
-    next = cluster_append_later(c, 1, key, "*1e=1");
+    next = shown_send(c, 1, key, "HSET $k e 1");
     cluster_elapse_ms(c, 20);
     cluster_expect_true(c, next->answered, "later writes do not");
     cluster_stop(&c);
@@ -647,7 +637,7 @@ void scenario_brief_reads_repair(struct cluster *c) {
     char key[32];
     c = begin_behind(key, true);
     cluster_expect_true(c, read_briefly(c, key, 2)->err == RD_ETOOBIG, "the hash is not sent");
-    ask(c, 3, key, "*1#", "2");
+    shown_ask(c, 3, key, "HLEN $k", "2");
     cluster_elapse_ms(c, 20);
     cluster_expect_true(c, read_briefly(c, key, 2)->object.count == 2, "the turn has repaired n3");
     cluster_elapse_ms(c, 1000);
@@ -718,7 +708,7 @@ void scenario_busy_collection_stretches_time(struct cluster *c) {
     (void)add_fields(c, key, 'a', 120);
     cluster_lose(c, 1, 2, WIRE_TOGETHER, 1000);
     cluster_lose(c, 1, 3, WIRE_TOGETHER, 1000);
-    const struct op *late = cluster_append_later(c, 1, key, "*1last=1");
+    const struct op *late = shown_send(c, 1, key, "HSET $k last 1");
     cluster_elapse_ms(c, conf.node.request_timeout_ms + 200);
     cluster_expect_true(c, late->answered, "a write fails after request-timeout");
     cluster_stop(&c);
@@ -729,8 +719,8 @@ void scenario_busy_collection_stretches_time(struct cluster *c) {
 /* Pushes and pops `count` times ten elements, and returns the bytes of the list at n2. */
 static uint64_t pass_through(struct cluster *c, const char *key, unsigned count) {
     for (unsigned i = 0; i < count; i++) {
-        cluster_append(c, 2, key, "*4>j >j >j >j >j >j >j >j >j >j");
-        cluster_append(c, 2, key, "*4! ! ! ! ! ! ! ! ! !");
+        shown_run(c, 2, key, "RPUSH $k j j j j j j j j j j");
+        shown_run(c, 2, key, "LPOP $k 10");
     }
     return object_bytes(&cluster_get(c, 2, key)->object);
 }
@@ -742,7 +732,7 @@ void scenario_queue_leaves_nothing(struct cluster *c) {
     struct world_conf conf = conf_for(3);
     conf.node.inline_elements = 100; /* backlog_in_pages has the same with pages */
     c = begin_with(&conf, key);
-    cluster_append(c, 1, key, "*4>j");
+    shown_run(c, 1, key, "RPUSH $k j");
     uint64_t first = pass_through(c, key, 20);
     cluster_crash(c, 1);
     cluster_restart(c, 1);
@@ -754,7 +744,7 @@ void scenario_queue_leaves_nothing(struct cluster *c) {
     cluster_restart(c, 1);
     heal(c);
     cluster_expect_true(c, pass_through(c, key, 100) < first + 100, "the list has not grown");
-    ask(c, 3, key, "*4! !", "j,");
+    shown_ask(c, 3, key, "LPOP $k 2", "j");
     expect_nothing_left(c, 60000);
     cluster_stop(&c);
 }
@@ -763,18 +753,18 @@ void scenario_queue_leaves_nothing(struct cluster *c) {
 void scenario_anchors_with_two_lifetimes(struct cluster *c) {
     char key[32];
     c = begin(5, key);
-    cluster_append(c, 1, key, "*1a=1 b=1 c=1 d=1 $a");
+    shown_run(c, 1, key, "HSET $k a 1 b 1 c 1 d 1\nHEXPIRE $k 1000000 FIELDS 1 a");
     cluster_elapse_ms(c, 20);
     shown_part(c);
-    shown_expire_in(c, 2, key, KIND_HASH, 60000);
-    cluster_append(c, 1, key, "*1e=2 f=3");
+    shown_expire_in(c, 2, key, 60000);
+    shown_run(c, 1, key, "HSET $k e 2 f 3");
     heal(c);
     for (unsigned i = 0; i < 12; i++) {
-        cluster_append(c, 1, key, "*1z=4");
+        shown_run(c, 1, key, "HSET $k z 4");
         cluster_elapse_ms(c, 20);
     }
-    cluster_append(c, 1, key, "*1-z");
+    shown_run(c, 1, key, "HDEL $k z");
     cluster_elapse_ms(c, 60000);
-    ask(c, 1, key, "*1?", "2,3,");
+    shown_ask(c, 1, key, "HVALS $k", "2 3");
     cluster_stop(&c);
 }

@@ -122,22 +122,18 @@ void scenario_clean_stop_fails_no_write(struct cluster *c) {
 #define POPS 40
 
 static void push_all(struct cluster *c, const char *key) {
-    char order[8];
-    for (unsigned i = 0; i < POPS; i++) {
-        snprintf(order, sizeof order, "*4>%c", 'A' + i);
-        cluster_append(c, 1, key, order);
-    }
+    for (unsigned i = 0; i < POPS; i++)
+        shown_run(c, 1, key, "RPUSH $k %c", 'A' + i);
 }
 
 /* Pops at two nodes, `apart_us` after each other. `popped`: by element. */
 static void pop_at_two(struct cluster *c, const char *key, const unsigned nodes[2],
                        uint64_t apart_us, bool popped[POPS]) {
-    struct op *pops[] = {cluster_append_later(c, nodes[0], key, "*4!"), NULL};
+    struct op *pops[] = {shown_send(c, nodes[0], key, "LPOP $k"), NULL};
     world_elapse(cluster_world(c), apart_us);
-    pops[1] = cluster_append_later(c, nodes[1], key, "*4!");
+    pops[1] = shown_send(c, nodes[1], key, "LPOP $k");
     for (unsigned k = 0; k < 2; k++) {
-        cluster_expect_outcome(c, pops[k], RD_OK);
-        bool *was = &popped[pops[k]->result->bytes[0] - 'A'];
+        bool *was = &popped[shown_word(c, pops[k]).data[0] - 'A'];
         cluster_expect_true(c, !*was, "each element is popped once");
         *was = true;
     }

@@ -1,5 +1,5 @@
 /* Scenarios: what both sides of a partition have written is together something that no single write
- * could have made. Orders: sim/bags.h, sim/feeds.h. */
+ * could have made. */
 #include <assert.h>
 #include <stdio.h>
 #include <string.h>
@@ -34,15 +34,22 @@ static void heal(struct cluster *c) {
 
 /* Adds entries from `first` on until the stream is full. Returns the number that did not fit. */
 static unsigned fill_stream(struct cluster *c, unsigned node, const char *key, unsigned first) {
-    char order[16];
     for (unsigned number = first;; number++) {
-        snprintf(order, sizeof order, "~+%u", number);
-        struct op *op = cluster_await(c, cluster_append_later(c, node, key, order));
+        struct op *op =
+            cluster_await(c, shown_send(c, node, key, "XADD $k %u-1 job %u", number, number));
         if (op->err != RD_OK) {
             cluster_expect_outcome(c, op, RD_ETOOLARGE);
             return number;
         }
     }
+}
+
+static void expect_delivery(struct cluster *c, unsigned node, const char *key, const char *consumer,
+                            const char *entries) {
+    char reply[100];
+    snprintf(reply, sizeof reply, "%s %s", key, entries);
+    cluster_expect_reply(
+        c, shown_send(c, node, key, "XREADGROUP GROUP g %s COUNT 3 STREAMS $k >", consumer), reply);
 }
 
 /* A delivery writes too. If that were refused, only dropping unread entries would make room. */
@@ -54,20 +61,20 @@ void scenario_merged_stream_is_worked_off(struct cluster *c) {
     const unsigned next = fill_stream(c, 1, key, 1);
     cluster_expect_true(c, next > 6 && fill_stream(c, 2, key, next) > next, "both sides add some");
     heal(c);
-    shown_expect_reply(c, cluster_append_later(c, 3, key, "~>7"), "1,2,3,");
-    shown_expect_reply(c, cluster_append_later(c, 1, key, "~-1"), "7,");
-    shown_expect_reply(c, cluster_append_later(c, 2, key, "~>8"), "4,5,6,");
-    cluster_expect_outcome(c, cluster_append_later(c, 2, key, "~+999"), RD_ETOOLARGE);
+    shown_run(c, 3, key, "XGROUP CREATE $k g 0");
+    expect_delivery(c, 3, key, "7", "1-1 job 1 2-1 job 2 3-1 job 3");
+    shown_ask(c, 1, key, "XACKDEL $k g IDS 1 1-1\nXPENDING $k g", "1 2 2-1 3-1 7 2");
+    expect_delivery(c, 2, key, "8", "4-1 job 4 5-1 job 5 6-1 job 6");
+    cluster_expect_outcome(c, shown_send(c, 2, key, "XADD $k * job 999"), RD_ETOOLARGE);
     cluster_stop(&c);
 }
 
 static void add_fields(struct cluster *c, unsigned node, const char *key, char letter) {
-    struct buf order = {0};
+    struct buf fields = {0};
     for (unsigned i = 0; i <= COLLECTION_MOST / 2; i++)
-        mem_printf(&order, "%s%c%06u=1", i == 0 ? "*1" : " ", letter, i);
-    mem_append(&order, "", 1);
-    cluster_append(c, node, key, (const char *)buf_data(&order));
-    buf_free(&order);
+        mem_printf(&fields, " %c%06u 1", letter, i);
+    shown_run(c, node, key, "HSET $k%.*s", (int)buf_len(&fields), buf_data(&fields));
+    buf_free(&fields);
 }
 
 /* Each side stays below the limit of one object, so neither begins pages. */
@@ -79,9 +86,9 @@ void scenario_merged_hash_takes_updates(struct cluster *c) {
     add_fields(c, 1, key, 'a');
     add_fields(c, 2, key, 'b');
     heal(c);
-    shown_expect_reply(c, cluster_append_later(c, 1, key, "*1b000007=2"), "1,");
-    shown_expect_reply(c, cluster_append_later(c, 1, key, "*1new=3"), "");
-    shown_expect_reply(c, cluster_append_later(c, 1, key, "*1b000007=4 new=5"), "2,3,");
+    shown_ask(c, 1, key, "HGET $k b000007\nHSET $k b000007 2", "1 0");
+    shown_ask(c, 1, key, "HSET $k new 3", "1");
+    shown_ask(c, 1, key, "HMGET $k b000007 new\nHSET $k b000007 4 new 5", "2 3 0");
     cluster_stop(&c);
 }
 

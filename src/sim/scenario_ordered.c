@@ -1,5 +1,4 @@
-/* Scenarios: lists and sorted sets with pages (replication/values/large.h). sim/bags.h has the
- * orders. */
+/* Scenarios: lists and sorted sets with pages (replication/values/large.h). */
 #include <assert.h>
 
 #include "sim/mem.h"
@@ -20,18 +19,13 @@ static struct cluster *begin(uint32_t room, char key[32]) {
     return c;
 }
 
-static void ask(struct cluster *c, unsigned node, const char *key, const char *order,
-                const char *reply) {
-    shown_expect_reply(c, cluster_append_later(c, node, key, order), reply);
-}
-
-/* Sends the order, expects the reply, and frees both. */
-static void ask_made(struct cluster *c, unsigned node, const char *key, struct buf *order,
+/* Sends the command, expects the reply, and frees both. */
+static void ask_made(struct cluster *c, unsigned node, const char *key, struct buf *command,
                      struct buf *reply) {
-    mem_append(order, "", 1);
+    mem_append(command, "", 1);
     mem_append(reply, "", 1);
-    ask(c, node, key, (const char *)buf_data(order), (const char *)buf_data(reply));
-    buf_free(order);
+    shown_ask(c, node, key, (const char *)buf_data(command), (const char *)buf_data(reply));
+    buf_free(command);
     buf_free(reply);
 }
 
@@ -48,20 +42,21 @@ static void heal(struct cluster *c) {
 
 static void push(struct cluster *c, unsigned node, const char *key, unsigned first,
                  unsigned count) {
-    struct buf order = {0}, reply = {0};
+    struct buf elements = {0};
     for (unsigned i = 0; i < count; i++) {
-        mem_printf(&order, "%s>%u", i == 0 ? "*4" : " ", first + i);
+        mem_printf(&elements, " %u", first + i);
     }
-    ask_made(c, node, key, &order, &reply);
+    shown_run(c, node, key, "RPUSH $k%.*s", (int)buf_len(&elements), buf_data(&elements));
+    buf_free(&elements);
 }
 
 static void pop(struct cluster *c, unsigned node, const char *key, unsigned first, unsigned count) {
-    struct buf order = {0}, reply = {0};
+    struct buf command = {0}, reply = {0};
+    mem_printf(&command, "LPOP $k %u", count);
     for (unsigned i = 0; i < count; i++) {
-        mem_printf(&order, "%s!", i == 0 ? "*4" : " ");
-        mem_printf(&reply, "%u,", first + i);
+        mem_printf(&reply, "%s%u", i > 0 ? " " : "", first + i);
     }
-    ask_made(c, node, key, &order, &reply);
+    ask_made(c, node, key, &command, &reply);
 }
 
 /* A backlog of 300 moves through pages of three depths. The first home is away for a part of that.
@@ -81,7 +76,7 @@ void scenario_backlog_in_pages(struct cluster *c) {
         }
         push(c, 2 + round % 4, key, 300 + 200 * round, 200);
         pop(c, 2 + round % 3, key, 200 * round, 200);
-        ask(c, 3, key, "*4#", "300");
+        shown_ask(c, 3, key, "LLEN $k", "300");
     }
     pop(c, 1, key, 4800, 300);
     heal(c);
@@ -104,34 +99,36 @@ void scenario_long_list_on_both_sides(struct cluster *c) {
     cluster_elapse_ms(c, 100);
     shown_part(c);
     pop(c, 1, key, 10, 17);
-    ask(c, 1, key, "*4<1 <2", "");
+    shown_ask(c, 1, key, "LPUSH $k 1 2", "5");
     push(c, 2, key, 30, 3);
-    ask(c, 2, key, "*4#", "23");
+    shown_ask(c, 2, key, "LLEN $k", "23");
     heal(c);
-    ask(c, 3, key, "*4#", "8");
-    ask(c, 5, key, "*4^", "2,1,27,28,29,30,31,32,");
+    shown_ask(c, 3, key, "LLEN $k", "8");
+    shown_ask(c, 5, key, "LRANGE $k 0 -1", "2 1 27 28 29 30 31 32");
     cluster_stop(&c);
 }
 
 /* ---- sorted sets ----------------------------------------------------------------------------- */
+
+#define BY_SCORE "ZRANGE $k 0 -1 WITHSCORES"
 
 /* n1 has the order in memory, and gets the other side's changes only by hints and repair. */
 void scenario_order_follows_a_merge(struct cluster *c) {
     char key[32];
     assert(c == NULL);
     c = begin(2, key);
-    ask(c, 1, key, "*3a=00000001 b=00000002", "");
-    ask(c, 1, key, "*3c=00000003 d=00000004 e=00000005", "");
-    ask(c, 1, key, "*3^", "00000001,00000002,00000003,00000004,00000005,");
+    shown_ask(c, 1, key, "ZADD $k 1 a 2 b", "2");
+    shown_ask(c, 1, key, "ZADD $k 3 c 4 d 5 e", "3");
+    shown_ask(c, 1, key, BY_SCORE, "a 1 b 2 c 3 d 4 e 5");
     cluster_elapse_ms(c, 100);
     shown_part(c);
-    ask(c, 1, key, "*3f=00000006 -e ^", "00000005,00000001,00000002,00000003,00000004,00000006,");
-    ask(c, 2, key, "*3a=00000009 c=00000008 -d", "00000001,00000003,00000004,");
+    shown_ask(c, 1, key, "ZADD $k 6 f\nZREM $k e\n" BY_SCORE, "1 1 a 1 b 2 c 3 d 4 f 6");
+    shown_ask(c, 2, key, "ZMSCORE $k a c d\nZADD $k 9 a 8 c\nZREM $k d", "1 3 4 0 1");
     heal(c);
-    ask(c, 1, key, "*3^", "00000002,00000006,00000008,00000009,");
-    ask(c, 1, key, "*3~", "00000009,00000002,00000008,00000006,");
-    ask(c, 1, key, "*3x=00000003 y=00000002 z=00000001", "");
-    ask(c, 1, key, "*3^", "00000001,00000002,00000003,");
+    shown_ask(c, 1, key, BY_SCORE, "b 2 f 6 c 8 a 9");
+    shown_ask(c, 1, key, "ZMSCORE $k a b c d e f\nDEL $k", "9 2 8 (nil) (nil) 6 1");
+    shown_ask(c, 1, key, "ZADD $k 3 x 2 y 1 z", "3");
+    shown_ask(c, 1, key, BY_SCORE, "z 1 y 2 x 3");
     cluster_stop(&c);
 }
 
@@ -139,24 +136,25 @@ void scenario_order_follows_a_merge(struct cluster *c) {
  * clients notice nothing: neither the one that asks it, nor one whose request is forwarded. */
 void scenario_order_is_read_in_steps(struct cluster *c) {
     enum { MEMBERS = 15000, AT_ONCE = 5000 };
-    struct buf order = {0}, reply = {0}, all = {0};
+    struct buf command = {0}, reply = {0}, all = {0};
     char key[32];
     assert(c == NULL);
     c = begin(AT_ONCE, key);
     for (unsigned i = 0; i < MEMBERS; i++) {
-        mem_printf(&order, "%sm%u=%08u", i % AT_ONCE == 0 ? "*3" : " ", i, MEMBERS - i);
-        mem_printf(&all, "%08u,", i + 1);
+        mem_printf(&command, "%s %u m%u", i % AT_ONCE == 0 ? "ZADD $k" : "", MEMBERS - i, i);
+        mem_printf(&all, "%sm%u %u", i > 0 ? " " : "", MEMBERS - 1 - i, i + 1);
         if ((i + 1) % AT_ONCE == 0) {
-            ask_made(c, 1, key, &order, &reply);
+            mem_printf(&reply, "%d", AT_ONCE);
+            ask_made(c, 1, key, &command, &reply);
         }
     }
     mem_append(&all, "", 1);
     cluster_crash(c, 1);
     cluster_elapse_ms(c, 3000);
-    struct op *here = cluster_append_later(c, 2, key, "*3^");
-    struct op *forwarded = cluster_append_later(c, 5, key, "*3^");
-    shown_expect_reply(c, here, (const char *)buf_data(&all));
-    shown_expect_reply(c, forwarded, (const char *)buf_data(&all));
+    struct op *here = shown_send(c, 2, key, BY_SCORE);
+    struct op *forwarded = shown_send(c, 5, key, BY_SCORE);
+    cluster_expect_reply(c, here, (const char *)buf_data(&all));
+    cluster_expect_reply(c, forwarded, (const char *)buf_data(&all));
     buf_free(&all);
     cluster_stop(&c);
 }
@@ -168,18 +166,19 @@ void scenario_order_is_read_in_steps(struct cluster *c) {
 static void add_members(struct cluster *c, unsigned node, const char *key, char letter,
                         unsigned lowest) {
     for (unsigned first = 0; first < DOUBLED; first += 50) {
-        struct buf order = {0}, reply = {0};
+        struct buf command = {0}, reply = {0};
         for (unsigned i = first; i < first + 50; i++) {
-            mem_printf(&order, "%s%c%u=%08u", i == first ? "*3" : " ", letter, i, lowest + i);
+            mem_printf(&command, "%s %u %c%u", i == first ? "ZADD $k" : "", lowest + i, letter, i);
         }
-        ask_made(c, node, key, &order, &reply);
+        mem_printf(&reply, "50");
+        ask_made(c, node, key, &command, &reply);
     }
 }
 
 /* Both sides add the same members: `first` to deeper pages, then `second` with higher scores. */
 static struct cluster *add_on_both_sides(char key[32], unsigned first, unsigned second) {
     struct cluster *c = begin(2, key);
-    ask(c, 1, key, "*3a=00000001 b=00000002 c=00000003", "");
+    shown_ask(c, 1, key, "ZADD $k 1 a 2 b 3 c", "3");
     cluster_elapse_ms(c, 100);
     shown_part(c);
     add_members(c, first, key, 'f', 0);
@@ -188,38 +187,51 @@ static struct cluster *add_on_both_sides(char key[32], unsigned first, unsigned 
     return c;
 }
 
+/* The first and the last member by score are f0 and m299, which has the score `highest`. */
+static void expect_ends(struct cluster *c, const char *key, unsigned highest) {
+    struct buf command = {0}, reply = {0};
+    mem_printf(&command,
+               "ZRANGE $k 0 0 WITHSCORES\nZRANGE $k -1 -1 WITHSCORES\nZMSCORE $k f0 m299");
+    mem_printf(&reply, "f0 0 m299 %u 0 %u", highest, highest);
+    ask_made(c, 1, key, &command, &reply);
+}
+
 /* A command corrects only some of them. */
 void scenario_doubled_members_are_swept(struct cluster *c) {
     char key[32];
     assert(c == NULL);
     c = add_on_both_sides(key, 2, 1);
     heal(c);
-    ask(c, 1, key, "*3%", "");
+    expect_ends(c, key, 1299);
     cluster_elapse_ms(c, 5000);
-    ask(c, 1, key, "*3#", "603");
+    shown_ask(c, 1, key, "ZCARD $k", "603");
     cluster_stop(&c);
 }
 
 static void expire_one_side(unsigned unaware, unsigned expiring, bool reads_before) {
     char key[32];
-    struct buf order = {0}, reply = {0};
+    struct buf members = {0}, command = {0}, reply = {0};
     struct cluster *c = add_on_both_sides(key, unaware, expiring);
     const uint64_t lifetime_ms = 15000, end_ms = shown_wall_ms(c) + lifetime_ms;
-    shown_expire_in(c, expiring, key, KIND_ZSET, lifetime_ms);
+    shown_expire_in(c, expiring, key, lifetime_ms);
     heal(c);
     if (reads_before) {
-        ask(c, 1, key, "*3%", "");
+        expect_ends(c, key, 1299);
     }
     assert(shown_wall_ms(c) < end_ms);
     cluster_elapse_ms(c, end_ms - shown_wall_ms(c) + 100);
-    ask(c, 1, key, "*3%", "");
+    expect_ends(c, key, 299);
     cluster_elapse_ms(c, 3000);
-    ask(c, 1, key, "*3#", "600");
+    shown_ask(c, 1, key, "ZCARD $k", "600");
     for (unsigned i = 0; i < DOUBLED; i++) {
-        mem_printf(&order, "%s-m%u", i == 0 ? "*3" : " ", i);
-        mem_printf(&reply, "%08u,", i);
+        mem_printf(&members, " m%u", i);
+        mem_printf(&reply, "%u ", i);
     }
-    ask_made(c, 1, key, &order, &reply);
+    mem_append(&members, "", 1);
+    mem_printf(&command, "ZMSCORE $k%s\nZREM $k%s", buf_data(&members), buf_data(&members));
+    mem_printf(&reply, "%d", DOUBLED);
+    buf_free(&members);
+    ask_made(c, 1, key, &command, &reply);
     cluster_stop(&c);
 }
 

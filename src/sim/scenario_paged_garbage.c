@@ -1,4 +1,4 @@
-/* Scenarios: what is removed from keys with pages does not pile up. Orders: sim/bags.h. */
+/* Scenarios: what is removed from keys with pages does not pile up. */
 #include <stdio.h>
 
 #include "replication/values/counting.h"
@@ -33,13 +33,13 @@ static const struct object *first_page(struct cluster *c, const char *key) {
     return &op->object;
 }
 
-/* Increments or removes, as `edit` says, the first `count` names that belong in that page. */
-static void edit_first_page(struct cluster *c, const char *key, char edit, unsigned count) {
-    char order[16];
+/* Increments, or else removes, the first `count` names that belong in that page. */
+static void edit_first_page(struct cluster *c, const char *key, bool increments, unsigned count) {
+    char name[16];
     for (unsigned i = 0; count > 0; i++) {
-        (void)snprintf(order, sizeof order, "*1%cn%u", edit, i);
-        if (page_branch(page_hash(resp_slice_text(order + 3)), 0) == 0) {
-            cluster_append(c, 1, key, order);
+        (void)snprintf(name, sizeof name, "n%u", i);
+        if (page_branch(page_hash(resp_slice_text(name)), 0) == 0) {
+            shown_run(c, 1, key, increments ? "HINCRBY $k %s 1" : "HDEL $k %s", name);
             count--;
         }
     }
@@ -49,26 +49,24 @@ static void edit_first_page(struct cluster *c, const char *key, char edit, unsig
 void scenario_page_forgets_removed_counters(struct cluster *c) {
     enum { COUNTERS = 100, INLINE = 16 * COUNTERS };
     char key[32];
-    struct buf order = {0};
+    struct buf fields = {0};
     struct floors floors;
     c = begin(INLINE, key);
-    mem_printf(&order, "*1");
     for (unsigned i = 0; i < INLINE; i++)
-        mem_printf(&order, "%sf%u=1", i > 0 ? " " : "", i);
-    mem_append(&order, "", 1);
-    cluster_append(c, 1, key, (const char *)buf_data(&order));
-    buf_free(&order);
-    edit_first_page(c, key, '+', COUNTERS);
+        mem_printf(&fields, " f%u 1", i);
+    shown_run(c, 1, key, "HSET $k%.*s", (int)buf_len(&fields), buf_data(&fields));
+    buf_free(&fields);
+    edit_first_page(c, key, true, COUNTERS);
     cluster_crash(c, 1);
     cluster_restart(c, 1);
     cluster_elapse_ms(c, 5000);
-    edit_first_page(c, key, '-', COUNTERS - 1);
+    edit_first_page(c, key, false, COUNTERS - 1);
     cluster_expect_true(c, floors_of(first_page(c, key), shown_wall_ms(c), &floors) == RD_OK,
                         "there is memory");
     cluster_expect_true(c, floors.count > 0 && floors.count <= COUNTING_FLOORS + 1,
                         "the page keeps the latest floors only");
     floors_free(&floors);
-    shown_expect_reply(c, cluster_append_later(c, 1, key, "*1#"), "1601");
+    shown_ask(c, 1, key, "HLEN $k", "1601");
     cluster_stop(&c);
 }
 
@@ -83,8 +81,8 @@ void scenario_many_paged_keys_are_deleted_at_once(struct cluster *c) {
     char tag[32], key[48];
     c = begin(1, tag);
     for (unsigned i = 0; i < KEYS; i++) {
-        cluster_append(c, 1, tagged(key, tag, i), "*1a=1");
-        edit_first_page(c, key, '+', 1);
+        shown_run(c, 1, tagged(key, tag, i), "HSET $k a 1");
+        edit_first_page(c, key, true, 1);
     }
     for (unsigned i = 0; i < KEYS; i++)
         (void)cluster_del_later(c, 1, tagged(key, tag, i));

@@ -1,5 +1,5 @@
 /* Scenarios: a replica has the newest object of a key with pages, but older pages. The own object
- * of the key takes two elements here, and a page one. Orders: sim/bags.h. */
+ * of the key takes two elements here, and a page one. */
 #include "sim/scenario.h"
 #include "sim/scenario_shown.h"
 
@@ -13,12 +13,12 @@ static struct cluster *begin_with_a_part(char key[32], const char *first, const 
     struct cluster *c = cluster_make(&conf);
     cluster_form(c);
     shown_begin(c, key);
-    cluster_append(c, 1, key, first);
+    shown_run(c, 1, key, "%s", first);
     cluster_elapse_ms(c, 100);
     for (unsigned node = 3; node <= 5; node++)
         cluster_isolate(c, node);
     cluster_elapse_ms(c, 3000);
-    cluster_append(c, 1, key, second);
+    shown_run(c, 1, key, "%s", second);
     cluster_heal(c, 2, 3);
     cluster_elapse_ms(c, 3000);
     cluster_get(c, 3, key);
@@ -32,23 +32,23 @@ static struct cluster *begin_with_a_part(char key[32], const char *first, const 
 /* Deleting the key would take the anchor of d and e, which the client has not been shown. */
 void scenario_drain_of_a_part(struct cluster *c) {
     char key[32];
-    c = begin_with_a_part(key, "*2a b c", "*2d e");
-    shown_expect_reply(c, cluster_append_later(c, 3, key, "*2?"), "a,b,c,");
-    cluster_expect_outcome(c, cluster_append_later(c, 3, key, "*2? ~"), RD_ENOQUORUM);
+    c = begin_with_a_part(key, "SADD $k a b c", "SADD $k d e");
+    shown_ask(c, 3, key, "SMEMBERS $k", "a b c");
+    cluster_expect_outcome(c, shown_send(c, 3, key, "SMEMBERS $k\nDEL $k"), RD_ENOQUORUM);
     cluster_heal_all(c);
     cluster_elapse_ms(c, 6000);
-    shown_expect_reply(c, cluster_append_later(c, 3, key, "*2?"), "a,b,c,d,e,");
+    shown_ask(c, 3, key, "SMEMBERS $k", "a b c d e");
     cluster_stop(&c);
 }
 
 /* Its expiry moves n from a page to the object of the key, so n3 has its increment twice. */
 void scenario_moved_counter_is_not_rewritten(struct cluster *c) {
     char key[32];
-    c = begin_with_a_part(key, "*1a=7 b=7 +n", "*1$n");
-    shown_expect_reply(c, cluster_append_later(c, 3, key, "*1?"), "7,7,2,");
-    cluster_expect_outcome(c, cluster_append_later(c, 3, key, "*1n=2"), RD_ENOQUORUM);
+    c = begin_with_a_part(key, "HSET $k a 7 b 7\nHINCRBY $k n 1", "HEXPIRE $k 1000000 FIELDS 1 n");
+    shown_ask(c, 3, key, "HVALS $k", "7 7 2");
+    cluster_expect_outcome(c, shown_send(c, 3, key, "HSET $k n 2"), RD_ENOQUORUM);
     cluster_heal_all(c);
     cluster_elapse_ms(c, 6000);
-    shown_expect_reply(c, cluster_append_later(c, 3, key, "*1?"), "7,7,1,");
+    shown_ask(c, 3, key, "HVALS $k", "7 7 1");
     cluster_stop(&c);
 }

@@ -1,6 +1,6 @@
 /* Scenarios: commands on a collection with pages that take one round trip, as a conditional write
  * (replication/requests/op_conditional.h) or with confirmed copies. The key's homes are n1, n2 and
- * n3. Its own object takes two elements here, and a page one. sim/bags.h has the orders. */
+ * n3. Its own object takes two elements here, and a page one. */
 #include <stdio.h>
 #include <string.h>
 
@@ -43,8 +43,8 @@ static struct cluster *begin_with(const struct world_conf *conf, char key[32]) {
     struct cluster *c = cluster_make(conf);
     cluster_form(c);
     shown_begin(c, key);
-    cluster_append(c, 1, key, "*1a=1 b=1");
-    cluster_append(c, 1, key, "*1c=1");
+    shown_run(c, 1, key, "HSET $k a 1 b 1");
+    shown_run(c, 1, key, "HSET $k c 1");
     cluster_elapse_ms(c, 1000); /* new pages are swept once */
     hear_homes(c, key);
     return c;
@@ -55,16 +55,16 @@ static struct cluster *begin(char key[32]) {
     return begin_with(&conf, key);
 }
 
-static void ask(struct cluster *c, const char *key, const char *order, const char *reply) {
-    shown_expect_reply(c, cluster_append_later(c, 1, key, order), reply);
+static void ask(struct cluster *c, const char *key, const char *command, const char *reply) {
+    shown_ask(c, 1, key, command, reply);
     cluster_elapse_ms(c, 10);
 }
 
 /* As ask. It is sent as a conditional write, which all refuse or not. */
-static void ask_conditionally(struct cluster *c, const char *key, const char *order,
+static void ask_conditionally(struct cluster *c, const char *key, const char *command,
                               const char *reply, bool refused) {
     const struct node_stats before = shown_stats(c);
-    ask(c, key, order, reply);
+    ask(c, key, command, reply);
     const struct node_stats after = shown_stats(c);
     cluster_expect_true(c, after.conditional_writes == before.conditional_writes + 1,
                         "the write was conditional");
@@ -87,16 +87,16 @@ static void heal(struct cluster *c, const char *key) {
 
 static void end(struct cluster *c, const char *key, const char *values) {
     heal(c, key);
-    ask(c, key, "*1?", values);
+    ask(c, key, "HVALS $k", values);
     cluster_expect_true(c, shown_stats(c).dot_clashes == 0, "no dot has two values");
     cluster_stop(&c);
 }
 
-/* n2 and n3 run `order` without n1. */
-static void write_behind_n1(struct cluster *c, const char *key, const char *order) {
+/* n2 and n3 run `command` without n1. */
+static void write_behind_n1(struct cluster *c, const char *key, const char *command) {
     cluster_isolate(c, 1);
     cluster_elapse_ms(c, 100);
-    cluster_append(c, 2, key, order);
+    shown_run(c, 2, key, "%s", command);
     heal(c, key);
 }
 
@@ -131,65 +131,72 @@ void scenario_paged_write_in_one_trip(struct cluster *c) {
     char key[32];
     c = begin(key);
     for (unsigned i = 0; i < 70; i++) {
-        ask_conditionally(c, key, "*1c=1", "1,", false);
+        ask_conditionally(c, key, "HSET $k c 1", "0", false);
         cluster_expect_true(c, count_anchors(c, key) < ANCHORS_MOST_UNASKED, "anchors stay few");
     }
     while (count_anchors(c, key) < ANCHORS_MOST_UNASKED / 2)
-        ask(c, key, "*1c=1", "1,");
+        ask(c, key, "HSET $k c 1", "0");
     cluster_elapse_ms(c, 2000);
     hear_homes(c, key);
-    ask_conditionally(c, key, "*1c=1", "1,", false);
+    ask_conditionally(c, key, "HSET $k c 1", "0", false);
     cluster_expect_true(c, count_anchors(c, key) > ANCHORS_MOST_UNASKED / 2, "none has gone");
-    end(c, key, "1,1,1,");
+    end(c, key, "1 1 1");
 }
 
 /* A reply from the own copies waits until all homes have confirmed them, and is dropped if one has
  * another page. */
-void scenario_paged_read_is_confirmed(struct cluster *c) {
+static void confirm_read(const char *command) {
     char key[32];
-    c = begin(key);
+    struct cluster *c = begin(key);
     keep_all(c, WIRE_READ);
     cluster_keep(c, 3, 1, WIRE_COMPARE_ANSWER, 1);
-    struct op *read = cluster_append_later(c, 1, key, "*1?");
+    struct op *read = shown_send(c, 1, key, "%s", command);
     cluster_elapse_ms(c, 20);
     cluster_expect_true(c, !read->answered, "it waits for n3");
     cluster_expect_true(c, cluster_release(c) == 1, "no replica is read");
-    shown_expect_reply(c, read, "1,1,1,");
-    write_behind_n1(c, key, "*1c=2");
+    cluster_expect_reply(c, read, "0 1 1 1");
+    write_behind_n1(c, key, "HSET $k c 2");
     repair_head_and_root(c, key);
-    ask(c, key, "*1?", "1,1,2,");
+    ask(c, key, command, "0 1 1 2");
     cluster_stop(&c);
+}
+
+/* A transaction that might write is computed before the others are asked, one that reads after. */
+void scenario_paged_read_is_confirmed(struct cluster *c) {
+    (void)c;
+    confirm_read("HEXISTS $k none\nHVALS $k");
+    confirm_read("HDEL $k none\nHVALS $k");
 }
 
 /* n1 has an old page, which the command only looks at. All that it writes is as at the others. */
 void scenario_reads_unchecked(struct cluster *c) {
     char key[32];
     c = begin(key);
-    write_behind_n1(c, key, "*1c=2");
+    write_behind_n1(c, key, "HSET $k c 2");
     repair_head_and_root(c, key);
-    ask_conditionally(c, key, "*1? a=5", "1,1,2,1,", true);
-    end(c, key, "5,1,2,");
+    ask_conditionally(c, key, "HVALS $k\nHSET $k a 5", "1 1 2 0", true);
+    end(c, key, "5 1 2");
 }
 
 /* The same, and the command writes that page. No replica may take the other objects. */
 void scenario_each_row_for_itself(struct cluster *c) {
     char key[32];
     c = begin(key);
-    write_behind_n1(c, key, "*1c=2");
+    write_behind_n1(c, key, "HSET $k c 2");
     repair_head_and_root(c, key);
-    ask_conditionally(c, key, "*1+a +c", "", true);
-    end(c, key, "2,1,3,");
+    ask_conditionally(c, key, "HINCRBY $k a 1\nHINCRBY $k c 1", "2 3", true);
+    end(c, key, "2 1 3");
 }
 
 /* n1 has the summary of a page that it lacks. Two homes cannot settle that, so it asks all. */
 void scenario_doubt_asks_all_homes(struct cluster *c) {
     char key[32];
     c = begin(key);
-    write_behind_n1(c, key, "*1d=1");
+    write_behind_n1(c, key, "HSET $k d 1");
     repair_head_and_root(c, key);
     const uint64_t before = shown_stats(c).conditional_writes;
-    ask(c, key, "*1d=2", "1,");
-    ask(c, key, "*1-a -b -c -d", "1,1,1,2,");
+    ask(c, key, "HGET $k d\nHSET $k d 2", "1 0");
+    ask(c, key, "HGETDEL $k FIELDS 4 a b c d", "1 1 1 2");
     cluster_expect_true(c, shown_stats(c).conditional_writes == before, "neither was conditional");
     cluster_expect_true(c, count_anchors(c, key) == 0, "the key is gone with its last field");
     cluster_stop(&c);
@@ -200,9 +207,9 @@ void scenario_doubt_asks_all_homes(struct cluster *c) {
 void scenario_lost_yes_for_pages(struct cluster *c) {
     char key[32];
     c = begin(key);
-    struct op *first = cluster_append_later(c, 1, key, "*1d=1");
-    struct op *second = cluster_append_later(c, 1, key, "*1e=1");
-    struct op *third = cluster_append_later(c, 1, key, "*1f=1");
+    struct op *first = shown_send(c, 1, key, "HSET $k d 1");
+    struct op *second = shown_send(c, 1, key, "HSET $k e 1");
+    struct op *third = shown_send(c, 1, key, "HSET $k f 1");
     cluster_expect_outcome(c, first, RD_OK);
     cluster_silence(c, 2, 1);
     cluster_silence(c, 3, 1);
@@ -210,9 +217,9 @@ void scenario_lost_yes_for_pages(struct cluster *c) {
     cluster_expect_outcome(c, third, RD_EUNKNOWN);
     cluster_expect_true(c, shown_stats(c).fresh_incarnations == 1, "n1 has a new incarnation");
     heal(c, key);
-    cluster_append(c, 1, key, "*1g=1");
-    ask(c, key, "*1#", "7");
-    end(c, key, "1,1,1,1,1,1,1,");
+    shown_run(c, 1, key, "HSET $k g 1");
+    ask(c, key, "HLEN $k", "7");
+    end(c, key, "1 1 1 1 1 1 1");
 }
 
 /* n1 is cut off from both other homes just as it writes. Fallback replicas take all objects. */
@@ -224,15 +231,15 @@ void scenario_pages_meet_a_partition(struct cluster *c) {
         c = begin_with(&conf, key);
         cluster_silence(c, 1, 2);
         cluster_silence(c, 1, 3);
-        struct op *write = cluster_append_later(c, 1, key, "*1d=2");
+        struct op *write = shown_send(c, 1, key, "HSET $k d 2");
         cluster_elapse_ms(c, 20);
         for (unsigned node = 2; breaks && node <= 3; node++)
             cluster_cut(c, 1, node);
-        shown_expect_reply(c, write, "");
+        cluster_expect_reply(c, write, "1");
         cluster_crash(c, 1);
         cluster_heal_all(c);
         cluster_elapse_ms(c, 20000);
-        shown_expect_reply(c, cluster_append_later(c, 2, key, "*1?"), "1,1,1,2,");
+        shown_ask(c, 2, key, "HVALS $k", "1 1 1 2");
         cluster_stop(&c);
     }
 }
@@ -243,43 +250,37 @@ void scenario_no_then_yes(struct cluster *c) {
     c = begin(key);
     world_network_conf(cluster_world(c))->duplicate_ppm = 1000000;
     world_disk_conf(cluster_world(c))->commit_min_us = 20000;
-    ask_conditionally(c, key, "*1+c", "", false);
-    end(c, key, "1,1,2,");
+    ask_conditionally(c, key, "HINCRBY $k c 1", "2", false);
+    end(c, key, "1 1 2");
 }
 
 static void make_head_long(struct cluster *c, const char *key) {
-    struct buf order = {0};
-    mem_printf(&order, "*1a=%0*d%c", LONG_VALUE, 1, '\0');
-    cluster_append(c, 1, key, (const char *)buf_data(&order));
-    buf_free(&order);
+    shown_run(c, 1, key, "HSET $k a %0*d", LONG_VALUE, 1);
     cluster_elapse_ms(c, 1000);
     hear_homes(c, key);
 }
 
 /* Four commands wait behind a first one, and share the next turn. That at `place` is too large. */
 static void share_with_too_large(unsigned inline_elements, unsigned place) {
-    static const char *const orders[] = {"*1d=2", "*1-b", "*1#"};
-    static const char *const replies[] = {"", "1,", "3"};
+    static const char *const commands[] = {"HSET $k d 2", "HDEL $k b", "HDEL $k none\nHLEN $k"};
+    static const char *const replies[] = {"1", "1", "0 3"};
     struct world_conf conf = conf_for(3);
     struct op *others[3], *large = NULL;
-    struct buf order = {0};
     char key[32];
     conf.node.inline_elements = inline_elements;
     conf.node.max_object_bytes = LONG_VALUE;
     struct cluster *c = begin_with(&conf, key);
-    mem_printf(&order, "*1x=%0*d%c", LONG_VALUE, 1, '\0');
-    struct op *first = cluster_append_later(c, 1, key, "*1a=3");
+    struct op *first = shown_send(c, 1, key, "HSET $k a 3");
     for (unsigned i = 0; i < 3; i++) {
         if (i == place)
-            large = cluster_append_later(c, 1, key, (const char *)buf_data(&order));
-        others[i] = cluster_append_later(c, 1, key, orders[i]);
+            large = shown_send(c, 1, key, "HSET $k x %0*d", LONG_VALUE, 1);
+        others[i] = shown_send(c, 1, key, "%s", commands[i]);
     }
-    buf_free(&order);
-    shown_expect_reply(c, first, "1,");
+    cluster_expect_reply(c, first, "0");
     cluster_expect_outcome(c, large, RD_ETOOLARGE);
     for (unsigned i = 0; i < 3; i++)
-        shown_expect_reply(c, others[i], replies[i]);
-    end(c, key, "3,1,2,");
+        cluster_expect_reply(c, others[i], replies[i]);
+    end(c, key, "3 1 2");
 }
 
 void scenario_too_large_fails_alone(struct cluster *c) {
@@ -294,27 +295,22 @@ void scenario_too_large_fails_alone(struct cluster *c) {
  * who share that turn. Once they are deleted, sweeps get through them. */
 void scenario_long_pages_come_in_waves(struct cluster *c) {
     struct world_conf conf = conf_for(3);
-    struct buf order = {0};
     char key[32];
     conf.node.max_object_bytes = 16000;
     conf.node.anti_entropy = conf.node.hinted_handoff = true;
     conf.node.tombstone_grace_ms = 0;
     c = begin_with(&conf, key);
-    for (unsigned i = 0; i < 100; i++) {
-        buf_truncate(&order, 0);
-        mem_printf(&order, "*1f%u=%01000u%c", i, i, '\0');
-        cluster_append(c, 1, key, (const char *)buf_data(&order));
-    }
-    buf_free(&order);
-    struct op *first = cluster_append_later(c, 1, key, "*1d=1");
-    struct op *before = cluster_append_later(c, 1, key, "*1e=1");
-    struct op *all = cluster_append_later(c, 1, key, "*1?");
-    struct op *behind = cluster_append_later(c, 1, key, "*1g=1");
+    for (unsigned i = 0; i < 100; i++)
+        shown_run(c, 1, key, "HSET $k f%u %01000u", i, i);
+    struct op *first = shown_send(c, 1, key, "HSET $k d 1");
+    struct op *before = shown_send(c, 1, key, "HSET $k e 1");
+    struct op *all = shown_send(c, 1, key, "HVALS $k\nDEL $k"); /* a mere read shares no turn */
+    struct op *behind = shown_send(c, 1, key, "HSET $k g 1");
     cluster_expect_outcome(c, first, RD_OK);
     cluster_expect_outcome(c, before, RD_OK);
     cluster_expect_outcome(c, all, RD_ETOOLARGE);
     cluster_expect_outcome(c, behind, RD_OK);
-    shown_expect_reply(c, cluster_append_later(c, 2, key, "*1#"), "106");
+    shown_ask(c, 2, key, "HLEN $k", "106");
     cluster_del(c, 2, key);
     cluster_del(c, 2, "other");
     for (unsigned tries = 0; tries < 40 && shown_traces_left(c) > 0; tries++)
@@ -331,12 +327,12 @@ void scenario_page_forgotten_in_part(struct cluster *c) {
     conf.node.tombstone_grace_ms = 0;
     c = begin_with(&conf, key);
     cluster_keep(c, 1, 3, WIRE_REAP_REPLACE, UINT32_MAX);
-    ask(c, key, "*1-c", "1,");
+    ask(c, key, "HDEL $k c", "1");
     cluster_elapse_ms(c, 20000);
-    ask(c, key, "*1c=2", "");
+    ask(c, key, "HSET $k c 2", "1");
     cluster_expect_true(c, shown_stats(c).fresh_incarnations == 1, "n1 has met its dots");
     cluster_release(c);
-    end(c, key, "1,1,2,");
+    end(c, key, "1 1 2");
 }
 
 /* n3 refuses conditions for a while, since a hint for another key has just arrived. */
@@ -359,13 +355,13 @@ void scenario_anchors_wait_for_all_homes(struct cluster *c) {
     c = begin_with(&conf, key);
     make_n3_refuse(c, key);
     for (size_t count = count_anchors(c, key); count < ANCHORS_MOST_UNASKED; count++) {
-        ask_conditionally(c, key, "*1c=1", "1,", false);
+        ask_conditionally(c, key, "HSET $k c 1", "0", false);
         cluster_expect_true(c, count_anchors(c, key) == count + 1, "no anchor has gone");
     }
-    ask(c, key, "*1-a", "1,"); /* it adds no anchor, and removes some all the same */
+    ask(c, key, "HDEL $k a", "1"); /* it adds no anchor, and removes some all the same */
     cluster_expect_true(c, count_anchors(c, key) == 1, "only the oldest is left");
-    ask_conditionally(c, key, "*1-b", "1,", false);
-    end(c, key, "1,");
+    ask_conditionally(c, key, "HDEL $k b", "1", false);
+    end(c, key, "1");
 }
 
 /* n3 has the same copies, but refuses conditions. It is sent the changes once more, and not the
@@ -380,7 +376,7 @@ void scenario_refuser_is_sent_little(struct cluster *c) {
         make_n3_refuse(c, key);
         const uint64_t before = bytes_sent(c);
         cluster_keep(c, 3, 1, WIRE_WRITE_ANSWER, late);
-        ask_conditionally(c, key, "*1c=2", "1,", false);
+        ask_conditionally(c, key, "HSET $k c 2", "0", false);
         cluster_expect_true(c, cluster_release(c) == late, "n3 has refused it");
         cluster_elapse_ms(c, 20);
         cluster_expect_true(c, bytes_sent(c) - before < LONG_VALUE, "only changes were sent");
@@ -392,15 +388,17 @@ void scenario_refuser_is_sent_little(struct cluster *c) {
 /* n3 has half of its rows in memory, and a slow disk. While it reads a page for one write the next
  * one arrives, which must wait, or its changes would not fit. */
 void scenario_changes_wait_for_a_page(struct cluster *c) {
-    char key[32], order[16];
+    char key[32];
     c = begin(key);
     make_head_long(c, key);
     store_mem_set_resident(world_disk(cluster_world(c), 2)->store, false);
     world_disk(cluster_world(c), 2)->slow_us = 10000;
     const uint64_t sent = shown_stats(c).conditional_writes, before = bytes_sent(c);
     for (unsigned i = 0; i < 30; i++) {
-        snprintf(order, sizeof order, "*1d%u=1", i);
-        cluster_append(c, 1, key, i % 2 == 0 ? order : "*1c=1");
+        if (i % 2 == 0)
+            shown_run(c, 1, key, "HSET $k d%u 1", i);
+        else
+            shown_run(c, 1, key, "HSET $k c 1");
     }
     cluster_elapse_ms(c, 500);
     cluster_expect_true(c, shown_stats(c).conditional_writes >= sent + 10, "many were conditional");
@@ -422,7 +420,7 @@ void scenario_changes_wait_for_a_row(struct cluster *c) {
         world_disk(cluster_world(c), 2)->slow_us = 10000;
         const uint64_t before = bytes_sent(c);
         for (unsigned i = 0; i < 30; i++)
-            cluster_append(c, 1, key, i % 2 == 0 ? "*1b=2" : "*1c=2");
+            shown_run(c, 1, key, "HSET $k %s 2", i % 2 == 0 ? "b" : "c");
         cluster_elapse_ms(c, 500);
         cluster_expect_true(c, bytes_sent(c) - before < LONG_VALUE, "only changes were sent");
         cluster_expect_true(c, cluster_repair(c) == 0, "n3 has them");
@@ -430,26 +428,26 @@ void scenario_changes_wait_for_a_row(struct cluster *c) {
     }
 }
 
-/* Makes `*out` an order, ending with a zero byte, that writes MANY_FIELDS pages. */
-static void order_many_pages(struct buf *out) {
-    *out = (struct buf){0};
-    mem_printf(out, "*1d=1");
+/* Sends an HSET that writes MANY_FIELDS pages. */
+static struct op *write_many_pages(struct cluster *c, unsigned node, const char *key) {
+    struct buf fields = {0};
     for (unsigned i = 0; i < MANY_FIELDS; i++)
-        mem_printf(out, " d%u=1", i);
-    mem_printf(out, "%c", '\0');
+        mem_printf(&fields, " d%u 1", i);
+    struct op *op =
+        shown_send(c, node, key, "HSET $k d 1%.*s", (int)buf_len(&fields), buf_data(&fields));
+    buf_free(&fields);
+    return op;
 }
 
 /* n4 is no replica, and forwards the write. The replicas take a little longer than request-timeout
  * for it, or else never get it. */
 void scenario_many_pages_take_longer(struct cluster *c) {
     const struct world_conf conf = conf_for(4);
-    struct buf order;
     char key[32];
-    order_many_pages(&order);
     for (unsigned arrives = 0; arrives < 2; arrives++) {
         c = begin_with(&conf, key);
         keep_all(c, WIRE_TOGETHER);
-        struct op *write = cluster_append_later(c, 4, key, (const char *)buf_data(&order));
+        struct op *write = write_many_pages(c, 4, key);
         cluster_elapse_ms(c, conf.node.request_timeout_ms + 100);
         cluster_expect_true(c, !write->answered, "nobody has given up");
         if (arrives)
@@ -459,7 +457,6 @@ void scenario_many_pages_take_longer(struct cluster *c) {
         cluster_expect_outcome(c, write, arrives ? RD_OK : RD_EUNKNOWN);
         cluster_stop(&c);
     }
-    buf_free(&order);
 }
 
 /* The same holds for a script that has computed for long, however few its pages are. n2 gives it
@@ -478,7 +475,8 @@ void scenario_long_attempts_take_longer(struct cluster *c) {
         keep_all(c, WIRE_TOGETHER);
         cluster_keep(c, 2, 1, WIRE_TOGETHER, 1000);
         cluster_keep(c, 2, 3, WIRE_TOGETHER, 1000);
-        struct op *write = cluster_append_later(c, 4, key, "*1d=2 &");
+        struct op *write = shown_send(c, 4, key, "HSET $k d 2");
+        write->computes_us = 200000;
         cluster_elapse_ms(c, conf.node.request_timeout_ms + 100);
         (void)cluster_release(c);
         cluster_expect_outcome(c, write, variant == N1_UNSEEN ? RD_EUNKNOWN : RD_OK);
@@ -490,26 +488,23 @@ void scenario_long_attempts_take_longer(struct cluster *c) {
  * which arrives before n1 has computed that write, or while it is out. */
 void scenario_forwards_wait_behind_many_pages(struct cluster *c) {
     const struct world_conf conf = conf_for(4);
-    struct buf order;
     char key[32], other[40];
-    const char *const keys[] = {key, other};
-    order_many_pages(&order);
     for (unsigned variant = 0; variant < 4; variant++) {
         const bool is_late = variant / 2 != 0;
-        const size_t count = 1 + variant % 2;
+        const char *also = variant % 2 != 0 ? "\nSET {$k}other x" : "";
         c = begin_with(&conf, key);
         snprintf(other, sizeof other, "{%s}other", key);
         cluster_await(c, cluster_get_r_later(c, 4, other, 3));
         keep_all(c, WIRE_TOGETHER);
-        struct op *before = cluster_append_later(c, 1, key, "*1a=2");
-        struct op *write = cluster_append_later(c, 1, key, (const char *)buf_data(&order));
-        struct op *behind = is_late ? NULL : cluster_append_all_later(c, 4, keys, count, "*1e=1");
+        struct op *before = shown_send(c, 1, key, "HSET $k a 2");
+        struct op *write = write_many_pages(c, 1, key);
+        struct op *behind = is_late ? NULL : shown_send(c, 4, key, "HSET $k e 1%s", also);
         cluster_elapse_ms(c, 10);
         (void)cluster_release(c);
         keep_all(c, WIRE_TOGETHER);
         cluster_elapse_ms(c, 20);
         if (is_late)
-            behind = cluster_append_all_later(c, 4, keys, count, "*1e=1");
+            behind = shown_send(c, 4, key, "HSET $k e 1%s", also);
         cluster_elapse_ms(c, conf.node.request_timeout_ms + 50);
         (void)cluster_release(c);
         cluster_expect_outcome(c, before, RD_OK);
@@ -517,7 +512,6 @@ void scenario_forwards_wait_behind_many_pages(struct cluster *c) {
         cluster_expect_outcome(c, behind, RD_OK);
         cluster_stop(&c);
     }
-    buf_free(&order);
 }
 
 /* n3 is cut off just before a write, which therefore does not note it as missing. Its anchor must
@@ -531,26 +525,22 @@ void scenario_anchor_before_the_cut(struct cluster *c) {
         cluster_lose(c, 1, 3, WIRE_TOGETHER, 1);
         for (unsigned fallback = 4; fallback <= 5; fallback++)
             cluster_lose(c, 1, fallback, WIRE_TOGETHER, 1);
-        const struct op write = {.kind = CLIENT_RMW,
-                                 .r = r,
-                                 .key = mem_blob(key, strlen(key)),
-                                 .value = mem_blob("*1d=2", 5)};
-        cluster_expect_outcome(c, cluster_ask(c, &write), RD_OK);
-        blob_unref(write.key);
-        blob_unref(write.value);
+        struct op *write = shown_send(c, 1, key, "HSET $k d 2");
+        write->r = r;
+        cluster_expect_reply(c, write, "1");
         for (unsigned node = 1; node <= 4; node++)
             for (unsigned cut = 3; node != 3 && cut <= 5; cut += 2)
                 cluster_cut(c, node, cut);
         cluster_release(c);
         cluster_elapse_ms(c, 8000);
         for (unsigned i = 0; i < 2 * ANCHORS_MOST; i++)
-            cluster_append(c, 1, key, "*1e=3");
+            shown_run(c, 1, key, "HSET $k e 3");
         cluster_del(c, 3, key);
-        end(c, key, "2,3,");
+        end(c, key, "2 3");
     }
 }
 
-/* A transaction pops a field, and then fails for the length of its reply. Others write in the same
+/* A command removes a field, and then fails for the length of its reply. Others write in the same
  * turn, before it and behind it. */
 void scenario_failed_order_leaves_nothing(struct cluster *c) {
     char key[32];
@@ -558,15 +548,16 @@ void scenario_failed_order_leaves_nothing(struct cluster *c) {
         struct world_conf conf = conf_for(3);
         conf.node.inline_elements = paged ? 2 : 100;
         c = begin_with(&conf, key);
-        struct op *first = cluster_append_later(c, 1, key, "*1a=2");
-        struct op *before = cluster_append_later(c, 1, key, "*1b=3");
-        struct op *failing = cluster_append_later(c, 1, key, "*1-c /");
-        struct op *behind = cluster_append_later(c, 1, key, "*1d=4 #");
-        shown_expect_reply(c, first, "1,");
-        shown_expect_reply(c, before, "1,");
+        struct op *first = shown_send(c, 1, key, "HSET $k a 2");
+        struct op *before = shown_send(c, 1, key, "HSET $k b 3");
+        struct op *failing = shown_send(c, 1, key, "HDEL $k c");
+        failing->computation_fails = RD_ETOOLARGE;
+        struct op *behind = shown_send(c, 1, key, "HSET $k d 4\nHLEN $k");
+        cluster_expect_reply(c, first, "0");
+        cluster_expect_reply(c, before, "0");
         cluster_expect_outcome(c, failing, RD_ETOOLARGE);
-        shown_expect_reply(c, behind, "4");
-        end(c, key, "2,3,1,4,");
+        cluster_expect_reply(c, behind, "1 4");
+        end(c, key, "2 3 1 4");
     }
 }
 
@@ -580,11 +571,11 @@ void scenario_new_writer_sends_little(struct cluster *c) {
         cluster_restart(c, 1);
         heal(c, key);
         const uint64_t before = bytes_sent(c);
-        ask(c, key, "*1c=1", "1,");
+        ask(c, key, "HSET $k c 1", "0");
         cluster_expect_true(c, bytes_sent(c) - before < LONG_VALUE, "only changes were sent");
         cluster_expect_true(c, cluster_repair(c) == 0, "all have them");
     }
-    ask(c, key, "*1#", "3");
+    ask(c, key, "HLEN $k", "3");
     cluster_stop(&c);
 }
 
@@ -595,11 +586,11 @@ void scenario_pages_are_read_with_the_head(struct cluster *c) {
     cluster_crash(c, 3);
     cluster_elapse_ms(c, 8000);
     cluster_keep(c, 1, 2, WIRE_READ, 1000);
-    struct op *write = cluster_append_later(c, 1, key, "*1c=2");
+    struct op *write = shown_send(c, 1, key, "HSET $k c 2");
     cluster_elapse_ms(c, 20);
     cluster_expect_true(c, cluster_release(c) == 3, "all three are asked for at once");
     cluster_keep(c, 1, 2, WIRE_READ, 1000);
-    shown_expect_reply(c, write, "1,");
+    cluster_expect_reply(c, write, "0");
     cluster_expect_true(c, cluster_release(c) == 0, "nothing is read again");
     cluster_stop(&c);
 }
@@ -614,7 +605,7 @@ static void wait_for_another_turn(bool without_n3) {
     cluster_cut(c, 1, 2);
     cluster_elapse_ms(c, 8000);
     cluster_keep(c, 3, 2, WIRE_READ_ANSWER, 1);
-    struct op *at_n2 = cluster_append_later(c, 2, key, "*1-c");
+    struct op *at_n2 = shown_send(c, 2, key, "HDEL $k c");
     cluster_elapse_ms(c, 10);
     cluster_release(c);
     cluster_keep(c, 2, 3, WIRE_READ, 1000);
@@ -625,15 +616,15 @@ static void wait_for_another_turn(bool without_n3) {
         cluster_cut(c, 1, 3);
         cluster_elapse_ms(c, 8000);
     }
-    struct op *at_n1 = cluster_append_later(c, 1, key, "*1-c");
+    struct op *at_n1 = shown_send(c, 1, key, "HDEL $k c");
     cluster_elapse_ms(c, 50);
     cluster_expect_true(c, !at_n1->answered && !at_n2->answered, "n1 waits for the turn of n2");
     cluster_release(c);
-    shown_expect_reply(c, at_n2, "1,");
-    shown_expect_reply(c, at_n1, "");
+    cluster_expect_reply(c, at_n2, "1");
+    cluster_expect_reply(c, at_n1, "0");
     cluster_heal_all(c);
     cluster_await_up(c, 1);
-    end(c, key, "1,1,");
+    end(c, key, "1 1");
 }
 
 void scenario_pages_wait_for_another_turn(struct cluster *c) {
@@ -654,7 +645,7 @@ static struct cluster *begin_with_hints(unsigned nodes, bool offline, char key[3
     for (unsigned home = 2; home <= 3; home++)
         cluster_isolate(c, home);
     cluster_elapse_ms(c, 8000);
-    ask(c, key, "*1d=2", "");
+    ask(c, key, "HSET $k d 2", "1");
     for (unsigned fallback = 4; offline && fallback <= nodes; fallback++)
         cluster_isolate(c, fallback);
     return c;
@@ -680,8 +671,8 @@ void scenario_anchor_only_in_a_hint(struct cluster *c) {
         c = begin_with_hints(5, offline, key);
         cluster_damage(c, 1, key);
         join_homes(c);
-        ask(c, key, "*1#", "3");
-        end_after_hints(c, key, "1,1,1,2,");
+        ask(c, key, "HLEN $k", "3");
+        end_after_hints(c, key, "1 1 1 2");
     }
 }
 
@@ -703,7 +694,7 @@ void scenario_hint_at_a_new_home(struct cluster *c) {
     cluster_elapse_ms(c, 30000);
     (void)cluster_release(c); /* no more frames are lost */
     cluster_elapse_ms(c, 20000);
-    ask(c, key, "*1?", "1,1,1,2,");
+    ask(c, key, "HVALS $k", "1 1 1 2");
     cluster_stop(&c);
 }
 
@@ -728,8 +719,8 @@ void scenario_page_only_in_a_hint(struct cluster *c) {
         c = begin_with_hints(5, offline, key);
         damage_path(c, key, "d");
         join_homes(c);
-        ask(c, key, "*1-c", "1,");
-        end_after_hints(c, key, "1,1,2,");
+        ask(c, key, "HDEL $k c", "1");
+        end_after_hints(c, key, "1 1 2");
     }
 }
 
@@ -741,7 +732,7 @@ void scenario_last_field_asks_for_hints(struct cluster *c) {
     for (unsigned lost = 0; lost < 2; lost++) {
         c = begin_with(&conf, key);
         cluster_lose(c, 5, 1, WIRE_SCAN_ANSWER, lost * 2);
-        ask(c, key, "*1-a -b -c", "1,1,1,");
+        ask(c, key, "HDEL $k a b c", "3");
         cluster_expect_true(c, (count_anchors(c, key) > 0) == lost, "the key waits for all");
         cluster_elapse_ms(c, 5000);
         cluster_expect_true(c, count_anchors(c, key) == 0, "the key is gone");

@@ -2,34 +2,29 @@
  * disks. */
 #include <string.h>
 
-#include "sim/mem.h"
 #include "sim/scenario.h"
 #include "sim/scenario_shown.h"
 #include "store/port.h"
 
 static const unsigned n123[] = {1, 2, 3};
 
-/* A count has the server's quorums. A write needs one replica only. */
-static struct op *ask_as(struct cluster *c, unsigned node, const char *key, const char *order,
-                         bool monotonic) {
-    const bool only_reads = order[2] == '#';
-    const struct op request = {.kind = CLIENT_RMW,
-                               .node = node - 1,
-                               .key = mem_blob(key, strlen(key)),
-                               .value = mem_blob(order, strlen(order)),
-                               .r = only_reads ? 0 : 1,
-                               .w = 1,
-                               .level = LEVEL_ELEMENTS,
-                               .monotonic = monotonic,
-                               .only_reads = only_reads};
-    struct op *op = cluster_ask(c, &request);
-    blob_unref(request.key);
-    blob_unref(request.value);
-    return op;
+/* A write that needs one replica only. */
+static void write_to_one(struct cluster *c, unsigned node, const char *key, const char *command) {
+    struct op *write = shown_send(c, node, key, "%s", command);
+    write->r = write->w = 1;
+    (void)shown_word(c, write);
 }
 
-static struct op *ask_bag(struct cluster *c, unsigned node, const char *key, const char *order) {
-    return ask_as(c, node, key, order, false);
+/* In a transaction, so that it takes a turn at once. */
+static struct op *count_later(struct cluster *c, unsigned node, const char *key) {
+    return shown_send(c, node, key, "SCARD $k\n");
+}
+
+static void expect_monotonic_count(struct cluster *c, unsigned node, const char *key,
+                                   const char *count) {
+    struct op *read = count_later(c, node, key);
+    read->monotonic = true;
+    cluster_expect_reply(c, read, count);
 }
 
 /* A set of 8 with pages, whose homes are n1 n2 n3. `heals`: by hints and anti-entropy. */
@@ -42,7 +37,7 @@ static struct cluster *begin(unsigned nodes, bool heals, char key[32]) {
     struct cluster *c = cluster_make(&conf);
     cluster_form(c);
     cluster_key_at(c, n123, 3, key);
-    cluster_append(c, 1, key, "*2a b c d e f g h");
+    shown_run(c, 1, key, "SADD $k a b c d e f g h");
     cluster_elapse_ms(c, 1000);
     return c;
 }
@@ -62,8 +57,8 @@ static void read_on_full_disks(unsigned nodes, bool splits) {
     if (splits) {
         cluster_isolate(c, 1);
         cluster_elapse_ms(c, 3000);
-        cluster_expect_outcome(c, ask_bag(c, 1, key, "*2j k l m n o"), RD_OK);
-        cluster_append(c, 2, key, "*2p q r s t u");
+        write_to_one(c, 1, key, "SADD $k j k l m n o");
+        shown_run(c, 2, key, "SADD $k p q r s t u");
         cluster_heal_all(c);
         cluster_elapse_ms(c, 3000);
         (void)cluster_repair(c);
@@ -73,12 +68,12 @@ static void read_on_full_disks(unsigned nodes, bool splits) {
         (void)cluster_await(c, cluster_set_later(c, node, key, "refused"));
     }
     for (unsigned node = 1; node <= nodes; node++) {
-        shown_expect_reply(c, ask_bag(c, node, key, "*2#"), splits ? "20" : "8");
-        cluster_expect_outcome(c, cluster_append_later(c, node, key, "*2i"), RD_EFULL);
+        cluster_expect_reply(c, count_later(c, node, key), splits ? "20" : "8");
+        cluster_expect_outcome(c, shown_send(c, node, key, "SADD $k i"), RD_EFULL);
     }
     fail_commits(c, 0);
     cluster_elapse_ms(c, 5000);
-    shown_expect_reply(c, cluster_append_later(c, 1, key, "*2i #"), splits ? "21" : "9");
+    shown_ask(c, 1, key, "SADD $k i\nSCARD $k", splits ? "1 21" : "1 9");
     cluster_stop(&c);
 }
 
@@ -117,13 +112,13 @@ void scenario_monotonic_in_a_turn(struct cluster *c) {
         c = begin(3, false, key);
         cluster_isolate(c, 1);
         cluster_elapse_ms(c, 3000);
-        cluster_expect_outcome(c, ask_bag(c, 1, key, "*2-a"), RD_OK);
+        write_to_one(c, 1, key, "SREM $k a");
         cluster_heal_all(c);
         cluster_elapse_ms(c, 3000);
-        shown_expect_reply(c, ask_as(c, node, key, "*2#", true), "7");
+        expect_monotonic_count(c, node, key, "7");
         cluster_crash(c, 1);
         cluster_elapse_ms(c, 3000);
-        shown_expect_reply(c, ask_as(c, 3, key, "*2#", true), "7");
+        expect_monotonic_count(c, 3, key, "7");
         cluster_stop(&c);
     }
 }
@@ -152,16 +147,16 @@ void scenario_read_outlives_its_home(struct cluster *c) {
         char key[32];
         const unsigned node = i < 2 ? 2 : 4;
         c = begin(4, true, key);
-        shown_expect_reply(c, ask_bag(c, node, key, "*2#"), "8");
+        cluster_expect_reply(c, count_later(c, node, key), "8");
         for (unsigned other = 2; other <= 4; other++)
             cluster_silence(c, 1, other);
-        struct op *read = ask_bag(c, node, key, "*2#");
+        struct op *read = count_later(c, node, key);
         cluster_elapse_ms(c, 10);
         if (i % 2 == 1) {
             cluster_heal_all(c);
             cluster_crash(c, 1);
         }
-        shown_expect_reply(c, read, "8");
+        cluster_expect_reply(c, read, "8");
         cluster_stop(&c);
     }
 }

@@ -2,7 +2,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "sim/mem.h"
 #include "sim/scenario.h"
 #include "sim/scenario_shown.h"
 
@@ -86,15 +85,14 @@ void scenario_rmw_beside_set(struct cluster *c) {
     }
 }
 
-/* Asks n1 ten times, while n2 and n3 are given a SET in each commit. `order` NULL: a read. */
-static void ask_beside_many_sets(struct cluster *c, const char *key, const char *order) {
+/* Asks n1 ten times, while n2 and n3 are given a SET in each commit. */
+static void ask_beside_many_sets(struct cluster *c, const char *key, const char *command) {
     struct op *asked[10];
     for (unsigned ms = 0; ms < 250; ms++) {
         cluster_set_later(c, 2, key, "two");
         cluster_set_later(c, 3, key, "three");
         if (ms % 20 == 10 && ms < 200)
-            asked[ms / 20] = order != NULL ? cluster_append_later(c, 1, key, order)
-                                           : cluster_get_later(c, 1, key);
+            asked[ms / 20] = shown_send(c, 1, key, "%s", command);
         cluster_elapse_ms(c, 1);
     }
     for (unsigned i = 0; i < 10; i++) {
@@ -107,10 +105,11 @@ static void ask_beside_many_sets(struct cluster *c, const char *key, const char 
 void scenario_reads_beside_many_sets(struct cluster *c) {
     char key[32];
     begin(c, key);
-    ask_beside_many_sets(c, key, NULL);
-    ask_beside_many_sets(c, key, "-");  /* each round of the deletion meets another value */
-    ask_beside_many_sets(c, key, "?x"); /* the own copy is always newer than what was read, */
-    ask_beside_many_sets(c, key, "#?"); /* also for a turn that only reads */
+    ask_beside_many_sets(c, key, "GET $k");
+    ask_beside_many_sets(c, key, "GETDEL $k"); /* each round of the deletion meets another value */
+    /* The own copy is always newer than what was read, also for a turn that only reads. */
+    ask_beside_many_sets(c, key, "SETNX $k x");
+    ask_beside_many_sets(c, key, "GET $k\n");
 }
 
 /* The answer to a forwarded one is lost, and its frame comes twice: it takes effect once, and nobody says that it failed. */
@@ -203,15 +202,10 @@ void scenario_rmw_home_comes_back(struct cluster *c) {
 }
 
 /* Leaves the replicas as a write does that has got -UNKNOWN. */
-static void write_at_n1_alone(struct cluster *c, const char *key, const char *order) {
-    struct op write = {.kind = CLIENT_RMW,
-                       .key = mem_blob(key, strlen(key)),
-                       .value = mem_blob(order, strlen(order)),
-                       .r = 1,
-                       .w = 1};
-    cluster_expect_outcome(c, cluster_ask(c, &write), RD_OK);
-    blob_unref(write.key);
-    blob_unref(write.value);
+static void write_at_n1_alone(struct cluster *c, const char *key, const char *command) {
+    struct op *write = shown_send(c, 1, key, "%s", command);
+    write->r = write->w = 1;
+    cluster_expect_reply(c, write, "1");
 }
 
 /* `write` has reached only n1, which answers when it is repeated, and then dies. */
@@ -226,18 +220,18 @@ static void repeat_and_die(const char *fill, const char *write, const char *read
     cluster_form(c);
     begin(c, key);
     if (fill != NULL)
-        cluster_append(c, 1, key, fill);
+        shown_run(c, 1, key, "%s", fill);
     cluster_elapse_ms(c, 100);
     cluster_isolate(c, 1);
     cluster_elapse_ms(c, 3000);
     write_at_n1_alone(c, key, write);
     cluster_heal(c, 1, 2);
     cluster_elapse_ms(c, 3000);
-    cluster_append(c, 1, key, write);
+    shown_ask(c, 1, key, write, "0");
     cluster_crash(c, 1);
     cluster_heal(c, 2, 3);
     cluster_elapse_ms(c, 3000);
-    shown_expect_reply(c, cluster_append_later(c, 2, key, read), shown);
+    shown_ask(c, 2, key, read, shown);
     cluster_stop(&c);
 }
 
@@ -246,25 +240,25 @@ static void repeat_beside_fallbacks(void) {
     struct cluster *c = cluster_start(5);
     char key[32];
     begin(c, key);
-    cluster_append(c, 1, key, "*2a b");
+    shown_run(c, 1, key, "SADD $k a b");
     cluster_elapse_ms(c, 100);
     cluster_isolate(c, 1);
     cluster_elapse_ms(c, 3000);
-    write_at_n1_alone(c, key, "*2-a");
+    write_at_n1_alone(c, key, "SREM $k a");
     cluster_heal(c, 1, 4);
     cluster_elapse_ms(c, 3000);
-    cluster_append(c, 1, key, "*2-a");
+    shown_ask(c, 1, key, "SREM $k a", "0");
     cluster_crash(c, 1);
     cluster_elapse_ms(c, 6000);
-    shown_expect_reply(c, cluster_append_later(c, 2, key, "*2?"), "b,");
+    shown_ask(c, 2, key, "SMEMBERS $k", "b");
     cluster_stop(&c);
 }
 
 /* A client repeats a write after -UNKNOWN, or another one sends the same. */
 void scenario_repeated_write_changes_nothing(struct cluster *c) {
     (void)c;
-    repeat_and_die(NULL, "?first", "?second", "0");
-    repeat_and_die("*2a b", "*2-a", "*2?", "b,");
-    repeat_and_die("*2a b c d", "*2-d", "*2?", "a,b,c,"); /* with pages */
+    repeat_and_die(NULL, "SETNX $k first", "SETNX $k second", "0");
+    repeat_and_die("SADD $k a b", "SREM $k a", "SMEMBERS $k", "b");
+    repeat_and_die("SADD $k a b c d", "SREM $k d", "SMEMBERS $k", "a b c"); /* with pages */
     repeat_beside_fallbacks();
 }

@@ -5,8 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "sim/bags.h"
+#include "replication/values/collection.h"
 #include "sim/mem.h"
+#include "sim/reply.h"
 
 #define NODES 5
 
@@ -28,13 +29,33 @@ uint64_t shown_wall_ms(struct cluster *c) {
     return world_instant(cluster_world(c), 0).wall_us / 1000;
 }
 
+void shown_text(struct cluster *c, const struct object *object, struct buf *out) {
+    const uint64_t wall_ms = shown_wall_ms(c);
+    const struct sibling *winner = object_winner(object, wall_ms);
+    struct elements elements;
+    mem_must(collection_read(object, winner, wall_ms, 0, &elements));
+    if (winner != NULL && winner->kind == KIND_STRING) {
+        mem_append(out, winner->value->bytes, winner->value->len);
+    }
+    for (uint32_t i = 0; i < elements_count(&elements); i++) {
+        const struct element *at = elements_at(&elements, i);
+        mem_append(out, " ", i > 0);
+        if (elements.kind != KIND_LIST) {
+            mem_append(out, at->name.data, at->name.len);
+            mem_append(out, "=", elements.kind != KIND_SET);
+        }
+        mem_append(out, at->value.data, at->value.len);
+    }
+    elements_free(&elements);
+}
+
 void shown_expect_by(struct cluster *c, unsigned node, const char *key, uint32_t r,
                      const char *text) {
     struct buf shown = {0};
     char what[400];
     struct op *read = cluster_await(c, cluster_get_r_later(c, node, key, r));
     cluster_expect_true(c, read->err == RD_OK, "the key can be read");
-    bags_text(&read->object, shown_wall_ms(c), &shown);
+    shown_text(c, &read->object, &shown);
     mem_append(&shown, "", 1);
     snprintf(what, sizeof what, "the key holds \"%s\", and not \"%s\"", text,
              (const char *)buf_data(&shown));
@@ -66,22 +87,62 @@ void shown_part(struct cluster *c) {
     cluster_elapse_ms(c, 100);
 }
 
-void shown_expect_reply(struct cluster *c, struct op *op, const char *text) {
-    char what[200];
-    const struct blob *result = cluster_await(c, op)->result;
-    size_t len = result == NULL ? 0 : result->len;
-    const char *got = result == NULL ? "" : (const char *)result->bytes;
-    snprintf(what, sizeof what, "the reply is \"%s\", and not \"%.*s\"", text, (int)len, got);
-    cluster_expect_true(c, op->err == RD_OK && len == strlen(text) && memcmp(got, text, len) == 0,
-                        what);
+/* The command with `key` in it, as a string to be freed. */
+static struct buf with_key(const char *key, const char *format, va_list args) {
+    struct blob *text = mem_format(format, args);
+    struct buf command = {0};
+    const uint8_t *at = text->bytes, *end = at + text->len;
+    for (const uint8_t *mark; (mark = memmem(at, (size_t)(end - at), "$k", 2)); at = mark + 2) {
+        mem_append(&command, at, (size_t)(mark - at));
+        mem_append(&command, key, strlen(key));
+    }
+    mem_append(&command, at, (size_t)(end - at));
+    mem_append(&command, "", 1);
+    blob_unref(text);
+    return command;
 }
 
-void shown_expire_in(struct cluster *c, unsigned node, const char *key, enum kind kind,
-                     uint64_t ms) {
-    char order[40];
-    snprintf(order, sizeof order, "*%d@%llu", (int)kind,
-             (unsigned long long)(ms == 0 ? 0 : shown_wall_ms(c) + ms));
-    cluster_append(c, node, key, order);
+struct op *shown_send(struct cluster *c, unsigned node, const char *key, const char *format, ...) {
+    va_list args;
+    va_start(args, format);
+    struct buf command = with_key(key, format, args);
+    va_end(args);
+    struct op *op = cluster_command_later(c, node, "%s", (const char *)buf_data(&command));
+    buf_free(&command);
+    return op;
+}
+
+struct op *shown_run(struct cluster *c, unsigned node, const char *key, const char *format, ...) {
+    va_list args;
+    va_start(args, format);
+    struct buf command = with_key(key, format, args);
+    va_end(args);
+    struct op *op = cluster_command(c, node, "%s", (const char *)buf_data(&command));
+    buf_free(&command);
+    return op;
+}
+
+void shown_ask(struct cluster *c, unsigned node, const char *key, const char *command,
+               const char *reply) {
+    cluster_expect_reply(c, shown_send(c, node, key, "%s", command), reply);
+}
+
+struct resp_slice shown_word(struct cluster *c, struct op *op) {
+    struct resp_words words = {0};
+    cluster_expect_outcome(c, op, RD_OK);
+    reply_words(op->result, &words);
+    cluster_expect_true(c, words.count > 0 && !reply_has_error(op->result), "it replies a value");
+    const struct resp_slice first = words.items[0];
+    resp_words_free(&words);
+    return first;
+}
+
+void shown_expire_in(struct cluster *c, unsigned node, const char *key, uint64_t ms) {
+    const unsigned long long at_ms = shown_wall_ms(c) + ms;
+    cluster_expect_reply(c,
+                         ms == 0 ? shown_send(c, node, key, "PERSIST $k")
+                                 : shown_send(c, node, key, "PEXPIREAT $k %llu", at_ms),
+                         "1");
 }
 
 static void count_row(void *arg, enum store_space space, const struct store_row *row) {

@@ -18,19 +18,33 @@ uint64_t shown_wall_ms(struct cluster *c);
  * has lost. */
 void shown_part(struct cluster *c);
 
-/* A read of `r` homes through `node` shows `text`, as bags_text writes it. */
+/* Appends what a reader sees in an object without pages: "x=12 y=13" by name, of a list "12 13" by
+ * position, of a set "x y"; of a string its value. */
+void shown_text(struct cluster *c, const struct object *object, struct buf *out);
+
+/* A read of `r` homes through `node` shows `text`, as shown_text writes it. */
 void shown_expect_by(struct cluster *c, unsigned node, const char *key, uint32_t r,
                      const char *text);
 
 /* All is well again: the replicas agree, and show this. */
 void shown_expect_in_the_end(struct cluster *c, const char *key, const char *text);
 
-/* Waits for a read-modify-write, which replies `text`. */
-void shown_expect_reply(struct cluster *c, struct op *op, const char *text);
+/* As cluster_command_later and cluster_command, where each "$k" stands for `key`. */
+struct op *shown_send(struct cluster *c, unsigned node, const char *key, const char *format, ...)
+    __attribute__((format(printf, 4, 5)));
+struct op *shown_run(struct cluster *c, unsigned node, const char *key, const char *format, ...)
+    __attribute__((format(printf, 4, 5)));
 
-/* Has a collection of that kind expire in `ms`; 0: never. */
-void shown_expire_in(struct cluster *c, unsigned node, const char *key, enum kind kind,
-                     uint64_t ms);
+/* Sends such a command, and expects `reply` as cluster_expect_reply does. */
+void shown_ask(struct cluster *c, unsigned node, const char *key, const char *command,
+               const char *reply);
+
+/* Waits for a command that succeeds. Returns the first word of its reply, borrowed from the op;
+ * `data` is NULL if that is nil. */
+struct resp_slice shown_word(struct cluster *c, struct op *op);
+
+/* Has the key expire in `ms`; 0: never. */
+void shown_expire_in(struct cluster *c, unsigned node, const char *key, uint64_t ms);
 
 /* Counts the rows of objects and hints, and the leaves that are not empty, on all disks. */
 uint64_t shown_traces_left(struct cluster *c);

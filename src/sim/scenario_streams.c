@@ -1,21 +1,28 @@
-/* Scenarios: consumer groups of streams (sim/feeds.h has the orders). */
+/* Scenarios: consumer groups of streams. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "sim/feeds.h"
+#include "replication/values/collection.h"
+#include "replication/values/stream_group.h"
 #include "sim/mem.h"
+#include "sim/reply.h"
 #include "sim/scenario.h"
+#include "sim/scenario_shown.h"
 
 #define NODES 5
 #define JOBS 30
 
-/* A key whose home replicas are n1, n2 and n3. */
-static void begin(struct cluster *c, char key[32]) {
-    static const unsigned homes[] = {1, 2, 3};
-    cluster_key_at(c, homes, 3, key);
-    cluster_set(c, 1, "other", "x");
-    cluster_elapse_ms(c, 10);
+/* A stream whose home replicas are n1, n2 and n3. Its entries are numbered jobs, its group is g. */
+struct job_queue {
+    struct cluster *c;
+    char key[32];
+    char ids[JOBS + 1][48]; /* by job */
+};
+
+static struct job_queue begin(struct cluster *c) {
+    struct job_queue q = {.c = c};
+    shown_begin(c, q.key);
+    return q;
 }
 
 static void expect_text(struct cluster *c, struct resp_slice got, const char *text) {
@@ -25,15 +32,61 @@ static void expect_text(struct cluster *c, struct resp_slice got, const char *te
     cluster_expect_true(c, resp_slice_compare(got, resp_slice_text(text)) == 0, what);
 }
 
-/* Sends an order, a few milliseconds after the last one, and expects a reply. */
-static void ask(struct cluster *c, unsigned node, const char *key, const char *order,
-                const char *reply) {
-    cluster_elapse_ms(c, 5);
-    const struct blob *result = cluster_append(c, node, key, order)->result;
-    expect_text(c,
-                result == NULL ? (struct resp_slice){0}
-                               : (struct resp_slice){result->bytes, result->len},
-                reply);
+static void create_group(const struct job_queue *q, unsigned node) {
+    shown_ask(q->c, node, q->key, "XGROUP CREATE $k g 0 MKSTREAM", "OK");
+}
+
+/* A few milliseconds after the last command, as are deliveries and acknowledgements. */
+static void add(struct job_queue *q, unsigned node, unsigned job) {
+    cluster_elapse_ms(q->c, 5);
+    const struct resp_slice id =
+        shown_word(q->c, shown_send(q->c, node, q->key, "XADD $k * job %u", job));
+    snprintf(q->ids[job], sizeof q->ids[job], "%.*s", (int)id.len, (const char *)id.data);
+}
+
+static struct op *read_later(const struct job_queue *q, unsigned node, unsigned consumer) {
+    return shown_send(q->c, node, q->key, "XREADGROUP GROUP g %u COUNT 3 STREAMS $k >", consumer);
+}
+
+/* Waits for such a read, and writes the jobs that it has got. Returns how many. */
+static size_t await_jobs(const struct job_queue *q, struct op *read, int64_t jobs[3]) {
+    struct resp_words words = {0};
+    size_t count = 0;
+    (void)shown_word(q->c, read);
+    reply_words(read->result, &words);
+    for (size_t i = 3; i < words.count; i += 3) { /* the key; then id, field and value of each */
+        jobs[count++] = reply_number(words.items[i]);
+    }
+    resp_words_free(&words);
+    return count;
+}
+
+/* `text`: the jobs that the consumer gets, such as "1 2". */
+static void deliver(const struct job_queue *q, unsigned node, unsigned consumer, const char *text) {
+    struct buf shown = {0};
+    int64_t jobs[3];
+    cluster_elapse_ms(q->c, 5);
+    const size_t count = await_jobs(q, read_later(q, node, consumer), jobs);
+    for (size_t i = 0; i < count; i++) {
+        mem_printf(&shown, "%s%d", i > 0 ? " " : "", (int)jobs[i]);
+    }
+    expect_text(q->c, resp_slice_of(&shown), text);
+    buf_free(&shown);
+}
+
+/* Acknowledges a job, which is pending for `consumer`. */
+static void acknowledge(const struct job_queue *q, unsigned node, unsigned job, unsigned consumer) {
+    const char *id = q->ids[job];
+    struct resp_words words = {0};
+    cluster_elapse_ms(q->c, 5);
+    reply_words(
+        shown_run(q->c, node, q->key, "XPENDING $k g %s %s 1\nXACK $k g %s", id, id, id)->result,
+        &words);
+    cluster_expect_true(q->c,
+                        words.count == 5 && reply_number(words.items[1]) == consumer &&
+                            reply_number(words.items[4]) == 1,
+                        "it was pending for that consumer, and is acknowledged");
+    resp_words_free(&words);
 }
 
 /* Cuts the nodes `a` and `b` off from the others. */
@@ -56,49 +109,72 @@ static void heal(struct cluster *c) {
     cluster_repair(c);
 }
 
+/* Appends the job of an entry. */
+static void job_text(const struct element *entry, struct buf *out) {
+    struct stream_strings strings;
+    struct resp_slice field, job;
+    if (!stream_strings_open(entry->value, &strings) || !stream_strings_next(&strings, &field) ||
+        !stream_strings_next(&strings, &job)) {
+        mem_must(RD_ECORRUPT);
+        return;
+    }
+    mem_append(out, job.data, job.len);
+}
+
+/* No command says of each entry whether it is due, so this looks at the stored object. */
+static void entries_text(struct cluster *c, const struct object *object, struct buf *out) {
+    struct elements elements;
+    struct stream_group group;
+    struct stream_pending pending;
+    mem_must(collection_read(object, object_winner(object, 0), 0, 0, &elements));
+    const struct stream_state state = stream_state(&elements);
+    cluster_expect_true(c, group_open(&elements, &state, resp_slice_text("g"), &group),
+                        "the group is there");
+    for (uint32_t i = stream_first(&elements); i < elements_count(&elements); i++) {
+        const struct stream_id id = stream_id_at(&elements, i);
+        mem_append(out, " ", buf_len(out) > 0);
+        job_text(elements_at(&elements, i), out);
+        mem_append(out, "?", group_is_due(&group, id));
+        if (group_find_pending(&group, id, &pending)) {
+            mem_printf(out, "@%.*s", (int)pending.consumer.len,
+                       (const char *)pending.consumer.data);
+        }
+    }
+    mem_must(elements_error(&elements));
+    elements_free(&elements);
+}
+
 /* Each home replica has these entries: "1" is acknowledged, "2@7" pending for 7, "3?" due. */
-static void expect_entries(struct cluster *c, const char *key, const char *text) {
+static void expect_entries(const struct job_queue *q, const char *text) {
     for (unsigned node = 1; node <= 3; node++) {
         struct buf shown = {0};
-        uint32_t count;
-        const struct op *read = cluster_await(c, cluster_get_r_later(c, node, key, 1));
-        struct feed_entry *entries = feeds_entries(&read->object, &count);
-        for (uint32_t i = 0; i < count; i++) {
-            mem_printf(&shown, "%s%u%s", i > 0 ? " " : "", (unsigned)entries[i].number,
-                       entries[i].due ? "?" : "");
-            if (entries[i].consumer != 0) {
-                mem_printf(&shown, "@%u", (unsigned)entries[i].consumer);
-            }
-        }
-        expect_text(c, resp_slice_of(&shown), text);
+        entries_text(q->c, &cluster_await(q->c, cluster_get_r_later(q->c, node, q->key, 1))->object,
+                     &shown);
+        expect_text(q->c, resp_slice_of(&shown), text);
         buf_free(&shown);
-        free(entries);
     }
 }
 
 /* Consumers ask at all nodes at once. n4 cannot reach n1, so n2 computes for it while n1 computes
  * for the others. */
 void scenario_group_delivers_once(struct cluster *c) {
-    char key[32], order[16];
     struct op *reads[JOBS];
     unsigned delivered[JOBS + 1] = {0};
-    begin(c, key);
+    struct job_queue q = begin(c);
+    create_group(&q, 1);
     for (unsigned i = 1; i <= JOBS; i++) {
-        snprintf(order, sizeof order, "~+%u", i);
-        ask(c, 1 + i % NODES, key, order, "");
+        add(&q, 1 + i % NODES, i);
     }
     cluster_cut(c, 1, 4);
     cluster_elapse_ms(c, 100);
     for (unsigned i = 0; i < JOBS; i++) {
-        reads[i] = cluster_append_later(c, i % 2 == 0 ? 4 : 1 + i % NODES, key, "~>1");
+        reads[i] = read_later(&q, i % 2 == 0 ? 4 : 1 + i % NODES, 1);
         cluster_elapse_ms(c, i % 3);
     }
     for (unsigned i = 0; i < JOBS; i++) {
-        cluster_expect_outcome(c, reads[i], RD_OK);
-        const struct blob *reply = reads[i]->result;
-        for (size_t at = 0; reply != NULL && at < reply->len; at++) {
-            const struct resp_slice rest = {reply->bytes + at, reply->len - at};
-            delivered[at == 0 || reply->bytes[at - 1] == ',' ? feeds_number(rest) : 0]++;
+        int64_t jobs[3];
+        for (size_t k = await_jobs(&q, reads[i], jobs); k > 0; k--) {
+            delivered[jobs[k - 1]]++;
         }
     }
     for (unsigned i = 1; i <= JOBS; i++) {
@@ -109,95 +185,91 @@ void scenario_group_delivers_once(struct cluster *c) {
 /* One side adds entries that nobody reads there, while the group goes on to greater ids on the
  * other. A cursor that is one id would never come back for them. */
 void scenario_entries_behind_the_cursor(struct cluster *c) {
-    char key[32];
-    begin(c, key);
-    ask(c, 1, key, "~+1", "");
-    ask(c, 1, key, "~>7", "1,");
+    struct job_queue q = begin(c);
+    create_group(&q, 1);
+    add(&q, 1, 1);
+    deliver(&q, 1, 7, "1");
     part(c, 1, 4);
-    ask(c, 1, key, "~+2", "");
-    ask(c, 1, key, "~>7", "2,");
-    ask(c, 2, key, "~+3", "");
-    ask(c, 1, key, "~+4", "");
-    ask(c, 2, key, "~+5", "");
-    ask(c, 2, key, "~>8", "3,5,");
+    add(&q, 1, 2);
+    deliver(&q, 1, 7, "2");
+    add(&q, 2, 3);
+    add(&q, 1, 4);
+    add(&q, 2, 5);
+    deliver(&q, 2, 8, "3 5");
     heal(c);
-    expect_entries(c, key, "1@7 2@7 3@8 4? 5@8");
-    ask(c, 3, key, "~+6", "");
-    ask(c, 5, key, "~>9", "4,6,");
-    ask(c, 5, key, "~>9", "");
+    expect_entries(&q, "1@7 2@7 3@8 4? 5@8");
+    add(&q, 3, 6);
+    deliver(&q, 5, 9, "4 6");
+    deliver(&q, 5, 9, "");
 }
 
 /* The same where one side has no home replica: n4 goes on from the copy that it keeps as a hint. */
 void scenario_entries_of_fallbacks(struct cluster *c) {
-    char key[32];
-    begin(c, key);
+    struct job_queue q = begin(c);
     part(c, 1, 4);
-    ask(c, 1, key, "~+1", "");
+    add(&q, 1, 1);
     cluster_cut(c, 1, 4);
     part(c, 4, 5);
     cluster_heal(c, 4, 5);
     cluster_heal(c, 1, 2);
     cluster_heal(c, 1, 3);
     cluster_elapse_ms(c, 10000);
-    ask(c, 4, key, "~+2", "");
-    ask(c, 4, key, "~+3", "");
-    ask(c, 4, key, "~+4", "");
-    ask(c, 4, key, "~>8", "1,2,3,");
-    ask(c, 1, key, "~+5", "");
-    ask(c, 1, key, "~>7", "1,5,");
+    add(&q, 4, 2);
+    add(&q, 4, 3);
+    add(&q, 4, 4);
+    create_group(&q, 4);
+    deliver(&q, 4, 8, "1 2 3");
+    add(&q, 1, 5);
+    create_group(&q, 1);
+    deliver(&q, 1, 7, "1 5");
     heal(c);
-    ask(c, 2, key, "~>9", "4,");
+    deliver(&q, 2, 9, "4");
 }
 
 /* What either side has acknowledged stays so. An entry that both have delivered stays pending until
  * both consumers have acknowledged it, or one does after the partition. */
 void scenario_acknowledgements_converge(struct cluster *c) {
-    char key[32], order[16];
-    begin(c, key);
+    struct job_queue q = begin(c);
+    create_group(&q, 1);
     for (unsigned i = 1; i <= 5; i++) {
-        snprintf(order, sizeof order, "~+%u", i);
-        ask(c, 1, key, order, "");
+        add(&q, 1, i);
     }
-    ask(c, 1, key, "~>7", "1,2,3,");
+    deliver(&q, 1, 7, "1 2 3");
     part(c, 1, 4);
-    ask(c, 1, key, "~!1", "7,");
-    ask(c, 2, key, "~!2", "7,");
-    ask(c, 1, key, "~>8", "4,5,");
-    ask(c, 2, key, "~>9", "4,5,");
-    ask(c, 1, key, "~!4", "8,");
-    ask(c, 2, key, "~!4", "9,");
-    ask(c, 2, key, "~!5", "9,");
+    acknowledge(&q, 1, 1, 7);
+    acknowledge(&q, 2, 2, 7);
+    deliver(&q, 1, 8, "4 5");
+    deliver(&q, 2, 9, "4 5");
+    acknowledge(&q, 1, 4, 8);
+    acknowledge(&q, 2, 4, 9);
+    acknowledge(&q, 2, 5, 9);
     heal(c);
-    expect_entries(c, key, "1 2 3@7 4 5@8");
-    ask(c, 3, key, "~!5", "8,");
-    ask(c, 3, key, "~>7", "");
+    expect_entries(&q, "1 2 3@7 4 5@8");
+    acknowledge(&q, 3, 5, 8);
+    deliver(&q, 3, 7, "");
 }
 
 /* XGROUP SETID on one side is not undone by the other side's greater marks. */
 void scenario_rewind_beside_a_reader(struct cluster *c) {
-    char key[32];
-    begin(c, key);
-    ask(c, 1, key, "~+1", "");
-    ask(c, 1, key, "~>7", "1,");
-    ask(c, 1, key, "~!1", "7,");
+    struct job_queue q = begin(c);
+    create_group(&q, 1);
+    add(&q, 1, 1);
+    deliver(&q, 1, 7, "1");
+    acknowledge(&q, 1, 1, 7);
     part(c, 1, 4);
-    ask(c, 1, key, "~<0", "");
-    ask(c, 2, key, "~+2", "");
-    ask(c, 2, key, "~>8", "2,");
+    cluster_elapse_ms(c, 5);
+    shown_ask(c, 1, q.key, "XGROUP SETID $k g 0", "OK");
+    add(&q, 2, 2);
+    deliver(&q, 2, 8, "2");
     heal(c);
-    expect_entries(c, key, "1? 2?@8");
+    expect_entries(&q, "1? 2?@8");
 }
 
-/* Asks for entries as a client does that waits for them. */
-static void wait_at(struct cluster *c, unsigned node, const char *key) {
-    struct op op = {.kind = CLIENT_RMW,
-                    .node = node - 1,
-                    .key = mem_blob(key, strlen(key)),
-                    .value = mem_blob("~!0", 3), /* changes nothing */
-                    .waits_us = 1};
-    cluster_expect_outcome(c, cluster_ask(c, &op), RD_OK);
-    blob_unref(op.key);
-    blob_unref(op.value);
+/* Asks for entries behind the first job, as a client does that waits for them. */
+static void wait_at(const struct job_queue *q, unsigned node) {
+    struct op *read = shown_send(q->c, node, q->key, "XREAD BLOCK 0 STREAMS $k %s", q->ids[1]);
+    read->waits_us = 1;
+    cluster_expect_reply(q->c, read, "(nil)");
 }
 
 static void expect_told(struct cluster *c, uint64_t times) {
@@ -210,14 +282,14 @@ static void expect_told(struct cluster *c, uint64_t times) {
 
 /* An element of a list wakes one node. An entry is for all readers, and a delivery for none. */
 void scenario_an_entry_wakes_all(struct cluster *c) {
-    char key[32];
-    begin(c, key);
-    ask(c, 1, key, "~+1", "");
+    struct job_queue q = begin(c);
+    create_group(&q, 1);
+    add(&q, 1, 1);
     for (unsigned node = 1; node <= NODES; node++) {
-        wait_at(c, node, key);
+        wait_at(&q, node);
     }
-    ask(c, 2, key, "~>7", "1,");
+    deliver(&q, 2, 7, "1");
     expect_told(c, 0);
-    ask(c, 3, key, "~+2", "");
+    add(&q, 3, 2);
     expect_told(c, 1);
 }

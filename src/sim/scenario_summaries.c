@@ -1,5 +1,5 @@
 /* Scenarios: the summaries of pages (replication/values/summary.h), which most commands believe.
- * The own object of the key takes two elements here, and a page one. Orders: sim/bags.h. */
+ * The own object of the key takes two elements here, and a page one. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,7 +13,6 @@
 #include "sim/scenario_shown.h"
 
 static struct cluster *begin(enum kind kind, char key[32]) {
-    char order[32];
     struct world_conf conf;
     cluster_conf(&conf, 3);
     conf.memory = conf.resident = true;
@@ -22,25 +21,35 @@ static struct cluster *begin(enum kind kind, char key[32]) {
     struct cluster *c = cluster_make(&conf);
     cluster_form(c);
     shown_begin(c, key);
-    (void)snprintf(order, sizeof order, "*%da=00000001 b=00000001", (int)kind);
-    cluster_append(c, 1, key, order);
+    shown_run(c, 1, key, kind == KIND_HASH ? "HSET $k a 1 b 1" : "ZADD $k 1 a 1 b");
     return c;
 }
 
-/* Reads a page, or has `order` change it behind the back of its key. */
-static const struct op *ask_page(struct cluster *c, const char *key, struct page_id id,
-                                 const char *order) {
+/* The key of a page: a new blob. */
+static struct blob *key_of_page(const char *key, struct page_id id) {
     struct buf name = {0};
     mem_must(page_key(resp_slice_text(key), id, &name));
-    const struct op request = {.kind = order != NULL ? CLIENT_RMW : CLIENT_READ,
-                               .key = mem_blob(buf_data(&name), buf_len(&name)),
-                               .value = order != NULL ? mem_blob(order, strlen(order)) : NULL};
+    struct blob *blob = mem_blob(buf_data(&name), buf_len(&name));
+    buf_free(&name);
+    return blob;
+}
+
+static const struct object *read_page(struct cluster *c, const char *key, struct page_id id) {
+    const struct op request = {.kind = CLIENT_READ, .key = key_of_page(key, id)};
     struct op *op = cluster_ask(c, &request);
     cluster_expect_outcome(c, op, RD_OK);
     blob_unref(request.key);
-    blob_unref(request.value);
-    buf_free(&name);
-    return op;
+    return &op->object;
+}
+
+/* Removes a field from a page behind the back of its key. No client can name a page, so the request
+ * is redirected before the node gets it. */
+static void remove_from_page(struct cluster *c, const char *key, struct page_id id,
+                             const char *field) {
+    struct op *op = shown_send(c, 1, key, "HDEL $k %s", field);
+    blob_unref(op->key);
+    op->key = key_of_page(key, id);
+    cluster_expect_reply(c, op, "1");
 }
 
 static struct page_id child_of(struct page_id id, unsigned branch) {
@@ -81,7 +90,7 @@ static struct counted count_page(struct cluster *c, const char *key, struct page
     struct counted all = {.oldest = UINT64_MAX};
     struct term *terms = NULL;
     uint32_t count = 0;
-    mem_must(terms_of(&ask_page(c, key, id, NULL)->object, shown_wall_ms(c), &terms, &count));
+    mem_must(terms_of(read_page(c, key, id), shown_wall_ms(c), &terms, &count));
     for (const struct term *term = terms; term < terms + count; term++) {
         struct counted part = {1, digest_of(id, term), term->sibling.stamp, 0};
         if (reserved_is(term->name)) {
@@ -99,17 +108,17 @@ static struct counted count_page(struct cluster *c, const char *key, struct page
 
 /* Fields come, change and go, also several at once, until the tree has three levels. */
 static void fill_and_count(enum kind kind) {
-    char key[32], order[64];
+    char key[32];
     struct counted all = {0};
     uint64_t fields = 0;
     struct cluster *c = begin(kind, key);
     for (unsigned i = 0; i < 90; i++) {
         if (i % 3 == 2)
-            (void)snprintf(order, sizeof order, "*%d-f%u", (int)kind, i - 2);
+            shown_run(c, 1, key, "%s $k f%u", kind == KIND_HASH ? "HDEL" : "ZREM", i - 2);
+        else if (kind == KIND_HASH)
+            shown_run(c, 1, key, "HSET $k f%u 1 g%u 1 g0 %u", i, i, i);
         else
-            (void)snprintf(order, sizeof order, "*%df%u=00000001 g%u=00000001 g0=%08u", (int)kind,
-                           i, i, i);
-        cluster_append(c, 1, key, order);
+            shown_run(c, 1, key, "ZADD $k 1 f%u 1 g%u %u g0", i, i, i);
         fields = i % 3 == 2 ? fields - 1 : fields + 2;
         all = count_page(c, key, (struct page_id){.kind = (uint8_t)kind});
         cluster_expect_true(c, all.count == fields, "the pages have all fields");
@@ -125,33 +134,31 @@ void scenario_trusted_summaries_are_right(struct cluster *c) {
     fill_and_count(KIND_ZSET);
 }
 
-/* Writes the order that sets another field whose path begins like that of `name`. */
-static void order_below(const char *name, char order[32]) {
+/* Finds another field whose path begins like that of `name`. */
+static void field_below(const char *name, char other[16]) {
     const unsigned branch = page_branch(page_hash(resp_slice_text(name)), 0);
-    char other[16];
     unsigned number = 0;
     do
-        (void)snprintf(other, sizeof other, "f%u", number++);
+        (void)snprintf(other, 16, "f%u", number++);
     while (page_branch(page_hash(resp_slice_text(other)), 0) != branch);
-    (void)snprintf(order, 32, "*1%s=1", other);
 }
 
 /* A page has lost a field on all replicas, as by half of a write that was never acknowledged. Only
  * counting shows that of a page with children. */
 void scenario_wrong_summary_is_found(struct cluster *c) {
     const struct page_id root = {.kind = KIND_HASH};
-    char key[32], order[32];
+    char key[32], other[16];
     c = begin(KIND_HASH, key);
-    order_below("c", order);
-    cluster_append(c, 1, key, "*1c=1");
-    cluster_append(c, 1, key, order);
+    field_below("c", other);
+    shown_run(c, 1, key, "HSET $k c 1");
+    shown_run(c, 1, key, "HSET $k %s 1", other);
     cluster_elapse_ms(c, 1000); /* new pages are swept once */
-    (void)ask_page(c, key, child_of(root, page_branch(page_hash(resp_slice_text("c")), 0)), "*1-c");
-    shown_expect_reply(c, cluster_append_later(c, 1, key, "*1#"), "4");
+    remove_from_page(c, key, child_of(root, page_branch(page_hash(resp_slice_text("c")), 0)), "c");
+    shown_ask(c, 1, key, "HLEN $k", "4");
     for (unsigned i = 0; i < 100; i++) {
-        cluster_append(c, 1, key, order);
+        shown_run(c, 1, key, "HSET $k %s 1", other);
         cluster_elapse_ms(c, 5); /* all have answered, so the next write need not ask them */
     }
-    shown_expect_reply(c, cluster_append_later(c, 1, key, "*1#"), "3");
+    shown_ask(c, 1, key, "HLEN $k", "3");
     cluster_stop(&c);
 }

@@ -78,7 +78,7 @@ void scenario_rmw_home_lost_between_rounds(struct cluster *c) {
     lose_a_home_between_rounds(3, 2);
 }
 
-/* A SETNX (sim/sums.h) has written "lock" at n1 when it meets "x", which is deleted or replaced right then: that "x" does not come back. */
+/* A SETNX  has written "lock" at n1 when it meets "x", which is deleted or replaced right then: that "x" does not come back. */
 void scenario_rmw_nothing_to_do(struct cluster *c) {
     char key[32];
     cluster_key_at(c, n123, 3, key);
@@ -89,7 +89,7 @@ void scenario_rmw_nothing_to_do(struct cluster *c) {
         cluster_keep(c, 1, 2, WIRE_WRITE, 1);
         cluster_keep(c, 1, 3, WIRE_WRITE, 1);
         cluster_keep(c, 2, 1, WIRE_WRITE, 1);
-        struct op *setnx = cluster_append_later(c, 1, key, "?lock");
+        struct op *setnx = cluster_command_later(c, 1, "SETNX %s lock", key);
         cluster_elapse_ms(c, 8);
         cluster_set(c, 2, key, "x");
         cluster_release(c);

@@ -4,8 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "sim/mem.h"
+#include "sim/reply.h"
 #include "sim/scenario.h"
+#include "sim/scenario_shown.h"
 
 #define LOOK_MS 1000
 
@@ -18,29 +19,21 @@ struct waiting {
     uint64_t told; /* so often was its node told when it asked last */
     struct op *ask;
     unsigned asked;
-    char got[16]; /* the element, with a comma behind it */
+    char got[16]; /* the element */
 };
 
 static void ask(struct cluster *c, struct waiting *waiting, const char *key) {
-    struct op op = {.kind = CLIENT_RMW,
-                    .node = waiting->node - 1,
-                    .key = mem_blob(key, strlen(key)),
-                    .value = mem_blob("*4!", 3),
-                    .waits_us = 1 + world_now_us(cluster_world(c)) - waiting->since_us,
-                    .level = LEVEL_ELEMENTS};
     waiting->told = world_filled(cluster_world(c), waiting->node - 1);
-    waiting->ask = cluster_ask(c, &op);
+    waiting->ask = shown_send(c, waiting->node, key, "BLPOP $k 0");
+    waiting->ask->waits_us = 1 + world_now_us(cluster_world(c)) - waiting->since_us;
     waiting->asked++;
-    blob_unref(op.key);
-    blob_unref(op.value);
 }
 
 /* Has it asked, and found nothing. */
 static struct waiting begin(struct cluster *c, unsigned node, const char *key) {
     struct waiting waiting = {.node = node, .since_us = world_now_us(cluster_world(c))};
     ask(c, &waiting, key);
-    cluster_expect_outcome(c, waiting.ask, RD_OK);
-    cluster_expect_true(c, waiting.ask->result->len == 0, "there is nothing yet");
+    cluster_expect_reply(c, waiting.ask, "(nil)");
     return waiting;
 }
 
@@ -55,9 +48,13 @@ static unsigned await(struct cluster *c, struct waiting *waiting, const char *ke
         }
         ask(c, waiting, key);
         const struct op *op = cluster_await(c, waiting->ask);
-        if (op->err == RD_OK && op->result->len > 0) {
-            snprintf(waiting->got, sizeof waiting->got, "%.*s", (int)op->result->len,
-                     (const char *)op->result->bytes);
+        if (op->err == RD_OK && !reply_is(op->result, "(nil)")) {
+            struct resp_words words = {0};
+            reply_words(op->result, &words);
+            cluster_expect_true(c, words.count == 2, "the reply is a key and an element");
+            snprintf(waiting->got, sizeof waiting->got, "%.*s", (int)words.items[1].len,
+                     (const char *)words.items[1].data);
+            resp_words_free(&words);
         }
         cluster_expect_true(c, waiting->asked < before + 10, "it does not ask for ever");
     }
@@ -66,8 +63,8 @@ static unsigned await(struct cluster *c, struct waiting *waiting, const char *ke
 
 static void prepare(struct cluster *c, char key[32]) {
     cluster_key_at(c, n123, 3, key);
-    cluster_append(c, 1, key, "*4>0");
-    cluster_append(c, 1, key, "*4!"); /* all use the level by now */
+    shown_run(c, 1, key, "RPUSH $k 0");
+    shown_run(c, 1, key, "LPOP $k"); /* all use the level by now */
     cluster_elapse_ms(c, 100);
 }
 
@@ -84,18 +81,18 @@ void scenario_elements_wake_the_oldest(struct cluster *c) {
     prepare(c, key);
     struct waiting first = begin(c, 4, key), second = begin(c, 1, key), third = begin(c, 5, key);
     uint64_t told = world_filled(cluster_world(c), 0) + world_filled(cluster_world(c), 4);
-    cluster_append(c, 5, key, "*4>a");
+    shown_run(c, 5, key, "RPUSH $k a");
     cluster_elapse_ms(c, 10);
     cluster_expect_true(
         c, told == world_filled(cluster_world(c), 0) + world_filled(cluster_world(c), 4),
         "the others hear nothing");
     cluster_expect_true(c, await(c, &first, key) == 1, "one word is enough");
-    expect_got(c, &first, "a,");
-    cluster_append(c, 2, key, "*4>b >c"); /* who takes the one wakes the other for the next */
+    expect_got(c, &first, "a");
+    shown_run(c, 2, key, "RPUSH $k b c"); /* who takes the one wakes the other for the next */
     cluster_expect_true(c, await(c, &second, key) == 1, "the second asks once");
     cluster_expect_true(c, await(c, &third, key) == 1, "and so does the third");
-    expect_got(c, &second, "b,");
-    expect_got(c, &third, "c,");
+    expect_got(c, &second, "b");
+    expect_got(c, &third, "c");
 }
 
 /* The word is lost; it comes twice; it comes when the element has been taken. Nobody waits for ever
@@ -105,29 +102,27 @@ void scenario_words_of_elements_get_lost(struct cluster *c) {
     prepare(c, key);
     struct waiting waiting = begin(c, 4, key);
     cluster_lose(c, 1, 4, WIRE_FILLED, 1);
-    cluster_append(c, 5, key, "*4>a");
+    shown_run(c, 5, key, "RPUSH $k a");
     cluster_expect_true(c, await(c, &waiting, key) == 1, "it looks for itself");
-    expect_got(c, &waiting, "a,");
-
+    expect_got(c, &waiting, "a");
     waiting = begin(c, 4, key);
     struct waiting other = begin(c, 5, key);
     world_network_conf(cluster_world(c))->duplicate_ppm = 1000000;
-    cluster_append(c, 1, key, "*4>b");
+    shown_run(c, 1, key, "RPUSH $k b");
     cluster_elapse_ms(c, 20);
     world_network_conf(cluster_world(c))->duplicate_ppm = 0;
     (void)await(c, &waiting, key);
-    expect_got(c, &waiting, "b,");
-
+    expect_got(c, &waiting, "b");
     waiting = (struct waiting){.node = 4, .since_us = world_now_us(cluster_world(c))};
     cluster_keep(c, 1, 5, WIRE_FILLED, 1);
-    cluster_append(c, 1, key, "*4>c");
+    shown_run(c, 1, key, "RPUSH $k c");
     cluster_elapse_ms(c, 10);
     (void)await(c, &waiting, key); /* it has just come, and takes it */
-    expect_got(c, &waiting, "c,");
+    expect_got(c, &waiting, "c");
     cluster_release(c);
-    cluster_append(c, 1, key, "*4>d");
+    shown_run(c, 1, key, "RPUSH $k d");
     (void)await(c, &other, key);
-    expect_got(c, &other, "d,");
+    expect_got(c, &other, "d");
 }
 
 /* The home that knew who waits dies. The next one learns it from who looks. */
@@ -137,16 +132,16 @@ void scenario_who_knew_the_waiting_dies(struct cluster *c) {
     struct waiting waiting = begin(c, 4, key);
     cluster_crash(c, 1);
     cluster_elapse_ms(c, 10);
-    cluster_append(c, 5, key, "*4>a");
+    shown_run(c, 5, key, "RPUSH $k a");
     cluster_expect_true(c, await(c, &waiting, key) <= 2, "it looks for itself");
-    expect_got(c, &waiting, "a,");
+    expect_got(c, &waiting, "a");
     waiting = begin(c, 4, key);
-    cluster_append(c, 5, key, "*4>b");
+    shown_run(c, 5, key, "RPUSH $k b");
     cluster_elapse_ms(c, 10);
     cluster_expect_true(c, world_filled(cluster_world(c), 3) > waiting.told,
                         "now the next home tells it");
     (void)await(c, &waiting, key);
-    expect_got(c, &waiting, "b,");
+    expect_got(c, &waiting, "b");
     cluster_restart(c, 1);
     cluster_await_up(c, 1);
 }
