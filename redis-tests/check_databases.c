@@ -391,24 +391,34 @@ START_TEST(database_0_may_be_whole) {
 }
 END_TEST
 
-static void expect_names_refused(struct client *client, const char *reply) {
-    static const char name[] = "{\0\xffredynamo\xff\0\x80\x81}k";
-    const char *argv[] = {"GET", name};
-    const size_t lengths[] = {3, sizeof name - 1};
-    redisReply *got = client_call(client, 2, argv, lengths);
-    ck_assert_ptr_nonnull(got);
-    ck_assert_int_eq(got->type, REDIS_REPLY_ERROR);
-    ck_assert_msg(strncmp(got->str, reply, strlen(reply)) == 0, "%s", got->str);
-    freeReplyObject(got);
-}
+/* A name in database 0, with the bytes under which database 1 stores its key k. */
+#define LIKE_K "\"{\\x00\\xffredynamo\\xff\\x00\\x80\\x81}k\""
 
 START_TEST(nobody_reaches_in_from_database_0) {
+    static const struct exchange table[] = {
+        {"SELECT 1", "+OK"},
+        {"SET k one", "+OK"},
+        {"SELECT 0", "+OK"},
+        {"GET " LIKE_K, "nil"},
+        {"SET " LIKE_K " zero", "+OK"},
+        {"KEYS *", "[" LIKE_K "]"},
+        {"DBSIZE", ":1"},
+        {"MULTI", "+OK"},
+        {"APPEND " LIKE_K " +", "+QUEUED"},
+        {"EXEC", "[:5]"},
+        {"EVAL \"return redis.call('get', KEYS[1])\" 1 " LIKE_K, "\"zero+\""},
+        {"RPUSH \"{\\x00\\xffredynamo\\xff\\x00\\x80\\x81}list\" k", ":1"},
+        {"SORT \"{\\x00\\xffredynamo\\xff\\x00\\x80\\x81}list\" ALPHA GET #", "[\"k\"]"},
+        {"MOVE " LIKE_K " 1", ":1"},
+        {"SELECT 1", "+OK"},
+        {"GET k", "\"one\""},
+        {"MOVE " LIKE_K " 0", ":1"},
+        {"SELECT 0", "+OK"},
+        {"GET " LIKE_K, "\"zero+\""},
+    };
     struct client client;
     open_empty(&client, 0);
-    expect_names_refused(&client, "ERR names of keys that begin with");
-    expect(&client, "+OK", "MULTI");
-    expect_names_refused(&client, "ERR names of keys that begin with");
-    expect(&client, "-EXECABORT *", "EXEC");
+    PLAY(&client, table);
     client_close(&client);
 }
 END_TEST

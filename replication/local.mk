@@ -15,6 +15,8 @@ replication_libreplication_a_SOURCES = \
 	replication/node_level.c \
 	replication/node_level.h \
 	replication/node_notices.c \
+	replication/node_old_keys.c \
+	replication/node_old_keys.h \
 	replication/node_places.c \
 	replication/node_private.h \
 	replication/node_remove.c \

@@ -11,6 +11,7 @@
 #include <utlist.h>
 
 #include "base/text.h"
+#include "replication/node_old_keys.h"
 #include "replication/node_private.h"
 #include "replication/requests/op_confirm.h"
 #include "replication/requests/op_renew.h"
@@ -635,8 +636,12 @@ static void on_frame(struct node *node, const struct event *event) {
     if (msg.kind != WIRE_WRITE)
         write_queue_run(&node->writes);
     core_trace(&node->core, "frame %s from %s", wire_name(msg.kind), link->host);
-    if (!peers_message(&node->peers, link, &msg, &news))
+    struct buf key = {0}; /* without memory for it the frame is lost, as any may be */
+    if (!peers_message(&node->peers, link, &msg, &news) &&
+        node_old_keys_escape(link, &msg, &key) == RD_OK)
         node_on_message(node, link, &msg);
+    if (buf_len(&key) > 0)
+        buf_free(&key);
     node_on_news(node, &news);
 }
 

@@ -181,6 +181,9 @@ struct member_view {
 /* The node's own id. */
 struct node_id node_self(const struct node *node);
 
+/* The random number under which it gives out dots (actors.h); another one after each start. */
+uint64_t node_incarnation(const struct node *node);
+
 /* The number of members known. Index 0 is the node itself, and an index always names the same member. */
 size_t node_member_count(const struct node *node);
 

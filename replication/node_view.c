@@ -12,6 +12,10 @@ struct node_id node_self(const struct node *node) {
     return node->core.self;
 }
 
+uint64_t node_incarnation(const struct node *node) {
+    return node->core.actors.incarnation;
+}
+
 uint64_t node_in_flight(const struct node *node) {
     return node->co.in_flight + node->compares.reads;
 }

@@ -8,6 +8,7 @@
 #include "replication/core/lent.h"
 #include "replication/core/question.h"
 #include "replication/node_lend.h"
+#include "replication/node_old_keys.h"
 #include "replication/node_private.h"
 #include "replication/requests/together.h"
 #include "replication/values/bundle.h"
@@ -440,6 +441,20 @@ static enum rd_err take_together(struct node *node, uint16_t member, const struc
     return err == RD_EPROTO ? err : RD_OK;
 }
 
+/* The same for a frame of release 0.1.0. Without memory the frame is lost, as any may be. */
+static enum rd_err take_old_together(struct node *node, const struct link *link,
+                                     struct wire_msg *list, size_t count) {
+    struct buf *keys = calloc(count, sizeof(*keys));
+    enum rd_err err = keys == NULL ? RD_ENOMEM : RD_OK;
+    for (size_t i = 0; err == RD_OK && i < count; i++)
+        err = node_old_keys_escape(link, &list[i], &keys[i]);
+    err = err == RD_OK ? take_together(node, link->member, list, count) : RD_OK;
+    for (size_t i = 0; keys != NULL && i < count; i++)
+        buf_free(&keys[i]);
+    free(keys);
+    return err;
+}
+
 /* Of conditional writes the first one with an object stands for all. */
 static bool ignores_or_refuses(struct node *node, struct link *link, const struct wire_msg *list,
                                size_t count) {
@@ -462,7 +477,9 @@ enum rd_err node_on_together(struct node *node, struct link *link, const struct 
         for (size_t i = 0; i < count; i++)
             refused |= node_refuse_unaware(node, link, &list[i]);
     if (!refused)
-        err = take_together(node, link->member, list, count);
+        err = link->protocol == NODE_PROTOCOL_OLDEST
+                  ? take_old_together(node, link, list, count)
+                  : take_together(node, link->member, list, count);
     free(list);
     return err;
 }

@@ -166,6 +166,10 @@ bool identity_is_survivor(uint64_t other, uint64_t own) {
            identity_restore(other) < identity_restore(own);
 }
 
+uint64_t identity_row_incarnation(const struct blob *row) {
+    return row->len < OLD_BYTES ? 0 : bytes_get_u64(row->bytes + NODE_ID_BYTES + 8);
+}
+
 bool identity_row_waits(struct resp_slice row) {
     return row.len >= OLD_BYTES && identity_waits(bytes_get_u64(row.data + NODE_ID_BYTES));
 }

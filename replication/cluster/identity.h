@@ -80,6 +80,9 @@ bool identity_waits_apart(uint64_t generation, const struct members *members, ui
 /* True if a node of generation `own` waits, and the one of `other` had no part in its restore. */
 bool identity_is_survivor(uint64_t other, uint64_t own);
 
+/* The incarnation that an identity row names; 0 if the row is damaged. */
+uint64_t identity_row_incarnation(const struct blob *row);
+
 /* True if `row` is the identity row of a restored disk whose node waits. */
 bool identity_row_waits(struct resp_slice row);
 

@@ -3,7 +3,11 @@
  * All keys of such a database lie in one slot, which it shares with keys of database 0, but with no
  * other database. So each is stored behind a head of bytes that nobody types, with the database's
  * number in it. slot_of_key goes by that; nothing else of placement, repair and transactions knows
- * of databases. Keys of database 0 have no head. Whoever shows a key to a client shows it without.
+ * of databases. Whoever shows a key to a client shows it without its head.
+ *
+ * Keys of database 0 have no head, and may have any name. So a name that begins with a head, behind
+ * any number of escapes, is stored behind one more *escape*: 16 random bytes. These have no '{', so
+ * the key keeps its hash tag, and is an ordinary key to all releases.
  *
  * All nodes must agree on heads and slots, and data on disk rests on both. Nodes older than
  * LEVEL_ELEMENTS know neither: before the cluster has that level no such key is written.
@@ -14,11 +18,13 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/buf.h"
 #include "replication/values/slot.h"
 #include "resp/slice.h"
 
 #define DATABASE_MOST SLOT_COUNT /* of them, with database 0 */
-#define DATABASE_HEAD_BYTES 16
+#define DATABASE_HEAD_BYTES 16   /* an escape has as many */
+#define DATABASE_ESCAPE_FIRST_BYTE 0x85
 
 /* The last one is not for clients: the texts of scripts are there. What is about all databases is
  * not about this one. */
@@ -27,8 +33,22 @@
 /* Writes the head of the keys of `number`, which is above 0 and below DATABASE_MOST (asserted). */
 void database_head(uint32_t number, uint8_t out[DATABASE_HEAD_BYTES]);
 
-/* True if the name begins as heads do: a client must not give it to a key of database 0. */
-bool database_is_reserved(struct resp_slice name);
+/* database_needs_escape for a name that begins like a head or an escape, as few do. */
+bool database_read_escapes(struct resp_slice name);
+
+/* True if a key of database 0 with this name is stored behind an escape. */
+static inline bool database_needs_escape(struct resp_slice name) {
+    return name.len >= DATABASE_HEAD_BYTES &&
+           (name.data[0] == '{' || name.data[0] == DATABASE_ESCAPE_FIRST_BYTE) &&
+           database_read_escapes(name);
+}
+
+/* Writes the stored key for `name` in database `number`, and returns its length. `out` has room for
+ * DATABASE_HEAD_BYTES more than the name. */
+size_t database_write_key(uint32_t number, struct resp_slice name, uint8_t *out);
+
+/* Appends the same to a buffer. Error: RD_ENOMEM. */
+enum rd_err database_append_key(struct buf *out, uint32_t number, struct resp_slice name);
 
 /* database_of a key that begins with '{' and a zero byte, as few do. */
 uint32_t database_read(struct resp_slice key);

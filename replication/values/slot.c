@@ -38,11 +38,15 @@ static uint16_t slot_of_named(enum partitioner partitioner, struct resp_slice ke
 }
 
 uint16_t slot_of_key(enum partitioner partitioner, const void *key, size_t len) {
-    const char *text = key;
     uint32_t database = database_of((struct resp_slice){key, len});
     if (database != 0) {
         return slot_of_named(partitioner, (struct resp_slice){key, len}, database);
     }
+    return slot_of_tag(partitioner, key, len);
+}
+
+uint16_t slot_of_tag(enum partitioner partitioner, const void *key, size_t len) {
+    const char *text = key;
     if (partitioner == PARTITIONER_DATABASE) {
         return 0; /* where no other database lies */
     }
@@ -54,6 +58,20 @@ uint16_t slot_of_key(enum partitioner partitioner, const void *key, size_t len) 
     uint8_t digest[HASH_MD5_BYTES];
     hash_md5(text, len, digest);
     return (uint16_t)((digest[0] << 8 | digest[1]) >> (16 - SLOT_BITS));
+}
+
+bool slot_is_of_old_key(uint16_t slot, struct resp_slice key) {
+    bool is_tagged = false;
+    if (database_of(key) == 0) {
+        return false;
+    }
+    for (enum partitioner p = PARTITIONER_CRC16; p <= PARTITIONER_DATABASE; p++) {
+        if (slot_of_key(p, key.data, key.len) == slot) {
+            return false;
+        }
+        is_tagged |= p != PARTITIONER_DATABASE && slot_of_tag(p, key.data, key.len) == slot;
+    }
+    return is_tagged;
 }
 
 /* A power of two in 1..16384, so that each partition has the same number of slots. */

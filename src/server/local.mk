@@ -13,6 +13,7 @@ SERVER_LIBS = \
 # A server's life: its parts are put together, run and taken apart.
 noinst_LIBRARIES += src/server/run/librun.a
 src_server_run_librun_a_SOURCES = \
+	src/server/run/old_keys.c src/server/run/old_keys.h \
 	src/server/run/user_setup.c src/server/run/user_setup.h \
 	src/server/run/server_run.c src/server/run/server_run.h \
 	src/server/run/settings.c src/server/run/settings.h
@@ -170,6 +171,7 @@ src_server_libserver_a_SOURCES = \
 	src/server/links.c src/server/links.h \
 	src/server/log.c src/server/log.h \
 	src/server/old_disk.c src/server/old_disk.h \
+	src/server/store_wait.c src/server/store_wait.h \
 	src/server/server.h \
 	src/server/spikes.c src/server/spikes.h \
 	src/server/topology.c src/server/topology.h \

@@ -2,7 +2,6 @@
 #include "server/old_disk.h"
 
 #include <errno.h>
-#include <poll.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -12,12 +11,11 @@
 #include "replication/values/page.h"
 #include "replication/values/slot.h"
 #include "resp/writer.h"
+#include "server/store_wait.h"
 #include "store/open.h"
 #include "store/peek.h"
 
-#define PAGE_ROWS 256
-#define PAGE_BYTES (1u << 20)
-#define PATIENCE_MS 100 /* between two looks at a store that reads */
+#define KEPT_BYTES (1u << 20)
 
 struct old_disk {
     struct store *store;
@@ -26,16 +24,11 @@ struct old_disk {
     int key_count;     /* unless this is 0 */
     FILE *to;
     struct buf out;
-    struct store_range range; /* that is being read */
-    struct blob *after;       /* owned: the key behind which the next page begins; NULL: none */
-    uint16_t after_slot;
-    bool waits, end;
-    enum rd_err err;
+    enum store_space space; /* that is being read */
     uint64_t written, damaged;
 };
 
-static bool is_wanted(const struct old_disk *disk, const struct store_row *row) {
-    struct resp_slice key = {row->key, row->key_len};
+static bool is_wanted(const struct old_disk *disk, struct resp_slice key) {
     struct page_id id;
     (void)page_parse(key, &key, &id); /* a page goes with its collection */
     struct resp_slice name = database_shown(key);
@@ -47,15 +40,15 @@ static bool is_wanted(const struct old_disk *disk, const struct store_row *row) 
     return disk->key_count == 0;
 }
 
-static enum rd_err write_command(struct old_disk *disk, const struct store_row *row,
+static enum rd_err write_command(struct old_disk *disk, struct resp_slice key,
                                  const struct buf *order) {
     struct resp_writer w;
-    buf_reset(&disk->out, PAGE_BYTES);
+    buf_reset(&disk->out, KEPT_BYTES);
     resp_writer_init(&w, &disk->out, 2);
     resp_write_array(&w, 4);
     resp_write_bulk(&w, "DYNCLUSTER", strlen("DYNCLUSTER"));
     resp_write_bulk(&w, "ADOPT", strlen("ADOPT"));
-    resp_write_bulk(&w, row->key, row->key_len);
+    resp_write_bulk(&w, key.data, key.len);
     resp_write_bulk(&w, buf_data(order), buf_len(order));
     enum rd_err err = resp_writer_end(&w);
     size_t len = buf_len(&disk->out);
@@ -65,76 +58,39 @@ static enum rd_err write_command(struct old_disk *disk, const struct store_row *
     return err;
 }
 
-static void take_row(struct old_disk *disk, const struct store_row *row) {
-    struct buf order = {0};
-    if (!is_wanted(disk, row)) {
-        return;
-    }
-    enum rd_err err = row->value == NULL
-                          ? RD_ECORRUPT
-                          : adoption_pack(&disk->id, disk->key_count > 0,
-                                          disk->range.space == STORE_HINTS, row->value, &order);
-    if (err == RD_OK) {
-        disk->err = write_command(disk, row, &order);
-        disk->written += disk->err == RD_OK;
-    } else if (err == RD_ENOMEM) {
-        disk->err = err;
-    } else {
-        disk->damaged++;
-    }
-    buf_free(&order);
-}
-
-static void on_scan(void *arg, uint64_t token, enum rd_err err, const struct store_row *rows,
-                    size_t count, bool end) {
+static enum rd_err take_row(void *arg, const struct store_row *row) {
     struct old_disk *disk = arg;
-    (void)token;
-    disk->waits = false;
-    disk->end = end || count == 0;
-    disk->err = err;
-    for (size_t i = 0; i < count && disk->err == RD_OK; i++) {
-        take_row(disk, &rows[i]);
+    struct resp_slice key = {row->key, row->key_len};
+    struct buf escaped = {0}, order = {0};
+    enum rd_err err = RD_OK;
+    if (slot_is_of_old_key(row->slot, key)) {
+        err = database_append_key(&escaped, 0, key);
+        key = resp_slice_of(&escaped);
     }
-    if (count > 0 && disk->err == RD_OK) {
-        blob_unref(disk->after);
-        disk->after_slot = rows[count - 1].slot;
-        disk->err = blob_new(rows[count - 1].key, rows[count - 1].key_len, &disk->after);
+    if (err == RD_OK && is_wanted(disk, key)) {
+        err = row->value == NULL ? RD_ECORRUPT
+                                 : adoption_pack(&disk->id, disk->key_count > 0,
+                                                 disk->space == STORE_HINTS, row->value, &order);
+        if (err == RD_OK) {
+            err = write_command(disk, key, &order);
+            disk->written += err == RD_OK;
+        } else if (err != RD_ENOMEM) {
+            err = RD_OK;
+            disk->damaged++;
+        }
     }
-}
-
-static void on_get(void *arg, uint64_t token, enum rd_err err, struct blob *value) {
-    (void)arg, (void)token, (void)err, (void)value; /* nothing is asked for */
-}
-
-static void on_commit(void *arg, uint64_t token, enum rd_err err) {
-    (void)arg, (void)token, (void)err;
-}
-
-static enum rd_err read_page(struct old_disk *disk) {
-    const struct store_handler handler = {on_get, on_commit, on_scan};
-    struct store_cursor cursor = {.slot = disk->after_slot};
-    if (disk->after != NULL) {
-        cursor.key = disk->after->bytes;
-        cursor.key_len = disk->after->len;
-    }
-    disk->waits = true;
-    store_scan(disk->store, &disk->range, disk->after != NULL ? &cursor : NULL, PAGE_ROWS,
-               PAGE_BYTES, 1);
-    while (store_poll(disk->store, &handler, disk, 1) == 0 || disk->waits) {
-        struct pollfd wake = {.fd = store_wake_fd(disk->store), .events = POLLIN};
-        (void)poll(&wake, 1, PATIENCE_MS);
-    }
-    return disk->err;
+    buf_free(&escaped);
+    buf_free(&order);
+    return err;
 }
 
 static enum rd_err read_space(struct old_disk *disk, enum store_space space) {
+    struct store_walk walk = {.store = disk->store, .space = space, .visit = take_row, .arg = disk};
     enum rd_err err = RD_OK;
-    disk->range = (struct store_range){.space = space, .last_slot = SLOT_COUNT - 1};
-    for (disk->end = false; err == RD_OK && !disk->end;) {
-        err = read_page(disk);
+    disk->space = space;
+    while (!walk.is_done) {
+        err = store_walk_page(&walk);
     }
-    blob_unref(disk->after);
-    disk->after = NULL;
     return err;
 }
 

@@ -1,4 +1,5 @@
-/* Verifies a store that nobody has open: structure, addresses, checksums, journals, counts and leaves; see store_blocks.h. */
+/* Verifies a store that nobody has open: structure, addresses, checksums, journals, counts and
+ * leaves; see store_blocks.h. */
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,7 +21,8 @@ struct check {
     struct store *expected; /* counts and leaves as stored, and changed by the journals */
     struct store *recount;  /* the same from the rows */
     uint64_t due_rows;
-    bool lost; /* a block could not be read: */
+    bool has_old_key[SLOT_COUNT]; /* which may or may not have been counted for a database */
+    bool lost;                    /* a block could not be read: */
     bool damaged
         [SLOT_COUNT]; /* it may have had rows of this slot, so there is no use in comparing */
 };
@@ -36,9 +38,18 @@ static void failed(struct check *check, sqlite3 *db, const char *where, int rc) 
     problem(check, where, rc == SQLITE_NOMEM ? "out of memory" : sqlite3_errmsg(db));
 }
 
+/* Release 0.1.0 has put names that begin like keys of a database into the slot of their hash
+ * tag. */
+static bool may_be_old_key(const struct store_key *at) {
+    return store_is_above(at) &&
+           (slot_of_tag(PARTITIONER_CRC16, at->key, at->key_len) == at->slot ||
+            slot_of_tag(PARTITIONER_MD5, at->key, at->key_len) == at->slot);
+}
+
 static void count_row(struct check *check, const struct store_key *at, bool live, uint64_t digest) {
     if (at->space == STORE_OBJECTS) {
         store_counts_change(check->recount, at, row_hash(at), false, live, 0, digest);
+        check->has_old_key[at->slot] |= may_be_old_key(at);
     }
 }
 
@@ -195,7 +206,8 @@ static void compare_counts(struct check *check) {
                     check->expected->live[slot], check->recount->live[slot]);
             check->problems++;
         }
-        if (check->expected->above[slot] != check->recount->above[slot]) {
+        if (check->expected->above[slot] != check->recount->above[slot] &&
+            !check->has_old_key[slot]) {
             fprintf(check->report,
                     "databases: database %u: %u live keys are counted, %u are there\n",
                     database_in_slot((uint16_t)slot), check->expected->above[slot],

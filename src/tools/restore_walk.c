@@ -10,8 +10,9 @@
 struct walk {
     struct run_merge *rows; /* of each backup */
     size_t count;
-    struct buf key; /* at hand */
-    uint64_t place; /* of it */
+    struct buf key;     /* at hand */
+    uint64_t place;     /* of it */
+    struct buf escaped; /* its stored name today, if release 0.1.0 had another; else empty */
 };
 
 /* NULL: all backups have ended, or one cannot be read any more. */
@@ -61,7 +62,8 @@ static enum rd_err gather(struct walk *walk, struct object *object) {
 }
 
 static void give_key(struct walk *walk, struct transfer *transfer, const struct key_taker *taker) {
-    const struct resp_slice key = resp_slice_of(&walk->key);
+    const struct resp_slice key =
+        resp_slice_of(buf_len(&walk->escaped) > 0 ? &walk->escaped : &walk->key);
     struct object object = {0};
     enum rd_err err = gather(walk, taker->wants(transfer, key) ? &object : NULL);
     if (err == RD_OK && !object_is_empty(&object)) {
@@ -88,6 +90,10 @@ void restore_walk(const struct restore *restore, struct transfer *transfer,
         walk.place = row->place;
         buf_reset(&walk.key, KEPT_BYTES);
         err = buf_append(&walk.key, row->at.key, row->at.key_len);
+        buf_reset(&walk.escaped, 0);
+        if (err == RD_OK && slot_is_of_old_key(row->at.slot, resp_slice_of(&walk.key))) {
+            err = database_append_key(&walk.escaped, 0, resp_slice_of(&walk.key));
+        }
         if (err == RD_OK) {
             give_key(&walk, transfer, taker);
         }
@@ -99,5 +105,6 @@ void restore_walk(const struct restore *restore, struct transfer *transfer,
         transfer_fail(transfer, "%s", reason);
     }
     buf_free(&walk.key);
+    buf_free(&walk.escaped);
     free(walk.rows);
 }

@@ -54,7 +54,7 @@ START_TEST(names_the_keys) {
 }
 END_TEST
 
-START_TEST(refuses_reserved_names) {
+START_TEST(escapes_names_that_begin_with_a_head) {
     uint8_t head[DATABASE_HEAD_BYTES];
     struct key_names names = {0};
     database_head(1, head);
@@ -62,7 +62,12 @@ START_TEST(refuses_reserved_names) {
         {(const uint8_t *)"del", 3}, {(const uint8_t *)"a", 1}, {head, sizeof head}};
     const struct resp_slice *argv = args;
     const struct command_keys keys = {.first = 1, .step = 1, .count = 2};
-    ck_assert_int_eq(key_names_make(&names, 0, &keys, &argv, 3), RD_EREFUSED);
+    ck_assert_int_eq(key_names_make(&names, 0, &keys, &argv, 3), RD_OK);
+    for (size_t i = 1; i < 3; i++) {
+        ck_assert_uint_eq(database_of(argv[i]), 0);
+        ck_assert_int_eq(resp_slice_compare(database_shown(argv[i]), args[i]), 0);
+    }
+    argv = args;
     ck_assert_int_eq(key_names_make(&names, 2, &keys, &argv, 3), RD_OK); /* there it is any name */
     ck_assert_int_eq(resp_slice_compare(database_shown(argv[2]), args[2]), 0);
     key_names_trim(&names, 0);
@@ -88,7 +93,7 @@ int main(void) {
     Suite *suite = suite_create("key_names");
     TCase *tcase = tcase_create("key_names");
     tcase_add_loop_test(tcase, names_the_keys, 0, sizeof lines / sizeof *lines);
-    tcase_add_test(tcase, refuses_reserved_names);
+    tcase_add_test(tcase, escapes_names_that_begin_with_a_head);
     tcase_add_test(tcase, without_memory_nothing_changes);
     suite_add_tcase(suite, tcase);
     return test_run(suite);

@@ -134,7 +134,7 @@ static enum rd_err write_told(const struct run *run, const struct key_listing *l
     enum rd_err err = RD_OK;
     while (err == RD_OK && client_reply_take_key(facts, &at, &name) == RD_OK) {
         buf_truncate(&stored, 0);
-        err = key_names_elsewhere(name, listing->database, &stored);
+        err = database_append_key(&stored, listing->database, name);
         const struct rmw_place *place = find(run, resp_slice_of(&stored));
         if (place == NULL || (!listing->whole && is_listed(listing, place))) {
             resp_write_bulk(w, name.data, name.len);

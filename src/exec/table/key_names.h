@@ -20,18 +20,10 @@ struct key_names {
 /* Puts the keys of database `number` in place of what the client calls them. `keys`: command_keys
  * of these arguments. *argv is left alone or becomes names->argv, which borrows all that is no key,
  * and lasts until `names` is used again.
- * Errors, nothing changed: RD_ENOMEM; RD_EREFUSED: a key of database 0 has a reserved name, which
- * KEY_NAMES_RESERVED tells the client. */
+ * Error: RD_ENOMEM, nothing changed. */
 enum rd_err key_names_make(struct key_names *names, uint32_t number,
                            const struct command_keys *keys, const struct resp_slice **argv,
                            size_t argc);
-
-#define KEY_NAMES_RESERVED                                                                         \
-    "ERR names of keys that begin with the bytes {\\x00\\xffredynamo\\xff\\x00 are kept for the "  \
-    "databases above 0"
-
-/* Appends the name that a stored key has in database `number`. Errors as key_names_make. */
-enum rd_err key_names_elsewhere(struct resp_slice key, uint32_t number, struct buf *out);
 
 /* Gives memory above `keep` bytes back. */
 void key_names_trim(struct key_names *names, size_t keep);

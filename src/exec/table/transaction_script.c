@@ -282,9 +282,6 @@ static enum rd_err call_on_keys(struct run *run, const struct command *row,
     struct resp_slice *kept = NULL;
     struct command_keys keys = command_keys(row, argv, argc);
     enum rd_err err = key_names_make(&names, run->scripted->database, &keys, &argv, argc);
-    if (err == RD_EREFUSED) {
-        return buf_printf(reply, "-" KEY_NAMES_RESERVED "\r\n");
-    }
     if (err == RD_OK) {
         err = need_places(run, &keys, argv, reply);
     }

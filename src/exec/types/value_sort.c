@@ -20,7 +20,7 @@ struct sorting {
     int64_t offset, limit;       /* a negative limit: all */
     const struct resp_slice *by; /* the pattern that gives the weights; NULL: the elements do */
     size_t gets;                 /* so many values are replied for each element; 0: itself */
-    struct buf key;              /* owned: that of the last lookup */
+    struct buf name, key;        /* owned: those of the last lookup */
     uint64_t found_bytes;
 };
 
@@ -72,8 +72,8 @@ static bool stays_in_slot(const struct sort_op *sort, struct resp_slice prefix) 
     const uint8_t *open = prefix.len == 0 ? NULL : memchr(prefix.data, '{', prefix.len);
     const uint8_t *close =
         open == NULL ? NULL : memchr(open, '}', prefix.len - (size_t)(open - prefix.data));
-    return close != NULL && close > open + 1 && !database_is_reserved(prefix) &&
-           slot_of_key(sort->partitioner, prefix.data, prefix.len) ==
+    return close != NULL && close > open + 1 &&
+           slot_of_tag(sort->partitioner, prefix.data, prefix.len) ==
                slot_of_key(sort->partitioner, key.data, key.len);
 }
 
@@ -83,23 +83,22 @@ static enum rd_err make_lookup(struct sorting *sorting, struct resp_slice patter
     const uint32_t database = database_of(sorting->others->op.argv[1]);
     const uint8_t *star = find_star(pattern), *end = pattern.data + pattern.len;
     const uint8_t *arrow = memmem(star + 1, (size_t)(end - star - 1), "->", 2);
-    uint8_t head[DATABASE_HEAD_BYTES] = {0};
     *out = (struct sort_lookup){0};
     if (arrow != NULL && arrow + 2 < end) {
         out->field = (struct resp_slice){arrow + 2, (size_t)(end - arrow - 2)};
         end = arrow;
     }
-    if (database != 0) {
-        database_head(database, head);
-    }
-    const struct resp_slice parts[] = {{head, database != 0 ? sizeof head : 0},
-                                       {pattern.data, (size_t)(star - pattern.data)},
+    const struct resp_slice parts[] = {{pattern.data, (size_t)(star - pattern.data)},
                                        element,
                                        {star + 1, (size_t)(end - star - 1)}};
     enum rd_err err = RD_OK;
+    buf_truncate(&sorting->name, 0);
     buf_truncate(&sorting->key, 0);
     for (size_t i = 0; i < sizeof parts / sizeof *parts && err == RD_OK; i++) {
-        err = buf_append(&sorting->key, parts[i].data, parts[i].len);
+        err = buf_append(&sorting->name, parts[i].data, parts[i].len);
+    }
+    if (err == RD_OK) {
+        err = database_append_key(&sorting->key, database, resp_slice_of(&sorting->name));
     }
     out->key = buf_len(&sorting->key) == 0 ? resp_slice_text("") : resp_slice_of(&sorting->key);
     return err;
@@ -114,8 +113,7 @@ static struct resp_slice look_up(struct value_op *op, struct sorting *sorting,
         value = element;
     } else if (find_star(pattern) != NULL) {
         op->err = make_lookup(sorting, pattern, element, &lookup);
-        bool reserved = database_of(op->argv[1]) == 0 && database_is_reserved(lookup.key);
-        if (op->err == RD_OK && !reserved) {
+        if (op->err == RD_OK) {
             op->err = sorting->others->find(sorting->others, &lookup, &value);
         }
         sorting->found_bytes += lookup.key.len;
@@ -395,6 +393,7 @@ static void sort(struct value_op *op, struct sorting *sorting) {
         reply(op, sorting, items + first, count);
     }
     free(items);
+    buf_free(&sorting->name);
     buf_free(&sorting->key);
 }
 

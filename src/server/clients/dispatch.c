@@ -230,9 +230,7 @@ static bool name_keys(struct call *call, const struct command_keys *keys) {
         return true;
     }
     enum rd_err err = key_names_make(&call->names, database, keys, &call->argv, call->argc);
-    if (err == RD_EREFUSED) {
-        call_error(call, KEY_NAMES_RESERVED);
-    } else if (err != RD_OK) {
+    if (err != RD_OK) {
         call_fail(call, err, NULL);
     }
     return err == RD_OK;

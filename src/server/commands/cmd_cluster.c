@@ -340,8 +340,8 @@ enum call_progress cmd_cluster_myid(struct call *call) {
 
 enum call_progress cmd_cluster_keyslot(struct call *call) {
     const struct resp_slice *key = &call->argv[2];
-    resp_write_int(call_reply(call),
-                   node_slot(driver_node(call_server(call)->driver), key->data, key->len));
+    const enum partitioner partitioner = (enum partitioner)call_server(call)->config->partitioner;
+    resp_write_int(call_reply(call), slot_of_tag(partitioner, key->data, key->len));
     return CALL_DONE;
 }
 

@@ -18,6 +18,7 @@
 #include "replication/node.h"
 #include "replication/values/anchors.h"
 #include "replication/values/collection.h"
+#include "replication/values/database.h"
 #include "replication/values/lifetime.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
@@ -261,10 +262,7 @@ static enum call_progress begin(struct call *call, const struct move *how, struc
     call->free_state = free_move;
     call->on_reply = on_step;
     call->observation.by_hand = true;
-    enum rd_err err = key_names_elsewhere(to, database, &move->to);
-    if (err == RD_EREFUSED) {
-        return call_error(call, KEY_NAMES_RESERVED);
-    }
+    enum rd_err err = database_append_key(&move->to, database, database_shown(to));
     if (err != RD_OK || call_keep_args(call) != RD_OK) {
         return call_fail(call, RD_ENOMEM, NULL);
     }

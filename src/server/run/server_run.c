@@ -39,6 +39,7 @@
 #include "server/expiry.h"
 #include "server/heap.h"
 #include "server/log.h"
+#include "server/run/old_keys.h"
 #include "server/run/settings.h"
 #include "server/run/user_setup.h"
 #include "server/vitals.h"
@@ -270,6 +271,25 @@ static void tell_of_other_engine(const struct server *server, enum store_engine 
     }
 }
 
+/* False if some may be left: the node starts all the same, and the next start tries again. */
+static bool rename_old_keys(struct server *server, const struct node_conf *node,
+                            const struct start_watch *watch) {
+    uint64_t renamed = 0;
+    const enum rd_err err = old_keys_rename(server->store, node, watch, &renamed);
+    if (renamed > 0) {
+        log_line(server->log, LOG_NOTICE,
+                 "Converted %llu keys of release 0.1.0 whose names begin like those of a database",
+                 (unsigned long long)renamed);
+    }
+    if (err != RD_OK) {
+        log_line(server->log, LOG_WARNING,
+                 "Cannot check the store for keys of release 0.1.0 whose names begin like those of "
+                 "a database: %s. If there are any, they cannot be read until the next start",
+                 rd_err_text(err));
+    }
+    return err == RD_OK;
+}
+
 static enum rd_err make_driver(struct server *server, const struct config *config,
                                char reason[CONFIG_REASON_BYTES]) {
     char why[STORE_REASON_BYTES] = "";
@@ -284,6 +304,7 @@ static enum rd_err make_driver(struct server *server, const struct config *confi
     server->told_us = clock_now().mono_us;
     hash_random_bytes(&store.secret, sizeof store.secret);
     enum rd_err err = store_open(&store, &server->store, why);
+    const bool is_checked = err == RD_OK && rename_old_keys(server, &node, &store.watch);
     if (err == RD_OK) {
         tell_of_other_engine(server, store.engine);
         const struct driver_conf driver = {
@@ -314,6 +335,9 @@ static enum rd_err make_driver(struct server *server, const struct config *confi
             .arg = server->clients,
         };
         err = driver_new(&driver, &server->driver, why);
+    }
+    if (err == RD_OK && is_checked) {
+        old_keys_note_checked(server->store, driver_node(server->driver));
     }
     if (err == RD_OK) {
         node_set_rmw(driver_node(server->driver), compute, server);
