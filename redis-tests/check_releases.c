@@ -12,10 +12,7 @@
 
 #define NODES 3
 #define WRITES 200
-
-static const char *old_server(void) {
-    return getenv("RD_OLD_SERVER");
-}
+#define ALONE "replication-factor 1\nread-quorum 1\nwrite-quorum 1\nrequest-timeout 20000\n"
 
 /* Nobody has turned anybody away, or said what the other could not read. */
 static void expect_understanding(const struct cluster *c) {
@@ -32,7 +29,7 @@ static void expect_understanding(const struct cluster *c) {
 START_TEST(they_form_a_cluster) {
     struct cluster *c = cluster_make(NODES, "cluster-secret hush\nwrite-quorum 3\n");
     for (int i = 0; i < NODES; i++) {
-        c->nodes[i].program = (i == 0) == (_i == 0) ? old_server() : NULL;
+        c->nodes[i].program = (i == 0) == (_i == 0) ? node_old_server() : NULL;
         node_launch(&c->nodes[i]);
     }
     cluster_wait(c);
@@ -111,7 +108,7 @@ static void expect_each_kind(const struct node *node, int steps) {
 START_TEST(nodes_change_their_release_one_by_one) {
     struct cluster *c = cluster_make(NODES, "cluster-secret hush\n");
     for (int i = 0; i < NODES; i++) {
-        c->nodes[i].program = old_server();
+        c->nodes[i].program = node_old_server();
         node_launch(&c->nodes[i]);
     }
     cluster_wait(c);
@@ -121,7 +118,7 @@ START_TEST(nodes_change_their_release_one_by_one) {
         struct node *node = &c->nodes[step % NODES];
         load_wait(&load, c, WRITES);
         node_stop(node);
-        node->program = step < NODES ? NULL : old_server();
+        node->program = step < NODES ? NULL : node_old_server();
         node_start(node);
         cluster_wait(c);
         write_each_kind(&c->nodes[step / 2 % NODES], step);
@@ -145,7 +142,7 @@ START_TEST(collections_wait_for_the_last_old_node) {
     struct client client;
     struct buf says = {0};
     char refusal[100];
-    old->program = old_server();
+    old->program = node_old_server();
     for (int i = 0; i < NODES; i++) {
         node_launch(&c->nodes[i]);
     }
@@ -187,7 +184,7 @@ START_TEST(collections_wait_for_the_last_old_node) {
         WAIT_FOR(node_info(&c->nodes[i], "cluster_level") == 1);
     }
     node_stop(old);
-    ck_assert_int_ne(proc_run(&says, "'%s' '%s' 2>&1", old_server(), old->conf), 0);
+    ck_assert_int_ne(proc_run(&says, "'%s' '%s' 2>&1", node_old_server(), old->conf), 0);
     const char *text = (const char *)buf_data(&says);
     ck_assert_msg(strstr(text, "has format 9, this version knows only 6 to 8") != NULL, "%s", text);
     buf_free(&says);
@@ -201,12 +198,67 @@ START_TEST(collections_wait_for_the_last_old_node) {
 }
 END_TEST
 
+/* Names in database 0, with the bytes under which database 1 stores its keys. */
+#define LIKE_A_DATABASE "\"{\\x00\\xffredynamo\\xff\\x00\\x80\\x81}%s\""
+
+static void expect_odd_names(const struct node *node, const char *written) {
+    struct client client;
+    client_open(&client, node->port);
+    expect(&client, "\"before\"", "GET " LIKE_A_DATABASE, "idle");
+    expect(&client, written, "GET " LIKE_A_DATABASE, "busy");
+    expect(&client, "[*idle*]", "KEYS *");
+    client_close(&client);
+}
+
+/* One such key is written by the last old node all the while. The first node is upgraded with its
+ * data (0), or is rebuilt from the old ones (1). */
+START_TEST(names_like_those_of_a_database_survive) {
+    struct cluster *c = cluster_make(NODES, "cluster-secret hush\n");
+    struct client client;
+    char written[16];
+    for (int i = 0; i < NODES; i++) {
+        c->nodes[i].program = node_old_server();
+        node_launch(&c->nodes[i]);
+    }
+    cluster_wait(c);
+    client_open(&client, c->nodes[NODES - 1].port);
+    expect(&client, "+OK", "SET " LIKE_A_DATABASE " before", "idle");
+    for (int i = 0; i < NODES; i++) {
+        struct node *node = &c->nodes[i];
+        node_stop(node);
+        if (i < NODES - 1) { /* the old nodes keep a hint */
+            expect_soon(&client, "+OK", "SET " LIKE_A_DATABASE " away", "busy");
+        }
+        if (i == 0 && _i == 1) {
+            ck_assert_int_eq(proc_run(NULL, "rm -r '%s'/data/*", node->dir), 0);
+        }
+        node->program = NULL;
+        node_start(node);
+        cluster_wait(c);
+        WAIT_FOR(node_info(node, "members_joining") == 0);
+        if (i < NODES - 1) {
+            snprintf(written, sizeof written, "\"%d\"", i);
+            expect(&client, "+OK", "SET " LIKE_A_DATABASE " %d", "busy", i);
+        }
+        expect_odd_names(node, written);
+        expect_odd_names(&c->nodes[NODES - 1], written);
+    }
+    client_close(&client);
+    client_open(&client, c->nodes[0].port);
+    expect(&client, ":2", "DBSIZE");
+    expect(&client, "+OK", "SELECT 1");
+    expect(&client, "[]", "KEYS *");
+    client_close(&client);
+    cluster_free(&c);
+}
+END_TEST
+
 /* INCR alone leaves the way back open, also while a replica is missing. */
 START_TEST(counters_wait_for_the_operator) {
     struct cluster *c = cluster_make(NODES, "cluster-secret hush\n");
     struct client client;
     for (int i = 0; i < NODES; i++) {
-        c->nodes[i].program = old_server();
+        c->nodes[i].program = node_old_server();
         node_launch(&c->nodes[i]);
     }
     cluster_wait(c);
@@ -272,8 +324,7 @@ static void restart_as(struct cluster *c, const char *program) {
 
 /* One node, which `founder` has filled and this release has overwritten. */
 static struct cluster *start_large(const char *founder) {
-    struct cluster *c = cluster_make(1, "replication-factor 1\nread-quorum 1\nwrite-quorum 1\n"
-                                        "request-timeout 20000\n");
+    struct cluster *c = cluster_make(1, ALONE);
     c->nodes[0].program = founder;
     node_start(&c->nodes[0]);
     cluster_wait(c);
@@ -283,11 +334,36 @@ static struct cluster *start_large(const char *founder) {
     return c;
 }
 
+/* The old release has left a large table, in sorted runs if it has them. */
+START_TEST(a_large_table_is_taken_over) {
+    struct cluster *c = cluster_make(1, ALONE);
+    c->nodes[0].program = node_old_server();
+    node_start(&c->nodes[0]);
+    cluster_wait(c);
+    visit_large(&c->nodes[0], true, 1);
+    restart_as(c, node_old_server());
+    visit_large(&c->nodes[0], true, 2);
+    restart_as(c, NULL);
+    ck_assert_int_eq(node_info(&c->nodes[0], "store_format") >= 10, !node_old_server_is_first());
+    visit_large(&c->nodes[0], false, 2);
+    cluster_free(&c);
+}
+END_TEST
+
+START_TEST(runs_written_today_are_read_by_the_old_release) {
+    struct cluster *c = start_large(NULL);
+    restart_as(c, node_old_server());
+    ck_assert_int_gt(node_info(&c->nodes[0], "store_runs"), 0);
+    visit_large(&c->nodes[0], false, 2);
+    cluster_free(&c);
+}
+END_TEST
+
 START_TEST(runs_wait_for_the_operator) {
-    struct cluster *c = start_large(old_server());
+    struct cluster *c = start_large(node_old_server());
     struct node *node = &c->nodes[0];
     struct client client;
-    restart_as(c, old_server());
+    restart_as(c, node_old_server());
     visit_large(node, false, 2);
     restart_as(c, NULL);
     client_open(&client, node->port);
@@ -310,7 +386,8 @@ START_TEST(runs_of_a_new_cluster_can_be_converted_back) {
     struct node *node = &c->nodes[0];
     struct buf says = {0};
     node_stop(node);
-    ck_assert_int_ne(proc_run(&says, "timeout 20 '%s' '%s' 2>&1", old_server(), node->conf), 0);
+    ck_assert_int_ne(proc_run(&says, "timeout 20 '%s' '%s' 2>&1", node_old_server(), node->conf),
+                     0);
     ck_assert_ptr_nonnull(strstr((const char *)buf_data(&says), "has format 12"));
     for (int i = 0; i < 2; i++) {
         ck_assert_int_eq(proc_run(&says, "'%s' convert '%s/data' %s",
@@ -319,7 +396,7 @@ START_TEST(runs_of_a_new_cluster_can_be_converted_back) {
                          0);
     }
     buf_free(&says);
-    node->program = old_server();
+    node->program = node_old_server();
     node_start(node);
     cluster_wait(c);
     visit_large(node, false, 2);
@@ -336,14 +413,15 @@ START_TEST(replica_groups_are_refused) {
     client_open(&client, node->port);
     expect(&client, "+OK", "SET key v");
     client_close(&client);
-    old->program = old_server();
+    old->program = node_old_server();
     node_configure(old, c, "");
     node_start(old);
     WAIT_FOR(node_log_lines(old, "you have no replica-group") > 0);
     ck_assert_int_eq(node_info(node, "members"), 1);
     node_stop(node);
     node_configure(node, c, "");
-    ck_assert_int_eq(proc_run(&says, "timeout 20 '%s' '%s' 2>&1", old_server(), node->conf), 1);
+    ck_assert_int_eq(proc_run(&says, "timeout 20 '%s' '%s' 2>&1", node_old_server(), node->conf),
+                     1);
     ck_assert_ptr_nonnull(strstr((const char *)buf_data(&says), "'partitioner' is not what"));
     buf_free(&says);
     cluster_free(&other);
@@ -352,7 +430,7 @@ START_TEST(replica_groups_are_refused) {
 END_TEST
 
 int main(void) {
-    if (old_server() == NULL || access(old_server(), X_OK) != 0) {
+    if (node_old_server() == NULL || access(node_old_server(), X_OK) != 0) {
         puts("check_releases needs the server of an older release in $RD_OLD_SERVER: scripts/test "
              "--long builds it");
         return 77;
@@ -361,6 +439,14 @@ int main(void) {
     TCase *own = run_group(suite, NULL, NULL);
     tcase_add_loop_test(own, they_form_a_cluster, 0, 2);
     tcase_add_test(own, nodes_change_their_release_one_by_one);
+    TCase *data = run_group(suite, NULL, NULL);
+    tcase_set_tags(data, "data"); /* for commits of which only the format is promised */
+    tcase_add_test(data, a_large_table_is_taken_over);
+    if (!node_old_server_is_first()) {
+        tcase_add_test(own, runs_written_today_are_read_by_the_old_release);
+        return run_tests(suite);
+    }
+    tcase_add_loop_test(own, names_like_those_of_a_database_survive, 0, 2);
     tcase_add_test(own, collections_wait_for_the_last_old_node);
     tcase_add_test(own, counters_wait_for_the_operator);
     tcase_add_test(own, runs_wait_for_the_operator);

@@ -288,11 +288,11 @@ START_TEST(an_old_release_leaves_it_alone) {
     int status = proc_run(&said,
                           "cd %s && cp data/data.db before && ! %s %s && cmp before data/data.db &&"
                           " test \"$(ls data | xargs)\" = 'data.db redynamo.lock'",
-                          node->dir, getenv("RD_OLD_SERVER"), node->conf);
+                          node->dir, node_old_server(), node->conf);
     ck_assert_msg(status == 0, "%s", show_text(&said));
     expect_said("has format 108, this version knows only 6 to 8");
     ck_assert_int_eq(convert("blocks"), 0);
-    node->program = getenv("RD_OLD_SERVER");
+    node->program = node_old_server();
     node_start(node);
     cluster_wait(cluster);
     client_close(&client);
@@ -313,7 +313,7 @@ int main(void) {
     tcase_add_test(own, both_sides_of_a_partition_are_shown);
     tcase_add_test(own, a_copy_of_a_running_node_is_a_backup);
     tcase_add_test(own, the_tool_says_what_is_wrong);
-    if (getenv("RD_OLD_SERVER") != NULL) {
+    if (node_old_server_is_first()) {
         tcase_add_test(own, an_old_release_leaves_it_alone);
     }
     return run_tests(suite);

@@ -136,6 +136,9 @@ EXTRA_DIST += redis-tests/fixtures
 check_PROGRAMS += redis-tests/check_old_keys
 redis_tests_check_old_keys_LDADD = $(REDIS_TEST_LIBS)
 
+check_PROGRAMS += redis-tests/check_formats
+redis_tests_check_formats_LDADD = $(REDIS_TEST_LIBS)
+
 # Skipped without the server of an older release: scripts/test --long brings it.
 check_PROGRAMS += redis-tests/check_releases
 redis_tests_check_releases_LDADD = $(REDIS_TEST_LIBS)

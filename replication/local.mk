@@ -121,6 +121,10 @@ tests_unit_check_wire_SOURCES = tests/unit/check_wire.c $(NODE_RIG)
 tests_unit_check_wire_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 tests_unit_check_wire_LDFLAGS = $(OOM_LDFLAGS)
 
+check_PROGRAMS += tests/unit/check_frames
+tests_unit_check_frames_LDADD = $(TEST_LIBS) $(UP_TO_CORE)
+EXTRA_DIST += tests/unit/frames.txt
+
 check_PROGRAMS += tests/unit/check_claim
 tests_unit_check_claim_SOURCES = tests/unit/check_claim.c $(NODE_RIG)
 tests_unit_check_claim_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)

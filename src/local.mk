@@ -1,11 +1,24 @@
 # Floor 5: the programs. Flags, signals, wiring; no logic.
 
 bin_PROGRAMS += src/redynamo-server
-src_redynamo_server_SOURCES = src/redynamo-server.c src/server/clients/opening.c src/server/clients/opening.h
+nodist_src_redynamo_server_SOURCES = src/commit.c
+src_redynamo_server_SOURCES = src/redynamo-server.c src/commit.h src/server/clients/opening.c src/server/clients/opening.h
 src_redynamo_server_LDADD = $(UP_TO_SERVER) $(JEMALLOC_LIBS)
 src_redynamo_server_LDFLAGS = $(LTO_LDFLAGS)
 TESTS += tests/linked
 dist_check_SCRIPTS += tests/linked
+
+# The commit, for INFO. The file is written only when it changes. A tarball has the commit in COMMIT.
+EXTRA_DIST += .gitattributes COMMIT scripts/commit
+CLEANFILES += src/commit.c
+TESTS += tests/commit
+dist_check_SCRIPTS += tests/commit
+.PHONY: look-at-commit
+src/commit.c: look-at-commit
+	@$(MKDIR_P) $(@D) && text="const char commit_name[] = \"$$($(srcdir)/scripts/commit)\";" && \
+	    { grep -qsxF "$$text" $@ || printf '#include "commit.h"\n%s\n' "$$text" >$@; }
+dist-hook:
+	rm -f $(distdir)/COMMIT && $(srcdir)/scripts/commit >$(distdir)/COMMIT
 
 # The sample goes to the documents: an installation never touches anybody's configuration.
 dist_doc_DATA = redynamo.conf

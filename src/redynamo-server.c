@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "base/show.h"
+#include "commit.h"
 #include "server/clients/opening.h"
 #include "server/config/doors.h"
 #include "server/config/trial.h"
@@ -267,6 +268,7 @@ static int run(struct config **config, const char *executable) {
         print_line(stderr, "redynamo-server: ", reason, strlen(reason));
         return EXIT_FAILURE;
     }
+    server->commit = commit_name;
     write_pidfile(server);
     char tls_port[32] = "";
     if (server->config->tls_port != 0) {

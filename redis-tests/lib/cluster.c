@@ -191,3 +191,12 @@ void cluster_free(struct cluster **cluster) {
     free(*cluster);
     *cluster = NULL;
 }
+
+const char *node_old_server(void) {
+    return getenv("RD_OLD_SERVER");
+}
+
+bool node_old_server_is_first(void) {
+    return node_old_server() != NULL &&
+           system("\"$RD_OLD_SERVER\" --version | grep -q ' 0[.]1[.]0'") == 0;
+}

@@ -76,6 +76,12 @@ void node_resume(struct node *node);
 /* A number of the node's INFO, such as "members_up"; -1 if it does not answer or has no such field. */
 long long node_info(const struct node *node, const char *field);
 
+/* The server of an older release that $RD_OLD_SERVER names (scripts/release); NULL: there is none. */
+const char *node_old_server(void);
+
+/* True if that is release 0.1.0, which has only strings. May be called outside of tests. */
+bool node_old_server_is_first(void);
+
 /* Lines of the node's log that contain `text`. */
 size_t node_log_lines(const struct node *node, const char *text);
 

@@ -63,6 +63,7 @@ struct server {
     uint64_t started_mono_us;
     uint64_t started_wall_us;
     const char *executable; /* path of the program, for INFO; borrowed for the server's life */
+    const char *commit;     /* that it was built from, likewise; NULL: it is not known */
     void (*stop)(struct server *server); /* server_stop, for SHUTDOWN */
 
     struct buf doors; /* of run/settings.c: the lines of doors.h that the log has */

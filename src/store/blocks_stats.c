@@ -20,6 +20,9 @@ void engine_stats(const struct store *store, struct store_stats *out) {
             out->row_bytes += strcmp(names[i], BLOCK_FILE) == 0 ? 512 * (uint64_t)st.st_blocks : 0;
         }
     }
+    int format = 0;
+    (void)sqlite_file_format(engine->reader.catalogue.db, &format);
+    out->format = (uint32_t)format;
     merger_stats(engine->merger, &merger);
     out->journal_bytes =
         journal_bytes(&active->journal) + (engine->frozen ? engine->frozen_journal_bytes : 0);

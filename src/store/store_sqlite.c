@@ -381,6 +381,7 @@ static void sqlite_stats(const struct store *store, struct store_stats *out) {
                              "SELECT page_count - freelist_count"
                              " FROM pragma_page_count, pragma_freelist_count",
                              &pages);
+    out->format = FIRST_FORMAT + engine->stamped;
     out->row_bytes = (uint64_t)pages * ROWS_PAGE_BYTES;
     out->cache_bytes = engine->cache.bytes;
     out->cache_hits = engine->cache.hits;

@@ -101,6 +101,7 @@ struct store_stats {
     bool writable;      /* false after a failed commit, until one succeeds */
 
     /* Of the engine; 0 where it has no such thing. */
+    uint32_t format;         /* of the files (sqlite_file.h) */
     uint64_t journal_bytes;  /* written since they were empty, both together */
     uint64_t memtable_bytes; /* all memory of both */
     uint64_t shared_bytes;   /* of these, so many are the allocator's */

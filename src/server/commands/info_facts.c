@@ -39,6 +39,7 @@ static void gather_system(const struct server *server, struct info_facts *facts)
     snprintf(facts->process.os, sizeof facts->process.os, "%s %s %s", named ? os.sysname : "?",
              named ? os.release : "?", named ? os.machine : "?");
     facts->process.version = PACKAGE_VERSION;
+    facts->process.commit = server->commit != NULL ? server->commit : "unknown";
     facts->process.mode = facts->process.cluster_enabled ? "cluster" : "standalone";
     facts->process.arch_bits = sizeof(void *) * 8;
     facts->process.multiplexing =
@@ -152,6 +153,7 @@ static void gather_cluster(const struct server *server, struct info_facts *facts
     text_hex(self.bytes, sizeof self.bytes, facts->cluster.node_id);
     node_quorum(node, &facts->cluster.n, &facts->cluster.r, &facts->cluster.w);
     facts->cluster.name = server->config->cluster_name;
+    facts->cluster.protocol = NODE_PROTOCOL_NEWEST;
     facts->cluster.level = node_level(node);
     facts->cluster.level_possible = node_level_possible(node);
     facts->cluster.partitions = node_partitions(node);

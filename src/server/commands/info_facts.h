@@ -34,7 +34,7 @@ struct info_facts {
     struct memory_figures memory;
     struct info_cpu process_cpu, children_cpu, thread_cpu;
     struct {
-        const char *mode, *multiplexing, *run_id, *executable, *config_file, *version;
+        const char *mode, *multiplexing, *run_id, *executable, *config_file, *version, *commit;
         char os[200];
         uint64_t arch_bits, now_us, uptime_s, uptime_days, lru_clock;
         int64_t id, port, certificate_days;
@@ -61,7 +61,7 @@ struct info_facts {
     struct {
         char node_id[NODE_ID_HEX + 1];
         const char *name;
-        uint32_t level, level_possible, n, r, w, partitions;
+        uint32_t protocol, level, level_possible, n, r, w, partitions;
         bool has_hints;
         uint64_t max_hint_bytes, oldest_hint_ms, clocks_wrong, clock_waits_ms;
         int64_t clock_ahead_ms;

@@ -47,6 +47,8 @@ static const struct info_field server_fields[] = {
           "`cluster`, as cluster-aware clients expect; `standalone` with `partitioner md5` or "
           "`database`."),
     LABEL("redynamo_version", process.version, "This release.", .metric = "version"),
+    SHOWN("redynamo_commit", process.commit, PLAIN,
+          "The commit that the program was built from; with `-dirty` if files had been changed."),
     SHOWN("os", process.os, PLAIN, "The operating system."),
     SHOWN("arch_bits", process.arch_bits, PLAIN, "32 or 64."),
     FIXED("monotonic_clock", "POSIX clock_gettime",
@@ -230,6 +232,7 @@ static const struct info_field persistence_fields[] = {
     LABEL("storage_engine", disk.engine,
           "`blocks` or `sqlite`: the engine of the data in `dir`. With `sqlite` the fields "
           "about memtables and merges are 0."),
+    GAUGE("store_format", store.format, PLAIN, "The format that the data in `dir` has now."),
     GAUGE("store_writable", store.writable, PLAIN, "1, or 0 while the disk takes no writes."),
 };
 
@@ -375,6 +378,8 @@ static const struct info_field dynamo_fields[] = {
           "1 if the node serves requests, 0 if it answers `-CLUSTERDOWN`."),
     GAUGE("cluster_born", node.born, PLAIN, "1 if the cluster has been founded by its first write.",
           .metric = "cluster_founded"),
+    GAUGE("peer_protocol", cluster.protocol, PLAIN,
+          "The newest protocol that this node speaks with other nodes."),
     GAUGE("cluster_level", cluster.level, PLAIN,
           "The level of features that the nodes have agreed to use. It rises after an upgrade."),
     GAUGE("cluster_level_possible", cluster.level_possible, PLAIN,
