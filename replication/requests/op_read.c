@@ -447,6 +447,14 @@ static bool can_tell(const struct coordinator *co, const struct op_read *op) {
            RD_PLANTED(co->core, EMPTY_FALLBACK_NIL);
 }
 
+/* No good answer is left to wait for. A DEL needs none: it also deletes damaged copies. */
+static void give_up(struct coordinator *co, struct request *request) {
+    if (is_optional(request))
+        finish(co, request);
+    else
+        fail(co, request);
+}
+
 /* What follows when the tally has changed; `failed`: by one that gave no good answer. */
 static void go_on(struct coordinator *co, struct request *request, bool failed) {
     struct op_read *op = &request->read;
@@ -460,13 +468,13 @@ static void go_on(struct coordinator *co, struct request *request, bool failed) 
     }
     if (verdict == QUORUM_MET) {
         if (!ask_next(co, request, true) && is_complete(op))
-            fail(co, request);
+            give_up(co, request);
         return;
     }
     if (!op->own_first || failed)
         ask_enough(co, request);
     if (!op->own_first && quorum_verdict(&op->quorum) == QUORUM_LOST)
-        fail(co, request);
+        give_up(co, request);
 }
 
 static void count(struct coordinator *co, struct request *request, struct read_home *home,
@@ -660,7 +668,8 @@ void op_read_hedge(struct coordinator *co, struct request *request) {
         for (uint8_t i = 0; i < op->home_count && !is_optional(request); i++)
             if (op->homes[i].asked && !op->homes[i].answered && op->homes[i].member != MEMBER_SELF)
                 peers_missed(co->peers, op->homes[i].member, op->homes[i].asked_us);
-        if (quorum_verdict(&op->quorum) == QUORUM_MET && can_tell(co, op))
+        if ((quorum_verdict(&op->quorum) == QUORUM_MET && can_tell(co, op)) ||
+            (is_optional(request) && !op->own_first))
             finish(co, request);
         else if (is_optional(request)) /* the own copy is late */
             coordinator_hedge_at(co, request, now + op->hedge_delay_us);

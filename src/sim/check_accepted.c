@@ -1,55 +1,64 @@
-/* Promise 6: with sloppy quorums a write with W=1 is accepted by any node that can be reached, whatever other nodes do. What became of it may
- * be unknown where a node died or was cut off in the midst of it, but no node that serves and whose disk works says that there are too few.
- * One case is another matter: a context that was the answer to a write may name that write alone, and if only nodes out of reach know it, the next
- * one could not replace it (doc/guarantees.md). The context of a read names nothing alone, so a write that goes on from a read is accepted.
- * Nor can a node be reached while it is suspended: a write whose time runs out meanwhile is refused
- * (doc/health.md). So is one that has spent its time waiting for the cluster to be founded, and a
- * DEL that has waited for the next home of its partition, where a SET would have an unknown
- * outcome.
- */
+/* With sloppy quorums a write with W=1 is accepted by any node that can be reached, whatever other
+ * nodes do. Its outcome may be unknown, but no node says that there are too few replicas. */
 #include "sim/judge.h"
 
-/* True if no fault of the plan keeps a disk from taking a write in time, or takes away what a coordinator must know. */
-static bool disks_work(const struct plan *plan) {
-    if (plan->world.disk.stall_ppm > 0 || plan->fault_weights[FAULT_SLOW_DISK] > 0) {
-        return false;
-    }
-    for (int i = FAULT_DISK_FULL; i < FAULT_KINDS && plan->fault_mean_us > 0; i++) {
-        bool harmless = i == FAULT_CLOCK_JUMP || i == FAULT_CLOCK_BACK || i == FAULT_CLOCK_DRIFT;
-        if (!harmless && plan->fault_weights[i] > 0) {
-            return false;
-        }
-    }
-    return true;
+#define REFUSING_US 5000000 /* so long after a failure a node may still take no writes */
+
+static bool is_write_of_one(const struct op *op, const struct node_conf *conf) {
+    return op->kind == CLIENT_WRITE && op->command == NULL && (op->w > 0 ? op->w : conf->w) == 1;
 }
 
-/* True if the write's context may name one write alone. */
-static bool may_name_one(const struct op *op) {
-    return op->context != NULL && op->seen->kind != CLIENT_READ;
+void refusals_note(struct refusals *refusals, struct world *world, struct op *op) {
+    if (!is_write_of_one(op, world_node_conf(world, op->node))) {
+        return;
+    }
+    struct node_stats nodes;
+    world_stats(world, &nodes);
+    uint64_t count = nodes.hints_refused + nodes.store_errors;
+    for (uint32_t i = 0; i < world_nodes(world); i++) {
+        count += world_disk(world, i)->failed_commits;
+    }
+    if (count != refusals->count) {
+        *refusals = (struct refusals){count, world_now_us(world) + REFUSING_US};
+    }
+    op->stores_refused = op->asked_us < refusals->until_us;
 }
 
 static bool may_wait_for_a_handover(const struct op *op, const struct plan *plan) {
     return op->value == NULL && !op->with_context && (plan->members_us > 0 || plan->late > 0);
 }
 
-/* True if the node was suspended while it held the write, or had to wait for others, and
- * `request-timeout` was over when it answered, by the fastest clock that there is. */
+/* True if a suspension, the founding, a handover or a slow disk may have used up the write's time,
+ * by the fastest clock that there is. A replica with a slow disk is given up after half of it. */
 static bool ran_out_waiting(const struct op *op, const struct plan *plan) {
+    const uint64_t timeout_us = (uint64_t)plan->world.node.request_timeout_ms * 1000;
     uint64_t took_us = op->answered_us - op->asked_us;
-    const struct node_conf *conf = &plan->world.node;
-    const bool has_waited = op->suspended || op->early || may_wait_for_a_handover(op, plan);
-    return has_waited && took_us + took_us * CLOCK_MAX_DRIFT_PPM / 1000000 >=
-                             (uint64_t)conf->request_timeout_ms * 1000;
+    took_us += took_us * CLOCK_MAX_DRIFT_PPM / 1000000;
+    if (plan->world.disk.stall_ppm > 0 || plan->fault_weights[FAULT_SLOW_DISK] > 0) {
+        return took_us >= timeout_us / 2;
+    }
+    return (op->suspended || op->early || may_wait_for_a_handover(op, plan)) &&
+           took_us >= timeout_us;
+}
+
+static enum excuse excuse_of(const struct op *op, const struct plan *plan) {
+    if (op->context != NULL && op->seen->kind != CLIENT_READ) {
+        return EXCUSE_CONTEXT_UNKNOWN;
+    }
+    if (op->stores_refused) {
+        return EXCUSE_STORES_REFUSED;
+    }
+    return ran_out_waiting(op, plan) ? EXCUSE_TIME_RAN_OUT : EXCUSE_NONE;
 }
 
 void check_accepted(struct judge *judge, const struct history *history) {
     const struct node_conf *conf = &judge->plan->world.node;
-    bool promised = conf->sloppy_quorum && conf->hinted_handoff &&
-                    conf->max_hint_bytes >= JUDGE_PLENTY && disks_work(judge->plan);
-    for (size_t i = 0; promised && i < history->count; i++) {
+    for (size_t i = 0; conf->sloppy_quorum && conf->hinted_handoff && i < history->count; i++) {
         const struct op *op = history->ops[i];
-        if (op->kind == CLIENT_WRITE && (op->w > 0 ? op->w : conf->w) == 1 && !may_name_one(op) &&
-            op->err == RD_ENOQUORUM && !ran_out_waiting(op, judge->plan)) {
+        const bool was_reached = op->answered && op->err != RD_EREFUSED && op->err != RD_ECLOSED;
+        if (is_write_of_one(op, conf) && was_reached &&
+            facts_must_hold(&judge->facts, FACT_ACCEPTED, excuse_of(op, judge->plan)) &&
+            op->err == RD_ENOQUORUM) {
             judge_violated(judge, "refused: request %llu, a write with W=1, found no quorum: %s",
                            (unsigned long long)op->tag, op->text);
         }

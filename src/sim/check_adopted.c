@@ -7,6 +7,7 @@
 
 #include "base/text.h"
 #include "sim/adopting.h"
+#include "sim/judge.h"
 #include "sim/mem.h"
 #include "sim/workload.h"
 
@@ -18,7 +19,7 @@
 
 struct expected {       /* of a key */
     struct blob *value; /* owned; NULL: none */
-    bool unsure;        /* it may expire, a write has failed, or a deletion may have missed it */
+    enum excuse unsure; /* a write has failed, or a deletion may have missed it */
     bool touched;       /* by clients, since the loss */
     uint64_t set_us;    /* when it was last set */
 };
@@ -26,6 +27,7 @@ struct expected {       /* of a key */
 struct ending {
     struct world *world;
     const struct plan *plan;
+    struct facts *facts;
     struct buf *violation;
     struct prng prng;
     struct expected *keys; /* owned, as are the others */
@@ -37,8 +39,7 @@ struct ending {
 
 bool check_adopted_suits(const struct plan *plan) {
     const struct world_conf *conf = &plan->world;
-    return !plan->beyond && plan->late == 0 && plan->members_us == 0 && !conf->mixed &&
-           conf->nodes > conf->node.n;
+    return plan->late == 0 && plan->members_us == 0 && !conf->mixed && conf->nodes > conf->node.n;
 }
 
 static bool fine(const struct ending *ending) {
@@ -107,13 +108,14 @@ static void touch(struct ending *ending, uint32_t k, bool deletes) {
     const struct op *op = ask(ending, &request);
     blob_unref(request.key);
     expected->set_us = deletes ? expected->set_us : world_now_us(ending->world);
-    if (!op->answered || op->err != RD_OK ||
-        (deletes && check_adopted_may_miss(&ending->plan->world.node, expected->set_us, op))) {
-        expected->unsure = true;
+    if (!op->answered || op->err != RD_OK) {
+        expected->unsure = judge_maybe_happened(op) ? EXCUSE_UNKNOWN_OUTCOME : expected->unsure;
+    } else if (deletes && check_adopted_may_miss(&ending->plan->world.node, expected->set_us, op)) {
+        expected->unsure = EXCUSE_SMALL_QUORUMS;
     } else if (!deletes || op->existed) { /* who deletes what is lost has changed nothing */
         blob_unref(expected->value);
         expected->value = blob_ref(request.value);
-        expected->unsure = false;
+        expected->unsure = EXCUSE_NONE;
         expected->touched = ending->dead_count > 0;
     }
     blob_unref(request.value);
@@ -133,12 +135,9 @@ static void note_values(struct ending *ending) {
     for (uint32_t k = 0; k < ending->plan->keys; k++) {
         const struct op *read = read_key(ending, k);
         const struct sibling *winner = read == NULL ? NULL : winner_of(ending, read);
-        for (uint32_t i = 0; read != NULL && i < read->object.count; i++) {
-            ending->keys[k].unsure |= read->object.siblings[i].expires_ms != 0;
-        }
         ending->keys[k].value = winner == NULL ? NULL : blob_ref(winner->value);
-        if (winner == NULL) {
-            touch(ending, k, false); /* there is to be something that can be lost */
+        if (winner == NULL || winner->expires_ms != 0) {
+            touch(ending, k, false); /* there is to be something that lasts, and can be lost */
         }
     }
 }
@@ -253,7 +252,7 @@ static void adopt(struct ending *ending, uint32_t from) {
 static void compare(struct ending *ending, uint32_t k, bool all) {
     const struct expected *expected = &ending->keys[k];
     const struct op *read = read_key(ending, k);
-    if (read == NULL || expected->unsure) {
+    if (read == NULL || !facts_must_hold(ending->facts, FACT_ADOPTED, expected->unsure)) {
         return;
     }
     const struct sibling *winner = winner_of(ending, read);
@@ -292,9 +291,11 @@ static void adopt_all(struct ending *ending) {
     }
 }
 
-uint64_t check_adopted(struct world *world, const struct plan *plan, struct buf *violation) {
+uint64_t check_adopted(struct world *world, const struct plan *plan, struct facts *facts,
+                       struct buf *violation) {
     struct ending ending = {.world = world,
                             .plan = plan,
+                            .facts = facts,
                             .violation = violation,
                             .node_count = world_nodes(world),
                             .keys = mem_zero(plan->keys * sizeof(struct expected)),

@@ -7,6 +7,7 @@
 #ifndef RD_SIM_CHECK_ADOPTED_H
 #define RD_SIM_CHECK_ADOPTED_H
 
+#include "sim/facts.h"
 #include "sim/plan.h"
 #include "sim/world.h"
 
@@ -21,6 +22,7 @@ bool check_adopted_may_miss(const struct node_conf *conf, uint64_t set_us,
 /* Does all that with a calm world in which everybody runs, and leaves it with few machines.
  * Appends to `violation` (empty) if something is not as it should be. Returns how many objects came
  * back. */
-uint64_t check_adopted(struct world *world, const struct plan *plan, struct buf *violation);
+uint64_t check_adopted(struct world *world, const struct plan *plan, struct facts *facts,
+                       struct buf *violation);
 
 #endif

@@ -8,7 +8,6 @@
 #define SECOND_US UINT64_C(1000000)
 #define AGREE_US (600 * SECOND_US) /* slow hints and the scrub of damaged rows included */
 #define ROUND_US (120 * SECOND_US)
-#define IDLE_TRIES 3 /* a round may meet a key that one home has forgotten, and another not yet */
 #define FRAME_BYTES 300 /* of both frames of an exchange that finds nothing */
 
 static bool is_quiet(struct world *world) {
@@ -88,11 +87,11 @@ static void check_idle_round(struct world *world, const struct plan *plan, struc
     struct node_stats before, after;
     world_stats(world, &before);
     uint64_t damaged = damaged_copies(world, plan->keys);
-    if (one_round(world) > damaged) {
+    if (one_round(world) > damaged && buf_len(violation) == 0) {
         mem_printf(violation, "restless: anti-entropy repairs what was the same");
     }
     world_stats(world, &after);
-    if (damaged > 0 || plan->beyond) { /* where all copies are damaged trees may differ for good */
+    if (damaged > 0) { /* then the replicas are not equal, nor are their trees */
         return;
     }
     uint64_t exchanges = after.antientropy_exchanges - before.antientropy_exchanges;
@@ -112,15 +111,5 @@ void check_antientropy(struct world *world, const struct plan *plan, struct buf 
             return;
         }
     }
-    struct buf found = {0}; /* other checkers may append to `violation` meanwhile */
-    check_idle_round(world, plan, &found);
-    for (unsigned tries = 1; tries < IDLE_TRIES && buf_len(&found) > 0; tries++) {
-        buf_truncate(&found, 0);
-        world_elapse(world, SECOND_US);
-        check_idle_round(world, plan, &found);
-    }
-    if (buf_len(&found) > 0 && buf_len(violation) == 0) {
-        mem_append(violation, buf_data(&found), buf_len(&found));
-    }
-    buf_free(&found);
+    check_idle_round(world, plan, violation);
 }

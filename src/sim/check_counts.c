@@ -8,17 +8,17 @@
 
 struct slot_rows {
     uint32_t live;
-    bool page;    /* one of them is a page, which is no key */
-    bool damaged; /* a row that nobody has read may still count */
+    bool page;        /* one of them is a page, which is no key */
+    uint32_t damaged; /* rows, which count as they did until the store reads them */
 };
 
 static void add(void *arg, enum store_space space, const struct store_row *row) {
     struct slot_rows *slots = arg;
     if (space == STORE_OBJECTS) {
-        slots[row->slot].live += row->is_live;
+        slots[row->slot].live += row->is_live && row->err == RD_OK;
         slots[row->slot].page |=
             row->is_live && page_is_key((struct resp_slice){row->key, row->key_len});
-        slots[row->slot].damaged |= row->err != RD_OK;
+        slots[row->slot].damaged += row->err != RD_OK;
     }
 }
 
@@ -29,7 +29,8 @@ void check_counts(struct world *world, struct buf *violation) {
         store_mem_each(store, add, slots);
         for (uint16_t slot = 0; slot < SLOT_COUNT && buf_len(violation) == 0; slot++) {
             uint64_t counted = store_live_count(store, slot, slot);
-            if ((counted != slots[slot].live || slots[slot].page) && !slots[slot].damaged) {
+            if (counted < slots[slot].live || counted > slots[slot].live + slots[slot].damaged ||
+                slots[slot].page) {
                 mem_printf(violation, "miscounted: n%u has %u live keys in slot %u and counts %llu",
                            i + 1, slots[slot].live, slot, (unsigned long long)counted);
             }

@@ -53,6 +53,10 @@ static bool has_kept(struct world *world, const struct blob *key, const uint64_t
 void check_husks(struct world *world, const struct plan *plan, struct buf *violation) {
     uint64_t *times = times_of(world), until_us = world_now_us(world) + HUSKS_US;
     uint32_t machine = 0;
+    for (uint32_t i = 0; i < world_nodes(world);
+         i++) { /* a long vector may have to be pruned first */
+        node_set_tombstone_grace(world_node(world, i), plan->world.node.tombstone_grace_ms);
+    }
     for (uint32_t k = 0; k < plan->keys && buf_len(violation) == 0; k++) {
         struct blob *key = workload_key(k);
         while (has_kept(world, key, times, &machine) && world_now_us(world) < until_us) {

@@ -30,6 +30,7 @@ struct delivered { /* what a machine's hints of a key said before they were eras
     uint32_t node;
     uint64_t key;           /* its hash */
     struct version version; /* owned */
+    uint64_t since_us;      /* when its present hint was made */
 };
 
 struct kept {
@@ -38,6 +39,7 @@ struct kept {
     size_t size, count;
     struct delivered *delivered; /* owned */
     size_t delivered_count, delivered_cap;
+    struct drops drops;
     struct node_id ids[NETWORK_MAX_NODES]; /* of the machines, as far as they were seen running */
 };
 
@@ -59,8 +61,13 @@ void kept_free(struct kept **handle) {
     }
     free(kept->delivered);
     free(kept->written);
+    drops_free(&kept->drops);
     free(kept);
     *handle = NULL;
+}
+
+const struct drops *kept_drops(const struct kept *kept) {
+    return &kept->drops;
 }
 
 static uint64_t hash_of(const struct blob *key) {
@@ -131,6 +138,7 @@ struct look {
     const struct blob *key;
     struct object object, hint;
     struct hint_owed owed;
+    uint64_t hint_us; /* since when the hint is there; 0: not known */
     bool has_object, has_hint;
 };
 
@@ -164,25 +172,16 @@ static void look_free(struct look *look) {
     }
 }
 
-static struct version *delivered_by(struct kept *kept, uint32_t node, uint64_t key) {
+static struct delivered *delivered_by(struct kept *kept, uint32_t node, uint64_t key) {
     for (size_t i = 0; i < kept->delivered_count; i++) {
         if (kept->delivered[i].node == node && kept->delivered[i].key == key) {
-            return &kept->delivered[i].version;
+            return &kept->delivered[i];
         }
     }
-    return NULL;
-}
-
-static void note_delivered(struct kept *kept, uint32_t node, uint64_t key,
-                           const struct version *version) {
-    struct version *known = delivered_by(kept, node, key);
-    if (known == NULL) {
-        kept->delivered = mem_grow(kept->delivered, &kept->delivered_cap, kept->delivered_count + 1,
-                                   sizeof *kept->delivered);
-        kept->delivered[kept->delivered_count] = (struct delivered){.node = node, .key = key};
-        known = &kept->delivered[kept->delivered_count++].version;
-    }
-    mem_must(version_join(known, version));
+    kept->delivered = mem_grow(kept->delivered, &kept->delivered_cap, kept->delivered_count + 1,
+                               sizeof *kept->delivered);
+    kept->delivered[kept->delivered_count] = (struct delivered){.node = node, .key = key};
+    return &kept->delivered[kept->delivered_count++];
 }
 
 static bool has_own_disk(const struct kept *kept, uint32_t node) {
@@ -206,13 +205,16 @@ static uint32_t machine_of(struct kept *kept, const struct node_id *id) {
     return found;
 }
 
-static bool ever_lost(const struct kept *kept, uint32_t node, const struct blob *key) {
+/* True if the machine may have lost the key since it can have been given the hint. */
+static bool has_lost(const struct kept *kept, uint32_t node, const struct look *hinted) {
+    const struct blob *key = hinted->key;
     const struct losses *losses = kept->from.losses;
     if (losses != NULL && !workload_is_key(key)) {
         return (losses->disks >> node & 1) != 0;
     }
     for (size_t i = 0; losses != NULL && i < losses->count; i++) {
-        if (losses->items[i].node == node && losses->items[i].key == workload_key_number(key)) {
+        if (losses->items[i].node == node && losses->items[i].key == workload_key_number(key) &&
+            losses->items[i].at_us >= hinted->hint_us) {
             return true;
         }
     }
@@ -220,22 +222,21 @@ static bool ever_lost(const struct kept *kept, uint32_t node, const struct blob 
 }
 
 /* True if the store of `target` has all that the hint has, or has lost it since. */
-static bool has_all(struct kept *kept, const struct node_id *target, const struct blob *key,
-                    const struct object *hint) {
+static bool has_all(struct kept *kept, const struct node_id *target, const struct look *hinted) {
     uint32_t machine = machine_of(kept, target);
-    if (machine == UINT32_MAX || !has_own_disk(kept, machine) || ever_lost(kept, machine, key)) {
+    if (machine == UINT32_MAX || !has_own_disk(kept, machine) || has_lost(kept, machine, hinted)) {
         return true;
     }
-    struct look look = look_into(kept->from.world, machine, key);
-    bool has = version_descends(&look.object.version, &hint->version); /* no row: an empty one */
+    struct look look = look_into(kept->from.world, machine, hinted->key);
+    bool has =
+        version_descends(&look.object.version, &hinted->hint.version); /* no row: an empty one */
     look_free(&look);
     return has;
 }
 
 /* True if `target` has no place in the key's partition any more, as machine `node` sees it, and those who have are owed the hint now, or one of them has it all: then it is on its way to the others. */
 static bool is_rerouted(struct kept *kept, uint32_t node, const struct node_id *target,
-                        const struct blob *key, const struct hint_owed *after,
-                        const struct object *hint) {
+                        const struct look *hinted, const struct hint_owed *after) {
     const struct node *at = world_node(kept->from.world, node);
     uint16_t list[NETWORK_MAX_NODES];
     size_t homes = 0;
@@ -243,7 +244,7 @@ static bool is_rerouted(struct kept *kept, uint32_t node, const struct node_id *
     if (at == NULL) {
         return false;
     }
-    uint16_t slot = node_slot(at, key->bytes, key->len);
+    uint16_t slot = node_slot(at, hinted->key->bytes, hinted->key->len);
     node_preflist(at, slot_partition(slot, node_partitions(at)), list, NETWORK_MAX_NODES, &homes);
     for (size_t i = 0; i < homes; i++) {
         struct member_view view;
@@ -251,7 +252,7 @@ static bool is_rerouted(struct kept *kept, uint32_t node, const struct node_id *
         if (node_id_compare(&view.id, target) == 0) {
             return false;
         }
-        served |= hint_owes(after, &view.id) || has_all(kept, &view.id, key, hint);
+        served |= hint_owes(after, &view.id) || has_all(kept, &view.id, hinted);
     }
     return served;
 }
@@ -272,12 +273,16 @@ static bool is_passed_on(const struct hint_owed *before, const struct hint_owed 
 static void see_change(struct kept *kept, uint32_t node, const struct blob *key,
                        const struct hint_owed *after, struct buf *violation) {
     struct look before = look_into(kept->from.world, node, key);
+    struct delivered *delivered = delivered_by(kept, node, hash_of(key));
+    if (!before.has_hint && delivered->since_us == 0) {
+        delivered->since_us = world_now_us(kept->from.world);
+    }
+    before.hint_us = delivered->since_us;
     for (uint8_t i = 0; before.has_hint && before.owed.must && i < before.owed.count; i++) {
         const struct node_id *target = &before.owed.targets[i];
         bool owed = hint_owes(after, target);
-        if ((owed && after->must) || has_all(kept, target, key, &before.hint) ||
-            is_rerouted(kept, node, target, key, after, &before.hint) ||
-            is_passed_on(&before.owed, after)) {
+        if ((owed && after->must) || has_all(kept, target, &before) ||
+            is_rerouted(kept, node, target, &before, after) || is_passed_on(&before.owed, after)) {
             continue;
         }
         mem_printf(violation,
@@ -289,7 +294,8 @@ static void see_change(struct kept *kept, uint32_t node, const struct blob *key,
         break;
     }
     if (before.has_hint && after->count == 0) {
-        note_delivered(kept, node, hash_of(key), &before.hint.version);
+        mem_must(version_join(&delivered->version, &before.hint.version));
+        delivered->since_us = 0;
     }
     look_free(&before);
 }
@@ -309,9 +315,12 @@ void kept_see(struct kept *kept, uint32_t node, const struct effect *put, struct
     if (err != RD_OK) {
         return; /* check_dots has words for it */
     }
-    note_dots(kept, hash_of(key), &object);
+    if (workload_is_key(key)) {
+        note_dots(kept, hash_of(key), &object);
+        drops_see(&kept->drops, workload_key_number(key), &object, world_now_us(kept->from.world));
+    }
     object_free(&object);
-    if (space == STORE_HINTS && buf_len(violation) == 0 && !kept->from.plan->beyond) {
+    if (space == STORE_HINTS && buf_len(violation) == 0) {
         see_change(kept, node, key, &owed, violation);
     }
 }
@@ -336,7 +345,7 @@ size_t kept_hints(const struct world *world) {
 /* ---- acknowledgements ------------------------------------------------------------------------ */
 
 static bool covers_any(const struct version *version, const struct written *written) {
-    for (uint32_t i = 0; version != NULL && i < dots_of(written); i++) {
+    for (uint32_t i = 0; i < dots_of(written); i++) {
         if (version_covers(version, &written->dots[i])) {
             return true;
         }
@@ -349,7 +358,7 @@ static bool holds(struct kept *kept, uint32_t node, const struct op *op,
     struct look look = look_into(kept->from.world, node, op->key);
     bool has = (look.has_object && covers_any(&look.object.version, written)) ||
                (look.has_hint && covers_any(&look.hint.version, written)) ||
-               covers_any(delivered_by(kept, node, hash_of(op->key)), written);
+               covers_any(&delivered_by(kept, node, hash_of(op->key))->version, written);
     look_free(&look);
     return has;
 }
@@ -357,7 +366,7 @@ static bool holds(struct kept *kept, uint32_t node, const struct op *op,
 void kept_answer(struct kept *kept, const struct op *op, struct buf *violation) {
     const struct node_conf *conf = &kept->from.plan->world.node;
     if (op->kind != CLIENT_WRITE || op->err != RD_OK || op->value_id == 0 || op->value == NULL ||
-        op->command != NULL || kept->from.plan->beyond || buf_len(violation) > 0) {
+        op->command != NULL || buf_len(violation) > 0) {
         return;
     }
     const struct written *written = find(kept, hash_of(op->key), op->value_id);

@@ -5,10 +5,11 @@
  * - a hint on which an acknowledgement rests is never given up for a node that does not have it;
  * - when all has healed no store has a hint left.
  *
- * What faults have destroyed, or taken away for a while, is forgiven. */
+ * A store that has lost its copy since, or whose disk is away, counts: it may have had it. */
 #ifndef RD_SIM_CHECK_KEPT_H
 #define RD_SIM_CHECK_KEPT_H
 
+#include "sim/drops.h"
 #include "sim/faults.h"
 #include "sim/plan.h"
 #include "sim/world.h"
@@ -34,6 +35,9 @@ void kept_see(struct kept *kept, uint32_t node, const struct effect *put, struct
 
 /* Looks at the answer to a request. Appends a sentence to `violation` (empty) if it acknowledges a write that too few stores hold. */
 void kept_answer(struct kept *kept, const struct op *op, struct buf *violation);
+
+/* When the values of plain strings were overwritten in the rows that it has seen. Borrowed. */
+const struct drops *kept_drops(const struct kept *kept);
 
 /* How many rows of hints all stores hold. */
 size_t kept_hints(const struct world *world);

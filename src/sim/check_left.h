@@ -19,7 +19,7 @@ struct left left_look(struct world *world, const struct blob *key, bool lww);
 bool left_is_unreadable(const struct left *left);
 
 /* Appends a sentence to `violation` if `read`, a read of all replicas made after left_look while
- * nobody wrote, says anything else. */
+ * nobody wrote and tombstone GC was stopped, says anything else. */
 void check_left(const struct left *left, const struct op *read, struct buf *violation);
 
 #endif

@@ -2,42 +2,44 @@
  * newer. */
 #include "sim/judge.h"
 
-#define MOST_AHEAD_MS 1000 /* a node's time, after a crash */
-
-/* Values that expire may be gone from then on, which clocks that are wrong date anyhow. */
-static bool may_have_expired(const struct judge *judge, const struct op *write,
+/* Why the read need not show one of the latest writes that were acknowledged before it. */
+static enum excuse excuse_of(const struct judge *judge, const struct judged_key *key,
                              const struct op *read) {
-    int64_t ahead_ms = read->most_ahead_ms < MOST_AHEAD_MS ? read->most_ahead_ms : MOST_AHEAD_MS;
-    uint64_t ahead_us = ahead_ms > 0 ? (uint64_t)ahead_ms * 1000 : 0;
-    uint64_t by_us = read->answered_us + ahead_us;
-    return write->expires_ms != 0 &&
-           (!judge_clocks_exact(judge) || write->expires_ms * 1000 <= CLOCK_EPOCH_US + by_us);
+    const struct reading reading = judge_reading(judge, read);
+    enum excuse excuse = judge_may_uncover(judge, key, read);
+    for (size_t i = 0; i < key->write_count && excuse == EXCUSE_NONE; i++) {
+        const struct judged_write *write = &key->writes[i];
+        const struct op *op = write->op;
+        if ((judge_acknowledged(op) || op->discounted) && op->answered_us < read->asked_us &&
+            write->superseded_us >= read->asked_us) {
+            excuse =
+                excuse_or(judge_may_miss(judge, write, reading), judge_may_be_erased(write, read));
+        }
+    }
+    return excuse;
 }
 
 static void check_read(struct judge *judge, const struct judged_key *key, const struct op *read) {
-    uint32_t r = judge_r(judge, read); /* fallbacks that have nothing do not make a nil */
-    if (r == 0 && read->outages == 0 && object_is_empty(&read->object)) {
+    const struct reading reading = judge_reading(judge, read);
+    /* An excuse is for one write. The read must still show all others. */
+    facts_must_hold(&judge->facts, FACT_READ, excuse_of(judge, key, read));
+    if (reading.r == 0 && read->outages == 0 && object_is_empty(&read->object)) {
         judge_violated(judge, "stale: request %llu was told by fallbacks alone that %.*s is absent",
                        (unsigned long long)read->tag, (int)key->key->len,
                        (const char *)key->key->bytes);
         return;
     }
-    for (size_t i = 0; i < key->write_count; i++) {
+    for (size_t i = 0; i < key->write_count && key->writes[i].op->asked_us < read->asked_us; i++) {
         const struct judged_write *write = &key->writes[i];
-        if (write->op->value == NULL || may_have_expired(judge, write->op, read) ||
-            write->removable_us <= read->answered_us || judge_shows(&read->object, write)) {
-            continue;
-        }
-        uint32_t w =
-            judge_known(judge, write, write->there_us, r, read->asked_us, read->answered_us);
-        if (w > 0) {
+        if (!judge_accounts_for(write, read) &&
+            judge_may_miss(judge, write, reading) == EXCUSE_NONE) {
             judge_violated(
                 judge,
-                "stale: request %llu read %u replicas of %.*s from %llu us on and did not see "
-                "request %llu, which %u replicas had by %llu us",
-                (unsigned long long)read->tag, r, (int)key->key->len, (const char *)key->key->bytes,
-                (unsigned long long)read->asked_us, (unsigned long long)write->op->tag, w,
-                (unsigned long long)write->there_us[w]);
+                "stale: request %llu read %u replicas of %.*s from %llu us on and saw neither "
+                "request %llu nor anything that can have replaced it",
+                (unsigned long long)read->tag, reading.r, (int)key->key->len,
+                (const char *)key->key->bytes, (unsigned long long)read->asked_us,
+                (unsigned long long)write->op->tag);
             return;
         }
     }

@@ -27,21 +27,17 @@ static uint64_t earliest_ms(struct world *world) {
     return earliest;
 }
 
-/* What should not be there of a key; NULL: nothing. A copy that is damaged is in the way of all. */
+/* What should not be there of a key; NULL: nothing. */
 static const char *left_of(struct world *world, const struct plan *plan, const struct blob *key,
                            uint64_t before_ms) {
     struct stored_copy copies[JUDGE_MAX_N];
     size_t count = stored_copies(world, key, copies, JUDGE_MAX_N);
     const char *left = NULL;
-    bool damaged = false;
     for (size_t i = 0; i < count; i++) {
-        damaged |= copies[i].state == STORED_DAMAGED;
-    }
-    for (size_t i = 0; i < count && !damaged; i++) {
         const struct object *object = &copies[i].object;
         uint64_t gone_ms = shrink_gone_ms(object);
-        uint64_t due_ms = shrink_due_ms(object, plan->world.node.n,
-                                        plan->world.node.tombstone_grace_ms, UINT64_MAX);
+        /* The row may have been stored while the reaper was stopped, with that grace. */
+        uint64_t due_ms = shrink_due_ms(object, plan->world.node.n, LONG_MS, UINT64_MAX);
         if (gone_ms != 0 && gone_ms <= before_ms) {
             left = object->count == 0 ? "a tombstone" : "what has expired";
         } else if (due_ms != 0 && due_ms <= before_ms) {
@@ -66,8 +62,7 @@ static const char *first_left(struct world *world, const struct plan *plan, uint
     return left;
 }
 
-/* Rounds that are under way end, and no other begins. */
-static void rest(struct world *world) {
+void check_reaper_stops(struct world *world, struct buf *violation) {
     uint64_t until_us = world_now_us(world) + IDLE_US;
     bool idle = false;
     set_grace(world, LONG_MS);
@@ -77,6 +72,9 @@ static void rest(struct world *world) {
         for (uint32_t i = 0; i < world_nodes(world); i++) {
             idle = idle && node_background_idle(world_node(world, i));
         }
+    }
+    if (!idle && buf_len(violation) == 0) {
+        mem_printf(violation, "not alive: the work in the background does not come to an end");
     }
 }
 
@@ -96,5 +94,5 @@ void check_reaped(struct world *world, const struct plan *plan, struct buf *viol
         mem_printf(violation, "left: %s of key %u, though the reaper has had its time", left,
                    number);
     }
-    rest(world);
+    check_reaper_stops(world, violation);
 }

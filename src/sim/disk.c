@@ -134,6 +134,7 @@ struct disk_completion disk_arrive(struct disk *disk, enum disk_lane lane) {
     size_t delivered = store_poll(disk->store, &handler, &completion, 1);
     assert(delivered == 1);
     (void)delivered;
+    disk->failed_commits += completion.work == DISK_COMMIT && completion.err != RD_OK;
     return completion;
 }
 

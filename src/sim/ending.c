@@ -5,6 +5,7 @@
 #include "sim/check_left.h"
 #include "sim/judge.h"
 #include "sim/mem.h"
+#include "sim/stored.h"
 #include "sim/workload.h"
 
 #define SECOND_US UINT64_C(1000000)
@@ -22,7 +23,7 @@ static void mend(struct run *run, const struct left *left, const struct blob *ke
     }
 }
 
-/* The first reading: it shows what is there, and repairs. */
+/* Reads all replicas of each key. That shows what they hold, and repairs them. */
 static void read_and_repair(struct run *run) {
     bool lww = run->plan.world.node.conflict_resolution == CONFLICT_LAST_WRITE_WINS;
     world_elapse(run->world, QUIET_US);
@@ -43,80 +44,78 @@ static void read_and_repair(struct run *run) {
     world_elapse(run->world, 2 * SECOND_US);
 }
 
-static void check_key(struct run *run, struct judge *judge, const struct judged_key *key,
-                      uint32_t k) {
-    const struct op *last = run_read_all(run, key->key, k % world_nodes(run->world));
-    if (last == NULL) {
-        return;
-    }
-    check_identical(judge, run->world, key);
-    check_siblings(judge, key, last);
-    if (!run->plan.beyond) {
-        check_acknowledged(judge, key, last);
-        check_quorum(judge, key);
-    }
-}
-
-/* A read that meets the reaper's last step leaves the tombstone at one home alone, and the next
- * round needs it at all of them. Without anti-entropy only another read brings it there. */
-static void judge_reaped(struct run *run) {
-    bool was_fine = run_fine(run);
-    check_reaped(run->world, &run->plan, &run->violation);
-    if (was_fine && !run_fine(run) && !run->plan.world.node.anti_entropy) {
-        buf_truncate(&run->violation, 0);
-        read_and_repair(run);
-        check_reaped(run->world, &run->plan, &run->violation);
-    }
-}
-
 void ending_repair(struct run *run) {
+    check_reaper_stops(run->world, &run->violation);
     if (run->plan.world.node.anti_entropy && run_fine(run)) {
         check_antientropy(run->world, &run->plan, &run->violation);
     }
     read_and_repair(run); /* finds damaged rows that the scrub has not come to */
 }
 
-void ending_judge(struct run *run) {
+/* How many values of plain strings the replicas have replaced by expired stubs. */
+static uint64_t count_stubs(const struct run *run) {
+    uint64_t stubs = 0;
+    for (uint32_t k = 0; k < run->plan.keys; k++) {
+        struct stored_copy copies[JUDGE_MAX_N];
+        struct blob *key = workload_key(k);
+        const size_t count = stored_copies(run->world, key, copies, JUDGE_MAX_N);
+        for (size_t i = 0; i < count; i++) {
+            for (uint32_t s = 0; s < copies[i].object.count; s++) {
+                stubs += copies[i].object.siblings[s].value == NULL;
+            }
+            object_free(&copies[i].object);
+        }
+        blob_unref(key);
+    }
+    return stubs;
+}
+
+/* The second reading finds nothing to repair. Only an expiry makes a node store a row. */
+static void read_again(struct run *run) {
+    const uint64_t rows = run->rows, stubs = count_stubs(run);
+    read_and_repair(run);
+    if (run->rows - rows > count_stubs(run) - stubs) {
+        run_violated(run, "restless: a second reading of everything still stores rows");
+    }
+}
+
+static void judge_history(struct run *run) {
+    const struct history *history = world_history(run->world);
     struct judge judge;
     struct node_stats nodes;
     judge_init(&judge, &(struct judge_input){.plan = &run->plan,
                                              .nodes = world_nodes(run->world),
-                                             .history = world_history(run->world),
-                                             .losses = faults_losses(run->faults)});
+                                             .history = history,
+                                             .losses = faults_losses(run->faults),
+                                             .drops = kept_drops(run->kept)});
     world_stats(run->world, &nodes);
     judge.renames = nodes.fresh_incarnations;
-    check_husks(run->world, &run->plan, &run->violation);
-    judge_reaped(run);
-    if (run_fine(run)) {
-        read_and_repair(
-            run); /* where the reaper and the first reading met, homes may have other vectors */
+    for (uint32_t k = 0; k < judge.key_count; k++) {
+        const struct judged_key *key = &judge.keys[k];
+        const struct op *last = key->reads[key->read_count - 1]; /* that of read_again */
+        check_identical(&judge, run->world, key);
+        check_siblings(&judge, key, last);
+        check_acknowledged(&judge, key, last);
+        check_quorum(&judge, key);
     }
-    if (run_fine(run)) {
-        check_counts(run->world, &run->violation);
-    }
-    uint64_t rows = run->rows;
-    for (uint32_t k = 0; k < judge.key_count && run_fine(run); k++) {
-        if (judge.keys[k].key != NULL) {
-            check_key(run, &judge, &judge.keys[k], k);
-        }
-    }
-    if (!run->plan.beyond && run_fine(run)) {
-        check_scans(&judge, world_history(run->world));
-        check_accepted(&judge, world_history(run->world));
-    }
-    world_elapse(run->world, SECOND_US);
-    if (kept_hints(run->world) > 0 && run_fine(run)) {
-        judge_violated(&judge, "left: all has healed, and hints are still kept");
-    }
-    for (unsigned i = 0; i < 5 && run->rows != rows; i++) { /* values may expire just then, once */
-        rows = run->rows;
-        read_and_repair(run);
-    }
-    if (run->rows != rows) {
-        judge_violated(&judge, "restless: a second reading of everything still stores rows");
-    }
-    if (buf_len(&judge.violation) > 0 && run_fine(run)) {
+    check_scans(&judge, history);
+    check_accepted(&judge, history);
+    facts_add(&run->facts, &judge.facts);
+    if (buf_len(&judge.violation) > 0) {
         mem_append(&run->violation, buf_data(&judge.violation), buf_len(&judge.violation));
     }
     judge_free(&judge);
+}
+
+void ending_judge(struct run *run) {
+    check_husks(run->world, &run->plan, &run->violation);
+    check_reaped(run->world, &run->plan, &run->violation);
+    read_again(run);
+    check_counts(run->world, &run->violation);
+    if (kept_hints(run->world) > 0) {
+        run_violated(run, "left: all has healed, and hints are still kept");
+    }
+    if (run_fine(run)) {
+        judge_history(run);
+    }
 }

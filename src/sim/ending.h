@@ -5,10 +5,11 @@
 
 #include "sim/run.h"
 
-/* Lets anti-entropy finish, where it is on, and reads all replicas of each plain string. */
+/* Stops tombstone GC, lets anti-entropy finish where it is on, and reads all replicas of each plain
+ * string. From then on the replicas of a key change only if it is read or written. */
 void ending_repair(struct run *run);
 
-/* Lets tombstone GC finish and turns it off. Then runs the checkers of judge.h. */
+/* Lets tombstone GC finish and stops it again. Then runs the checkers of judge.h. */
 void ending_judge(struct run *run);
 
 #endif

@@ -31,7 +31,11 @@
     X(TOTAL, "totals of accounts")                                                                 \
     X(NOT_HIDDEN, "SETs that no older APPEND hides")                                               \
     X(ANNOUNCED, "announcements that come behind their write")                                     \
-    X(SERIAL, "replies that equal those of one node")
+    X(SERIAL, "replies that equal those of one node")                                              \
+    X(REPLACED, "replaced strings that do not come back")                                          \
+    X(SCANNED, "keys that a scan must show")                                                       \
+    X(ACCEPTED, "writes with W=1 that any node accepts")                                           \
+    X(ADOPTED, "keys after the adoption of lost disks")
 
 /* X(name, text, page of the manual, its words) */
 #define EXCUSES(X)                                                                                 \
@@ -46,7 +50,19 @@
     X(SMALL_QUORUMS, "the quorums need not meet", "doc/guarantees.md",                             \
       "With a smaller R or W you get what the numbers say")                                        \
     X(WRONG_CLOCKS, "the nodes' clocks differed", "doc/guarantees.md",                             \
-      "Clocks decide two things only")
+      "Clocks decide two things only")                                                             \
+    X(COPY_LOST, "a replica that had lost its copy counted for a quorum", "doc/backup.md",         \
+      "counts as a replica at once, though it lacks the writes")                                   \
+    X(SET_READ_EARLY, "a SET was read and replaced before it was acknowledged",                    \
+      "doc/guarantees.md", "the value may appear once more beside the one that replaced it")       \
+    X(LAST_WRITE_WINS, "last-write-wins: the newer value was being deleted", "doc/guarantees.md",  \
+      "the older value can be read once more")                                                     \
+    X(CONTEXT_UNKNOWN, "its context came from a write that only offline nodes may know",           \
+      "doc/guarantees.md", "is refused with `-NOQUORUM` while a node that may know it is offline") \
+    X(STORES_REFUSED, "a node had no room for hints, or its disk failed", "doc/sizing.md",         \
+      "Writes that need it get `-NOQUORUM` or `-UNKNOWN`")                                         \
+    X(TIME_RAN_OUT, "its time ran out while it waited for a node or a disk", "doc/health.md",      \
+      "had not begun when `request-timeout` ran out, may be refused")
 
 /* The same for faults of the product that wait for a new design. Whoever replaces that code removes
  * the row. X(name, text, page of the manual, its words) */

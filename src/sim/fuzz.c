@@ -49,6 +49,7 @@ static void on_answer(void *arg, struct op *op) {
     }
     if (!run->judged) {
         kept_answer(run->kept, op, &run->violation);
+        refusals_note(&run->refusals, run->world, op);
     }
     workload_answer(run->workload, op);
 }
@@ -64,7 +65,7 @@ static void on_event(void *arg, const struct sim_event *event) {
 
 static void on_row(void *arg, uint32_t node, const struct effect *put) {
     struct run *run = arg;
-    run->rows += put->store_put.at.space == STORE_OBJECTS;
+    run->rows += put->store_put.at.space == STORE_OBJECTS && workload_is_key(put->store_put.at.key);
     dots_see(run->dots, put, &run->violation);
     tallies_see(workload_tallies(run->workload), put);
     releases_see(&run->plan, run->world, node, put, &run->violation);
@@ -519,7 +520,7 @@ void fuzz_run(const struct fuzz_order *order, struct fuzz_result *out) {
     }
     if (run_fine(&run) && check_adopted_suits(&run.plan)) {
         run.judged = true;
-        run.adopted = check_adopted(run.world, &run.plan, &run.violation);
+        run.adopted = check_adopted(run.world, &run.plan, &run.facts, &run.violation);
     }
     *out = (struct fuzz_result){.seed = order->seed, .passed = run_fine(&run)};
     size_t len = buf_len(&run.violation) < sizeof out->violation ? buf_len(&run.violation)

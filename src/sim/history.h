@@ -64,13 +64,15 @@ struct op {
     bool existed; /* of a deletion */
     uint32_t
         homes; /* of the key, as the node or one of them saw it when it was asked or answered, the least; 0: not known */
-    bool suspended; /* the node was, after it had been asked and before it answered */
-    bool early;     /* the node knew of no founded cluster when it was asked */
+    bool suspended;      /* the node was, after it had been asked and before it answered */
+    bool stores_refused; /* meanwhile, or just before: as refusals_note has seen it */
+    bool early;          /* the node knew of no founded cluster when it was asked */
     /* READ, WRITE, RMW: how far ahead of true time it can be dated, by the latest time that any
      * node had reached; and how far at least, by the nodes that ran when it began or ended. */
     int64_t most_ahead_ms, least_ahead_ms;
     uint32_t stand_ins;             /* fallbacks among the replicas that its answer rests on */
     uint64_t outages;               /* bit i: machine i has lost power before it had synced it */
+    bool discounted;                /* it was acknowledged, until outages_discount */
     uint64_t number;                /* of a count */
     uint64_t next_cursor;           /* of SCAN and FLUSH: 0 at the end */
     struct buf keys;                /* of a SCAN: as in client_reply */

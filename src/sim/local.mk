@@ -22,6 +22,7 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/cluster.c src/sim/cluster.h src/sim/cluster_faults.c src/sim/cluster_internal.h src/sim/cluster_story.c \
 	src/sim/commands.c src/sim/commands.h src/sim/reply.c src/sim/reply.h \
 	src/sim/disk.c src/sim/disk.h \
+	src/sim/drops.c src/sim/drops.h \
 	src/sim/experiment.c src/sim/experiment.h src/sim/experiment_availability.c src/sim/experiment_split.c \
 	src/sim/experiment_drops.c src/sim/experiment_failures.c src/sim/experiment_latency.c src/sim/experiment_list.c \
 	src/sim/experiment_quorum.c src/sim/experiment_repair.c src/sim/experiment_scale.c \
@@ -94,6 +95,10 @@ tests_unit_check_sim_judge_LDADD = $(TEST_LIBS) $(UP_TO_SIM)
 tests_unit_check_sim_checkers_LDADD = $(TEST_LIBS) $(UP_TO_SIM)
 tests_unit_check_sim_faults_LDADD = $(TEST_LIBS) $(UP_TO_SIM)
 tests_unit_check_sim_kept_LDADD = $(TEST_LIBS) $(UP_TO_SIM)
+
+check_PROGRAMS += tests/unit/check_sim_siblings
+tests_unit_check_sim_siblings_LDADD = $(TEST_LIBS) $(UP_TO_SIM)
+EXTRA_DIST += tests/unit/sim_histories.h
 
 check_PROGRAMS += tests/unit/check_sim_facts
 tests_unit_check_sim_facts_LDADD = $(TEST_LIBS) $(UP_TO_SIM)

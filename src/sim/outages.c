@@ -21,6 +21,7 @@ void outages_discount(struct history *history, uint32_t w) {
         op->stand_ins += writes || op->monotonic ? outages_count(op) : 0;
         if (writes && op->answered && op->err == RD_OK && outages_count(op) >= copies) {
             op->err = RD_EUNKNOWN;
+            op->discounted = true;
         }
     }
 }

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "sim/facts.h"
+#include "sim/judge.h"
 #include "sim/plan.h"
 #include "sim/world.h"
 
@@ -15,6 +16,7 @@ struct run {
     struct faults *faults;
     struct dots *dots;
     struct kept *kept;
+    struct refusals refusals;
     struct facts facts;
     struct buf violation; /* empty: none so far */
     uint64_t rows;        /* stored so far */

@@ -182,7 +182,6 @@ void scenario_time_in_a_crash_loop(struct cluster *c);
 void scenario_expired_sibling_hides_a_key(struct cluster *c);
 void scenario_last_good_copy_leaves(struct cluster *c);
 void scenario_hint_for_a_disk_that_is_lost(struct cluster *c);
-void scenario_exchanges_beside_the_reaper(struct cluster *c);
 
 /* scenario_waiting.c: clients that wait for elements. */
 void scenario_elements_wake_the_oldest(struct cluster *c);
@@ -333,6 +332,7 @@ void scenario_cursor_restart(struct cluster *c);
 /* scenario_disks.c: disks that are cut short, put back, or not there for a while. */
 void scenario_lease_crash(struct cluster *c);
 void scenario_full_disk_takes_a_probe(struct cluster *c);
+void scenario_deletion_of_damaged_copies(struct cluster *c);
 void scenario_reads_on_full_disks(struct cluster *c);
 void scenario_monotonic_beside_a_full_disk(struct cluster *c);
 void scenario_monotonic_in_a_turn(struct cluster *c);

@@ -224,3 +224,31 @@ void scenario_full_disk_takes_a_probe(struct cluster *c) {
     blob_unref(alone->value);
     cluster_expect_outcome(c, alone, RD_OK); /* it coordinates again */
 }
+
+/* ---- deletion_of_damaged_copies -------------------------------------------------------------- */
+
+/* With R=3 and W=1 each DEL reads first. All copies of two keys are damaged, and during the second
+ * DEL one home replica is silent. That read only makes the count surer, so neither is refused. */
+void scenario_deletion_of_damaged_copies(struct cluster *c) {
+    static const char *const keys[] = {"{a}1", "{a}2"};
+    struct world_conf conf;
+    unsigned homes[3];
+    assert(c == NULL);
+    cluster_conf(&conf, 3);
+    conf.node.r = 3;
+    conf.node.w = 1;
+    conf.node.anti_entropy = false;
+    c = cluster_make(&conf);
+    cluster_form(c);
+    for (unsigned i = 0; i < 2; i++) {
+        cluster_set(c, 1, keys[i], "v");
+        cluster_elapse_ms(c, 100);
+        cluster_homes(c, keys[i], homes, 3);
+        for (unsigned node = 1; node <= 3; node++) {
+            cluster_damage(c, node, keys[i]);
+        }
+        cluster_lose(c, homes[0], homes[2], WIRE_READ, i);
+        cluster_expect_outcome(c, cluster_del_later(c, homes[0], keys[i]), RD_OK);
+    }
+    cluster_stop(&c);
+}

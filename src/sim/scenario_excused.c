@@ -97,7 +97,7 @@ void scenario_stamps_ahead_after_a_crash(struct cluster *c) {
     cluster_elapse_ms(c, 10000);
     write_numbered(c, 2, 3);
     cluster_expect(c, 3, "key0", "w3.");
-    judge_init(&judge, &(struct judge_input){&plan, 3, world_history(world), &losses});
+    judge_init(&judge, &(struct judge_input){&plan, 3, world_history(world), &losses, NULL});
     check_quorum(&judge, &judge.keys[0]);
     cluster_expect_true(c, buf_len(&judge.violation) == 0, "that breaks no promise");
     judge_free(&judge);
@@ -144,7 +144,7 @@ static void expect_excused(struct cluster *c, const struct plan *plan,
                            const struct losses *losses) {
     const struct history *history = world_history(cluster_world(c));
     struct judge judge;
-    judge_init(&judge, &(struct judge_input){plan, plan->world.nodes, history, losses});
+    judge_init(&judge, &(struct judge_input){plan, plan->world.nodes, history, losses, NULL});
     check_quorum(&judge, &judge.keys[0]);
     check_scans(&judge, history);
     cluster_expect_true(c, buf_len(&judge.violation) == 0, "that breaks no promise");
@@ -270,38 +270,6 @@ void scenario_hint_for_a_disk_that_is_lost(struct cluster *c) {
     cluster_expect_true(c, buf_len(&violation) == 0, "but not if the homes have lost their disks");
     blob_unref(erasure.store_put.at.key);
     kept_free(&kept);
-}
-
-/* ---- exchanges_beside_the_reaper ------------------------------------------------------------- */
-
-/* The homes of a key forget its tombstone one after the other, so their trees differ for a moment,
- * and an exchange that meets this moves more than a hash. That is no waste. */
-void scenario_exchanges_beside_the_reaper(struct cluster *c) {
-    struct plan plan = {0};
-    struct buf violation = {0};
-    struct node_stats stats = {0};
-    char key[16];
-    assert(c == NULL);
-    cluster_conf(&plan.world, 3);
-    plan.world.node.tombstone_grace_ms = 0;
-    plan.world.node.trace = false;
-    c = cluster_make(&plan.world);
-    cluster_form(c);
-    for (unsigned round = 0; round < 30; round++) {
-        for (unsigned i = 0; i < 20; i++) {
-            places_key(20 * round + i, key);
-            cluster_set(c, 1, key, "v");
-            cluster_del(c, 1, key);
-        }
-        cluster_elapse_ms(c, 20 + 37 * round % 900);
-        world_disk(cluster_world(c), 1)->slow_us = 300000;
-        check_antientropy(cluster_world(c), &plan, &violation);
-        world_disk(cluster_world(c), 1)->slow_us = 0;
-        cluster_expect_true(c, buf_len(&violation) == 0, "that breaks no promise");
-    }
-    world_stats(cluster_world(c), &stats);
-    cluster_expect_true(c, stats.tombstones_reaped > 0, "keys were forgotten meanwhile");
-    cluster_stop(&c);
 }
 
 /* ---- write_waits_for_the_founding ------------------------------------------------------------ */

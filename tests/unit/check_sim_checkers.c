@@ -170,26 +170,8 @@ END_TEST
 
 /* ---- what is left ---------------------------------------------------------------------------- */
 
-/* The same for a value that has expired; one that lives on must be shown. */
-START_TEST(an_expired_value_may_be_forgotten_meanwhile) {
-    struct buf violation = {0};
-    struct left left = {0};
-    struct op read = {
-        .tag = 1, .answered = true, .answered_us = 100000000, .key = mem_blob("k", 1)};
-    add(&left.merged, 1, 5, "v");
-    left.merged.siblings[0].expires_ms = CLOCK_EPOCH_US / 1000 + 100000;
-    check_left(&left, &read, &violation);
-    ck_assert(is_empty(&violation));
-    left.merged.siblings[0].expires_ms = CLOCK_EPOCH_US / 1000 + 900000;
-    check_left(&left, &read, &violation);
-    ck_assert(says(&violation, "lie: "));
-    object_free(&left.merged);
-    blob_unref(read.key);
-}
-END_TEST
-
-/* The reaper may have come between the look and the read; what it forgot does not come into being. */
-START_TEST(a_tombstone_may_be_forgotten_meanwhile) {
+/* Tombstone GC is stopped meanwhile: a read neither forgets a tombstone nor invents one. */
+START_TEST(a_read_shows_the_tombstone) {
     struct buf violation = {0};
     struct left left = {0};
     struct context all = {0};
@@ -199,7 +181,7 @@ START_TEST(a_tombstone_may_be_forgotten_meanwhile) {
     mem_must(object_remove(&left.merged, &all, 6, NULL));
     ck_assert(left.merged.count == 0 && !object_is_empty(&left.merged));
     check_left(&left, &read, &violation);
-    ck_assert(is_empty(&violation));
+    ck_assert(says(&violation, "lie: "));
     struct object shown = left.merged;
     left.merged = read.object;
     read.object = shown;
@@ -295,7 +277,7 @@ static bool identical(void) {
     struct history history = {0};
     struct losses losses = {0};
     struct judge judge;
-    judge_init(&judge, &(struct judge_input){&plan, 4, &history, &losses});
+    judge_init(&judge, &(struct judge_input){&plan, 4, &history, &losses, NULL});
     struct judged_key judged = {.key = key};
     check_identical(&judge, cluster_world(c), &judged);
     bool fine = buf_len(&judge.violation) == 0;
@@ -411,8 +393,7 @@ int main(void) {
     suite_add_tcase(suite, tcase);
     tcase = tcase_create("left");
     tcase_add_test(tcase, a_read_shows_what_is_left);
-    tcase_add_test(tcase, a_tombstone_may_be_forgotten_meanwhile);
-    tcase_add_test(tcase, an_expired_value_may_be_forgotten_meanwhile);
+    tcase_add_test(tcase, a_read_shows_the_tombstone);
     tcase_add_test(tcase, damaged_is_not_absent);
     suite_add_tcase(suite, tcase);
     tcase = tcase_create("stores");

@@ -200,9 +200,28 @@ START_TEST(a_hint_may_not_go_too_early) {
     ck_assert(says(""));
     see_erased(fallback);
     ck_assert(says("given up"));
-    plan.beyond = true; /* faults that destroy everything excuse it */
+}
+END_TEST
+
+/* A home may have been given the hint, and lost it. A loss before the hint says nothing. */
+START_TEST(a_loss_excuses_only_older_hints) {
+    struct losses losses = {0};
+    kept_free(&kept);
+    kept =
+        kept_new(&(struct kept_input){.world = cluster_world(c), .plan = &plan, .losses = &losses});
+    struct effect none = {.kind = EFF_STORE_PUT};
+    none.store_put.at = (struct row_key){.space = STORE_HINTS, .key = mem_blob("key0", 4)};
+    const uint64_t before_us = world_now_us(cluster_world(c));
+    cluster_elapse_ms(c, 1);
+    kept_see(kept, fallback - 1, &none, &violation); /* there is no hint yet */
+    put_free(&none);
+    write_sloppily();
+    for (unsigned i = 0; i < 3; i++) {
+        losses_add(&losses, 0, homes[i] - 1, _i == 0 ? before_us : world_now_us(cluster_world(c)));
+    }
     see_erased(fallback);
-    ck_assert(says(""));
+    ck_assert(says(_i == 0 ? "given up" : ""));
+    losses_free(&losses);
 }
 END_TEST
 
@@ -234,6 +253,7 @@ int main(void) {
     tcase_add_test(tcase, what_has_replaced_the_value_counts);
     tcase_add_test(tcase, hints_count_also_when_they_are_delivered);
     tcase_add_test(tcase, a_hint_may_not_go_too_early);
+    tcase_add_loop_test(tcase, a_loss_excuses_only_older_hints, 0, 2);
     tcase_add_test(tcase, a_hint_may_go_once_its_home_has_it);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
