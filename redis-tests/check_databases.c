@@ -408,7 +408,9 @@ START_TEST(nobody_reaches_in_from_database_0) {
         {"EXEC", "[:5]"},
         {"EVAL \"return redis.call('get', KEYS[1])\" 1 " LIKE_K, "\"zero+\""},
         {"RPUSH \"{\\x00\\xffredynamo\\xff\\x00\\x80\\x81}list\" k", ":1"},
-        {"SORT \"{\\x00\\xffredynamo\\xff\\x00\\x80\\x81}list\" ALPHA GET #", "[\"k\"]"},
+        {"SORT \"{\\x00\\xffredynamo\\xff\\x00\\x80\\x81}list\" ALPHA "
+         "GET \"{\\x00\\xffredynamo\\xff\\x00\\x80\\x81}*\"",
+         "[\"zero+\"]"},
         {"MOVE " LIKE_K " 1", ":1"},
         {"SELECT 1", "+OK"},
         {"GET k", "\"one\""},

@@ -227,7 +227,8 @@ START_TEST(manual_alerts_and_dashboard_name_real_metrics) {
     for (size_t i = 0; i < COUNT(texts); i++) {
         for (const char *at = texts[i]; next_metric(&at, name); count++) {
             snprintf(wanted, sizeof wanted, "\n# TYPE %s ", name);
-            ck_assert_msg(find(wanted) || strcmp(name, "redynamo_version") == 0,
+            ck_assert_msg(find(wanted) || strcmp(name, "redynamo_version") == 0 ||
+                              strcmp(name, "redynamo_commit") == 0,
                           "there is no metric %s", name);
         }
     }

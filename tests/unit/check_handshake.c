@@ -199,7 +199,7 @@ END_TEST
 
 START_TEST(the_dialler_refuses_as_well) {
     ck_assert_uint_eq(rig.dial_count, 2); /* the members of its cluster */
-    struct stranger peer = make_stranger(1, true);
+    struct stranger peer = make_stranger(1, mismatches[_i].change != set_unknown);
     mismatches[_i].change(&peer);
     peer.link = connect_link(rig.dials[0].dial.dial);
     struct wire_msg hello = rig_take_on(&rig, peer.link, WIRE_HELLO), msg;
@@ -208,9 +208,13 @@ START_TEST(the_dialler_refuses_as_well) {
     handshake_prove("s", false, &peer.theirs, &peer.mine, proof);
     handshake_hello(&peer.core, &peer.mine, WIRE_CHALLENGE, proof, &msg);
     rig_say_on(&rig, peer.link, &msg);
-    if (mismatches[_i].text == NULL ||
-        mismatches[_i].change == set_unknown) /* it may have joined */
+    if (mismatches[_i].text == NULL)
         rig_take_on(&rig, peer.link, WIRE_PROOF);
+    else if (mismatches[_i].change == set_unknown) /* it is where a member was */
+        expect_refusal(&peer,
+                       "you are not node 22222222, and cannot replace it yet: without node "
+                       "22222222 partition 0 has 1 complete replicas online, 2 are needed",
+                       true);
     else if (mismatches[_i].change == set_copy)
         expect_refusal(&peer, "your cluster-secret differs from mine",
                        false); /* it answered itself */
