@@ -45,7 +45,8 @@ static uint64_t *time_of(struct drops *drops, uint64_t value_id) {
     return &drops->times_us[value_id];
 }
 
-/* The second round of a SET writes the same value under a new dot. */
+/* The second round of a SET writes the same value under a new dot. Other replicas may still
+ * overwrite it under the first one. */
 static bool has_value(const struct object *row, uint64_t value_id) {
     for (uint32_t i = 0; i < row->count; i++) {
         if (workload_value_id(row->siblings[i].value) == value_id) {
@@ -61,9 +62,10 @@ static void note_overwritten(struct drops *drops, struct drops_key *key, const s
     for (size_t i = 0; i < key->count; i++) {
         const struct live_dot live = key->live[i];
         uint64_t *time_us = time_of(drops, live.value_id);
-        if (!version_covers(&row->version, &live.dot) || object_has_dot(row, &live.dot)) {
+        if (!version_covers(&row->version, &live.dot) || object_has_dot(row, &live.dot) ||
+            has_value(row, live.value_id)) {
             key->live[left++] = live;
-        } else if (now_us < *time_us && !has_value(row, live.value_id)) {
+        } else if (now_us < *time_us) {
             *time_us = now_us;
         }
     }

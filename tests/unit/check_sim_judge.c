@@ -204,6 +204,24 @@ START_TEST(an_unknown_deletion_excuses_only_what_a_store_has_dropped) {
 }
 END_TEST
 
+START_TEST(a_value_that_is_written_anew_can_be_dropped_under_its_first_dot) {
+    const struct op *write = set(10, 50);
+    struct op anew = {0};
+    struct context first = {0};
+    show(&anew, write);
+    drops_see(&drops, 0, &anew.object, 15);
+    mem_must(object_context(&anew.object, &first));
+    mem_must(
+        object_write(&anew.object, &first, &(struct dot){{write->tag, 1}, 2}, 20, write->value, 0));
+    drops_see(&drops, 0, &anew.object, 20);
+    ck_assert_uint_eq(drops_first_us(&drops, write->value_id), UINT64_MAX);
+    store(write, 25, 30);
+    ck_assert_uint_eq(drops_first_us(&drops, write->value_id), 30);
+    context_free(&first);
+    object_free(&anew.object);
+}
+END_TEST
+
 START_TEST(keys_are_told_apart) {
     struct blob *other = workload_key(1);
     add_value((struct op){.key = other}, 10, 20, RD_OK);
@@ -439,6 +457,7 @@ int main(void) {
     tcase_add_test(tcase, writes_that_replace_each_other_leave_a_value);
     tcase_add_test(tcase, each_acknowledged_write_is_counted);
     tcase_add_loop_test(tcase, an_unknown_deletion_excuses_only_what_a_store_has_dropped, 0, 3);
+    tcase_add_test(tcase, a_value_that_is_written_anew_can_be_dropped_under_its_first_dot);
     tcase_add_test(tcase, keys_are_told_apart);
     tcase = group(suite, "last write wins");
     tcase_add_test(tcase, clocks_may_prefer_either_of_two);
