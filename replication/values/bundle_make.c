@@ -356,6 +356,7 @@ static struct pen_order order_of(const struct plan *plan) {
                               .bytes = base == NULL ? 0 : bundle_all_bytes(base),
                               .count = plan->kept + plan->put_count,
                               .edits = plan->edit_count,
+                              .most_bytes = plan->change->most_row_bytes,
                               .joiner = pen_joiner(plan->old, &plan->version)};
     for (uint32_t i = 0; i < plan->edit_count; i++) {
         const struct edit *edit = &plan->edits[i];
@@ -369,7 +370,7 @@ static struct pen_order order_of(const struct plan *plan) {
     return order;
 }
 
-/* Writes the row. Errors: RD_ENOMEM, RD_ETOOBIG. */
+/* Writes the row. Errors: as pen_open. */
 static enum rd_err write_plan(struct plan *plan, uint64_t deleted_stamp, struct blob **out) {
     const struct pen_order order = order_of(plan);
     struct bundle_pen pen;

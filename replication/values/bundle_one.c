@@ -18,6 +18,7 @@ struct one {
     struct head head;
     uint64_t deleted_stamp;
     const struct layering *layering;
+    uint64_t most_row_bytes;
 };
 
 static bool is_usual(const struct bundle *old, const struct collection_change *change,
@@ -78,7 +79,8 @@ static struct pen_order order_of(const struct one *one, size_t head) {
                               .bytes = bundle_all_bytes(old) - dropped + added,
                               .count = one->head.count,
                               .new_bytes = added,
-                              .edits = 1};
+                              .edits = 1,
+                              .most_bytes = one->most_row_bytes};
 }
 
 /* Fills `next`, which takes the row. */
@@ -113,7 +115,7 @@ static void describe(const struct one *one, struct bundle_pen *pen, struct bundl
     }
 }
 
-/* Errors: RD_ENOMEM, RD_ETOOBIG, nothing changed. */
+/* Errors: as pen_open, nothing changed. */
 static enum rd_err carry_out(struct object *object, struct one *one) {
     const struct bundle *old = one->old;
     const struct lifetimes ttls = lifetimes_of(object);
@@ -151,6 +153,7 @@ enum rd_err bundle_write_one(struct object *object, const struct collection_chan
     struct one one; /* not zeroed: each step fills in its part */
     one.old = object->bundle;
     one.layering = &change->layering;
+    one.most_row_bytes = change->most_row_bytes;
     one.puts = !element->removed;
     one.deleted_stamp = one.puts || stamp < object->deleted_stamp ? object->deleted_stamp : stamp;
     one.line = (struct line){.name = element->name,

@@ -57,6 +57,8 @@ enum rd_err pen_open(struct bundle_pen *pen, const struct pen_order *order, bool
     const uint64_t len = bundle_plain_len(order->head, order->bytes, order->count);
     if (order->count > OBJECT_MAX_ELEMENTS || len > BLOB_MAX_BYTES)
         return RD_ETOOBIG;
+    if (order->most_bytes != 0 && len > order->most_bytes)
+        return RD_ETOOLARGE;
     assert(!appends || order->joiner == 0);
     pen->old = order->old;
     pen->joiner = order->joiner;

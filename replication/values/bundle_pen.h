@@ -13,6 +13,7 @@ struct pen_order {
     uint64_t bytes, count;    /* of all elements */
     uint64_t new_bytes;       /* of those that are not old */
     uint64_t edits;           /* at so many places old ones go, or a new one comes */
+    uint64_t most_bytes;      /* of the row, were it plain; 0: no limit */
     uint32_t joiner;          /* see pen_joiner */
 };
 
@@ -39,7 +40,7 @@ uint32_t pen_joiner(const struct version *old, const struct version *now);
 bool pen_should_append(const struct pen_order *order, const struct layering *layering);
 
 /* Makes room for a plain row, or if `appends` for a layer on the old one. The head is to be written
- * at pen->head. No layer can have a joiner. Errors: RD_ENOMEM, RD_ETOOBIG. */
+ * at pen->head. No layer can have a joiner. Errors: RD_ENOMEM, RD_ETOOBIG, RD_ETOOLARGE. */
 enum rd_err pen_open(struct bundle_pen *pen, const struct pen_order *order, bool appends);
 
 /* The head is written, and took `head` bytes. */

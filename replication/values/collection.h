@@ -32,6 +32,7 @@ struct collection_change {
     bool keeps_parts;    /* those of a counter are never made one base, however many they are */
     bool alone; /* there is no other node: an incremented element is written like any other */
     struct layering layering;
+    uint64_t most_row_bytes;       /* a bundle that would be longer is not even made; 0: no limit */
     const struct anchors *anchors; /* of a page, borrowed: the parts of counters that these do not
                                       hold stay (large.h); NULL: none do */
     /* Set by collection_write alone: */
@@ -68,7 +69,7 @@ static inline struct sibling collection_sibling(const struct collection_change *
 /* Makes the change in `object`, of which the writer has seen everything. `dot` is the next one of
  * the writer's actor; its followers are used as well.
  * `*last`: the last one used; zeroed if the change only removes. Errors: RD_ENOMEM, RD_ETOOBIG,
- * nothing changed. */
+ * RD_ETOOLARGE (`most_row_bytes`), nothing changed. */
 enum rd_err collection_write(struct object *object, const struct collection_change *change,
                              const struct dot *dot, uint64_t stamp, uint64_t wall_ms,
                              struct dot *last);

@@ -384,6 +384,47 @@ START_TEST(a_collection_is_copied_once) {
 }
 END_TEST
 
+/* Puts the fields `first` to `end` - 1 into a hash; with `first` == `end` removes field 0. */
+static enum rd_err change_fields(struct object *object, uint32_t first, uint32_t end) {
+    struct elements elements;
+    struct dot dot;
+    const struct collection_change fields = {.elements = &elements};
+    const struct change change = {.elements = &fields};
+    ck_assert_int_eq(collection_read(object, object_winner(object, 1), 1, 1, &elements), RD_OK);
+    elements.kind = KIND_HASH;
+    for (uint32_t i = first; i < end; i++) {
+        char name[16];
+        const struct resp_slice field =
+            elements_keep(&elements, name, (size_t)snprintf(name, sizeof name, "%08u", i));
+        (void)elements_put(&elements, field, field, 0);
+    }
+    if (first == end) {
+        ck_assert(elements_remove(&elements, elements_at(&elements, 0)->name));
+    }
+    const enum rd_err err = new_object_make(&core, &change, object, &dot);
+    elements_free(&elements);
+    return err;
+}
+
+/* At the limit of bytes, and at that of elements. */
+START_TEST(a_full_collection_refuses_before_it_is_copied) {
+    const uint32_t count = _i == 0 ? 5000 : COLLECTION_MOST;
+    struct object object = {0};
+    core.conf.max_object_bytes = 1 << 30;
+    ck_assert_int_eq(change_fields(&object, 0, count), RD_OK);
+    if (_i == 0) {
+        core.conf.max_object_bytes = object_bytes(&object) + 1;
+    }
+    const struct bundle *before = object.bundle;
+    for (uint32_t more = 1; more <= 2; more++) {
+        ck_assert_int_eq(change_fields(&object, count, count + more), RD_ETOOLARGE);
+        ck_assert_ptr_eq(object.bundle, before);
+    }
+    ck_assert_int_eq(change_fields(&object, 0, 0), RD_OK);
+    object_free(&object);
+}
+END_TEST
+
 static Suite *make_suite(void) {
     Suite *suite = suite_create("replica_put");
     TCase *tcase = tcase_create("put");
@@ -398,6 +439,7 @@ static Suite *make_suite(void) {
     tcase_add_test(tcase, a_peers_write_beside_others_is_merged);
     tcase_add_test(tcase, a_peer_that_knows_more_of_this_node_ends_its_incarnation);
     tcase_add_test(tcase, a_collection_is_copied_once);
+    tcase_add_loop_test(tcase, a_full_collection_refuses_before_it_is_copied, 0, 2);
     tcase_add_test(tcase, only_what_lasts_is_packed);
     tcase_add_loop_test(tcase, a_packed_object_replaces_only_what_it_was_made_of, 0, 3);
     tcase_add_loop_test(tcase, a_reserved_copy_takes_a_packed_object, 0, 2);
