@@ -287,7 +287,7 @@ START_TEST(an_old_release_leaves_it_alone) {
     node_configure(node, cluster, "");
     int status = proc_run(&said,
                           "cd %s && cp data/data.db before && ! %s %s && cmp before data/data.db &&"
-                          " test \"$(ls data | xargs)\" = 'data.db redynamo.lock'",
+                          " test \"$(ls data | xargs)\" = 'data.db data.reserve redynamo.lock'",
                           node->dir, node_old_server(), node->conf);
     ck_assert_msg(status == 0, "%s", show_text(&said));
     expect_said("has format 108, this version knows only 6 to 8");

@@ -45,6 +45,13 @@ struct row_name {
     struct resp_slice key; /* borrowed */
 };
 
+/* How much space a node's disk has (store/reserve.h). */
+enum disk_state {
+    DISK_OK,
+    DISK_LOW, /* less than three times the reserve is free */
+    DISK_FULL /* only the reserve is: writes that add data are refused */
+};
+
 /* What the node may look up in the driver's store at once, as of the last commit. All functions are called inside steps,
  * get `arg`, and change nothing. */
 struct store_view {
@@ -71,6 +78,8 @@ struct store_view {
                      const struct resp_slice *elements);
     /* See core_is_synced. NULL: each commit is synced. */
     bool (*sync_behind)(void *arg, uint64_t *ticket);
+    /* NULL: it is always DISK_OK. */
+    enum disk_state (*disk_state)(void *arg);
 };
 
 #endif

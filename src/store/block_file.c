@@ -318,6 +318,14 @@ static size_t make_holes(const struct block_writer *writer, size_t unit, size_t 
     return unit < end && rc == 0 ? unit : 0;
 }
 
+uint64_t block_writer_kept(const struct block_writer *writer) {
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < writer->words; i++) {
+        bytes += (uint64_t)__builtin_popcountll(writer->used[i]) * BLOCK_BYTES;
+    }
+    return bytes;
+}
+
 /* Marks the blocks of these maps as used, and nothing else. `*bytes`: the room that they take. */
 static enum rd_err keep_only(struct block_writer *writer, const struct block_map *maps,
                              size_t count, uint64_t *bytes) {
@@ -326,10 +334,7 @@ static enum rd_err keep_only(struct block_writer *writer, const struct block_map
     for (size_t i = 0; i < count && err == RD_OK; i++) {
         err = block_writer_keep(writer, &maps[i]);
     }
-    *bytes = 0;
-    for (size_t i = 0; i < writer->words; i++) {
-        *bytes += (uint64_t)__builtin_popcountll(writer->used[i]) * BLOCK_BYTES;
-    }
+    *bytes = block_writer_kept(writer);
     return err;
 }
 

@@ -160,6 +160,9 @@ void block_writer_shrink(struct block_writer *writer, const struct block_map *ma
 /* The blocks of a map are not to be written over. Error: RD_ENOMEM. */
 enum rd_err block_writer_keep(struct block_writer *writer, const struct block_map *map);
 
+/* The room of all blocks that were kept or written since the last reset. */
+uint64_t block_writer_kept(const struct block_writer *writer);
+
 /* Writes a block whose first row has the place `first`; `*out` is its address. Errors: RD_EFULL, RD_EIO, RD_ENOMEM, RD_ETOOBIG (4 GB); then all since the last
  * block_writer_sync must be written anew: it may be another block that did not get to the disk. */
 enum rd_err block_write(struct block_writer *writer, uint64_t first, const uint8_t *bytes,

@@ -63,9 +63,12 @@ struct store_blocks {
     struct blob *read;   /* the last value read from memory: used again if nobody has kept it */
     struct blob *peeked; /* the last value of the table that was peeked at */
     enum store_fsync fsync;
-    unsigned format_level; /* the level that the folder's format has */
-    uint64_t seq;          /* of the newest commit */
-    uint64_t memtable_limit;
+    unsigned format_level;   /* the level that the folder's format has */
+    uint64_t seq;            /* of the newest commit */
+    uint64_t usual_limit;    /* of a memtable, where the disk has space for it */
+    uint64_t memtable_limit; /* now; see engine_scale */
+    bool reclaims;           /* see engine_reclaim */
+    uint64_t helped_errors;  /* of the merger, when it last got a part of the reserve */
     uint64_t journal_limit;
     uint64_t most_bytes, most_journal_bytes; /* of the active side: beyond them it takes no more */
     struct timing appends;                   /* in mode ALWAYS */
@@ -81,8 +84,9 @@ struct store_blocks {
     uint64_t delayed_us;
     /* Of a commit that waits before it begins. */
     bool waits, probe;
-    uint64_t patience_us; /* until then for a merge that is slow; 0: it has not yet */
-    bool salvaged;        /* this start found the table marked as damaged */
+    uint64_t patience_us;   /* until then for a merge that is slow; 0: it has not yet */
+    uint64_t owes_until_us; /* the same for engine_owes_space */
+    bool salvaged;          /* this start found the table marked as damaged */
     struct start_watch watch;
     bool marked; /* this one has marked it */
 };
@@ -96,6 +100,9 @@ static inline struct merge_side *engine_active(struct store_blocks *engine) {
 static inline struct merge_side *engine_other(struct store_blocks *engine) {
     return &engine->sides[1 - engine->active];
 }
+
+/* A journal may have so many times a memtable's limit: a small commit takes a page of it. */
+#define JOURNAL_PER_MEMTABLE 4
 
 /* A start applies patches to so many bytes of values while it reads one byte of a journal. */
 #define PATCHED_PER_JOURNAL_BYTE 8
@@ -162,6 +169,34 @@ bool engine_snapshot_begins(struct store_blocks *engine);
 /* When nobody has written for half a minute, has the merger give spare room back to the disk, a
  * step with each call. True: the next step is to merge the active side, and the merger is idle. */
 bool engine_shrink(struct store_blocks *engine);
+
+/* True if the merger is idle, and no snapshot has blocks in what is free room to the table. */
+bool engine_may_shrink(struct store_blocks *engine);
+
+/* Then: has the merger give back a part of what the last merge has freed. False: all is back. */
+bool engine_shrink_step(struct store_blocks *engine);
+
+/* Fits the limits of memtables and journals to the free space of the disk. */
+void engine_scale(struct store_blocks *engine);
+
+/* Sets how much the active side may have. What a start has found there is no reason to hold up the
+ * first commits. */
+void engine_set_most(struct store_blocks *engine);
+
+/* Of an active side that is over its limit: true if commits have to wait for the merge, or they
+ * would use up the memory or the disk. */
+bool engine_is_far_behind(struct store_blocks *engine);
+
+/* True if the batch is to wait while garbage is compacted. Rewritten rows, as of EXPIRE or LPOP,
+ * could otherwise use up the reserve faster than their old versions are dropped. */
+bool engine_owes_space(struct store_blocks *engine, const struct batch *batch);
+
+/* As `demand` of struct store_ops. */
+void engine_demand(struct store *store, struct disk_demand *out);
+
+/* As engine_shrink, but without waiting for an idle node: from when the disk is low until nothing
+ * is left to give back. */
+bool engine_reclaim(struct store_blocks *engine);
 
 /* Gives spare room back if all is merged, and waits for it. It makes a limited number of holes. */
 void engine_shrink_at_close(struct store_blocks *engine);

@@ -8,8 +8,6 @@
 #include "base/prefetch.h"
 #include "store/blocks_engine.h"
 
-#include <sys/statvfs.h>
-
 #define KEPT 0.75 /* so full is the active memtable when the other one has to be merged, and go */
 #define PREPARED 0.4          /* so full when memory is brought for the next one */
 #define MOVED 0.5             /* and so full when the cache has its rows */
@@ -228,29 +226,33 @@ static bool can_pack(const struct store_blocks *engine) {
         RUNS_BUDGET_MEMTABLES * engine->memtable_limit + runs / RUNS_LARGEST_SHARE;
     const uint64_t bytes =
         runs == 0 ? engine->writer.shrinking.used_bytes : 2 * (part < runs ? part : runs);
-    struct statvfs disk;
     return timing_now_us() >= engine->writer.packs_from_us &&
-           fstatvfs(engine->reader.fd, &disk) == 0 &&
-           (uint64_t)disk.f_bavail * disk.f_frsize > bytes + engine->memtable_limit;
+           engine->store.reserve.free_bytes > bytes + engine->memtable_limit;
 }
 
-/* A snapshot may have blocks in what is free room to the table. */
-static bool may_shrink(struct store_blocks *engine) {
+bool engine_may_shrink(struct store_blocks *engine) {
     return merger_state(engine->merger) == MERGE_IDLE &&
            engine->writer.snapshot.state == SNAPSHOT_NONE;
 }
 
+bool engine_shrink_step(struct store_blocks *engine) {
+    if (engine->writer.shrinking.done) {
+        return false;
+    }
+    engine->frozen_memory = memtable_memory(&engine_other(engine)->mem);
+    merger_shrink(engine->merger, engine_other(engine));
+    return true;
+}
+
 bool engine_shrink(struct store_blocks *engine) {
-    if (idle_us(engine, timing_now_us()) <= TRIM_US || !may_shrink(engine)) {
+    if (idle_us(engine, timing_now_us()) <= TRIM_US || !engine_may_shrink(engine)) {
         return false;
     }
     if (is_loose(engine) && can_pack(engine)) { /* before holes are made in vain */
         merger_pack(engine->merger);
         return true;
     }
-    if (!engine->writer.shrinking.done) {
-        engine->frozen_memory = memtable_memory(&engine_other(engine)->mem);
-        merger_shrink(engine->merger, engine_other(engine));
+    if (engine_shrink_step(engine)) {
         return false;
     }
     bool has_lost = has_lost_most_keys(engine); /* then a merge needs little room */
@@ -262,7 +264,7 @@ bool engine_shrink(struct store_blocks *engine) {
 }
 
 void engine_shrink_at_close(struct store_blocks *engine) {
-    if (!may_shrink(engine) || !engine_active(engine)->journal.empty) {
+    if (!engine_may_shrink(engine) || !engine_active(engine)->journal.empty) {
         return;
     }
     for (int i = 0; i < 2; i++) {

@@ -1,6 +1,4 @@
 /* Which rows of a commit the journal gets as patches; see blocks_engine.h. */
-#include <assert.h>
-
 #include "store/blocks_engine.h"
 #include "store/row_patch.h"
 #include "store/sqlite_file.h"
@@ -13,7 +11,8 @@ void engine_find_patches(struct store_blocks *engine, const struct batch *batch)
     for (size_t i = 0; i < batch->count; i++) {
         struct batch_row *row = &batch->rows[i];
         const struct blob *now = row->now.value;
-        assert(row->patch == NULL);
+        blob_unref(row->patch); /* of an attempt that has failed */
+        row->patch = NULL;
         if (now == NULL || !row_patch_pays(now)) {
             continue;
         }

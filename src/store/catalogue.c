@@ -457,6 +457,18 @@ enum rd_err catalogue_put_number(struct catalogue *catalogue, const char *name, 
     return sqlite_file_error(catalogue->db, rc == SQLITE_OK ? sqlite_file_step(stmt) : rc);
 }
 
+/* VACUUM builds the new database in memory. */
+void catalogue_vacuum(struct catalogue *catalogue) {
+    const sqlite3_int64 most_pages = 16384;
+    sqlite3_int64 pages = 0;
+    sqlite3_int64 free_pages = 0;
+    if (sqlite_file_number(catalogue->db, "PRAGMA page_count", &pages) == RD_OK &&
+        sqlite_file_number(catalogue->db, "PRAGMA freelist_count", &free_pages) == RD_OK &&
+        free_pages > pages / 2 && pages - free_pages <= most_pages) {
+        (void)sqlite_file_run(catalogue->db, "VACUUM");
+    }
+}
+
 enum rd_err catalogue_checkpoint(struct catalogue *catalogue, int mode, bool *complete) {
     int in_wal = 0;
     int copied = 0;

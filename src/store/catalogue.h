@@ -111,4 +111,8 @@ enum rd_err catalogue_put_number(struct catalogue *catalogue, const char *name, 
 /* Copies the write-ahead log back. `*complete`: all of it is in the database and on disk. Readers in the way are no error. */
 enum rd_err catalogue_checkpoint(struct catalogue *catalogue, int mode, bool *complete);
 
+/* Outside of a transaction: shrinks the database if most of it is free pages, and the rest is small.
+ * If that fails it stays as it is. */
+void catalogue_vacuum(struct catalogue *catalogue);
+
 #endif

@@ -19,11 +19,12 @@
 struct checkpointer {
     sqlite3 *db;
     struct wal_sync *sync;
-    int fd, limit;
+    int fd;
     pthread_t thread;
     pthread_mutex_t mutex;
     pthread_cond_t changed;
     int pages;         /* in the log */
+    int limit;         /* of pages, as a rule */
     int next;          /* at so many the next checkpoint begins */
     int asked_at;      /* so many there were when the one under way began; 0: none is */
     uint64_t ended_us; /* when the last one ended */
@@ -126,6 +127,19 @@ void checkpointer_free(struct checkpointer **checkpointer) {
 
 int checkpointer_fd(const struct checkpointer *checkpointer) {
     return checkpointer->fd;
+}
+
+void checkpointer_set_limit(struct checkpointer *checkpointer, int limit) {
+    pthread_mutex_lock(&checkpointer->mutex);
+    checkpointer->limit = checkpointer->next = limit;
+    pthread_mutex_unlock(&checkpointer->mutex);
+}
+
+bool checkpointer_is_busy(struct checkpointer *checkpointer) {
+    pthread_mutex_lock(&checkpointer->mutex);
+    const bool is_busy = checkpointer->asked_at > 0;
+    pthread_mutex_unlock(&checkpointer->mutex);
+    return is_busy;
 }
 
 bool checkpointer_enter(struct checkpointer *checkpointer, bool wait) {

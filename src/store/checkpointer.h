@@ -22,6 +22,12 @@ enum rd_err checkpointer_new(sqlite3 *db, int limit, struct wal_sync *sync,
 /* Waits for the thread, frees and nulls. NULL is fine. */
 void checkpointer_free(struct checkpointer **checkpointer);
 
+/* From now on a checkpoint begins when the log has `limit` pages. */
+void checkpointer_set_limit(struct checkpointer *checkpointer, int limit);
+
+/* True while a checkpoint is under way. */
+bool checkpointer_is_busy(struct checkpointer *checkpointer);
+
 /* Asks to begin a transaction. False (never with `wait`): commits are held back; checkpointer_fd
  * becomes readable when it is worth asking again. */
 bool checkpointer_enter(struct checkpointer *checkpointer, bool wait);

@@ -42,6 +42,7 @@ src_store_libstore_a_SOURCES = \
 	src/store/peek.c src/store/peek.h \
 	src/store/port.c src/store/port.h \
 	src/store/record.c src/store/record.h \
+	src/store/reserve.c src/store/reserve.h \
 	src/store/blocks_patches.c src/store/row_patch.c src/store/row_patch.h \
 	src/store/blocks_loan.c src/store/shared_values.c src/store/shared_values.h \
 	src/store/row.c src/store/row.h \
@@ -63,6 +64,7 @@ src_store_libstore_a_SOURCES = \
 	src/store/blocks_recount.c \
 	src/store/blocks_recover.c \
 	src/store/blocks_scan.c \
+	src/store/blocks_space.c \
 	src/store/blocks_stats.c src/store/blocks_sync.c \
 	src/store/sqlite_rows.c src/store/sqlite_rows.h \
 	src/store/sqlite_schema.h \

@@ -149,7 +149,11 @@ static enum rd_err clear(struct merger *merger, struct merge_side *side) {
         memtable_clear(&side->mem);
         merger->cleared = true;
     }
-    return journal_reset(&side->journal);
+    const enum rd_err err = journal_reset(&side->journal);
+    if (err == RD_OK && merger->table->policy.reclaims) {
+        journal_shorten(&side->journal);
+    }
+    return err;
 }
 
 /* Nothing depends on it, so nothing is tried again. */
@@ -159,6 +163,9 @@ static void shrink(struct merger *merger, struct merge_side *side) {
     journal_shorten(&side->journal);
     if (!table->shrinking.done) {
         table_writer_shrink(table);
+        if (table->policy.reclaims) {
+            catalogue_vacuum(&table->catalogue);
+        }
         merger->distrust |=
             catalogue_checkpoint(&table->catalogue, SQLITE_CHECKPOINT_TRUNCATE, &complete) != RD_OK;
     }

@@ -123,6 +123,10 @@ static bool sync_behind(void *arg, uint64_t *ticket) {
     return store_sync_behind(arg, ticket);
 }
 
+static enum disk_state disk_state(void *arg) {
+    return store_disk_state(arg);
+}
+
 struct store_view port_view(struct store *store) {
     return (struct store_view){.arg = store,
                                .live_count = live_count,
@@ -134,5 +138,6 @@ struct store_view port_view(struct store *store) {
                                .peek = peek,
                                .prefetch = prefetch,
                                .sync_behind = sync_behind,
+                               .disk_state = disk_state,
                                .leaves_per_slot = STORE_LEAVES_PER_SLOT};
 }

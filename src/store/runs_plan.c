@@ -4,6 +4,7 @@
 #define MANY_RUNS 16
 #define GARBAGE_SHARE 3
 #define IDLE_GARBAGE_SHARE 16 /* well above what filters make of new keys by their mistakes */
+#define LOW_DISK_GARBAGE_SHARE 64
 #define USUAL_SECTIONS 64
 #define LEAST_SECTION_BYTES ((uint64_t)32 << 10)
 #define SMALL_SHARE 8 /* of the size that a section should have */
@@ -75,8 +76,8 @@ static bool needs_rewriting(const struct section *section, uint64_t new_bytes,
     return bytes > most_bytes;
 }
 
-static bool is_loose(const struct section *section) {
-    return section->count > 0 && kept_for_garbage(section, 0, IDLE_GARBAGE_SHARE) == 0;
+static bool is_loose(const struct section *section, unsigned share) {
+    return section->count > 0 && kept_for_garbage(section, 0, share) == 0;
 }
 
 static unsigned kept_by_wish(const struct section *section, const struct section_plan *plan,
@@ -133,14 +134,15 @@ uint64_t runs_plan(const struct sections *sections, struct runs_policy *policy,
     const uint64_t section_bytes = runs_section_bytes(table_bytes, policy->memtable_bytes);
     const uint64_t most_bytes = larger(table_bytes / RUNS_LARGEST_SHARE, 4 * section_bytes);
     const uint64_t budget =
-        policy->room != RUNS_ROOM_FOR_MANY ? 0 : RUNS_BUDGET_MEMTABLES * policy->memtable_bytes;
+        policy->room != RUNS_ROOM_FOR_MANY ? 0 : RUNS_BUDGET_MEMTABLES * policy->merge_bytes;
     const size_t first = policy->turn;
     for (size_t asked = 0; asked < sections->count; asked++) {
         const size_t i = (first + asked) % sections->count;
         const struct section *section = &sections->all[i];
         if (spent <= budget && policy->room != RUNS_ROOM_FOR_NONE) {
-            plans[i].kept = kept_by_wish(section, &plans[i], most_bytes);
-            plans[i].packs = policy->packs && is_loose(section);
+            const bool reclaims = policy->reclaims && is_loose(section, LOW_DISK_GARBAGE_SHARE);
+            plans[i].kept = reclaims ? 0 : kept_by_wish(section, &plans[i], most_bytes);
+            plans[i].packs = policy->packs && is_loose(section, IDLE_GARBAGE_SHARE);
             spent += section_run_bytes(section, plans[i].packs ? 0 : plans[i].kept);
             policy->turn = i + 1;
         } else {
@@ -151,11 +153,31 @@ uint64_t runs_plan(const struct sections *sections, struct runs_policy *policy,
     return section_bytes;
 }
 
-bool runs_are_loose(const struct sections *sections) {
+static bool has_loose(const struct sections *sections, unsigned share) {
     for (size_t i = 0; i < sections->count; i++) {
-        if (is_loose(&sections->all[i])) {
+        if (is_loose(&sections->all[i], share)) {
             return true;
         }
     }
     return false;
+}
+
+bool runs_are_loose(const struct sections *sections) {
+    return has_loose(sections, IDLE_GARBAGE_SHARE);
+}
+
+bool runs_can_reclaim(const struct sections *sections) {
+    return has_loose(sections, LOW_DISK_GARBAGE_SHARE);
+}
+
+uint64_t runs_largest_compaction(const struct sections *sections) {
+    uint64_t largest = 0;
+    for (size_t i = 0; i < sections->count; i++) {
+        uint64_t bytes = 0;
+        for (unsigned n = 0; n < sections->all[i].count; n++) {
+            bytes += sections->all[i].runs[n]->short_bytes;
+        }
+        largest = larger(largest, bytes);
+    }
+    return largest;
 }

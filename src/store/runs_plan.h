@@ -30,7 +30,9 @@ struct section_plan {
 enum runs_room { RUNS_ROOM_FOR_MANY, RUNS_ROOM_FOR_ONE, RUNS_ROOM_FOR_NONE };
 
 struct runs_policy {
-    uint64_t memtable_bytes; /* its limit */
+    uint64_t memtable_bytes; /* its usual limit, by which sections are sized */
+    uint64_t merge_bytes;    /* its limit now, which is lower on a small disk */
+    bool reclaims;           /* the disk is low: very little garbage is reason enough */
     bool packs;              /* the node is idle: little garbage is reason enough */
     enum runs_room room;
     size_t turn; /* the section that is asked first */
@@ -49,5 +51,11 @@ uint64_t runs_live_bytes(const struct section *section, unsigned oldest);
 
 /* True if a merge that packs would find garbage to remove. */
 bool runs_are_loose(const struct sections *sections);
+
+/* The same for a merge that reclaims. */
+bool runs_can_reclaim(const struct sections *sections);
+
+/* The most bytes that the compaction of one section writes. */
+uint64_t runs_largest_compaction(const struct sections *sections);
 
 #endif

@@ -61,9 +61,11 @@ enum rd_err sqlite_file_error(sqlite3 *db, int rc) {
     case SQLITE_LOCKED:
         return RD_EEXIST;
     case SQLITE_IOERR:
-        return rc == SQLITE_IOERR_NOMEM     ? RD_ENOMEM
-               : rc == SQLITE_IOERR_SHMSIZE ? disk_errno(sqlite3_system_errno(db))
-                                            : disk_errno(last_errno(db));
+        /* The index of the log could not grow. SQLite keeps no errno of that in a COMMIT. */
+        if (rc == SQLITE_IOERR_SHMSIZE) {
+            return RD_EFULL;
+        }
+        return rc == SQLITE_IOERR_NOMEM ? RD_ENOMEM : disk_errno(last_errno(db));
     default:
         return RD_EIO;
     }

@@ -280,6 +280,16 @@ static enum rd_err put_carefully(struct sqlite_rows *rows, const struct store_ke
                : err;
 }
 
+/* SQLite frees a page when rows are deleted from it, but not when they become shorter. So a
+ * tombstone is inserted as a new row, and the page of its value can be used again. */
+static enum rd_err put_tombstone(struct sqlite_rows *rows, const struct store_key *at,
+                                 const struct row_value *now, const struct shown *shown,
+                                 int64_t *out) {
+    const enum rd_err err =
+        put_carefully(rows, at, &(struct row_value){0}, &(struct shown){0}, out);
+    return err == RD_OK ? put_carefully(rows, at, now, shown, out) : err;
+}
+
 static struct known_id *known_of(const struct sqlite_rows *rows, const struct batch_row *row) {
     return &rows->known[(row->hash + row->at.space) % KNOWN_IDS];
 }
@@ -290,13 +300,15 @@ static enum rd_err put_row(struct sqlite_rows *rows, const struct batch_row *row
     struct known_id *known = known_of(rows, row);
     uint32_t tag = (uint32_t)(row->hash >> 32);
     struct shown shown = {0};
+    const bool dies = now->value != NULL && !now->live && now->due_ms != 0;
     bool done = false;
     enum rd_err err = RD_OK;
     if (at->space == STORE_OBJECTS && now->value != NULL) {
         err = shown_read(now->value, now_ms, &shown);
     }
     /* Most writes put one string in the place of another. That takes one statement. */
-    if (err == RD_OK && known->tag == tag && now->value != NULL && !shown_has_parts(&shown)) {
+    if (err == RD_OK && known->tag == tag && now->value != NULL && !dies &&
+        !shown_has_parts(&shown)) {
         sqlite3_stmt *update = rows->stmts[at->space][ROWS_UPDATE];
         sqlite3_bind_int64(update, ID_PARAMETER, known->id);
         sqlite3_bind_int(update, WITH_PARTS, false);
@@ -305,7 +317,7 @@ static enum rd_err put_row(struct sqlite_rows *rows, const struct batch_row *row
     }
     if (err == RD_OK && !done) {
         int64_t id = 0;
-        err = put_carefully(rows, at, now, &shown, &id);
+        err = (dies ? put_tombstone : put_carefully)(rows, at, now, &shown, &id);
         *known = (struct known_id){tag, (uint32_t)id};
     }
     shown_free(&shown);

@@ -17,6 +17,7 @@
 
 #include "base/prefetch.h"
 #include "store/store_engine.h"
+#include "store/timing.h"
 
 #define STORE_MAGIC 0x53544f52u
 
@@ -43,6 +44,7 @@ enum rd_err store_init(struct store *store, const struct store_ops *ops) {
     store->ops = ops;
     store->wake_fd = -1;
     store->stats.writable = true;
+    reserve_init(&store->reserve);
     return RD_OK;
 }
 
@@ -76,8 +78,21 @@ static void deliver(const struct completion *done, const struct store_handler *h
     }
 }
 
+void store_measure_disk(struct store *store) {
+    struct disk_demand demand = {.live_keys = store->stats.live_keys};
+    store->ops->demand(store, &demand);
+    reserve_measure(&store->reserve, &demand);
+}
+
+enum disk_state store_disk_state(const struct store *store) {
+    return store->reserve.state;
+}
+
 void store_tidy(struct store *store) {
-    checked(store);
+    if (reserve_is_due(&checked(store)->reserve, timing_now_us())) {
+        store_measure_disk(store);
+        reserve_adjust(&store->reserve);
+    }
     if (store->ops->tidy != NULL) {
         store->ops->tidy(store);
     }
@@ -117,6 +132,10 @@ size_t store_pending(const struct store *store) {
 
 int store_wake_fd(const struct store *store) {
     return store->wake_fd;
+}
+
+bool store_is_committing(const struct store *store) {
+    return store->committing;
 }
 
 bool store_commit_waits(const struct store *store) {
@@ -463,6 +482,16 @@ static void conclude(struct store *store, uint64_t token, enum rd_err err) {
     store_complete(store, done);
 }
 
+/* `err`: how the commit under way has ended. If another program has filled the disk, it is tried
+ * once more with the space of the reserve. */
+static enum rd_err retry_if_full(struct store *store, enum rd_err err) {
+    if (err != RD_EFULL || !reserve_release(&store->reserve)) {
+        return err;
+    }
+    store_measure_disk(store);
+    return store->ops->commit(store, &store->under_way, !store->stats.writable);
+}
+
 /* Meanwhile a read may have found damage: then what the puts say of the rows before is in doubt again. */
 static void finish_commit(struct store *store, bool wait) {
     if (!store->committing) {
@@ -471,7 +500,10 @@ static void finish_commit(struct store *store, bool wait) {
     if (store->doubting) {
         look_again(store);
     }
-    enum rd_err err = store->ops->finish(store, &store->under_way, wait);
+    enum rd_err err = retry_if_full(store, store->ops->finish(store, &store->under_way, wait));
+    if (err == RD_EINCOMPLETE && wait) {
+        err = store->ops->finish(store, &store->under_way, wait);
+    }
     if (err != RD_EINCOMPLETE) {
         store->committing = false;
         conclude(store, store->commit_token, err);
@@ -483,14 +515,35 @@ void store_await_commit(struct store *store) {
     finish_commit(store, true);
 }
 
+static bool has_space(struct store *store) {
+    struct reserve *reserve = &store->reserve;
+    const struct batch *batch = &store->under_way;
+    const struct batch_size size = reserve_note_batch(reserve, batch);
+    if (reserve_is_outdated(reserve)) {
+        store_measure_disk(store);
+    }
+    if (batch->count > 0 && batch->rows[0].at.space != STORE_META) {
+        reserve_note_work(reserve);
+    }
+    if (reserve_admit(reserve, size)) {
+        return true;
+    }
+    store_measure_disk(store); /* there may be more by now */
+    return reserve_admit(reserve, size);
+}
+
 static enum rd_err commit_now(struct store *store) {
     if (store->under_way.poisoned) {
         return RD_ENOMEM;
     }
+    if (!has_space(store)) {
+        return RD_EFULL;
+    }
     if (store->doubting) {
         look_again(store);
     }
-    return store->ops->commit(store, &store->under_way, !store->stats.writable);
+    return retry_if_full(store,
+                         store->ops->commit(store, &store->under_way, !store->stats.writable));
 }
 
 void store_commit(struct store *store, uint64_t token) {
@@ -594,7 +647,15 @@ void store_report_summary(FILE *report, const uint64_t rows[STORE_SPACES], uint6
 }
 
 void store_stats(const struct store *store, struct store_stats *out) {
+    const struct reserve *reserve = &store->reserve;
     *out = store->stats;
+    if (reserve->total_bytes > 0) {
+        out->disk_total_bytes = reserve->total_bytes;
+        out->disk_free_bytes = reserve->free_bytes;
+        out->disk_reserve_bytes = reserve->needed_bytes;
+        out->disk_available_bytes = reserve->available_bytes;
+    }
+    out->disk_full = reserve->state == DISK_FULL;
     store->ops->stats(store, out);
 }
 

@@ -32,6 +32,7 @@
 
 #include "base/blob.h"
 #include "base/err.h"
+#include "replication/core/store_port.h"
 #include "replication/values/database.h"
 #include "store/types.h"
 
@@ -51,8 +52,13 @@ struct store_handler {
 
 struct store; /* opaque; made by store_open or store_mem_new */
 
-/* To be called some times a second: gives back memory that is of no use while nobody writes. */
+/* To be called some times a second: gives back memory that is of no use while nobody writes, and
+ * looks after the reserve of disk space (reserve.h). */
 void store_tidy(struct store *store);
+
+/* As of the last commit or store_tidy. The store itself goes on taking commits on a full disk, for
+ * as long as its reserve lasts. */
+enum disk_state store_disk_state(const struct store *store);
 
 /* Asks for one row; on_get answers with `token`. */
 void store_get(struct store *store, const struct store_key *at, uint64_t token);
@@ -103,6 +109,9 @@ size_t store_pending(const struct store *store);
 /* A file descriptor that becomes readable when a row is there that a disk had to bring, or a commit that it had to take, or -1 if completions
  * are always ready when the submitting call has returned. */
 int store_wake_fd(const struct store *store);
+
+/* True while a commit is under way. */
+bool store_is_committing(const struct store *store);
 
 /* True if the next commit may wait, for the disk or for a merge that is behind: then others should have their work before it. */
 bool store_commit_waits(const struct store *store);

@@ -25,6 +25,7 @@
 #include <sys/epoll.h>
 #include <unistd.h>
 
+#include "base/bounds.h"
 #include "store/blocks_engine.h"
 #include "store/disk.h"
 #include "store/leftover.h"
@@ -35,7 +36,7 @@
 #define MEMTABLE_BYTES ((uint64_t)112 << 20) /* at least */
 #define MEMTABLES_PER_CACHE 16
 #define JOURNAL_BYTES ((uint64_t)16 << 20)
-#define JOURNAL_PER_MEMTABLE 4 /* a small commit takes a page of the journal */
+#define DISK_PER_JOURNAL 64 /* less is preallocated on a small disk */
 #define TROUBLE_WAIT_US 100000
 #define SLOW_WAIT_US 30000
 #define FAR_BEYOND 1.5
@@ -44,8 +45,6 @@
 #define RELEASES_PER_ROW 8
 #define QUICK_US 200
 #define LARGE_RECORD_BYTES ((size_t)256 << 10) /* not written by the loop, synced or not */
-#define MOST 3 /* memtables' limits: no more is taken until the merge is done */
-#define LEAST_MOST_BYTES ((uint64_t)32 << 20)
 
 static const struct store_ops blocks_ops;
 
@@ -81,19 +80,10 @@ static void hand_over(struct store_blocks *engine) {
     engine->prepared = false;
     engine->moved = 0;
     engine->writer.may_begin_runs = engine->store.allows_runs;
+    engine->writer.spare_bytes = engine->memtable_limit;
+    engine->writer.policy.reclaims = engine->store.reserve.state != DISK_OK;
+    reserve_note_work(&engine->store.reserve);
     merger_begin(engine->merger, side);
-}
-
-/* How much the active side may have. What a start has found there is no reason to refuse the first commits: the node waits for them. */
-static void set_most(struct store_blocks *engine) {
-    const struct merge_side *side = engine_active(engine);
-    uint64_t most = MOST * engine->memtable_limit;
-    most = most < LEAST_MOST_BYTES ? LEAST_MOST_BYTES : most;
-    uint64_t mem = side->mem.used_bytes + LEAST_MOST_BYTES;
-    uint64_t journal = journal_bytes(&side->journal) + JOURNAL_PER_MEMTABLE * LEAST_MOST_BYTES;
-    engine->most_bytes = mem > most ? mem : most;
-    most *= JOURNAL_PER_MEMTABLE;
-    engine->most_journal_bytes = journal > most ? journal : most;
 }
 
 /* Switches to the other side, which must be empty, and has the active one merged. */
@@ -102,7 +92,7 @@ static void rotate(struct store_blocks *engine) {
     note_counts(engine, engine_active(engine));
     engine->active = 1 - engine->active;
     loan_freeze(engine);
-    set_most(engine);
+    engine_set_most(engine);
     hand_over(engine);
 }
 
@@ -171,15 +161,9 @@ static enum rd_err await_retry(struct store_blocks *engine) {
     return err;
 }
 
-/* Whoever goes on now runs out of memory, or fills the disk with a journal, before a slow disk has what came before. */
-static bool is_full(struct store_blocks *engine) {
-    const struct merge_side *side = engine_active(engine);
-    return engine_own_bytes(engine) >= engine->most_bytes ||
-           journal_bytes(&side->journal) >= engine->most_journal_bytes;
-}
-
-/* Sees to it that the active side may take another commit. RD_EINCOMPLETE: the merge may be done until `patience_us`, and is to be waited for. A merge that is merely slow is no reason to refuse, see blocks_pace.c, as long as there is room. */
+/* Sees to it that the active side may take another commit. RD_EINCOMPLETE: the merge may be done until `patience_us`, and is to be waited for. A merge that is merely slow is no reason to refuse. */
 static enum rd_err make_way(struct store_blocks *engine) {
+    engine_scale(engine);
     engine_settle(engine);
     if (engine_snapshot_begins(engine)) {
         rotate(engine);
@@ -196,15 +180,15 @@ static enum rd_err make_way(struct store_blocks *engine) {
         engine_note_error(engine, merger_trouble(engine->merger));
         return await_retry(engine);
     }
-    bool full = is_full(engine);
+    bool full = engine_is_far_behind(engine);
     if (!full && engine_own_bytes(engine) <= FAR_BEYOND * engine->memtable_limit) {
         return RD_OK;
     }
     uint64_t now = timing_now_us(); /* pacing was not enough */
-    if (engine->patience_us == 0) {
+    if (engine->patience_us == 0 || full) {
         engine->patience_us = now + SLOW_WAIT_US;
     }
-    return now < engine->patience_us ? RD_EINCOMPLETE : full ? RD_ENOMEM : RD_OK;
+    return now < engine->patience_us ? RD_EINCOMPLETE : RD_OK;
 }
 
 static void blocks_tidy(struct store *store) {
@@ -212,8 +196,10 @@ static void blocks_tidy(struct store *store) {
     if (store->committing) {
         return;
     }
+    engine_scale(engine);
     engine_tidy(engine);
-    if (engine_snapshot_begins(engine) || engine_shrink(engine) || loan_is_recalled(engine)) {
+    if (engine_snapshot_begins(engine) || engine_reclaim(engine) || engine_shrink(engine) ||
+        loan_is_recalled(engine)) {
         rotate(engine);
     }
 }
@@ -360,14 +346,26 @@ static bool wait_elsewhere(struct store_blocks *engine, struct merger *merger, u
     return engine->waits;
 }
 
+/* As make_way, but first has garbage compacted if the commit is to wait for that. */
+static enum rd_err make_way_for(struct store_blocks *engine, const struct batch *batch) {
+    if (!engine_owes_space(engine, batch)) {
+        return make_way(engine);
+    }
+    if (engine_may_shrink(engine)) {
+        rotate(engine);
+    }
+    engine->patience_us = timing_now_us() + SLOW_WAIT_US;
+    return RD_EINCOMPLETE;
+}
+
 static enum rd_err commit_now(struct store_blocks *engine, const struct batch *batch) {
-    enum rd_err err = make_way(engine);
+    enum rd_err err = make_way_for(engine, batch);
     while (err == RD_EINCOMPLETE) {
         if (wait_elsewhere(engine, engine->merger, engine->patience_us)) {
             return err;
         }
         merger_wait(engine->merger, SLOW_WAIT_US);
-        err = make_way(engine);
+        err = make_way_for(engine, batch);
     }
     if (err == RD_OK && engine->format_level < engine->store.level) {
         err = raise_format(engine);
@@ -389,7 +387,7 @@ static enum rd_err commit_now(struct store_blocks *engine, const struct batch *b
 static enum rd_err blocks_commit(struct store *store, const struct batch *batch, bool probe) {
     struct store_blocks *engine = engine_of(store);
     engine->probe = probe;
-    engine->patience_us = 0;
+    engine->patience_us = engine->owes_until_us = 0;
     return batch->count > 0 && engine->last_commit_us > timing_now_us() &&
                    wait_elsewhere(engine, NULL, engine->last_commit_us)
                ? RD_EINCOMPLETE
@@ -488,6 +486,7 @@ static void blocks_close(struct store *store) {
     table_close(&engine->reader); /* the last one copies the write-ahead log back and removes it */
     blob_unref(engine->read);
     blob_unref(engine->peeked);
+    reserve_close(&store->reserve);
     if (engine->lock_fd >= 0) {
         close(engine->lock_fd);
     }
@@ -515,7 +514,7 @@ static enum rd_err make_sides(struct store_blocks *engine, uint64_t secret) {
             memtable_init(&side->mem, secret) != RD_OK) {
             return RD_ENOMEM;
         }
-        side->mem.spare_limit = engine->memtable_limit;
+        side->mem.spare_limit = engine->usual_limit;
     }
     return RD_OK;
 }
@@ -525,7 +524,9 @@ static enum rd_err open_journal(struct store_blocks *engine, const struct store_
     const struct journal_conf journal = {
         .dir = conf->dir,
         .index = i,
-        .bytes = conf->journal_bytes == 0 ? JOURNAL_BYTES : conf->journal_bytes,
+        .bytes = conf->journal_bytes != 0
+                     ? conf->journal_bytes
+                     : least(JOURNAL_BYTES, engine->store.reserve.total_bytes / DISK_PER_JOURNAL),
         .syncs = conf->fsync == STORE_FSYNC_ALWAYS,
     };
     return journal_open(&journal, &engine->sides[i].journal, reason);
@@ -557,6 +558,7 @@ static enum rd_err open_files(struct store_blocks *engine, const struct store_co
     bool looked = false;
     enum rd_err err = conf->locked ? RD_OK : sqlite_dir_lock(conf->dir, &engine->lock_fd, reason);
     if (err == RD_OK) {
+        reserve_open(&engine->store.reserve, conf->dir);
         err = writable_try(conf->dir, reason);
     }
     if (err == RD_OK) {
@@ -651,8 +653,8 @@ static enum rd_err start_threads(struct store_blocks *engine) {
         err = make_wake_fd(engine);
     }
     if (err == RD_OK) {
-        err = table_writer_serve(&engine->writer, engine->dir, &engine->reader,
-                                 engine->memtable_limit);
+        err =
+            table_writer_serve(&engine->writer, engine->dir, &engine->reader, engine->usual_limit);
     }
     return err == RD_OK ? merger_new(&engine->writer, &engine->merger) : err;
 }
@@ -669,9 +671,8 @@ static enum rd_err set_up(struct store_blocks *engine, const struct store_conf *
     bool pending = false;
     engine->store.batch.secret = engine->store.under_way.secret = conf->secret;
     cache_init(&engine->cache, conf->cache_bytes, conf->secret);
-    engine->memtable_limit =
-        conf->memtable_bytes == 0 ? memtable_bytes(conf) : conf->memtable_bytes;
-    engine->journal_limit = engine->memtable_limit * JOURNAL_PER_MEMTABLE;
+    engine->usual_limit = conf->memtable_bytes == 0 ? memtable_bytes(conf) : conf->memtable_bytes;
+    engine_scale(engine);
     engine->dir = strdup(conf->dir);
     enum rd_err err = engine->dir == NULL ? RD_ENOMEM : make_sides(engine, conf->secret);
     if (err == RD_OK) {
@@ -701,7 +702,8 @@ static enum rd_err set_up(struct store_blocks *engine, const struct store_conf *
         wal_sync_enable(journal->sync, conf->fsync == STORE_FSYNC_EVERYSEC);
     }
     engine->writer.compresses_from = table_compresses_from(conf->compression);
-    set_most(engine);
+    engine_set_most(engine);
+    store_measure_disk(&engine->store);
     if (pending) {
         hand_over(engine);
     }
@@ -757,6 +759,7 @@ static const struct store_ops blocks_ops = {
     .fetch = engine_fetch,
     .collect = engine_collect,
     .tidy = blocks_tidy,
+    .demand = engine_demand,
     .peek = engine_peek,
     .prefetch = engine_prefetch,
     .commit = blocks_commit,

@@ -16,6 +16,7 @@
 #include "store/batch.h"
 #include "store/conf.h"
 #include "store/page.h"
+#include "store/reserve.h"
 #include "store/scan_order.h"
 #include "store/types.h"
 
@@ -34,6 +35,8 @@ struct store_ops {
     void (*collect)(struct store *store);
     /* As store_tidy; NULL: there is nothing to do. */
     void (*tidy)(struct store *store);
+    /* Fills in all but `live_keys`. NULL for an engine that is not on disk. */
+    void (*demand)(struct store *store, struct disk_demand *out);
     /* As store_peek. */
     bool (*peek)(struct store *store, const struct store_key *at, const struct blob **out,
                  uint64_t *digest);
@@ -112,6 +115,7 @@ struct store {
     size_t awaited; /* gets and scans whose rows are being brought */
     int wake_fd;    /* readable when some of them are there; -1: there is none */
     struct store_stats stats; /* what is counted here; the engine fills in the rest */
+    struct reserve reserve;   /* the engine opens and closes it */
     uint32_t live[SLOT_COUNT];
     uint32_t above[SLOT_COUNT]; /* so many of them are of the database above 0 that lies there */
     uint64_t *leaves;           /* owned; STORE_LEAVES_PER_SLOT for each slot */
@@ -129,6 +133,9 @@ enum rd_err store_init(struct store *store, const struct store_ops *ops);
 
 /* Frees the shared part: undelivered completions, the batches. */
 void store_fini(struct store *store);
+
+/* Measures the disk, with the engine's demand. */
+void store_measure_disk(struct store *store);
 
 /* Waits for the commit that is under way, if there is one. Its completion comes with store_poll. */
 void store_await_commit(struct store *store);

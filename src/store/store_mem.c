@@ -582,6 +582,10 @@ void store_mem_fail(struct store *store, enum store_mem_op op, enum rd_err err, 
     mem_of(store)->faults[op] = (struct fault){.err = err, .count = count};
 }
 
+void store_mem_set_disk_state(struct store *store, enum disk_state state) {
+    store->reserve.state = state;
+}
+
 uint64_t store_mem_found_unsure(const struct store *store) {
     return mem_of_const(store)->found_unsure;
 }

@@ -68,6 +68,9 @@ enum store_mem_op {
  * more). */
 void store_mem_fail(struct store *store, enum store_mem_op op, enum rd_err err, uint64_t count);
 
+/* Sets what store_disk_state says. Commits succeed all the same, as they do with a reserve. */
+void store_mem_set_disk_state(struct store *store, enum disk_state state);
+
 /* How many rows crashes have found that a commit had failed to sync. */
 uint64_t store_mem_found_unsure(const struct store *store);
 

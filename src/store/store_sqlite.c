@@ -14,6 +14,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/bounds.h"
 #include "replication/values/key_order.h"
 #include "store/cache.h"
 #include "store/checkpointer.h"
@@ -48,6 +49,7 @@ struct store_sqlite {
     struct checkpointer *checkpointer;
     struct wal_sync *sync;
     int log_pages;
+    uint64_t usual_log_bytes, log_bytes; /* at which a checkpoint begins; see scale_log */
     enum store_fsync fsync;
     struct timing commits; /* in mode ALWAYS */
     unsigned stamped;      /* the level that the format in the database stands for */
@@ -311,12 +313,28 @@ static void update_cache(struct cache *cache, const struct batch *batch) {
     }
 }
 
+/* Fits the log to the free space of the disk. SQLite cuts the file when the log starts over. */
+static void scale_log(struct store_sqlite *engine) {
+    const uint64_t bytes = reserve_scale(&engine->store.reserve, engine->usual_log_bytes);
+    const uint64_t now = engine->log_bytes;
+    char sql[64];
+    if (bytes > now - now / 8 && bytes < now + now / 8) {
+        return;
+    }
+    snprintf(sql, sizeof sql, "PRAGMA journal_size_limit=%llu", (unsigned long long)bytes * 3);
+    if (sqlite_file_run(engine->rows.db, sql) == RD_OK) {
+        engine->log_bytes = bytes;
+        checkpointer_set_limit(engine->checkpointer, (int)(bytes / ROWS_PAGE_BYTES));
+    }
+}
+
 static enum rd_err sqlite_finish(struct store *store, const struct batch *batch, bool wait) {
     struct store_sqlite *engine = (struct store_sqlite *)store;
     if (!checkpointer_enter(engine->checkpointer, wait)) {
         return RD_EINCOMPLETE;
     }
     uint64_t began_us = timing_now_us();
+    scale_log(engine);
     enum rd_err err = heal_log(engine);
     if (err == RD_OK) {
         err = transact(engine, batch, engine->probe || engine->stamped < store->level);
@@ -390,6 +408,19 @@ static void sqlite_stats(const struct store *store, struct store_stats *out) {
                                                             : wal_sync_p99_us(engine->sync);
 }
 
+/* A checkpoint has to make the file as long as the database is. */
+static void sqlite_demand(struct store *store, struct disk_demand *out) {
+    const struct store_sqlite *engine = (const struct store_sqlite *)store;
+    const uint64_t file_bytes = disk_file_bytes(engine->dir, SQLITE_FILE_NAME);
+    sqlite3_int64 pages = 0;
+    sqlite3_int64 free_pages = 0;
+    (void)sqlite_file_number(engine->rows.db, "PRAGMA page_count", &pages);
+    (void)sqlite_file_number(engine->rows.db, "PRAGMA freelist_count", &free_pages);
+    out->pending_bytes = most((uint64_t)pages * ROWS_PAGE_BYTES, file_bytes) - file_bytes;
+    out->reusable_bytes = (uint64_t)free_pages * ROWS_PAGE_BYTES;
+    out->is_busy = checkpointer_is_busy(engine->checkpointer);
+}
+
 static void sqlite_close(struct store *store) {
     struct store_sqlite *engine = (struct store_sqlite *)store;
     checkpointer_free(&engine->checkpointer);
@@ -401,6 +432,7 @@ static void sqlite_close(struct store *store) {
     rows_close(&engine->rows); /* the last connection copies the log back and removes it */
     cache_free(&engine->cache);
     blob_unref(engine->peeked);
+    reserve_close(&store->reserve);
     if (engine->lock_fd >= 0) {
         close(engine->lock_fd);
     }
@@ -413,6 +445,7 @@ static const struct store_ops sqlite_ops = {
     .engine = STORE_ENGINE_SQLITE,
     .get = sqlite_get,
     .tidy = end_reading,
+    .demand = sqlite_demand,
     .peek = sqlite_peek,
     .prefetch = sqlite_prefetch,
     .commit = sqlite_commit,
@@ -457,9 +490,9 @@ static enum rd_err set_up(struct store_sqlite *engine, const struct store_conf *
     engine->store.batch.secret = engine->store.under_way.secret = conf->secret;
     cache_init(&engine->cache, conf->cache_bytes - page_bytes, conf->secret);
     sqlite3_wal_hook(db, on_log, engine);
-    snprintf(sql, sizeof sql,
-             "PRAGMA synchronous=FULL; PRAGMA cache_size=-%llu; PRAGMA journal_size_limit=%llu",
-             (unsigned long long)page_bytes / 1024 + 256, (unsigned long long)log_bytes * 3);
+    engine->usual_log_bytes = log_bytes;
+    snprintf(sql, sizeof sql, "PRAGMA synchronous=FULL; PRAGMA cache_size=-%llu",
+             (unsigned long long)page_bytes / 1024 + 256);
     enum rd_err err = sqlite_file_run(db, sql);
     err = err == RD_OK ? sqlite_file_format(db, &format) : err;
     engine->stamped = engine->store.level = (unsigned)(format - FIRST_FORMAT);
@@ -492,10 +525,14 @@ enum rd_err store_sqlite_open(const struct store_conf *conf, struct store **out,
     if (err == RD_OK && !conf->locked) {
         err = sqlite_dir_lock(conf->dir, &engine->lock_fd, reason);
     }
-    err = err == RD_OK ? writable_try(conf->dir, reason) : err;
+    if (err == RD_OK) {
+        reserve_open(&engine->store.reserve, conf->dir);
+        err = writable_try(conf->dir, reason);
+    }
     err = err == RD_OK ? survey_open(&engine->rows, conf, &engine->store, reason) : err;
     err = err == RD_OK ? set_up(engine, conf, reason) : err;
     if (err == RD_OK) {
+        store_measure_disk(&engine->store);
         *out = &engine->store;
         return RD_OK;
     }

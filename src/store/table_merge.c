@@ -11,6 +11,7 @@
 #include <string.h>
 #include <sys/statvfs.h>
 
+#include "base/bounds.h"
 #include "store/catalogue_runs.h"
 #include "store/flat_merge.h"
 #include "store/runs_merge.h"
@@ -87,24 +88,26 @@ static void take_back(struct table_writer *writer, uint64_t taken_bytes) {
     table_extent_free(&extent);
 }
 
-/* A flat merge may rewrite all short blocks. Runs pay once these are more than it brings. Longer
- * blocks count if runs could compress them. */
+/* A flat merge may rewrite all short blocks. Runs pay once these are more than it brings, or than
+ * the disk has room for. Longer blocks count if runs could compress them. */
 static bool takes_runs(const struct table_writer *writer) {
     const struct block_map *flat = &writer->last->maps[STORE_OBJECTS];
     const uint32_t longest = writer->blocks.compresses ? BLOCK_COMPRESS_MOST : BLOCK_LONG_BYTES;
+    const uint64_t limit = writer->was_full ? ROOM_BYTES : writer->spare_bytes;
     return writer->last->sections.count > 0 ||
-           (writer->may_begin_runs && block_map_bytes(flat, longest) > writer->spare_bytes);
+           (writer->may_begin_runs && block_map_bytes(flat, longest) > limit);
 }
 
 static enum rd_err merge_runs(struct table_writer *writer, const struct merge_job *job) {
     const struct block_map *flat = &writer->last->maps[STORE_OBJECTS];
     const uint64_t bytes =
-        runs_section_bytes(block_map_bytes(flat, UINT32_MAX), writer->spare_bytes);
+        runs_section_bytes(block_map_bytes(flat, UINT32_MAX), writer->policy.memtable_bytes);
     struct sections old = {0};
     enum rd_err err = flat->count > 0 ? sections_cut(&old, flat, bytes)
                                       : sections_copy(&old, &writer->last->sections);
     struct runs_policy policy = writer->policy;
     policy.packs = job->progress->packs;
+    policy.merge_bytes = writer->spare_bytes;
     err = err == RD_OK ? runs_merge(job, &policy, &old, &writer->next_sections) : err;
     if (err == RD_OK) { /* else a block that the disk refuses would never be given up */
         writer->policy.turn = policy.turn;
@@ -141,6 +144,7 @@ static bool is_still_full(struct table_writer *writer) {
 
 static void note_full(struct table_writer *writer, enum rd_err err) {
     bool full = err == RD_EFULL && writer->blocks.wrote >= MUCH_BYTES;
+    writer->was_full = err == RD_EFULL;
     const bool can_write_less =
         err == RD_EFULL && writer->policy.room != RUNS_ROOM_FOR_NONE && takes_runs(writer);
     if (can_write_less) {
@@ -261,10 +265,26 @@ void table_adopt(struct table *reader, struct table_writer *writer) {
     block_batch_forget(reader->batch);
 }
 
+/* Flat blocks may be half empty. */
+static void measure(struct table_writer *writer) {
+    const struct table *table = writer->last;
+    struct table_space *space = &writer->space;
+    block_writer_reset(&writer->blocks);
+    if (keep(&writer->blocks, table) == RD_OK) {
+        space->used_bytes = block_writer_kept(&writer->blocks);
+    }
+    space->section_bytes = runs_largest_compaction(&table->sections);
+    for (int i = 0; i < STORE_SPACES; i++) {
+        space->flat_bytes[i] =
+            least(2 * block_map_bytes(&table->maps[i], BLOCK_LONG_BYTES), space->used_bytes);
+    }
+}
+
 void table_merge_end(struct table_writer *writer) {
     struct table_extent extent = {0};
     assert(!writer->written);
     forget(writer);
+    measure(writer);
     writer->shrinking = (struct block_shrinking){0};
     if (writer->snapshot.state != SNAPSHOT_READY && table_extent(writer->last, &extent) == RD_OK) {
         block_writer_give_back(&writer->blocks, extent.maps, extent.count, writer->spare_bytes);
@@ -308,7 +328,11 @@ enum rd_err table_writer_serve(struct table_writer *writer, const char *dir,
     writer->policy.memtable_bytes = spare;
     writer->last = reader;
     writer->last_id = reader->last_id;
-    return block_writer_init(&writer->blocks, reader->fd);
+    const enum rd_err err = block_writer_init(&writer->blocks, reader->fd);
+    if (err == RD_OK) {
+        measure(writer);
+    }
+    return err;
 }
 
 void table_writer_close(struct table_writer *writer) {

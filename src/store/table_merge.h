@@ -22,6 +22,13 @@
 #include "store/table.h"
 #include "store/table_snapshot.h"
 
+/* What the table takes, and what a merge needs beside its new rows. Any thread may read it. */
+struct table_space {
+    atomic_uint_fast64_t used_bytes;               /* in the file of blocks */
+    atomic_uint_fast64_t section_bytes;            /* to compact the largest section */
+    atomic_uint_fast64_t flat_bytes[STORE_SPACES]; /* to rewrite what is flat */
+};
+
 struct table_writer {
     const char *dir; /* borrowed */
     struct catalogue catalogue;
@@ -34,13 +41,15 @@ struct table_writer {
     uint64_t compresses_from; /* likewise: bytes of rows, from which on new runs are compressed */
     struct runs_policy policy;
     struct table_snapshot snapshot;   /* whose blocks are kept, too */
-    uint64_t spare_bytes;             /* see block_writer_give_back */
+    uint64_t spare_bytes;             /* set between merges: so many bytes of rows one has */
+    struct table_space space;         /* as of the last merge */
     struct block_shrinking shrinking; /* since the last merge */
     uint64_t unpacked_bytes;          /* merges have written since the start, or the last packing */
     uint64_t packs_from_us;           /* packing has failed, and is not to be tried before this */
     bool written;                     /* the first step is done */
     uint64_t last_id;                 /* of the lists of both */
     struct merge_notes notes;
+    bool was_full;          /* the last attempt has found no room */
     uint64_t full_since_us; /* a merge had written much when the disk was full; 0: none has */
     uint64_t full_free;     /* the least room that the disk has had since */
 };

@@ -100,6 +100,10 @@ struct store_stats {
     uint64_t row_bytes; /* of all rows, about: without journals */
     bool writable;      /* false after a failed commit, until one succeeds */
 
+    /* Of the file system, and as in struct reserve; 0 where there is none. */
+    uint64_t disk_total_bytes, disk_free_bytes, disk_reserve_bytes, disk_available_bytes;
+    bool disk_full;
+
     /* Of the engine; 0 where it has no such thing. */
     uint32_t format;         /* of the files (sqlite_file.h) */
     uint64_t journal_bytes;  /* written since they were empty, both together */

@@ -578,40 +578,39 @@ END_TEST
 
 /* ---- full disks ------------------------------------------------------------------------------------ */
 
-/* Commits rows of 20 KB until the disk is full; returns how many went in. */
+static enum rd_err commit_20_kb(const char *name) {
+    static const char value[20000] = "x";
+    ck_assert_int_eq(rig_put_object(&rig, obj(name), value, sizeof value, 0, false, true), RD_OK);
+    return rig_commit(&rig);
+}
+
+/* Commits rows until the disk is full, also after a merge; returns how many went in. */
 static unsigned fill_disk(void) {
-    static char value[20000];
-    memset(value, 'x', sizeof value);
-    for (unsigned i = 0; i < 10000; i++) {
-        char name[16];
-        snprintf(name, sizeof name, "fill%u", i);
-        ck_assert_int_eq(rig_put_object(&rig, obj(name), value, sizeof value, 0, false, true),
-                         RD_OK);
-        enum rd_err err = rig_commit(&rig);
-        if (err != RD_OK) {
-            ck_assert_int_eq(err, RD_EFULL);
-            rig_expect_error(&rig, obj(name), RD_ENOTFOUND);
-            return i;
-        }
-    }
-    ck_abort_msg("the disk does not get full");
-    return 0;
+    char name[16];
+    unsigned count = 0;
+    do {
+        do {
+            ck_assert_uint_lt(count, 10000);
+            snprintf(name, sizeof name, "fill%u", count++);
+        } while (commit_20_kb(name) == RD_OK);
+        (void)store_blocks_merge(rig.store);
+    } while (commit_20_kb(name) == RD_OK);
+    rig_expect_error(&rig, obj(name), RD_ENOTFOUND);
+    return count - 1;
 }
 
 /* What must hold of a store whose disk is full, and then has room again. */
 static void full_and_back(void (*make_room)(void)) {
     struct store_stats stats;
-    static char value[20000];
-    memset(value, 'x', sizeof value);
+    static const char value[20000] = "x";
     unsigned filled = fill_disk();
     ck_assert_uint_gt(filled, 3);
     for (int again = 0; again < 3; again++) {
-        ck_assert_int_eq(rig_put(&rig, obj("more"), value, sizeof value), RD_OK);
-        ck_assert_int_eq(rig_commit(&rig), RD_EFULL);
+        ck_assert_int_eq(commit_20_kb("and more"), RD_EFULL);
     }
     store_stats(rig.store, &stats);
     ck_assert(!stats.writable);
-    ck_assert_uint_eq(stats.commit_errors, 4);
+    ck_assert_uint_ge(stats.commit_errors, 5);
     ck_assert_uint_eq(stats.live_keys, filled);
     rig_expect(&rig, obj("fill0"), value, sizeof value);
     rig_expect(&rig, obj("fill3"), value, sizeof value);

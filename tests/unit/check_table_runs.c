@@ -298,7 +298,7 @@ START_TEST(a_few_bad_pages_of_compressed_blocks_are_given_up) {
     for (size_t i = 0; i < reader.sections.count; i++) {
         reader.sections.all[i].runs[0]->is_damaged = true;
     }
-    writer.policy.memtable_bytes *= 10;
+    writer.spare_bytes = writer.policy.memtable_bytes *= 10;
     writer.notes.unread_since_us = 1; /* long ago */
     merge();
     bad_at = -1, bad_len = 1;

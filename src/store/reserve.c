@@ -1,0 +1,241 @@
+/* The disk space that a store keeps for deleting; see reserve.h.
+ *
+ * 1. The file has no content, and nothing depends on its size. So it is never synced, and where it
+ *    cannot be allocated the reserve is only accounted for.
+ * 2. Resizing it changes neither `state` nor `available_bytes`: both go by the sum of
+ *    `free_bytes` and `held_bytes`. */
+#include "store/reserve.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "base/bounds.h"
+#include "store/timing.h"
+
+#define MB ((uint64_t)1 << 20)
+#define BASE_BYTES (16 * MB)
+#define MARGIN_BYTES MB /* stay free beside the file, for logs and the like */
+#define ADJUST_US 100000
+#define QUIET_US 1000000
+#define RELEASED_US 10000000
+#define SCALE_SHARE 16 /* of the free space, for a memtable or a log */
+
+/* What a commit and each of its rows may take in a log, beside keys and values. */
+#define COMMIT_BYTES 4096
+#define ROW_BYTES 256
+
+/* A tombstone and its entry in the index of due times take about so much, and the key twice. */
+#define TOMBSTONE_BYTES 64
+#define TOMBSTONE_SAMPLES 64
+
+static uint64_t minus(uint64_t a, uint64_t b) {
+    return a > b ? a - b : 0;
+}
+
+static uint64_t usable_bytes(const struct reserve *reserve) {
+    return reserve->free_bytes + reserve->held_bytes;
+}
+
+static uint64_t base_bytes(const struct reserve *reserve) {
+    return least(BASE_BYTES, reserve->total_bytes / 4);
+}
+
+static bool is_known(const struct reserve *reserve) {
+    return reserve->total_bytes > 0;
+}
+
+static void ask_file_system(struct reserve *reserve) {
+    struct statvfs disk;
+    struct stat file;
+    if (fstatvfs(reserve->dir_fd, &disk) == 0) {
+        reserve->total_bytes = (uint64_t)disk.f_blocks * disk.f_frsize;
+        reserve->free_bytes = (uint64_t)disk.f_bavail * disk.f_frsize;
+    }
+    const bool has_file = reserve->fd >= 0 && fstat(reserve->fd, &file) == 0;
+    reserve->held_bytes = has_file ? (uint64_t)file.st_blocks * 512 : 0;
+}
+
+/* ---- the file -------------------------------------------------------------------------------- */
+
+static void open_file(struct reserve *reserve, int flags) {
+    if (reserve->fd < 0) {
+        reserve->fd =
+            openat(reserve->dir_fd, RESERVE_FILE, O_RDWR | O_NOFOLLOW | O_CLOEXEC | flags, 0600);
+    }
+}
+
+/* Invariant 1: the file system tells what came of it. */
+static void resize(struct reserve *reserve, uint64_t bytes) {
+    if (bytes < reserve->held_bytes) {
+        (void)!ftruncate(reserve->fd, (off_t)bytes);
+    } else {
+        (void)!fallocate(reserve->fd, 0, 0, (off_t)bytes);
+    }
+    ask_file_system(reserve);
+}
+
+/* It grows in steps, since allocating may wait for the disk. */
+static void hold(struct reserve *reserve, bool may_shrink) {
+    const uint64_t needed = reserve->needed_bytes;
+    const uint64_t possible = minus(usable_bytes(reserve), MARGIN_BYTES) / MB * MB;
+    const uint64_t wanted = least((needed + needed / 4) / MB * MB, possible);
+    if (reserve->held_bytes < least(needed, possible) ||
+        (may_shrink && reserve->held_bytes > wanted + wanted / 4)) {
+        resize(reserve, wanted);
+    }
+}
+
+void reserve_adjust(struct reserve *reserve) {
+    const uint64_t now_us = reserve->adjusted_us = reserve->measured_us;
+    if (!is_known(reserve)) {
+        return;
+    }
+    const bool is_quiet = now_us - reserve->worked_us > QUIET_US;
+    const bool was_released =
+        reserve->released_us != 0 && now_us < reserve->released_us + RELEASED_US;
+    open_file(reserve, O_CREAT);
+    if (reserve->fd >= 0 && (is_quiet || (reserve->state == DISK_OK && !was_released))) {
+        hold(reserve, is_quiet);
+    }
+}
+
+/* Never more than is needed: another program may take whatever becomes free. */
+static void make_free(struct reserve *reserve, uint64_t bytes) {
+    if (reserve->held_bytes > 0 && reserve->free_bytes < bytes) {
+        resize(reserve, minus(reserve->held_bytes, bytes - reserve->free_bytes) / MB * MB);
+    }
+}
+
+bool reserve_release(struct reserve *reserve) {
+    if (reserve->held_bytes == 0) {
+        return false;
+    }
+    resize(reserve, reserve->held_bytes / 2 / MB * MB);
+    reserve->worked_us = reserve->released_us = timing_now_us();
+    return true;
+}
+
+void reserve_note_work(struct reserve *reserve) {
+    reserve->has_worked = true;
+    if (reserve->state != DISK_OK) {
+        make_free(reserve, most(reserve->pending_bytes + base_bytes(reserve) / 4,
+                                usable_bytes(reserve) / 2));
+    }
+}
+
+void reserve_init(struct reserve *reserve) {
+    *reserve = (struct reserve){.dir_fd = -1, .fd = -1};
+}
+
+void reserve_open(struct reserve *reserve, const char *dir) {
+    reserve->dir_fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (reserve->dir_fd < 0) {
+        return;
+    }
+    open_file(reserve, 0);
+    ask_file_system(reserve);
+    make_free(reserve, base_bytes(reserve) / 4);
+}
+
+void reserve_close(struct reserve *reserve) {
+    if (reserve->fd >= 0) {
+        ask_file_system(reserve);
+        reserve->needed_bytes = most(reserve->needed_bytes, base_bytes(reserve));
+        hold(reserve, true);
+        close(reserve->fd);
+    }
+    if (reserve->dir_fd >= 0) {
+        close(reserve->dir_fd);
+    }
+    reserve_init(reserve);
+}
+
+/* ---- accounting ------------------------------------------------------------------------------ */
+
+/* A full disk stays so until a little more is free than it takes: clients are not to see it change
+ * with each write. */
+static enum disk_state judge(const struct reserve *reserve, uint64_t available_bytes) {
+    const uint64_t enough =
+        reserve->state == DISK_FULL ? MARGIN_BYTES + reserve->needed_bytes / 16 : 1;
+    if (available_bytes < enough || usable_bytes(reserve) < base_bytes(reserve) / 2) {
+        return DISK_FULL;
+    }
+    return usable_bytes(reserve) < 3 * reserve->needed_bytes ? DISK_LOW : DISK_OK;
+}
+
+void reserve_measure(struct reserve *reserve, const struct disk_demand *demand) {
+    ask_file_system(reserve);
+    reserve->measured_us = timing_now_us();
+    reserve->written_bytes = 0;
+    if (!is_known(reserve)) {
+        reserve->available_bytes = UINT64_MAX;
+        return;
+    }
+    const uint64_t tombstones = (uint64_t)(reserve->tombstone_bytes * (double)demand->live_keys);
+    reserve->pending_bytes = minus(demand->pending_bytes, demand->reusable_bytes);
+    reserve->needed_bytes =
+        base_bytes(reserve) + reserve->pending_bytes + 2 * reserve->largest_row_bytes + tombstones;
+    reserve->spare_bytes = minus(demand->reusable_bytes, demand->pending_bytes);
+    const uint64_t available =
+        minus(usable_bytes(reserve) + reserve->spare_bytes, reserve->needed_bytes + MARGIN_BYTES);
+    reserve->state = judge(reserve, available);
+    reserve->available_bytes = reserve->state == DISK_FULL ? 0 : available;
+    if (reserve->has_worked || demand->is_busy) {
+        reserve_note_work(reserve);
+        reserve->worked_us = reserve->measured_us;
+        reserve->has_worked = false;
+    }
+}
+
+bool reserve_is_due(const struct reserve *reserve, uint64_t now_us) {
+    return reserve->dir_fd >= 0 && now_us - reserve->adjusted_us >= ADJUST_US;
+}
+
+bool reserve_is_outdated(const struct reserve *reserve) {
+    return reserve->dir_fd >= 0 && reserve->written_bytes > reserve->available_bytes / 8 + MB / 8;
+}
+
+/* A key that has a due time has its entry in the index already. */
+static void sample_tombstone(struct reserve *reserve, const struct batch_row *row) {
+    const uint64_t more =
+        row->now.due_ms != 0 ? 0 : minus(TOMBSTONE_BYTES + row->at.key_len, row->now.value->len);
+    reserve->samples += reserve->samples < TOMBSTONE_SAMPLES;
+    reserve->tombstone_bytes += ((double)more - reserve->tombstone_bytes) / reserve->samples;
+}
+
+struct batch_size reserve_note_batch(struct reserve *reserve, const struct batch *batch) {
+    struct batch_size size = {0};
+    for (size_t i = 0; i < batch->count; i++) {
+        const struct batch_row *row = &batch->rows[i];
+        const uint64_t bytes = row->at.key_len + (row->now.value == NULL ? 0 : row->now.value->len);
+        size.bytes += bytes;
+        size.has_live |= row->now.live;
+        size.largest_bytes = most(size.largest_bytes, bytes);
+    }
+    reserve->written_bytes += size.bytes + COMMIT_BYTES + ROW_BYTES * batch->count;
+    if (batch->count > 0 && batch->rows[0].now.live) {
+        sample_tombstone(reserve, &batch->rows[0]);
+    }
+    return size;
+}
+
+bool reserve_is_drawn_on(const struct reserve *reserve) {
+    return usable_bytes(reserve) + reserve->spare_bytes < reserve->needed_bytes / 4 * 3;
+}
+
+bool reserve_admit(struct reserve *reserve, struct batch_size size) {
+    const uint64_t space = usable_bytes(reserve) + reserve->spare_bytes;
+    const uint64_t needed = 2 * size.bytes + reserve->pending_bytes + base_bytes(reserve) / 8;
+    if (is_known(reserve) && (size.has_live || size.bytes > MB) && needed > space) {
+        return false;
+    }
+    reserve->largest_row_bytes = most(reserve->largest_row_bytes, size.largest_bytes);
+    return true;
+}
+
+uint64_t reserve_scale(const struct reserve *reserve, uint64_t usual_bytes) {
+    return is_known(reserve) ? least(usual_bytes, most(usable_bytes(reserve) / SCALE_SHARE, MB))
+                             : usual_bytes;
+}
