@@ -246,12 +246,17 @@ static void give_space_back(const struct node *node) {
     ck_assert_int_eq(unlink(ballast_of(node)), 0);
 }
 
-static void end_with_disk(struct cluster *c) {
+/* Of a node that has stopped. */
+static void unmount_disk(const struct node *node) {
     char data[PROC_PATH + 8];
-    snprintf(data, sizeof data, "%s/data", c->nodes[0].dir);
-    cluster_stop(c);
-    expect_sound(&c->nodes[0]);
+    snprintf(data, sizeof data, "%s/data", node->dir);
+    expect_sound(node);
     ck_assert_int_eq(umount2(data, MNT_DETACH), 0);
+}
+
+static void end_with_disk(struct cluster *c) {
+    cluster_stop(c);
+    unmount_disk(&c->nodes[0]);
     cluster_free(&c);
 }
 
@@ -288,8 +293,79 @@ static int write_until_full(struct client *client, const char *key, size_t len) 
     return 0;
 }
 
-START_TEST(a_full_disk_and_space_again) {
-    struct cluster *c = make_on_small_disk(_i % ENGINES);
+static void await_full(struct client *client, bool full) {
+    WAIT_FOR(client_info(client, "disk_full") == full);
+}
+
+/* True if no merge is going to give space back. A node that is not full has time with that. */
+static bool is_settled(const struct node *node) {
+    return node_info(node, "disk_full") == 0 || node_info(node, "store_memtable_rows") < 10;
+}
+
+/* Writes until that is refused, and stays so. Returns how many values have fit. */
+static int fill_nodes(const struct cluster *c, struct client *client) {
+    static char value[20001];
+    int written = 0;
+    memset(value, 'x', sizeof value - 1);
+    for (int refusals = 0; refusals < 10;) {
+        const char *reply = ask(client, "SET large%d %s", written, value);
+        if (strcmp(reply, "+OK") == 0) {
+            ck_assert_int_lt(++written, 5000);
+            refusals = 0;
+            continue;
+        }
+        ck_assert_msg(strncmp(reply, "-DISKFULL ", 10) == 0, "%s", reply);
+        refusals++;
+        for (size_t i = 0; i < c->count; i++) {
+            WAIT_FOR(is_settled(&c->nodes[i]));
+        }
+        usleep(50000);
+    }
+    return written;
+}
+
+static void restart(struct cluster *c, struct client *client, void (*end)(struct node *)) {
+    client_close(client);
+    end(&c->nodes[0]);
+    node_start(&c->nodes[0]);
+    cluster_wait(c);
+    client_open(client, c->nodes[0].port);
+}
+
+static void add_collections(struct client *client) {
+    expect(client, ":3", "RPUSH paged a b c");
+    expect(client, ":2", "HSET hash a 1 b 2");
+    expect(client, "\"1-1\"", "XADD stream 1-1 a b");
+    expect(client, "+OK", "XGROUP CREATE stream group 0");
+}
+
+static void expect_refused(struct client *client, const char *command) {
+    const char *reply = ask(client, "%s", command);
+    ck_assert_msg(strncmp(reply, "-DISKFULL ", 10) == 0 && strstr(reply, "nothing was written"),
+                  "%s: %s", command, reply);
+}
+
+static void expect_only_removals(struct client *client) {
+    expect_refused(client, "SET new value");
+    expect_refused(client, "APPEND key2 more");
+    expect_refused(client, "RPUSH paged d");
+    expect_refused(client, "HSET hash c 3");
+    expect_refused(client, "XADD stream * a b");
+    expect(client, ":0", "EXISTS new");
+    expect(client, ":1", "DEL key0");
+    expect(client, ":1", "EXPIRE key1 1000");
+    expect(client, "\"c\"", "RPOP paged");
+    expect(client, ":1", "HDEL hash a");
+    expect(client, "[:1]", "HEXPIRE hash 1000 FIELDS 1 b");
+    ck_assert_ptr_nonnull(strstr(ask(client, "XREADGROUP GROUP group me STREAMS stream >"), "1-1"));
+    expect(client, ":1", "XACK stream group 1-1");
+    expect(client, ":1", "XTRIM stream MAXLEN 0");
+    expect(client, ":1", "EVAL \"return redis.call('del', KEYS[1])\" 1 key3");
+}
+
+/* Another program fills the disk, and again whenever it can. */
+START_TEST(a_full_disk_takes_removals) {
+    struct cluster *c = make_on_small_disk(_i);
     struct client client;
     if (c == NULL) {
         return;
@@ -298,26 +374,91 @@ START_TEST(a_full_disk_and_space_again) {
     cluster_wait(c);
     client_open(&client, c->nodes[0].port);
     set_keys(&client);
-    expect(&client, ":3", "RPUSH paged a b c");
+    add_collections(&client);
+    ck_assert_int_eq(client_info(&client, "disk_total_bytes"), 40 << 20);
+    ck_assert_int_gt(client_info(&client, "disk_available_bytes"), 10 << 20);
     fill_disk(&c->nodes[0]);
-    int written = write_until_full(&client, "large", 200000);
-    /* Less may fit than failed; in the end not a page is left, and the node knows. */
-    write_until_full(&client, "middle", 5000);
-    WAIT_FOR(write_until_full(&client, "tiny", 1) >= 0 &&
-             strstr(ask(&client, "INFO persistence"), "aof_last_write_status:err") != NULL);
+    (void)fill_nodes(c, &client);
+    fill_disk(&c->nodes[0]);
+    await_full(&client, true);
+    ck_assert_int_eq(client_info(&client, "disk_available_bytes"), 0);
     get_keys(&client); /* reads go on, also those that take a turn */
     expect(&client, ":3", "LLEN paged");
     expect(&client, "[]", "SUNION {a}1 {a}2");
-    ck_assert_int_gt(client_info(&client, "store_commit_errors"), 0);
-    expect(&client, ":0", "EXISTS large%d", written); /* what failed is not there */
+    expect_only_removals(&client);
+    ck_assert_uint_eq(node_log_lines(&c->nodes[0], "The disk is full"), 1);
     give_space_back(&c->nodes[0]);
-    WAIT_FOR(strcmp(ask(&client, "SET later value"), "+OK") == 0);
-    ck_assert_ptr_nonnull(strstr(ask(&client, "INFO persistence"), "aof_last_write_status:ok"));
-    expect(&client, "+OK", "SET large%d again", written);
-    get_keys(&client);
-    expect(&client, "\"again\"", "GET large%d", written);
+    await_full(&client, false);
+    expect(&client, "+OK", "SET later value");
     client_close(&client);
     end_with_disk(c);
+}
+END_TEST
+
+START_TEST(flushall_gives_space_back_after_restarts) {
+    struct cluster *c = make_on_small_disk(_i);
+    struct client client;
+    if (c == NULL) {
+        return;
+    }
+    node_start(&c->nodes[0]);
+    cluster_wait(c);
+    client_open(&client, c->nodes[0].port);
+    const int written = fill_nodes(c, &client);
+    ck_assert_int_gt(written, 800);     /* of 2,000 that are the size of the disk */
+    for (int i = 0; i < written; i++) { /* rewrites more than the reserve has room for */
+        expect(&client, ":1", "EXPIRE large%d 100000", i);
+    }
+    restart(c, &client, node_kill);
+    expect(&client, ":1", "DEL large0");
+    restart(c, &client, node_stop);
+    expect(&client, "+OK", "FLUSHALL");
+    WAIT_FOR(client_info(&client, "disk_available_bytes") > written * 15000);
+    ck_assert_int_gt(fill_nodes(c, &client), written / 4 * 3);
+    ck_assert_int_eq(client_info(&client, "store_commit_errors"), 0);
+    client_close(&client);
+    end_with_disk(c);
+}
+END_TEST
+
+/* Expired values lose their bytes after that grace. */
+#define SHORT_GRACE "max-inline-elements 2\ntombstone-grace 1\n"
+
+/* Each of three nodes has a small disk, and one has the other engine. */
+START_TEST(three_full_disks_get_space_back) {
+    struct cluster *c = cluster_make(3, SHORT_GRACE);
+    struct client client;
+    for (size_t i = 0; i < c->count; i++) {
+        if (!small_disk(&c->nodes[i], 24)) {
+            cluster_free(&c);
+            return;
+        }
+    }
+    node_configure(&c->nodes[1], c, SHORT_GRACE "storage-engine sqlite\n");
+    for (size_t i = 0; i < c->count; i++) {
+        node_launch(&c->nodes[i]);
+    }
+    cluster_wait(c);
+    client_open(&client, c->nodes[0].port);
+    set_keys(&client);
+    add_collections(&client);
+    const int written = fill_nodes(c, &client);
+    expect_only_removals(&client);
+    for (int i = 0; i < written; i++) {
+        expect(&client, ":1", "PEXPIRE large%d 1", i);
+    }
+    for (size_t i = 0; i < c->count; i++) {
+        client_close(&client);
+        client_open(&client, c->nodes[i].port);
+        WAIT_FOR(client_info(&client, "disk_available_bytes") > 2 << 20);
+    }
+    WAIT_FOR(strcmp(ask(&client, "SET later value"), "+OK") == 0);
+    client_close(&client);
+    cluster_stop(c);
+    for (size_t i = 0; i < c->count; i++) {
+        unmount_disk(&c->nodes[i]);
+    }
+    cluster_free(&c);
 }
 END_TEST
 
@@ -337,6 +478,7 @@ START_TEST(files_have_a_longest_length) {
     set_keys(&client);
     int written = write_until_full(&client, "large", 200000);
     get_keys(&client); /* reads go on */
+    ck_assert_int_gt(client_info(&client, "store_commit_errors"), 0);
     expect(&client, ":0", "EXISTS large%d", written);
     ck_assert_int_eq(prlimit(c->nodes[0].pid, RLIMIT_FSIZE, &usual, NULL), 0);
     WAIT_FOR(strcmp(ask(&client, "SET later value"), "+OK") == 0);
@@ -378,7 +520,7 @@ START_TEST(a_first_start_on_a_full_disk) {
 }
 END_TEST
 
-/* It has data, from a clean stop or from a kill. With nothing to make it serves reads; else it says why it does not start. */
+/* It has data, from a clean stop or from a kill. The reserve lets it start. */
 START_TEST(a_later_start_on_a_full_disk) {
     bool killed = _i / ENGINES == 1;
     struct cluster *c = make_on_small_disk(_i % ENGINES);
@@ -397,21 +539,11 @@ START_TEST(a_later_start_on_a_full_disk) {
         node_kill(&c->nodes[0]);
     }
     fill_disk(&c->nodes[0]);
-    if (!killed) {
-        expect_no_start(&c->nodes[0]);
-        give_space_back(&c->nodes[0]);
-        node_start(&c->nodes[0]);
-        cluster_wait(c);
-    } else {
-        node_start(&c->nodes[0]);
-        cluster_wait(c);
-        client_open(&client, c->nodes[0].port);
-        get_keys(&client);
-        client_close(&client);
-        give_space_back(&c->nodes[0]);
-    }
+    node_start(&c->nodes[0]);
+    cluster_wait(c);
     client_open(&client, c->nodes[0].port);
     get_keys(&client);
+    expect(&client, "+OK", "FLUSHALL");
     client_close(&client);
     end_with_disk(c);
 }
@@ -423,7 +555,9 @@ int main(void) {
     tcase_add_test(own, info_tells_of_the_store);
     tcase_add_loop_test(own, a_damaged_row_is_repaired, 0, ENGINES);
     tcase_add_loop_test(own, a_damaged_page_is_repaired, 0, ENGINES);
-    tcase_add_loop_test(own, a_full_disk_and_space_again, 0, ENGINES);
+    tcase_add_loop_test(own, a_full_disk_takes_removals, 0, ENGINES);
+    tcase_add_loop_test(own, flushall_gives_space_back_after_restarts, 0, ENGINES);
+    tcase_add_test(own, three_full_disks_get_space_back);
     tcase_add_test(own, a_read_only_disk_is_to_be_copied_for_adoption);
     tcase_add_loop_test(own, files_have_a_longest_length, 0, ENGINES);
     tcase_add_loop_test(own, a_first_start_on_a_full_disk, 0, ENGINES);

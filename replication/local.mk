@@ -9,6 +9,8 @@ replication_libreplication_a_SOURCES = \
 	replication/node_clock.c \
 	replication/node_clock.h \
 	replication/node_lend.h \
+	replication/node_disk.c \
+	replication/node_disk.h \
 	replication/node_frames.c \
 	replication/node_glance.c \
 	replication/node_gossip.c \

@@ -11,6 +11,7 @@
 #include <utlist.h>
 
 #include "base/text.h"
+#include "replication/node_disk.h"
 #include "replication/node_old_keys.h"
 #include "replication/node_private.h"
 #include "replication/requests/op_confirm.h"
@@ -442,6 +443,7 @@ static void on_timer(struct node *node) {
         claim_tick(&node->claim);
         node_tell_removed(node);
         node_say_store_is_well(node);
+        node_watch_disk(node);
         requests_review(&node->co, peers_take_turned(&node->peers));
         /* Who waits only for the disk, or for the node that a place goes to, has no deadline. */
         replica_give_up(&node->replica, (uint64_t)node->core.conf.request_timeout_ms * 1000);
@@ -571,7 +573,7 @@ static bool must_store_birth(const struct node *node) {
 static void on_turn_end(struct node *node) {
     struct core *core = &node->core;
     assert(core->flushed <= node->next_batch);
-    struct open_batch batch = {.token = node->next_batch + 1};
+    struct open_batch batch = {.token = node->next_batch + 1, .begun_us = core->now.mono_us};
     if (node->batch.token != 0 || (must_store_birth(node) && !flush_birth(node, &batch)))
         return;
     uint64_t bytes = 0;
@@ -604,6 +606,7 @@ static void on_turn_end(struct node *node) {
 static void on_stored(struct node *node, uint64_t token, enum rd_err err, bool synced) {
     struct open_batch batch = node->batch;
     assert(batch.token == token);
+    node_watch_disk(node);
     node->batch = (struct open_batch){0};
     node->budget.commit_us = 0;
     node->core.stored = token;

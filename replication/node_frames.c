@@ -4,6 +4,7 @@
 #include "base/prefetch.h"
 #include "replication/core/lent.h"
 #include "replication/core/question.h"
+#include "replication/node_disk.h"
 #include "replication/node_private.h"
 #include "replication/requests/requests.h"
 #include "replication/values/database.h"
@@ -323,6 +324,9 @@ static enum rd_err dispatch_to_clients(struct node *node, const struct link *lin
         return RD_OK;
     case WIRE_DELAY:
         on_delay(node, link->member, msg);
+        return RD_OK;
+    case WIRE_DISK:
+        node_on_disk(node, link->member, msg);
         return RD_OK;
     case WIRE_STOPPING:
     case WIRE_STOPPING_ANSWER:

@@ -36,6 +36,7 @@
 /* A commit under way, one at a time: what comes meanwhile shares the next one. */
 struct open_batch {
     uint64_t token; /* 0: there is none */
+    uint64_t begun_us;
     bool identity;
     bool birth;
     uint64_t birth_row;
@@ -120,6 +121,8 @@ struct node {
         store_said; /* the log has heard that the store takes no writes, and not that it does again */
     bool store_flaps;         /* since then it has taken one, and been full again */
     uint64_t store_failed_us; /* when it last took none */
+    uint64_t disk_full_us;    /* when the disk was last seen full; 0: the log says it has space */
+    uint64_t disk_told_us;    /* when peers were last sent DISK */
     uint64_t next_probe_us; /* while the store takes no writes: when to see whether it does again */
     uint64_t next_tick_us, next_gossip_us;
     uint64_t layout_hash; /* of what the placement was computed from, while unborn */

@@ -10,6 +10,7 @@
 #include "replication/node_lend.h"
 #include "replication/node_old_keys.h"
 #include "replication/node_private.h"
+#include "replication/requests/disk_space.h"
 #include "replication/requests/together.h"
 #include "replication/values/bundle.h"
 #include "replication/values/bytes.h"
@@ -124,6 +125,15 @@ static enum rd_err read_object(struct node *node, const struct wire_msg *msg, st
     return err == RD_OK || err == RD_ENOMEM || err == RD_EAGAIN ? err : RD_EPROTO;
 }
 
+/* True if this node's disk is full, and the coordinator of a WRITE lets none through that adds
+ * data (disk_space.h). */
+static bool only_removes(const struct node *node, uint16_t member, const struct wire_msg *msg) {
+    const struct core *core = &node->core;
+    return core->disk_state == DISK_FULL && node_is_counted(msg->write.id) &&
+           peers_protocol(&node->peers, member) >= WIRE_DISK_SINCE &&
+           !disk_space_has_quorum(&node->co, node_conf_partition(&core->conf, msg->write.key), 0);
+}
+
 /* Takes a WRITE apart, but for its object. Errors: RD_EPROTO; RD_ECLUSTERDOWN, RD_EREFUSED: `asker`
  * is to be told, if it is a peer. */
 static enum rd_err read_head(struct node *node, uint16_t member, const struct wire_msg *msg,
@@ -149,6 +159,7 @@ static enum rd_err read_head(struct node *node, uint16_t member, const struct wi
     }
     if (node->birth.state != BIRTH_BORN)
         return RD_ECLUSTERDOWN;
+    asker->removes = only_removes(node, member, msg);
     if (has_moved(node, msg)) {
         uint16_t partition = node_conf_partition(&node->core.conf, msg->write.key);
         node_tell_homes(node, member, partition, partition);

@@ -71,6 +71,26 @@ groups:
           description: "Anti-entropy repairs the replicas later. Bring the offline members back, or raise max-hints."
           manual: doc/sizing.md#hints
 
+      - alert: RedynamoDiskAlmostFull
+        expr: redynamo_disk_available_bytes / (redynamo_disk_total_bytes > 0) < 0.1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Only {{ $value | humanizePercentage }} of the disk of {{ $labels.instance }} is left for new data."
+          description: "Delete keys, enlarge the disk, or add a node."
+          manual: doc/sizing.md#disk
+
+      - alert: RedynamoDiskFull
+        expr: redynamo_disk_full == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is full: it accepts only writes that remove data."
+          description: "Delete keys, let them expire, or enlarge the disk."
+          manual: doc/sizing.md#a-full-disk
+
       - alert: RedynamoDiskRejectsWrites
         expr: redynamo_store_writable == 0
         for: 1m

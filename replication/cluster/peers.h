@@ -83,11 +83,12 @@ struct peer {                         /* by member index */
     bool stops;             /* its process has said STOPPING (node_stop.h) */
     bool lets_go;           /* it has answered this node's STOPPING */
     struct watch watch;
-    enum watch_state said; /* the state that the log has heard of */
-    uint64_t checked_us;   /* when peers_check_on probed it last */
-    uint64_t process;      /* that had the last ready link, */
-    uint64_t met_us;       /* and when it had its first one */
-    uint64_t incarnation;  /* as it has last told (actors.h); 0: it has not */
+    enum watch_state said;  /* the state that the log has heard of */
+    uint64_t checked_us;    /* when peers_check_on probed it last */
+    uint64_t process;       /* that had the last ready link, */
+    uint64_t met_us;        /* and when it had its first one */
+    uint64_t incarnation;   /* as it has last told (actors.h); 0: it has not */
+    uint64_t full_until_us; /* its disk counts as full until then (node_disk.h) */
 
     struct latency_counts times; /* of its answers to reads and writes */
 };
@@ -128,6 +129,7 @@ struct peers {
     struct peer *peers;   /* owned, by member index, grown with the members */
     uint32_t lost_count;  /* of them: lost */
     uint16_t peer_count;
+    uint64_t full_until_us; /* from then on no peer's disk counts as full */
     struct failure failure;
     bool turned;        /* somebody has become suspect, and peers_take_turned has not said so yet */
     bool revived;       /* the same of somebody who answers again after a while */
@@ -274,6 +276,14 @@ bool peers_is_proven(const struct peers *peers, uint16_t member);
 
 /* True if only that keeps `member` from being healthy. */
 bool peers_awaits_proof(const struct peers *peers, uint16_t member);
+
+/* True if the disk of `member`, which may be this node, is full (node_disk.h). */
+static inline bool peers_is_full(const struct peers *peers, uint16_t member) {
+    if (member == MEMBER_SELF)
+        return peers->core->disk_state == DISK_FULL;
+    return member < peers->peer_count &&
+           peers->core->now.mono_us < peers->peers[member].full_until_us;
+}
 
 /* The protocol of the link over which a frame for `member` goes now: the newest that both know, from NODE_PROTOCOL_OLDEST to NODE_PROTOCOL_NEWEST; 0: there
  * is no link. To be asked in the step that sends, since a node may come back with another release. What each protocol allows, beside what the one before it does:

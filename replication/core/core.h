@@ -5,6 +5,7 @@
 #ifndef RD_REPLICATION_CORE_CORE_H
 #define RD_REPLICATION_CORE_CORE_H
 
+#include "base/bounds.h"
 #include "base/prng.h"
 #include "replication/core/effects.h"
 #include "replication/core/message.h"
@@ -50,14 +51,16 @@ struct core {
     struct actors actors;
     uint64_t flushed,
         stored; /* numbers of the last batch that was handed to the store, and of the last one that it has dealt with */
-    enum rd_err store_err;   /* of the last commit: while it is an error, no dots are issued */
-    struct node_stats stats; /* counters only; states are filled in by node_stats() */
-    struct store_view view;  /* zeroed: there is none */
-    struct watched watched;  /* keys that a reaper has asked about */
+    enum rd_err store_err;      /* of the last commit: while it is an error, no dots are issued */
+    enum disk_state disk_state; /* as the view has said last; see node_disk.h */
+    struct node_stats stats;    /* counters only; states are filled in by node_stats() */
+    struct store_view view;     /* zeroed: there is none */
+    struct watched watched;     /* keys that a reaper has asked about */
     struct tombstones tombstones;
     struct due_count *expiring; /* keys with a TTL; borrowed. NULL: nobody counts them */
     struct budget *budget;      /* of all that nobody waits for; borrowed */
     struct cargo cargo;         /* large values that this node takes in, sends and stores */
+    struct cargo slow_disks;    /* until when a commit was slow, here or at a peer */
     struct blob *lent;          /* borrowed; see node_lend.h */
     uint64_t
         husks_ms; /* values that expired before this, in wall ms, are stored as husks (husks.h); 0: none */
@@ -75,10 +78,16 @@ struct core {
     struct lapse_times lapse_times;
 };
 
-/* How long an answer to what was asked at `since_us` may take: request-timeout, and what large
- * values need. */
+/* How much longer than request-timeout what was asked at `since_us` may take, for large values and
+ * slow disks. */
+static inline uint64_t core_delay_us(const struct core *core, uint64_t since_us) {
+    return most(cargo_delay_us(&core->cargo, since_us),
+                cargo_delay_us(&core->slow_disks, since_us));
+}
+
+/* How long an answer to it may take in all. */
 static inline uint64_t core_timeout_us(const struct core *core, uint64_t since_us) {
-    return (uint64_t)core->conf.request_timeout_ms * 1000 + cargo_delay_us(&core->cargo, since_us);
+    return (uint64_t)core->conf.request_timeout_ms * 1000 + core_delay_us(core, since_us);
 }
 
 /* With `*ticket` 0, has the store synced in the background, whatever `appendfsync` is. True when

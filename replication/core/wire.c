@@ -175,6 +175,7 @@ static const struct form forms[WIRE_KINDS] = {
                            BYTES(subscribers.counts)}},
     [WIRE_SUBSCRIBERS_ACK] = {NAME_SINCE(WIRE_SUBSCRIBERS_SINCE, "SUBSCRIBERS-ACK"),
                               {NUM(subscribers.number)}},
+    [WIRE_DISK] = {NAME_SINCE(WIRE_DISK_SINCE, "DISK"), {NUM(disk.full), NUM(disk.commit_ms)}},
 };
 
 const char *wire_name(enum wire_kind kind) {

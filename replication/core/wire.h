@@ -101,6 +101,8 @@ enum wire_kind {
     /* counts of subscribers (subscribers.h), from 15 on */
     WIRE_SUBSCRIBERS,
     WIRE_SUBSCRIBERS_ACK,
+    /* the sender's disk is full, or slow (node_disk.h), from 15 on */
+    WIRE_DISK,
     WIRE_KINDS
 };
 
@@ -149,6 +151,7 @@ struct wire_hello {
 #define WIRE_DELAY_SINCE 14
 #define WIRE_STOPPING_SINCE 14
 #define WIRE_SUBSCRIBERS_SINCE 15
+#define WIRE_DISK_SINCE 15
 
 /* What a READ wants of a long collection: all, only RD_ETOOBIG, or that and its digest. */
 enum wire_brief { WIRE_WHOLE, WIRE_BRIEF, WIRE_BY_DIGEST };
@@ -413,6 +416,10 @@ struct wire_msg {
             uint64_t id;      /* of the FORWARD */
             uint64_t more_ms; /* than request-timeout, in all */
         } delay;
+        struct {
+            uint64_t full;      /* 1: only the reserve is free */
+            uint64_t commit_ms; /* that a slow commit has taken so far; 0: there is none */
+        } disk;
         struct {
             uint64_t process; /* that stops, as in its handshake */
         } stopping;           /* STOPPING, STOPPING-ANSWER */

@@ -103,6 +103,8 @@ void husks_tick(struct husks *husks) {
 }
 
 void husks_slice(struct husks *husks) {
+    if (husks->core->disk_state != DISK_OK)
+        husks->slice_us = now_us(husks); /* the space is needed, however busy the machine is */
     uint32_t share = budget_pulse(husks->budget, &husks->slice_us, now_us(husks));
     husks->ready = false; /* until all of the page is stored */
     husks->asked_us = now_us(husks);

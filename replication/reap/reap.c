@@ -13,6 +13,7 @@
 
 #define PAGE_BYTES 1048576
 #define ROW_COST 64
+#define LOW_DISK_GRACE_MS 60000   /* for a wrong clock to be set right, as with husks */
 #define PAUSE_US 5000000          /* between two passes; */
 #define SHORT_PAUSE_US 1000000    /* if something was forgotten: more may be due by now; */
 #define LONGEST_PAUSE_US 20000000 /* if the last ones came to nothing */
@@ -80,9 +81,12 @@ static void send_fence(struct reap *reap) {
 
 /* ---- the walk --------------------------------------------------------------------------------------- */
 
+/* The grace is for other members' old disks. A node without any need not let it fill its own. */
 static uint64_t due_before_ms(const struct reap *reap) {
     uint64_t wall_ms = reap->core->now.wall_us / 1000;
     uint64_t grace_ms = reap->core->conf.tombstone_grace_ms;
+    if (reap->members->count == 1 && reap->core->disk_state != DISK_OK)
+        grace_ms = least(grace_ms, LOW_DISK_GRACE_MS);
     return wall_ms > grace_ms ? wall_ms - grace_ms : 1;
 }
 
@@ -261,6 +265,8 @@ void reap_wake(struct reap *reap) {
 }
 
 void reap_slice(struct reap *reap) {
+    if (reap->core->disk_state != DISK_OK)
+        reap->next_slice_us = now_us(reap); /* the space is needed, however busy the machine is */
     reap->slice =
         REAP_SLICE * budget_pulse(reap->budget, &reap->next_slice_us, now_us(reap)) / 256 + 1;
     reap->busy = reap_part_slice(reap) || reap->walk.walking;

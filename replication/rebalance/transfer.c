@@ -227,7 +227,7 @@ static bool may_give(struct transfer *transfer, uint16_t partition, uint16_t mem
     struct passage passage;
     return transfer->core->store_err == RD_OK && transfer->placement->complete &&
            !member_is_filling(&members->items[MEMBER_SELF]) &&
-           !member_is_filling(&members->items[member]) &&
+           !member_is_filling(&members->items[member]) && !peers_is_full(transfer->peers, member) &&
            find_passage(transfer, partition, member, &passage) && passage.giver == MEMBER_SELF &&
            (!passage.ends || placement_wanted(transfer->placement, partition, wanted) == 1 ||
             estates_all_covered(&transfer->estates, partition)) &&

@@ -110,8 +110,10 @@ static void say_dropped(struct hint_ledger *ledger) {
         return;
     ledger->quiet_until_us = ledger->core->now.mono_us + quiet_us;
     effects_log(ledger->core->effects, LOG_WARNING,
-                "Hints for an offline node are dropped, since max-hints is reached. When "
-                "it is back anti-entropy will bring it up to date, which takes longer");
+                "Hints for an offline node are dropped, since %s. When "
+                "it is back anti-entropy will bring it up to date, which takes longer",
+                ledger->core->disk_state == DISK_FULL ? "the disk is full"
+                                                      : "max-hints is reached");
 }
 
 void hint_ledger_dropped(struct hint_ledger *ledger, const struct hint_owed *owed) {

@@ -146,7 +146,7 @@ void mirror_give_up(struct mirror *mirror, uint64_t patience_us) {
     for (uint32_t i = 0; mirror->giving > 0 && i < mirror->count; i++)
         if (mirror->sent[i].id != 0 &&
             mirror->sent[i].since_us + patience_us +
-                    cargo_delay_us(&mirror->core->cargo, mirror->sent[i].since_us) <=
+                    core_delay_us(mirror->core, mirror->sent[i].since_us) <=
                 now_us)
             lose(mirror, mirror->sent[i].partition);
 }

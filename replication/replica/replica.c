@@ -454,7 +454,8 @@ static enum rd_err merge_sent(struct replica *replica, struct replica_entry *ent
                               struct waiter *waiter) {
     struct core *core = replica->core;
     struct object_merge_result result;
-    enum rd_err err = entry->hint == NULL ? RD_OK : replica_hint_admit(replica, entry, waiter);
+    enum rd_err err = entry->hint == NULL ? replica_admit_to_disk(replica, entry, waiter)
+                                          : replica_hint_admit(replica, entry, waiter);
     if (err != RD_OK)
         return err;
     if (entry->hint == NULL &&

@@ -60,6 +60,7 @@ struct asker {
     bool by_digest;   /* ASKER_PEER that reads: the digest of a long collection will do */
     bool conditional; /* ASKER_PEER that writes: only if the copy has `digest` (0: there is none) */
     bool repair;      /* a merge by anti-entropy: counted if it changes the copy */
+    bool removes;     /* ASKER_PEER that writes: a full disk takes it, whatever its size */
     uint64_t epoch;   /* ASKER_PEER that writes: birth->epoch when the frame came */
 };
 

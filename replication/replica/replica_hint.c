@@ -78,12 +78,15 @@ static enum rd_err find_room(const struct replica *replica, const struct replica
     bool must = waiter->hint->owed.must;
     uint64_t bytes = object_bytes(&waiter->sent) + sizeof(*joined),
              had = entry->hint->counted_bytes;
-    *out = hint_ledger_has_room(replica->ledger, must, bytes);
+    const bool has_space =
+        replica->core->disk_state != DISK_FULL || !object_has_value(&waiter->sent);
+    *out = has_space && hint_ledger_has_room(replica->ledger, must, bytes);
     if (*out)
         return RD_OK;
     enum rd_err err = bytes_with(entry, joined, &waiter->sent, &bytes);
     *out =
-        err == RD_OK && (bytes <= had || hint_ledger_has_room(replica->ledger, must, bytes - had));
+        err == RD_OK &&
+        (bytes <= had || (has_space && hint_ledger_has_room(replica->ledger, must, bytes - had)));
     return err;
 }
 

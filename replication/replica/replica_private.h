@@ -5,6 +5,7 @@
 
 #include "replication/replica/replica.h"
 #include "replication/replica/shrink.h"
+#include "replication/values/bundle.h"
 #include "replication/values/hll.h"
 #include "replication/values/lifetime.h"
 
@@ -94,6 +95,20 @@ struct replica_entry {
 /* True if all of `held` is in the store. */
 static inline bool replica_is_durable(const struct replica_entry *entry) {
     return !entry->dirty && entry->last_batch == 0;
+}
+
+/* May `waiter`'s object be merged into the entry? Error: RD_EFULL, the disk is full and the copy
+ * would grow. A collection that loses elements may grow at first, by what says so. */
+static inline enum rd_err replica_admit_to_disk(const struct replica *replica,
+                                                const struct replica_entry *entry,
+                                                const struct waiter *waiter) {
+    const struct object *held = &entry->held, *sent = &waiter->sent;
+    if (replica->core->disk_state != DISK_FULL || waiter->asker.removes ||
+        !object_has_value(sent) || version_descends(&held->version, &sent->version))
+        return RD_OK;
+    if (held->bundle != NULL && sent->bundle != NULL && sent->bundle->names < held->bundle->names)
+        return RD_OK;
+    return object_bytes(sent) <= object_bytes(held) ? RD_OK : RD_EFULL;
 }
 
 /* ---- replica.c ----------------------------------------------------------------------------------- */

@@ -192,6 +192,7 @@ enum rd_err replica_put_whole(struct replica *replica, struct blob *key, struct 
 static bool may_succeed(const struct core *core, struct resp_slice key, const struct object *old,
                         const struct object *sent, const struct asker *asker) {
     if (!version_descends(&sent->version, &old->version) || asker->repair ||
+        core->disk_state == DISK_FULL || /* replica_admit_to_disk */
         anchors_are_involved(key, old) || anchors_are_involved(key, sent)) /* describe_collection */
         return false;
     return asker->conditional || (core->conf.conflict_resolution == CONFLICT_SIBLINGS &&
@@ -268,7 +269,7 @@ enum rd_err replica_take(struct replica *replica, struct blob *key, uint16_t slo
     struct core *core = replica->core;
     const struct resp_slice name = {key->bytes, key->len};
     struct replica_past past = {.slot = slot};
-    if (asker->repair || !object_has_value(sent) ||
+    if (asker->repair || !object_has_value(sent) || core->disk_state == DISK_FULL ||
         core->conf.conflict_resolution != CONFLICT_SIBLINGS ||
         replica_find(replica, name, &past.hash) != NULL ||
         !follows_row(replica, name, sent, &past) ||

@@ -489,7 +489,7 @@ static void give_up_on(struct replica *replica, struct replica_entry *entry, uin
     while (waiter != NULL) {
         struct waiter *next = waiter->next;
         uint64_t since_us = waiter->asker.since_us;
-        uint64_t delay_us = cargo_delay_us(&replica->core->cargo, since_us);
+        uint64_t delay_us = core_delay_us(replica->core, since_us);
         bool client = waiter->asker.kind == ASKER_CLIENT || waiter->asker.kind == ASKER_COMPUTED;
         if (client && since_us + patience_us + delay_us <= now_us)
             replica_answer(replica, entry, waiter, RD_EUNKNOWN);

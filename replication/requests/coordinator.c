@@ -283,7 +283,7 @@ void coordinator_announce_delay(struct coordinator *co, struct request *request)
 
 /* The deadline with all extensions that are known now. */
 static uint64_t last_moment_us(const struct coordinator *co, const struct request *request) {
-    uint64_t delay_us = cargo_delay_us(&co->core->cargo, request->started_us);
+    uint64_t delay_us = core_delay_us(co->core, request->started_us);
     if (request->kind == REQUEST_FORWARD)
         delay_us *= 2; /* its coordinator sends the value on, and answers in its own time */
     delay_us = most(delay_us, (uint64_t)request->more_ms * 1000);
@@ -334,8 +334,12 @@ void coordinator_note_silent(const struct coordinator *co, struct request *reque
         request->silent &= ~place_bit(co, request, member);
 }
 
+/* A slow disk is no reason to wait for a replica that the request can do without. */
 bool coordinator_waited(const struct coordinator *co, uint64_t since_us, uint32_t share) {
-    return co->core->now.mono_us - since_us >= core_timeout_us(co->core, since_us) / share;
+    const struct core *core = co->core;
+    const uint64_t timeout_us =
+        (uint64_t)core->conf.request_timeout_ms * 1000 + cargo_delay_us(&core->cargo, since_us);
+    return core->now.mono_us - since_us >= timeout_us / share;
 }
 
 bool coordinator_holds_up(const struct coordinator *co, const struct request *request,

@@ -61,7 +61,8 @@ static bool may_be_contested(const struct coordinator *co) {
  * turns. */
 static bool is_calm(const struct coordinator *co, uint16_t partition) {
     return !may_be_contested(co) && co->core->store_err == RD_OK &&
-           coordinator_is_home(co, partition) && mirror_to(co->mirror, partition) == MEMBER_NONE &&
+           co->core->disk_state != DISK_FULL && coordinator_is_home(co, partition) &&
+           mirror_to(co->mirror, partition) == MEMBER_NONE &&
            mirror_from(co->mirror, partition) == MEMBER_NONE;
 }
 
@@ -122,6 +123,7 @@ bool op_conditional_doubts_own_copy(const struct coordinator *co, const struct r
  * answered something. */
 static bool will_answer(const struct coordinator *co, uint16_t member) {
     return peers_stays(co->peers, member) && peers_answers(co->peers, member) &&
+           !peers_is_full(co->peers, member) &&
            peers_protocol(co->peers, member) >= CONDITIONS_SINCE &&
            !member_is_filling(&co->members->items[member]);
 }

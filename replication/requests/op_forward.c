@@ -6,6 +6,7 @@
 
 #include "base/bounds.h"
 #include "replication/requests/coordinator.h"
+#include "replication/requests/disk_space.h"
 
 static bool was_tried(const struct op_forward *op, uint16_t member) {
     for (uint8_t i = 0; i < op->tried_count; i++)
@@ -211,6 +212,7 @@ static bool try_next(struct coordinator *co, struct request *request) {
     make_message(request, &msg);
     bool fallback = may_coordinate(co, request, homes, count);
     quickest_first(co, request, homes, count);
+    disk_space_sort(co, request, homes, count);
     request->forward.checking = false;
     if (give_to_home(co, request, homes, count, &msg))
         return true;

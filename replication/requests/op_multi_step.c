@@ -293,8 +293,8 @@ static void write_all(struct coordinator *co, struct multi *multi, struct replic
         multi_fail_clean(co, multi, RD_ENOQUORUM);
         return;
     }
-    if (is_stale ||
-        (err == RD_ETOOLARGE && !multi->out && op_rmw_separate(multi->legs[0]->rmw->key))) {
+    if (is_stale || ((err == RD_ETOOLARGE || err == RD_ENOSPACE) && !multi->out &&
+                     op_rmw_separate(multi->legs[0]->rmw->key))) {
         multi_read_again(co, multi);
         return;
     }

@@ -145,8 +145,8 @@ bool op_rmw_takes_turns(const struct write_order *order);
 /* Makes `request`, whose order takes turns, one of this kind. Error: RD_ENOMEM. */
 enum rd_err op_rmw_make(struct coordinator *co, struct request *request);
 
-/* How old the reading that `head` computes from may be, if this node has stood still since the
- * request began; else 0. Others may have written the key in that time. */
+/* How old the reading that `head` computes from may be, if this node has stood still or waited
+ * for a slow disk since the request began; else 0. Others may have written the key in that time. */
 uint64_t op_rmw_age_us(const struct coordinator *co, const struct request *head);
 
 /* Starts it at this node, a home: in a turn of its own, or waiting for one. May end it at once. */

@@ -569,6 +569,8 @@ void op_scan_hedge(struct coordinator *co, struct request *request) {
 
 void op_scan_expired(struct coordinator *co, struct request *request) {
     struct op_scan *op = &request->scan;
+    if (coordinator_waits_on(co, request, co->core->slow_disks.until_us > request->started_us))
+        return;
     if (op->state == SCAN_DELETING) {
         op_flush_expired(co, request);
         return;

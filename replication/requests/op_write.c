@@ -5,6 +5,7 @@
 
 #include "replication/replica/new_object.h"
 #include "replication/requests/coordinator.h"
+#include "replication/requests/disk_space.h"
 #include "replication/values/delta.h"
 #include "replication/values/key_order.h"
 
@@ -232,6 +233,8 @@ static enum rd_err make_next(struct coordinator *co, struct request *request,
                             .age_us = rmw != NULL ? op_rmw_age_us(co, request) : 0,
                             .issuer = rmw != NULL ? rmw->issuer : 0,
                             .again = op->round > 1};
+    if (disk_space_is_short(co) && op->round == 1 && !op->sent && disk_space_refuses(co, request))
+        return RD_ENOSPACE;
     if (rmw != NULL && rmw->undoes) {
         undone.dot = rmw->own[0];
         change.context = &undone;
@@ -446,7 +449,8 @@ static void write_round(struct coordinator *co, struct request *request,
         object_free(&next);
         return;
     }
-    if (err == RD_ETOOLARGE && computes(request) && op_rmw_try_alone(co, request))
+    if ((err == RD_ETOOLARGE || err == RD_ENOSPACE) && computes(request) &&
+        op_rmw_try_alone(co, request))
         return;
     if (err == RD_OK)
         err = past != NULL ? store_on_past(co, request, past)

@@ -6,6 +6,7 @@
 #include <utlist.h>
 
 #include "replication/requests/coordinator.h"
+#include "replication/requests/disk_space.h"
 #include "replication/values/slot.h"
 
 /* A request is tried again for so long while the order of a sorted set is read. */
@@ -104,6 +105,12 @@ static bool may_have_level(const struct coordinator *co, const struct write_orde
                               : birth_use_level(co->birth, order->level, why);
 }
 
+/* True if another home replica has the space for a write that this one has not. */
+static bool fits_elsewhere(const struct coordinator *co, const struct request *request) {
+    return co->core->disk_state == DISK_FULL && request->from.kind == FROM_CLIENT &&
+           disk_space_has_quorum(co, request->partition, request->order.w);
+}
+
 /* True if this node is to coordinate the write: it is a home whose disk takes writes. Else the
  * write has been proposed, forwarded, or refused. */
 static bool stays_here(struct coordinator *co, struct request *request) {
@@ -114,7 +121,8 @@ static bool stays_here(struct coordinator *co, struct request *request) {
         return false;
     }
     bool home = placement_is_home(co->placement, request->partition);
-    if (home && co->core->store_err == RD_OK && request->rmw == NULL) {
+    if (home && co->core->store_err == RD_OK && request->rmw == NULL &&
+        !fits_elsewhere(co, request)) {
         request->kind = REQUEST_WRITE;
         return true;
     }

@@ -66,6 +66,7 @@ static bool let_wait(struct write_queue *queue, const struct client_request *cli
     /* where others are to be asked, and no row is in memory, it would wait for nothing */
     bool gains = write->alone || core->view.prefetch != NULL;
     if (!coordinator_is_home(co, partition) || !gains || core->store_err != RD_OK ||
+        core->disk_state == DISK_FULL ||
         blob_new(client->key, client->key_len, &write->key) != RD_OK)
         return false;
     assert(queue->waiting_count < WRITE_QUEUE_MAX);

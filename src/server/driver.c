@@ -76,6 +76,7 @@ struct driver {
     bool stepped;            /* something was stepped since the last EV_TURN_END */
     bool committing;         /* EFF_STORE_COMMIT came; `commit_token` is its name */
     bool commit_syncs;       /* the store is to be synced when that commit has ended */
+    bool commit_ends_later;  /* not within store_commit */
     uint64_t commit_token;
     uint64_t commit_begun_us;
     uint64_t rows_in_commit; /* of stats.unsaved_rows */
@@ -188,6 +189,8 @@ static void on_store_done(void *arg, uint64_t token, enum rd_err err) {
     struct driver *driver = arg;
     if (driver->commit_syncs) {
         event.store_done.synced = err == RD_OK && store_sync(driver->store) == RD_OK;
+    }
+    if (driver->commit_syncs || driver->commit_ends_later) { /* the loop may have waited for it */
         driver_read_clock(driver);
     }
     if (err == RD_OK) {
@@ -429,6 +432,7 @@ static void commit(struct driver *driver, bool early) {
     driver->commit_begun_us = driver->now.mono_us;
     large_share_begin(driver->large_share, driver->now.mono_us);
     store_commit(driver->store, driver->commit_token);
+    driver->commit_ends_later = store_is_committing(driver->store);
     driver_read_clock(driver);
 }
 
@@ -641,7 +645,8 @@ enum rd_err driver_new(const struct driver_conf *conf, struct driver **out, char
         node_set_subscribers(driver->node, conf->subscribers, conf->arg);
         const struct event event = {.kind = EV_TIMER};
         driver->stats.saved_wall_us = driver_read_clock(driver).wall_us;
-        step(driver, &event); /* it says when it wants to be woken, and dials */
+        store_tidy(driver->store); /* allocates its reserve */
+        step(driver, &event);      /* it says when it wants to be woken, and dials */
     } else {
         driver_free(&driver);
         return err;

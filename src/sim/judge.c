@@ -64,6 +64,7 @@ bool judge_maybe_happened(const struct op *op) {
     case RD_EREMOVED:
     case RD_EOLDNODES:
     case RD_ELOADING:
+    case RD_ENOSPACE:
         return false;
     default:
         return true;

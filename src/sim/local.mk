@@ -48,6 +48,7 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/releases.c src/sim/releases.h \
 	src/sim/results.c src/sim/results.h \
 	src/sim/scenario.c src/sim/scenario.h src/sim/scenario_amnesia.c src/sim/scenario_background.c src/sim/scenario_disks.c src/sim/scenario_birth.c \
+	src/sim/scenario_disk_limits.c \
 	src/sim/scenario_backups.c src/sim/scenario_clients.c src/sim/scenario_clocks.c src/sim/scenario_confirmed.c src/sim/scenario_clients.h src/sim/scenario_cuts.c src/sim/scenario_excused.c src/sim/scenario_failure.c src/sim/scenario_catching_up.c \
 	src/sim/scenario_deaths.c src/sim/scenario_list.c src/sim/scenario_list_types.c \
 	src/sim/scenario_links.c \

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/bounds.h"
 #include "replication/node_clock.h"
 #include "replication/node_stop.h"
 #include "replication/values/preflist.h"
@@ -245,6 +246,7 @@ static void carry_out(struct world *world, uint32_t i, struct effect *effect) {
     case EFF_STORE_COMMIT:
         assert(!machine->commit_asked); /* one per turn */
         machine->commit_asked = true;
+        machine->commit_began_us = world->now_us;
         machine->commit_token = effect->store_commit.token;
         machine->commit_syncs = effect->store_commit.sync;
         break;
@@ -423,6 +425,10 @@ void machine_frame(struct world *world, uint32_t i, const struct network_arrival
                                         &consumed, &event.frame.argv, &event.frame.argc);
     assert(err == RD_OK && consumed == arrival->frame->len); /* nodes send whole frames */
     trace_bytes(&world->trace, arrival->frame->bytes, arrival->frame->len);
+    if (resp_slice_equal(event.frame.argv[0], (struct resp_slice){(const uint8_t *)"DISK", 4})) {
+        /* the news of a slow commit may come long after its end */
+        world->slow_until_us = most(world->slow_until_us, world->now_us + world->slowest_us);
+    }
     machine_step(world, i, &event);
     resp_command_free(&reader);
 }
@@ -438,6 +444,7 @@ void machine_completion(struct world *world, uint32_t i, enum disk_lane lane) {
         event.store_got.value = completion.value;
         break;
     case DISK_COMMIT:
+        machine_end_commit(world, i);
         event.kind = EV_STORE_DONE;
         event.store_done.token = completion.token;
         event.store_done.err = completion.err;
@@ -456,4 +463,23 @@ void machine_completion(struct world *world, uint32_t i, enum disk_lane lane) {
     trace_mark(&world->trace, world->now_us, event.kind, i, completion.err);
     machine_step(world, i, &event);
     disk_completion_free(&completion);
+}
+
+/* A fifth of request-timeout, not a quarter, since clocks drift. */
+uint64_t machine_slow_until_us(const struct world *world, uint32_t i) {
+    const uint64_t began_us = world->machines[i].commit_began_us;
+    const uint64_t took_us = began_us == 0 ? 0 : world->now_us - began_us;
+    return took_us > world->conf.node.request_timeout_ms * UINT64_C(1000) / 5
+               ? world->now_us +
+                     least(took_us, world->conf.node.failure_timeout_ms * UINT64_C(1000))
+               : 0;
+}
+
+void machine_end_commit(struct world *world, uint32_t i) {
+    const uint64_t until_us = machine_slow_until_us(world, i);
+    if (until_us > 0) {
+        world->slow_until_us = most(world->slow_until_us, until_us);
+        world->slowest_us = most(world->slowest_us, until_us - world->now_us);
+    }
+    world->machines[i].commit_began_us = 0;
 }

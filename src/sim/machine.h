@@ -30,10 +30,11 @@ struct machine {
     bool commit_asked;
     bool commit_syncs;
     uint64_t commit_token;
-    uint64_t timer_us;   /* true time of the WORLD_TIMER that counts; UINT64_MAX: none */
-    uint64_t born_life;  /* the last life in which its node knew a founded cluster, plus one */
-    uint64_t resumed_us; /* when it was started, or went on after a pause */
-    bool stops;          /* its node has been told to: see world_stop */
+    uint64_t commit_began_us; /* of the one under way; 0: there is none */
+    uint64_t timer_us;        /* true time of the WORLD_TIMER that counts; UINT64_MAX: none */
+    uint64_t born_life;       /* the last life in which its node knew a founded cluster, plus one */
+    uint64_t resumed_us;      /* when it was started, or went on after a pause */
+    bool stops;               /* its node has been told to: see world_stop */
     uint64_t steps;
     uint64_t filled; /* so often was it told that a key has elements (EFF_FILLED) */
     struct world_notices notices;
@@ -59,6 +60,8 @@ struct world {
     struct world_hooks hooks;
     struct resp_limits limits;
     uint64_t steps, died_unready, clean_stops;
+    uint64_t slow_until_us;  /* as machine_slow_until_us, of the commits that have ended */
+    uint64_t slowest_us;     /* that one of those has taken */
     int64_t latest_ms;       /* the latest time that a node has been seen to go by */
     struct node_stats ended; /* counters of lives that have ended */
 };
@@ -68,6 +71,13 @@ enum rd_err machine_start(struct world *world, uint32_t i);
 
 /* Ends it; see world_crash. */
 void machine_crash(struct world *world, uint32_t i, enum world_crash how);
+
+/* Until when nodes may hold the time of requests for the commit under way (node_disk.h): for as
+ * long again as it has taken, if that is slow. Else 0. */
+uint64_t machine_slow_until_us(const struct world *world, uint32_t i);
+
+/* The commit under way has ended, or its process has. */
+void machine_end_commit(struct world *world, uint32_t i);
 
 /* See world_stop. */
 void machine_stop(struct world *world, uint32_t i);

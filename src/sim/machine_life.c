@@ -211,6 +211,7 @@ void machine_crash(struct world *world, uint32_t i, enum world_crash how) {
     node_stats(machine->node, &last);
     world->died_unready += !last.open;
     machine_add_stats(&world->ended, machine->node);
+    machine_end_commit(world, i);
     node_free(&machine->node);
     network_crash(world->network, i, world->now_us, how == CRASH_PROCESS);
     if (how != CRASH_PROCESS) {

@@ -270,6 +270,10 @@ void scenario_slow_coordinator(struct cluster *c);
 void scenario_wiped_beside_a_cut_under_load(struct cluster *none);
 void scenario_overload_latch(struct cluster *c);
 void scenario_disk_full_or_readonly(struct cluster *c);
+void scenario_full_disks_take_deletions(struct cluster *c);
+void scenario_full_disks_one_by_one(struct cluster *c);
+void scenario_slow_disks_fail_nobody(struct cluster *none);
+void scenario_hanging_disks_time_out(struct cluster *c);
 
 /* scenario_paged_parts.c: a replica has only a part of a key with pages. */
 void scenario_drain_of_a_part(struct cluster *c);

@@ -99,7 +99,7 @@ static unsigned write_behind_a_commit(unsigned first) {
     conf.node.n = conf.node.r = conf.node.w = 1;
     conf.node.partitions = 4;
     conf.memory = true;
-    conf.disk.commit_min_us = 200000;
+    conf.disk.commit_min_us = 100000; /* not so slow that deadlines move */
     struct cluster *c = cluster_make(&conf);
     world_node_conf(cluster_world(c), 0)->seed_count = 1;
     cluster_restart(c, 1);

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/bounds.h"
 #include "replication/requests/op_scan.h"
 #include "sim/machine.h"
 #include "sim/mem.h"
@@ -336,13 +337,23 @@ uint64_t world_resumed_us(const struct world *world, uint32_t node) {
     return world->machines[node].resumed_us;
 }
 
+/* A forwarded request may be delayed at both nodes. */
+static uint64_t slow_disks_us(const struct world *world, const struct op *op) {
+    uint64_t until_us = world->slow_until_us;
+    for (uint32_t i = 0; i < world->conf.nodes; i++) {
+        until_us = most(until_us, machine_slow_until_us(world, i));
+    }
+    return until_us > op->asked_us ? 2 * (until_us - op->asked_us) : 0;
+}
+
 uint64_t world_answer_us(const struct world *world, const struct op *op) {
     uint64_t place = op->cursor & ((UINT64_C(1) << CLIENT_CURSOR_SLOT_SHIFT) - 1);
     bool looks = (op->kind == CLIENT_SCAN || op->kind == CLIENT_FLUSH) && place != 0;
     uint64_t more_us = op->kind == CLIENT_REPLACE || op->kind == CLIENT_JOIN
                            ? (uint64_t)world->conf.node.failure_timeout_ms * 1000
                            : 0;
-    return world->conf.answer_us * (looks ? SCAN_LOCATE_TIMEOUTS + 1 : 1) + more_us;
+    return world->conf.answer_us * (looks ? SCAN_LOCATE_TIMEOUTS + 1 : 1) + more_us +
+           slow_disks_us(world, op);
 }
 
 const struct op *world_overdue(struct world *world) {

@@ -77,6 +77,7 @@ static const struct {
     [WIRE_STOPPING_ANSWER] = {"STOPPING-ANSWER", "n"},
     [WIRE_SUBSCRIBERS] = {"SUBSCRIBERS", "nnb"},
     [WIRE_SUBSCRIBERS_ACK] = {"SUBSCRIBERS-ACK", "n"},
+    [WIRE_DISK] = {"DISK", "nn"},
 };
 
 static const char *const numbers[] = {"0", "1", "10", "4294967296", "18446744073709551615"};

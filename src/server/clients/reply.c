@@ -70,6 +70,7 @@ static const char *code_of(enum rd_err err) {
     case RD_ETOOLARGE:
         return "TOOLARGE";
     case RD_EFULL:
+    case RD_ENOSPACE:
         return "DISKFULL";
     case RD_EOVERLOADED:
         return "OVERLOADED";

@@ -464,7 +464,7 @@ static enum call_progress on_reply(struct call *call, uint32_t part_number,
     if (reply->err == RD_EUNKNOWN && only_reads) {
         return fail(call, RD_ENOQUORUM, reading_failure(call));
     }
-    if (reply->err == RD_ETOOLARGE && order->crew != NULL) {
+    if ((reply->err == RD_ETOOLARGE || reply->err == RD_ENOSPACE) && order->crew != NULL) {
         return part(call);
     }
     return reply->err != RD_OK ? fail(call, reply->err, reply->text)

@@ -114,7 +114,8 @@ static void answer(struct write_batch *batch, enum rd_err err, const char *text,
 
 /* True if nothing was written, and one call alone may be the cause. */
 static bool may_go_alone(enum rd_err err) {
-    return err == RD_ETOOLARGE || err == RD_EOLDNODES || err == RD_EEXIST || err == RD_ELOADING;
+    return err == RD_ETOOLARGE || err == RD_EOLDNODES || err == RD_EEXIST || err == RD_ELOADING ||
+           err == RD_ENOSPACE;
 }
 
 static enum call_progress on_reply(struct call *last, uint32_t part, struct client_reply *reply) {

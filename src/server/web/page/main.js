@@ -37,11 +37,14 @@ function problems(now, earlier) {
   return [
     ['bad', node.cluster_open === 0 && 'This node does not serve requests. Its log says why.'],
     ['bad', node.store_writable === 0 && 'The disk of this node takes no writes.'],
+    ['bad', node.disk_full === 1 && 'The disk of this node is full. It accepts only writes that remove data.'],
     ['bad', naming(having('down'), 'is down', 'are down')],
     ['bad', grows('quorum_failures_read', 'quorum_failures_write') &&
             'In the last minute requests failed because too few replicas answered.'],
     ['warn', naming(having('suspect'), 'is slow or not responding', 'are slow or not responding')],
     ['warn', members.length === 0 && node.members_up < node.members && 'Not all members are up.'],
+    ['warn', node.disk_full === 0 && node.disk_available_bytes < node.disk_total_bytes / 10 &&
+             'Less than a tenth of the disk of this node is left for new data.'],
     ['warn', node.store_errors + node.corrupt_rows > 0 && 'The disk of this node has had errors. See its log.'],
     ['warn', grows('hints_dropped', 'hints_refused') && 'Hints are being dropped or refused. See max-hints.'],
     ['warn', node.clocks_wrong > 0 && `The clock of ${counted(node.clocks_wrong, 'member')} is a second or more off.`],
@@ -80,6 +83,7 @@ function showFigures(now) {
            bars([...Array(KEPT_SAMPLES - 1 - rates.length).fill(0), ...rates])),
     figure('Clients', count(node.connected_clients), small(`of at most ${count(node.maxclients)}`)),
     figure('Keys on this node', count(node.keys), small(`${size(node.store_bytes)} on disk`)),
+    figure('Free disk space', size(node.disk_available_bytes), small(`of ${size(node.disk_total_bytes)}`)),
     figure('Memory', size(node.used_memory_rss), small(`${size(node.store_cache_bytes)} of cache`)),
     figure('Hints', count(node.hints_pending),
            small(node.hints_pending > 0 ? `oldest: ${duration(node.hints_oldest_ms)}` : 'nobody lags behind')));
