@@ -234,7 +234,7 @@ END_TEST
 START_TEST(one_node_gives_up_on_a_silent_disk) {
     uint64_t tag = ask("a");
     rig_turn_end(&rig);
-    rig_elapse(&rig, 2 * (uint64_t)rig.conf.request_timeout_ms);
+    rig_elapse(&rig, CARGO_MOST_US / 1000 + 2 * (uint64_t)rig.conf.request_timeout_ms);
     rig_expect(&rig, tag, RD_EUNKNOWN);
     rig_settle(&rig);
 }

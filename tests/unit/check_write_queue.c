@@ -129,9 +129,9 @@ START_TEST(a_disk_that_hangs_is_not_waited_for) {
     begin(1, 2);
     uint64_t tag = rig_set(&rig, key, "new");
     rig_turn_end(&rig);
-    rig_elapse(&rig, rig.conf.request_timeout_ms / 2);
+    rig_elapse(&rig, rig.conf.failure_timeout_ms); /* until then it is only slow */
     ck_assert(!rig_replied(&rig, tag));
-    rig_elapse(&rig, rig.conf.request_timeout_ms);
+    rig_elapse(&rig, 2 * (uint64_t)rig.conf.request_timeout_ms);
     rig_expect(&rig, tag, RD_EUNKNOWN);
     rig_committed(&rig, RD_OK); /* it does happen, and nobody is told twice */
     ck_assert(!rig_replied(&rig, tag));
