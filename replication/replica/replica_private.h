@@ -98,7 +98,7 @@ static inline bool replica_is_durable(const struct replica_entry *entry) {
 }
 
 /* May `waiter`'s object be merged into the entry? Error: RD_EFULL, the disk is full and the copy
- * would grow. A collection that loses elements may grow at first, by what says so. */
+ * would grow. A longer vector does not count: EXPIRE at another coordinator makes one. */
 static inline enum rd_err replica_admit_to_disk(const struct replica *replica,
                                                 const struct replica_entry *entry,
                                                 const struct waiter *waiter) {
@@ -106,9 +106,14 @@ static inline enum rd_err replica_admit_to_disk(const struct replica *replica,
     if (replica->core->disk_state != DISK_FULL || waiter->asker.removes ||
         !object_has_value(sent) || version_descends(&held->version, &sent->version))
         return RD_OK;
-    if (held->bundle != NULL && sent->bundle != NULL && sent->bundle->names < held->bundle->names)
-        return RD_OK;
-    return object_bytes(sent) <= object_bytes(held) ? RD_OK : RD_EFULL;
+    if (held->bundle != NULL && sent->bundle != NULL)
+        return sent->bundle->names < held->bundle->names ||
+                       bundle_all_bytes(sent->bundle) <= bundle_all_bytes(held->bundle)
+                   ? RD_OK
+                   : RD_EFULL;
+    const size_t actor_bytes = sizeof(*sent->version.entries);
+    const uint64_t sent_bytes = object_bytes(sent) - sent->version.count * actor_bytes;
+    return sent_bytes <= object_bytes(held) - held->version.count * actor_bytes ? RD_OK : RD_EFULL;
 }
 
 /* ---- replica.c ----------------------------------------------------------------------------------- */

@@ -55,9 +55,12 @@ void scenario_full_disks_one_by_one(struct cluster *c) {
     cluster_expect_everywhere(c, key, "bb+++");
     cluster_expect_stored(c, 1, key, "{a}");
 
+    cluster_set(c, 3, key, "z"); /* no longer than what n1 has, but for its vector */
+    expect_on_all(c, key, "{z}");
+
     set_disk(c, 2, DISK_FULL);
     cluster_expect_outcome(c, cluster_set_later(c, 3, key, "lonely"), RD_ENOSPACE);
-    cluster_expect_stored(c, 3, key, "{bb+++}");
+    cluster_expect_stored(c, 3, key, "{z}");
 
     set_disk(c, 2, DISK_OK);
     cluster_del(c, 1, key);
