@@ -421,6 +421,32 @@ START_TEST(flushall_gives_space_back_after_restarts) {
 }
 END_TEST
 
+/* Each pop writes the whole row, which is a large part of the reserve. */
+START_TEST(a_long_list_is_worked_off_on_a_full_disk) {
+    static char element[500001];
+    struct cluster *c = cluster_make(1, engines[_i].setting);
+    struct client client;
+    if (!small_disk(&c->nodes[0], 56)) {
+        cluster_free(&c);
+        return;
+    }
+    node_start(&c->nodes[0]);
+    cluster_wait(c);
+    client_open(&client, c->nodes[0].port);
+    memset(element, 'x', sizeof element - 1);
+    for (int i = 0; i < 12; i++) {
+        WAIT_FOR(ask(&client, "RPUSH list %s", element)[0] == ':');
+    }
+    (void)fill_nodes(c, &client);
+    for (int i = 0; i < 12; i++) {
+        expect(&client, "+OK", "LTRIM list 1 -1");
+    }
+    expect(&client, ":0", "EXISTS list");
+    client_close(&client);
+    end_with_disk(c);
+}
+END_TEST
+
 /* Expired values lose their bytes after that grace. */
 #define SHORT_GRACE "max-inline-elements 2\ntombstone-grace 1\n"
 
@@ -557,6 +583,7 @@ int main(void) {
     tcase_add_loop_test(own, a_damaged_page_is_repaired, 0, ENGINES);
     tcase_add_loop_test(own, a_full_disk_takes_removals, 0, ENGINES);
     tcase_add_loop_test(own, flushall_gives_space_back_after_restarts, 0, ENGINES);
+    tcase_add_loop_test(own, a_long_list_is_worked_off_on_a_full_disk, 0, ENGINES);
     tcase_add_test(own, three_full_disks_get_space_back);
     tcase_add_test(own, a_read_only_disk_is_to_be_copied_for_adoption);
     tcase_add_loop_test(own, files_have_a_longest_length, 0, ENGINES);

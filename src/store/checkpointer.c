@@ -31,18 +31,22 @@ struct checkpointer {
     bool writing;      /* a transaction is open */
     bool holding;      /* no other may begin */
     bool refused;      /* one wanted to */
+    bool is_complete;  /* the last attempt has copied the whole log */
     bool stop;
 };
 
 /* True if at least `wanted` pages are in the database now. Called with the mutex. */
 static bool copy_log(struct checkpointer *self, int wanted) {
+    int logged = 0;
     int copied = 0;
     pthread_mutex_unlock(&self->mutex);
-    int rc = sqlite3_wal_checkpoint_v2(self->db, "main", SQLITE_CHECKPOINT_PASSIVE, NULL, &copied);
+    int rc =
+        sqlite3_wal_checkpoint_v2(self->db, "main", SQLITE_CHECKPOINT_PASSIVE, &logged, &copied);
     if (sqlite_file_error(self->db, rc) == RD_EIO) { /* it may have been the sync of the log */
         wal_sync_fail(self->sync);
     }
     pthread_mutex_lock(&self->mutex);
+    self->is_complete = rc == SQLITE_OK && copied == logged;
     return rc == SQLITE_OK && copied >= wanted;
 }
 
@@ -140,6 +144,24 @@ bool checkpointer_is_busy(struct checkpointer *checkpointer) {
     const bool is_busy = checkpointer->asked_at > 0;
     pthread_mutex_unlock(&checkpointer->mutex);
     return is_busy;
+}
+
+static void await_end(struct checkpointer *self) {
+    while (self->asked_at > 0) {
+        pthread_cond_wait(&self->changed, &self->mutex);
+    }
+}
+
+bool checkpointer_drain(struct checkpointer *checkpointer) {
+    struct checkpointer *self = checkpointer;
+    pthread_mutex_lock(&self->mutex);
+    await_end(self);
+    self->asked_at = self->pages > 0 ? self->pages : 1;
+    pthread_cond_broadcast(&self->changed);
+    await_end(self);
+    const bool is_complete = self->is_complete;
+    pthread_mutex_unlock(&self->mutex);
+    return is_complete;
 }
 
 bool checkpointer_enter(struct checkpointer *checkpointer, bool wait) {

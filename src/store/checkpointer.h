@@ -28,6 +28,9 @@ void checkpointer_set_limit(struct checkpointer *checkpointer, int limit);
 /* True while a checkpoint is under way. */
 bool checkpointer_is_busy(struct checkpointer *checkpointer);
 
+/* Between transactions: has the whole log copied, and waits for that. False: not all was. */
+bool checkpointer_drain(struct checkpointer *checkpointer);
+
 /* Asks to begin a transaction. False (never with `wait`): commits are held back; checkpointer_fd
  * becomes readable when it is worth asking again. */
 bool checkpointer_enter(struct checkpointer *checkpointer, bool wait);

@@ -528,7 +528,9 @@ static bool has_space(struct store *store) {
     if (reserve_admit(reserve, size)) {
         return true;
     }
-    store_measure_disk(store); /* there may be more by now */
+    store->ops->drain(store); /* rather wait than refuse */
+    store_measure_disk(store);
+    reserve_note_work(reserve);
     return reserve_admit(reserve, size);
 }
 

@@ -427,7 +427,7 @@ static enum rd_err blocks_finish(struct store *store, const struct batch *batch,
 /* ---- durability ------------------------------------------------------------------------------------ */
 
 /* Has all that was committed merged, and waits for it. */
-static enum rd_err merge_all(struct store_blocks *engine) {
+static enum rd_err merge_all(struct store_blocks *engine, const struct start_watch *watch) {
     bool rotated = false;
     for (;;) {
         engine_let_go(engine);
@@ -442,7 +442,7 @@ static enum rd_err merge_all(struct store_blocks *engine) {
         }
         uint64_t since_us;
         double share = merger_progress(engine->merger, &since_us);
-        if (!start_goes_on(&engine->watch, "merging what the journals have", share)) {
+        if (!start_goes_on(watch, "merging what the journals have", share)) {
             return RD_ECLOSED;
         }
         merger_wait(engine->merger, 1000000);
@@ -454,7 +454,11 @@ static enum rd_err merge_all(struct store_blocks *engine) {
 
 enum rd_err store_blocks_merge(struct store *store) {
     store_await_commit(store);
-    return merge_all(engine_of(store));
+    return merge_all(engine_of(store), &engine_of(store)->watch);
+}
+
+static void blocks_drain(struct store *store) {
+    (void)merge_all(engine_of(store), NULL);
 }
 
 /* ---- closing --------------------------------------------------------------------------------------- */
@@ -469,7 +473,7 @@ static void blocks_close(struct store *store) {
     cache_free(&engine->cache);
     engine->loan = (struct loan){0}; /* repaid, it would make a cache again */
     if (engine->merger != NULL) {    /* what cannot be merged is safe in the journals */
-        engine_note_error(engine, merge_all(engine));
+        engine_note_error(engine, merge_all(engine, &engine->watch));
         engine_shrink_at_close(engine);
     }
     merger_free(&engine->merger);
@@ -708,7 +712,7 @@ static enum rd_err set_up(struct store_blocks *engine, const struct store_conf *
         hand_over(engine);
     }
     if (engine->salvaged) { /* until then the next start has to count anew, too */
-        err = merge_all(engine);
+        err = merge_all(engine, &engine->watch);
         if (err == RD_OK && !engine->marked) { /* that merge has lost nothing more */
             err = table_mark_damaged(conf->dir, false);
         }
@@ -760,6 +764,7 @@ static const struct store_ops blocks_ops = {
     .collect = engine_collect,
     .tidy = blocks_tidy,
     .demand = engine_demand,
+    .drain = blocks_drain,
     .peek = engine_peek,
     .prefetch = engine_prefetch,
     .commit = blocks_commit,

@@ -37,6 +37,9 @@ struct store_ops {
     void (*tidy)(struct store *store);
     /* Fills in all but `live_keys`. NULL for an engine that is not on disk. */
     void (*demand)(struct store *store, struct disk_demand *out);
+    /* Brings all commits into the table and gives their log's space back, as far as it can, and
+     * waits for that. Called between commits. NULL like `demand`. */
+    void (*drain)(struct store *store);
     /* As store_peek. */
     bool (*peek)(struct store *store, const struct store_key *at, const struct blob **out,
                  uint64_t *digest);

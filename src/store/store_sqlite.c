@@ -421,6 +421,17 @@ static void sqlite_demand(struct store *store, struct disk_demand *out) {
     out->is_busy = checkpointer_is_busy(engine->checkpointer);
 }
 
+/* The thread does the copying, since it knows what a failure means. A reader keeps the log. */
+static void sqlite_drain(struct store *store) {
+    struct store_sqlite *engine = (struct store_sqlite *)store;
+    end_reading(store);
+    if (checkpointer_drain(engine->checkpointer)) {
+        sqlite3_busy_timeout(engine->rows.db, LOCK_RETRY_MS);
+        (void)sqlite3_wal_checkpoint_v2(engine->rows.db, "main", SQLITE_CHECKPOINT_TRUNCATE, NULL,
+                                        NULL);
+    }
+}
+
 static void sqlite_close(struct store *store) {
     struct store_sqlite *engine = (struct store_sqlite *)store;
     checkpointer_free(&engine->checkpointer);
@@ -446,6 +457,7 @@ static const struct store_ops sqlite_ops = {
     .get = sqlite_get,
     .tidy = end_reading,
     .demand = sqlite_demand,
+    .drain = sqlite_drain,
     .peek = sqlite_peek,
     .prefetch = sqlite_prefetch,
     .commit = sqlite_commit,

@@ -200,7 +200,8 @@ enum rd_err table_merge_rows(struct table_writer *writer, const struct mem_sorte
     }
     if (err != RD_OK) {
         writer->packs_from_us = packs ? timing_now_us() + PACK_AGAIN_US : writer->packs_from_us;
-        take_back(writer, taken_bytes);
+        /* Free room in small pieces is of no use to a long block, but the disk can join it. */
+        take_back(writer, err == RD_EFULL && writer->policy.reclaims ? 0 : taken_bytes);
         return err;
     }
     if (writer->notes.due_count > 0) {
