@@ -381,6 +381,9 @@ static void answer_peer(struct coordinator *co, const struct requester *from,
     struct wire_msg msg = {.kind = WIRE_FORWARD_ANSWER};
     msg.forward_answer.id = from->id;
     msg.forward_answer.err = reply == NULL ? RD_ENOMEM : reply->err;
+    if (msg.forward_answer.err == RD_ENOSPACE &&
+        peers_protocol(co->peers, from->member) < WIRE_DISK_SINCE)
+        msg.forward_answer.err = RD_EFULL; /* the one that it knows as -DISKFULL */
     msg.forward_answer.handled = handled;
     if (reply != NULL) {
         msg.forward_answer.existed = reply->existed;
