@@ -195,10 +195,18 @@ static bool is_overtaken(const struct coordinator *co, const struct request *req
 }
 
 /* The second round of a plain write whose value has been replaced meanwhile: it must not come back. What its first
- * round met beside it still goes; what came behind it, and so may be what replaced it, stays. */
+ * round met beside it still goes; what came behind it, and so may be what replaced it, stays.
+ *
+ * The newest sibling stays too, if it is newer than the write. It may be all that is left of the
+ * writes that have replaced this one, and its own coordinator would take it for replaced. */
 static enum rd_err clear_beside(struct coordinator *co, struct request *request,
                                 struct object *next) {
     struct core *core = co->core;
+    enum rd_err err = object_spread(next);
+    if (err != RD_OK)
+        return err;
+    if (next->count > 0 && next->siblings[0].stamp >= request->write.stamp)
+        version_retreat(&request->write.met.version, &next->siblings[0].dot);
     hlc_seen(&core->hlc, object_newest_stamp(next));
     return object_remove(next, &request->write.met, hlc_next(&core->hlc, core->now.wall_us), NULL);
 }
@@ -247,7 +255,9 @@ static enum rd_err make_next(struct coordinator *co, struct request *request,
         change.behind_stamp = op_multi_stamp(rmw->multi);
     if (order->value == NULL && object_winner(next, co->core->now.wall_us / 1000) != NULL)
         op->existed = true;
-    return new_object_make(co->core, &change, next, &op->dot);
+    enum rd_err err = new_object_make(co->core, &change, next, &op->dot);
+    op->stamp = object_newest_stamp(next);
+    return err;
 }
 
 /* Seals what the client has seen with this write, for its next one. */

@@ -63,6 +63,7 @@ struct op_write {
     bool sent;           /* something left this node: the outcome may be unknown */
     bool existed;
     struct dot dot;       /* issued in the last round, unless the order is a deletion */
+    uint64_t stamp;       /* of the value with that dot, if the write is a plain one */
     struct object seen;   /* what other replicas hold beyond the local copy, beside the write */
     struct object over;   /* what others have in its place: its writers saw it */
     struct context met;   /* what those replicas knew of when they merged the round */

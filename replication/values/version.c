@@ -201,6 +201,19 @@ static uint32_t count_missing(const struct version *into, const struct version *
     return missing;
 }
 
+void version_retreat(struct version *version, const struct dot *dot) {
+    uint32_t at;
+    if (!version_find(version, &dot->actor, &at) || version->entries[at].counter < dot->counter) {
+        return;
+    }
+    version->entries[at].counter = dot->counter - 1;
+    if (dot->counter == 1) {
+        version->count--;
+        memmove(&version->entries[at], &version->entries[at + 1],
+                (version->count - at) * sizeof(version->entries[0]));
+    }
+}
+
 enum rd_err version_join(struct version *into, const struct version *from) {
     uint32_t missing = count_missing(into, from);
     if ((size_t)into->count + missing > VERSION_MAX_ENTRIES) {

@@ -104,6 +104,9 @@ enum rd_err version_reserve(struct version *version, size_t count);
 /* Raises the entry of `dot`'s actor to at least dot->counter. Error: RD_ENOMEM, nothing changed. */
 enum rd_err version_advance(struct version *version, const struct dot *dot);
 
+/* Lowers the entry of the dot's actor, if need be, so that the vector does not cover the dot. */
+void version_retreat(struct version *version, const struct dot *dot);
+
 /* Joins `from` into `into` (the maximum of each entry). Errors: RD_ENOMEM, RD_ETOOBIG (VERSION_MAX_ENTRIES), nothing changed. */
 enum rd_err version_join(struct version *into, const struct version *from);
 

@@ -499,6 +499,7 @@ void scenario_pause_gives_a_lock_twice(struct cluster *none);
 
 /* scenario_overtaken.c: writes that arrive behind those that have replaced them. */
 void scenario_narrow_write_overtakes_a_set(struct cluster *c);
+void scenario_sets_clear_each_other(struct cluster *c);
 
 /* scenario_birth.c: how clusters form, and who does not belong. */
 void scenario_bootstrap_race(struct cluster *c);

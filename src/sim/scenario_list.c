@@ -644,6 +644,8 @@ static const struct scenario scenarios[] = {
     {"narrow_write_overtakes_a_set",
      "a SET replaces what is older than it where its successor came first", 6,
      scenario_narrow_write_overtakes_a_set},
+    {"sets_clear_each_other", "of plain SETs that meet, one is always left", 3,
+     scenario_sets_clear_each_other},
     {"bootstrap_race", "five fresh nodes in any order form one cluster and lose nothing", 0,
      scenario_bootstrap_race},
     {"birth_answer_lost", "a promise that is lost on its way holds up no birth", 3,

@@ -42,3 +42,38 @@ void scenario_narrow_write_overtakes_a_set(struct cluster *c) {
     cluster_elapse_ms(c, 5000);
     cluster_expect_everywhere(c, key, "newer");
 }
+
+/* ---- sets_clear_each_other ------------------------------------------------------------------- */
+
+#define BURSTS 300
+#define BURST_OPS 12
+
+/* Some SETs at two nodes within a few round trips, and GETs in between. */
+static void send_burst(struct cluster *c, struct prng *prng, const char *key, struct op **ops) {
+    for (size_t i = 0; i < BURST_OPS; i++) {
+        const unsigned node = 1 + (unsigned)prng_below(prng, 2);
+        ops[i] = i < 5 ? cluster_set_later(c, node, key, "v") : cluster_get_later(c, node, key);
+        world_elapse(cluster_world(c), prng_below(prng, 600));
+    }
+}
+
+/* A SET that has been replaced before its second round still clears what it has met. Were that
+ * the successor of another such SET, which does the same, nothing would be left. */
+void scenario_sets_clear_each_other(struct cluster *c) {
+    char key[32];
+    struct prng prng;
+    prng_seed(&prng, 1);
+    cluster_key_at(c, n123, 3, key);
+    cluster_set(c, 1, key, "v");
+    for (unsigned burst = 0; burst < BURSTS; burst++) {
+        struct op *ops[BURST_OPS];
+        send_burst(c, &prng, key, ops);
+        for (size_t i = 0; i < BURST_OPS; i++) {
+            const struct op *op = cluster_await(c, ops[i]);
+            cluster_expect_true(c, op->err == RD_OK, "no request fails");
+            cluster_expect_true(c, op->kind != CLIENT_READ || op->object.count > 0,
+                                "the key is never missing");
+        }
+        cluster_expect_true(c, cluster_get(c, 3, key)->object.count > 0, "a value is left");
+    }
+}

@@ -127,6 +127,24 @@ START_TEST(agrees_with_sets_of_dots) {
 }
 END_TEST
 
+START_TEST(retreats_below_a_dot) {
+    struct prng prng;
+    prng_seed(&prng, 1);
+    for (int round = 0; round < 500; round++) {
+        struct dots dots;
+        struct version version = random_version(&prng, &dots);
+        const int actor = (int)prng_below(&prng, ACTORS);
+        const struct dot dot = {actors[actor], 1 + prng_below(&prng, COUNTERS - 1)};
+        version_retreat(&version, &dot);
+        for (uint64_t c = dot.counter; c < COUNTERS; c++) {
+            dots.marked[actor][c] = false;
+        }
+        must_match(&version, &dots);
+        version_free(&version);
+    }
+}
+END_TEST
+
 START_TEST(finds_the_newest_epoch) {
     struct version version = {0};
     ck_assert_ptr_null(version_newest_epoch(&version, 1));
@@ -331,6 +349,7 @@ int main(void) {
     tcase_add_test(tcase, a_join_stays_within_what_is_decoded);
     tcase_add_test(tcase, orders_actors_and_dots);
     tcase_add_loop_test(tcase, agrees_with_sets_of_dots, 0, 20);
+    tcase_add_test(tcase, retreats_below_a_dot);
     tcase_add_test(tcase, finds_the_newest_epoch);
     tcase_add_loop_test(tcase, has_one_encoding, 0, 10);
     tcase_add_loop_test(tcase, refuses_other_bytes, 0, (int)(sizeof refused / sizeof *refused));
