@@ -41,14 +41,6 @@ void listening_on_change(void *owner, const struct subscriber_count *count) {
     driver_notice(client->clients->server->driver, &notice);
 }
 
-void listening_known(struct clients *clients, uint64_t change) {
-    struct client *client;
-    while ((client = clients->listening.held) != NULL && client->awaited_change <= change) {
-        listening_release(client);
-        client_touch(client);
-    }
-}
-
 bool listening_is(const struct client *client) {
     return channels_of(&client->listener) > 0;
 }

@@ -31,9 +31,6 @@ struct listening {
 /* The on_change of `channels`: tells the node, and holds the output of the client `owner`. */
 void listening_on_change(void *owner, const struct subscriber_count *count);
 
-/* The other nodes have all changes up to this one. */
-void listening_known(struct clients *clients, uint64_t change);
-
 /* The connection's output is not held any more. Fine if it was not. */
 void listening_release(struct client *client);
 

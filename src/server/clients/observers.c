@@ -39,6 +39,15 @@ void observers_update(struct clients *clients) {
                         clients->tracking != NULL || clients->monitors != NULL;
 }
 
+/* The other nodes count all changes of subscriptions up to this one (listening.h). */
+static void release_listeners(struct clients *clients, uint64_t change) {
+    struct client *client;
+    while ((client = clients->listening.held) != NULL && client->awaited_change <= change) {
+        listening_release(client);
+        client_touch(client);
+    }
+}
+
 void observers_on_notice(void *arg, const struct notice *notice) {
     struct clients *clients = arg;
     struct resp_slice key;
@@ -58,7 +67,7 @@ void observers_on_notice(void *arg, const struct notice *notice) {
         }
         break;
     case NOTICE_SUBSCRIBERS_KNOWN:
-        listening_known(clients, notice->change);
+        release_listeners(clients, notice->change);
         break;
     case NOTICE_CHANGED:
         tracking_changed(clients, &notice->keys);
