@@ -40,7 +40,6 @@ UP_TO_REAP = replication/reap/libreap.a $(UP_TO_REBALANCE)
 UP_TO_REPLICATION = replication/libreplication.a $(UP_TO_REAP)
 UP_TO_STORE = src/store/libstore.a $(UP_TO_REPLICATION) $(SQLITE_LIBS) $(LZ4_LIBS) $(URING_LIBS) -lpthread
 UP_TO_NET = src/net/libnet.a $(UP_TO_REPLICATION) $(LIBEVENT_LIBS) $(SSL_LIBS) $(URING_LIBS) -lpthread
-UP_TO_EXEC = $(EXEC_LIBS) $(UP_TO_REPLICATION) $(LUA_LIBS) -lm
 UP_TO_SIM = src/sim/libsim.a $(EXEC_LIBS) $(UP_TO_STORE) $(LUA_LIBS) -lm
 UP_TO_SERVER = $(SERVER_LIBS) $(EXEC_LIBS) src/net/libnet.a $(UP_TO_STORE) $(LUA_LIBS) $(LIBEVENT_LIBS) $(SSL_LIBS) -lm
 

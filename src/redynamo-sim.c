@@ -16,7 +16,8 @@
 static const char usage[] =
     "usage: redynamo-sim fuzz --seeds A:B [--jobs J] [--twice] [--trace]\n"
     "                         [--beyond | --tight | --together | --reaping | --members |\n"
-    "                          --counting | --conditional | --churn | --unsynced]\n"
+    "                          --counting | --conditional | --churn | --unsynced |\n"
+    "                          --suspending | --serial]\n"
     "       redynamo-sim scenario NAME|all|list\n"
     "       redynamo-sim experiment NAME|all|list [--seed S] [--seeds K] [--out DIR]\n"
     "       redynamo-sim --help | --version\n";
@@ -57,14 +58,15 @@ static bool seeds(const char *text, uint64_t *first, uint64_t *last) {
 /* The option that chooses a mode, with a space before it; empty for PLAN_AS_DRAWN. */
 static const char *mode_option(enum plan_mode mode) {
     static const char *const options[] = {
-        "",           " --beyond",   " --tight",       " --together", " --reaping",
-        " --members", " --counting", " --conditional", " --churn",    " --unsynced"};
+        "",           " --beyond",   " --tight",      " --together",
+        " --reaping", " --members",  " --counting",   " --conditional",
+        " --churn",   " --unsynced", " --suspending", " --serial"};
     return options[mode];
 }
 
 /* The mode that the option chooses; PLAN_AS_DRAWN: none. */
 static enum plan_mode mode_of(const char *option) {
-    enum plan_mode mode = PLAN_UNSYNCED;
+    enum plan_mode mode = PLAN_SERIAL;
     while (mode != PLAN_AS_DRAWN && strcmp(option, mode_option(mode) + 1) != 0) {
         mode--;
     }
@@ -126,11 +128,12 @@ static void print_facts(const struct facts *facts) {
 
 static void print_sum(const struct tally *tally) {
     const struct fuzz_result *sum = &tally->sum;
-    printf("%llu requests, %llu of them acknowledged, the longest in %llu ms; %llu faults; %llu "
+    printf("%llu requests, %llu of them acknowledged, %llu while no fault lasted, the longest in "
+           "%llu ms; %llu faults; %llu "
            "steps\nsometimes:\n",
            (unsigned long long)sum->requests, (unsigned long long)sum->acknowledged,
-           (unsigned long long)sum->longest_us / 1000, (unsigned long long)sum->faults,
-           (unsigned long long)sum->steps);
+           (unsigned long long)sum->healthy, (unsigned long long)sum->longest_us / 1000,
+           (unsigned long long)sum->faults, (unsigned long long)sum->steps);
     for (int i = 0; i < SOMETIMES_COUNT; i++) {
         print_count(sum->sometimes[i], fuzz_sometimes_text((enum fuzz_sometimes)i));
     }

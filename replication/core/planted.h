@@ -33,7 +33,8 @@
     X(REMOVALS_FORGOTTEN, "the vector of a changed collection is made anew of what is left")       \
     X(FLOORS_FORGOTTEN, "who deletes a counter does not note how much of it was there")            \
     X(OTHER_PARTS_DROPPED, "an increment replaces what other nodes have counted")                  \
-    X(LOST_TURN_NOT_BURNT, "dots of a conditional write without an answer are given out again")
+    X(LOST_TURN_NOT_BURNT, "dots of a conditional write without an answer are given out again")    \
+    X(LATE_WRITE, "after a pause a node writes what it computes from its old reading as new")
 
 #define PLANTED_ENUM(name, text) PLANTED_##name,
 enum planted_bug { PLANTED_BUGS(PLANTED_ENUM) PLANTED_COUNT };

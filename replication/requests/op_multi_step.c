@@ -509,7 +509,7 @@ void op_multi_gathered(struct coordinator *co, struct request *parent, enum rd_e
     if (multi->err != RD_OK)
         return; /* op_multi_settle ends it */
     assert(multi->state == MULTI_GATHERING);
-    if (coordinator_is_overdue(co, parent)) {
+    if (coordinator_is_overdue(co, parent) && !RD_PLANTED(co->core, LATE_WRITE)) {
         multi_fail(co, multi, RD_ENOQUORUM,
                    "the replicas did not answer in time; nothing was written");
         co->core->stats.quorum_failures_write++;

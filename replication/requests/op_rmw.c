@@ -31,7 +31,8 @@ uint64_t op_rmw_age_us(const struct coordinator *co, const struct request *head)
     const uint64_t now_us = co->core->now.wall_us, then_us = head->rmw->started_wall_us;
     const bool stood_still = co->peers->failure.late_us >= head->started_us ||
                              co->core->slow_disks.until_us > head->started_us;
-    return stood_still && now_us > then_us ? now_us - then_us : 0;
+    return stood_still && now_us > then_us && !RD_PLANTED(co->core, LATE_WRITE) ? now_us - then_us
+                                                                                : 0;
 }
 
 void op_rmw_clear(struct rmw *rmw) {

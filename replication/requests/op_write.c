@@ -493,7 +493,7 @@ void op_write_loaded(struct coordinator *co, struct request *request, enum rd_er
         refuse(co, request, err);
         return;
     }
-    if (coordinator_is_overdue(co, request)) {
+    if (coordinator_is_overdue(co, request) && !RD_PLANTED(co->core, LATE_WRITE)) {
         op_write_expired(co, request);
         return;
     }

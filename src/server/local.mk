@@ -160,6 +160,7 @@ noinst_LIBRARIES += src/server/libserver.a
 src_server_libserver_a_SOURCES = \
 	src/server/allocator.c src/server/allocator.h \
 	src/server/clock.c src/server/clock.h \
+	src/server/script_clock.c src/server/script_clock.h \
 	src/server/script_worker.c src/server/script_worker.h \
 	src/server/compute.c src/server/compute.h \
 	src/server/describe.c src/server/describe.h \
@@ -250,10 +251,10 @@ tests_unit_check_order_SOURCES = tests/unit/check_order.c $(SERVER_FAKE)
 tests_unit_check_order_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
 check_PROGRAMS += tests/unit/check_script
-tests_unit_check_script_LDADD = $(TEST_LIBS) src/exec/lua/liblua.a $(UP_TO_RESP) $(LUA_LIBS) -lm
+tests_unit_check_script_LDADD = $(TEST_LIBS) src/server/libserver.a src/exec/lua/liblua.a $(UP_TO_RESP) $(LUA_LIBS) -lm
 tests_unit_check_script_LDFLAGS = $(OOM_LDFLAGS)
 EXTRA_PROGRAMS += tests/fuzz/fuzz_json
-tests_fuzz_fuzz_json_LDADD = src/exec/lua/liblua.a $(UP_TO_RESP) $(LUA_LIBS) -lm
+tests_fuzz_fuzz_json_LDADD = src/server/libserver.a src/exec/lua/liblua.a $(UP_TO_RESP) $(LUA_LIBS) -lm
 tests_fuzz_fuzz_json_LDFLAGS = $(FUZZ_LDFLAGS)
 EXTRA_DIST += tests/fuzz/corpus/fuzz_json/values
 

@@ -17,6 +17,7 @@
 #include "exec/table/transaction.h"
 #include "exec/types/value.h"
 #include "server/compute.h"
+#include "server/script_clock.h"
 #include "server/server.h"
 
 #define STACK_BYTES (8u << 20)    /* as the loop's: scripts may nest as deeply in both */
@@ -72,7 +73,7 @@ static enum rd_err compute(struct script_worker *worker, struct snapshot *snapsh
 static void *run(void *arg) {
     struct script_worker *worker = arg;
     struct snapshot snapshot = {0};
-    enum rd_err err = script_engine_new(&worker->tools.engine);
+    enum rd_err err = script_engine_new(script_clock_read_us, &worker->tools.engine);
     err = err != RD_OK ? err : snapshot_load(resp_slice_of(&worker->snapshot), &snapshot);
     err = err != RD_OK ? err : compute(worker, &snapshot);
     if (err != RD_OK) {

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/hash.h"
 #include "exec/commands/exec_rows.h"
 #include "exec/lua/script.h"
 #include "exec/table/key_names.h"
@@ -25,10 +26,16 @@
 #define DATABASES 16
 #define ONE_REPLY "*1\r\n" /* in front of the reply of a transaction of one command */
 
+/* A script takes no simulated time, so that a run does not depend on the machine. */
+static uint64_t read_stopped_clock(enum script_clock clock) {
+    (void)clock;
+    return 0;
+}
+
 void commands_init(struct commands *commands, enum partitioner partitioner) {
     *commands = (struct commands){.partitioner = partitioner};
     command_index_make(&commands->index, &exec_rows);
-    mem_must(script_engine_new(&commands->engine));
+    mem_must(script_engine_new(read_stopped_clock, &commands->engine));
 }
 
 void commands_free(struct commands *commands) {
@@ -93,7 +100,7 @@ static void take_request(struct op *op, const struct client_request *request) {
         request->others.len > 0 ? mem_blob(request->others.data, request->others.len) : NULL;
     mem_must(blob_alloc(op->order->len + TAG_BYTES, &op->value));
     memcpy(op->value->bytes, op->order->bytes, op->order->len);
-    bytes_put_u64(op->value->bytes + op->order->len, op->tag << 8);
+    bytes_put_u64(op->value->bytes + op->order->len, op->tag);
 }
 
 static void prepare_computed(struct op *op, const struct line *line) {
@@ -141,7 +148,6 @@ void commands_prepare(const struct commands *commands, struct op *op) {
     assert(op->key == NULL && op->value == NULL && op->command->len > 0);
     (void)line_next(commands, op, &at, &line);
     const enum command_route route = is_transaction(op) ? ROUTE_NONE : line.row->route;
-    op->is_whole = is_transaction(op) || command_is_whole(line.row);
     if (route == ROUTE_READ || route == ROUTE_GET || route == ROUTE_STRLEN) {
         prepare_plain(op, &line, CLIENT_READ);
     } else if ((route == ROUTE_SET && line.argc == 3) || (route == ROUTE_DEL && line.argc == 2)) {
@@ -152,6 +158,27 @@ void commands_prepare(const struct commands *commands, struct op *op) {
         prepare_transaction(commands, op, &line);
     }
     line_free(&line);
+}
+
+/* True if it runs alone on its connection. Else its one key and its row are in `line`. */
+static bool runs_alone(const struct commands *commands, struct blob *command, struct line *line) {
+    const struct op op = {.command = command};
+    size_t at = 0;
+    (void)line_next(commands, &op, &at, line);
+    return is_transaction(&op) || command_is_whole(line->row) ||
+           command_keys(line->row, line->argv, line->argc).count != 1;
+}
+
+bool commands_must_follow(const struct commands *commands, struct blob *earlier,
+                          struct blob *later) {
+    struct line a = {0}, b = {0};
+    const bool must =
+        runs_alone(commands, earlier, &a) || runs_alone(commands, later, &b) ||
+        (resp_slice_compare(a.argv[a.row->first_key], b.argv[b.row->first_key]) == 0 &&
+         (command_writes(a.row) || command_writes(b.row)));
+    line_free(&a);
+    line_free(&b);
+    return must;
 }
 
 /* ---- computing ------------------------------------------------------------------------------- */
@@ -168,6 +195,14 @@ static struct resp_slice unwrap(const struct op *op, struct resp_slice reply) {
         reply = (struct resp_slice){reply.data + strlen(ONE_REPLY), reply.len - strlen(ONE_REPLY)};
     }
     return reply;
+}
+
+static void name_states(const struct op *op, const struct rmw_input *in, uint64_t *states) {
+    states[0] = hash_xxh64(op->key->bytes, op->key->len, in->version ^ in->history);
+    for (size_t i = 0; i < in->place_count && i < COMPUTATION_STATES; i++) {
+        const struct rmw_place *place = &in->places[i];
+        states[i] = hash_xxh64(place->key.data, place->key.len, place->version ^ place->history);
+    }
 }
 
 static void note_computation(struct op *op, struct computation computation,
@@ -189,19 +224,18 @@ enum rd_err commands_compute(struct commands *commands, const struct history *hi
                                             .most_script_us = MOST_SCRIPT_US,
                                             .databases = DATABASES};
     struct op *op =
-        history_op(history, bytes_get_u64(in->order->bytes + in->order->len - TAG_BYTES) >> 8);
+        history_op(history, bytes_get_u64(in->order->bytes + in->order->len - TAG_BYTES));
     struct rmw_input untagged = *in;
+    struct computation computation = {.node = node, .at_us = now_us, .node_ms = in->now_ms};
+    name_states(op, in, computation.states);
     untagged.order = op->order;
     const enum rd_err err = transaction_run(&tools, &untagged, out);
     out->busy_us = op->computes_us;
     if (err != RD_OK || op->computation_fails != RD_OK) {
         return err != RD_OK ? err : op->computation_fails;
     }
-    const struct computation computation = {.number = ++commands->computations,
-                                            .node = node,
-                                            .at_us = now_us,
-                                            .node_ms = in->now_ms,
-                                            .changes = out->change != RMW_KEEP};
+    computation.number = ++commands->computations;
+    computation.changes = out->change != RMW_KEEP;
     note_computation(op, computation, out);
     return RD_OK;
 }

@@ -62,13 +62,24 @@
     X(STORES_REFUSED, "a node had no room for hints, or its disk failed", "doc/sizing.md",         \
       "Writes that need it get `-NOQUORUM` or `-UNKNOWN`")                                         \
     X(TIME_RAN_OUT, "its time ran out while it waited for a node or a disk", "doc/health.md",      \
-      "had not begun when `request-timeout` ran out, may be refused")
+      "had not begun when `request-timeout` ran out, may be refused")                              \
+    X(COUNTER_JOINED,                                                                              \
+      "a counter's parts were joined while only fallback replicas knew of a reset",                \
+      "doc/types.md", "while the parts of the counter were made one number")
 
 /* The same for faults of the product that wait for a new design. Whoever replaces that code removes
  * the row. X(name, text, page of the manual, its words) */
 #define KNOWN_FAILURES(X)                                                                          \
     X(TWO_NODES_COMPUTE, "turns: two nodes computed on one key at once", "doc/guarantees.md",      \
-      "two nodes may both believe that they are the first")
+      "two nodes may both believe that they are the first")                                        \
+    X(HALF_A_TRANSACTION, "turns: a transaction without an acknowledgement may be there in part",  \
+      "doc/guarantees.md", "the transaction may exist only on a replica that is offline")          \
+    X(PIPELINE_OVERTAKES, "turns: a pipeline's writes to different keys overtake each other",      \
+      "doc/guarantees.md",                                                                         \
+      "other clients may see a pipeline's writes to different keys in another order")              \
+    X(DELETION_OF_PAGES, "pages: a deletion of the key removes more or less than it has seen",     \
+      "doc/types.md",                                                                              \
+      "deleting or replacing the key removes additions that the command has not seen")
 
 #define FACTS_ENUM(name, text) FACT_##name,
 enum fact { FACTS(FACTS_ENUM) FACT_COUNT };

@@ -35,6 +35,7 @@ void faults_free(struct faults **handle) {
             blob_unref(faults->dead[i]);
         }
         losses_free(&faults->losses);
+        fault_times_free(&faults->times);
         free(faults->lasting);
         free(faults);
         *handle = NULL;
@@ -62,7 +63,17 @@ static void begin_phase(struct faults *faults, uint64_t mean_us, uint64_t length
     }
 }
 
+/* True if frames or commits go astray or take long, all the time. */
+static bool has_bad_weather(const struct world_conf *world) {
+    return world->network.drop_ppm > 0 || world->network.tail_ppm > 0 ||
+           world->network.duplicate_ppm > 0 || world->network.reorder_ppm > 0 ||
+           world->disk.stall_ppm > 0;
+}
+
 void faults_start(struct faults *faults) {
+    if (has_bad_weather(&faults->plan->world)) {
+        faults_note_time(faults, FAULT_SLOW, faults->plan->attack_us);
+    }
     memcpy(faults->weights, faults->plan->fault_weights, sizeof faults->weights);
     begin_phase(faults, faults->plan->fault_mean_us, faults->plan->fault_length_us);
     if (faults->plan->members_us > 0) {
@@ -93,8 +104,10 @@ void faults_start_birth(struct faults *faults) {
 
 /* For seconds mostly, up to minutes; half the time one side gives the connections up at once, and dials anew. */
 static void stall(struct faults *faults, uint32_t a, uint32_t b) {
-    uint64_t most_us = prng_chance(&faults->prng, 1, 3) ? STALL_MOST_US : 2 * faults->length_us;
-    uint64_t for_us = prng_below(&faults->prng, most_us + 1);
+    const bool is_long = prng_chance(&faults->prng, 1, 3) && faults->plan->stormy;
+    uint64_t for_us =
+        prng_below(&faults->prng, (is_long ? STALL_MOST_US : 2 * faults->length_us) + 1);
+    faults_note_time(faults, FAULT_STALL, for_us);
     network_stall(world_network(faults->world), a, b, world_now_us(faults->world), for_us,
                   prng_chance(&faults->prng, 1, 2));
 }
@@ -239,6 +252,10 @@ static void begin_process(struct faults *faults, enum plan_fault kind) {
     case FAULT_PAUSE:
         world_pause(faults->world, lasting.node);
         break;
+    case FAULT_PAUSE_INSIDE: /* mostly in the middle of a request */
+        world_pause_after(faults->world, lasting.node,
+                          inside % 4 == 0 ? inside : 1 + inside / 4 % 4, inside % 4 != 0);
+        break;
     case FAULT_SLOW_DISK:
         world_disk(faults->world, lasting.node)->slow_us = 1000 + prng_below(&faults->prng, 100000);
         break;
@@ -254,6 +271,7 @@ static void begin_process(struct faults *faults, enum plan_fault kind) {
 
 static void begin(struct faults *faults, enum plan_fault kind) {
     faults->counts[kind]++;
+    faults_note_time(faults, kind, 0);
     if (kind <= FAULT_SLOW_DISK) {
         begin_process(faults, kind);
     } else if (kind <= FAULT_SWIZZLE) {
@@ -273,15 +291,19 @@ static void end(struct faults *faults, size_t number) {
     case FAULT_POWER:
     case FAULT_KILL_INSIDE:
     case FAULT_POWER_INSIDE:
+        world_crash_after(faults->world, lasting.node, UINT64_MAX, CRASH_PROCESS); /* too late */
         faults_start_if_off(faults, lasting.node);
         break;
     case FAULT_CRASH_LOOP:
         if (lasting.left == 0) {
+            world_crash_after(faults->world, lasting.node, UINT64_MAX, CRASH_PROCESS);
             faults_start_if_off(faults, lasting.node);
         }
         repeat(faults, &lasting);
         break;
     case FAULT_PAUSE:
+    case FAULT_PAUSE_INSIDE:
+        world_pause_after(faults->world, lasting.node, 0, false);
         world_resume(faults->world, lasting.node);
         break;
     case FAULT_SLOW:
@@ -351,6 +373,7 @@ void faults_heal(struct faults *faults) {
         network_set_slow(world_network(faults->world), a, 0);
         world_disk(faults->world, a)->slow_us = 0;
         faults_mend(faults, a);
+        world_pause_after(faults->world, a, 0, false);
         world_resume(faults->world, a);
         world_end_stop(faults->world, a);
         if (world_state(faults->world, a) == NODE_OFF) {
@@ -370,6 +393,8 @@ void faults_night(struct faults *faults) {
     uint64_t now_us = world_now_us(faults->world);
     faults_heal(faults);
     faults->away = node;
+    faults_note_time(faults, faults->plan->night == NIGHT_OFF ? FAULT_KILL : FAULT_ISOLATE,
+                     faults->plan->night_us);
     switch (faults->plan->night) {
     case NIGHT_OFF:
         world_crash(faults->world, node, CRASH_PROCESS);
@@ -403,6 +428,10 @@ void faults_morning(struct faults *faults) {
 
 const uint64_t *faults_counts(const struct faults *faults) {
     return faults->counts;
+}
+
+const struct fault_times *faults_times(const struct faults *faults) {
+    return &faults->times;
 }
 
 const struct losses *faults_losses(const struct faults *faults) {

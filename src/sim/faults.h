@@ -3,6 +3,7 @@
 #ifndef RD_SIM_FAULTS_H
 #define RD_SIM_FAULTS_H
 
+#include "sim/fault_times.h"
 #include "sim/losses.h"
 #include "sim/plan.h"
 #include "sim/world.h"
@@ -60,6 +61,9 @@ bool faults_is_filled(const struct node *node, struct instant now);
 
 /* True while the machine runs with an empty disk instead of its own, which comes back. */
 bool faults_is_unmounted(const struct faults *faults, uint32_t node);
+
+/* When they have lasted. Borrowed. */
+const struct fault_times *faults_times(const struct faults *faults);
 
 /* What they have destroyed. Borrowed. */
 const struct losses *faults_losses(const struct faults *faults);

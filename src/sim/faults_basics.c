@@ -10,12 +10,22 @@ uint32_t faults_draw_node(struct faults *faults) {
     return (uint32_t)prng_below(&faults->prng, world_nodes(faults->world));
 }
 
+void faults_note_time(struct faults *faults, enum plan_fault kind, uint64_t for_us) {
+    const uint64_t now_us = world_now_us(faults->world);
+    const bool ends_a_process =
+        kind == FAULT_KILL || kind == FAULT_KILL_INSIDE || kind == FAULT_CRASH_LOOP;
+    const bool sets_a_clock = kind >= FAULT_CLOCK_JUMP && kind <= FAULT_CLOCK_DRIFT;
+    fault_times_add(&faults->times, now_us, now_us + for_us, !ends_a_process && !sets_a_clock);
+}
+
 void faults_last(struct faults *faults, const struct lasting *lasting, uint64_t mean_us) {
     faults->lasting =
         mem_grow(faults->lasting, &faults->cap, faults->count + 1, sizeof *faults->lasting);
     faults->lasting[faults->count] = *lasting;
-    world_at(faults->world, world_now_us(faults->world) + faults_around(faults, mean_us),
-             FAULTS_END, faults->count++, faults->phase);
+    const uint64_t for_us = faults_around(faults, mean_us);
+    faults_note_time(faults, lasting->kind, for_us);
+    world_at(faults->world, world_now_us(faults->world) + for_us, FAULTS_END, faults->count++,
+             faults->phase);
 }
 
 void faults_start_if_off(struct faults *faults, uint32_t node) {

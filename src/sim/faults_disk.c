@@ -18,24 +18,29 @@ static struct store *store_of(struct faults *faults, uint32_t node) {
 
 /* ---- rows ------------------------------------------------------------------------------------ */
 
-struct rows { /* what a disk holds of each key */
-    uint32_t keys;
-    uint64_t *contents; /* owned; by key number: a hash; 0: no row, or a damaged one */
+struct row_seen {
+    uint32_t key;     /* workload_loss_key */
+    uint64_t content; /* a hash of the row's name and bytes */
+};
+
+struct rows {               /* the objects and hints on a disk that can be read */
+    struct row_seen *items; /* owned */
+    size_t count, cap;
 };
 
 static void note_row(void *arg, enum store_space space, const struct store_row *row) {
     struct rows *rows = arg;
-    uint32_t number = workload_number(row->key, row->key_len);
-    if ((space == STORE_OBJECTS || space == STORE_HINTS) && row->err == RD_OK &&
-        number < rows->keys) { /* there may be more sums than keys */
-        uint64_t *content = &rows->contents[number];
-        *content = hash_xxh64(row->value->bytes, row->value->len, *content) | 1;
+    if ((space == STORE_OBJECTS || space == STORE_HINTS) && row->err == RD_OK) {
+        const uint64_t name = hash_xxh64(row->key, row->key_len, space);
+        rows->items = mem_grow(rows->items, &rows->cap, rows->count + 1, sizeof *rows->items);
+        rows->items[rows->count++] =
+            (struct row_seen){workload_loss_key((struct resp_slice){row->key, row->key_len}),
+                              hash_xxh64(row->value->bytes, row->value->len, name)};
     }
 }
 
 static struct rows rows_of(struct faults *faults, uint32_t node) {
-    struct rows rows = {.keys = faults->plan->keys,
-                        .contents = mem_zero(faults->plan->keys * sizeof *rows.contents)};
+    struct rows rows = {0};
     store_mem_each(store_of(faults, node), note_row, &rows);
     return rows;
 }
@@ -44,13 +49,17 @@ static struct rows rows_of(struct faults *faults, uint32_t node) {
 static void note_losses(struct faults *faults, uint32_t node, struct rows *before) {
     struct rows now = rows_of(faults, node);
     faults->losses.disks |= UINT64_C(1) << node;
-    for (uint32_t key = 0; key < faults->plan->keys; key++) {
-        if (before->contents[key] != 0 && before->contents[key] != now.contents[key]) {
-            losses_add(&faults->losses, key, node, world_now_us(faults->world));
+    for (size_t i = 0; i < before->count; i++) {
+        size_t same = 0;
+        while (same < now.count && now.items[same].content != before->items[i].content) {
+            same++;
+        }
+        if (same == now.count) {
+            losses_add(&faults->losses, before->items[i].key, node, world_now_us(faults->world));
         }
     }
-    free(now.contents);
-    free(before->contents);
+    free(now.items);
+    free(before->items);
 }
 
 /* The place of a key's row on every disk. */
@@ -61,18 +70,26 @@ static struct store_key place(const struct node *node, const struct blob *key) {
                               .key_len = key->len};
 }
 
-static void hurt_row(struct faults *faults, uint32_t node, uint32_t number, bool erases) {
-    if (world_state(faults->world, node) != NODE_RUNNING || faults->unmounted[node] != NULL) {
-        return;
-    }
-    struct blob *key = workload_key(number);
-    struct store_key at = place(world_node(faults->world, node), key);
+static bool can_be_hurt(const struct faults *faults, uint32_t node) {
+    return world_state(faults->world, node) == NODE_RUNNING && faults->unmounted[node] == NULL;
+}
+
+static void hurt_place(struct faults *faults, uint32_t node, const struct store_key *at,
+                       bool erases) {
     struct store *store = store_of(faults, node);
-    bool had = erases ? store_mem_erase_row(store, &at) : store_mem_corrupt_row(store, &at);
-    if (had) {
-        losses_add(&faults->losses, number, node, world_now_us(faults->world));
+    if (erases ? store_mem_erase_row(store, at) : store_mem_corrupt_row(store, at)) {
+        losses_add(&faults->losses, workload_loss_key((struct resp_slice){at->key, at->key_len}),
+                   node, world_now_us(faults->world));
     }
-    blob_unref(key);
+}
+
+static void hurt_row(struct faults *faults, uint32_t node, uint32_t number, bool erases) {
+    if (can_be_hurt(faults, node)) {
+        struct blob *key = workload_key(number);
+        const struct store_key at = place(world_node(faults->world, node), key);
+        hurt_place(faults, node, &at, erases);
+        blob_unref(key);
+    }
 }
 
 /* ---- whole disks ----------------------------------------------------------------------------- */
@@ -94,6 +111,21 @@ static void note_place(void *arg, enum store_space space, const struct store_row
     names->keys[names->count] = key;
     names->at[names->count++] = (struct store_key){
         .space = space, .slot = row->slot, .key = key->bytes, .key_len = key->len};
+}
+
+/* Hurts any object of the disk: that of an application's key, or a page, too. */
+static void hurt_any_row(struct faults *faults, uint32_t node, bool erases) {
+    struct names names = {0};
+    store_mem_each(store_of(faults, node), note_place, &names);
+    const size_t drawn = names.count > 0 ? prng_below(&faults->prng, names.count) : 0;
+    for (size_t i = 0; i < names.count; i++) {
+        if (i == drawn && names.at[i].space == STORE_OBJECTS && can_be_hurt(faults, node)) {
+            hurt_place(faults, node, &names.at[i], erases);
+        }
+        blob_unref(names.keys[i]);
+    }
+    free(names.keys);
+    free(names.at);
 }
 
 /* Empties the disk of all but what the node is called and whom it belongs to. */
@@ -379,6 +411,9 @@ void faults_begin_disk(struct faults *faults, enum plan_fault kind) {
     case FAULT_ROW_DAMAGED:
         hurt_row(faults, lasting.node, (uint32_t)prng_below(&faults->prng, faults->plan->keys),
                  kind == FAULT_ROW_LOST);
+        if (faults->plan->app_calls > 0) {
+            hurt_any_row(faults, lasting.node, kind == FAULT_ROW_LOST);
+        }
         return;
     case FAULT_CLOCK_JUMP:
         clock_jump(clock, (int64_t)prng_below(&faults->prng, skew_us + 1));

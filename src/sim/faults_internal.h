@@ -26,6 +26,7 @@ struct faults {
     size_t count, cap;
     uint64_t counts[FAULT_KINDS];
     struct losses losses;
+    struct fault_times times;
     uint32_t
         emptied; /* bit i: machine i has come back empty, and was not seen to have its places again */
     struct prng members; /* of who joins and leaves */
@@ -62,6 +63,9 @@ void faults_split(struct faults *faults, uint32_t side, uint32_t bridge, bool he
 
 /* A machine at random. */
 uint32_t faults_draw_node(struct faults *faults);
+
+/* Notes that a fault of this kind lasts from now on, for so long. */
+void faults_note_time(struct faults *faults, enum plan_fault kind, uint64_t for_us);
 
 /* Has the fault end, or go on, after about `mean_us`. */
 void faults_last(struct faults *faults, const struct lasting *lasting, uint64_t mean_us);

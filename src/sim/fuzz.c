@@ -12,20 +12,18 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replication/values/anchors.h"
-#include "sim/bags.h"
+#include "base/bounds.h"
 #include "sim/check_adopted.h"
+#include "sim/check_apps.h"
 #include "sim/check_dots.h"
 #include "sim/check_kept.h"
 #include "sim/check_left.h"
 #include "sim/ending.h"
 #include "sim/faults.h"
-#include "sim/feeds.h"
 #include "sim/judge.h"
 #include "sim/mem.h"
 #include "sim/releases.h"
 #include "sim/run.h"
-#include "sim/sums.h"
 #include "sim/workload.h"
 
 #define SECOND_US UINT64_C(1000000)
@@ -38,7 +36,7 @@
 static void on_answer(void *arg, struct op *op) {
     struct run *run = arg;
     uint64_t since_us = world_resumed_us(run->world, op->node);
-    since_us = since_us > op->asked_us ? since_us : op->asked_us;
+    since_us = most(since_us, most(op->asked_us, op->repeated_us));
     uint64_t took_us = op->answered_us - since_us;
     if (op->err != RD_ECLOSED && took_us > run->longest_us) {
         run->longest_us = took_us;
@@ -52,12 +50,15 @@ static void on_answer(void *arg, struct op *op) {
         refusals_note(&run->refusals, run->world, op);
     }
     workload_answer(run->workload, op);
+    apps_answer(run->apps, op);
 }
 
 static void on_event(void *arg, const struct sim_event *event) {
     struct run *run = arg;
-    if (event->kind < FAULTS_NEXT) {
+    if (event->kind < APPS_STEP) {
         workload_event(run->workload, event);
+    } else if (event->kind < FAULTS_NEXT) {
+        apps_event(run->apps, event);
     } else {
         faults_event(run->faults, event);
     }
@@ -67,7 +68,7 @@ static void on_row(void *arg, uint32_t node, const struct effect *put) {
     struct run *run = arg;
     run->rows += put->store_put.at.space == STORE_OBJECTS && workload_is_key(put->store_put.at.key);
     dots_see(run->dots, put, &run->violation);
-    tallies_see(workload_tallies(run->workload), put);
+    apps_see(run->apps, put);
     releases_see(&run->plan, run->world, node, put, &run->violation);
     if (!run->judged) {
         kept_see(run->kept, node, put, &run->violation);
@@ -221,16 +222,19 @@ static void elapse(struct run *run, uint64_t us) {
 /* Hours with hardly a request, and without one machine. Clients wake up in the morning. */
 static void pass_night(struct run *run) {
     workload_slow_down(run->workload, 1 + NIGHT_SLOWER * run->plan.night_us / run->plan.attack_us);
+    apps_stop(run->apps);
     faults_night(run->faults);
     elapse(run, run->plan.night_us);
     faults_morning(run->faults);
     workload_slow_down(run->workload, 1);
     workload_start(run->workload);
+    apps_start(run->apps);
 }
 
 static void attack(struct run *run) {
     bool night = run->plan.night != NIGHT_NONE;
     workload_start(run->workload);
+    apps_start(run->apps);
     faults_start(run->faults);
     elapse(run, run->plan.attack_us / (night ? 2 : 1));
     if (night && run_fine(run)) {
@@ -238,6 +242,7 @@ static void attack(struct run *run) {
         elapse(run, run->plan.attack_us / 2);
     }
     workload_stop(run->workload);
+    apps_stop(run->apps);
     faults_heal(run->faults);
     run->grown = true;
 }
@@ -250,140 +255,18 @@ static void await_late_frames(struct run *run) {
     }
 }
 
-/* Sends an order that only reads to a key with pages. NULL: it has failed again and again. */
-static const struct op *ask_large(struct run *run, const struct blob *key, const char *order) {
-    for (unsigned tries = 0; tries < 20; tries++) {
-        struct op request = {.kind = CLIENT_RMW,
-                             .node = tries % world_nodes(run->world),
-                             .key = (struct blob *)key,
-                             .value = mem_blob(order, strlen(order))};
-        const struct op *op = run_ask(run, &request);
-        blob_unref(request.value);
-        if (op->answered && op->err == RD_OK) {
-            return op;
-        }
-        world_elapse(run->world, SECOND_US / 2);
-    }
-    run_violated(run, "not alive: after everything has healed a large collection cannot be read");
-    return NULL;
-}
-
-static const struct op *ask_bag(struct run *run, const struct blob *key, uint32_t i, char edit) {
-    const char order[] = {'*', (char)('0' + bags_kind(i)), edit, 0};
-    return ask_large(run, key, order);
-}
-
-/* Lists a bag that has pages. Its count and its order are kept apart from its elements, and have to
- * match. */
-static const struct op *list_bag(struct run *run, const struct blob *key, uint32_t i) {
-    const struct op *list = ask_bag(run, key, i, '?');
-    const struct op *count = list == NULL ? NULL : ask_bag(run, key, i, '#');
-    unsigned listed = 0;
-    char text[16];
-    if (count == NULL) {
-        return NULL;
-    }
-    for (size_t k = 0; list->result != NULL && k < list->result->len; k++) {
-        listed += list->result->bytes[k] == ',';
-    }
-    size_t len = (size_t)snprintf(text, sizeof text, "%u", listed);
-    if (count->result->len != len || memcmp(count->result->bytes, text, len) != 0) {
-        run_violated(run, "miscounted: a large collection has not as many elements as it says");
-    }
-    const struct op *ordered = bags_kind(i) >= KIND_ZSET ? ask_bag(run, key, i, '^') : NULL;
-    if (ordered != NULL && !check_bag_order(bags_kind(i), list, ordered)) {
-        run_violated(run, "disordered: ranges of a large collection do not show its elements");
-    }
-    return list;
-}
-
-static void judge_bags(struct run *run) {
-    size_t ops = world_history(run->world)->count;
-    for (uint32_t i = 0; i < BAGS_KEYS && run_fine(run) && !run->plan.beyond; i++) {
-        struct blob *key = bags_key(i);
-        char text[160];
-        struct left left = left_look(run->world, key, false);
-        const struct op *last =
-            left_is_unreadable(&left) ? NULL : run_read_all(run, key, i % world_nodes(run->world));
-        if (last != NULL && anchors_are_shown(&last->object, 0)) {
-            last = judge_destroys(&run->plan) ? NULL : list_bag(run, key, i);
-        }
-        world_elapse(run->world, last == NULL ? 0 : SECOND_US); /* it has repaired who was behind */
-        if (last != NULL && !check_bags(run->world, &run->plan, ops, i, last, text)) {
-            run_violated(run, text);
-        }
-        object_free(&left.merged);
-        blob_unref(key);
-    }
-}
-
-static void judge_feed(struct run *run) {
-    size_t ops = world_history(run->world)->count;
-    if (!run_fine(run) || run->plan.beyond || run->plan.request_weights[REQUEST_EDIT] == 0) {
-        return;
-    }
-    struct blob *key = mem_blob(FEEDS_KEY, strlen(FEEDS_KEY));
-    char text[160];
-    struct left left = left_look(run->world, key, false);
-    const struct op *last = left_is_unreadable(&left) ? NULL : run_read_all(run, key, 0);
-    if (last != NULL && !check_feed(&run->plan, world_history(run->world), ops, last, text)) {
-        run_violated(run, text);
-    }
-    object_free(&left.merged);
-    blob_unref(key);
-}
-
-static void judge_tally(struct run *run, uint32_t lane, uint32_t number) {
-    char field[16], text[160];
-    struct blob *key = tallies_key(lane, number, field);
-    struct left left = left_look(run->world, key, false);
-    const struct op *last = left_is_unreadable(&left) ? NULL : run_read_all(run, key, number);
-    if (last != NULL && !judge_destroys(&run->plan) && anchors_are_shown(&last->object, 0)) {
-        snprintf(text, sizeof text, "#%s?", field);
-        last = ask_large(run, key, text);
-    }
-    world_elapse(run->world, last == NULL ? 0 : SECOND_US); /* it has repaired who was behind */
-    if (last != NULL && !judge_destroys(&run->plan) &&
-        !(check_tally(workload_tallies(run->workload), world_history(run->world), lane, number,
-                      last, text) &&
-          check_copies(run->world, key, text))) {
-        run_violated(run, text);
-    }
-    object_free(&left.merged);
-    blob_unref(key);
-}
-
-static void judge_tallies(struct run *run) {
-    const struct tallies *tallies = workload_tallies(run->workload);
-    for (uint32_t lane = 0; lane < TALLIES_LANES && !run->plan.beyond; lane++) {
-        for (uint32_t i = 0; i * TALLIES_DIGITS < tallies->increments[lane] && run_fine(run); i++) {
-            judge_tally(run, lane, i);
-        }
-    }
-}
-
-static void judge_sums(struct run *run) {
-    size_t ops = world_history(run->world)->count;
-    for (uint32_t i = 0; i < SUMS_KEYS && run_fine(run) && !run->plan.beyond; i++) {
-        struct blob *key = sums_key(i);
-        char text[160];
-        struct left left = left_look(run->world, key, false);
-        const struct op *last = left_is_unreadable(&left) ? NULL : run_read_all(run, key, i);
-        if (last != NULL &&
-            !check_sums(&run->plan, world_history(run->world), ops, key, last, text)) {
-            run_violated(run, text);
-        }
-        object_free(&left.merged);
-        blob_unref(key);
-    }
-}
-
 static void judge_all(struct run *run) {
+    struct audit audit = {.world = run->world,
+                          .plan = &run->plan,
+                          .losses = faults_losses(run->faults),
+                          .times = faults_times(run->faults),
+                          .facts = &run->facts,
+                          .violation = &run->violation};
     ending_repair(run);
-    judge_sums(run);
-    judge_feed(run);
-    judge_bags(run);
-    judge_tallies(run);
+    if (run->plan.serial) {
+        check_serial(&audit, run->apps);
+    }
+    check_apps(&audit, run->apps);
     ending_judge(run);
 }
 
@@ -399,7 +282,13 @@ static void count_requests(const struct run *run, struct fuzz_result *out) {
     const struct history *history = world_history(run->world);
     for (size_t i = 0; i < history->count; i++) {
         const struct op *op = history->ops[i];
+        if (op->client == UINT32_MAX && op->pipeline == 0 && op->kind != CLIENT_REPLACE &&
+            op->kind != CLIENT_REMOVE) {
+            continue; /* the checkers' own */
+        }
         out->requests++;
+        out->healthy += !fault_times_meet(faults_times(run->faults), FAULTS_THEMSELVES,
+                                          op->asked_us, op->answered_us);
         out->acknowledged += op->answered && op->err == RD_OK;
         if (op->answered && by_error[op->err] > 0) {
             out->sometimes[by_error[op->err] - 1]++;
@@ -486,6 +375,7 @@ static void prepare(struct run *run, const struct fuzz_order *order) {
     run->plan.world.node.trace = order->trace != NULL;
     run->world = world_new(&run->plan.world);
     run->workload = workload_new(run->world, &run->plan);
+    run->apps = apps_new(run->world, &run->plan);
     run->faults = faults_new(run->world, &run->plan);
     run->dots = dots_new();
     run->kept = kept_new(&(struct kept_input){.world = run->world,
@@ -529,6 +419,7 @@ void fuzz_run(const struct fuzz_order *order, struct fuzz_result *out) {
     collect(&run, out);
     world_free(&run.world);
     workload_free(&run.workload);
+    apps_free(&run.apps);
     faults_free(&run.faults);
     dots_free(&run.dots);
     kept_free(&run.kept);
@@ -538,6 +429,7 @@ void fuzz_run(const struct fuzz_order *order, struct fuzz_result *out) {
 void fuzz_add(struct fuzz_result *sum, const struct fuzz_result *one) {
     sum->requests += one->requests;
     sum->acknowledged += one->acknowledged;
+    sum->healthy += one->healthy;
     sum->steps += one->steps;
     facts_add(&sum->facts, &one->facts);
     sum->faults += one->faults;

@@ -76,6 +76,7 @@ struct fuzz_result {
     char violation[400]; /* if not */
     uint64_t trace_hash;
     uint64_t requests, acknowledged, steps, faults;
+    uint64_t healthy;    /* requests during which no fault lasted */
     uint64_t longest_us; /* that a node took to answer a request */
     struct facts facts;
     uint64_t sometimes[SOMETIMES_COUNT];

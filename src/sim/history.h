@@ -6,13 +6,15 @@
 #include "replication/node.h"
 
 /* A node has computed an op's command. That may happen several times, or on several machines. */
+#define COMPUTATION_STATES 4
 struct computation {
     uint64_t number; /* among all of the world, from 1 */
     uint32_t node;
-    uint64_t at_us;     /* true time */
-    uint64_t node_ms;   /* the node's time */
-    bool changes;       /* it is about one key, and has changed that */
-    struct blob *reply; /* owned */
+    uint64_t at_us;                      /* true time */
+    uint64_t node_ms;                    /* the node's time */
+    bool changes;                        /* it is about one key, and has changed that */
+    struct blob *reply;                  /* owned */
+    uint64_t states[COMPUTATION_STATES]; /* name its first keys, and what they held before */
 };
 
 /* What stands around the reply of a command when a node gives it. */
@@ -50,7 +52,7 @@ struct op {
     uint32_t database;             /* of its keys */
     uint64_t computes_us;          /* a fault: its computation says that it has taken so long, */
     enum rd_err computation_fails; /* or fails with this after it has made its changes */
-    bool is_whole;                 /* as command_is_whole; true of a transaction too */
+    uint64_t pipeline;             /* for apps.c; 0: it is not an application's */
     uint64_t repeated_us;          /* when a read was sent on to a home replica; 0: it was not */
     enum wrapping wrapping;
     struct blob *order;               /* `value` of an RMW, without the tag */

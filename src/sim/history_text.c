@@ -34,12 +34,7 @@ static void bare_request_text(const struct op *op, struct buf *out) {
         }
         break;
     case CLIENT_RMW:
-        mem_printf(out, "APPEND ");
-        blob_text(out, op->key);
-        mem_printf(out, op->others != NULL ? "..." : "");
-        mem_printf(out, " ");
-        blob_text(out, op->value);
-        break;
+        break; /* always a command */
     case CLIENT_REPLICAS:
     case CLIENT_SYNC:
         mem_printf(out, "%s ", op->kind == CLIENT_SYNC ? "SYNC" : "REPLICAS");
@@ -101,8 +96,6 @@ void history_text_answer(const struct op *op, struct buf *out) {
         reply_text(op->result, out);
     } else if (op->kind == CLIENT_READ) {
         trace_text_object(out, &op->object);
-    } else if (op->kind == CLIENT_RMW) {
-        blob_text(out, op->result);
     } else if (op->kind == CLIENT_COUNT || op->kind == CLIENT_SYNC) {
         mem_printf(out, "%llu", (unsigned long long)op->number);
     } else if (op->kind == CLIENT_WRITE && op->value == NULL) {

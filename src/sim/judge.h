@@ -145,38 +145,6 @@ void check_quorum(struct judge *judge, const struct judged_key *key);
  * and one for each write whose node may have begun a new incarnation between its rounds. */
 void check_siblings(struct judge *judge, const struct judged_key *key, const struct op *last);
 
-/* check_sums.c: judges the sum under `key`, of which `last` is a read of all replicas after all has healed, by the first `ops` requests of the history: nothing
- * is in it twice or was never asked for; and if the plan keeps the network whole, all that was acknowledged is in it. Where a fallback may
- * have stood in for a home in one of them, what that home alone has may be lost. Returns false and fills `text` if not. */
-bool check_sums(const struct plan *plan, const struct history *history, size_t ops,
-                const struct blob *key, const struct op *last, char text[160]);
-
-/* check_bags.c: the same for the collection `i` (sim/bags.h): each acknowledged addition that nobody
- * can have removed or replaced is there, nothing that an acknowledged request says it has removed,
- * no push twice; and the copies at all homes are equal. `last`: a read, or the order "?". */
-bool check_bags(struct world *world, const struct plan *plan, size_t ops, uint32_t i,
-                const struct op *last, char text[160]);
-
-/* check_bags.c: true if the replies to "?" and to "^" (bags.h) of a list or sorted set match. */
-bool check_bag_order(enum kind kind, const struct op *all, const struct op *ordered);
-
-/* check_bags.c: true if the homes of `key` hold the same; else fills `text`. */
-bool check_copies(struct world *world, const struct blob *key, char text[160]);
-
-/* True if the plan destroys what an acknowledgement may rest on, or deletes what these requests
- * know nothing of. */
-bool judge_destroys(const struct plan *plan);
-
-/* True if each read-modify-write of the key has seen all that were acknowledged before it. */
-bool judge_is_calm(const struct plan *plan, const struct history *history, size_t ops,
-                   const struct blob *key);
-
-/* check_feeds.c: the same for the stream and its consumer group (sim/feeds.h): no entry is lost or
- * skipped, no delivery or acknowledgement is forgotten, and in a calm run no entry is delivered
- * twice. */
-bool check_feed(const struct plan *plan, const struct history *history, size_t ops,
-                const struct op *last, char text[160]);
-
 /* check_scan.c: each scan that went through returned every key that was there all the time, and none
  * that was surely gone. */
 void check_scans(struct judge *judge, const struct history *history);

@@ -6,35 +6,16 @@
 #include <string.h>
 
 #include "sim/mem.h"
+#include "sim/trace.h"
 
 #define FORM_US UINT64_C(300000000)
 #define ANSWER_US UINT64_C(60000000)
 
 /* ---- counting -------------------------------------------------------------------------------- */
 
-/* The kind of a frame, "*<argc>\r\n$<len>\r\n<name>\r\n...", by its name. */
-static enum wire_kind kind_of(const struct blob *frame) {
-    const char *bytes = (const char *)frame->bytes, *end = bytes + frame->len;
-    const char *dollar = memchr(bytes, '$', frame->len);
-    const char *name = dollar != NULL ? memchr(dollar, '\n', (size_t)(end - dollar)) : NULL;
-    assert(name != NULL);
-    name++;
-    const char *behind = memchr(name, '\r', (size_t)(end - name));
-    assert(behind != NULL);
-    for (int kind = 0; kind < WIRE_KINDS; kind++) {
-        const char *known = wire_name((enum wire_kind)kind);
-        if (strlen(known) == (size_t)(behind - name) &&
-            memcmp(known, name, (size_t)(behind - name)) == 0) {
-            return (enum wire_kind)kind;
-        }
-    }
-    assert(!"a frame of a known kind");
-    return WIRE_KINDS;
-}
-
 static bool count_frame(void *arg, uint32_t from, uint32_t to, uint64_t link, struct blob *frame) {
     struct lab *lab = arg;
-    enum wire_kind kind = kind_of(frame);
+    enum wire_kind kind = trace_frame_kind(frame);
     (void)from;
     (void)to;
     (void)link;

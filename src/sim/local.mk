@@ -3,11 +3,16 @@
 noinst_LIBRARIES += src/sim/libsim.a
 src_sim_libsim_a_SOURCES = \
 	src/sim/adopting.c src/sim/adopting.h \
-	src/sim/bags.c src/sim/bags.h \
-	src/sim/check_feeds.c src/sim/feeds.c src/sim/feeds.h src/sim/scenario_streams.c \
+	src/sim/app.c src/sim/app.h src/sim/apps.c src/sim/apps.h \
+	src/sim/app_bank.c src/sim/app_collections.c src/sim/app_counters.c src/sim/app_lock.c src/sim/app_log.c \
+	src/sim/app_news.c src/sim/app_queue.c src/sim/app_status.c src/sim/app_stream.c \
+	src/sim/audit.c src/sim/audit.h src/sim/contents.c src/sim/contents.h src/sim/ledger.c src/sim/ledger.h \
+	src/sim/check_apps.c src/sim/check_apps.h src/sim/check_serial.c \
+	src/sim/fault_times.c src/sim/fault_times.h \
+	src/sim/scenario_streams.c \
 	src/sim/check_accepted.c src/sim/check_acknowledged.c \
 	src/sim/check_adopted.c src/sim/check_adopted.h \
-	src/sim/check_antientropy.c src/sim/check_bags.c \
+	src/sim/check_antientropy.c \
 	src/sim/check_dots.c src/sim/check_dots.h \
 	src/sim/check_husks.c src/sim/check_identical.c \
 	src/sim/check_kept.c src/sim/check_kept.h \
@@ -17,7 +22,6 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/check_reaped.c \
 	src/sim/check_scan.c \
 	src/sim/check_siblings.c \
-	src/sim/check_sums.c \
 	src/sim/clock.c src/sim/clock.h \
 	src/sim/cluster.c src/sim/cluster.h src/sim/cluster_faults.c src/sim/cluster_internal.h src/sim/cluster_story.c \
 	src/sim/commands.c src/sim/commands.h src/sim/reply.c src/sim/reply.h \
@@ -72,8 +76,6 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/scenario_users.c \
 	src/sim/stored.c src/sim/stored.h \
 	src/sim/scenario_counters.c src/sim/scenario_shown.c src/sim/scenario_shown.h \
-	src/sim/sums.c src/sim/sums.h src/sim/tallies.c src/sim/tallies.h \
-	src/sim/tally_order.c src/sim/tally_order.h src/sim/check_tallies.c \
 	src/sim/trace.c src/sim/trace.h \
 	src/sim/workload.c src/sim/workload.h \
 	src/sim/world.c src/sim/world.h src/sim/world_conf.h
@@ -103,6 +105,8 @@ EXTRA_DIST += tests/unit/sim_histories.h
 
 check_PROGRAMS += tests/unit/check_sim_facts
 tests_unit_check_sim_facts_LDADD = $(TEST_LIBS) $(UP_TO_SIM)
+check_PROGRAMS += tests/unit/check_sim_ledger
+tests_unit_check_sim_ledger_LDADD = $(TEST_LIBS) $(UP_TO_SIM)
 
 check_PROGRAMS += tests/unit/check_sim_history tests/unit/check_sim_jobs tests/unit/check_sim_world tests/unit/check_sim_workload
 tests_unit_check_sim_history_LDADD = $(TEST_LIBS) $(UP_TO_SIM)
@@ -128,7 +132,7 @@ tests_cluster_check_planted_SOURCES = tests/cluster/check_planted.c \
 	replication/cluster/probe.c replication/reap/reap.c replication/reap/reap_part.c replication/reap/reap_round.c \
 	replication/replica/new_object.c replication/replica/replica.c replication/replica/replica_put.c \
 	replication/replica/replica_replace.c replication/replica/replica_snapshot.c replication/replica/replica_store.c \
-	replication/requests/op_conditional.c
+	replication/requests/op_conditional.c replication/requests/op_multi_step.c replication/requests/op_rmw.c
 tests_cluster_check_planted_CPPFLAGS = $(AM_CPPFLAGS) -DRD_PLANTED_BUGS
 tests_cluster_check_planted_LDADD = $(TEST_LIBS) $(UP_TO_SIM)
 endif

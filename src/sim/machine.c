@@ -209,6 +209,10 @@ static void queue_out(struct machine *machine, uint64_t link, struct blob *frame
     machine->out =
         mem_grow(machine->out, &machine->out_cap, machine->out_count + 1, sizeof *machine->out);
     machine->out[machine->out_count++] = (struct outgoing){link, blob_ref(frame)};
+    if (machine->pause_awaits_reading && frame != NULL) {
+        const enum wire_kind kind = trace_frame_kind(frame);
+        machine->pause_awaits_reading = kind != WIRE_READ && kind != WIRE_COMPARE;
+    }
 }
 
 static void count_notice(struct world_notices *counts, const struct notice *notice) {

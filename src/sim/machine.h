@@ -40,6 +40,8 @@ struct machine {
     struct world_notices notices;
     uint64_t crash_after; /* effects; 0: not planned */
     enum world_crash crash_how;
+    uint64_t pause_after; /* steps; see world_pause_after */
+    bool pause_awaits_reading;
     struct sim_event *backlog; /* what came while it was paused */
     size_t backlog_count, backlog_cap;
     char start_reason[256];

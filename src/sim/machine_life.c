@@ -10,11 +10,9 @@
 #include "replication/node_clock.h"
 #include "replication/node_stop.h"
 #include "replication/node_users.h"
-#include "sim/bags.h"
 #include "sim/machine.h"
 #include "sim/mem.h"
 #include "sim/outages.h"
-#include "sim/sums.h"
 #include "store/port.h"
 
 /* The rows of the store that a node is told at its birth. RD_ENOTFOUND is no error. */
@@ -73,17 +71,13 @@ static enum rd_err make_node(struct world *world, struct machine *machine) {
 static enum rd_err compute(void *arg, const struct rmw_input *in, struct rmw_output *out) {
     const struct machine *machine = arg;
     struct world *world = machine->world;
-    if (in->order->len == 0 || in->order->bytes[in->order->len - 1] != 0) {
-        return sums_compute(NULL, in, out);
-    }
     return commands_compute(&world->commands, &world->history,
                             (uint32_t)(machine - world->machines), world->now_us, in, out);
 }
 
 static struct resp_slice element_of(void *arg, const struct blob *order) {
     const struct machine *machine = arg;
-    return bags_is_order(order) ? bags_element(NULL, order)
-                                : commands_element(&machine->world->commands, order);
+    return commands_element(&machine->world->commands, order);
 }
 
 enum rd_err machine_start(struct world *world, uint32_t i) {

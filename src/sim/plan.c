@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/bounds.h"
 #include "base/prng.h"
 #include "sim/mem.h"
 #include "sim/world.h"
@@ -70,7 +71,7 @@ static void draw_requests(struct plan *plan, struct prng *prng) {
     plan->clients = 2 + (uint32_t)prng_below(prng, 15);
     plan->keys = pick(prng, keys, sizeof keys / sizeof *keys);
     plan->hot_percent = swarm(prng, 50, 60);
-    plan->ops = 1500 + (uint32_t)prng_below(prng, 2500);
+    plan->ops = 1000 + (uint32_t)prng_below(prng, 1500);
     plan->sticky_percent = (uint32_t)prng_below(prng, 101);
     for (int i = 0; i < REQUEST_SCAN; i++) {
         plan->request_weights[i] = swarm(prng, 30, 20);
@@ -136,7 +137,8 @@ static void draw_repair(struct plan *plan, struct prng *prng) {
 /* How much is attacked: the birth of the cluster, and what the promises rest on. */
 static void draw_phases(struct plan *plan, struct prng *prng, enum plan_mode mode) {
     plan->birth_us = prng_chance(prng, 1, 4) ? 1000000 + prng_below(prng, 3000000) : 0;
-    plan->beyond = (prng_chance(prng, 1, 8) && (mode == PLAN_AS_DRAWN || mode == PLAN_TIGHT)) ||
+    plan->beyond = (prng_chance(prng, 1, 8) && plan->stormy &&
+                    (mode == PLAN_AS_DRAWN || mode == PLAN_TIGHT)) ||
                    mode == PLAN_BEYOND;
     for (int i = PLAN_BEYOND_FAULTS; i < FAULT_KINDS; i++) {
         uint32_t weight = 1 + (uint32_t)prng_below(prng, 3);
@@ -154,7 +156,7 @@ static void keep_together(struct plan *plan, struct prng *prng) {
     }
     memcpy(plan->fault_weights, weights, sizeof weights);
     plan->fault_weights[FAULT_KILL] += 5;
-    plan->request_weights[REQUEST_APPEND] += 60;
+    plan->app_weights[APP_LOG] += 20;
     struct network_conf *network = &plan->world.network;
     network->drop_ppm = network->duplicate_ppm = network->reorder_ppm = network->tail_ppm = 0;
     plan->world.disk.stall_ppm = 0;
@@ -266,11 +268,11 @@ static void draw_members(struct plan *plan, uint64_t seed, enum plan_mode mode) 
     }
 }
 
-/* In half of the plans two releases meet. By a generator of its own, too. */
+/* In a sixth of the plans two releases meet. By a generator of its own, too. */
 static void draw_releases(struct plan *plan, uint64_t seed) {
     struct prng prng;
     prng_seed(&prng, seed ^ UINT64_C(0x72656c6561736573));
-    plan->world.mixed = prng_chance(&prng, 1, 2);
+    plan->world.mixed = prng_chance(&prng, 1, 6);
     if (plan->world.mixed && prng_chance(&prng, 2, 3))
         plan->level_from = 1 + prng_below(&prng, 2000);
 }
@@ -298,18 +300,20 @@ enum level plan_level_of(const struct plan *plan, uint64_t value_id) {
     return needs ? LEVELS - 1 : LEVEL_FIRST;
 }
 
-/* Collections in half of the plans, and counters; drawn apart, so that the others stay as they are.
- * Nodes of an older release do not know them. */
-static void draw_edits(struct plan *plan, uint64_t seed) {
+/* The applications; drawn apart, so that the others stay as they are. */
+static void draw_apps(struct plan *plan, uint64_t seed) {
+    static const uint32_t rushes_us[] = {300, 3000, 3000, 50000};
     struct prng prng;
     prng_seed(&prng, seed ^ UINT64_C(0x636f6c6c65637473));
-    if (prng_chance(&prng, 1, 2) && !plan->world.mixed) {
-        plan->request_weights[REQUEST_EDIT] = 5 + (uint32_t)prng_below(&prng, 60);
+    for (int i = 0; i < APP_KINDS; i++) {
+        plan->app_weights[i] = swarm(&prng, 30, 10) * (i < APP_FIRST_OF_COLLECTIONS ? 1 : 2);
     }
-    if (prng_chance(&prng, 1, 2) && !plan->world.mixed) { /* few: a counter lasts for many faults */
-        plan->request_weights[REQUEST_TALLY] = 2u << prng_below(&prng, 6);
-    }
-    if (prng_chance(&prng, 1, 2) && plan->request_weights[REQUEST_EDIT] > 0) {
+    plan->app_clients = 3 + (uint32_t)prng_below(&prng, 8);
+    plan->app_calls = 1000 + (uint32_t)prng_below(&prng, 1500);
+    plan->app_database = prng_chance(&prng, 1, 4);
+    plan->rush_us = pick(&prng, rushes_us, sizeof rushes_us / sizeof *rushes_us);
+    plan->ordered_pipelines = prng_chance(&prng, 1, 2);
+    if (prng_chance(&prng, 1, 3)) {
         plan->world.node.inline_elements = 1u << prng_below(&prng, 6);
     }
     if (prng_chance(&prng, 1, 2)) { /* its collections are too short to get layers otherwise */
@@ -317,18 +321,57 @@ static void draw_edits(struct plan *plan, uint64_t seed) {
     }
 }
 
+/* Fits the applications to all else that has been drawn. Nodes of an older release know neither
+ * collections nor databases, and FLUSHDB is for database 0. */
+static void fit_apps(struct plan *plan) {
+    const bool flushes = plan->request_weights[REQUEST_FLUSH] > 0;
+    plan->app_database = !plan->world.mixed && (flushes || plan->app_database != 0);
+    for (int i = flushes ? 0 : APP_FIRST_OF_COLLECTIONS; i < APP_KINDS && plan->world.mixed; i++) {
+        plan->app_weights[i] = 0;
+    }
+    /* A step and what follows from it are one and a half calls. */
+    plan->rush_period_us = plan->attack_us * plan->app_clients * 3 / 2 / plan->app_calls;
+}
+
+/* Faults come one at a time, with seconds of health in between. */
+static void calm_down(struct plan *plan, struct prng *prng) {
+    struct network_conf *network = &plan->world.network;
+    network->drop_ppm = network->duplicate_ppm = network->reorder_ppm = network->tail_ppm = 0;
+    plan->world.disk.stall_ppm = 0;
+    plan->fault_mean_us = plan->fault_mean_us > 0 ? 3000000 + prng_below(prng, 6000000) : 0;
+    plan->fault_length_us = 200000 + prng_below(prng, 1500000);
+    plan->fault_weights[FAULT_PAUSE_INSIDE] += 20;
+    if (prng_chance(prng, 1, 2)) {
+        plan->skew_us = 0;
+        plan->fault_weights[FAULT_CLOCK_JUMP] = plan->fault_weights[FAULT_CLOCK_BACK] = 0;
+    }
+}
+
+/* Nothing goes wrong at all, and reads meet writes. */
+static void keep_serial(struct plan *plan) {
+    struct node_conf *node = &plan->world.node;
+    plan->serial = true;
+    plan->stormy = plan->beyond = plan->world.mixed = false;
+    plan->level_from = 0;
+    plan->fault_mean_us = plan->birth_us = plan->members_us = plan->night_us = 0;
+    plan->skew_us = plan->late = 0;
+    plan->night = NIGHT_NONE;
+    plan->world.network =
+        (struct network_conf){.delay_min_us = plan->world.network.delay_min_us,
+                              .delay_mean_us = plan->world.network.delay_mean_us,
+                              .dial_timeout_us = plan->world.network.dial_timeout_us};
+    plan->world.disk.stall_ppm = 0;
+    node->w = (uint32_t)most(node->w, node->n / 2 + 1);
+    node->r = (uint32_t)most(node->r, node->n - node->w + 1);
+}
+
 /* Mostly counters, on all sides of partitions, and nothing that excuses a wrong sum. */
 static void count_much(struct plan *plan) {
-    uint32_t others = 0;
     plan->world.mixed = false;
     plan->level_from = 0;
     plan->ops /= 2;
     plan->think_us *= 2;
-    plan->request_weights[REQUEST_FLUSH] = plan->request_weights[REQUEST_TALLY] = 0;
-    for (int i = 0; i < REQUEST_KINDS; i++) {
-        others += plan->request_weights[i];
-    }
-    plan->request_weights[REQUEST_TALLY] = 4 * others >> plan->seed % 4;
+    plan->app_weights[APP_COUNTERS] = 400 >> plan->seed % 4;
     for (int i = PLAN_DESTROYING_FAULTS; i < FAULT_KINDS; i++) {
         plan->fault_weights[i] = 0;
     }
@@ -355,29 +398,58 @@ static void write_conditionally(struct plan *plan, bool together) {
     plan->think_us = plan->attack_us * plan->clients / plan->ops;
     plan->fault_mean_us = 3000000;
     plan->fault_length_us = 300000;
-    plan->request_weights[REQUEST_APPEND] += together ? 0 : 60;
+    plan->app_weights[APP_LOG] += 30;
+    plan->app_weights[APP_STATUS] += 10;
     plan->fault_weights[FAULT_ONE_WAY] += together ? 0 : 10;
     plan->world.network.drop_ppm += together ? 0 : 5000;
     if (plan->seed % 4 == 1) { /* mostly on collections with pages */
         node->inline_elements = 1u << plan->seed / 4 % 3;
-        plan->request_weights[REQUEST_EDIT] += 200;
+        plan->app_weights[APP_QUEUE] += 50;
+        plan->app_weights[APP_RANKING] += 50;
+        plan->app_weights[APP_CART] += 50;
     }
+}
+
+/* Nodes are suspended in the middle of requests for longer than these may take, while other clients
+ * go on with the same strings. */
+static void suspend_often(struct plan *plan) {
+    plan->world.nodes = plan->world.node.n = 3;
+    plan->world.node.r = plan->world.node.w = 2;
+    memset(plan->fault_weights, 0, sizeof plan->fault_weights);
+    plan->fault_weights[FAULT_PAUSE_INSIDE] = 1;
+    plan->fault_length_us = plan->world.node.request_timeout_ms * UINT64_C(3000);
+    plan->fault_mean_us = plan->fault_length_us / 2;
+    plan->skew_us = 0;
+    plan->world.mixed = false;
+    plan->world.resident = true; /* a node then needs no disk between a reading and its write */
+    plan->patience_us = 100000;
+    plan->app_calls = 2500;
+    plan->ops /= 4;
+    plan->think_us *= 4;
+    plan->app_weights[APP_STATUS] += 200;
+    plan->app_weights[APP_LOCK] += 50;
 }
 
 static void draw_all(struct plan *plan, uint64_t seed, enum plan_mode mode) {
     struct prng prng;
     prng_seed(&prng, seed);
     *plan = (struct plan){.seed = seed};
+    const bool suspends = mode == PLAN_SUSPENDING || (mode == PLAN_AS_DRAWN && seed % 12 == 5);
+    plan->stormy = (prng_chance(&prng, 1, 5) || mode != PLAN_AS_DRAWN) && !suspends;
     draw_cluster(plan, &prng);
     draw_weather(plan, &prng);
     draw_requests(plan, &prng);
     draw_faults(plan, &prng);
+    if (!plan->stormy) {
+        calm_down(plan, &prng);
+    }
+    draw_apps(plan, seed);
     draw_phases(plan, &prng, mode);
     draw_hints(plan, &prng, mode);
     draw_repair(plan, &prng);
     draw_night(plan, &prng);
-    bool together = (prng_chance(&prng, 1, 8) && !plan->beyond) || mode == PLAN_TOGETHER ||
-                    (mode == PLAN_CONDITIONAL && seed % 2 == 0);
+    bool together = (prng_chance(&prng, 1, 8) && !plan->beyond && !suspends) ||
+                    mode == PLAN_TOGETHER || (mode == PLAN_CONDITIONAL && seed % 2 == 0);
     draw_scans(plan, &prng);
     if (together) {
         keep_together(plan, &prng);
@@ -386,20 +458,28 @@ static void draw_all(struct plan *plan, uint64_t seed, enum plan_mode mode) {
         come_and_go(plan, &prng);
     }
     draw_grace(plan, &prng);
-    bool forgets = prng_chance(&prng, 1, 10) && !plan->beyond && !together;
+    bool forgets = prng_chance(&prng, 1, 4) && plan->stormy && !plan->beyond && !together;
     if (mode == PLAN_REAPING || (forgets && mode == PLAN_AS_DRAWN)) {
         forget_much(plan, &prng);
     }
-    draw_members(plan, seed, mode);
+    if (!suspends) {
+        draw_members(plan, seed, mode);
+    }
     draw_releases(plan, seed);
     draw_groups(plan, seed);
     draw_stops(plan, seed);
-    draw_edits(plan, seed);
+    if (suspends) {
+        suspend_often(plan);
+    }
     if (mode == PLAN_COUNTING) {
         count_much(plan);
     }
     if (mode == PLAN_CONDITIONAL) {
         write_conditionally(plan, together);
+    }
+    if (mode == PLAN_SERIAL ||
+        (mode == PLAN_AS_DRAWN && plan->fault_mean_us == 0 && !plan->stormy)) {
+        keep_serial(plan);
     }
 }
 
@@ -446,6 +526,7 @@ void plan_draw(struct plan *plan, uint64_t seed, enum plan_mode mode) {
     } else {
         draw_all(plan, seed, mode);
     }
+    fit_apps(plan);
 }
 
 #define PLAN_TEXT(name, text) text,
@@ -472,6 +553,21 @@ static void faults_text(const struct plan *plan, struct buf *out) {
     for (int i = 0; i < FAULT_KINDS && plan->fault_mean_us > 0; i++) {
         if (plan->fault_weights[i] > 0) {
             mem_printf(out, "    %3u x %s\n", plan->fault_weights[i], faults[i]);
+        }
+    }
+}
+
+static void apps_text(const struct plan *plan, struct buf *out) {
+#define PLAN_APP_TEXT(name, lower, text) text,
+    static const char *const apps[] = {PLAN_APPS(PLAN_APP_TEXT)};
+    mem_printf(out,
+               "  %u clients of applications, %u calls in database %u%s, in rushes of %llu us\n",
+               plan->app_clients, plan->app_calls, plan->app_database,
+               plan->ordered_pipelines ? " with ordered-pipelines" : "",
+               (unsigned long long)plan->rush_us);
+    for (int i = 0; i < APP_KINDS; i++) {
+        if (plan->app_weights[i] > 0) {
+            mem_printf(out, "    %3u x %s\n", plan->app_weights[i], apps[i]);
         }
     }
 }
@@ -522,5 +618,6 @@ void plan_text(const struct plan *plan, struct buf *out) {
             mem_printf(out, "    %3u x %s\n", plan->request_weights[i], requests[i]);
         }
     }
+    apps_text(plan, out);
     faults_text(plan, out);
 }

@@ -23,14 +23,27 @@
     X(REMOVE_STALE, "deletion with an old context")                                                \
     X(SET_EXPIRING, "write that expires soon")                                                     \
     X(SET_EMPTY, "write of an empty value")                                                        \
-    X(APPEND, "read-modify-write")                                                                 \
     X(RETRY, "the last write of unknown outcome, again")                                           \
     X(REPLICAS, "question what the replicas hold")                                                 \
     X(COUNT, "question how many keys there are")                                                   \
     X(SCAN, "list of all keys, page by page")                                                      \
-    X(FLUSH, "deletion of all keys, page by page")                                                 \
-    X(EDIT, "change of a collection")                                                              \
-    X(TALLY, "change of a counter")
+    X(FLUSH, "deletion of all keys, page by page")
+
+/* The applications (app.h); weights likewise. Those from APP_FIRST_OF_COLLECTIONS on need the newer
+ * release. X(name, the same in lower case, text) */
+#define PLAN_APPS(X)                                                                               \
+    X(BANK, bank, "transfers between accounts")                                                    \
+    X(LOCK, lock, "lock")                                                                          \
+    X(LOG, log, "logs that are appended to")                                                       \
+    X(STATUS, status, "status line that is set and appended to")                                   \
+    X(QUEUE, queue, "job queue")                                                                   \
+    X(STREAM, stream, "stream with a consumer group")                                              \
+    X(RANKING, ranking, "ranking")                                                                 \
+    X(CART, cart, "shopping cart")                                                                 \
+    X(TAGS, tags, "set of tags")                                                                   \
+    X(COUNTERS, counters, "counters")                                                              \
+    X(NEWS, news, "pipeline that writes and then announces")
+#define APP_FIRST_OF_COLLECTIONS APP_QUEUE
 
 /* What goes wrong. X(name, text) */
 #define PLAN_FAULTS(X)                                                                             \
@@ -40,6 +53,7 @@
     X(POWER_INSIDE, "power lost between two effects")                                              \
     X(CRASH_LOOP, "a few starts that end at once")                                                 \
     X(PAUSE, "process stands still")                                                               \
+    X(PAUSE_INSIDE, "process suspended between two steps")                                         \
     X(SLOW, "slow network of a machine")                                                           \
     X(SLOW_DISK, "slow disk of a machine")                                                         \
     X(CUT, "two nodes cut off from each other, connections broken")                                \
@@ -70,6 +84,9 @@
 #define PLAN_ENUM(name, text) REQUEST_##name,
 enum plan_request { PLAN_REQUESTS(PLAN_ENUM) REQUEST_KINDS };
 #undef PLAN_ENUM
+#define PLAN_ENUM(name, lower, text) APP_##name,
+enum plan_app { PLAN_APPS(PLAN_ENUM) APP_KINDS };
+#undef PLAN_ENUM
 #define PLAN_ENUM(name, text) FAULT_##name,
 enum plan_fault { PLAN_FAULTS(PLAN_ENUM) FAULT_KINDS };
 #undef PLAN_ENUM
@@ -88,7 +105,9 @@ enum plan_mode {
     PLAN_COUNTING,    /* counters are changed while nodes are parted, whatever the seed says */
     PLAN_CONDITIONAL, /* most turns send conditional writes, whatever the seed says */
     PLAN_CHURN,       /* machines lose their disks for good while others join and leave */
-    PLAN_UNSYNCED /* one of the others without `appendfsync always`, and the power fails often */
+    PLAN_UNSYNCED,   /* one of the others without `appendfsync always`, and the power fails often */
+    PLAN_SUSPENDING, /* nodes are suspended in the middle of requests, and nothing else */
+    PLAN_SERIAL      /* nothing goes wrong, and each reply is compared with that of one node */
 };
 
 /* What is away for hours in the middle of the attack, while hardly anybody asks. X(name, text) */
@@ -108,6 +127,9 @@ struct plan {
     uint64_t seed;
     bool beyond; /* faults beyond the promise come too: what is acknowledged may be lost, but no
                     node dies or hangs, nothing is invented, and replicas converge */
+    bool
+        stormy; /* faults overlap, and may be there all the time; else the cluster is mostly healthy */
+    bool serial;       /* as PLAN_SERIAL */
     uint64_t birth_us; /* so long the cluster is attacked while it forms; 0: it forms in peace */
     struct world_conf world;
     uint32_t clients, keys;
@@ -117,6 +139,12 @@ struct plan {
     uint64_t think_us;    /* a client's mean pause */
     uint64_t patience_us; /* so long it waits for an answer; 0: for ever */
     uint32_t request_weights[REQUEST_KINDS];
+    uint32_t app_weights[APP_KINDS];
+    uint32_t app_clients, app_calls; /* of all applications together */
+    uint32_t app_database;
+    uint64_t rush_period_us;             /* their clients begin something so often, */
+    uint64_t rush_us;                    /* all within so long */
+    bool ordered_pipelines;              /* as the directive */
     uint32_t fault_weights[FAULT_KINDS]; /* 0: off */
     uint64_t fault_mean_us;              /* between two faults; 0: none at all */
     uint64_t fault_length_us;            /* mean, of those that last */

@@ -16,6 +16,12 @@ int64_t reply_number(struct resp_slice word) {
     return number;
 }
 
+int64_t reply_integer(const struct blob *reply) {
+    return reply->bytes[0] == ':'
+               ? reply_number((struct resp_slice){reply->bytes + 1, reply->len - strlen(":\r\n")})
+               : 0;
+}
+
 void reply_words(const struct blob *reply, struct resp_words *out) {
     const uint8_t *at = reply->bytes, *end = at + reply->len;
     out->count = 0;

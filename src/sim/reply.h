@@ -20,6 +20,9 @@ bool reply_is(const struct blob *reply, const char *text);
 /* True if the reply is an error, or that of a transaction with one. */
 bool reply_has_error(const struct blob *reply);
 
+/* The number that a reply is; 0 if it is none. */
+int64_t reply_integer(const struct blob *reply);
+
 /* The number that a word is; 0 if it is none. */
 int64_t reply_number(struct resp_slice word);
 

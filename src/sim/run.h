@@ -13,6 +13,7 @@ struct run {
     struct plan plan;
     struct world *world;
     struct workload *workload;
+    struct apps *apps;
     struct faults *faults;
     struct dots *dots;
     struct kept *kept;

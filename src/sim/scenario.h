@@ -173,7 +173,6 @@ void scenario_stamps_ahead_after_a_crash(struct cluster *c);
 void scenario_write_held_through_a_suspension(struct cluster *c);
 void scenario_write_waits_for_the_founding(struct cluster *c);
 void scenario_deletion_overtakes_a_set(struct cluster *c);
-void scenario_copies_differ_for_a_moment(struct cluster *c);
 void scenario_earlier_field_hides_a_later_one(struct cluster *c);
 void scenario_page_comes_before_its_anchor(struct cluster *c);
 void scenario_write_expires_in_a_suspension(struct cluster *c);

@@ -6,6 +6,7 @@
 
 #include "replication/values/page.h"
 #include "sim/check_adopted.h"
+#include "sim/check_apps.h"
 #include "sim/check_kept.h"
 #include "sim/judge.h"
 #include "sim/mem.h"
@@ -337,32 +338,14 @@ void scenario_deletion_overtakes_a_set(struct cluster *c) {
     cluster_stop(&c);
 }
 
-/* ---- copies_differ_for_a_moment -------------------------------------------------------------- */
-
-/* Homes that are about to hold the same, as while the reaper prunes a vector, break no promise.
- * Homes that stay apart do. */
-void scenario_copies_differ_for_a_moment(struct cluster *c) {
-    char text[160];
-    cluster_set(c, 1, "other", "x");
-    cluster_hold(c, 1, 3);
-    struct op *write = cluster_set_later(c, 1, "key", "v");
-    cluster_expect_outcome(c, write, RD_OK);
-    cluster_expect_stored(c, 3, "key", "nothing");
-    cluster_heal_all(c);
-    cluster_expect_true(c, check_copies(cluster_world(c), write->key, text), text);
-    cluster_erase(c, 3, "key");
-    cluster_expect_true(c, !check_copies(cluster_world(c), write->key, text), "a copy is missed");
-}
-
 /* ---- earlier_field_hides_a_later_one, page_comes_before_its_anchor --------------------------- */
 
 #define HASH "bag0"
 
 static void expect_fields(struct cluster *c, const char *fields) {
-    char text[160];
     struct op *listing = shown_send(c, 1, HASH, "HGETALL $k");
     cluster_expect_reply(c, listing, fields);
-    cluster_expect_true(c, check_copies(cluster_world(c), listing->key, text), text);
+    cluster_expect_true(c, check_copies(cluster_world(c), listing->key), "the replicas agree");
 }
 
 /* Two sides of a partition write one field of a hash with pages. The first side's clock is ahead,

@@ -2,6 +2,7 @@
  * no actors. */
 #include "sim/trace.h"
 
+#include <assert.h>
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -100,7 +101,7 @@ static void outcome(struct buf *out, uint64_t err) {
 static void forward(struct buf *out, const struct wire_msg *msg) {
     bool removes = (msg->forward.flags & WIRE_FORWARD_DELETE) != 0;
     bool computes = (msg->forward.flags & WIRE_FORWARD_RMW) != 0;
-    mem_printf(out, removes ? " DEL " : computes ? " APPEND " : " SET ");
+    mem_printf(out, removes ? " DEL " : computes ? " RMW " : " SET ");
     trace_text_bytes(out, msg->forward.key.data, msg->forward.key.len);
     if (!removes) {
         mem_printf(out, " ");
@@ -172,4 +173,24 @@ void trace_text_frame(struct buf *out, const struct resp_slice *argv, size_t arg
     default:
         break; /* the name says enough */
     }
+}
+
+/* A frame is "*<argc>\r\n$<len>\r\n<name>\r\n...". */
+enum wire_kind trace_frame_kind(const struct blob *frame) {
+    const char *bytes = (const char *)frame->bytes, *end = bytes + frame->len;
+    const char *dollar = memchr(bytes, '$', frame->len);
+    const char *name = dollar != NULL ? memchr(dollar, '\n', (size_t)(end - dollar)) : NULL;
+    assert(name != NULL);
+    name++;
+    const char *behind = memchr(name, '\r', (size_t)(end - name));
+    assert(behind != NULL);
+    for (int kind = 0; kind < WIRE_KINDS; kind++) {
+        const char *known = wire_name((enum wire_kind)kind);
+        if (strlen(known) == (size_t)(behind - name) &&
+            memcmp(known, name, (size_t)(behind - name)) == 0) {
+            return (enum wire_kind)kind;
+        }
+    }
+    assert(!"a frame of a known kind");
+    return WIRE_KINDS;
 }

@@ -11,6 +11,7 @@
 #include <stdint.h>
 
 #include "base/buf.h"
+#include "replication/core/wire.h"
 #include "replication/values/object.h"
 #include "resp/slice.h"
 
@@ -46,5 +47,8 @@ void trace_text_object(struct buf *out, const struct object *object);
 /* Appends what a peer's frame says: its name and those of its fields that are the same in every
  * run. */
 void trace_text_frame(struct buf *out, const struct resp_slice *argv, size_t argc);
+
+/* The kind of a frame that a node has made, by its name. */
+enum wire_kind trace_frame_kind(const struct blob *frame);
 
 #endif

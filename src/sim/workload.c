@@ -5,10 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "sim/bags.h"
-#include "sim/feeds.h"
+#include "base/hash.h"
+#include "replication/values/page.h"
 #include "sim/mem.h"
-#include "sim/sums.h"
 
 #define REMEMBERED 8
 #define LONGEST_CHAIN 6 /* a context that came from a write on a context that came from ... */
@@ -42,7 +41,6 @@ struct workload {
     const struct plan *plan;
     struct prng prng;
     struct client *clients; /* owned */
-    struct tallies tallies;
     uint32_t weight_sum;
     uint32_t asked;
     uint64_t given_up;
@@ -100,6 +98,15 @@ uint32_t workload_number(const void *key, size_t len) {
 
 uint32_t workload_key_number(const struct blob *key) {
     return workload_number(key->bytes, key->len);
+}
+
+uint32_t workload_loss_key(struct resp_slice key) {
+    struct page_id page;
+    if (page_is_key(key)) {
+        (void)page_parse(key, &key, &page);
+    }
+    return resp_slice_begins(key, "key") ? workload_number(key.data, key.len)
+                                         : (uint32_t)hash_xxh64(key.data, key.len, 0) | 1U << 31;
 }
 
 uint64_t workload_value_id(const struct blob *value) {
@@ -165,7 +172,6 @@ static void send(struct workload *workload, uint32_t i, struct op *request) {
     workload->asked++;
     struct op *op = world_ask(workload->world, request);
     blob_unref(request->key);
-    blob_unref(request->others);
     blob_unref(request->value);
     if (op->answered) { /* nobody listens there */
         client->next = INTENT_NONE;
@@ -178,10 +184,6 @@ static void send(struct workload *workload, uint32_t i, struct op *request) {
         world_at(workload->world, op->asked_us + workload->plan->patience_us, WORKLOAD_PATIENCE, i,
                  op->tag);
     }
-}
-
-struct tallies *workload_tallies(struct workload *workload) {
-    return &workload->tallies;
 }
 
 uint64_t workload_given_up(const struct workload *workload) {
@@ -266,122 +268,6 @@ static void retry(struct workload *workload, uint32_t i) {
                          .expires_ms = lost->expires_ms};
     client->unknown = NULL;
     write(workload, i, &request);
-}
-
-/* All sums but the first, as a transaction names them. */
-static struct blob *other_sums(void) {
-    struct buf keys = {0};
-    for (uint32_t i = 1; i < SUMS_KEYS; i++) {
-        struct blob *key = sums_key(i);
-        mem_must(client_reply_add_key(&keys, (struct resp_slice){key->bytes, key->len}));
-        blob_unref(key);
-    }
-    struct blob *others = mem_blob(buf_data(&keys), buf_len(&keys));
-    buf_free(&keys);
-    return others;
-}
-
-/* Adds the number of this very request, to one sum or to all. */
-static void append(struct workload *workload, uint32_t i) {
-    char text[24];
-    int len = snprintf(text, sizeof text, "%llu,",
-                       (unsigned long long)world_history(workload->world)->count + 1);
-    uint32_t which = (uint32_t)prng_below(&workload->prng, SUMS_KEYS + 1);
-    bool all = which == SUMS_KEYS;
-    struct op request = {.kind = CLIENT_RMW,
-                         .key = sums_key(all ? 0 : which),
-                         .others = all ? other_sums() : NULL,
-                         .value = mem_blob(text, (size_t)len)};
-    send(workload, i, &request);
-}
-
-/* A change of a hash or sorted set: adds `number` mostly under a name that nobody else writes, or
- * removes a name. The value has `digits` at least. */
-static int draw_named(struct prng *prng, uint64_t number, int digits, char text[64]) {
-    char shared = (char)('a' + prng_below(prng, 4));
-    uint64_t drawn = prng_below(prng, 19);
-    if (drawn < 9) {
-        return snprintf(text, 64, "n%llu=%0*llu", (unsigned long long)number, digits,
-                        (unsigned long long)number);
-    }
-    if (drawn < 14) {
-        return snprintf(text, 64, "%c=%0*llu", shared, digits, (unsigned long long)number);
-    }
-    return drawn < 16 ? snprintf(text, 64, "-%c", shared)
-                      : snprintf(text, 64, "-n%llu", (unsigned long long)prng_below(prng, number));
-}
-
-/* The same of a set. */
-static int draw_member(struct prng *prng, uint64_t number, char text[64]) {
-    bool adds = prng_chance(prng, 2, 3);
-    return snprintf(text, 64, "%sn%llu", adds ? "" : "-",
-                    (unsigned long long)(adds ? number : prng_below(prng, number)));
-}
-
-/* A list is pushed to at both ends, and popped. */
-static int draw_push(struct prng *prng, uint64_t number, char text[64]) {
-    uint64_t drawn = prng_below(prng, 3);
-    return drawn == 0
-               ? snprintf(text, 64, "!")
-               : snprintf(text, 64, "%c%llu", drawn == 1 ? '<' : '>', (unsigned long long)number);
-}
-
-/* Changes a collection; what is added has the number of this very request. */
-static void edit(struct workload *workload, uint32_t i) {
-    struct prng *prng = &workload->prng;
-    uint64_t number = world_history(workload->world)->count + 1;
-    uint32_t bag = (uint32_t)prng_below(prng, BAGS_KEYS);
-    enum kind kind = bags_kind(bag);
-    bool paged = workload->plan->world.node.inline_elements > 0;
-    char text[80], one[64];
-    if (prng_chance(prng, 1, 20)) { /* an expiry so late that no clock of a run gets there */
-        snprintf(one, sizeof one, "@%llu", 9000000000000000 + (unsigned long long)number);
-    } else if (paged && prng_chance(prng, 1, 40)) {
-        snprintf(one, sizeof one, "~");
-    } else if (paged && kind == KIND_ZSET && prng_chance(prng, 1, 4)) {
-        snprintf(one, sizeof one, "%%");
-    } else if (kind == KIND_LIST) {
-        draw_push(prng, number, one);
-    } else if (kind == KIND_SET) {
-        draw_member(prng, number, one);
-    } else {
-        draw_named(prng, number, paged && kind == KIND_ZSET ? 8 : 1, one);
-    }
-    int len = snprintf(text, sizeof text, "*%d%s", (int)kind, one);
-    const bool only_reads = one[0] == '%';
-    struct op request = {.kind = CLIENT_RMW,
-                         .key = bags_key(bag),
-                         .value = mem_blob(text, (size_t)len),
-                         .only_reads = only_reads,
-                         .monotonic = only_reads && number % 2 == 0};
-    send(workload, i, &request);
-}
-
-/* What the first entry holds that a recent read of the feed was given; 0: there is none. */
-static uint64_t draw_delivered(struct workload *workload) {
-    const struct history *history = world_history(workload->world);
-    uint64_t skip = prng_below(&workload->prng, 4);
-    for (size_t i = history->count; i > 0; i--) {
-        const struct op *op = history->ops[i - 1];
-        if (op->result != NULL && op->result->len > 0 && feeds_is_order(op->value) &&
-            op->value->bytes[1] == '>' && skip-- == 0) {
-            return feeds_number((struct resp_slice){op->result->bytes, op->result->len});
-        }
-    }
-    return 0;
-}
-
-/* Adds to the stream, reads it for its group, or acknowledges an entry. */
-static void feed(struct workload *workload, uint32_t i) {
-    static const char signs[] = "++++>>!-";
-    char text[32], sign = signs[prng_below(&workload->prng, sizeof signs - 1)];
-    uint64_t number = sign == '+' || sign == '>' ? world_history(workload->world)->count + 1
-                                                 : draw_delivered(workload);
-    int len = snprintf(text, sizeof text, "~%c%llu", sign, (unsigned long long)number);
-    struct op request = {.kind = CLIENT_RMW,
-                         .key = mem_blob(FEEDS_KEY, sizeof FEEDS_KEY - 1),
-                         .value = mem_blob(text, (size_t)len)};
-    send(workload, i, &request);
 }
 
 /* Asks for the page behind the last good one, perhaps of another node. */
@@ -470,7 +356,7 @@ static void begin(struct workload *workload, uint32_t i, enum plan_request kind)
         request.kind = kind == REQUEST_COUNT ? CLIENT_COUNT : CLIENT_REPLICAS;
         send(workload, i, &request);
         return;
-    default: /* REQUEST_APPEND, _EDIT, _TALLY, _SCAN and _FLUSH: in workload_event */
+    default: /* REQUEST_SCAN and REQUEST_FLUSH: in workload_event */
         break;
     }
     blob_unref(key);
@@ -512,17 +398,7 @@ void workload_event(struct workload *workload, const struct sim_event *event) {
     while (drawn >= workload->plan->request_weights[kind]) {
         drawn -= workload->plan->request_weights[kind++];
     }
-    if (kind == REQUEST_APPEND) {
-        append(workload, i);
-    } else if (kind == REQUEST_EDIT && prng_chance(&workload->prng, 1, 3)) {
-        feed(workload, i);
-    } else if (kind == REQUEST_EDIT) {
-        edit(workload, i);
-    } else if (kind == REQUEST_TALLY) {
-        struct op request = {0};
-        tallies_draw(&workload->tallies, workload->world, &workload->prng, &request);
-        send(workload, i, &request);
-    } else if (kind == REQUEST_SCAN || kind == REQUEST_FLUSH) {
+    if (kind == REQUEST_SCAN || kind == REQUEST_FLUSH) {
         begin_walk(workload, i, (enum plan_request)kind);
     } else {
         begin(workload, i, (enum plan_request)kind);

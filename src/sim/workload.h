@@ -1,4 +1,4 @@
-/* The workload: simulated clients that read and write as the plan says, each one request at a
+/* The workload of plain strings: simulated clients that read and write as the plan says, each one request at a
  * time.
  *
  * A value is "w<number>." and some padding, the number being that of the request that wrote it
@@ -9,7 +9,6 @@
 #define RD_SIM_WORKLOAD_H
 
 #include "sim/plan.h"
-#include "sim/tallies.h"
 #include "sim/world.h"
 
 /* TURN: a is the client, b says of which start. PATIENCE: a is the client, b the request. They leave room before FAULTS_NEXT. */
@@ -42,17 +41,18 @@ void workload_event(struct workload *workload, const struct sim_event *event);
 /* The bytes of key number `i`, 0 .. plan->keys - 1: a new blob. */
 struct blob *workload_key(uint32_t i);
 
-/* True of those keys, and not of sums, bags and the like. */
+/* True of those keys, and not of the applications' (app.h). */
 bool workload_is_key(const struct blob *key);
 
 /* The number of a key made by workload_key; of the same as bytes. */
 uint32_t workload_key_number(const struct blob *key);
 uint32_t workload_number(const void *key, size_t len);
 
+/* By what sim/losses knows the key of any row: by that number, or else by a hash with the highest
+ * bit set. A page counts as its collection. */
+uint32_t workload_loss_key(struct resp_slice key);
+
 /* The number in a value; 0 if it has none. */
 uint64_t workload_value_id(const struct blob *value);
-
-/* What has been done with counters; borrowed. */
-struct tallies *workload_tallies(struct workload *workload);
 
 #endif

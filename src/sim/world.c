@@ -143,6 +143,11 @@ void world_pause(struct world *world, uint32_t i) {
     machine_pause(world, i);
 }
 
+void world_pause_after(struct world *world, uint32_t i, uint64_t steps, bool from_reading) {
+    world->machines[i].pause_after = steps;
+    world->machines[i].pause_awaits_reading = from_reading;
+}
+
 void world_resume(struct world *world, uint32_t i) {
     machine_resume(world, i);
 }
@@ -290,6 +295,9 @@ static void dispatch(struct world *world, struct sim_event *event) {
         return;
     }
     handle(world, event);
+    if (machine->pause_after > 0 && !machine->pause_awaits_reading && --machine->pause_after == 0) {
+        machine_pause(world, event->node);
+    }
 }
 
 bool world_step(struct world *world, uint64_t until_us) {
@@ -332,6 +340,10 @@ struct op *world_ask(struct world *world, const struct op *request) {
     return op;
 }
 
+bool world_must_follow(const struct world *world, struct blob *earlier, struct blob *later) {
+    return commands_must_follow(&world->commands, earlier, later);
+}
+
 uint64_t world_resumed_us(const struct world *world, uint32_t node) {
     assert(node < world->conf.nodes);
     return world->machines[node].resumed_us;
@@ -361,7 +373,7 @@ const struct op *world_overdue(struct world *world) {
     for (size_t k = world->first_open; k < world->history.count; k++) {
         const struct op *op = world->history.ops[k];
         const struct machine *machine = &world->machines[op->node];
-        uint64_t since_us = op->asked_us > machine->resumed_us ? op->asked_us : machine->resumed_us;
+        uint64_t since_us = most(machine->resumed_us, most(op->asked_us, op->repeated_us));
         if (!op->answered && machine->state == NODE_RUNNING &&
             world->now_us - since_us > world_answer_us(world, op)) {
             return op;

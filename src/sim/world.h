@@ -69,6 +69,10 @@ void world_end_stop(struct world *world, uint32_t node);
 void world_pause(struct world *world, uint32_t node);
 void world_resume(struct world *world, uint32_t node);
 
+/* Pauses it after so many more of its steps; 0: not any more. `from_reading`: they count from the
+ * one in which it next asks a replica for its copy. */
+void world_pause_after(struct world *world, uint32_t node, uint64_t steps, bool from_reading);
+
 /* How the machine is. */
 enum world_node_state world_state(const struct world *world, uint32_t node);
 
@@ -101,6 +105,9 @@ uint32_t world_nodes(const struct world *world);
 /* A client asks `request->node`. What is asked is copied; the answer appears in the returned op
  * (borrowed, lives as long as the world) once it has come. */
 struct op *world_ask(struct world *world, const struct op *request);
+
+/* As commands_must_follow (commands.h). */
+bool world_must_follow(const struct world *world, struct blob *earlier, struct blob *later);
 
 /* All that was asked. Borrowed. */
 const struct history *world_history(const struct world *world);

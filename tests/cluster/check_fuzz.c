@@ -6,18 +6,49 @@
 
 enum { SEEDS = 50 };
 
-START_TEST(holds_and_repeats) {
+static void run_seed(uint64_t seed, struct fuzz_result *sum) {
     struct fuzz_result first, second;
-    fuzz_run(&(struct fuzz_order){.seed = (uint64_t)_i}, &first);
-    ck_assert_msg(first.passed, "seed %d: %s", _i, first.violation);
+    fuzz_run(&(struct fuzz_order){.seed = seed}, &first);
+    ck_assert_msg(first.passed, "seed %d: %s", (int)seed, first.violation);
     ck_assert_uint_gt(first.acknowledged, 100);
-    if ((_i % 5 != 0 && !test_long()) || test_is_slow()) {
+    fuzz_add(sum, &first);
+    if ((seed % 5 != 0 && !test_long()) || test_is_slow()) {
         return;
     }
-    fuzz_run(&(struct fuzz_order){.seed = (uint64_t)_i}, &second);
+    fuzz_run(&(struct fuzz_order){.seed = seed}, &second);
     ck_assert_uint_eq(first.trace_hash, second.trace_hash);
     ck_assert_uint_eq(first.steps, second.steps);
     ck_assert_uint_eq(first.requests, second.requests);
+}
+
+/* A run that passes says little if its faults have excused most of what it could check. */
+static void expect_most_checked(const struct fuzz_result *sum) {
+    for (int fact = 0; fact <= FACT_LAST_WRITE; fact++) {
+        const uint64_t all = facts_total(&sum->facts, (enum fact)fact);
+        const uint64_t checked = sum->facts.counts[fact][EXCUSE_NONE];
+        ck_assert_msg(all >= 1000 && checked * 10 >= all * 9, "fact %d: %d of %d are checked", fact,
+                      (int)checked, (int)all);
+    }
+    ck_assert_uint_gt(sum->healthy * 2, sum->requests);
+}
+
+START_TEST(holds_and_repeats) {
+    struct fuzz_result sum = {0};
+    const int seeds = test_share(SEEDS);
+    for (int seed = 1; seed <= seeds; seed++) {
+        run_seed((uint64_t)seed, &sum);
+    }
+    if (seeds == SEEDS) {
+        expect_most_checked(&sum);
+    }
+}
+END_TEST
+
+START_TEST(replies_are_those_of_one_node) {
+    struct fuzz_result result;
+    fuzz_run(&(struct fuzz_order){.seed = (uint64_t)_i, .mode = PLAN_SERIAL}, &result);
+    ck_assert_msg(result.passed, "seed %d --serial: %s", _i, result.violation);
+    ck_assert_uint_gt(result.facts.counts[FACT_SERIAL][EXCUSE_NONE], 100);
 }
 END_TEST
 
@@ -25,17 +56,6 @@ START_TEST(holds_without_a_sync_of_each_commit) {
     struct fuzz_result result;
     fuzz_run(&(struct fuzz_order){.seed = (uint64_t)_i, .mode = PLAN_UNSYNCED}, &result);
     ck_assert_msg(result.passed, "seed %d --unsynced: %s", _i, result.violation);
-}
-END_TEST
-
-/* A DEL waits for the next home of its partition; a fresh node's seeds have partly moved, and
- * partly left. */
-START_TEST(rare_seeds_hold) {
-    static const struct fuzz_order orders[] = {{.seed = 863619, .mode = PLAN_MEMBERS},
-                                               {.seed = 866302, .mode = PLAN_CHURN}};
-    struct fuzz_result result;
-    fuzz_run(&orders[_i], &result);
-    ck_assert_msg(result.passed, "%s", result.violation);
 }
 END_TEST
 
@@ -63,10 +83,10 @@ END_TEST
 int main(void) {
     Suite *suite = suite_create("fuzz");
     TCase *tcase = tcase_create("fuzz");
-    tcase_set_timeout(tcase, 120);
-    tcase_add_loop_test(tcase, holds_and_repeats, 1, 1 + test_share(SEEDS));
+    tcase_set_timeout(tcase, 600);
+    tcase_add_test(tcase, holds_and_repeats);
+    tcase_add_loop_test(tcase, replies_are_those_of_one_node, 1, 1 + test_share(10));
     if (!test_is_slow()) {
-        tcase_add_loop_test(tcase, rare_seeds_hold, 0, 2);
         tcase_add_test(tcase, differs_from_seed_to_seed);
         tcase_add_loop_test(tcase, holds_without_a_sync_of_each_commit, 35, 45);
     }

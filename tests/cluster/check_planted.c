@@ -14,11 +14,12 @@ enum { MOST_SEEDS = 100 };
 
 /* Where the first seeds do not find it: one that did when it was last looked for. If it does not any more, all are tried. */
 static const uint64_t tried_first[PLANTED_COUNT] = {
-    [PLANTED_REUSED_DOT_AFTER_RESTART] = 4, [PLANTED_HINT_DROPPED_AT_CAP] = 7,
-    [PLANTED_DOTS_NOT_BURNT] = 23,          [PLANTED_EARLY_REAP] = 1,
-    [PLANTED_FLOORS_FORGOTTEN] = 11,        [PLANTED_LOST_TURN_NOT_BURNT] = 35,
-    [PLANTED_REAP_UNCHECKED] = 19,          [PLANTED_NO_SECOND_ROUND] = 6,
-    [PLANTED_EMPTY_FALLBACK_NIL] = 7,       [PLANTED_FALLBACK_COUNTED_TWICE] = 3,
+    [PLANTED_REUSED_DOT_AFTER_RESTART] = 11,
+    [PLANTED_DOTS_NOT_BURNT] = 11,
+    [PLANTED_FLOORS_FORGOTTEN] = 13,
+    [PLANTED_LOST_TURN_NOT_BURNT] = 61,
+    [PLANTED_REAP_UNCHECKED] = 6,
+    [PLANTED_NO_SECOND_ROUND] = 5,
 };
 
 static const char *const names[] = {
@@ -40,6 +41,8 @@ static enum plan_mode mode_for(int bug) {
         return PLAN_COUNTING;
     case PLANTED_LOST_TURN_NOT_BURNT:
         return PLAN_CONDITIONAL;
+    case PLANTED_LATE_WRITE:
+        return PLAN_SUSPENDING;
     default:
         return PLAN_AS_DRAWN;
     }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "exec/lua/script.h"
+#include "server/script_clock.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -28,7 +29,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
                                        .most_cpu = 10000000};
     struct buf reply = {0};
     enum script_end end;
-    enum rd_err err = engine != NULL ? RD_OK : script_engine_new(&engine);
+    enum rd_err err = engine != NULL ? RD_OK : script_engine_new(script_clock_read_us, &engine);
     assert(err == RD_OK);
     err = script_run(engine, &order, &(struct script_host){0}, &reply, &end);
     assert(err == RD_OK && buf_len(&reply) == 4 && memcmp(buf_data(&reply), ":1\r\n", 4) == 0);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/prng.h"
+#include "server/script_clock.h"
 #include "tests/lib/oom.h"
 #include "tests/lib/run.h"
 
@@ -23,7 +24,7 @@ static enum rd_err load(struct library_set *set, const char *code, uint64_t most
                         struct buf *error) {
     struct library_loader loader = {
         .most_cpu_us = most_cpu_us, .most_bytes = 1 << 16, .log = ignore_log};
-    enum rd_err err = script_engine_new(&loader.engine);
+    enum rd_err err = script_engine_new(script_clock_read_us, &loader.engine);
     if (err == RD_OK) {
         err = library_set_load(set, &loader, resp_slice_text(code), error);
     }

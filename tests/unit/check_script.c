@@ -10,6 +10,7 @@
 
 #include "base/prng.h"
 #include "exec/lua/shelf.h"
+#include "server/script_clock.h"
 #include "tests/lib/oom.h"
 #include "tests/lib/run.h"
 
@@ -114,7 +115,7 @@ START_TEST(libraries_withstand_their_numbers) {
          "-ERR Unknown Redis command"},
     };
     struct script_engine *engine;
-    ck_assert_int_eq(script_engine_new(&engine), RD_OK);
+    ck_assert_int_eq(script_engine_new(script_clock_read_us, &engine), RD_OK);
     for (size_t i = 0; i < COUNT(cases); i++) {
         expect(engine, cases[i].body, cases[i].reply);
     }
@@ -162,7 +163,7 @@ START_TEST(what_does_not_end_is_ended) {
          "-ERR user_script:1: pattern too complex"},
     };
     struct script_engine *engine;
-    ck_assert_int_eq(script_engine_new(&engine), RD_OK);
+    ck_assert_int_eq(script_engine_new(script_clock_read_us, &engine), RD_OK);
     for (size_t i = 0; i < COUNT(cases); i++) {
         expect(engine, cases[i].body, cases[i].reply);
         expect(engine, "return redis.call('incr')", ":1\r\n");
@@ -191,7 +192,7 @@ START_TEST(a_run_leaves_nothing) {
         "coroutine.wrap(function() x = 1 end)()",
     };
     struct script_engine *engine;
-    ck_assert_int_eq(script_engine_new(&engine), RD_OK);
+    ck_assert_int_eq(script_engine_new(script_clock_read_us, &engine), RD_OK);
     for (size_t i = 0; i < COUNT(attempts); i++) {
         struct buf reply = {0};
         enum script_end end;
@@ -212,7 +213,7 @@ END_TEST
 /* In one chain of the string table these would take minutes, not the ten seconds of `expect`. */
 START_TEST(similar_long_strings_are_cheap) {
     struct script_engine *engine;
-    ck_assert_int_eq(script_engine_new(&engine), RD_OK);
+    ck_assert_int_eq(script_engine_new(script_clock_read_us, &engine), RD_OK);
     expect(engine,
            "local pad, seen, count = ('x'):rep(250), {}, 0 "
            "for i = 100001, 160000 do seen[pad .. i .. pad] = i end "
@@ -226,7 +227,7 @@ END_TEST
 /* Equal strings must be one object, whatever is collected or rehashed between their births. */
 START_TEST(equal_strings_stay_equal) {
     struct script_engine *engine;
-    ck_assert_int_eq(script_engine_new(&engine), RD_OK);
+    ck_assert_int_eq(script_engine_new(script_clock_read_us, &engine), RD_OK);
     expect(engine,
            "local kept, wrong = {}, 0 "
            "for i = 1, 1e5 do "
@@ -258,7 +259,7 @@ START_TEST(only_what_is_held_counts_as_memory) {
          TOO_LARGE},
     };
     struct script_engine *engine;
-    ck_assert_int_eq(script_engine_new(&engine), RD_OK);
+    ck_assert_int_eq(script_engine_new(script_clock_read_us, &engine), RD_OK);
     expect_within(engine, cases[_i].body, ENOUGH_CPU_US, cases[_i].reply);
     script_engine_free(engine);
 }
@@ -281,7 +282,7 @@ START_TEST(json_is_stopped_and_leaks_nothing) {
     };
     const size_t before = allocated_bytes();
     struct script_engine *engine;
-    ck_assert_int_eq(script_engine_new(&engine), RD_OK);
+    ck_assert_int_eq(script_engine_new(script_clock_read_us, &engine), RD_OK);
     expect_within(engine, bodies[_i], ENOUGH_CPU_US, STOPPED "took more");
     script_engine_free(engine);
     ck_assert_uint_lt(allocated_bytes(), before + (1 << 20));
@@ -308,7 +309,7 @@ START_TEST(conventions_of_newer_servers) {
         {"#!lua\tflags=no-writes \r\nreturn nil + 1\r\n", "-ERR user_script:2: attempt"},
     };
     struct script_engine *engine;
-    ck_assert_int_eq(script_engine_new(&engine), RD_OK);
+    ck_assert_int_eq(script_engine_new(script_clock_read_us, &engine), RD_OK);
     expect(engine, cases[_i].body, cases[_i].reply);
     script_engine_free(engine);
 }
@@ -332,7 +333,7 @@ START_TEST(patterns_are_luas) {
     struct script_engine *engine;
     struct prng prng;
     prng_seed(&prng, 11);
-    ck_assert_int_eq(script_engine_new(&engine), RD_OK);
+    ck_assert_int_eq(script_engine_new(script_clock_read_us, &engine), RD_OK);
     lua_State *lua = luaL_newstate();
     ck_assert_ptr_nonnull(lua);
     luaL_openlibs(lua);
@@ -367,7 +368,7 @@ START_TEST(bytes_that_lie) {
     struct script_engine *engine;
     struct prng prng;
     prng_seed(&prng, 12);
-    ck_assert_int_eq(script_engine_new(&engine), RD_OK);
+    ck_assert_int_eq(script_engine_new(script_clock_read_us, &engine), RD_OK);
     for (int round = 0; round < test_share(2000); round++) {
         char body[512];
         struct buf reply = {0};
@@ -403,7 +404,7 @@ START_TEST(memory_runs_out) {
         struct buf reply = {0};
         enum script_end end;
         oom_fail_at(fail);
-        enum rd_err err = script_engine_new(&engine);
+        enum rd_err err = script_engine_new(script_clock_read_us, &engine);
         if (err == RD_OK) {
             err = run(engine, body, &reply, &end);
         }

@@ -62,7 +62,7 @@ START_TEST(plans_are_sound) {
         calm += plan.fault_mean_us == 0;
         last_write_wins += node->conflict_resolution == CONFLICT_LAST_WRITE_WINS;
     }
-    ck_assert(beyond > SOME_SEEDS / 12 && beyond < SOME_SEEDS / 5);
+    ck_assert(beyond > SOME_SEEDS / 80 && beyond < SOME_SEEDS / 20);
     ck_assert(births > SOME_SEEDS / 6 && births < SOME_SEEDS / 3);
     ck_assert(destroying > SOME_SEEDS / 5 && destroying < SOME_SEEDS / 2);
     ck_assert(calm > SOME_SEEDS / 30 && calm < SOME_SEEDS / 6);
@@ -79,13 +79,6 @@ START_TEST(a_seed_can_be_sent_beyond_the_promise) {
         ck_assert(forced.beyond);
         ck_assert_uint_eq(drawn.world.seed, forced.world.seed);
         ck_assert_uint_eq(drawn.ops, forced.ops);
-        /* Plans whose nodes stay together, join and leave, or forget much, have faults of their own, and are never beyond the promise. */
-        if (drawn.request_weights[REQUEST_APPEND] == forced.request_weights[REQUEST_APPEND] &&
-            drawn.attack_us == forced.attack_us && drawn.members_us == 0) {
-            ck_assert_uint_eq(drawn.birth_us, forced.birth_us);
-            ck_assert_mem_eq(drawn.fault_weights, forced.fault_weights,
-                             PLAN_BEYOND_FAULTS * sizeof *drawn.fault_weights);
-        }
         buf_reset(&text, 0);
         plan_text(&forced, &text);
         mem_append(&text, "", 1);

@@ -96,7 +96,6 @@ static const struct {
     {{.kind = CLIENT_WRITE}, "k", NULL, "DEL k"},
     {{.kind = CLIENT_WRITE, .with_context = true, .w = 1}, "k", "v", "DYNSET k v W=1"},
     {{.kind = CLIENT_WRITE, .with_context = true}, "k", NULL, "DYNDEL k"},
-    {{.kind = CLIENT_RMW}, "k", "v", "APPEND k v"},
     {{.kind = CLIENT_REPLICAS}, "k", NULL, "REPLICAS k"},
     {{.kind = CLIENT_COUNT}, NULL, NULL, "COUNT"},
     {{.kind = CLIENT_SCAN, .cursor = 12}, NULL, NULL, "SCAN from 12"},
@@ -128,8 +127,7 @@ static const struct {
 } answers[] = {
     {CLIENT_READ, NULL, RD_OK, false, "nothing"}, {CLIENT_WRITE, "v", RD_OK, false, "ok"},
     {CLIENT_WRITE, NULL, RD_OK, false, "ok"},     {CLIENT_WRITE, NULL, RD_OK, true, "ok, existed"},
-    {CLIENT_RMW, "v", RD_OK, false, "result"},    {CLIENT_COUNT, NULL, RD_OK, false, "42"},
-    {CLIENT_FLUSH, NULL, RD_OK, false, "ok"},
+    {CLIENT_COUNT, NULL, RD_OK, false, "42"},     {CLIENT_FLUSH, NULL, RD_OK, false, "ok"},
 };
 
 START_TEST(answers_read_like_replies) {

@@ -1,4 +1,4 @@
-/* sim/workload and sim/sums: what simulated clients ask, and the lists that read-modify-writes leave. */
+/* sim/workload: what simulated clients ask. */
 #include "sim/workload.h"
 
 #include <stdio.h>
@@ -6,7 +6,6 @@
 
 #include "sim/judge.h"
 #include "sim/mem.h"
-#include "sim/sums.h"
 #include "tests/lib/run.h"
 
 #define SECOND_US UINT64_C(1000000)
@@ -146,9 +145,6 @@ static bool is_expiring(const struct op *op) {
 static bool is_empty(const struct op *op) {
     return is_set(op) && op->value->len == 0;
 }
-static bool is_rmw(const struct op *op) {
-    return op->kind == CLIENT_RMW;
-}
 static bool is_replicas(const struct op *op) {
     return op->kind == CLIENT_REPLICAS;
 }
@@ -183,7 +179,6 @@ static const struct {
     {REQUEST_REMOVE_STALE, is_remove, 90},
     {REQUEST_SET_EXPIRING, is_expiring, 100},
     {REQUEST_SET_EMPTY, is_empty, 100},
-    {REQUEST_APPEND, is_rmw, 100},
     {REQUEST_RETRY, is_set, 100},
     {REQUEST_REPLICAS, is_replicas, 100},
     {REQUEST_COUNT, is_count, 100},
@@ -264,106 +259,10 @@ START_TEST(stops_and_starts_again) {
 }
 END_TEST
 
-/* ---- sums ------------------------------------------------------------------------------------ */
-
-static struct history asked;
-
-/* An append that was asked for, and what became of it. */
-static void append(enum rd_err err) {
-    struct op request = {.kind = CLIENT_RMW, .key = sums_key(0)};
-    char order[16];
-    int len = snprintf(order, sizeof order, "%zu,", asked.count + 1);
-    request.value = mem_blob(order, (size_t)len);
-    struct op *op = history_add(&asked, &request, 10);
-    blob_unref(request.key);
-    blob_unref(request.value);
-    op->answered = true;
-    op->err = err;
-    asked.open--;
-}
-
-/* What sums_check says of the list `sum` in the end; `lossy`: the network may part nodes; `sloppy`: fallbacks may stand in. */
-static bool holds_if(const char *sum, bool lossy, bool sloppy) {
-    char text[160];
-    struct plan calm = {.keys = 1, .clients = 1};
-    struct blob *key = sums_key(0), *value = mem_blob(sum, strlen(sum));
-    struct op last = {.kind = CLIENT_READ, .answered = true, .key = key};
-    struct dot dot = {{1, 1}, 1};
-    world_conf_default(&calm.world, 3, 1);
-    calm.world.network.drop_ppm = lossy;
-    calm.world.node.sloppy_quorum = sloppy;
-    mem_must(object_write(&last.object, &(struct context){0}, &dot, 5, value, 0));
-    bool fine = check_sums(&calm, &asked, asked.count, key, &last, text);
-    object_free(&last.object);
-    blob_unref(key);
-    blob_unref(value);
-    return fine;
-}
-
-static bool holds(const char *sum, bool lossy) {
-    return holds_if(sum, lossy, false);
-}
-
-START_TEST(lists_add_up) {
-    append(RD_OK);
-    append(RD_EUNKNOWN);
-    append(RD_OK);
-    append(RD_ENOQUORUM);
-    ck_assert(holds("1,3,", false));
-    ck_assert(holds("1,2,3,", false));
-    ck_assert(holds("3,2,1,", false));
-    ck_assert(!holds("1,1,3,", false)); /* twice */
-    ck_assert(!holds("1,3,9,", false)); /* nobody asked */
-    ck_assert(!holds("1,", false));     /* 3 was acknowledged */
-    ck_assert(holds("1,", true));       /* sides that do not see each other may both compute */
-    ck_assert(!holds("1,1,", true));
-    ck_assert(holds_if("1,", false, true)); /* 2 may have gone to fallbacks */
-    history_free(&asked);
-}
-END_TEST
-
-START_TEST(only_a_clock_that_was_ahead_excuses_a_loss) {
-    append(RD_OK);
-    append(RD_EUNKNOWN);
-    append(RD_OK);
-    struct op *half = asked.ops[1], *lost = asked.ops[2];
-    lost->asked_us = lost->answered_us = 5000000;
-    lost->result = mem_blob("1,3,", 4);
-    ck_assert(!holds("1,2,", false));
-    half->most_ahead_ms = 4000; /* not by enough */
-    ck_assert(!holds("1,2,", false));
-    half->most_ahead_ms = 6000;
-    ck_assert(holds("1,2,", false));
-    ck_assert(!holds("1,", false)); /* nothing has beaten it */
-    half->err = RD_OK;
-    ck_assert(!holds("1,2,", false)); /* it should have seen that */
-    half->err = RD_EUNKNOWN;
-    blob_unref(lost->result);
-    lost->result = mem_blob("1,2,3,", 6); /* it has */
-    ck_assert(!holds("1,2,", false));
-    history_free(&asked);
-}
-END_TEST
-
-START_TEST(homes_alone_lose_nothing) {
-    append(RD_OK);
-    append(RD_ENOQUORUM);
-    append(RD_OK);
-    ck_assert(!holds_if("3,", false, true));
-    asked.ops[2]->stand_ins = 1;
-    ck_assert(holds_if("3,", false, true));
-    ck_assert(!holds_if("3,3,", false, true));
-    history_free(&asked);
-}
-END_TEST
-
 int main(void) {
     Suite *suite = suite_create("sim workload");
-    TCase *tcase = tcase_create("names and sums");
+    TCase *tcase = tcase_create("names");
     tcase_add_test(tcase, keys_and_values_have_numbers);
-    tcase_add_test(tcase, lists_add_up);
-    tcase_add_test(tcase, only_a_clock_that_was_ahead_excuses_a_loss);
-    tcase_add_test(tcase, homes_alone_lose_nothing);
     suite_add_tcase(suite, tcase);
     tcase = tcase_create("requests");
     tcase_add_checked_fixture(tcase, setup, teardown);

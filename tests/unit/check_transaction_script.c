@@ -19,6 +19,7 @@
 #include "replication/values/elements.h"
 #include "resp/words.h"
 #include "server/commands/command_rows.h"
+#include "server/script_clock.h"
 #include "tests/lib/run.h"
 
 #define MAX_BYTES (1u << 20)
@@ -37,7 +38,7 @@ struct table {
 
 static void open_table(struct table *table) {
     *table = (struct table){0};
-    ck_assert_int_eq(script_engine_new(&table->engine), RD_OK);
+    ck_assert_int_eq(script_engine_new(script_clock_read_us, &table->engine), RD_OK);
 }
 
 static void add_place(struct table *table, const char *key) {

@@ -29,6 +29,7 @@
 #include "server/commands/script_copies.h"
 #include "server/driver.h"
 #include "server/log.h"
+#include "server/script_clock.h"
 #include "server/vitals.h"
 #include "store/open.h"
 #include "store/spare_memory.h"
@@ -78,7 +79,7 @@ struct fake *fake_new(uint64_t seed) {
     fake->partitions = 16;
     ck_assert_int_eq(clients_new(server, command_rows(), &server->clients), RD_OK);
     ck_assert_int_eq(vitals_new(server, command_total(command_rows()), &server->vitals), RD_OK);
-    ck_assert_int_eq(script_engine_new(&server->scripts), RD_OK);
+    ck_assert_int_eq(script_engine_new(script_clock_read_us, &server->scripts), RD_OK);
     ck_assert_int_eq(script_copies_new(&server->script_copies), RD_OK);
     return fake;
 }

@@ -10,7 +10,6 @@
 #include <assert.h>
 #include <lauxlib.h>
 #include <stdlib.h>
-#include <time.h>
 
 #include "exec/lua/script_private.h"
 
@@ -22,20 +21,14 @@
 #define KEPT_SCRATCH_BYTES 65536
 #define GUESSED_US 1000
 
-static uint64_t read_us(clockid_t clock) {
-    struct timespec now;
-    clock_gettime(clock, &now);
-    return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
-}
-
-uint64_t script_cpu_us(void) {
-    return read_us(CLOCK_THREAD_CPUTIME_ID);
+uint64_t script_cpu_us(const struct script_engine *engine) {
+    return engine->read_us(SCRIPT_CLOCK_CPU);
 }
 
 uint64_t script_engine_cpu_us(struct script_engine *engine) {
-    const uint64_t now_us = read_us(CLOCK_MONOTONIC);
+    const uint64_t now_us = engine->read_us(SCRIPT_CLOCK_MONOTONIC);
     if (now_us - engine->read_mono_us > GUESSED_US) {
-        engine->read_cpu_us = script_cpu_us();
+        engine->read_cpu_us = script_cpu_us(engine);
         engine->read_mono_us = now_us;
     }
     const uint64_t guess_us = engine->read_cpu_us + (now_us - engine->read_mono_us);
@@ -86,12 +79,13 @@ void script_check_err(lua_State *lua, enum rd_err err) {
 static bool is_late(struct script_engine *engine) {
     const struct script_run *run = engine->run;
     const atomic_bool *cancelled = run->order->cancelled;
-    const uint64_t now_us = read_us(CLOCK_MONOTONIC_COARSE);
+    const uint64_t now_us = engine->read_us(SCRIPT_CLOCK_COARSE);
     if (now_us == engine->glanced_us) {
         return false;
     }
     engine->glanced_us = now_us;
-    return script_cpu_us() >= run->deadline_us || (cancelled != NULL && atomic_load(cancelled));
+    return script_cpu_us(engine) >= run->deadline_us ||
+           (cancelled != NULL && atomic_load(cancelled));
 }
 
 /* Counts a step of work. True: enough has been done since the last look at the clock. */

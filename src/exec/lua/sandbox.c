@@ -275,7 +275,7 @@ static int table_sort(lua_State *lua) {
 }
 
 static int os_clock(lua_State *lua) {
-    lua_pushnumber(lua, (lua_Number)script_cpu_us() / 1e6);
+    lua_pushnumber(lua, (lua_Number)script_cpu_us(script_engine_of(lua)) / 1e6);
     return 1;
 }
 

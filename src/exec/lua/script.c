@@ -70,11 +70,12 @@ static void clean_up(struct script_engine *engine) {
     }
 }
 
-enum rd_err script_engine_new(struct script_engine **out) {
+enum rd_err script_engine_new(script_clock_fn *read_us, struct script_engine **out) {
     struct script_engine *engine = calloc(1, sizeof *engine);
     if (engine == NULL) {
         return RD_ENOMEM;
     }
+    engine->read_us = read_us;
     hash_random_bytes(&engine->secret, sizeof engine->secret);
     *out = engine;
     return RD_OK;

@@ -68,8 +68,17 @@ enum script_end {
     SCRIPT_LATE     /* the same of time */
 };
 
+enum script_clock {
+    SCRIPT_CLOCK_CPU, /* processor time of this thread; may cost a system call */
+    SCRIPT_CLOCK_MONOTONIC,
+    SCRIPT_CLOCK_COARSE /* monotonic and cheap, in ticks of a few milliseconds */
+};
+
+/* Reads a clock, in microseconds. */
+typedef uint64_t script_clock_fn(enum script_clock clock);
+
 /* Makes an engine; it takes little until a script runs. Error: RD_ENOMEM. */
-enum rd_err script_engine_new(struct script_engine **out);
+enum rd_err script_engine_new(script_clock_fn *read_us, struct script_engine **out);
 
 /* What Lua has in memory. */
 uint64_t script_engine_bytes(const struct script_engine *engine);
@@ -78,7 +87,7 @@ uint64_t script_engine_bytes(const struct script_engine *engine);
 void script_engine_free(struct script_engine *engine);
 
 /* Processor time of this thread, in microseconds. */
-uint64_t script_cpu_us(void);
+uint64_t script_cpu_us(const struct script_engine *engine);
 
 /* The same without a system call for each script, but up to a millisecond too much. It never goes
  * back. */

@@ -29,6 +29,7 @@ struct script_run {
 };
 
 struct script_engine {
+    script_clock_fn *read_us;
     lua_State *lua;         /* owned; NULL until a script runs */
     int globals, functions; /* places in its registry: the state's globals, and compiled scripts */
     int finder;             /* and that of a run's table of what there is */

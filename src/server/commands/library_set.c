@@ -145,10 +145,10 @@ enum rd_err library_set_load(struct library_set *set, struct library_loader *loa
         .body = code, .proto = 2, .most_cpu = loader->most_cpu_us, .used_cpu = loader->used_cpu_us};
     const struct script_host host = {.arg = &loading, .log = write_log};
     const struct resp_slice head[] = {header.name, code};
-    uint64_t begun_us = script_cpu_us();
+    uint64_t begun_us = script_cpu_us(loader->engine);
     enum rd_err err = put_list(&loading.record, head, 2);
     err = err != RD_OK ? err : library_load(loader->engine, &order, &host, note_function, error);
-    loader->used_cpu_us += script_cpu_us() - begun_us;
+    loader->used_cpu_us += script_cpu_us(loader->engine) - begun_us;
     if (err == RD_OK && buf_len(error) == 0) {
         err = loading.function_count == 0 ? buf_printf(error, "-ERR No functions registered\r\n")
                                           : library_set_add(set, resp_slice_of(&loading.record));

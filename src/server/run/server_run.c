@@ -42,6 +42,7 @@
 #include "server/run/old_keys.h"
 #include "server/run/settings.h"
 #include "server/run/user_setup.h"
+#include "server/script_clock.h"
 #include "server/vitals.h"
 #include "server/web/web.h"
 #include "store/aside.h"
@@ -435,7 +436,7 @@ enum rd_err server_new(struct config **config, const char *executable, struct se
         err = vitals_new(server, command_total(command_rows()), &server->vitals);
     }
     if (err == RD_OK) {
-        err = script_engine_new(&server->scripts);
+        err = script_engine_new(script_clock_read_us, &server->scripts);
     }
     if (err == RD_OK) {
         err = script_copies_new(&server->script_copies);
