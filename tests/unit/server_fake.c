@@ -24,6 +24,7 @@
 #include "replication/values/lifetime.h"
 #include "server/clients/client.h"
 #include "server/clients/delivery.h"
+#include "server/clients/observers.h"
 #include "server/clock.h"
 #include "server/commands/command_rows.h"
 #include "server/commands/script_copies.h"
@@ -579,7 +580,8 @@ static void give_messages(struct fake *fake) {
         fake->to_confirm = false;
         delivery_on_heard(fake->server.clients);
     }
-    listening_known(fake->server.clients, UINT64_MAX);
+    observers_on_notice(fake->server.clients,
+                        &(struct notice){.kind = NOTICE_SUBSCRIBERS_KNOWN, .change = UINT64_MAX});
     while (buf_len(&fake->published) > 0) {
         struct message message = {.sharded = buf_data(&fake->published)[0] == 1};
         buf_consume(&fake->published, 1);
