@@ -44,12 +44,19 @@ uint64_t new_object_writer(const struct core *core, const struct replica_entry *
     return known ? incarnation + owed->own.epoch : 0;
 }
 
+/* Behind a stamp from a clock that is ahead, stamps only count up. A plain write skips so many, a
+ * quarter of a microsecond, to stay ahead of the read-modify-writes that go on from the same
+ * stamp. */
+#define PLAIN_LEAD 16
+
 /* The stamp of what is written on top of what has `newest`. A read-modify-write makes its as if it
- * had come a request's time before its reading: of it and a plain SET that do not know each other the SET is
- * to be the newer, or the next read-modify-write might go on from the wrong one. A value that a SET
- * left half-written longer ago still loses to it. */
+ * had come a request's time before its reading: of it and a plain SET that do not know each other
+ * the SET is to be the newer, or the next read-modify-write might go on from the wrong one. A value
+ * that a SET left half-written longer ago still loses to it. */
 static uint64_t new_stamp(struct core *core, const struct change *change, uint64_t newest) {
     uint64_t early_us = (uint64_t)core->conf.request_timeout_ms * 1000 + change->age_us;
+    if (!change->computed && newest < HLC_MAX_STAMP - PLAIN_LEAD)
+        hlc_seen(&core->hlc, newest + PLAIN_LEAD);
     uint64_t stamp = hlc_next(&core->hlc, core->now.wall_us);
     if (!change->computed || (change->value == NULL && change->elements == NULL))
         return stamp;

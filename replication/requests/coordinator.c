@@ -535,16 +535,23 @@ static void pick_by_zone(const struct coordinator *co, uint16_t *list, size_t ho
     list[at] = member;
 }
 
+/* True if the others may still give the member up. It would then drop its hints with its dir. */
+static bool is_joining(const struct coordinator *co, uint16_t member) {
+    return layout_status(&co->birth->certificate.layout, &co->members->items[member].id) ==
+           LAYOUT_JOINING;
+}
+
 size_t coordinator_fallbacks(const struct coordinator *co, uint16_t partition, uint16_t *out,
                              size_t max) {
     uint16_t list[RING_MAX_MEMBERS];
-    if (!co->core->conf.sloppy_quorum || !co->core->conf.hinted_handoff)
+    if (!co->core->conf.sloppy_quorum || !co->core->conf.hinted_handoff ||
+        is_joining(co, MEMBER_SELF))
         return 0;
     size_t n = placement_homes(co->placement, partition, list);
     size_t listed = placement_list(co->placement, partition, list, RING_MAX_MEMBERS);
     size_t healthy = 0, homes = 0, count = 0;
     for (size_t i = 0; i < listed; i++) {
-        if (coordinator_healthy(co, list[i])) {
+        if (coordinator_healthy(co, list[i]) && (i < n || !is_joining(co, list[i]))) {
             list[healthy++] = list[i];
             homes += i < n;
         }

@@ -301,7 +301,8 @@ bool coordinator_same_zone(const struct coordinator *co, uint16_t a, uint16_t b)
 
 /* The healthy fallbacks of a partition, up to `max`; this node is one if it is no home. They come
  * in the order of the preference list, except that the first N avoid the zones of the healthy homes
- * and then each other's. None where sloppy quorums or hints are switched off. Returns how many. */
+ * and then each other's. None where sloppy quorums or hints are switched off, or while this node
+ * joins and has not begun to get partitions; nor is such a node one. Returns how many. */
 size_t coordinator_fallbacks(const struct coordinator *co, uint16_t partition, uint16_t *out,
                              size_t max);
 

@@ -458,6 +458,7 @@ void scenario_write_waits_and_its_partition_comes(struct cluster *c);
 void scenario_handover_is_called_off(struct cluster *c);
 void scenario_partition_comes_back(struct cluster *c);
 void scenario_given_up_before_it_heard(struct cluster *c);
+void scenario_joining_node_is_no_fallback(struct cluster *c);
 void scenario_join_beside_busy_clients(struct cluster *c);
 void scenario_tree_answers_come_twice(struct cluster *c);
 void scenario_write_waits_for_the_next_home(struct cluster *c);
@@ -498,6 +499,7 @@ void scenario_pause_gives_a_lock_twice(struct cluster *none);
 
 /* scenario_overtaken.c: writes that arrive behind those that have replaced them. */
 void scenario_narrow_write_overtakes_a_set(struct cluster *c);
+void scenario_append_ties_with_a_set(struct cluster *c);
 void scenario_sets_clear_each_other(struct cluster *c);
 
 /* scenario_birth.c: how clusters form, and who does not belong. */

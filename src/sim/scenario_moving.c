@@ -265,6 +265,30 @@ void scenario_given_up_before_it_heard(struct cluster *c) {
     cluster_stop(&c);
 }
 
+/* ---- joining_node_is_no_fallback ------------------------------------------------------------- */
+
+/* A node that has joined is cut off before it gets a partition. The others give it up after a
+ * minute, and then it starts again with an empty dir: a hint that it had taken would be lost. */
+void scenario_joining_node_is_no_fallback(struct cluster *c) {
+    assert(c == NULL);
+    c = places_begin(2, 1);
+    cluster_set(c, 1, "key", "old");
+    cluster_lose(c, 2, 1, WIRE_TRANSFER, UINT32_MAX);
+    cluster_restart(c, 2);
+    places_await(c, 2, MEMBER_JOINING);
+    cluster_elapse_ms(c, 500);
+    cluster_set(c, 2, "key", "passed on");
+    cluster_isolate(c, 2);
+    cluster_elapse_ms(c, 70000);
+    cluster_expect_outcome(c, cluster_set_later(c, 2, "key", "new"), RD_ENOQUORUM);
+    cluster_release(c);
+    cluster_heal_all(c);
+    cluster_elapse_ms(c, 5000);
+    cluster_expect_true(c, node_is_outdated(world_node(cluster_world(c), 1)), "n2 was given up");
+    cluster_expect(c, 1, "key", "passed on");
+    cluster_stop(&c);
+}
+
 /* ---- former_home_is_asked -------------------------------------------------------------------- */
 
 #define NAMES 200

@@ -77,3 +77,37 @@ void scenario_sets_clear_each_other(struct cluster *c) {
         cluster_expect_true(c, cluster_get(c, 3, key)->object.count > 0, "a value is left");
     }
 }
+
+/* ---- append_ties_with_a_set ------------------------------------------------------------------ */
+
+/* The third node's clock has left a stamp from the future on the key. An APPEND at the first and a
+ * SET at the second both go on from that stamp, and do not know of each other. */
+static void append_beside_set(struct cluster *c, const unsigned nodes[3]) {
+    char key[32];
+    cluster_key_at(c, nodes, 3, key);
+    cluster_skew_ms(c, nodes[2], 100);
+    cluster_set(c, nodes[2], key, "old");
+    cluster_skew_ms(c, nodes[2], 0);
+    cluster_elapse_ms(c, 10);
+    cluster_keep(c, nodes[0], nodes[1], WIRE_WRITE, 1);
+    cluster_keep(c, nodes[0], nodes[2], WIRE_WRITE, 1);
+    struct op *append = cluster_append_later(c, nodes[0], key, "+");
+    append->r = 3; /* so that it is no conditional write */
+    cluster_elapse_ms(c, 10);
+    cluster_lose(c, nodes[1], nodes[0], WIRE_WRITE, 1);
+    cluster_set(c, nodes[1], key, "new");
+    cluster_release(c);
+    cluster_elapse_ms(c, 2);
+    cluster_expect_stored(c, nodes[2], key, "{new old+}");
+    cluster_expect_outcome(c, append, RD_OK);
+    cluster_elapse_ms(c, 2000);
+}
+
+/* Dots break a tie, so each node has each part once. */
+void scenario_append_ties_with_a_set(struct cluster *c) {
+    static const unsigned ring[] = {1, 2, 3, 1, 2};
+    cluster_set(c, 1, "founded", "yes");
+    for (size_t i = 0; i < 3; i++) {
+        append_beside_set(c, &ring[i]);
+    }
+}
