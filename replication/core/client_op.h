@@ -120,7 +120,7 @@ struct client_reply {
     struct buf reply;   /* RMW: of the computation */
     struct buf context; /* WRITE with_context: the new sealed token (for a READ: node_seal) */
     uint32_t
-        stand_ins; /* of the nodes that answered and counted: fallbacks, no homes; RMW: in one of its rounds, at most */
+        stand_ins; /* of the nodes that answered and counted: fallbacks, no homes; RMW: in one of its readings or rounds, at most */
     bool existed;  /* WRITE delete: a reader would have seen the key before */
     struct replica_report *reports; /* REPLICAS */
     size_t report_count;

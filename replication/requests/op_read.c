@@ -383,6 +383,8 @@ static void finish(struct coordinator *co, struct request *request) {
             (void)read_repair_all(co, request); /* brief reads leave that to their turns */
         struct object merged = op->merged;
         op->merged = (struct object){0};
+        if (request->rmw->stand_ins < stand_ins(op))
+            request->rmw->stand_ins = stand_ins(op);
         op_rmw_read(co, request, &merged);
         return;
     }

@@ -80,7 +80,7 @@ struct rmw {
     uint64_t issuer;     /* of a proposal: the incarnation whose dots it has; else 0 */
     struct buf reply;    /* of the computation, */
     enum rd_err err;     /* like this */
-    uint32_t stand_ins;  /* fallbacks that counted in one of its rounds, at most */
+    uint32_t stand_ins;  /* fallbacks that counted in one of its readings or rounds, at most */
     uint32_t rounds;     /* writes so far */
     uint8_t sweeps;      /* of a parent: it sweeps the pages of this kind (op_sweep.h); or 0 */
     bool renews;         /* it has no order, and only writes the expiry again (op_renew.h) */

@@ -1,6 +1,6 @@
 /* A ranking, a shopping cart and a set of tags: a sorted set, a hash and a set whose elements are
- * written, read and removed by name. Most names belong to one call; a few are shared by all. Now and
- * then the key gets an expiry that never comes, or is emptied as a whole. */
+ * written, read and removed by name. Most names belong to one call; a few are shared by all. Now
+ * and then the key gets an expiry that never comes, or is emptied as a whole. */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -28,7 +28,8 @@ static const struct collection *collection_of(const struct app *app) {
     return app->type == &app_ranking ? &ranking : app->type == &app_cart ? &cart : &tags;
 }
 
-/* A call about a shared name, or else a new one if it puts, or one that an earlier call has used. */
+/* A call about a shared name, or else a new one if it puts, or one that an earlier call has
+ * used. */
 static struct app_call *call_by_name(struct step *step, enum verb verb) {
     const struct app *app = step->app;
     struct app_call *call = step_call(step, verb);

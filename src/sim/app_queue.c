@@ -1,6 +1,6 @@
-/* A job queue, as BullMQ and Sidekiq keep one. Producers store a job and push its id. A worker moves
- * an id to the active list, by a command or a script, and later finishes the job in a transaction.
- * No job is lost, and only one worker gets it. */
+/* A job queue, as BullMQ and Sidekiq keep one. Producers store a job and push its id. A worker
+ * moves an id to the active list, by a command or a script, and later finishes the job in a
+ * transaction. No job is lost, and only one worker gets it. */
 #include <inttypes.h>
 #include <stdio.h>
 

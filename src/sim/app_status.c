@@ -1,5 +1,6 @@
-/* A status line that plain SETs replace while other clients add to it, by APPEND or by a script that
- * reads and sets. Once a SET is acknowledged, no reader is shown what was made of an older value.
+/* A status line that plain SETs replace while other clients add to it, by APPEND or by a script
+ * that reads and sets. Once a SET is acknowledged, no reader is shown what was made of an older
+ * value.
  *
  * A value begins with the id of its SET. */
 #include <inttypes.h>

@@ -21,7 +21,7 @@ struct apps;
 struct apps *apps_new(struct world *world, const struct plan *plan);
 
 /* Frees and nulls. */
-void apps_free(struct apps **apps);
+void apps_free(struct apps **handle);
 
 /* From now on they send, until there have been plan->app_calls calls, or until apps_stop. */
 void apps_start(struct apps *apps);

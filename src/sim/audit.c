@@ -173,10 +173,13 @@ static bool is_contested(const struct audit *audit, const struct app_call *call)
             continue;
         }
         const uint64_t machines = machines_that_computed(op) | machines_that_computed(other->op);
-        if (__builtin_popcountll(machines) > 1 &&
-            fault_times_meet(audit->times, FAULTS_THAT_PART,
-                             least(op->asked_us, other->op->asked_us),
-                             most(end_us(op), end_us(other->op)))) {
+        /* Home replicas that hear each other take turns. A fallback replica may compute beside
+         * them. */
+        const uint32_t count = (uint32_t)__builtin_popcountll(machines);
+        if (count > 1 &&
+            fault_times_meet(
+                audit->times, count > replicas(audit) ? FAULTS_AND_RECOVERY : FAULTS_THAT_PART,
+                least(op->asked_us, other->op->asked_us), most(end_us(op), end_us(other->op)))) {
             return true;
         }
     }
@@ -206,7 +209,9 @@ enum excuse audit_may_be_replaced(const struct audit *audit, uint64_t since_us) 
     enum excuse excuse = EXCUSE_NONE;
     for (size_t i = 0; i < audit->app->count && excuse == EXCUSE_NONE; i++) {
         const struct app_call *call = audit->app->calls[i];
-        if (call_may_have_written(call) && end_us(call->op) >= since_us) {
+        /* What an earlier call has left with fallback replicas may arrive later. */
+        if (call_may_have_written(call) &&
+            (end_us(call->op) >= since_us || audit_may_rest_on_fallbacks(audit, call->op))) {
             excuse = may_be_unseen(audit, call->op);
         }
     }

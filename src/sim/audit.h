@@ -25,8 +25,9 @@ struct audit {
 void audit_violated(struct audit *audit, const struct app_call *call, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-/* Sends a command about `key` (NULL: several) to the healed cluster with R=N, and returns its op. Its words are as
- * of step_say. NULL: it fails again and again, which is a violation unless rows were destroyed. */
+/* Sends a command about `key` (NULL: several) to the healed cluster with R=N, and returns its op.
+ * Its words are as of step_say. NULL: it fails again and again, which is a violation unless rows
+ * were destroyed. */
 const struct op *audit_ask(struct audit *audit, const char *key, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 

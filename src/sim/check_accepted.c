@@ -1,11 +1,18 @@
 /* With sloppy quorums a write with W=1 is accepted by any node that can be reached, whatever other
  * nodes do. Its outcome may be unknown, but no node says that there are too few replicas. */
+#include "replication/cluster/member.h"
 #include "sim/judge.h"
 
 #define REFUSING_US 5000000 /* so long after a failure a node may still take no writes */
 
 static bool is_write_of_one(const struct op *op, const struct node_conf *conf) {
     return op->kind == CLIENT_WRITE && op->command == NULL && (op->w > 0 ? op->w : conf->w) == 1;
+}
+
+static bool is_joining(struct world *world, uint32_t machine) {
+    struct member_view self;
+    node_member(world_node(world, machine), MEMBER_SELF, world_instant(world, machine), &self);
+    return self.status == MEMBER_JOINING;
 }
 
 void refusals_note(struct refusals *refusals, struct world *world, struct op *op) {
@@ -22,23 +29,28 @@ void refusals_note(struct refusals *refusals, struct world *world, struct op *op
         *refusals = (struct refusals){count, world_now_us(world) + REFUSING_US};
     }
     op->stores_refused = op->asked_us < refusals->until_us;
+    op->was_joining = op->err != RD_ECLOSED && world_state(world, op->node) != NODE_OFF &&
+                      is_joining(world, op->node);
 }
 
-static bool may_wait_for_a_handover(const struct op *op, const struct plan *plan) {
-    return op->value == NULL && !op->with_context && (plan->members_us > 0 || plan->late > 0);
+static bool takes_turns(const struct op *op) {
+    return op->value == NULL && !op->with_context;
 }
 
-/* True if a suspension, the founding, a handover or a slow disk may have used up the write's time,
- * by the fastest clock that there is. A replica with a slow disk is given up after half of it. */
+/* True if the write has taken that part of request-timeout, by the fastest clock that there is. */
+static bool is_overdue(const struct op *op, const struct plan *plan, uint64_t divisor) {
+    const uint64_t took_us = op->answered_us - op->asked_us;
+    return took_us + took_us * CLOCK_MAX_DRIFT_PPM / 1000000 >=
+           (uint64_t)plan->world.node.request_timeout_ms * 1000 / divisor;
+}
+
+/* True if a suspension, the founding or a slow disk may have used up the write's time. A replica
+ * with a slow disk is given up after half of it. */
 static bool ran_out_waiting(const struct op *op, const struct plan *plan) {
-    const uint64_t timeout_us = (uint64_t)plan->world.node.request_timeout_ms * 1000;
-    uint64_t took_us = op->answered_us - op->asked_us;
-    took_us += took_us * CLOCK_MAX_DRIFT_PPM / 1000000;
     if (plan->world.disk.stall_ppm > 0 || plan->fault_weights[FAULT_SLOW_DISK] > 0) {
-        return took_us >= timeout_us / 2;
+        return is_overdue(op, plan, 2);
     }
-    return (op->suspended || op->early || may_wait_for_a_handover(op, plan)) &&
-           took_us >= timeout_us;
+    return (op->suspended || op->early) && is_overdue(op, plan, 1);
 }
 
 static enum excuse excuse_of(const struct op *op, const struct plan *plan) {
@@ -48,7 +60,13 @@ static enum excuse excuse_of(const struct op *op, const struct plan *plan) {
     if (op->stores_refused) {
         return EXCUSE_STORES_REFUSED;
     }
-    return ran_out_waiting(op, plan) ? EXCUSE_TIME_RAN_OUT : EXCUSE_NONE;
+    if (op->was_joining) {
+        return EXCUSE_STILL_JOINING;
+    }
+    if (ran_out_waiting(op, plan)) {
+        return EXCUSE_TIME_RAN_OUT;
+    }
+    return takes_turns(op) && is_overdue(op, plan, 1) ? KNOWN_DELETION_WAITS : EXCUSE_NONE;
 }
 
 void check_accepted(struct judge *judge, const struct history *history) {

@@ -44,6 +44,18 @@ static bool has_seen(const struct computation *computation, uint64_t state) {
     return false;
 }
 
+static const struct computation *last_of_batch(const struct app *app,
+                                               const struct computation *last) {
+    for (size_t i = 0; i < app->count; i++) {
+        const struct computation *other = last_computation(app->calls[i]);
+        if (other != NULL && other->node == last->node && other->at_us == last->at_us &&
+            other->number > last->number) {
+            last = other;
+        }
+    }
+    return last;
+}
+
 /* A later home replica computes a write for the first one, where it takes effect when it arrives.
  * So it stands behind whatever another node has computed from the same state meanwhile. */
 static struct placed place(const struct app_call *call) {
@@ -58,6 +70,7 @@ static struct placed place(const struct app_call *call) {
             last = other;
         }
     }
+    last = last != own ? last_of_batch(call->app, last) : own;
     return (struct placed){
         .call = call, .at_us = last->at_us, .rank = 2 * last->number + (last != own)};
 }

@@ -5,8 +5,8 @@
  * only if the run would have failed had it not held. So a checker asks for the excuse first, and
  * looks at the outcome afterwards.
  *
- * EXCUSES is the one list of what the checkers let pass. Each is a promise that the product does not
- * make, with the words of the manual that say so; tests/unit/check_sim_facts looks them up. */
+ * EXCUSES is the one list of what the checkers let pass. Each is a promise that the product does
+ * not make, with the words of the manual that say so; tests/unit/check_sim_facts looks them up. */
 #ifndef RD_SIM_FACTS_H
 #define RD_SIM_FACTS_H
 
@@ -61,6 +61,8 @@
       "doc/guarantees.md", "is refused with `-NOQUORUM` while a node that may know it is offline") \
     X(STORES_REFUSED, "a node had no room for hints, or its disk failed", "doc/sizing.md",         \
       "Writes that need it get `-NOQUORUM` or `-UNKNOWN`")                                         \
+    X(STILL_JOINING, "its node had only begun to join", "doc/guarantees.md",                       \
+      "needs the home replicas for every write")                                                   \
     X(TIME_RAN_OUT, "its time ran out while it waited for a node or a disk", "doc/health.md",      \
       "had not begun when `request-timeout` ran out, may be refused")                              \
     X(COUNTER_JOINED,                                                                              \
@@ -77,6 +79,8 @@
     X(PIPELINE_OVERTAKES, "turns: a pipeline's writes to different keys overtake each other",      \
       "doc/guarantees.md",                                                                         \
       "other clients may see a pipeline's writes to different keys in another order")              \
+    X(DELETION_WAITS, "turns: a DEL with W=1 waits behind other turns, or for a handover",         \
+      "doc/guarantees.md", "the first healthy home replica, and takes turns with them")            \
     X(DELETION_OF_PAGES, "pages: a deletion of the key removes more or less than it has seen",     \
       "doc/types.md",                                                                              \
       "deleting or replacing the key removes additions that the command has not seen")

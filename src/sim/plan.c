@@ -146,7 +146,8 @@ static void draw_phases(struct plan *plan, struct prng *prng, enum plan_mode mod
     }
 }
 
-/* Nodes die and come back, but those that run are in touch: what read-modify-writes add up to can be judged. */
+/* Nodes die and come back, but those that run are in touch: what read-modify-writes add up to can
+ * be judged. */
 static void keep_together(struct plan *plan, struct prng *prng) {
     static const enum plan_fault kept[] = {FAULT_KILL,       FAULT_KILL_INSIDE, FAULT_CRASH_LOOP,
                                            FAULT_CLOCK_JUMP, FAULT_CLOCK_BACK,  FAULT_CLOCK_DRIFT};
@@ -168,7 +169,8 @@ static void keep_together(struct plan *plan, struct prng *prng) {
     }
 }
 
-/* Homes come back all the time, while many ask for read-modify-writes and fallbacks are about to compute them. */
+/* Homes come back all the time, while many ask for read-modify-writes and fallbacks are about to
+ * compute them. */
 static void come_and_go(struct plan *plan, struct prng *prng) {
     struct node_conf *node = &plan->world.node;
     plan->world.nodes = 3;
@@ -181,14 +183,16 @@ static void come_and_go(struct plan *plan, struct prng *prng) {
     plan->fault_mean_us = 1000000;
 }
 
-/* Lists of all keys in a quarter of the plans; in half of these, seldom, their deletion, which hides what else may be wrong. */
+/* Lists of all keys in a quarter of the plans; in half of these, seldom, their deletion, which
+ * hides what else may be wrong. */
 static void draw_scans(struct plan *plan, struct prng *prng) {
     bool scans = prng_chance(prng, 1, 4);
     plan->request_weights[REQUEST_SCAN] = scans ? 1 + (uint32_t)prng_below(prng, 8) : 0;
     plan->request_weights[REQUEST_FLUSH] = scans && prng_chance(prng, 1, 2);
 }
 
-/* Half of the plans forget what was deleted at once, or soon; not where old copies of disks come back, which the grace is for. */
+/* Half of the plans forget what was deleted at once, or soon; not where old copies of disks come
+ * back, which the grace is for. */
 static void draw_grace(struct plan *plan, struct prng *prng) {
     bool restores = plan->fault_mean_us > 0 && (plan->fault_weights[FAULT_RESTORE] > 0 ||
                                                 plan->fault_weights[FAULT_RESTORE_ALL] > 0);
@@ -198,7 +202,8 @@ static void draw_grace(struct plan *plan, struct prng *prng) {
     }
 }
 
-/* A machine is away for up to two hours in one of sixteen plans. How soon a silent link is given up differs from plan to plan, too. */
+/* A machine is away for up to two hours in one of sixteen plans. How soon a silent link is given up
+ * differs from plan to plan, too. */
 static void draw_night(struct plan *plan, struct prng *prng) {
     static const uint32_t patience_s[] = {3, 10, 30};
     static const uint32_t silence_ms[] = {5000, 5000, 5000, 2000, 15000};
@@ -215,8 +220,9 @@ static void draw_night(struct plan *plan, struct prng *prng) {
     }
 }
 
-/* Much is deleted and forgotten at once, over and over, while frames are late and next to nothing else goes wrong: reaping needs keys
- * that nobody touches for seconds, and everybody within reach. A hint would tell that a frame is late, so most do without. */
+/* Much is deleted and forgotten at once, over and over, while frames are late and next to nothing
+ * else goes wrong: reaping needs keys that nobody touches for seconds, and everybody within reach.
+ * A hint would tell that a frame is late, so most do without. */
 static void forget_much(struct plan *plan, struct prng *prng) {
     struct node_conf *node = &plan->world.node;
     struct network_conf *network = &plan->world.network;
@@ -248,7 +254,8 @@ static void forget_much(struct plan *plan, struct prng *prng) {
     plan->night = NIGHT_NONE;
 }
 
-/* In a quarter of the plans nodes join and leave. By a generator of its own, so that the others are what they were. */
+/* In a quarter of the plans nodes join and leave. By a generator of its own, so that the others are
+ * what they were. */
 static void draw_members(struct plan *plan, uint64_t seed, enum plan_mode mode) {
     struct prng prng;
     prng_seed(&prng, seed ^ UINT64_C(0x6d656d62657273));

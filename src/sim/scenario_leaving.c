@@ -263,7 +263,8 @@ void scenario_leaver_keeps_no_hint(struct cluster *c) {
     cluster_stop(&c);
 }
 
-/* ---- leaver_is_stopped_at_once ---------------------------------------------------------------- */
+/* ---- leaver_is_stopped_at_once
+ * ---------------------------------------------------------------- */
 
 /* Only n1 hears that n4 has left. n4 is stopped as soon as it answers -REMOVED, and the other
  * members must not list it as a failed node, not even until the next round of gossip. */

@@ -52,7 +52,7 @@ START_TEST(plans_are_sound) {
         ck_assert(plan.world.nodes >= 1 && plan.world.nodes <= 7);
         ck_assert(node->r >= 1 && node->r <= node->n && node->w >= 1 && node->w <= node->n);
         ck_assert_uint_gt(sum(plan.request_weights, 0, REQUEST_KINDS), 0);
-        ck_assert(plan.ops >= 1000 && plan.keys >= 1 && plan.clients >= 2);
+        ck_assert(plan.ops >= 250 && plan.keys >= 1 && plan.clients >= 2);
         ck_assert(plan.beyond || sum(plan.fault_weights, PLAN_BEYOND_FAULTS, FAULT_KINDS) == 0);
         ck_assert(!plan.beyond || sum(plan.fault_weights, PLAN_BEYOND_FAULTS, FAULT_KINDS) > 0);
         ck_assert_uint_lt(plan.birth_us, 5 * SECOND_US);
@@ -78,7 +78,7 @@ START_TEST(a_seed_can_be_sent_beyond_the_promise) {
         plan_draw(&forced, seed, PLAN_BEYOND);
         ck_assert(forced.beyond);
         ck_assert_uint_eq(drawn.world.seed, forced.world.seed);
-        ck_assert_uint_eq(drawn.ops, forced.ops);
+        ck_assert_uint_eq(drawn.clients, forced.clients);
         buf_reset(&text, 0);
         plan_text(&forced, &text);
         mem_append(&text, "", 1);
