@@ -314,8 +314,11 @@ static int fill_nodes(const struct cluster *c, struct client *client) {
             refusals = 0;
             continue;
         }
-        ck_assert_msg(strncmp(reply, "-DISKFULL ", 10) == 0, "%s", reply);
-        refusals++;
+        /* Other nodes may have become full before this one hears of it. */
+        ck_assert_msg(strncmp(reply, "-DISKFULL ", 10) == 0 ||
+                          (c->count > 1 && strncmp(reply, "-UNKNOWN ", 9) == 0),
+                      "%s", reply);
+        refusals = reply[1] == 'D' ? refusals + 1 : 0;
         for (size_t i = 0; i < c->count; i++) {
             WAIT_FOR(is_settled(&c->nodes[i]));
         }

@@ -25,8 +25,8 @@ static void drop_state(struct script_engine *engine) {
 /* Run by lua_cpcall. */
 static int set_up(lua_State *lua) {
     struct script_engine *engine = script_engine_of(lua);
-    /* Each step of the collector is a whole cycle, begun when the state has doubled. Small steps fall
-     * behind a script that makes long strings. */
+    /* Each step of the collector is a whole cycle, begun when the state has doubled. Small steps
+     * fall behind a script that makes long strings. */
     lua_gc(lua, LUA_GCSETSTEPMUL, 0);
     script_open_libraries(lua);
     lua_pushvalue(lua, LUA_GLOBALSINDEX);

@@ -48,8 +48,8 @@ struct script_engine {
 /* What a state keeps between scripts at most. */
 #define SCRIPT_KEPT_MEMORY (UINT64_C(8) << 20)
 
-/* The hook is called once in so many instructions. One of them may take milliseconds, such as a call
- * of sha1hex. */
+/* The hook is called once in so many instructions. One of them may take milliseconds, such as a
+ * call of sha1hex. */
 #define SCRIPT_HOOK_INSTRUCTIONS 100
 
 /* ---- limits.c -------------------------------------------------------------------------------- */

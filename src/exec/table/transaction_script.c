@@ -4,7 +4,8 @@
  * messages and, in 8 bytes, how long these are; of TRANSACTION_ASKS the keys, and the time; of
  * TRANSACTION_ASKS_NODE the questions, and the time.
  *
- * A message of three parts is to be published, one of two is a denial, one of one the call trace. */
+ * A message of three parts is to be published, one of two is a denial, one of one the call
+ * trace. */
 #include "exec/table/transaction_script.h"
 
 #include <assert.h>

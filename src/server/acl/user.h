@@ -54,7 +54,8 @@ struct acl_syntax {
     bool all_channels; /* acl-pubsub-default: new users and selectors have them */
     bool packed;       /* the rules are those of acl_user_pack: no pattern is repeated */
     /* True if rules may name this command ("debug", "cluster|meet") or category ("@json"), which
-     * is not in the table. NULL: they may name any command, as rules must that another node has accepted. */
+     * is not in the table. NULL: they may name any command, as rules must that another node has
+     * accepted. */
     bool (*tolerates)(struct resp_slice name);
 };
 

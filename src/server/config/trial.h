@@ -14,9 +14,9 @@
  * the node from starting. Errors: RD_ECONF, RD_ENOMEM. */
 enum rd_err trial_start(struct config *config, char reason[CONFIG_REASON_BYTES]);
 
-/* Appends warnings about files that will not do what their owner expects: data of Redis in the `dir`
- * of a new node, and an ACL file that is empty or has odd characters. The process must be in `dir`.
- * Error: RD_ENOMEM. */
+/* Appends warnings about files that will not do what their owner expects: data of Redis in the
+ * `dir` of a new node, and an ACL file that is empty or has odd characters. The process must be in
+ * `dir`. Error: RD_ENOMEM. */
 enum rd_err trial_warn_of_files(struct config *config);
 
 #endif

@@ -140,9 +140,14 @@ static enum rd_err encode_row(const struct node_conf *conf, const struct content
  * slot. */
 static enum rd_err rename_row(const struct pass *pass, enum store_space space,
                               const struct old_row *old) {
-    struct store_put erase = {.at = {space, old->slot, buf_data(&old->key), buf_len(&old->key)}};
-    struct store_put put = {
-        .at = {space, old->slot, buf_data(&old->escaped), buf_len(&old->escaped)}};
+    struct store_put erase = {.at = {.space = space,
+                                     .slot = old->slot,
+                                     .key = buf_data(&old->key),
+                                     .key_len = buf_len(&old->key)}};
+    struct store_put put = {.at = {.space = space,
+                                   .slot = old->slot,
+                                   .key = buf_data(&old->escaped),
+                                   .key_len = buf_len(&old->escaped)}};
     struct content from = {0};
     struct content to = {0};
     enum rd_err err = read_row(pass->store, &erase, &from);
