@@ -327,6 +327,53 @@ START_TEST(removed_members_are_not_counted) {
 }
 END_TEST
 
+/* The first node says that it is standalone, in one cluster with a node that does not. */
+START_TEST(cluster_enabled_no) {
+    static const struct exchange table[] = {
+        {"INFO server", "*redis_mode:standalone*"},
+        {"INFO cluster", "*cluster_enabled:0*"},
+        {"HELLO", "*\"mode\", \"standalone\"*"},
+        {"CONFIG GET cluster-enabled", "[\"cluster-enabled\", \"no\"]"},
+        {"CLUSTER NODES", "-ERR This instance has cluster support disabled"},
+        {"CLUSTER SLOTS", "-ERR This instance has cluster support disabled"},
+        {"READONLY", "-ERR This instance has cluster support disabled"},
+        {"SET a b", "+OK"},
+        {"SELECT 1", "+OK"},
+        {"MSETNX a 1 b 2", ":1"},
+    };
+    struct cluster *c = cluster_make(2, "");
+    struct client client;
+    node_configure(&c->nodes[0], c, "cluster-enabled no\n");
+    node_launch(&c->nodes[0]);
+    node_launch(&c->nodes[1]);
+    cluster_wait(c);
+    client_open(&client, c->nodes[0].port);
+    PLAY(&client, table);
+    client_close(&client);
+    client_open(&client, c->nodes[1].port);
+    expect(&client, "*redis_mode:cluster*", "INFO server");
+    expect(&client, "\"b\"", "GET a");
+    client_close(&client);
+    cluster_free(&c);
+}
+END_TEST
+
+START_TEST(cluster_client_port_overrides_cluster_enabled_no) {
+    char directives[64];
+    snprintf(directives, sizeof directives, "cluster-enabled no\ncluster-client-port %d\n",
+             proc_port());
+    struct cluster *c = cluster_start(1, directives);
+    struct client client;
+    client_open(&client, c->nodes[0].port);
+    expect(&client, "*redis_mode:cluster*", "INFO server");
+    expect(&client, "[[:0, :16383, *", "CLUSTER SLOTS");
+    expect(&client, "[\"cluster-enabled\", \"yes\"]", "CONFIG GET cluster-enabled");
+    ck_assert_uint_eq(node_log_lines(&c->nodes[0], "'cluster-enabled no' is ignored"), 1);
+    client_close(&client);
+    cluster_free(&c);
+}
+END_TEST
+
 /* The paper's partitioner: no slots for clients, everything else as ever. */
 START_TEST(md5_partitioner) {
     static const struct exchange table[] = {
@@ -522,6 +569,8 @@ int main(void) {
     tcase_add_test(shared, the_map_follows_the_living);
     tcase_add_test(shared, removed_members_are_not_counted);
     tcase_add_test(shared, md5_partitioner);
+    tcase_add_test(shared, cluster_enabled_no);
+    tcase_add_test(shared, cluster_client_port_overrides_cluster_enabled_no);
     tcase_add_test(shared, masters_share_the_keys);
     tcase_add_test(shared, masters_answer_for_their_slots);
     tcase_add_test(shared, clients_add_the_masters_up);

@@ -26,7 +26,7 @@
 /* Brings the topology up to date; on failure writes the error and returns NULL. */
 static struct topology *look(struct call *call) {
     struct server *server = call_server(call);
-    if (server->config->partitioner != PARTITIONER_CRC16) {
+    if (!config_shows_cluster(server->config)) {
         call_error(call, "ERR This instance has cluster support disabled");
         return NULL;
     }

@@ -111,7 +111,7 @@ static bool parse_hello(struct call *call, struct hello *out) {
 
 static enum call_progress say_hello(struct call *call) {
     struct resp_writer *w = call_reply(call);
-    bool cluster = call_server(call)->config->partitioner == PARTITIONER_CRC16;
+    bool cluster = config_shows_cluster(call_server(call)->config);
     resp_write_map(w, 7);
     resp_write_text(w, "server");
     resp_write_text(w, "redis");
@@ -166,7 +166,7 @@ enum call_progress cmd_hello(struct call *call) {
 /* ---- cluster-aware clients say these ----------------------------------------------------------------- */
 
 static enum call_progress accept_in_cluster(struct call *call) {
-    if (call_server(call)->config->partitioner != PARTITIONER_CRC16) {
+    if (!config_shows_cluster(call_server(call)->config)) {
         return call_error(call, "ERR This instance has cluster support disabled");
     }
     return call_ok(call);

@@ -197,7 +197,7 @@ static void gather_members(const struct server *server, struct info_facts *facts
 void info_gather(struct server *server, unsigned needs, struct info_facts *out) {
     *out = (struct info_facts){.counters = server->counters};
     out->process.run_id = server->run_id;
-    out->process.cluster_enabled = server->config->partitioner == PARTITIONER_CRC16;
+    out->process.cluster_enabled = config_shows_cluster(server->config);
     driver_stats(server->driver, &out->driver);
     gather_load(server->clients, out);
     gather_disk(server, out);

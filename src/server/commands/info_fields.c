@@ -44,8 +44,8 @@ static const struct info_field server_fields[] = {
     FIXED("redis_git_sha1", "00000000", INSIDE_REDIS),
     FIXED("redis_git_dirty", "0", INSIDE_REDIS),
     SHOWN("redis_mode", process.mode, PLAIN,
-          "`cluster`, as cluster-aware clients expect; `standalone` with `partitioner md5` or "
-          "`database`."),
+          "`cluster`, as cluster-aware clients expect; `standalone` with `cluster-enabled no`, "
+          "or with `partitioner md5` or `database`."),
     LABEL("redynamo_version", process.version, "This release.", .metric = "version"),
     SHOWN("redynamo_commit", process.commit, PLAIN,
           "The commit that the program was built from; with `-dirty` if files had been changed."),
@@ -367,7 +367,7 @@ static const struct info_field latencystats_fields[] = {
 
 static const struct info_field cluster_fields[] = {
     GAUGE("cluster_enabled", process.cluster_enabled, PLAIN,
-          "1, as cluster-aware clients expect; 0 with `partitioner md5` or `database`."),
+          "1, as cluster-aware clients expect; 0 where `redis_mode` is `standalone`."),
 };
 
 static const struct info_field keyspace_fields[] = {

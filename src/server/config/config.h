@@ -99,6 +99,7 @@ struct config {
     int64_t cluster_client_port, cluster_client_tls_port;                   /* 0: none */
     int64_t cluster_announce_client_port, cluster_announce_client_tls_port; /* 0: those */
     bool tls_cluster;                                                       /* peers speak TLS */
+    bool cluster_enabled; /* see config_shows_cluster */
     char *cluster_name;
     char *cluster_secret;
     char *cluster_secret_previous; /* "": none; "none": there was none */
@@ -212,6 +213,11 @@ static inline uint32_t config_databases(const struct config *config) {
         return 1;
     }
     return config->databases < DATABASE_SCRIPTS ? (uint32_t)config->databases : DATABASE_SCRIPTS;
+}
+
+/* True if clients are shown a Redis Cluster; false: a standalone server. */
+static inline bool config_shows_cluster(const struct config *config) {
+    return config->cluster_enabled && config->partitioner == PARTITIONER_CRC16;
 }
 
 /* How long the commands of a transaction may be together, and its watched keys. */

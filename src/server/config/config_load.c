@@ -149,6 +149,22 @@ static bool find_place(const struct config *config, const char *wrong,
     return found;
 }
 
+/* A node with a port for cluster-aware clients has such clients, and they begin at the ordinary
+ * port. Refusing the combination would stop files that earlier releases accept. */
+static enum rd_err keep_cluster_enabled(struct config *config) {
+    char place[CONFIG_REASON_BYTES];
+    if (config->cluster_enabled ||
+        (config->cluster_client_port == 0 && config->cluster_client_tls_port == 0)) {
+        return RD_OK;
+    }
+    config->cluster_enabled = true;
+    (void)find_place(config, "'cluster-enabled'", place);
+    return buf_printf(&config->warnings,
+                      "%s: 'cluster-enabled no' is ignored, because a port for cluster-aware "
+                      "clients is set ('cluster-client-port' or 'cluster-client-tls-port')\n",
+                      place);
+}
+
 enum rd_err config_derive(struct config *config) {
     char place[CONFIG_REASON_BYTES];
     if (config->max_object_bytes > config->proto_max_bulk_bytes &&
@@ -166,7 +182,7 @@ enum rd_err config_derive(struct config *config) {
         free(config->pidfile);
         config->pidfile = pidfile;
     }
-    return RD_OK;
+    return keep_cluster_enabled(config);
 }
 
 enum rd_err config_finish(struct config *config, char reason[CONFIG_REASON_BYTES]) {

@@ -174,6 +174,9 @@ static const struct config_directive directives[] = {
      0, 65535, NULL, NULL, "The port clients that speak TLS reach this node at; 0: tls-port."},
     {"cluster-announce-bus-port", CONFIG_INT, CONFIG_AT_START, AT(cluster_announce_bus_port), "0",
      0, 65535, NULL, NULL, "The port peers reach this node at; 0: cluster-port."},
+    {"cluster-enabled", CONFIG_BOOL, CONFIG_AT_START, AT(cluster_enabled), "yes", 0, 0, NULL, NULL,
+     "no: clients see a standalone server in INFO, HELLO and CLUSTER, and cluster-aware ones\n"
+     "cannot connect. Replication is the same. Ignored with cluster-client-port."},
     {"cluster-client-port", CONFIG_INT, CONFIG_AT_START, AT(cluster_client_port), "0", 0, 65535,
      NULL, NULL,
      "A second port for clients that know the cluster; 0: none. CLUSTER SLOTS, SHARDS and\n"
@@ -351,7 +354,6 @@ static const struct config_stranger strangers[] = {
     FIXED("appendonly", "yes", ON_DISK),
     {.name = "maxmemory", .kind = STRANGER_ONLY, .value = "0", .shown = "0", .why = NO_EVICTION},
     FIXED("maxmemory-policy", "noeviction", NO_EVICTION),
-    FIXED("cluster-enabled", "yes", "a single node is a cluster, too"),
 
     /* The names of Valkey, and of older releases of Redis. */
     ALIAS("commandlog-execution-slower-than", "slowlog-log-slower-than"),
