@@ -67,6 +67,13 @@ static void tcp_keepalive(struct client *c) {
     raw_close(&without);
 }
 
+static void sentinel_master_names(struct client *c) {
+    set(c, "sentinel-master-names", "' shop  jobs'");
+    expect(c, "[[\"name\", \"shop\", *], [\"name\", \"jobs\", *]]", "SENTINEL MASTERS");
+    set(c, "sentinel-master-names", "''");
+    expect(c, "[]", "SENTINEL MASTERS");
+}
+
 static void notify_keyspace_events(struct client *c) {
     struct raw raw;
     raw_open(&raw, cluster->nodes[0].port);
@@ -581,6 +588,7 @@ static const struct setting of_one[] = {
     {"acl-pubsub-default", acl_pubsub_default},
     {"acllog-max-len", acllog_max_len},
     {"ordered-pipelines", ordered_pipelines},
+    {"sentinel-master-names", sentinel_master_names},
     {"script-time-limit", script_time_limit},
     {"large-value-share", large_value_share},
     {"proto-max-bulk-len", proto_max_bulk_len},

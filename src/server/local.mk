@@ -84,6 +84,7 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/cmd_plan.c \
 	src/server/commands/cmd_pubsub.c src/server/commands/cmd_pubsub.h \
 	src/server/commands/cmd_scan.c src/server/commands/cmd_scan.h \
+	src/server/commands/cmd_sentinel.c \
 	src/server/commands/cmd_server.c \
 	src/server/commands/cmd_slowlog.c \
 	src/server/commands/cmd_string.c \
@@ -107,6 +108,7 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/options.c src/server/commands/options.h \
 	src/server/commands/order.c src/server/commands/order.h \
 	src/server/commands/pubsub_rows.c src/server/commands/pubsub_rows.h \
+	src/server/commands/sentinel_rows.c src/server/commands/sentinel_rows.h \
 	src/server/commands/routes.c src/server/commands/routes.h \
 	src/server/commands/reading.c src/server/commands/reading.h \
 	src/server/commands/cmd_function.c src/server/commands/cmd_function.h \
@@ -148,6 +150,7 @@ src_server_clients_libclients_a_SOURCES = \
 	src/server/clients/observers.c src/server/clients/observers.h \
 	src/server/clients/pace.c src/server/clients/pace.h \
 	src/server/clients/pause.c src/server/clients/pause.h \
+	src/server/clients/sentinel.c src/server/clients/sentinel.h \
 	src/server/clients/reply.c \
 	src/server/clients/slowlog.c src/server/clients/slowlog.h \
 	src/server/clients/tickets.c src/server/clients/tickets.h \

@@ -74,7 +74,7 @@ struct server {
     struct listener *listeners
         [4]; /* for clients: port, tls-port, and the same two for those that know the cluster; NULL where that is 0 */
     struct web *web; /* owned; NULL without metrics-port */
-    struct event *sigterm, *sigint, *stop_deadline;
+    struct event *sigterm, *sigint, *stop_deadline, *sentinel_timer;
     uint64_t
         waiting_until_us; /* monotonic: clients are let in then, or when the other members have been met; 0: they are */
     bool stopping; /* no new connections; what is in flight is finished */

@@ -15,9 +15,9 @@
 #include "tests/lib/run.h"
 
 static const char *const groups[] = {
-    "bitmap",       "string",    "generic", "dynamo",     "hash",       "set",
-    "sorted-set",   "list",      "geo",     "connection", "cluster",    "server",
-    "transactions", "scripting", "pubsub",  "stream",     "hyperloglog"};
+    "bitmap",       "string",    "generic", "dynamo",     "hash",        "set",
+    "sorted-set",   "list",      "geo",     "connection", "cluster",     "server",
+    "transactions", "scripting", "pubsub",  "stream",     "hyperloglog", "sentinel"};
 
 static void check_row(const struct command *row, const char *after) {
     ck_assert_msg(after == NULL || strcmp(after, row->name) < 0, "%s behind %s", row->name, after);

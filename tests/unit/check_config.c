@@ -125,6 +125,7 @@ static const struct {
     {"cluster-announce-port 1", "cluster-announce-port", "1"},
     {"cluster-announce-tls-port 3", "cluster-announce-tls-port", "3"},
     {"cluster-announce-bus-port 2", "cluster-announce-bus-port", "2"},
+    {"sentinel-master-names \"a b\"", "sentinel-master-names", "a b"},
     {"cluster-enabled no", "cluster-enabled", "no"},
     {"cluster-client-port 7", "cluster-client-port", "7"},
     {"metrics-port 9121", "metrics-port", "9121"},

@@ -15,6 +15,7 @@
 #include "server/clients/listening.h"
 #include "server/clients/pace.h"
 #include "server/clients/pause.h"
+#include "server/clients/sentinel.h"
 #include "server/clients/slowlog.h"
 #include "server/clients/tickets.h"
 #include "server/clients/wait_lines.h"
@@ -84,6 +85,7 @@ struct clients {
     struct tickets tickets;
     struct listening listening;
     struct pause pause;
+    struct sentinel sentinel;
     bool observed;                      /* commands are watched: see observation.h */
     const struct observer_hooks *hooks; /* NULL: they never were */
     struct tracking *tracking;          /* owned; NULL: no connection tracks keys */

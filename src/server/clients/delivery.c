@@ -121,3 +121,21 @@ uint64_t delivery_count_subscribers(void *arg, bool sharded, struct resp_slice c
 void delivery_on_message(void *clients, const struct message *message) {
     channels_give(&((struct clients *)clients)->listening.channels, message, send);
 }
+
+static void send_if_tls(void *owner, const struct message *message,
+                        const struct resp_slice *pattern) {
+    if (((const struct client *)owner)->tls != NULL) {
+        send(owner, message, pattern);
+    }
+}
+
+static void send_if_plain(void *owner, const struct message *message,
+                          const struct resp_slice *pattern) {
+    if (((const struct client *)owner)->tls == NULL) {
+        send(owner, message, pattern);
+    }
+}
+
+void delivery_publish_locally(struct clients *clients, const struct message *message, bool tls) {
+    channels_give(&clients->listening.channels, message, tls ? send_if_tls : send_if_plain);
+}

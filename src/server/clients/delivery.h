@@ -13,6 +13,7 @@
 #include "replication/core/message.h"
 
 struct call;
+struct clients;
 
 /* Runs `begin`, which writes the reply, as soon as messages of all nodes come here, maybe at once.
  * By then the connection may have gone. Returns what the command's function is to return. */
@@ -25,6 +26,9 @@ enum call_progress delivery_await_changes(struct call *call, void (*begin)(struc
  */
 void delivery_on_heard(void *clients);
 void delivery_on_message(void *clients, const struct message *message);
+
+/* Gives a message to subscribers at this node only: to those with TLS, or to those without. */
+void delivery_publish_locally(struct clients *clients, const struct message *message, bool tls);
 
 /* As subscribers_fn; `arg` is a struct clients. */
 uint64_t delivery_count_subscribers(void *arg, bool sharded, struct resp_slice channel);

@@ -211,6 +211,10 @@ enum call_progress cmd_pubsub_help(struct call *call) {
     return help(call, "pubsub");
 }
 
+enum call_progress cmd_sentinel_help(struct call *call) {
+    return help(call, "sentinel");
+}
+
 enum call_progress cmd_slowlog_help(struct call *call) {
     return help(call, "slowlog");
 }

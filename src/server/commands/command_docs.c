@@ -398,6 +398,9 @@ enum rd_err command_markdown(const struct command_table *table, struct buf *out)
         {"pubsub", "Messages", ""},
         {"connection", "Connections", ""},
         {"cluster", "Cluster-aware clients", ""},
+        {"sentinel", "Sentinel clients",
+         "Every node [answers as a Sentinel](applications.md#surviving-the-loss-of-a-node). There "
+         "is no failover to start or to configure.\n\n"},
         {"server", "The server", ""},
     };
     enum rd_err err = buf_printf(out, "# Commands\n\nMade from the command table, "

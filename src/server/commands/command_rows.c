@@ -14,6 +14,7 @@
 #include "server/commands/commands.h"
 #include "server/commands/pubsub_rows.h"
 #include "server/commands/routes.h"
+#include "server/commands/sentinel_rows.h"
 
 static const struct command cluster_subcommands[] = {
     {"cluster|countkeysinslot", cmd_cluster_countkeysinslot, 3,
@@ -411,6 +412,10 @@ static const struct command rows[] = {
      .acl = COMMAND_ACL_ADMIN | COMMAND_ACL_DANGEROUS, .group = "server", .since = "2.8.12",
      .complexity = "O(1)",
      .summary = "Replies that this node is a master without replicas: every node takes writes."},
+    {"sentinel", NULL, -2, .group = "sentinel", .since = "2.8.4",
+     .complexity = "Depends on subcommand.",
+     .summary = "Holds the commands by which Sentinel clients find a node that serves.",
+     SUBCOMMANDS(sentinel_subcommands)},
     {"shutdown", cmd_shutdown, -1, .flags = ADMIN | COMMAND_NO_MULTI | COMMAND_ALLOW_BUSY,
      .group = "server", .since = "1.0.0", .complexity = "O(1)",
      .summary = "Stops the node after finishing what is acknowledged.",

@@ -73,6 +73,7 @@ struct config {
     int64_t max_clients_bytes; /* maxmemory-clients; 0: no limit; -5: 5 % of the machine's memory */
     struct config_output_limit output_limits[CLIENT_CLASSES];
     bool ordered_pipelines;
+    char *sentinel_master_names; /* separated by spaces */
     int64_t script_time_limit_ms, busy_reply_threshold_ms;
 
     /* The process. */

@@ -114,6 +114,10 @@ static const struct config_directive directives[] = {
      "yes: each command of a pipeline begins when the one before it has ended, so other clients\n"
      "see its writes in their order, as with Redis. That costs a round trip between nodes for\n"
      "each command. no: only commands on the same key wait for each other."},
+    {"sentinel-master-names", CONFIG_TEXT, CONFIG_MUTABLE, AT(sentinel_master_names), "mymaster", 0,
+     1024, NULL, NULL,
+     "The names that SENTINEL MASTERS lists, several in quotes with spaces between them. redis-py\n"
+     "finds only these. Clients that ask for a master by name may use any."},
     {"script-time-limit", CONFIG_INT, CONFIG_MUTABLE, AT(script_time_limit_ms), "10000", 1, 3600000,
      NULL, NULL,
      "Milliseconds of processor time for one script (EVAL). One that needs more is stopped, and\n"

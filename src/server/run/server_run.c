@@ -27,6 +27,7 @@
 #include "server/clients/client_list.h"
 #include "server/clients/delivery.h"
 #include "server/clients/observers.h"
+#include "server/clients/sentinel.h"
 #include "server/clock.h"
 #include "server/commands/blocking.h"
 #include "server/commands/command_rows.h"
@@ -52,6 +53,7 @@
 #define USERS_MS 2000 /* unless none has been heard yet: users may have changed meanwhile */
 #define TELL_US 10000000
 #define STOP_SECONDS 5
+#define SENTINEL_TICK_US 100000
 #define LISTENERS (sizeof((struct server *)0)->listeners / sizeof(struct listener *))
 
 /* ---- clients come --------------------------------------------------------------------------------- */
@@ -200,9 +202,16 @@ static void on_signal(evutil_socket_t number, short what, void *arg) {
     server_stop(server);
 }
 
+static void on_sentinel_timer(evutil_socket_t fd, short what, void *arg) {
+    (void)fd;
+    (void)what;
+    sentinel_tick(arg);
+}
+
 /* ---- life ----------------------------------------------------------------------------------------- */
 
 static enum rd_err make_loop(struct server *server) {
+    static const struct timeval sentinel_period = {0, SENTINEL_TICK_US};
     server->base = event_base_new();
     if (server->base == NULL || volley_new(&server->volley) != RD_OK) {
         return RD_ENOMEM;
@@ -210,9 +219,11 @@ static enum rd_err make_loop(struct server *server) {
     server->sigterm = evsignal_new(server->base, SIGTERM, on_signal, server);
     server->sigint = evsignal_new(server->base, SIGINT, on_signal, server);
     server->stop_deadline = evtimer_new(server->base, on_stop_deadline, server);
+    server->sentinel_timer = event_new(server->base, -1, EV_PERSIST, on_sentinel_timer, server);
     bool fine = server->sigterm != NULL && server->sigint != NULL &&
                 server->stop_deadline != NULL && event_add(server->sigterm, NULL) == 0 &&
-                event_add(server->sigint, NULL) == 0;
+                event_add(server->sigint, NULL) == 0 && server->sentinel_timer != NULL &&
+                event_add(server->sentinel_timer, &sentinel_period) == 0;
     return fine ? RD_OK : RD_ENOMEM;
 }
 
@@ -488,7 +499,7 @@ void server_free(struct server **server) {
     expiry_free(&s->expiry);
     buf_free(&s->doors);
     driver_free(&s->driver);
-    struct event *const events[] = {s->sigterm, s->sigint, s->stop_deadline};
+    struct event *const events[] = {s->sigterm, s->sigint, s->stop_deadline, s->sentinel_timer};
     for (size_t i = 0; i < sizeof events / sizeof events[0]; i++) {
         if (events[i] != NULL) {
             event_free(events[i]);

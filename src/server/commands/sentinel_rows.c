@@ -1,0 +1,30 @@
+/* The subcommands of SENTINEL, as data like those of command_rows.c, with the same invariants.
+ * They are in @connection and not in @admin: an application needs them to connect. */
+#include "server/commands/sentinel_rows.h"
+
+#include "exec/commands/row_words.h"
+#include "server/commands/commands.h"
+
+#define DISCOVERY .flags = ALWAYS, .acl = CONNECTION, .group = "sentinel"
+#define BY_MEMBERS .complexity = "O(N) where N is the number of members"
+
+const struct command sentinel_subcommands[SENTINEL_SUBCOMMANDS] = {
+    {"sentinel|get-master-addr-by-name", cmd_sentinel_get_master_addr, 3, DISCOVERY, BY_MEMBERS,
+     .since = "2.8.4", .summary = "Replies host and port of a node that serves, for any name.",
+     .syntax = "master-name", .tips = "nondeterministic_output"},
+    {"sentinel|help", cmd_sentinel_help, 2, DISCOVERY, .since = "6.2.0", HELP_TEXT},
+    {"sentinel|master", cmd_sentinel_master, 3, DISCOVERY, BY_MEMBERS, .since = "2.8.4",
+     .summary = "Describes a node that serves as the master of that name.", .syntax = "master-name",
+     .tips = "nondeterministic_output"},
+    {"sentinel|masters", cmd_sentinel_masters, 2, DISCOVERY, BY_MEMBERS, .since = "2.8.4",
+     .summary = "Describes a node that serves, once for each of `sentinel-master-names`.",
+     .tips = "nondeterministic_output"},
+    {"sentinel|replicas", cmd_sentinel_replicas, 3, DISCOVERY, .since = "5.0.0",
+     .complexity = "O(1)", .summary = "Replies an empty list: no node is a read-only replica.",
+     .syntax = "master-name"},
+    {"sentinel|sentinels", cmd_sentinel_sentinels, 3, DISCOVERY, BY_MEMBERS, .since = "2.8.4",
+     .summary = "Describes the other members as Sentinels.", .syntax = "master-name",
+     .tips = "nondeterministic_output"},
+    {"sentinel|slaves", cmd_sentinel_replicas, 3, DISCOVERY, .since = "2.8.0", .complexity = "O(1)",
+     .summary = "The older name of SENTINEL REPLICAS.", .syntax = "master-name"},
+};
