@@ -350,6 +350,7 @@ static void expect_refused(struct client *client, const char *command) {
 
 static void expect_only_removals(struct client *client) {
     expect_refused(client, "SET new value");
+    ck_assert_int_eq(client_info(client, "cluster_ready"), 0);
     expect_refused(client, "APPEND key2 more");
     expect_refused(client, "RPUSH paged d");
     expect_refused(client, "HSET hash c 3");

@@ -256,6 +256,8 @@ START_TEST(another_machine_takes_its_places) {
     load_verify(&load, &c->nodes[0]);
     node_start(dead); /* with its old disk */
     ask_node(dead, "GET a", "-REMOVED *");
+    ask_node(dead, "PING", "-REMOVED *");
+    ask_node(dead, "INFO replication", "*role:removed*");
     load_free(&load);
     cluster_free(&c);
 }

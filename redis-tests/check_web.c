@@ -30,12 +30,16 @@ static struct client client; /* of the first node */
 static int port;             /* its metrics-port */
 static struct buf answer;    /* the last one, ended by a zero */
 
-static void start(size_t count, const char *directives) {
+static void configure(size_t count, const char *directives) {
     char all[NODE_DIRECTIVES];
     port = proc_port();
-    cluster = cluster_make(count, "");
+    cluster = cluster_make(count, directives);
     snprintf(all, sizeof all, "metrics-port %d\n%s", port, directives);
     node_configure(&cluster->nodes[0], cluster, all);
+}
+
+static void start(size_t count, const char *directives) {
+    configure(count, directives);
     for (size_t i = 0; i < count; i++) {
         node_start(&cluster->nodes[i]);
     }
@@ -453,6 +457,100 @@ START_TEST(damaged_requests_do_no_harm) {
 }
 END_TEST
 
+/* ---- health checks --------------------------------------------------------------------------- */
+
+static bool is_not_ready(const char *line) {
+    return get("/ready", "") == 503 && find(line) != NULL;
+}
+
+START_TEST(health_checks_need_no_login) {
+    start(1, "");
+    expect(&client, "+OK", "CONFIG SET requirepass secret");
+    ck_assert_int_eq(get("/metrics", ""), 401);
+    ck_assert_int_eq(get("/health", ""), 200);
+    ck_assert_int_eq(get("/ready", ""), 200);
+    ck_assert_ptr_nonnull(find("\r\n\r\nready\n"));
+    expect(&client, "+OK", "CONFIG SET requirepass ''");
+    ck_assert_int_eq(get("/ready", "Host: site.example\r\n"), 403); /* protected mode */
+    ck_assert_int_eq(get("/health", "Host: site.example\r\n"), 200);
+    stop();
+}
+END_TEST
+
+START_TEST(a_node_that_waits_for_seeds_does_not_name_them) {
+    configure(3, "");
+    node_start(&cluster->nodes[0]);
+    WAIT_FOR(is_not_ready("\r\nCLUSTERDOWN this node has not reached its seeds yet\n"));
+    ck_assert_int_eq(get("/health", ""), 200);
+    cluster_free(&cluster);
+    buf_free(&answer);
+}
+END_TEST
+
+START_TEST(ready_follows_the_quorums) {
+    start(3, "");
+    expect(&client, "+OK", "SET key value");
+    node_kill(&cluster->nodes[2]);
+    cluster_wait(cluster);
+    WAIT_FOR(get("/ready", "") == 200);
+    expect(&client, "+OK", "CONFIG SET read-quorum 3");
+    ck_assert(is_not_ready("\r\nNOQUORUM this node reaches too few replicas for R=3 and W=2"));
+    expect(&client, "+OK", "CONFIG SET read-quorum 1");
+    node_kill(&cluster->nodes[1]);
+    WAIT_FOR(is_not_ready("\r\nNOQUORUM "));
+    expect(&client, "-NOQUORUM *", "SET key value");
+    expect(&client, "*cluster_state:fail*slots_ok:0*slots_fail:16384*", "CLUSTER INFO");
+    ck_assert_int_eq(client_info(&client, "cluster_ready"), 0);
+    ck_assert_int_eq(get("/health", ""), 200);
+    expect(&client, "+OK", "CONFIG SET write-quorum 1");
+    ck_assert_int_eq(get("/ready", ""), 200);
+    expect(&client, "+OK", "SET key value");
+    expect(&client, "*cluster_state:ok*slots_fail:0*", "CLUSTER INFO");
+    ck_assert_int_eq(client_info(&client, "cluster_ready"), 1);
+    stop();
+}
+END_TEST
+
+/* Two of four nodes: some partitions have one home replica left, and need a fallback replica. */
+START_TEST(fallback_replicas_count_where_they_do_for_requests) {
+    start(4, "");
+    expect(&client, "+OK", "SET key value");
+    node_kill(&cluster->nodes[2]);
+    node_kill(&cluster->nodes[3]);
+    cluster_wait(cluster);
+    WAIT_FOR(get("/ready", "") == 200);
+    for (int i = 0; i < 40; i++) {
+        expect_soon(&client, "+OK", "SET key%d value", i);
+    }
+    expect(&client, "+OK", "CONFIG SET sloppy-quorum no");
+    ck_assert(is_not_ready("\r\nNOQUORUM "));
+    int refused = 0;
+    for (int i = 0; i < 40; i++) {
+        refused += strncmp(ask(&client, "GET key%d", i), "-NOQUORUM", 9) == 0;
+    }
+    ck_assert(refused > 0 && refused < 40);
+    ck_assert_int_gt(client_info(&client, "partitions_without_quorum"), 0);
+    expect_soon(&client, "*cluster_state:ok*", "CLUSTER INFO");
+    ck_assert_ptr_null(strstr(ask(&client, "CLUSTER INFO"), "cluster_slots_fail:0"));
+    stop();
+}
+END_TEST
+
+START_TEST(a_removed_node_fails_every_check) {
+    start(2, "partitions 64\nrequest-timeout 500\nfailure-timeout 1500\n");
+    expect_soon(&client, "+OK", "SET key value");
+    expect(&client, "+OK", "DYNCLUSTER LEAVE");
+    WAIT_FOR(is_not_ready("\r\nREMOVED "));
+    expect(&client, "-REMOVED *", "PING");
+    expect(&client, "*role:removed*", "INFO replication");
+    expect(&client, "[\"removed\"*", "ROLE");
+    expect(&client, "*\"role\", \"removed\"*", "HELLO");
+    expect(&client, "*cluster_state:fail*", "CLUSTER INFO");
+    ck_assert_int_eq(get("/health", ""), 200);
+    stop();
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("web");
     TCase *own = run_group(suite, NULL, NULL);
@@ -468,5 +566,10 @@ int main(void) {
     tcase_add_test(own, a_client_that_closes_its_sending_side_gets_the_whole_answer);
     tcase_add_test(own, lookups_are_few_and_small);
     tcase_add_test(own, damaged_requests_do_no_harm);
+    tcase_add_test(own, health_checks_need_no_login);
+    tcase_add_test(own, a_node_that_waits_for_seeds_does_not_name_them);
+    tcase_add_test(own, ready_follows_the_quorums);
+    tcase_add_test(own, fallback_replicas_count_where_they_do_for_requests);
+    tcase_add_test(own, a_removed_node_fails_every_check);
     return run_tests(suite);
 }

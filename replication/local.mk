@@ -21,6 +21,8 @@ replication_libreplication_a_SOURCES = \
 	replication/node_old_keys.h \
 	replication/node_places.c \
 	replication/node_private.h \
+	replication/node_ready.c \
+	replication/node_ready.h \
 	replication/node_remove.c \
 	replication/node_restored.c \
 	replication/node_scan.c \

@@ -4,6 +4,7 @@
 
 #include "replication/core/lent.h"
 #include "replication/node_private.h"
+#include "replication/node_ready.h"
 #include "replication/requests/requests.h"
 #include "replication/requests/write_begin.h"
 
@@ -17,7 +18,7 @@ static bool leaves_with_hints(const struct node *node) {
     return node_has_left(node) && !node->birth.gone && (!ledger->counted || ledger->bytes > 0);
 }
 
-static const char *closed_reason(const struct node *node) {
+const char *node_closed_reason(const struct node *node, const char *unmet) {
     if (leaves_with_hints(node))
         return "this node is leaving the cluster, and still has writes for members that are "
                "offline; keep it running, and ask another one";
@@ -25,8 +26,7 @@ static const char *closed_reason(const struct node *node) {
         return "this node has handed over all its data, and leaves the cluster as soon as the "
                "other members know; keep it running until its log says so, and ask another one";
     if (node_has_left(node))
-        return "this node has left the cluster, or was replaced, and no longer serves requests; "
-               "ask another one";
+        return NODE_REMOVED_REASON;
     if (node->peers.outdated)
         return "the data of this node is an outdated copy, which it now sets aside";
     if (identity_waits(node->core.generation))
@@ -41,7 +41,7 @@ static const char *closed_reason(const struct node *node) {
     if (node_is_stuck(node))
         return "this node was started on a disk that rejects writes, and joins the others when it "
                "accepts them";
-    return peers_unmet(&node->peers);
+    return unmet;
 }
 
 /* Where two homes are to be heard, most reads only ask the other one whether it has the same. */
@@ -58,7 +58,7 @@ bool node_admits(struct node *node, const struct client_request *client) {
     if (!node_is_open(node)) {
         /* Upon -REMOVED operators stop the node and empty its dir, so the members must know. */
         coordinator_turn_away(&node->co, &from, node->birth.gone ? RD_EREMOVED : RD_ECLUSTERDOWN,
-                              closed_reason(node));
+                              node_closed_reason(node, peers_unmet(&node->peers)));
         return false;
     }
     if (client->op == CLIENT_RMW && node->core.rmw == NULL) {

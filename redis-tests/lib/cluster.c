@@ -129,7 +129,8 @@ static bool answers(const struct node *node) {
     if (!client_try_open(&client, node->port)) {
         return false;
     }
-    expect(&client, "+PONG", "PING");
+    const char *reply = ask(&client, "PING");
+    ck_assert_msg(strcmp(reply, "+PONG") == 0 || strncmp(reply, "-REMOVED ", 9) == 0, "%s", reply);
     client_close(&client);
     return true;
 }

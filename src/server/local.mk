@@ -26,6 +26,8 @@ src_server_web_libweb_a_SOURCES = \
 	src/server/web/lookup.c src/server/web/lookup.h \
 	src/server/web/metrics.c src/server/web/metrics.h \
 	src/server/web/page_files.h \
+	src/server/web/probes.c \
+	src/server/web/probes.h \
 	src/server/web/status.c src/server/web/status.h \
 	src/server/web/survey.c src/server/web/survey.h \
 	src/server/web/visitor.c src/server/web/visitor.h \
@@ -322,7 +324,7 @@ check_PROGRAMS += tests/unit/check_clients_random
 tests_unit_check_clients_random_SOURCES = tests/unit/check_clients_random.c $(SERVER_FAKE)
 tests_unit_check_clients_random_LDADD = $(READER) $(TEST_LIBS) $(CLIENT_SIDE)
 
-SERVER_FAKE = tests/unit/server_fake.c tests/unit/server_fake_feed.c \
+SERVER_FAKE = tests/unit/server_fake.c tests/unit/server_fake_feed.c tests/unit/server_fake_ready.c \
 	tests/unit/server_fake_send.c tests/unit/server_fake.h
 
 dist_check_SCRIPTS += redis-tests/compare_with_redis.py

@@ -154,14 +154,16 @@ static bool begin_tls(struct connection *connection, const struct connection_opt
                 verdict == X509_V_OK ? last_failure() : X509_verify_cert_error_string(verdict));
 }
 
-/* Without a password, PING finds out whether the server wants one. */
+/* Without a password, PING finds out whether the server wants one. A removed node refuses
+ * PING, but can still be looked at and backed up. */
 static void log_in(struct connection *connection, const struct connection_options *options) {
     const char *password = options->password == NULL ? "" : options->password;
     const struct reply *reply =
         options->user != NULL ? connection_call(connection, "AUTH", options->user, password, NULL)
         : password[0] != 0    ? connection_call(connection, "AUTH", password, NULL)
                               : connection_call(connection, "PING", NULL);
-    if (reply != NULL && reply->type == REPLY_ERROR) {
+    if (reply != NULL && reply->type == REPLY_ERROR &&
+        strncmp((const char *)reply->text.data, "REMOVED ", strlen("REMOVED ")) != 0) {
         fail(connection, "cannot log in to", (const char *)reply->text.data);
     }
 }

@@ -138,6 +138,9 @@ enum call_progress call_errorf(struct call *call, const char *format, ...)
 /* Writes the error that stands for `err`; `text`: the sentence behind the code, NULL or "": rd_err_text. Returns CALL_DONE. */
 enum call_progress call_fail(struct call *call, enum rd_err err, const char *text);
 
+/* The first word of that error, such as "NOQUORUM"; "ERR" if `err` has none of its own. Static. */
+const char *call_error_code(enum rd_err err);
+
 /* Writes +OK and returns CALL_DONE. */
 enum call_progress call_ok(struct call *call);
 

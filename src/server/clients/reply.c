@@ -54,8 +54,7 @@ enum call_progress call_wait_ended(struct call *call, enum wait_end why) {
     return CALL_DONE;
 }
 
-/* The code that a client's program can test, for each error of the node that has one. */
-static const char *code_of(enum rd_err err) {
+const char *call_error_code(enum rd_err err) {
     switch (err) {
     case RD_ENOQUORUM:
         return "NOQUORUM";
@@ -88,7 +87,7 @@ static const char *code_of(enum rd_err err) {
 }
 
 enum call_progress call_fail(struct call *call, enum rd_err err, const char *text) {
-    return call_errorf(call, "%s %s", code_of(err),
+    return call_errorf(call, "%s %s", call_error_code(err),
                        text != NULL && text[0] != '\0' ? text : rd_err_text(err));
 }
 

@@ -9,6 +9,7 @@
 
 #include "base/text.h"
 #include "replication/node.h"
+#include "replication/node_ready.h"
 #include "replication/values/database.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
@@ -271,7 +272,6 @@ struct census {
     size_t known;   /* members that NODES shows */
     size_t masters; /* of them, those that lead a slot */
     size_t last, self;
-    size_t lost; /* slots without a healthy home */
 };
 
 /* Error: RD_ENOMEM. */
@@ -287,8 +287,6 @@ static enum rd_err take_census(const struct topology *topology, struct census *o
     for (size_t i = 0; i < range_count; i++) {
         if (ranges[i].node_count > 0 && members[ranges[i].nodes[0]].state == MEMBER_UP) {
             leads[ranges[i].nodes[0]] = true;
-        } else {
-            out->lost += (size_t)(ranges[i].last_slot - ranges[i].first_slot + 1);
         }
     }
     for (size_t i = 0; i < member_count; i++) {
@@ -308,15 +306,20 @@ enum call_progress cmd_cluster_info(struct call *call) {
     if (topology == NULL) {
         return CALL_DONE;
     }
-    struct node_stats stats = {0};
+    const struct node *node = driver_node(call_server(call)->driver);
+    struct readiness readiness;
     struct driver_stats driver = {0};
     struct census census;
-    node_stats(driver_node(call_server(call)->driver), &stats);
+    node_readiness(node, &readiness);
     driver_stats(call_server(call)->driver, &driver);
     enum rd_err err = take_census(topology, &census);
     if (err != RD_OK) {
         return call_fail(call, err, NULL);
     }
+    /* Cluster clients give up on "fail", so the state is "ok" while any slot is served: as in Redis
+     * with cluster-require-full-coverage no. */
+    const size_t failing =
+        (size_t)readiness.partitions_failing * SLOT_COUNT / node_partitions(node);
     char text[768];
     int len = snprintf(
         text, sizeof(text),
@@ -325,8 +328,8 @@ enum call_progress cmd_cluster_info(struct call *call) {
         "cluster_size:%zu\r\ncluster_current_epoch:%zu\r\ncluster_my_epoch:%zu\r\n"
         "cluster_stats_messages_sent:%" PRIu64 "\r\ncluster_stats_messages_received:%" PRIu64
         "\r\ntotal_cluster_links_buffer_limit_exceeded:%" PRIu64 "\r\n",
-        stats.open ? "ok" : "fail", SLOT_COUNT, SLOT_COUNT - census.lost, census.lost, census.known,
-        census.masters, census.last, census.self, driver.frames_out, driver.frames_in,
+        failing < SLOT_COUNT ? "ok" : "fail", SLOT_COUNT, SLOT_COUNT - failing, failing,
+        census.known, census.masters, census.last, census.self, driver.frames_out, driver.frames_in,
         driver.links_dropped);
     resp_write_verbatim(call_reply(call), "txt", text, (size_t)len);
     return CALL_DONE;

@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "replication/node.h"
+#include "replication/node_ready.h"
 #include "server/clients/access.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
@@ -11,6 +12,7 @@
 #include "server/commands/commands.h"
 #include "server/commands/info.h"
 #include "server/config/config.h"
+#include "server/driver.h"
 #include "server/server.h"
 
 #define WRONGPASS "WRONGPASS invalid username-password pair or user is disabled."
@@ -18,6 +20,9 @@
 enum call_progress cmd_ping(struct call *call) {
     if (call->argc > 2) {
         return call_error(call, "ERR wrong number of arguments for 'ping' command");
+    }
+    if (node_is_removed(driver_node(call_server(call)->driver))) {
+        return call_fail(call, RD_EREMOVED, NODE_REMOVED_REASON);
     }
     if (call->client != NULL && listening_only(call->client)) { /* it expects nothing but arrays */
         resp_write_array(call_reply(call), 2);
@@ -124,7 +129,7 @@ static enum call_progress say_hello(struct call *call) {
     resp_write_text(w, "mode");
     resp_write_text(w, cluster ? "cluster" : "standalone");
     resp_write_text(w, "role");
-    resp_write_text(w, "master");
+    resp_write_text(w, info_role(call_server(call)));
     resp_write_text(w, "modules");
     resp_write_array(w, 0);
     return CALL_DONE;

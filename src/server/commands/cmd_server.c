@@ -71,7 +71,7 @@ enum call_progress cmd_dbsize(struct call *call) {
 enum call_progress cmd_role(struct call *call) {
     struct resp_writer *w = call_reply(call);
     resp_write_array(w, 3);
-    resp_write_text(w, "master");
+    resp_write_text(w, info_role(call_server(call)));
     resp_write_int(w, 0);
     resp_write_array(w, 0);
     return CALL_DONE;

@@ -16,4 +16,7 @@ struct server;
 enum rd_err info_write(struct server *server, const struct resp_slice *names, size_t count,
                        uint64_t keys, struct buf *out);
 
+/* The role that INFO, ROLE and HELLO show: "master", or "removed". Static. */
+const char *info_role(const struct server *server);
+
 #endif

@@ -15,6 +15,7 @@
 #include "net/volley.h"
 #include "replication/node_clock.h"
 #include "replication/node_level.h"
+#include "replication/node_ready.h"
 #include "replication/values/database.h"
 #include "server/allocator.h"
 #include "server/clients/access.h"
@@ -22,6 +23,7 @@
 #include "server/clients/client_list.h"
 #include "server/clients/tracking.h"
 #include "server/clock.h"
+#include "server/commands/info.h"
 #include "store/open.h"
 
 #define CLOCK_WRONG_MS 1000 /* from so much on the log warns of a clock, too */
@@ -146,12 +148,17 @@ static struct info_cpu cpu_of(int who) {
                              (double)used.ru_utime.tv_sec + (double)used.ru_utime.tv_usec / 1e6};
 }
 
+const char *info_role(const struct server *server) {
+    return node_is_removed(driver_node(server->driver)) ? "removed" : "master";
+}
+
 static void gather_cluster(const struct server *server, struct info_facts *facts) {
     const struct node *node = driver_node(server->driver);
     struct node_id self = node_self(node);
     node_stats(node, &facts->node);
     text_hex(self.bytes, sizeof self.bytes, facts->cluster.node_id);
     node_quorum(node, &facts->cluster.n, &facts->cluster.r, &facts->cluster.w);
+    facts->process.role = info_role(server);
     facts->cluster.name = server->config->cluster_name;
     facts->cluster.protocol = NODE_PROTOCOL_NEWEST;
     facts->cluster.level = node_level(node);
@@ -192,6 +199,10 @@ static void gather_members(const struct server *server, struct info_facts *facts
         }
     }
     facts->cluster.clock_waits_ms = node_clock_waits_ms(node, now);
+    struct readiness readiness;
+    node_readiness(node, &readiness);
+    facts->cluster.ready = readiness.err == RD_OK && !server->clients->access->loading;
+    facts->cluster.partitions_failing = readiness.partitions_failing;
 }
 
 void info_gather(struct server *server, unsigned needs, struct info_facts *out) {

@@ -34,7 +34,8 @@ struct info_facts {
     struct memory_figures memory;
     struct info_cpu process_cpu, children_cpu, thread_cpu;
     struct {
-        const char *mode, *multiplexing, *run_id, *executable, *config_file, *version, *commit;
+        const char *mode, *role, *multiplexing, *run_id, *executable, *config_file, *version,
+            *commit;
         char os[200];
         uint64_t arch_bits, now_us, uptime_s, uptime_days, lru_clock;
         int64_t id, port, certificate_days;
@@ -65,6 +66,8 @@ struct info_facts {
         bool has_hints;
         uint64_t max_hint_bytes, oldest_hint_ms, clocks_wrong, clock_waits_ms;
         int64_t clock_ahead_ms;
+        bool ready;
+        uint32_t partitions_failing;
     } cluster;
 };
 

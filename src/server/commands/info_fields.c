@@ -316,7 +316,8 @@ static const struct info_field stats_fields[] = {
 };
 
 static const struct info_field replication_fields[] = {
-    FIXED("role", "master", NO_MASTER),
+    SHOWN("role", process.role, PLAIN,
+          "`master`, since every node takes writes; `removed` if it was removed or replaced."),
     FIXED("connected_slaves", "0", NO_MASTER),
     FIXED("master_failover_state", "no-failover", NO_MASTER),
     SHOWN("master_replid", process.run_id, PLAIN, "The same as `run_id`."),
@@ -386,6 +387,10 @@ static const struct info_field dynamo_fields[] = {
     LABEL("cluster_id", node.cluster_id, "The id of the cluster; empty until it is founded."),
     GAUGE("cluster_open", node.open, PLAIN,
           "1 if the node serves requests, 0 if it answers `-CLUSTERDOWN`."),
+    GAUGE("cluster_ready", cluster.ready, PLAIN,
+          "1 if the node can read and write every key, as `/ready` says."),
+    GAUGE("partitions_without_quorum", cluster.partitions_failing, PLAIN,
+          "Partitions in which this node reaches too few replicas for R or W."),
     GAUGE("cluster_born", node.born, PLAIN, "1 if the cluster has been founded by its first write.",
           .metric = "cluster_founded"),
     GAUGE("peer_protocol", cluster.protocol, PLAIN,

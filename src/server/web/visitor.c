@@ -27,11 +27,17 @@ static bool names_no_site(const char *header) {
            net_address_parse(host, 0, &address);
 }
 
-static bool is_kept_out(const struct visitor *visitor) {
-    const struct server *server = visitor->server;
-    return client_denial(server->clients, http_socket(visitor->request)) != NULL ||
-           (server->config->protected_mode && clients_need_no_login(server->clients) &&
-            !names_no_site(http_header(visitor->request, "Host")));
+bool visitor_pass_protected_mode(const struct server *server, struct evhttp_request *request) {
+    if (client_denial(server->clients, http_socket(request)) != NULL ||
+        (server->config->protected_mode && clients_need_no_login(server->clients) &&
+         !names_no_site(http_header(request, "Host")))) {
+        http_refuse(
+            request, HTTP_STATUS_FORBIDDEN,
+            "The node is in protected mode because no password is set: it only answers "
+            "requests from its own machine to localhost or an IP address. Set requirepass.");
+        return false;
+    }
+    return true;
 }
 
 static void note_wrong_password(const struct visitor *visitor, struct resp_slice user) {
@@ -75,13 +81,6 @@ bool visitor_admit(struct server *server, struct evhttp_request *request, struct
     }
     if (server->clients->access->loading) {
         http_refuse(request, HTTP_SERVUNAVAIL, ACCESS_LOADING);
-        return false;
-    }
-    if (is_kept_out(out)) {
-        http_refuse(
-            request, HTTP_STATUS_FORBIDDEN,
-            "The node is in protected mode because no password is set: it only answers "
-            "requests from its own machine to localhost or an IP address. Set requirepass.");
         return false;
     }
     out->account = log_in(out);

@@ -20,7 +20,11 @@ struct visitor {
     char address[NET_ADDRESS_TEXT];
 };
 
-/* Finds out who has sent the request. False: nobody who is let in, and it has been answered. */
+/* False: protected mode keeps the request out, and it has been answered. */
+bool visitor_pass_protected_mode(const struct server *server, struct evhttp_request *request);
+
+/* Finds out who has sent a request that has passed protected mode. False: nobody who is let in, and
+ * it has been answered. */
 bool visitor_admit(struct server *server, struct evhttp_request *request, struct visitor *out);
 
 /* True if the visitor may run the command with this name, such as "slowlog|get", without arguments.

@@ -8,6 +8,7 @@
 #include "server/web/http.h"
 #include "server/web/lookup.h"
 #include "server/web/metrics.h"
+#include "server/web/probes.h"
 #include "server/web/status.h"
 #include "server/web/visitor.h"
 
@@ -22,10 +23,21 @@ static void on_request(struct evhttp_request *request, void *arg) {
     struct web *web = arg;
     struct visitor visitor;
     const char *path = evhttp_uri_get_path(evhttp_request_get_evhttp_uri(request));
+    path = path != NULL ? path : "";
+    if (strcmp(path, "/health") == 0) {
+        probes_answer_health(request);
+        return;
+    }
+    if (!visitor_pass_protected_mode(web->server, request)) {
+        return;
+    }
+    if (strcmp(path, "/ready") == 0) {
+        probes_answer_ready(web->server, request);
+        return;
+    }
     if (!visitor_admit(web->server, request, &visitor)) {
         return;
     }
-    path = path != NULL ? path : "";
     if (strcmp(path, "/metrics") == 0) {
         scrapes_answer(web->scrapes, &visitor);
     } else if (strcmp(path, "/") == 0) {
@@ -35,7 +47,8 @@ static void on_request(struct evhttp_request *request, void *arg) {
     } else if (strcmp(path, "/lookup") == 0) {
         lookups_answer(&web->lookups, &visitor);
     } else {
-        http_refuse(request, HTTP_NOTFOUND, "There is no such page. Try / or /metrics.");
+        http_refuse(request, HTTP_NOTFOUND,
+                    "There is no such page. Try /, /metrics, /ready or /health.");
     }
 }
 

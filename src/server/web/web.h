@@ -1,4 +1,4 @@
-/* What a node serves on metrics-port: metrics, and the status page. It is read only. */
+/* What a node serves on metrics-port: metrics, health checks and the status page. Read only. */
 #ifndef RD_SERVER_WEB_WEB_H
 #define RD_SERVER_WEB_WEB_H
 

@@ -1,0 +1,32 @@
+/* Health checks over HTTP. See probes.h. */
+#include "server/web/probes.h"
+
+#include <stdio.h>
+
+#include "replication/node_ready.h"
+#include "server/clients/access.h"
+#include "server/clients/call.h"
+#include "server/clients/client_list.h"
+#include "server/driver.h"
+#include "server/server.h"
+#include "server/web/http.h"
+
+#define TEXT_TYPE "text/plain; charset=utf-8"
+
+void probes_answer_health(struct evhttp_request *request) {
+    http_answer(request, RD_OK, TEXT_TYPE, resp_slice_text("alive\n"));
+}
+
+void probes_answer_ready(const struct server *server, struct evhttp_request *request) {
+    struct readiness readiness;
+    node_readiness(driver_node(server->driver), &readiness);
+    if (server->clients->access->loading) {
+        http_refuse(request, HTTP_SERVUNAVAIL, ACCESS_LOADING);
+    } else if (readiness.err != RD_OK) {
+        char line[sizeof readiness.reason + 32];
+        snprintf(line, sizeof line, "%s %s", call_error_code(readiness.err), readiness.reason);
+        http_refuse(request, HTTP_SERVUNAVAIL, line);
+    } else {
+        http_answer(request, RD_OK, TEXT_TYPE, resp_slice_text("ready\n"));
+    }
+}
