@@ -26,18 +26,24 @@
 #include "server/server.h"
 
 #define SHOWN_ARGUMENT_BYTES 128
+#define SEE_LIST " doc/commands.md lists all differences from Redis."
 #define HTTP_LOG_US 60000000 /* one complaint a minute */
 
 static int shown_len(const struct resp_slice *arg, size_t max) {
     return (int)(arg->len < max ? arg->len : max);
 }
 
-static void unknown_command(struct call *call) {
+static const char *why_absent(const struct call *call, struct resp_slice name) {
     const struct command_table *table = call->clients->commands;
-    const char *why = table->why_absent == NULL ? NULL : table->why_absent(call->argv[0]);
+    return table->why_absent == NULL ? NULL : table->why_absent(name);
+}
+
+static void unknown_command(struct call *call) {
+    const char *why = why_absent(call, call->argv[0]);
     if (why != NULL) { /* it begins as Redis's error does, by which libraries recognise it */
-        call_errorf(call, "ERR unknown command '%.*s', which Redynamo does not have. %s",
-                    (int)call->argv[0].len, (const char *)call->argv[0].data, why);
+        call_errorf(call, "ERR unknown command '%.*s', which Redynamo does not have. %s" SEE_LIST,
+                    shown_len(&call->argv[0], SHOWN_ARGUMENT_BYTES),
+                    (const char *)call->argv[0].data, why);
         return;
     }
     char args[SHOWN_ARGUMENT_BYTES * 2] = "";
@@ -59,9 +65,17 @@ static void unknown_subcommand(struct call *call, const struct command *parent) 
         upper[i] = (char)(parent->name[i] - ('a' - 'A'));
     }
     upper[i] = '\0';
-    call_errorf(call, "ERR unknown subcommand '%.*s'. Try %s HELP.",
-                shown_len(&call->argv[1], SHOWN_ARGUMENT_BYTES), (const char *)call->argv[1].data,
-                upper);
+    const int len = shown_len(&call->argv[1], SHOWN_ARGUMENT_BYTES);
+    const char *name = (const char *)call->argv[1].data;
+    char full[sizeof upper + SHOWN_ARGUMENT_BYTES + 1];
+    snprintf(full, sizeof full, "%s|%.*s", upper, len, name);
+    const char *why = why_absent(call, resp_slice_text(full));
+    if (why != NULL) {
+        call_errorf(call, "ERR unknown subcommand '%.*s'. Try %s HELP. %s" SEE_LIST, len, name,
+                    upper, why);
+    } else {
+        call_errorf(call, "ERR unknown subcommand '%.*s'. Try %s HELP.", len, name, upper);
+    }
 }
 
 /* An EXEC ends its transaction also when it is refused, as in Redis. */

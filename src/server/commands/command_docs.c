@@ -321,9 +321,8 @@ static enum rd_err describe_absences(const struct command_table *table, struct b
     enum rd_err err = buf_printf(
         out,
         "\n## Commands of Redis and Valkey that are not here\n\n"
-        "They answer `-ERR unknown command ...` with the reason that is given here; subcommands "
-        "answer `-ERR unknown subcommand ...`. The commands of the modules that come with Redis 8 "
-        "(`JSON.*`, `FT.*`, `TS.*`, `BF.*` and their kin) are unknown too.\n\n");
+        "They answer `-ERR unknown command ...` or `-ERR unknown subcommand ...`, with the reason "
+        "that is given here.\n\n");
     for (size_t i = 0; i < count && err == RD_OK; i++) {
         bool shown;
         err = describe_absence(table, &absences[i], out, &shown);

@@ -2,8 +2,7 @@
  */
 #include "server/commands/command_notes.h"
 
-#include <strings.h>
-
+#include "base/text.h"
 #include "server/acl/user.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
@@ -294,9 +293,9 @@ static const struct command_absence absences[] = {
      "A script runs at a home replica of its keys, and may run more than once. `redis.log` writes "
      "to that node's log."},
     {"Replication and failover", "failover replicaof slaveof",
-     "There are no primaries and no replicas of nodes: each partition has N home replicas, all of "
-     "which "
-     "take writes, and nothing fails over."},
+     "To move data here from Redis, stop its writes and run `redynamo-tools import --from "
+     "HOST:PORT --to HOST:PORT` (doc/import.md). Nodes have no primaries: each partition has N "
+     "home replicas, all of which take writes, and nothing fails over."},
     {"RDB files and the replication stream", "psync replconf sync",
      "A node sends no RDB file and no stream of changes. Use `redynamo-tools export` to copy the "
      "data to Redis, or `redynamo-tools backup` to back it up."},
@@ -315,6 +314,16 @@ static const struct command_absence absences[] = {
      "debug module module|help module|list module|load module|loadex module|unload",
      "There are no modules, and `DEBUG` is about how Redis works inside. `DYNSIBLINGS` and "
      "`DYNREPLICAS` show how a key is stored here."},
+    {"JSON", "json.*",
+     "There are no modules. Keep a document in a string, which a script can change with `cjson`, "
+     "or keep its fields in a hash."},
+    {"Probabilistic types", "bf.* cf.* cms.* tdigest.* topk.*",
+     "There are no modules. A set tells exactly what was added, and may be larger than memory; "
+     "`PFADD` estimates how many; a sorted set ranks."},
+    {"Search", "ft.*",
+     "There are no modules, and no indexes but the sets and sorted sets that you keep yourself."},
+    {"Time series", "ts.*",
+     "There are no modules. A stream, or a sorted set with times as scores, comes closest."},
     {"Strings, new in Redis 8.4 to 8.8", "delex digest increx msetex",
      "Not built yet. A transaction with `WATCH`, or a script, does the same."},
     {"Streams, new in Redis 8.6 and 8.8", "xcfgset xidmprecord xnack",
@@ -356,8 +365,8 @@ const char *command_why_absent(struct resp_slice name) {
     for (size_t i = 0; i < COUNT(absences); i++) {
         struct resp_slice names = resp_slice_text(absences[i].names), word;
         while (acl_next_word(&names, &word)) {
-            if (word.len == name.len &&
-                strncasecmp((const char *)word.data, (const char *)name.data, name.len) == 0) {
+            if (text_glob((const char *)word.data, word.len, (const char *)name.data, name.len,
+                          1)) {
                 return absences[i].why;
             }
         }

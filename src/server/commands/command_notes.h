@@ -18,7 +18,7 @@ struct command_note {
 /* Commands of Redis that are not here for one and the same reason. */
 struct command_absence {
     const char *title;
-    const char *names; /* separated by spaces; subcommands as "client|kill" */
+    const char *names; /* separated by spaces; subcommands as "client|kill", a module as "json.*" */
     const char *why;   /* a sentence or more */
 };
 
