@@ -15,6 +15,8 @@ static const struct tool {
     int least_args, most_args;
     const char *args, *summary;
 } tools[] = {
+    {"status", tool_report, 2, 16, "--from HOST:PORT [--json] [CONNECTION OPTION]...",
+     "shows the members of a cluster, and what needs attention"},
     {"backup", tool_backup, 3, INT_MAX, "FOLDER --from HOST:PORT [--full] [CONNECTION OPTION]...",
      "copies a running node: all of it the first time, then what has changed"},
     {"verify", tool_verify, 1, INT_MAX, "BACKUP...",

@@ -18,7 +18,7 @@
 #include "base/text.h"
 #include "resp/writer.h"
 
-#define SILENCE_S 120 /* a server that takes or says nothing for so long is given up */
+#define SILENCE_S 120
 #define LINE_BYTES 4096
 #define READ_BUFFER_BYTES 65536
 #define KEPT_BYTES ((size_t)1 << 20)
@@ -92,8 +92,8 @@ static const char *last_failure(void) {
 
 /* ---- opening --------------------------------------------------------------------------------- */
 
-static bool dial(struct connection *connection) {
-    const struct timeval silence = {.tv_sec = SILENCE_S};
+static bool dial(struct connection *connection, int silence_s) {
+    const struct timeval silence = {.tv_sec = silence_s > 0 ? silence_s : SILENCE_S};
     const int yes = 1;
     const char *login_end = strrchr(connection->address, '@');
     if (login_end != NULL) {
@@ -175,7 +175,7 @@ struct connection *connection_open(const struct connection_options *options) {
     }
     connection->address = options->address;
     ERR_clear_error();
-    if (dial(connection) && (!options->tls || begin_tls(connection, options))) {
+    if (dial(connection, options->silence_s) && (!options->tls || begin_tls(connection, options))) {
         ERR_clear_error(); /* of the addresses that were tried first */
         log_in(connection, options);
     }

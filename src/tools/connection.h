@@ -19,6 +19,7 @@ struct connection_options {
     bool tls;
     /* PEM files. Without `ca` the system's authorities must vouch for the server and its name. */
     const char *ca, *cert, *key;
+    int silence_s; /* a server that takes or says nothing for so long is given up; 0: two minutes */
 };
 
 enum reply_type { REPLY_NIL, REPLY_STATUS, REPLY_ERROR, REPLY_INTEGER, REPLY_STRING, REPLY_ARRAY };

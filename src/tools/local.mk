@@ -12,6 +12,13 @@ src_redynamo_tools_SOURCES = src/redynamo-tools.c src/tools/tool.h \
 	src/tools/tool_convert.c
 src_redynamo_tools_LDADD = src/exec/types/libtypes.a $(UP_TO_STORE) $(SSL_LIBS) -lm
 
+# status.
+src_redynamo_tools_SOURCES += src/tools/tool_report.c \
+	src/tools/cluster_report.c src/tools/cluster_report.h src/tools/cluster_report_advice.c
+
+check_PROGRAMS += redis-tests/check_status
+redis_tests_check_status_LDADD = $(REDIS_TEST_LIBS)
+
 # backup, verify and restore.
 BACKUP_RUNS = src/tools/row_run.c src/tools/row_run.h src/tools/row_sorter.c src/tools/row_sorter.h
 src_redynamo_tools_SOURCES += $(BACKUP_RUNS) \

@@ -10,7 +10,7 @@ enum tool_status {
     TOOL_DONE = 0,
     TOOL_FAILED = 1,
     TOOL_USAGE = 2, /* the arguments are wrong: the program adds how the subcommand is called */
-    TOOL_PARTLY = 3 /* it ran to its end, but some keys were left out, and are listed */
+    TOOL_PARTLY = 3 /* it ran to its end, and lists keys that were left out, or problems */
 };
 
 /* Runs a subcommand with the `count` arguments that follow its name, as many as its row allows.
@@ -39,5 +39,8 @@ tool_fn tool_import;
 
 /* export --from ADDRESS [OPTION]... */
 tool_fn tool_export;
+
+/* status --from ADDRESS [--json] [OPTION]... */
+tool_fn tool_report;
 
 #endif

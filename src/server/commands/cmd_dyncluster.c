@@ -15,7 +15,7 @@
 /* Programs read fields by their place, too: new ones come at the end. */
 static void write_member(struct resp_writer *w, const struct member_view *member,
                          enum level level) {
-    resp_write_map(w, 11 + (member->group != 0));
+    resp_write_map(w, 11 + (member->group != 0) + (member->tls_port != 0));
     resp_write_text(w, "id");
     describe_id(&member->id, w);
     resp_write_text(w, "address");
@@ -41,6 +41,10 @@ static void write_member(struct resp_writer *w, const struct member_view *member
     if (member->group != 0) {
         resp_write_text(w, "replica-group");
         resp_write_int(w, member->group);
+    }
+    if (member->tls_port != 0) {
+        resp_write_text(w, "tls-port");
+        resp_write_int(w, member->tls_port);
     }
 }
 

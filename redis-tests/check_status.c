@@ -1,0 +1,146 @@
+/* redynamo-tools status on real clusters. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/text.h"
+#include "redis-tests/lib/client.h"
+#include "redis-tests/lib/cluster.h"
+#include "redis-tests/lib/run.h"
+#include "tests/lib/certificates.h"
+
+#define QUICK "partitions 64\nrequest-timeout 500\nfailure-timeout 1500\n"
+#define NEEDS_ATTENTION 3
+
+static struct buf said; /* by the last run */
+
+/* True if the tool ends with that status, and its output matches the pattern. */
+static bool says(int port, const char *options, int status, const char *pattern) {
+    const int got = proc_run(&said, "%s status --from 127.0.0.1:%d %s",
+                             proc_built("src/redynamo-tools"), port, options);
+    return got == status &&
+           text_glob(pattern, strlen(pattern), (const char *)buf_data(&said), buf_len(&said), 0);
+}
+
+#define ASSERT_SAYS(...) ck_assert_msg(says(__VA_ARGS__), "%.3000s", (const char *)buf_data(&said))
+
+static void write_keys(const struct node *node, int count) {
+    struct client client;
+    client_open(&client, node->port);
+    for (int i = 0; i < count; i++) {
+        expect_soon(&client, "+OK", "SET key%d %01000d", i, i);
+    }
+    client_close(&client);
+}
+
+static void finish(struct cluster **c) {
+    cluster_free(c);
+    buf_free(&said);
+}
+
+START_TEST(members_fail_and_return) {
+    struct cluster *c = cluster_start(3, QUICK);
+    const int port = c->nodes[0].port;
+    char down[128];
+    write_keys(&c->nodes[0], 1);
+    WAIT_FOR(says(port, "", 0, "ADDRESS*\n*up *100%*\n*up *100%*\n*up *100%*\n\nAll is well.\n"));
+    node_kill(&c->nodes[2]);
+    write_keys(&c->nodes[0], 5);
+    snprintf(down, sizeof down, "*\n- 127.0.0.1:%d is down.*DYNCLUSTER REPLACE*", c->nodes[2].port);
+    WAIT_FOR(says(port, "", NEEDS_ATTENTION, down));
+    WAIT_FOR(says(port, "", NEEDS_ATTENTION, "* keeps ? hints.*"));
+    node_kill(&c->nodes[1]);
+    WAIT_FOR(says(port, "", NEEDS_ATTENTION, "* has no quorum in 64 partitions*"));
+    node_start(&c->nodes[1]);
+    node_start(&c->nodes[2]);
+    WAIT_FOR(says(port, "", 0, "*All is well.\n"));
+    finish(&c);
+}
+END_TEST
+
+START_TEST(a_leaving_node_shows_its_transfers) {
+    struct cluster *c = cluster_start(4, QUICK "handoff-rate 64kb\n");
+    const int port = c->nodes[0].port;
+    struct client leaver;
+    write_keys(&c->nodes[0], 1000);
+    client_open(&leaver, c->nodes[3].port);
+    expect_soon(&leaver, "+OK", "DYNCLUSTER LEAVE");
+    WAIT_FOR(says(port, "", NEEDS_ATTENTION,
+                  "* has 0 partitions to receive and [1-9]* to give: * keys moved*is leaving.*"));
+    for (size_t i = 0; i < c->count; i++) {
+        struct client client;
+        client_open(&client, c->nodes[i].port);
+        expect(&client, "+OK", "CONFIG SET handoff-rate 64mb");
+        client_close(&client);
+    }
+    WAIT_FOR(says(c->nodes[3].port, "", NEEDS_ATTENTION, "*was removed or replaced*"));
+    WAIT_FOR(says(port, "", 0, "*All is well.\n"));
+    client_close(&leaver);
+    finish(&c);
+}
+END_TEST
+
+/* The server's cjson is the parser. */
+START_TEST(json_is_well_formed) {
+    static const char script[] =
+        "local r = cjson.decode(ARGV[1]); local m = r.members; return {tostring(r.ok), "
+        "#r.problems, #m, m[1].zone, m[1].partitions_owned, m[2].hints_pending == cjson.null}";
+    struct cluster *c = cluster_start(2, QUICK "zone 'a\"b\\c'\nread-quorum 1\nwrite-quorum 1\n");
+    struct client client;
+    WAIT_FOR(says(c->nodes[0].port, "--json", 0, "{\"ok\": true,*"));
+    node_kill(&c->nodes[1]);
+    WAIT_FOR(says(c->nodes[0].port, "--json", NEEDS_ATTENTION, "*is down*"));
+    client_open(&client, c->nodes[0].port);
+    const char *words[] = {"EVAL", script, "0", (const char *)buf_data(&said)};
+    redisReply *reply = client_call(&client, 4, words, NULL);
+    ck_assert_msg(reply->elements == 6, "%s", reply->str);
+    ck_assert_str_eq(reply->element[0]->str, "false");
+    ck_assert_int_eq(reply->element[1]->integer, 1);
+    ck_assert_int_eq(reply->element[2]->integer, 2);
+    ck_assert_str_eq(reply->element[3]->str, "a\"b\\c");
+    ck_assert_int_eq(reply->element[4]->integer, 64);
+    ck_assert_int_eq(reply->element[5]->integer, 1);
+    freeReplyObject(reply);
+    client_close(&client);
+    finish(&c);
+}
+END_TEST
+
+START_TEST(all_members_are_asked_with_tls_and_the_password) {
+    struct cluster *c = cluster_make(2, "");
+    const int ports[] = {proc_port(), proc_port()};
+    char dir[PROC_PATH];
+    char text[4 * PROC_PATH];
+    proc_temp_dir(dir);
+    certificates_make(dir);
+    for (size_t i = 0; i < c->count; i++) {
+        snprintf(text, sizeof text,
+                 "tls-port %d\ntls-cert-file %s/node.crt\ntls-key-file %s/node.key\n"
+                 "tls-auth-clients no\nrequirepass secret\n",
+                 ports[i], dir, dir);
+        node_configure(&c->nodes[i], c, text);
+        node_launch(&c->nodes[i]);
+    }
+    snprintf(text, sizeof text, "--pass secret --tls --cacert %s/ca.crt", dir);
+    WAIT_FOR(says(ports[0], text, 0, "*up *up *All is well.\n"));
+    ASSERT_SAYS(c->nodes[0].port, "", 1, "redynamo-tools: cannot log in to *NOAUTH*");
+    finish(&c);
+}
+END_TEST
+
+START_TEST(no_node_is_a_failure) {
+    ASSERT_SAYS(proc_port(), "", 1, "redynamo-tools: cannot connect to *");
+    ASSERT_SAYS(proc_port(), "--jsno", 2, "usage: redynamo-tools status *");
+    buf_free(&said);
+}
+END_TEST
+
+int main(void) {
+    Suite *suite = suite_create("status");
+    TCase *own = run_group(suite, NULL, NULL);
+    tcase_add_test(own, members_fail_and_return);
+    tcase_add_test(own, a_leaving_node_shows_its_transfers);
+    tcase_add_test(own, json_is_well_formed);
+    tcase_add_test(own, all_members_are_asked_with_tls_and_the_password);
+    tcase_add_test(own, no_node_is_a_failure);
+    return run_tests(suite);
+}
