@@ -49,6 +49,39 @@ START_TEST(harmless_strangers_warn_once_each) {
 }
 END_TEST
 
+static const struct {
+    char *flag, *value;
+    const char *shown; /* by CONFIG GET afterwards */
+} odd_tuning[] = {
+    {"--hash-max-listpack-entries", "1k", "512"},
+    {"--list-max-ziplist-size", "8kb", "-2"},
+    {"--hash-max-ziplist-value", "-1", "64"},
+    {"--activerehashing", "1", "yes"},
+    {"--hz", "1 2", "10"},
+    {"--hz", "", "10"},
+};
+
+START_TEST(tuning_is_ignored_whatever_its_value) {
+    char *const argv[] = {odd_tuning[_i].flag, odd_tuning[_i].value};
+    const char *name = argv[0] + 2;
+    struct config *config = fresh();
+    char reason[CONFIG_REASON_BYTES] = "";
+    char line[VALUE_BYTES];
+    char warnings[VALUE_BYTES];
+    (void)snprintf(line, sizeof line, "%s %s\n", name, argv[1]);
+    ck_assert_msg(parse(config, line, reason) == RD_OK, "%s", reason);
+    ck_assert_msg(config_load(config, NULL, 2, argv, reason) == RD_OK, "%s", reason);
+    expect_value(config, name, odd_tuning[_i].shown);
+    (void)snprintf(warnings, sizeof warnings,
+                   "test.conf, line 1: '%s' has no meaning here and is ignored\n"
+                   "command line: '%s' has no meaning here and is ignored\n",
+                   name, name);
+    ck_assert_int_eq(buf_append(&config->warnings, "", 1), RD_OK);
+    ck_assert_str_eq((const char *)buf_data(&config->warnings), warnings);
+    config_free(&config);
+}
+END_TEST
+
 /* The directives that Debian's redis.conf sets, of Redis 7.0 and 7.2. */
 static const char stock[] =
     "bind 127.0.0.1 -::1\nprotected-mode yes\nport 6379\ntcp-backlog 511\ntimeout 0\ntcp-keepalive "
@@ -175,6 +208,7 @@ int main(void) {
     Suite *suite = suite_create("config of Redis");
     TCase *tc = tcase_create("redis");
     tcase_add_test(tc, harmless_strangers_warn_once_each);
+    tcase_add_loop_test(tc, tuning_is_ignored_whatever_its_value, 0, (int)COUNT(odd_tuning));
     tcase_add_test(tc, stock_file_is_accepted);
     tcase_add_test(tc, directives_of_newer_servers_are_accepted);
     tcase_add_test(tc, lua_time_limit_in_a_file_is_ignored);

@@ -148,11 +148,11 @@ enum rd_err config_apply(struct config *config, const struct config_source *sour
     }
     char why[CONFIG_REASON_BYTES];
     enum rd_err err = config_value_set(config, directive, words + 1, count - 1, why);
+    if (directive->doc == NULL && err != RD_ENOMEM) { /* it has no effect, so no value is wrong */
+        return warn_ignored(config, source, words[0]);
+    }
     if (err != RD_OK) {
         return err == RD_ECONF ? fail(reason, source, "'%s': %s", directive->name, why) : err;
-    }
-    if (directive->doc == NULL) {
-        return warn_ignored(config, source, words[0]);
     }
     char place[CONFIG_REASON_BYTES];
     place_of(source, place);
