@@ -109,12 +109,13 @@ static void make_free(struct reserve *reserve, uint64_t bytes) {
 }
 
 bool reserve_release(struct reserve *reserve) {
-    if (reserve->held_bytes == 0) {
+    const uint64_t held_before = reserve->held_bytes;
+    if (held_before == 0) {
         return false;
     }
-    resize(reserve, reserve->held_bytes / 2 / MB * MB);
+    resize(reserve, held_before / 2 / MB * MB);
     reserve->worked_us = reserve->released_us = timing_now_us();
-    return true;
+    return reserve->held_bytes < held_before;
 }
 
 void reserve_note_work(struct reserve *reserve) {

@@ -89,7 +89,8 @@ bool reserve_is_drawn_on(const struct reserve *reserve);
 /* The store is about to write rows: frees the space for that if the disk is low. */
 void reserve_note_work(struct reserve *reserve);
 
-/* Frees half of the file, after a write has found no space. False: it was empty. */
+/* Frees half of the file, after a write has found no space. False: nothing became free. Some file
+ * systems count blocks even for an empty file. */
 bool reserve_release(struct reserve *reserve);
 
 /* The size for a memtable or a log that would have `usual_bytes` on a large disk. */

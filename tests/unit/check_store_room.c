@@ -1,4 +1,5 @@
 /* store/store_blocks: the room that its files take. */
+#include <fcntl.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -171,6 +172,22 @@ START_TEST(a_loose_table_is_packed_once) {
 }
 END_TEST
 
+/* Some file systems count blocks for an empty file. Here the file keeps them because it is open
+ * for reading only. A commit is tried again for as long as the reserve releases something. */
+START_TEST(a_reserve_that_frees_nothing_says_so) {
+    char path[PATH_MAX];
+    rig_open(&rig, RIG_BLOCKS);
+    store_tidy(rig.store);
+    struct reserve *reserve = &rig.store->reserve;
+    ck_assert(reserve_release(reserve));
+    ck_assert_int_eq(close(reserve->fd), 0);
+    reserve->fd = open(disk_path(path, rig.dir, RESERVE_FILE), O_RDONLY | O_CLOEXEC);
+    ck_assert(!reserve_release(reserve));
+    ck_assert_uint_gt(reserve->held_bytes, 0);
+    rig_close(&rig);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("store_room");
     TCase *tcase = tcase_create("store_room");
@@ -179,6 +196,7 @@ int main(void) {
     tcase_add_loop_test(tcase, spare_room_and_journals_go_back, 0, 2);
     tcase_add_test(tcase, half_empty_blocks_are_packed);
     tcase_add_loop_test(tcase, a_loose_table_is_packed_once, 0, 2);
+    tcase_add_test(tcase, a_reserve_that_frees_nothing_says_so);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }
