@@ -5,6 +5,7 @@
 #include "replication/core/lent.h"
 #include "replication/node_private.h"
 #include "replication/node_ready.h"
+#include "replication/requests/disk_space.h"
 #include "replication/requests/requests.h"
 #include "replication/requests/write_begin.h"
 
@@ -143,6 +144,12 @@ static bool turns_away(struct node *node, const struct requester *from,
         snprintf(text, sizeof(text), "the disk rejects writes (%s); nothing was written",
                  rd_err_text(node->core.store_err));
         coordinator_turn_away(&node->co, from, node->core.store_err, text);
+        return true;
+    }
+    /* A sender that knows of the full disk asks the other homes first (disk_space_sort). */
+    if (!stands_in && disk_space_is_elsewhere(&node->co, partition, 0)) {
+        coordinator_turn_away(&node->co, from, RD_EFULL,
+                              "the replica's disk is full; nothing was written");
         return true;
     }
     bool is_rmw = (msg->forward.flags & WIRE_FORWARD_RMW) != 0;

@@ -17,6 +17,12 @@ static inline bool disk_space_is_short(const struct coordinator *co) {
  * healthy and have space. */
 bool disk_space_has_quorum(const struct coordinator *co, uint16_t partition, uint32_t w);
 
+/* True if this node's disk is full, and a quorum of the other home replicas has space. */
+static inline bool disk_space_is_elsewhere(const struct coordinator *co, uint16_t partition,
+                                           uint32_t w) {
+    return co->core->disk_state == DISK_FULL && disk_space_has_quorum(co, partition, w);
+}
+
 /* Moves the full ones among `count` home replicas to the end, if the others are a quorum. */
 void disk_space_sort(const struct coordinator *co, const struct request *request, uint16_t *homes,
                      size_t count);

@@ -107,8 +107,8 @@ static bool may_have_level(const struct coordinator *co, const struct write_orde
 
 /* True if another home replica has the space for a write that this one has not. */
 static bool fits_elsewhere(const struct coordinator *co, const struct request *request) {
-    return co->core->disk_state == DISK_FULL && request->from.kind == FROM_CLIENT &&
-           disk_space_has_quorum(co, request->partition, request->order.w);
+    return request->from.kind == FROM_CLIENT &&
+           disk_space_is_elsewhere(co, request->partition, request->order.w);
 }
 
 /* True if this node is to coordinate the write: it is a home whose disk takes writes. Else the

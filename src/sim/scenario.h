@@ -271,6 +271,7 @@ void scenario_overload_latch(struct cluster *c);
 void scenario_disk_full_or_readonly(struct cluster *c);
 void scenario_full_disks_take_deletions(struct cluster *c);
 void scenario_full_disks_one_by_one(struct cluster *c);
+void scenario_full_disk_unknown_to_sender(struct cluster *none);
 void scenario_slow_disks_fail_nobody(struct cluster *none);
 void scenario_hanging_disks_time_out(struct cluster *c);
 

@@ -260,6 +260,8 @@ static const struct scenario scenarios[] = {
      scenario_full_disks_take_deletions},
     {"full_disks_one_by_one", "writes go on while a write quorum of the homes has space", 3,
      scenario_full_disks_one_by_one},
+    {"full_disk_unknown_to_sender", "a full home sends a forwarded write on to those with space", 0,
+     scenario_full_disk_unknown_to_sender},
     {"slow_disks_fail_nobody", "commits that outlast request-timeout only delay the replies", 0,
      scenario_slow_disks_fail_nobody},
     {"hanging_disks_time_out", "but nobody waits for a commit much beyond failure-timeout", 3,
