@@ -1,12 +1,15 @@
 /* One node and its disk: what INFO says of the store, --check-store, disks that are full, rows that are damaged. Small disks are tmpfs in a
  * mount namespace of the test's own; where the system allows none, those tests are skipped. */
 #include <fcntl.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/resource.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "redis-tests/lib/client.h"
@@ -492,6 +495,66 @@ START_TEST(three_full_disks_get_space_back) {
 }
 END_TEST
 
+/* The command and the end of the input arrive together. The null reply comes once the node has put
+ * the elements back. */
+static void pop_and_disconnect(const struct node *node, const char *command) {
+    const int on = 1;
+    struct raw raw;
+    raw_open(&raw, node->port);
+    ck_assert_int_eq(setsockopt(raw.fd, IPPROTO_TCP, TCP_CORK, &on, sizeof on), 0);
+    raw_command(&raw, command);
+    ck_assert_int_eq(shutdown(raw.fd, SHUT_WR), 0);
+    raw_expect(&raw, "nil*");
+    raw_close(&raw);
+}
+
+static const struct {
+    const char *pop, *look, *elements;
+} vain_pops[] = {
+    {"BLPOP list 0", "LRANGE list 0 -1", "[\"a\", \"b\"]"},
+    {"BRPOP paged 0", "LRANGE paged 0 -1", "[\"a\", \"b\", \"c\"]"},
+    {"BLMPOP 0 1 list LEFT COUNT 2", "LRANGE list 0 -1", "[\"a\", \"b\"]"},
+    {"BZPOPMIN zset 0", "ZRANGE zset 0 -1", "[\"a\", \"b\"]"},
+};
+
+/* Of three nodes, two forward the commands of a key. */
+START_TEST(full_disks_take_back_what_was_popped_for_nobody) {
+    struct cluster *c = cluster_make(3, "max-inline-elements 2\n");
+    struct client client;
+    for (size_t i = 0; i < c->count; i++) {
+        if (!small_disk(&c->nodes[i], 24)) {
+            cluster_free(&c);
+            return;
+        }
+    }
+    for (size_t i = 0; i < c->count; i++) {
+        node_launch(&c->nodes[i]);
+    }
+    cluster_wait(c);
+    client_open(&client, c->nodes[0].port);
+    add_collections(&client);
+    expect(&client, ":2", "RPUSH list a b");
+    expect(&client, ":2", "ZADD zset 1 a 2 b");
+    for (size_t i = 0; i < c->count; i++) {
+        fill_disk(&c->nodes[i]);
+        WAIT_FOR(node_info(&c->nodes[i], "disk_full") == 1);
+    }
+    for (size_t i = 0; i < c->count; i++) {
+        for (size_t k = 0; k < sizeof vain_pops / sizeof *vain_pops; k++) {
+            pop_and_disconnect(&c->nodes[i], vain_pops[k].pop);
+            expect(&client, vain_pops[k].elements, "%s", vain_pops[k].look);
+        }
+    }
+    expect_refused(&client, "LPUSH list c");
+    client_close(&client);
+    cluster_stop(c);
+    for (size_t i = 0; i < c->count; i++) {
+        unmount_disk(&c->nodes[i]);
+    }
+    cluster_free(&c);
+}
+END_TEST
+
 /* `ulimit -f`: the system sends a signal, which ends a process that does not expect it, before it
  * says that the file is as long as it may be. */
 START_TEST(files_have_a_longest_length) {
@@ -589,6 +652,7 @@ int main(void) {
     tcase_add_loop_test(own, flushall_gives_space_back_after_restarts, 0, ENGINES);
     tcase_add_loop_test(own, a_long_list_is_worked_off_on_a_full_disk, 0, ENGINES);
     tcase_add_test(own, three_full_disks_get_space_back);
+    tcase_add_test(own, full_disks_take_back_what_was_popped_for_nobody);
     tcase_add_test(own, a_read_only_disk_is_to_be_copied_for_adoption);
     tcase_add_loop_test(own, files_have_a_longest_length, 0, ENGINES);
     tcase_add_loop_test(own, a_first_start_on_a_full_disk, 0, ENGINES);

@@ -80,7 +80,8 @@ struct client_request {
 
     /* RMW of one key: if nothing is changed, this node, whose oldest client has waited for so long,
      * is told when the key has elements (EFF_FILLED); if something is, the one that waits behind
-     * it. In us, plus one; 0: nobody waits. See awaited.h. */
+     * it. In us, plus one; 0: nobody waits. See awaited.h. A full disk does not refuse an order
+     * of one key that has `waits_us`: it must add nothing but what was just removed. */
     uint64_t waits_us, behind_us;
     uint8_t awaited_at; /* with `others`: which key they wait for, counted from 1; 0: none */
 

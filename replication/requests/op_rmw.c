@@ -298,6 +298,24 @@ bool op_rmw_separate(struct rmw_key *key) {
     return op_rmw_unshare(key);
 }
 
+static bool blocks_on_one_key(const struct write_order *order) {
+    return order->waits_us > 0 && buf_len(&order->others) == 0;
+}
+
+bool op_rmw_only_restores(const struct request *request) {
+    if (request->rmw == NULL)
+        return false;
+    const struct multi *multi = request->rmw->multi;
+    if (!blocks_on_one_key(multi == NULL ? &request->order : &op_multi_parent(multi)->order))
+        return false;
+    size_t count;
+    const struct request *head = multi == NULL ? request : op_multi_legs(multi, &count)[0];
+    for (const struct request *at = head->rmw->key->batch; at != NULL; at = at->rmw->next)
+        if (!blocks_on_one_key(&at->order))
+            return false;
+    return true;
+}
+
 void op_rmw_give_up_turn(struct coordinator *co, struct request *head) {
     struct rmw_key *key = head->rmw->key;
     op_write_release(head);

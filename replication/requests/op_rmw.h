@@ -255,6 +255,10 @@ bool op_rmw_share_less(struct rmw_key *key);
  * refused. */
 bool op_rmw_separate(struct rmw_key *key);
 
+/* True if all orders of the turn are of blocking commands on one key. These only take elements, or
+ * put back what they have just taken, so they need no disk space. `request` may be a leg. */
+bool op_rmw_only_restores(const struct request *request);
+
 /* True if a key that the computation leaves unchanged is to be written back. `view`: all that is
  * known of it. `means_to_write`: as of an rmw_place. */
 bool op_rmw_needs_write_back(const struct request *head, const struct object *view,

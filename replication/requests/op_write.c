@@ -241,7 +241,8 @@ static enum rd_err make_next(struct coordinator *co, struct request *request,
                             .age_us = rmw != NULL ? op_rmw_age_us(co, request) : 0,
                             .issuer = rmw != NULL ? rmw->issuer : 0,
                             .again = op->round > 1};
-    if (disk_space_is_short(co) && op->round == 1 && !op->sent && disk_space_refuses(co, request))
+    if (disk_space_is_short(co) && op->round == 1 && !op->sent && disk_space_refuses(co, request) &&
+        !op_rmw_only_restores(request))
         return RD_ENOSPACE;
     if (rmw != NULL && rmw->undoes) {
         undone.dot = rmw->own[0];

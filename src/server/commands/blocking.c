@@ -28,7 +28,6 @@
 #include "server/server.h"
 
 #define GIVE_BACK_PAUSE_S 1
-#define GIVE_BACK_TRIES 60
 
 enum part { PART_TAKE, PART_LOOK, PART_GIVE_BACK };
 
@@ -45,7 +44,7 @@ struct blocking {
     bool wrong_type;          /* the last answer said so; of a move that may be about either key */
     bool others;              /* stood in the line when it asked */
     struct blob *key, *order; /* owned: what puts back what was taken in vain; NULL: nothing was */
-    unsigned tries;           /* to do so */
+    struct give_back_tries tries;
 };
 
 static enum call_progress go_on(struct blocking *blocking);
@@ -315,8 +314,9 @@ static bool is_there(const struct blocking *blocking) {
            (client->ended || recv(client->fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) != 0);
 }
 
+/* Like all requests of a blocking command it has `waits_us`, so a full disk takes it. */
 static enum call_progress give_back(struct blocking *blocking) {
-    struct client_request request = {.value = blocking->order};
+    struct client_request request = {.value = blocking->order, .waits_us = 1};
     const struct resp_slice key = {blocking->key->bytes, blocking->key->len};
     enum rd_err err = ask_key(blocking->call, PART_GIVE_BACK, key, &request);
     return err != RD_OK ? call_fail(blocking->call, err, NULL) : CALL_WAITS;
@@ -441,8 +441,16 @@ static enum call_progress on_given_back(struct blocking *blocking,
     if (answer->err == RD_OK) {
         return call_wait_ended(call, WAIT_ENDS_GONE);
     }
-    if (answer->err != RD_EUNKNOWN && ++blocking->tries < GIVE_BACK_TRIES &&
+    const bool had_space = blocking->tries.without_space == 0;
+    if (give_back_try_again(&blocking->tries, answer->err) &&
         event_base_once(call_server(call)->base, -1, EV_TIMEOUT, on_pause, blocking, &pause) == 0) {
+        if (had_space && blocking->tries.without_space > 0) {
+            log_line(call_server(call)->log, LOG_WARNING,
+                     "%s took an element for a client that had just disconnected, and there is no "
+                     "disk space to put it back. This node keeps trying. Make space before you "
+                     "stop it, or the element is lost",
+                     call->row->name);
+        }
         return CALL_WAITS;
     }
     log_line(

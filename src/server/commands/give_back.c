@@ -7,6 +7,8 @@
 #include "base/text.h"
 #include "exec/types/value.h"
 
+#define MOST_TRIES 60
+
 /* The next line, without its end, and *at behind it. False: there is none. */
 static bool take_line(struct resp_slice reply, size_t *at, struct resp_slice *out) {
     const uint8_t *begin = reply.data + *at;
@@ -75,4 +77,12 @@ enum rd_err give_back_make(struct resp_slice key, struct resp_slice reply, bool 
     enum rd_err err = well ? value_pack(argv, argc, 2, out) : RD_EPROTO;
     free(argv);
     return err;
+}
+
+bool give_back_try_again(struct give_back_tries *tries, enum rd_err err) {
+    if (err == RD_ENOSPACE || err == RD_EFULL) {
+        tries->without_space++;
+        return true;
+    }
+    return err != RD_EUNKNOWN && ++tries->others < MOST_TRIES;
 }

@@ -4,6 +4,7 @@
 #define RD_SERVER_COMMANDS_GIVE_BACK_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "base/blob.h"
 #include "base/err.h"
@@ -16,5 +17,14 @@
  * */
 enum rd_err give_back_make(struct resp_slice key, struct resp_slice reply, bool scored, bool front,
                            struct blob **out);
+
+/* How often the order has failed. Zeroed at first. */
+struct give_back_tries {
+    uint64_t without_space; /* there is no limit to these */
+    unsigned others;
+};
+
+/* Counts a try that has failed with `err`. True if the order is to be sent again. */
+bool give_back_try_again(struct give_back_tries *tries, enum rd_err err);
 
 #endif
