@@ -477,13 +477,17 @@ START_TEST(three_full_disks_get_space_back) {
     add_collections(&client);
     const int written = fill_nodes(c, &client);
     expect_only_removals(&client);
+    bool was_full[3]; /* two are enough to refuse writes; the third has time with its space */
+    for (size_t i = 0; i < c->count; i++) {
+        was_full[i] = node_info(&c->nodes[i], "disk_full") == 1;
+    }
     for (int i = 0; i < written; i++) {
         expect(&client, ":1", "PEXPIRE large%d 1", i);
     }
     for (size_t i = 0; i < c->count; i++) {
         client_close(&client);
         client_open(&client, c->nodes[i].port);
-        WAIT_FOR(client_info(&client, "disk_available_bytes") > 2 << 20);
+        WAIT_FOR(!was_full[i] || client_info(&client, "disk_available_bytes") > 2 << 20);
     }
     WAIT_FOR(strcmp(ask(&client, "SET later value"), "+OK") == 0);
     client_close(&client);

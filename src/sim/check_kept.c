@@ -363,6 +363,15 @@ static bool holds(struct kept *kept, uint32_t node, const struct op *op,
     return has;
 }
 
+static bool was_tried_again(const struct history *history, const struct op *op) {
+    for (size_t i = op->tag; i < history->count; i++) {
+        if (history->ops[i]->value_id == op->value_id) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void kept_answer(struct kept *kept, const struct op *op, struct buf *violation) {
     const struct node_conf *conf = &kept->from.plan->world.node;
     if (op->kind != CLIENT_WRITE || op->err != RD_OK || op->value_id == 0 || op->value == NULL ||
@@ -375,8 +384,9 @@ void kept_answer(struct kept *kept, const struct op *op, struct buf *violation) 
     if (written->count == 0 || written->newest_us < op->asked_us) {
         return; /* replaced in the turn in which it came: its dot was in no row, and those of earlier tries say nothing */
     }
-    if (op->expires_ms != 0 && written->newest_us < world_resumed_us(kept->from.world, op->node)) {
-        return; /* it may have expired before it was stored; the dots are those of another try */
+    if (written->newest_us < world_resumed_us(kept->from.world, op->node) &&
+        (op->expires_ms != 0 || was_tried_again(world_history(kept->from.world), op))) {
+        return; /* it may have gone before it was stored; the dots are those of another try */
     }
     for (uint32_t i = 0; i < nodes; i++) {
         holding += !has_own_disk(kept, i) || holds(kept, i, op, written);

@@ -59,6 +59,17 @@ static bool is_in_order(const struct ledger *ledger, const struct op *range, siz
     return agrees;
 }
 
+/* The count of a key with pages is kept apart from its elements. */
+static enum excuse may_be_miscounted(const struct audit *audit) {
+    for (size_t i = 0; audit->app->has_pages && i < audit->app->count; i++) {
+        const struct app_call *call = audit->app->calls[i];
+        if (call_may_have_written(call) && audit_may_be_concurrent(audit, call) != EXCUSE_NONE) {
+            return KNOWN_COUNT_OF_PAGES;
+        }
+    }
+    return EXCUSE_NONE;
+}
+
 static void check_count_and_order(struct audit *audit, const struct ledger *ledger, char type,
                                   size_t count) {
     const char *key = ledger->key;
@@ -66,7 +77,8 @@ static void check_count_and_order(struct audit *audit, const struct ledger *ledg
         audit_ask(audit, key, "%c%s @%s", type, type == 'L' || type == 'H' ? "LEN" : "CARD", key);
     const struct op *range =
         type == 'Z' ? audit_ask(audit, key, "ZRANGE @%s 0 -1 WITHSCORES", key) : NULL;
-    if (counted != NULL && reply_integer(counted->result) != (int64_t)count) {
+    if (counted != NULL && facts_must_hold(audit->facts, FACT_READ, may_be_miscounted(audit)) &&
+        reply_integer(counted->result) != (int64_t)count) {
         audit_violated(audit, NULL, "miscounted: @%s has %zu elements, and says %" PRId64, key,
                        count, reply_integer(counted->result));
     }

@@ -81,6 +81,8 @@
       "other clients may see a pipeline's writes to different keys in another order")              \
     X(DELETION_WAITS, "turns: a DEL with W=1 waits behind other turns, or for a handover",         \
       "doc/guarantees.md", "the first healthy home replica, and takes turns with them")            \
+    X(COUNT_OF_PAGES, "pages: an element that two sides have added is counted twice",              \
+      "doc/types.md", "An element that both sides added may be counted twice")                     \
     X(DELETION_OF_PAGES, "pages: a deletion of the key removes more or less than it has seen",     \
       "doc/types.md",                                                                              \
       "deleting or replacing the key removes additions that the command has not seen")
