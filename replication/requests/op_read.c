@@ -724,7 +724,6 @@ void op_read_check(const struct request *request) {
     bool waits = false;
     assert(op->healthy <= op->home_count && op->home_count <= op->count);
     assert(op->count <= READ_MAX_NODES && op->wanted <= op->home_count);
-    assert(!op->own_first || (op->homes[0].member == MEMBER_SELF && waits_for(&op->homes[0])));
     assert(!op->repairing || (op->monotonic && request->rmw == NULL && !request->replied));
     for (uint8_t i = 0; i < op->count; i++) {
         const struct read_home *home = &op->homes[i];
@@ -732,6 +731,7 @@ void op_read_check(const struct request *request) {
         assert(home->asked || !(home->good || home->answered));
         assert(!home->repairing || op->repairing);
         assert(home->again == 0 || request->rmw != NULL);
+        assert(!op->own_first || home->member != MEMBER_SELF || waits_for(home));
         waits |= waits_for(home);
     }
     assert(waits); /* else it would stay until its deadline */

@@ -230,11 +230,12 @@ static bool ask_fallback(struct coordinator *co, struct request *request,
     return true;
 }
 
-/* Keeps a hint for the homes in `homes` here; no acknowledgement rests on it. */
+/* Keeps a hint for the homes in `homes` here. An acknowledgement rests on it only if this node is a
+ * fallback: its own copy then counts for whichever home is missing. */
 static void keep(struct coordinator *co, struct request *request, uint32_t homes) {
     if (homes == 0)
         return;
-    struct hint_owed owed = {0};
+    struct hint_owed owed = {.must = request->write.standing_in};
     struct object object;
     struct asker nobody = {0};
     owe(co, &request->write.to, homes, &owed);
