@@ -26,7 +26,7 @@ struct written {                /* the dots of one write */
     uint64_t newest_us;         /* when the last of them first appeared */
 };
 
-struct delivered { /* what a machine's hints of a key said before they were erased */
+struct delivered { /* what a machine's rows of a key said before they were erased */
     uint32_t node;
     uint64_t key;           /* its hash */
     struct version version; /* owned */
@@ -231,7 +231,9 @@ static bool has_all(struct kept *kept, const struct node_id *target, const struc
     bool has =
         version_descends(&look.object.version, &hinted->hint.version); /* no row: an empty one */
     look_free(&look);
-    return has;
+    /* Its answer may have been on its way while it gave the partition to another node. */
+    return has || version_descends(&delivered_by(kept, machine, hash_of(hinted->key))->version,
+                                   &hinted->hint.version);
 }
 
 /* True if `target` has no place in the key's partition any more, as machine `node` sees it, and those who have are owed the hint now, or one of them has it all: then it is on its way to the others. */
@@ -322,6 +324,12 @@ void kept_see(struct kept *kept, uint32_t node, const struct effect *put, struct
     object_free(&object);
     if (space == STORE_HINTS && buf_len(violation) == 0) {
         see_change(kept, node, key, &owed, violation);
+    }
+    if (space == STORE_OBJECTS && row == NULL) {
+        struct look before = look_into(kept->from.world, node, key);
+        mem_must(
+            version_join(&delivered_by(kept, node, hash_of(key))->version, &before.object.version));
+        look_free(&before);
     }
 }
 
