@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "replication/cluster/member.h"
+#include "replication/values/slot.h"
 #include "sim/check_apps.h"
 #include "sim/mem.h"
 #include "sim/reply.h"
@@ -56,14 +58,24 @@ static const struct computation *last_of_batch(const struct app *app,
     return last;
 }
 
+static bool is_first_home(struct world *world, const struct blob *key, uint32_t machine) {
+    const struct node *node = world_node(world, machine);
+    const uint16_t slot = node_slot(node, key->bytes, key->len);
+    uint16_t first = MEMBER_NONE;
+    size_t homes = 0;
+    node_preflist(node, slot_partition(slot, node_partitions(node)), &first, 1, &homes);
+    return first == MEMBER_SELF;
+}
+
 /* A later home replica computes a write for the first one, where it takes effect when it arrives.
  * So it stands behind whatever another node has computed from the same state meanwhile. */
-static struct placed place(const struct app_call *call) {
+static struct placed place(struct world *world, const struct app_call *call) {
     const struct computation *own = last_computation(call), *last = own;
     if (own == NULL) {
         return (struct placed){.call = call, .at_us = call->op->asked_us};
     }
-    for (size_t i = 0; own->changes && i < call->app->count; i++) {
+    const bool is_proposed = own->changes && !is_first_home(world, call->op->key, own->node);
+    for (size_t i = 0; is_proposed && i < call->app->count; i++) {
         const struct computation *other = last_computation(call->app->calls[i]);
         if (other != NULL && other->node != own->node && other->number > last->number &&
             other->at_us <= call->op->answered_us && has_seen(other, own->states[0])) {
@@ -102,7 +114,8 @@ static void collect(struct replay *replay, const struct app *app) {
             add(&replay->reads, &replay->read_count, &replay->read_cap,
                 (struct placed){.call = call});
         } else {
-            add(&replay->writes, &replay->write_count, &replay->write_cap, place(call));
+            add(&replay->writes, &replay->write_count, &replay->write_cap,
+                place(replay->audit->world, call));
         }
     }
 }
@@ -195,6 +208,11 @@ static void say_differs(struct audit *audit, const struct app_call *call,
 
 /* ---- the replay ------------------------------------------------------------------------------ */
 
+static bool may_change(const struct op *write, const struct blob *key) {
+    return write->others != NULL ||
+           (write->key->len == key->len && memcmp(write->key->bytes, key->bytes, key->len) == 0);
+}
+
 /* True if `read` may show the state after the first `done` writes. */
 static bool may_show(const struct replay *replay, const struct op *read, const struct app *app,
                      size_t done) {
@@ -204,7 +222,7 @@ static bool may_show(const struct replay *replay, const struct op *read, const s
     for (size_t i = done; i < replay->write_count && replay->writes[i].at_us < read->asked_us;
          i++) {
         const struct app_call *write = replay->writes[i].call;
-        if (write->app == app && !write->op->only_reads &&
+        if (write->app == app && !write->op->only_reads && may_change(write->op, read->key) &&
             write->op->answered_us < read->asked_us) {
             return false;
         }
