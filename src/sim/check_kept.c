@@ -371,9 +371,12 @@ static bool holds(struct kept *kept, uint32_t node, const struct op *op,
     return has;
 }
 
-static bool was_tried_again(const struct history *history, const struct op *op) {
-    for (size_t i = op->tag; i < history->count; i++) {
-        if (history->ops[i]->value_id == op->value_id) {
+/* True if its client has lost patience, and two tries of one value were under way at once. */
+static bool overlaps_another_try(const struct history *history, const struct op *op) {
+    for (size_t i = op->value_id - 1; i < history->count; i++) {
+        const struct op *other = history->ops[i];
+        if (other != op && other->value_id == op->value_id &&
+            (!other->answered || other->answered_us >= op->asked_us)) {
             return true;
         }
     }
@@ -392,8 +395,9 @@ void kept_answer(struct kept *kept, const struct op *op, struct buf *violation) 
     if (written->count == 0 || written->newest_us < op->asked_us) {
         return; /* replaced in the turn in which it came: its dot was in no row, and those of earlier tries say nothing */
     }
-    if (written->newest_us < world_resumed_us(kept->from.world, op->node) &&
-        (op->expires_ms != 0 || was_tried_again(world_history(kept->from.world), op))) {
+    if ((op->expires_ms != 0 &&
+         written->newest_us < world_resumed_us(kept->from.world, op->node)) ||
+        overlaps_another_try(world_history(kept->from.world), op)) {
         return; /* it may have gone before it was stored; the dots are those of another try */
     }
     for (uint32_t i = 0; i < nodes; i++) {
