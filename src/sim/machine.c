@@ -173,6 +173,7 @@ static void say_stored(struct world *world, uint32_t i, uint64_t tag) {
     struct client_reply reply;
     client_reply_init(&reply);
     give_reply(world, i, tag, &reply);
+    client_reply_release(&reply);
 }
 
 /* A read that was answered with what memory had: what it shows must be what a reader of the object would see, unless that has expired just now. */

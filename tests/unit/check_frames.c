@@ -33,7 +33,8 @@ static long count_fields(uint64_t protocol, enum wire_kind kind) {
         struct wire_msg msg;
         struct blob *frame = NULL;
         if (decode(protocol, kind, (size_t)count, 0, &msg) && wire_encode(&msg, &frame) == RD_OK) {
-            const long known = strtol((const char *)frame->bytes + 1, NULL, 10) - 1;
+            const char count_text[] = {(char)frame->bytes[1], (char)frame->bytes[2], 0};
+            const long known = strtol(count_text, NULL, 10) - 1;
             blob_unref(frame);
             return known;
         }

@@ -249,7 +249,8 @@ START_TEST(payloads_that_lie_are_refused) {
         }
         struct blob *value = NULL;
         enum rd_err err = rdb_restore(bytes, len + 10, 4096, &value);
-        if ((err != RD_OK && err != RD_EPROTO) || (value != NULL && value->len > 4096)) {
+        if ((err != RD_OK && err != RD_EPROTO && err != RD_ETOOLARGE) ||
+            (value != NULL && value->len > 4096)) {
             ck_abort_msg("error %d", (int)err);
         }
         blob_unref(value);
