@@ -70,12 +70,25 @@ ssize_t __wrap_pread64(int fd, void *to, size_t len, off_t at) {
 
 static atomic_bool stuck; /* no sync of the merger comes to an end */
 
+static atomic_uint large_commits; /* so far; above 0, `stuck` ends when one of them has to wait */
+static atomic_bool dies_waiting;  /* or the process does */
+
 int __real_fdatasync(int fd);
 int __wrap_fdatasync(int fd);
 
 int __wrap_fdatasync(int fd) {
+    unsigned seen = 0, idle_ms = 0;
     while (atomic_load(&stuck) && !pthread_equal(pthread_self(), loop)) {
         poll(NULL, 0, 1);
+        const unsigned now = atomic_load(&large_commits);
+        idle_ms = now == seen ? idle_ms + 1 : 0;
+        seen = now;
+        if (seen > 0 && idle_ms == 500) {
+            if (dies_waiting) {
+                _exit(0);
+            }
+            stuck = false;
+        }
     }
     return __real_fdatasync(fd);
 }
@@ -367,38 +380,35 @@ START_TEST(what_was_merged_stays_in_memory) {
 }
 END_TEST
 
-enum { LARGE_BYTES = 1000000, LARGE_ROWS = 60 };
+enum { LARGE_BYTES = 1000000 };
 
-/* The disk is slow, and clients write faster than it takes a merge. What is not merged yet must not grow until there is no memory; once it is, writes go on. */
+/* Commits large rows while no merge ends, until one has had to wait. Returns the next row. */
+static unsigned commit_until_one_waits(unsigned first, const char *value) {
+    struct store_stats before, stats;
+    unsigned n = first;
+    store_stats(rig.store, &before);
+    for (; stuck; n++) {
+        store_stats(rig.store, &stats);
+        ck_assert_uint_lt(stats.memtable_bytes, before.memtable_bytes + (44u << 20));
+        large_commits++;
+        ck_assert_int_eq(rig_put(&rig, key_of(&n), value, LARGE_BYTES), RD_OK);
+        ck_assert_int_eq(rig_commit(&rig), RD_OK);
+    }
+    large_commits = 0;
+    return n;
+}
+
+/* The disk is slow, and clients write faster than it takes a merge. What is not merged yet must not grow until there is no memory: commits wait, and none fails. */
 START_TEST(a_slow_merge_does_not_fill_the_memory) {
     static char value[LARGE_BYTES];
-    struct store_stats stats = {0};
     char reason[STORE_REASON_BYTES];
-    enum rd_err errs[LARGE_ROWS];
-    unsigned committed = 0;
     rig = (struct rig){.engine = RIG_BLOCKS, .fsync = STORE_FSYNC_NO, .memtable_bytes = 1 << 20};
     rig_make_dir(&rig);
     ck_assert_int_eq(rig_start(&rig, reason), RD_OK);
     stuck = true;
-    for (unsigned n = 0; n < LARGE_ROWS; n++) {
-        ck_assert_int_eq(rig_put(&rig, key_of(&n), value, sizeof value), RD_OK);
-        errs[n] = rig_commit(&rig);
-        ck_assert(errs[n] == RD_OK || errs[n] == RD_ENOMEM);
-        committed += errs[n] == RD_OK;
-    }
-    store_stats(rig.store, &stats);
-    ck_assert_uint_lt(stats.memtable_bytes, 44u << 20);
-    ck_assert_uint_gt(committed, 20);
-    stuck = false;
-    for (unsigned waits = 0; rig_commit(&rig) != RD_OK; waits++) {
-        ck_assert_uint_lt(waits, 1000);
-    }
-    for (unsigned n = 0; n < LARGE_ROWS; n++) {
-        if (errs[n] == RD_OK) {
-            rig_expect(&rig, key_of(&n), value, sizeof value);
-        } else {
-            rig_expect_error(&rig, key_of(&n), RD_ENOTFOUND);
-        }
+    const unsigned count = commit_until_one_waits(0, value);
+    for (unsigned n = 0; n < count; n++) {
+        rig_expect(&rig, key_of(&n), value, sizeof value);
     }
     store_blocks_verify(rig.store);
 }
@@ -413,13 +423,11 @@ START_TEST(a_start_does_not_wait_for_slow_merges) {
     rig_make_dir(&rig);
     pid_t killed = fork();
     if (killed == 0) {
-        stuck = true;
-        enum rd_err err = rig_start(&rig, reason);
-        for (unsigned n = 0; err == RD_OK; n++) {
-            err = rig_put(&rig, key_of(&n), value, sizeof value);
-            err = err == RD_OK ? rig_commit(&rig) : err;
+        stuck = dies_waiting = true;
+        if (rig_start(&rig, reason) == RD_OK) {
+            (void)commit_until_one_waits(0, value);
         }
-        _exit(err == RD_ENOMEM ? 0 : 1);
+        _exit(1);
     }
     ck_assert_int_eq(waitpid(killed, &status, 0), killed);
     ck_assert_int_eq(status, 0);
@@ -428,14 +436,7 @@ START_TEST(a_start_does_not_wait_for_slow_merges) {
     unsigned count = ROWS / 2;
     ck_assert_int_eq(rig_put(&rig, key_of(&count), "v", 1), RD_OK);
     ck_assert_int_eq(rig_commit(&rig), RD_OK);
-    enum rd_err err = RD_OK;
-    for (; err == RD_OK; count++) { /* but not more than memory can bear */
-        ck_assert_uint_lt(count, ROWS / 2 + LARGE_ROWS);
-        ck_assert_int_eq(rig_put(&rig, key_of(&count), value, sizeof value), RD_OK);
-        err = rig_commit(&rig);
-    }
-    ck_assert_int_eq(err, RD_ENOMEM);
-    stuck = false;
+    (void)commit_until_one_waits(count, value); /* but not more than memory can bear */
 }
 END_TEST
 
