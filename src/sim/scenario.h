@@ -308,6 +308,7 @@ void scenario_fallback_forgets_and_returns(struct cluster *c);
 void scenario_fallback_restored(struct cluster *c);
 void scenario_hint_delivers_stale(struct cluster *c);
 void scenario_hint_flood(struct cluster *c);
+void scenario_own_hint_is_owed_to_who_failed(struct cluster *c);
 void scenario_hint_and_flush(struct cluster *c);
 void scenario_flush_and_a_hinted_deletion(struct cluster *c);
 void scenario_hint_behind_a_full_disk(struct cluster *c);

@@ -568,3 +568,35 @@ void scenario_fallbacks_on_other_machines(struct cluster *c) {
     }
     cluster_stop(&c);
 }
+
+/* ---- own_hint_is_owed_to_who_failed ---------------------------------------------------------- */
+
+static void fail_commits(struct cluster *c, unsigned node, uint64_t count) {
+    store_mem_fail(world_disk(cluster_world(c), node - 1)->store, STORE_MEM_COMMIT, RD_EIO, count);
+}
+
+/* No home coordinates, since their disks fail, so n4 does. The disk of n1 takes the write after
+ * all. n4's copy is the second of W, and must reach another home than n1, although there is no room
+ * for hints on which no acknowledgement rests. */
+void scenario_own_hint_is_owed_to_who_failed(struct cluster *c) {
+    char key[32], value[2001] = {0};
+    memset(value, 'v', sizeof value - 1);
+    cluster_key_at(c, n123, 3, key);
+    cluster_set(c, 1, "founded", "yes");
+    cluster_elapse_ms(c, 1000);
+    node_set_handoff(world_node(cluster_world(c), 3), true, true, 2250, 0);
+    for (unsigned node = 1; node <= 3; node++) {
+        fail_commits(c, node, UINT64_MAX);
+    }
+    cluster_await(c, cluster_set_later(c, 1, "fails", "v"));
+    cluster_await(c, cluster_set_later(c, 2, "fails", "v"));
+    cluster_await(c, cluster_set_later(c, 3, "fails", "v"));
+    fail_commits(c, 1, 0);
+    cluster_set(c, 4, key, value);
+    cluster_elapse_ms(c, 1000);
+    cluster_crash(c, 1);
+    fail_commits(c, 2, 0);
+    fail_commits(c, 3, 0);
+    cluster_elapse_ms(c, 5000);
+    cluster_expect_true(c, cluster_get(c, 2, key)->object.count == 1, "n2 or n3 has the value");
+}

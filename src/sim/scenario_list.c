@@ -450,6 +450,8 @@ static const struct scenario scenarios[] = {
     {"hint_delivers_stale", "a hint that comes late is merged, not put", 6,
      scenario_hint_delivers_stale},
     {"hint_flood", "hints without room cost no acknowledgement", 6, scenario_hint_flood},
+    {"own_hint_is_owed_to_who_failed", "a fallback that coordinates keeps W copies apart", 4,
+     scenario_own_hint_is_owed_to_who_failed},
     {"hint_behind_a_full_disk", "a node that refuses its hints keeps nobody from theirs", 0,
      scenario_hint_behind_a_full_disk},
     {"hint_and_flush", "FLUSHALL deletes what is on its way to its homes, too", 6,
