@@ -9,10 +9,11 @@ static bool is_write_of_one(const struct op *op, const struct node_conf *conf) {
     return op->kind == CLIENT_WRITE && op->command == NULL && (op->w > 0 ? op->w : conf->w) == 1;
 }
 
+/* A node that is being rebuilt, or has got a partition, is a fallback replica like any other. */
 static bool is_joining(struct world *world, uint32_t machine) {
     struct member_view self;
     node_member(world_node(world, machine), MEMBER_SELF, world_instant(world, machine), &self);
-    return self.status == MEMBER_JOINING;
+    return self.status == MEMBER_JOINING && self.partitions == 0;
 }
 
 void refusals_note(struct refusals *refusals, struct world *world, struct op *op) {
