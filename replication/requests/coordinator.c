@@ -297,9 +297,10 @@ bool coordinator_is_overdue(const struct coordinator *co, const struct request *
 bool coordinator_waits_on(struct coordinator *co, struct request *request, bool hopes) {
     uint64_t now_us = co->core->now.mono_us;
     uint64_t timeout_us = (uint64_t)co->core->conf.request_timeout_ms * 1000;
-    if (!hopes || coordinator_is_overdue(co, request))
+    uint64_t last_us = last_moment_us(co, request);
+    if (!hopes || now_us >= last_us)
         return false;
-    uint64_t left_us = last_moment_us(co, request) - now_us;
+    uint64_t left_us = last_us - now_us;
     uint64_t look_us = timeout_us / LOOK_SHARE + 1; /* whether there is hope may change */
     coordinator_deadline_at(co, request, now_us + (left_us < look_us ? left_us : look_us));
     return true;

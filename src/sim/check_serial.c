@@ -30,6 +30,11 @@ struct replay {
     size_t write_count, write_cap, read_count, read_cap;
 };
 
+static bool is_same(const struct blob *a, const struct blob *b) {
+    return resp_slice_equal((struct resp_slice){a->bytes, a->len},
+                            (struct resp_slice){b->bytes, b->len});
+}
+
 /* ---- the order ------------------------------------------------------------------------------- */
 
 static const struct computation *last_computation(const struct app_call *call) {
@@ -185,9 +190,7 @@ static bool have_same_words(const struct blob *a, const struct blob *b) {
 
 static bool is_reply_of(const struct app_call *call, const struct blob *reply) {
     const struct blob *own = call->op->result;
-    return call->in_any_order
-               ? have_same_words(own, reply)
-               : own->len == reply->len && memcmp(own->bytes, reply->bytes, own->len) == 0;
+    return call->in_any_order ? have_same_words(own, reply) : is_same(own, reply);
 }
 
 /* `expected`: NULL of a read. */
@@ -209,8 +212,7 @@ static void say_differs(struct audit *audit, const struct app_call *call,
 /* ---- the replay ------------------------------------------------------------------------------ */
 
 static bool may_change(const struct op *write, const struct blob *key) {
-    return write->others != NULL ||
-           (write->key->len == key->len && memcmp(write->key->bytes, key->bytes, key->len) == 0);
+    return write->others != NULL || is_same(write->key, key);
 }
 
 /* True if `read` may show the state after the first `done` writes. */

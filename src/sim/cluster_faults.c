@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "resp/command.h"
 #include "sim/cluster_internal.h"
 #include "sim/mem.h"
+#include "sim/trace.h"
 
 /* ---- the network ----------------------------------------------------------------------------- */
 
@@ -159,30 +159,12 @@ void cluster_elapse_ms(struct cluster *c, uint64_t ms) {
 
 /* ---- frames ---------------------------------------------------------------------------------- */
 
-static bool kind_of(const struct blob *frame, enum wire_kind *kind) {
-    struct resp_limits limits;
-    struct resp_command_reader reader;
-    resp_limits_default(&limits);
-    resp_command_init(&reader, &limits);
-    const struct resp_slice *argv;
-    size_t argc, consumed;
-    struct wire_msg msg;
-    bool known =
-        resp_command_read(&reader, frame->bytes, frame->len, &consumed, &argv, &argc) == RD_OK &&
-        wire_decode(argv, argc, &msg) == RD_OK;
-    if (known) {
-        *kind = msg.kind;
-    }
-    resp_command_free(&reader);
-    return known;
-}
-
 bool cluster_tap(void *arg, uint32_t from, uint32_t to, uint64_t link, struct blob *frame) {
     struct cluster *c = arg;
-    enum wire_kind kind;
-    if (c->rule_count == 0 || !kind_of(frame, &kind)) {
+    if (c->rule_count == 0) {
         return true;
     }
+    const enum wire_kind kind = trace_frame_kind(frame);
     for (size_t i = 0; i < c->rule_count; i++) {
         struct frame_rule *rule = &c->rules[i];
         if (rule->left == 0 || rule->from != from || rule->to != to || rule->kind != kind) {

@@ -87,7 +87,11 @@ static void check_count_and_order(struct audit *audit, const struct ledger *ledg
     }
 }
 
-bool contents_read(struct audit *audit, struct ledger *ledger) {
+/* Adds an ENTRY_FOUND for each element of ledger->key, whose type ledger->fact names: a list, set,
+ * hash or sorted set. Members of a list or set have the value 1. The key's count, and the order of
+ * a sorted set, are kept apart from its elements, and must agree with them. False: it cannot be
+ * read (audit_ask). */
+static bool read_contents(struct audit *audit, struct ledger *ledger) {
     static const char types[] = {
         [FACT_HASH] = 'H', [FACT_SET] = 'S', [FACT_ZSET] = 'Z', [FACT_LIST] = 'L'};
     const size_t before = ledger->count;
@@ -101,5 +105,5 @@ bool contents_read(struct audit *audit, struct ledger *ledger) {
 }
 
 void contents_check(struct audit *audit, struct ledger *ledger) {
-    ledger_check(ledger, audit, contents_read(audit, ledger));
+    ledger_check(ledger, audit, read_contents(audit, ledger));
 }

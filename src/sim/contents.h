@@ -5,13 +5,7 @@
 
 #include "sim/ledger.h"
 
-/* Adds an ENTRY_FOUND for each element of ledger->key, whose type ledger->fact names: a list, set,
- * hash or sorted set. Members of a list or set have the value 1. The key's count, and the order of
- * a sorted set, are kept apart from its elements, and must agree with them. False: it cannot be
- * read (audit_ask). */
-bool contents_read(struct audit *audit, struct ledger *ledger);
-
-/* contents_read, then ledger_check. */
+/* Reads the list, set, hash or sorted set at ledger->key, and ends with ledger_check. */
 void contents_check(struct audit *audit, struct ledger *ledger);
 
 #endif
