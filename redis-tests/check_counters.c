@@ -147,7 +147,7 @@ START_TEST(a_counter_is_a_string) {
         {"INCR early", ":1"},
         {"INFO dynamo", "*cluster_level:0*"},
         {"DYNCLUSTER UPGRADED", "+OK"},
-        {"INFO dynamo", "*cluster_level:1*"},
+        {"INFO dynamo", "*cluster_level:2*"},
         {"INCR early", ":2"},
         {"INCRBY n 41", ":41"},
         {"TYPE n", "+string"},

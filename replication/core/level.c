@@ -11,6 +11,7 @@ static const struct {
 } levels[LEVELS] = {
     [LEVEL_FIRST] = {12, "0.1.0"},
     [LEVEL_ELEMENTS] = {14, "0.2.0"},
+    [LEVEL_OWNERS] = {16, "0.2.0 (peer protocol 16)"},
 };
 
 enum level level_of_key(struct resp_slice key) {

@@ -31,6 +31,7 @@ enum level {
     LEVEL_FIRST = 0,
     LEVEL_ELEMENTS = 1, /* objects with named elements: hashes, sets, and others; and keys of
                          * databases above 0 */
+    LEVEL_OWNERS = 2,   /* each partition has an owner that computes its commands */
     LEVELS
 };
 

@@ -1,28 +1,46 @@
 /* The format of a catalogue; see catalogue_format.h. */
 #include "store/catalogue_format.h"
 
+#include <assert.h>
 #include <stdio.h>
 
-static_assert(SQLITE_FILE_FORMAT + SQLITE_FILE_RUNS_OFFSET > SQLITE_FILE_NEWEST_FORMAT,
-              "a further level needs numbers above those that mean runs");
+/* Whether there are sorted runs (sections.h), and whether their blocks may be dense (block_map.h). */
+enum runs { NO_RUNS, SPARSE_RUNS, DENSE_RUNS, RUN_KINDS };
+
+static const int formats[SQLITE_FILE_LEVELS][RUN_KINDS] = {
+    {SQLITE_FILE_FORMAT, 10, 12},
+    {9, 11, 13},
+    {14, 15, SQLITE_FILE_NEWEST_FORMAT},
+};
+
+/* Formats below SQLITE_FILE_FORMAT mean the same as that one. */
+static struct catalogue_format meaning_of(int number) {
+    for (unsigned level = 0; level < SQLITE_FILE_LEVELS; level++) {
+        for (enum runs runs = NO_RUNS; runs < RUN_KINDS; runs++) {
+            if (formats[level][runs] == number) {
+                return (struct catalogue_format){
+                    .level = level, .has_runs = runs != NO_RUNS, .is_dense = runs == DENSE_RUNS};
+            }
+        }
+    }
+    return (struct catalogue_format){0};
+}
 
 enum rd_err catalogue_format(struct catalogue *catalogue, struct catalogue_format *out) {
     int number = 0;
     enum rd_err err = sqlite_file_format(catalogue->db, &number);
     if (err == RD_OK) {
-        const int above = number > SQLITE_FILE_FORMAT ? number - SQLITE_FILE_FORMAT : 0;
-        *out = (struct catalogue_format){.level = (unsigned)(above % SQLITE_FILE_RUNS_OFFSET),
-                                         .has_runs = above >= SQLITE_FILE_RUNS_OFFSET,
-                                         .is_dense = above >= SQLITE_FILE_DENSE_OFFSET};
+        *out = meaning_of(number);
     }
     return err;
 }
 
 enum rd_err catalogue_put_format(struct catalogue *catalogue, struct catalogue_format format) {
-    const unsigned runs = format.is_dense ? SQLITE_FILE_DENSE_OFFSET : SQLITE_FILE_RUNS_OFFSET;
+    assert(format.level < SQLITE_FILE_LEVELS);
+    const enum runs runs = format.is_dense ? DENSE_RUNS : SPARSE_RUNS;
     char sql[40];
-    (void)snprintf(sql, sizeof sql, "PRAGMA user_version=%u",
-                   SQLITE_FILE_FORMAT + format.level + (format.has_runs ? runs : 0));
+    (void)snprintf(sql, sizeof sql, "PRAGMA user_version=%d",
+                   formats[format.level][format.has_runs ? runs : NO_RUNS]);
     return sqlite_file_run(catalogue->db, sql);
 }
 

@@ -243,7 +243,7 @@ static const char *why(sqlite3 *db, enum rd_err err) {
 /* Is this our database, in a format that we know? */
 static enum rd_err identify(sqlite3 *db, const char *path, int offset, bool *fresh, char *reason) {
     int oldest = offset == 0 ? SQLITE_FILE_OLDEST_FORMAT : offset + SQLITE_FILE_FORMAT;
-    int newest = (offset == 0 ? SQLITE_FILE_DENSE_OFFSET : offset) + SQLITE_FILE_NEWEST_FORMAT;
+    int newest = offset == 0 ? SQLITE_FILE_NEWEST_FORMAT : oldest + SQLITE_FILE_LEVELS - 1;
     sqlite3_int64 id = 0;
     sqlite3_int64 format = 0;
     sqlite3_int64 tables = 0;

@@ -20,16 +20,14 @@
 #define SQLITE_FILE_OLDEST_FORMAT 6
 
 /* What a store holds is what its cluster's level allows (replication/core/level.h). From LEVEL_ELEMENTS on that
- * may be rows which older releases would take for damaged: each level has a format, from SQLITE_FILE_FORMAT on, so that they
+ * may be rows which older releases would take for damaged: each level has its formats, from SQLITE_FILE_FORMAT on, so that they
  * refuse the folder. A new file has the oldest of these. */
-#define SQLITE_FILE_NEWEST_FORMAT 9
+#define SQLITE_FILE_LEVELS 3
 
-/* While the blocks engine has sorted runs (sections.h), its format is so much higher: by the
- * second number if their blocks may be dense (block_map.h), as after any merge of this release. */
-#define SQLITE_FILE_RUNS_OFFSET 2
-#define SQLITE_FILE_DENSE_OFFSET (2 * SQLITE_FILE_RUNS_OFFSET)
+/* The blocks engine has three formats for each level (catalogue_format.c); this is the highest. */
+#define SQLITE_FILE_NEWEST_FORMAT 16
 
-/* The formats of the sqlite engine, one for each level, are so much higher. */
+/* The sqlite engine has one format for each level: SQLITE_FILE_FORMAT + level, and so much higher. */
 #define SQLITE_FILE_ROWS_OFFSET 100
 
 enum sqlite_file_use {

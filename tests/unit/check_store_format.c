@@ -98,6 +98,16 @@ START_TEST(it_rises_with_the_first_commit_that_may_need_it) {
     put(3); /* who has not heard of a level yet takes nothing back */
     stop();
     ck_assert_int_eq(swap_format(0), 9);
+    start();
+    store_set_level(rig.store, 2);
+    put(4);
+    stop();
+    ck_assert_int_eq(swap_format(0), 14);
+    start();
+    expect(4);
+    put(5);
+    stop();
+    ck_assert_int_eq(swap_format(0), 14);
 }
 END_TEST
 
@@ -289,8 +299,8 @@ static const struct {
     int format;
     const char *why;
 } others[] = {
-    {5, "has format 5, this release reads only 6 to 13: start an older one"},
-    {14, "has format 14, this release reads only 6 to 13: start a newer one"},
+    {5, "has format 5, this release reads only 6 to 16: start an older one"},
+    {17, "has format 17, this release reads only 6 to 16: start a newer one"},
 };
 
 START_TEST(other_formats_are_refused_in_words) {
