@@ -119,6 +119,9 @@ redis_tests_check_leaving_LDADD = $(REDIS_TEST_LIBS)
 check_PROGRAMS += redis-tests/check_membership
 redis_tests_check_membership_LDADD = $(REDIS_TEST_LIBS)
 
+check_PROGRAMS += redis-tests/check_share
+redis_tests_check_share_LDADD = $(REDIS_TEST_LIBS)
+
 check_PROGRAMS += redis-tests/check_lost
 redis_tests_check_lost_LDADD = $(REDIS_TEST_LIBS)
 

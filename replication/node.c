@@ -247,6 +247,12 @@ static void compute_placement(struct node *node) {
     members_free(&known);
 }
 
+/* Nothing stored depends on the order of homes, so it need not wait for the cluster's level to rise,
+ * and a node can still go back to its old release. */
+static void choose_order(struct node *node) {
+    placement_set_balanced(&node->placement, !birth_has_member_below(&node->birth, LEVEL_OWNERS));
+}
+
 static void place_anew(struct node *node) {
     const struct birth *birth = &node->birth;
     if (birth->state != BIRTH_BORN || node->layout_epoch != birth->epoch + birth->seats)
@@ -260,6 +266,7 @@ static void place_anew(struct node *node) {
     }
     if (node->layout_epoch == birth->epoch + birth->seats && node->layout_moves == birth->moves)
         node->placement.version = birth_version(birth);
+    choose_order(node);
     transfer_resume(&node->transfer);
 }
 
@@ -434,6 +441,7 @@ static void on_timer(struct node *node) {
         peers_tick(&node->peers);
         settle_links(node);
         birth_tick(&node->birth);
+        choose_order(node);
         messages_tick(&node->messages);
         subscribers_flush(&node->subscribers);
         notices_tick(&node->notices);

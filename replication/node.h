@@ -199,6 +199,9 @@ void node_member_times(const struct node *node, size_t index, struct latency_cou
 size_t node_preflist(const struct node *node, uint16_t partition, uint16_t *out, size_t max,
                      size_t *homes);
 
+/* Changes whenever the homes of a partition do, or their order. */
+uint64_t node_homes_hash(const struct node *node);
+
 /* A place that is to come to this node, or to leave it. */
 struct transfer_view {
     uint16_t partition;

@@ -114,6 +114,10 @@ size_t node_preflist(const struct node *node, uint16_t partition, uint16_t *out,
     return placement_list(&node->placement, partition, out, max);
 }
 
+uint64_t node_homes_hash(const struct node *node) {
+    return node->placement.order_hash;
+}
+
 bool node_transfer(const struct node *node, uint16_t partition, struct transfer_view *out) {
     static const char *const states[] = {
         [PHASE_WAITING] = "waiting", [PHASE_FILLING] = "filling", [PHASE_CLOSING] = "closing"};

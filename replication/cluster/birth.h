@@ -158,6 +158,9 @@ bool birth_can_use_level(const struct birth *birth, enum level level, char why[B
 enum level birth_level_of(const struct birth *birth, uint16_t member);
 enum level birth_level_possible(const struct birth *birth);
 
+/* True if a member is known not to understand `level`. One of which only the id is known yet does not count. */
+bool birth_has_member_below(const struct birth *birth, enum level level);
+
 /* The newest level that all founders understood when they founded the cluster. */
 enum level birth_level_at_founding(const struct birth *birth);
 

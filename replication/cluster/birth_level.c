@@ -46,6 +46,14 @@ enum level birth_level_possible(const struct birth *birth) {
     return birth->state == BIRTH_BORN ? least : LEVEL_FIRST;
 }
 
+bool birth_has_member_below(const struct birth *birth, enum level level) {
+    for (uint16_t i = 0; birth_level(birth) < level && i < birth->members->count; i++)
+        if (birth->members->items[i].generation != 0 && level_of(birth, i) < level &&
+            (i == MEMBER_SELF || counts(birth, i)))
+            return true;
+    return false;
+}
+
 enum level birth_level_at_founding(const struct birth *birth) {
     const struct members *founders = &birth->certificate.members;
     enum level least = birth->state == BIRTH_BORN ? own_level(birth) : LEVEL_FIRST;

@@ -78,6 +78,9 @@ check_PROGRAMS += tests/unit/check_member
 tests_unit_check_member_LDADD = $(TEST_LIBS) $(UP_TO_CLUSTER)
 tests_unit_check_member_LDFLAGS = $(OOM_LDFLAGS)
 
+check_PROGRAMS += tests/unit/check_placement_order
+tests_unit_check_placement_order_LDADD = $(TEST_LIBS) $(UP_TO_CLUSTER)
+
 check_PROGRAMS += tests/unit/check_placement
 tests_unit_check_placement_LDADD = $(TEST_LIBS) $(UP_TO_CLUSTER)
 tests_unit_check_placement_LDFLAGS = $(OOM_LDFLAGS)

@@ -5,12 +5,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/hash.h"
 #include "base/prefetch.h"
 
 void placement_free(struct placement *placement) {
     seating_free(&placement->first);
     seating_free(&placement->wanted);
     free(placement->places);
+    free(placement->homes);
     free(placement->to_member);
     free(placement->homes_of);
     free(placement->wanted_of);
@@ -172,6 +174,43 @@ static void count_wanted(struct placement *made) {
             made->wanted_of[homes[i - 1]]++;
 }
 
+/* ---- the order of homes ---------------------------------------------------------------------------- */
+
+static void order_homes_of(struct placement *placement, uint16_t partition) {
+    uint16_t holders[PREFLIST_MAX_N], wanted[PREFLIST_MAX_N];
+    uint16_t *homes = placement->homes + (size_t)partition * placement->n;
+    const size_t held = placement_holders(placement, partition, holders);
+    const size_t preferred =
+        placement->balanced
+            ? seating_balanced_homes(placement_seating(placement), partition, wanted)
+            : 0;
+    size_t count = 0;
+    for (size_t i = 0; i < preferred; i++)
+        if (preflist_contains(holders, held, wanted[i]))
+            homes[count++] = wanted[i];
+    for (size_t i = 0; i < held; i++)
+        if (!preflist_contains(homes, count, holders[i]))
+            homes[count++] = holders[i];
+    while (count < placement->n)
+        homes[count++] = MEMBER_NONE;
+}
+
+static void order_homes(struct placement *placement) {
+    for (uint32_t p = 0; p < placement->partitions; p++)
+        order_homes_of(placement, (uint16_t)p);
+    placement->order_hash =
+        hash_xxh64(placement->homes,
+                   (size_t)placement->partitions * placement->n * sizeof(*placement->homes), 0);
+}
+
+void placement_set_balanced(struct placement *placement, bool balanced) {
+    if (placement->balanced == balanced)
+        return;
+    placement->balanced = balanced;
+    if (placement_is_known(placement))
+        order_homes(placement);
+}
+
 /* ---- places ---------------------------------------------------------------------------------------- */
 
 /* Who holds place `i` of a partition. */
@@ -198,7 +237,6 @@ enum rd_err placement_move(struct placement *placement, const struct successors 
     enum rd_err err = RD_OK;
     memset(placement->homes_of, 0, placement->known * sizeof(*placement->homes_of));
     placement->owned = 0;
-    placement->doubled = false;
     for (uint32_t p = 0; p < placement->partitions; p++)
         for (uint32_t i = 0; i < placement->n; i++) {
             uint16_t *holder = &placement->places[p * placement->n + i];
@@ -210,29 +248,35 @@ enum rd_err placement_move(struct placement *placement, const struct successors 
             if (*holder == MEMBER_NONE)
                 continue;
             bool again = preflist_contains(holder - i, i, *holder);
-            placement->doubled |= again;
             placement->homes_of[*holder] += !again;
             placement->owned += !again && *holder == MEMBER_SELF;
         }
     placement->estates = false; /* a closed one may turn out to have been given a place */
     for (size_t i = 0; i < placement->known; i++)
         placement->estates |= placement->homes_of[i] > 0 && node_id_is_estate(&known->items[i].id);
+    order_homes(placement);
     return RD_OK;
 }
 
 enum rd_err placement_compute(struct placement *placement, const struct node_conf *conf,
                               const struct members *founders, const struct successors *successors,
                               const struct layout *layout, const struct members *known) {
-    struct placement made = {.partitions = conf->partitions, .n = conf->n, .known = known->count};
+    struct placement made = {.partitions = conf->partitions,
+                             .n = conf->n,
+                             .known = known->count,
+                             .balanced = placement->balanced};
     enum rd_err err = seat_founders(&made, founders, successors, known);
     if (err == RD_OK)
         err = seat_members(&made, founders, successors, layout, known);
     if (err == RD_OK) {
         made.places = calloc((size_t)conf->partitions * conf->n, sizeof(*made.places));
+        made.homes = calloc((size_t)conf->partitions * conf->n, sizeof(*made.homes));
         made.homes_of = calloc(known->count, sizeof(*made.homes_of));
         made.wanted_of = calloc(known->count, sizeof(*made.wanted_of));
-        err = made.places == NULL || made.homes_of == NULL || made.wanted_of == NULL ? RD_ENOMEM
-                                                                                     : RD_OK;
+        err = made.places == NULL || made.homes == NULL || made.homes_of == NULL ||
+                      made.wanted_of == NULL
+                  ? RD_ENOMEM
+                  : RD_OK;
     }
     if (err == RD_OK)
         err = placement_move(&made, successors, layout, known);
@@ -261,12 +305,12 @@ size_t placement_holders(const struct placement *placement, uint16_t partition, 
 }
 
 size_t placement_homes(const struct placement *placement, uint16_t partition, uint16_t *out) {
-    size_t holders = placement_holders(placement, partition, out), count = 0;
-    if (!placement->doubled)
-        return holders;
-    for (size_t i = 0; i < holders; i++)
-        if (!preflist_contains(out, count, out[i]))
-            out[count++] = out[i];
+    size_t count = 0;
+    if (placement->places == NULL)
+        return 0;
+    const uint16_t *homes = placement->homes + (size_t)partition * placement->n;
+    for (; count < placement->n && homes[count] != MEMBER_NONE; count++)
+        out[count] = homes[count];
     return count;
 }
 
@@ -276,7 +320,7 @@ size_t placement_wanted(const struct placement *placement, uint16_t partition, u
 
 void placement_expect(const struct placement *placement, uint16_t partition) {
     if (placement->places != NULL)
-        prefetch_to_read(placement->places + (size_t)partition * placement->n);
+        prefetch_to_read(placement->homes + (size_t)partition * placement->n);
 }
 
 bool placement_is_home(const struct placement *placement, uint16_t partition) {
@@ -284,11 +328,8 @@ bool placement_is_home(const struct placement *placement, uint16_t partition) {
         return false;
     if (placement->owned == placement->partitions)
         return true; /* as in most small clusters: no need to wait for memory */
-    const uint16_t *places = placement->places + (size_t)partition * placement->n;
-    for (uint32_t i = 0; i < placement->n; i++)
-        if (places[i] == MEMBER_SELF)
-            return true;
-    return false;
+    return preflist_contains(placement->homes + (size_t)partition * placement->n, placement->n,
+                             MEMBER_SELF);
 }
 
 /* Who is to be a home comes before other fallbacks. */

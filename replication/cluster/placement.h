@@ -2,6 +2,10 @@
  *
  * A cluster is born with the homes that preflist.h gives for its first members. From then on places change hands one by one (layout.h), towards what preflist.h
  * gives for the members of now: `wanted`.
+ *
+ * The homes of a partition have an order, and the first healthy one does most of its work. A joining member gets whichever place becomes free, mostly not the first. So
+ * in the *balanced* order homes stand as they will when all places have moved (first_homes.h), and those that are to give theirs away stand last. Releases before
+ * LEVEL_OWNERS go by the numbers of the places, and while one of them is a member all nodes do.
  */
 #ifndef RD_REPLICATION_CLUSTER_PLACEMENT_H
 #define RD_REPLICATION_CLUSTER_PLACEMENT_H
@@ -17,6 +21,8 @@ struct placement {
     struct seating wanted; /* now; zeroed: as at birth */
     uint32_t partitions, n;
     uint16_t *places; /* owned: n for each partition, members; MEMBER_NONE: there is no such home */
+    uint16_t *homes;  /* owned: the same in their order, each member once, then MEMBER_NONE */
+    uint64_t order_hash; /* of `homes` */
     uint16_t *to_member; /* owned: all who may hold something, by member index */
     size_t count;
     size_t present;      /* the first so many of them can answer: estates (estate.h) come last */
@@ -27,7 +33,7 @@ struct placement {
     uint64_t version;    /* birth_version of what it was computed from: noted by node */
     bool leaving;        /* some of them are to have no places, */
     bool estates;        /* and estates have some still */
-    bool doubled;        /* somewhere a member holds more than one place of a partition */
+    bool balanced;       /* `homes` is in the balanced order */
     bool complete;       /* enough is known of all members to say what is wanted */
 };
 
@@ -49,21 +55,25 @@ enum rd_err placement_compute(struct placement *placement, const struct node_con
 enum rd_err placement_move(struct placement *placement, const struct successors *successors,
                            const struct layout *layout, const struct members *known);
 
+/* Chooses the balanced order of homes, or that of their places; it stays until placement_free. O(partitions) if that is a change. */
+void placement_set_balanced(struct placement *placement, bool balanced);
+
 /* Where places belong by the members of now. */
 const struct seating *placement_seating(const struct placement *placement);
 
 /* Writes the member indexes of the homes of `partition` to `out` (room for PREFLIST_MAX_N) and
- * returns how many. Each is listed once. */
+ * returns how many. Each is listed once, the most preferred first. */
 size_t placement_homes(const struct placement *placement, uint16_t partition, uint16_t *out);
 
-/* The same, but a member is listed once for each place that it holds. It can have several if it was
- * given one that it did not hear of before it asked for another (transfer.h). */
+/* The same by the numbers of their places, and a member is listed once for each place that it holds.
+ * It can have several if it was given one that it did not hear of before it asked for another
+ * (transfer.h). What only one node may do goes by this order, which no release or join changes. */
 size_t placement_holders(const struct placement *placement, uint16_t partition, uint16_t *out);
 
-/* The same of those who are to be its homes. */
+/* Those who are to be its homes, in the order of preflist.h. */
 size_t placement_wanted(const struct placement *placement, uint16_t partition, uint16_t *out);
 
-/* The same for homes, then fallbacks, up to `max` in all. */
+/* As placement_homes, then the fallbacks, up to `max` in all. */
 size_t placement_list(const struct placement *placement, uint16_t partition, uint16_t *out,
                       size_t max);
 

@@ -4,7 +4,7 @@
  * all that is true of a node that came with an empty disk and is never filled is true of it: it counts neither for R nor for W, whoever does not know that is told before its writes
  * count, and the one that is gone serves nothing, whenever it comes back.
  *
- * Of each partition of an estate the first home that is none is the heir. It gives the place as it gives its own (transfer.h), or ends it where there are fewer members than N now; but first it
+ * Of each partition of an estate the home with the lowest place that is none is the heir. It gives the place as it gives its own (transfer.h), or ends it where there are fewer members than N now; but first it
  * must have all that the place stood for. A write that counted the removed member rests on W - 1 other homes at least. So the heir compares with N - W others, each time in an exchange that
  * began after the other one knew the record: then one of them, or the heir itself, had the write (the same argument as in replace.h). Whatever is acknowledged later counts on others.
  *
@@ -34,7 +34,7 @@ bool estate_is(const struct members *members, uint16_t member);
 /* The member whose estate `member` is, or MEMBER_NONE. */
 uint16_t estate_left_by(const struct members *members, uint16_t member);
 
-/* The heir of estates among these homes of one partition, in their order; MEMBER_NONE: there are no others. */
+/* The heir of estates among these homes of one partition, in the order of their places; MEMBER_NONE: there are no others. */
 uint16_t estate_heir(const struct members *members, const uint16_t *homes, size_t count);
 
 /* True if this node has all that an estate among the homes of `partition` stood for. Else sees to it that it gets that. */

@@ -133,7 +133,8 @@ struct passage {
     bool ends; /* the taker is a home already: there is one less */
 };
 
-/* Homes that are not wanted any more, and those that are and have no place yet. */
+/* Homes that are not wanted any more, and those that are and have no place yet. Homes are in the
+ * order of their places: all nodes, of any release, must find the same giver and the same heir. */
 struct differences {
     uint16_t homes[PREFLIST_MAX_N], wanted[PREFLIST_MAX_N];
     uint16_t extra[PREFLIST_MAX_N], missing[PREFLIST_MAX_N];
@@ -143,13 +144,15 @@ struct differences {
 
 static struct differences compare(const struct transfer *transfer, uint16_t partition) {
     struct differences now = {0};
-    now.home_count = placement_homes(transfer->placement, partition, now.homes);
+    uint16_t holders[PREFLIST_MAX_N];
+    size_t held = placement_holders(transfer->placement, partition, holders);
+    for (size_t i = 0; i < held; i++)
+        if (!preflist_contains(holders, i, holders[i]))
+            now.homes[now.home_count++] = holders[i];
     now.wanted_count = placement_wanted(transfer->placement, partition, now.wanted);
     now.extra_count = without(now.homes, now.home_count, now.wanted, now.wanted_count, now.extra);
     now.missing_count =
         without(now.wanted, now.wanted_count, now.homes, now.home_count, now.missing);
-    uint16_t holders[PREFLIST_MAX_N];
-    size_t held = placement_holders(transfer->placement, partition, holders);
     for (size_t i = 1; i < held && now.extra_count < now.missing_count; i++)
         if (preflist_contains(holders, i, holders[i]))
             now.extra[now.extra_count++] = holders[i]; /* it has a place to spare */

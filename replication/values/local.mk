@@ -20,6 +20,8 @@ replication_values_libvalues_a_SOURCES = \
 	replication/values/counter.h \
 	replication/values/counting.c \
 	replication/values/counting.h \
+	replication/values/first_homes.c \
+	replication/values/first_homes.h \
 	replication/values/floors.c \
 	replication/values/floors.h \
 	replication/values/bundle_pen.c \

@@ -5,10 +5,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "replication/values/first_homes.h"
+
 void seating_free(struct seating *seating) {
     preflist_free(&seating->preflist);
     ring_free(&seating->ring);
     free(seating->names);
+    free(seating->firsts);
     *seating = (struct seating){0};
 }
 
@@ -34,11 +37,14 @@ enum rd_err seating_make(const struct ring_member *members, const uint16_t *name
         err = preflist_new(made.ring, partitions, n, &made.preflist);
     if (err == RD_OK && (made.names = calloc(count, sizeof(*made.names))) == NULL)
         err = RD_ENOMEM;
+    if (err == RD_OK && (made.firsts = malloc(partitions)) == NULL)
+        err = RD_ENOMEM;
     if (err != RD_OK) {
         seating_free(&made);
         return err;
     }
     name_all(&made, members, names, count);
+    first_homes_choose(made.ring, made.preflist, partitions, made.firsts);
     *out = made;
     return RD_OK;
 }
@@ -52,6 +58,14 @@ size_t seating_homes(const struct seating *seating, uint16_t partition, uint16_t
     size_t count = preflist_n(seating->preflist);
     memcpy(out, preflist_homes(seating->preflist, partition), count * sizeof(*out));
     rename_all(seating, out, count);
+    return count;
+}
+
+size_t seating_balanced_homes(const struct seating *seating, uint16_t partition, uint16_t *out) {
+    const size_t count = seating_homes(seating, partition, out);
+    const uint16_t first = out[seating->firsts[partition]];
+    memmove(out + 1, out, seating->firsts[partition] * sizeof(*out));
+    out[0] = first;
     return count;
 }
 

@@ -10,6 +10,7 @@ struct seating { /* zeroed: there is none */
     struct ring *ring;
     struct preflist *preflist;
     uint16_t *names; /* owned: index in the ring -> the caller's number */
+    uint8_t *firsts; /* owned: by partition, as first_homes_choose gives them */
 };
 
 /* Seats `count` members (any order; copied), of which the caller knows members[i] as names[i].
@@ -24,6 +25,9 @@ void seating_free(struct seating *seating);
 /* Writes the homes of `partition`, the most preferred first, to `out` (room for PREFLIST_MAX_N) and
  * returns how many. */
 size_t seating_homes(const struct seating *seating, uint16_t partition, uint16_t *out);
+
+/* The same, but with the home in front that first_homes.h has chosen. */
+size_t seating_balanced_homes(const struct seating *seating, uint16_t partition, uint16_t *out);
 
 /* Writes up to `max` fallbacks of `partition`, the most preferred first, to `out` and returns how
  * many. */

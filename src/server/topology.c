@@ -50,8 +50,8 @@ static uint64_t mix(uint64_t sum, const void *bytes, size_t len) {
 }
 
 static uint64_t fingerprint_of(const struct member_view *members, size_t count,
-                               uint32_t partitions) {
-    uint64_t sum = mix(count, &partitions, sizeof(partitions));
+                               uint64_t homes_hash) {
+    uint64_t sum = mix(count, &homes_hash, sizeof(homes_hash));
     for (size_t i = 0; i < count; i++) {
         const struct member_view *member = &members[i];
         uint64_t numbers[] = {member->address.port, member->tls_port,    member->cluster_port,
@@ -179,7 +179,7 @@ enum rd_err topology_update(struct topology *topology, const struct node *node,
     for (size_t i = 0; i < count; i++) {
         node_member(node, i, now, &members[i]);
     }
-    uint64_t fingerprint = fingerprint_of(members, count, node_partitions(node));
+    uint64_t fingerprint = fingerprint_of(members, count, node_homes_hash(node));
     if (!topology->known || fingerprint != topology->fingerprint) {
         struct topology_range *ranges = NULL;
         size_t range_count = 0;

@@ -63,6 +63,7 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/scenario_overtaken.c src/sim/scenario_places.c src/sim/scenario_places.h src/sim/scenario_reap.c src/sim/scenario_repair.c src/sim/scenario_replaced.c src/sim/scenario_reads.c \
 	src/sim/scenario_rmw.c src/sim/scenario_turns.c src/sim/scenario_two_places.c src/sim/scenario_waiting.c src/sim/scenario_wiped.c \
 	src/sim/scenario_merged.c \
+	src/sim/scenario_share.c \
 	src/sim/scenario_conditional.c \
 	src/sim/scenario_deltas.c \
 	src/sim/scenario_large.c \

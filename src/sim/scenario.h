@@ -452,6 +452,10 @@ void scenario_leaver_is_stopped_at_once(struct cluster *c);
 void scenario_two_places_for_one_member(struct cluster *c);
 void scenario_news_of_one_place_missed(struct cluster *c);
 
+/* scenario_share.c: each member is the first home replica of its share of the partitions. */
+void scenario_joiners_get_their_share(struct cluster *c);
+void scenario_upgrade_shares_the_work(struct cluster *c);
+
 /* scenario_moving.c: requests that are under way while the places of their keys change hands. */
 void scenario_former_home_says_nothing(struct cluster *none);
 void scenario_former_home_is_asked(struct cluster *c);

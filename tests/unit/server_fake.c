@@ -714,6 +714,10 @@ size_t node_preflist(const struct node *node, uint16_t partition, uint16_t *out,
     return count;
 }
 
+uint64_t node_homes_hash(const struct node *node) {
+    return fake_of(node)->partitions; /* its homes follow from these and the members */
+}
+
 uint32_t node_partitions(const struct node *node) {
     return fake_of(node)->partitions;
 }
