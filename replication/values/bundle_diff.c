@@ -11,9 +11,7 @@
 static uint32_t count_same(const struct bundle_diff *diff, uint32_t count) {
     const struct resp_slice old = bundle_run(diff->old, diff->old_at, diff->old_at + count);
     const struct resp_slice now = bundle_run(diff->now, diff->now_at, diff->now_at + count);
-    const size_t shorter = least(old.len, now.len);
-    const size_t len =
-        old.data == now.data ? shorter : bytes_common_len(old.data, now.data, shorter);
+    const size_t len = bytes_common_len(old.data, now.data, least(old.len, now.len));
     uint32_t low = 0, high = count;
     if (len == old.len && len == now.len)
         return high;
@@ -30,12 +28,15 @@ static uint32_t count_same(const struct bundle_diff *diff, uint32_t count) {
 /* Passes the elements that are the same in both, and adds them to `*out`. */
 static void pass_same(struct bundle_diff *diff, struct bundle_difference *out) {
     while (diff->old_at < diff->old->count && diff->now_at < diff->now->count) {
-        const uint32_t count =
-            (uint32_t)least(bundle_piece(diff->old, diff->old_at).end - diff->old_at,
-                            bundle_piece(diff->now, diff->now_at).end - diff->now_at);
-        const uint32_t same = count_same(diff, count);
+        const struct piece_of_row old = bundle_piece(diff->old, diff->old_at);
+        const struct piece_of_row now = bundle_piece(diff->now, diff->now_at);
+        const uint32_t count = (uint32_t)least(old.end - diff->old_at, now.end - diff->now_at);
+        const bool is_shared = bundle_start_in_piece(diff->old, &old, diff->old_at) ==
+                               bundle_start_in_piece(diff->now, &now, diff->now_at);
+        const uint32_t same = is_shared ? count : count_same(diff, count);
         out->same += same;
-        out->same_bytes += bundle_bytes(diff->old, diff->old_at, diff->old_at + same);
+        if (same > 0)
+            out->same_bytes += bundle_run(diff->old, diff->old_at, diff->old_at + same).len;
         diff->old_at += same;
         diff->now_at += same;
         if (same < count)

@@ -375,6 +375,9 @@ void elements_free(struct elements *elements) {
         floors_free(elements->floors);
     }
     leave_order(elements);
+    for (const struct held_blob *held = elements->held; held != NULL; held = held->next) {
+        blob_unref(held->blob);
+    }
     arena_free(&elements->bytes);
     bundle_unref(elements->bundle);
     elements_init(elements, KIND_STRING, 0);

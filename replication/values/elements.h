@@ -50,6 +50,7 @@ struct element {
     bool fresh;                        /* elements_change_at: there was none of that name before */
 };
 
+struct blob;
 struct bundle;
 struct floors;
 struct rank_changes;
@@ -154,8 +155,9 @@ struct elements {
     struct elements_effort effort;
     /* The rest is private to elements.c. */
     struct element_index living, changes;
-    struct bundle *bundle; /* a reference: what has not been looked at yet is in there; or NULL */
-    struct floors *floors; /* of the counters in the bundle, in `bytes`; or NULL */
+    struct bundle *bundle;  /* a reference: what has not been looked at yet is in there; or NULL */
+    struct floors *floors;  /* of the counters in the bundle, in `bytes`; or NULL */
+    struct held_blob *held; /* see elements_hold; a list in `bytes` */
     struct arena bytes;
     enum rd_err err;
     uint32_t carved; /* so many times only a part of a block was read */
@@ -267,6 +269,10 @@ const struct element *elements_taken_at(const struct elements *elements, uint32_
  * already, as if elements_add had been called for each; there are no others yet. They are read when
  * somebody looks at them. */
 void elements_borrow(struct elements *elements, struct bundle *bundle, bool all);
+
+/* Keeps a reference to `blob` until elements_free, for bytes that are borrowed from it. Error:
+ * RD_ENOMEM. */
+enum rd_err elements_hold(const struct elements *elements, struct blob *blob);
 
 /* Makes `*to` (overwritten) the same elements without changes, to be changed apart from `from`,
  * which has no source. It borrows their bytes, so `from` must outlive it, and must not change

@@ -17,6 +17,19 @@ void elements_borrow(struct elements *elements, struct bundle *bundle, bool all)
     }
 }
 
+enum rd_err elements_hold(const struct elements *elements, struct blob *blob) {
+    if (elements->held != NULL && elements->held->blob == blob) {
+        return RD_OK;
+    }
+    struct held_blob *held = arena_alloc(&reading(elements)->bytes, sizeof *held);
+    if (held == NULL) {
+        return RD_ENOMEM;
+    }
+    *held = (struct held_blob){blob_ref(blob), elements->held};
+    reading(elements)->held = held;
+    return RD_OK;
+}
+
 /* Gives `to` the blocks of `from`, if that has any. Error: RD_ENOMEM. */
 static enum rd_err copy_blocks(const struct element_index *from, struct element_index *to) {
     if (from->block_count == 0) {

@@ -18,6 +18,11 @@ struct element_block {
     bool uncounted; /* it may have fewer elements than it seems */
 };
 
+struct held_blob {
+    struct blob *blob; /* a reference */
+    struct held_blob *next;
+};
+
 /* Keeps the first error. */
 static inline enum rd_err fail(struct elements *elements, enum rd_err err) {
     if (elements->err == RD_OK) {

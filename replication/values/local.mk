@@ -6,6 +6,9 @@ replication_values_libvalues_a_SOURCES = \
 	replication/values/actors.h \
 	replication/values/adoption.c \
 	replication/values/adoption.h \
+	replication/values/btree.c replication/values/btree.h replication/values/btree_apply.c \
+	replication/values/btree_memory.c replication/values/btree_memory.h \
+	replication/values/btree_node.c replication/values/btree_node.h \
 	replication/values/bundle_ahead.c \
 	replication/values/bundle.c \
 	replication/values/bundle.h \
@@ -104,6 +107,7 @@ replication_values_libvalues_a_SOURCES = \
 	replication/values/slot.h \
 	replication/values/varint.c \
 	replication/values/varint.h \
+	replication/values/vector.c replication/values/vector.h \
 	replication/values/version.c \
 	replication/values/version.h
 
@@ -208,3 +212,18 @@ tests_unit_check_actors_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 check_PROGRAMS += tests/unit/check_bundle_one
 tests_unit_check_bundle_one_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 tests_unit_check_bundle_one_LDFLAGS = $(OOM_LDFLAGS)
+
+check_PROGRAMS += tests/unit/check_btree
+tests_unit_check_btree_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+tests_unit_check_btree_LDFLAGS = $(OOM_LDFLAGS)
+
+check_PROGRAMS += tests/unit/check_vector
+tests_unit_check_vector_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+
+check_PROGRAMS += tests/unit/check_score_order
+tests_unit_check_score_order_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+tests_unit_check_score_order_LDFLAGS = $(OOM_LDFLAGS)
+
+EXTRA_PROGRAMS += tests/fuzz/fuzz_btree
+tests_fuzz_fuzz_btree_LDADD = $(UP_TO_VALUES)
+tests_fuzz_fuzz_btree_LDFLAGS = $(FUZZ_LDFLAGS)

@@ -16,13 +16,12 @@ bool ranks_of(const struct elements *elements, struct ranks *out) {
 /* ---- the order that is kept ------------------------------------------------------------------ */
 
 static uint32_t kept_count(const struct ranks *ranks) {
-    return ranks->ranking != NULL ? ranks->ranking->list.count
-                                  : elements_count(&ranks->order->members);
+    return ranks->ranking != NULL ? ranks->ranking->list.count : score_order_count(ranks->order);
 }
 
 static uint32_t kept_before(const struct ranks *ranks, const struct zset_member *member) {
     return ranks->ranking != NULL ? rank_list_before(&ranks->ranking->list, member)
-                                  : score_order_before(ranks->order, member);
+                                  : score_order_before(ranks->order, ranks->elements, member);
 }
 
 static struct zset_member kept_at(const struct ranks *ranks, uint32_t rank) {

@@ -9,8 +9,8 @@
 
 /* All borrowed until the elements are next changed, or others are asked for their ranks. */
 struct ranks {
-    struct ranking *ranking;         /* of a set with pages; or NULL, and then: */
-    const struct score_order *order; /* that of */
+    struct ranking *ranking;   /* of a set with pages; or NULL, and then: */
+    struct score_order *order; /* that of */
     const struct elements *elements;
     struct rank_changes *changes; /* NULL: there are none */
 };

@@ -1,10 +1,10 @@
 /* The members of large sorted sets in the order of their scores.
  *
  * Elements are stored by name, so a rank or a range takes a look at all of them. For the sets that
- * are asked for again and again a node keeps the order in memory, together with the bundle that it
- * was made from. When the set has changed, the two bundles are compared, and only the members that
- * differ are sorted in. So no write, merge or repair has to tell anybody, and a wrong key costs
- * only time. */
+ * are asked for again and again a node keeps the order in memory, as a B+tree (btree.h), together
+ * with the bundle that it was made from. When the set has changed, the two bundles are compared,
+ * and each member that differs is moved in the tree. So no write, merge or repair has to report
+ * anything, and a wrong key costs only time. */
 #ifndef RD_REPLICATION_VALUES_SCORE_ORDER_H
 #define RD_REPLICATION_VALUES_SCORE_ORDER_H
 
@@ -12,7 +12,6 @@
 #include "replication/values/rank_list.h"
 
 #define SCORE_ORDER_LEAST_MEMBERS 256
-#define SCORE_ORDERS_MOST 64
 #define SCORE_ORDERS_MOST_BYTES ((size_t)64 << 20) /* of orders and their bundles */
 
 /* A member in the order. */
@@ -21,18 +20,14 @@ struct zset_item {
     uint32_t index; /* among the elements, which are by name: so it orders those of one score */
 };
 
-struct score_order {
-    uint64_t key_hash;
-    uint64_t used;           /* score_orders.uses when it was last asked for */
-    struct elements members; /* of a bundle, unchanged */
-    uint64_t floor_sum;      /* of the parts that have floors, none of which is in the bundle */
-    struct zset_item *items; /* owned: all of them. NULL: the key was asked for only once */
-};
+/* The order of one set. */
+struct score_order;
 
-/* A zeroed struct is empty. */
+/* Those of a node. A zeroed struct is empty. */
 struct score_orders {
-    struct score_order orders[SCORE_ORDERS_MOST];
-    uint64_t uses;
+    struct score_order *table;  /* private */
+    struct score_order *by_use; /* private: the one that was used longest ago comes first */
+    size_t bytes;               /* of all; above the limit only if there is just one */
 };
 
 /* Frees all. */
@@ -46,13 +41,18 @@ void score_orders_offer(struct score_orders *orders, struct resp_slice key,
 /* The order of their bundle, borrowed until the next call. What has changed since is in
  * elements->reordered, if anything has. NULL: the set is small or is asked for the first time, no
  * orders were offered, a score depends on a floor, or memory has run out. */
-const struct score_order *score_order_of(const struct elements *elements);
+struct score_order *score_order_of(const struct elements *elements);
 
-/* How many of its members come before `member`, which need not be there. */
-uint32_t score_order_before(const struct score_order *order, const struct zset_member *member);
+/* How many members it has. */
+uint32_t score_order_count(const struct score_order *order);
 
-/* Its member with that rank. The name is borrowed from `elements`, whose order it is. */
-struct zset_member score_order_at(const struct score_order *order, const struct elements *elements,
+/* How many of them come before `member`, which need not be there. `elements`: those whose order it
+ * is. They keep the error if memory runs out. */
+uint32_t score_order_before(const struct score_order *order, const struct elements *elements,
+                            const struct zset_member *member);
+
+/* Its member with that rank. The name lasts as long as `elements`, which are as above. */
+struct zset_member score_order_at(struct score_order *order, const struct elements *elements,
                                   uint32_t rank);
 
 /* The score of a member. */

@@ -338,7 +338,7 @@ static int lowest_kept_score(struct score_orders *orders, const struct copy *cop
     MUST(read.orders != NULL);
     OK(elements_fork(&read, &elements));
     (void)score_order_of(&elements); /* a key gets one when it is asked for again */
-    const struct score_order *order = score_order_of(&elements);
+    struct score_order *order = score_order_of(&elements);
     const int score = order != NULL ? (int)score_order_at(order, &elements, 0).score : -1;
     elements_free(&elements);
     elements_free(&read);
