@@ -171,6 +171,8 @@ static const struct {
     {"bind 127.0.0.1;127.0.0.2\n",
      "*saved.conf, line 1: 'bind': '127.0.0.1;127.0.0.2' is no address and no name of a host\n",
      NULL, NULL},
+    {"cluster-announce-hostname db1:7001\n",
+     "*saved.conf, line 1: 'cluster-announce-hostname' is no name of a host\n", NULL, NULL},
     {"cluster-announce-ip 10.0.0.1/24\n",
      "*saved.conf, line 1: 'cluster-announce-ip' is no address and no name of a host\n", NULL,
      NULL},

@@ -122,6 +122,8 @@ static const struct {
     {"enable-debug-command local", "enable-debug-command", "local"},
     {"cluster-port 17000", "cluster-port", "17000"},
     {"cluster-announce-ip 10.1.1.1", "cluster-announce-ip", "10.1.1.1"},
+    {"cluster-announce-hostname db1.example", "cluster-announce-hostname", "db1.example"},
+    {"cluster-preferred-endpoint-type hostname", "cluster-preferred-endpoint-type", "hostname"},
     {"cluster-announce-port 1", "cluster-announce-port", "1"},
     {"cluster-announce-tls-port 3", "cluster-announce-tls-port", "3"},
     {"cluster-announce-bus-port 2", "cluster-announce-bus-port", "2"},

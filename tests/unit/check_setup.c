@@ -34,6 +34,12 @@ static const struct {
     {"bind localhost", "localhost"},
     {"bind localhost node7.example", "node7.example"},
     {"bind 10.0.0.5\ncluster-announce-ip 203.0.113.1", "203.0.113.1"},
+    {"bind 10.0.0.5\ncluster-announce-hostname db1.example", "db1.example"},
+    {"cluster-announce-ip 10.0.0.5\ncluster-announce-hostname db1.example", "10.0.0.5"},
+    {"cluster-announce-ip 10.0.0.5\ncluster-announce-hostname db1.example\n"
+     "cluster-preferred-endpoint-type hostname",
+     "db1.example"},
+    {"cluster-announce-ip 10.0.0.5\ncluster-preferred-endpoint-type hostname", "10.0.0.5"},
     {"bind ''", ""},
 };
 

@@ -25,6 +25,9 @@
 #define CONFIG_MOST_MISTAKES 100
 #define CONFIG_INERT_VALUES 20
 
+/* What a node announces if it was given both an address and a name. */
+enum endpoint_type { ENDPOINT_IP, ENDPOINT_HOSTNAME, ENDPOINT_UNKNOWN /* like ENDPOINT_IP */ };
+
 enum config_appendfsync { APPENDFSYNC_ALWAYS, APPENDFSYNC_EVERYSEC, APPENDFSYNC_NO };
 enum config_debug { DEBUG_COMMAND_NO, DEBUG_COMMAND_YES, DEBUG_COMMAND_LOCAL };
 enum config_client_class {
@@ -94,6 +97,8 @@ struct config {
     /* The cluster. */
     int64_t cluster_port; /* 0 until config_finish: then port, or tls_port if that is 0, + 10000 */
     char *cluster_announce_ip;
+    char *cluster_announce_hostname;
+    int cluster_endpoint_type;                                              /* enum endpoint_type */
     int64_t cluster_announce_port;                                          /* 0: port */
     int64_t cluster_announce_tls_port;                                      /* 0: tls_port */
     int64_t cluster_announce_bus_port;                                      /* 0: cluster_port */

@@ -114,6 +114,10 @@ static const char *check_all(const struct config *config) {
     if (config->cluster_announce_ip[0] != '\0' && !config_is_host(config->cluster_announce_ip)) {
         return "'cluster-announce-ip' is no address and no name of a host";
     }
+    if (config->cluster_announce_hostname[0] != '\0' &&
+        !config_is_host(config->cluster_announce_hostname)) {
+        return "'cluster-announce-hostname' is no name of a host";
+    }
     if (config->failure_timeout_ms <= config->gossip_interval_ms) {
         return "'failure-timeout' must be above 'gossip-interval'";
     }

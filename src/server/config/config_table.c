@@ -28,6 +28,10 @@ static const struct config_choice partitioners[] = {{"crc16", PARTITIONER_CRC16}
                                                     {"md5", PARTITIONER_MD5},
                                                     {"database", PARTITIONER_DATABASE},
                                                     {NULL, 0}};
+static const struct config_choice endpoint_types[] = {{"ip", ENDPOINT_IP},
+                                                      {"hostname", ENDPOINT_HOSTNAME},
+                                                      {"unknown-endpoint", ENDPOINT_UNKNOWN},
+                                                      {NULL, 0}};
 static const struct config_choice resolutions[] = {
     {"siblings", CONFLICT_SIBLINGS}, {"last-write-wins", CONFLICT_LAST_WRITE_WINS}, {NULL, 0}};
 static const struct config_choice first_channels[] = {
@@ -173,6 +177,13 @@ static const struct config_directive directives[] = {
      NODE_HOST_BYTES - 1, NULL, NULL,
      "The address others reach this node at; empty: the first of bind that is not a\n"
      "wildcard, else as peers see it."},
+    {"cluster-announce-hostname", CONFIG_TEXT, CONFIG_AT_START, AT(cluster_announce_hostname), "",
+     0, NODE_HOST_BYTES - 1, NULL, NULL,
+     "The DNS name that peers and clients reach this node at, in place of its address. With it\n"
+     "a node that has lost its data is recognized at a new address, and is rebuilt."},
+    {"cluster-preferred-endpoint-type", CONFIG_CHOICE, CONFIG_AT_START, AT(cluster_endpoint_type),
+     "ip", 0, 0, endpoint_types, NULL,
+     "Which is announced if cluster-announce-ip and cluster-announce-hostname are both set."},
     {"cluster-announce-port", CONFIG_INT, CONFIG_AT_START, AT(cluster_announce_port), "0", 0, 65535,
      NULL, NULL, "The port clients reach this node at; 0: port."},
     {"cluster-announce-tls-port", CONFIG_INT, CONFIG_AT_START, AT(cluster_announce_tls_port), "0",
@@ -411,7 +422,6 @@ static const struct config_stranger strangers[] = {
     IGNORED("close-on-replica-write"),
     IGNORED("close-on-slave-write"),
     IGNORED("cluster-allow-*"),
-    IGNORED("cluster-announce-hostname"),
     IGNORED("cluster-announce-human-nodename"),
     IGNORED("cluster-blacklist-ttl"),
     IGNORED("cluster-compatibility-sample-ratio"),
@@ -422,7 +432,6 @@ static const struct config_stranger strangers[] = {
     IGNORED("cluster-manual-failover-timeout"),
     IGNORED("cluster-migration-barrier"),
     IGNORED("cluster-node-timeout"),
-    IGNORED("cluster-preferred-endpoint-type"),
     IGNORED("cluster-replica-*"),
     IGNORED("cluster-require-full-coverage"),
     IGNORED("cluster-slave-*"),

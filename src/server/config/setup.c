@@ -43,8 +43,18 @@ bool setup_is_reachable(const struct config *config) {
     return false;
 }
 
+/* The address or name that the configuration gives the node; empty: none. */
+static const char *configured_host(const struct config *config) {
+    const char *ip = config->cluster_announce_ip;
+    const char *name = config->cluster_announce_hostname;
+    if (ip[0] != '\0' && name[0] != '\0') {
+        return config->cluster_endpoint_type == ENDPOINT_HOSTNAME ? name : ip;
+    }
+    return name[0] != '\0' ? name : ip;
+}
+
 void setup_announce_host(const struct config *config, char out[NODE_HOST_BYTES]) {
-    const char *chosen = config->cluster_announce_ip;
+    const char *chosen = configured_host(config);
     const char *loopback = "";
     bool wildcard = false;
     for (size_t i = 0; i < config->bind.count && chosen[0] == '\0'; i++) {

@@ -14,7 +14,7 @@ struct tls_context;
 /* Fills `out` for node_new; it borrows the seeds of `config`. */
 void setup_node_conf(const struct config *config, struct node_conf *out);
 
-/* Chooses the address this node tells others: cluster-announce-ip; else the first of bind that is neither a wildcard nor of this
+/* Chooses the address this node tells others: cluster-announce-ip or cluster-announce-hostname; else the first of bind that is neither a wildcard nor of this
  * machine only; else, if there is no wildcard, the first of all; else "" (others know it as they see it). */
 void setup_announce_host(const struct config *config, char out[NODE_HOST_BYTES]);
 
