@@ -1,4 +1,5 @@
-# Ready files for Prometheus, Grafana and HAProxy; see doc/monitoring.md and doc/load-balancer.md.
+# Ready files for Prometheus, Grafana, HAProxy, Docker Compose and Kubernetes; see doc/monitoring.md,
+# doc/load-balancer.md and doc/containers.md.
 
 prometheusdir = $(pkgdatadir)/prometheus
 dist_prometheus_DATA = contrib/prometheus/prometheus.yml contrib/prometheus/redynamo-alerts.yml
@@ -8,3 +9,11 @@ dist_grafana_DATA = contrib/grafana/redynamo.json
 
 haproxydir = $(pkgdatadir)/haproxy
 dist_haproxy_DATA = contrib/haproxy/haproxy.cfg
+
+composedir = $(pkgdatadir)/compose
+dist_compose_DATA = contrib/compose/compose.yaml
+
+kubernetesdir = $(pkgdatadir)/kubernetes
+dist_kubernetes_DATA = contrib/kubernetes/redynamo.yaml
+
+EXTRA_DIST += tests/containers

@@ -1,0 +1,142 @@
+# Three Redynamo nodes in Kubernetes 1.26 or newer; see doc/containers.md.
+# Needs the image of Containerfile, and a Secret named redynamo with the key secrets.conf.
+
+# For applications: one address, which leads to the nodes that are ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: redynamo
+spec:
+  selector:
+    app.kubernetes.io/name: redynamo
+  ports:
+    - {name: redis, port: 6379, targetPort: redis}
+---
+# Gives each pod its DNS name. A node is ready only when it has met others,
+# so the names must resolve before that.
+apiVersion: v1
+kind: Service
+metadata:
+  name: redynamo-nodes
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: redynamo
+  ports:
+    - {name: redis, port: 6379, targetPort: redis}
+    - {name: cluster, port: 16379, targetPort: cluster}
+    - {name: metrics, port: 9121, targetPort: metrics}
+---
+# Quorums of 2 out of 3 replicas allow one node to be away, however many there are.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: redynamo
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: redynamo
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: redynamo
+spec:
+  replicas: 3
+  serviceName: redynamo-nodes
+  # The first pod cannot become ready alone. Updates still go one pod at a time.
+  podManagementPolicy: Parallel
+  # Time for a restarted node to get the writes that it has missed.
+  minReadySeconds: 10
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: redynamo
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: redynamo
+    spec:
+      terminationGracePeriodSeconds: 300
+      automountServiceAccountToken: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 999
+        runAsGroup: 999
+        fsGroup: 999
+        # Otherwise each start would make the data files accessible to the group.
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: DoNotSchedule
+          nodeTaintsPolicy: Honor
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: redynamo
+      containers:
+        - name: redynamo
+          image: redynamo:0.2.0
+          env:
+            - name: POD
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: NAMESPACE
+              valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
+          args:
+            - --include
+            - /run/secrets/redynamo/secrets.conf
+            - --metrics-port
+            - "9121"
+            # By this name the others recognize a pod that comes back
+            # with another address and an empty volume.
+            - --cluster-announce-hostname
+            - $(POD).redynamo-nodes.$(NAMESPACE).svc
+            - --seed
+            - redynamo-0.redynamo-nodes.$(NAMESPACE).svc:16379
+            - redynamo-1.redynamo-nodes.$(NAMESPACE).svc:16379
+            - redynamo-2.redynamo-nodes.$(NAMESPACE).svc:16379
+          ports:
+            - {name: redis, containerPort: 6379}
+            - {name: cluster, containerPort: 16379}
+            - {name: metrics, containerPort: 9121}
+          # A node with much data may take minutes to open it.
+          startupProbe:
+            httpGet: {path: /health, port: metrics}
+            periodSeconds: 2
+            failureThreshold: 900
+          # Not /ready: a node that lacks a quorum gains nothing from a restart.
+          livenessProbe:
+            httpGet: {path: /health, port: metrics}
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {path: /ready, port: metrics}
+            periodSeconds: 2
+            timeoutSeconds: 2
+          # The Service goes on sending new connections for a moment.
+          lifecycle:
+            preStop:
+              exec: {command: [sleep, "3"]}
+          # doc/sizing.md says what a node needs.
+          resources:
+            requests: {cpu: 500m, memory: 1Gi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/redynamo}
+            - {name: secrets, mountPath: /run/secrets/redynamo, readOnly: true}
+      volumes:
+        - name: secrets
+          secret: {secretName: redynamo, defaultMode: 0440}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: {storage: 10Gi}
