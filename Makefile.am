@@ -30,6 +30,7 @@ EXTRA_DIST += Containerfile debian scripts/package tests/package
 UP_TO_BASE = base/libbase.a $(CRYPTO_LIBS) $(XXHASH_LIBS)
 UP_TO_RESP = resp/libresp.a $(UP_TO_BASE)
 UP_TO_VALUES = replication/values/libvalues.a $(UP_TO_RESP)
+UP_TO_ORMAP = replication/ormap/libormap.a $(UP_TO_VALUES)
 UP_TO_CORE = replication/core/libcore.a $(UP_TO_VALUES)
 UP_TO_CLUSTER = replication/cluster/libcluster.a $(UP_TO_CORE)
 UP_TO_REPLICA = replication/replica/libreplica.a $(UP_TO_CLUSTER)
@@ -56,6 +57,7 @@ include src/store/local.mk
 include base/local.mk
 include resp/local.mk
 include replication/values/local.mk
+include replication/ormap/local.mk
 include replication/core/local.mk
 include replication/cluster/local.mk
 include replication/replica/local.mk

@@ -200,7 +200,8 @@ tests_unit_check_node_SOURCES = tests/unit/check_node.c $(NODE_RIG)
 tests_unit_check_node_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
 FUZZED_DECODERS = replication/certificate.c replication/context.c replication/hint.c replication/layout.c replication/member.c \
-	replication/object_codec.c replication/reap_pack.c replication/scan_page.c replication/wire.c
+	replication/object_codec.c replication/reap_pack.c replication/scan_page.c replication/wire.c \
+	replication/ormap/ormap_slice_codec.c replication/values/btree_node.c
 
 EXTRA_DIST += \
 	tests/fuzz/corpus/fuzz_node/nobody_has_a_place \

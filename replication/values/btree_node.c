@@ -146,6 +146,12 @@ struct btree_child btree_node_child(const struct btree_node *node, uint32_t inde
     return child;
 }
 
+struct resp_slice btree_node_summary(const struct btree_node *node, uint32_t index) {
+    assert(node->height > 0 && index < node->count);
+    const uint8_t *value = entry_at(node, index).value.data;
+    return (struct resp_slice){value + AT_SUMMARY, value[AT_SUMMARY_LEN]};
+}
+
 /* ---- checking -------------------------------------------------------------------------------- */
 
 bool btree_child_is_valid(struct resp_slice value) {

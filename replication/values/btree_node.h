@@ -17,6 +17,7 @@ struct btree_range {
     struct resp_slice low, high;
 };
 
+/* In a node the value lies directly behind the key. */
 struct btree_entry {
     struct resp_slice key, value;
 };
@@ -94,6 +95,9 @@ uint32_t btree_node_child_for(const struct btree_node *node, struct resp_slice k
 
 /* Likewise: the child at `index` < node->count. */
 struct btree_child btree_node_child(const struct btree_node *node, uint32_t index);
+
+/* Likewise: only its summary. */
+struct resp_slice btree_node_summary(const struct btree_node *node, uint32_t index);
 
 /* The description of a child, which is all but its range and height: whether any bytes are one,
  * what a valid one says, how long it is, and how it is written. */

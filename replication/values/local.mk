@@ -227,3 +227,4 @@ tests_unit_check_score_order_LDFLAGS = $(OOM_LDFLAGS)
 EXTRA_PROGRAMS += tests/fuzz/fuzz_btree
 tests_fuzz_fuzz_btree_LDADD = $(UP_TO_VALUES)
 tests_fuzz_fuzz_btree_LDFLAGS = $(FUZZ_LDFLAGS)
+EXTRA_DIST += tests/fuzz/corpus/fuzz_btree/inner_node tests/fuzz/corpus/fuzz_btree/root

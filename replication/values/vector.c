@@ -33,11 +33,10 @@ static uint64_t seek(struct reader *reader, const struct actor *actor) {
 
 bool vector_is_valid(struct resp_slice bytes) {
     struct reader reader = reader_of(bytes);
-    for (uint32_t count = 1; reader.entry.counter > 0; count++) {
+    while (reader.entry.counter > 0) {
         const struct actor last = reader.entry.actor;
         advance(&reader);
-        if (count > VERSION_MAX_ENTRIES ||
-            (reader.entry.counter > 0 && actor_compare(&last, &reader.entry.actor) >= 0))
+        if (reader.entry.counter > 0 && actor_compare(&last, &reader.entry.actor) >= 0)
             return false;
     }
     return reader.at == bytes.len;

@@ -1,0 +1,150 @@
+/* The siblings of one name. See ormap_sibling.h.
+ *
+ * Encoding of one (ormap_bytes.h): its dot; its stamp as a word; `expires_ms`, `key_expires_ms` and
+ * `increments` as numbers; its value as a string. */
+#include "replication/ormap/ormap_sibling.h"
+
+#include "replication/ormap/ormap_bytes.h"
+#include "replication/values/hlc.h"
+#include "replication/values/lifetime.h"
+
+#define SIBLING_MAX_BYTES (DOT_MAX_BYTES + 8 + 4 * VARINT_MAX_BYTES) /* beside its value */
+
+bool ormap_sibling_next(struct resp_slice *rest, struct ormap_sibling *out) {
+    struct resp_slice at = *rest;
+    if (at.len == 0 || !take_dot(&at, &out->dot) || !take_word(&at, &out->stamp) ||
+        !take_number(&at, &out->expires_ms) || !take_number(&at, &out->key_expires_ms) ||
+        !take_number(&at, &out->increments) || !take_string(&at, &out->value))
+        return false;
+    *rest = at;
+    return true;
+}
+
+static uint8_t *put_sibling(uint8_t *at, const struct ormap_sibling *sibling) {
+    at = put_word(at + dot_write(&sibling->dot, at), sibling->stamp);
+    at = put_number(put_number(at, sibling->expires_ms), sibling->key_expires_ms);
+    return put_string(put_number(at, sibling->increments), sibling->value);
+}
+
+uint64_t ormap_sibling_expires_ms(const struct ormap_sibling *sibling,
+                                  const struct ormap_context *context) {
+    struct ormap_expiry expiry = {.expires_ms = sibling->key_expires_ms};
+    (void)ormap_expiry_of(context, &sibling->dot, &expiry);
+    return lifetime_earlier(expiry.expires_ms, sibling->expires_ms);
+}
+
+static bool read_step(struct resp_slice value, struct amount *out) {
+    size_t at = 0;
+    return amount_read(value, &at, out) == RD_OK && at == value.len;
+}
+
+struct amount ormap_sibling_step(const struct ormap_sibling *sibling) {
+    struct amount step;
+    return sibling->increments > 0 && read_step(sibling->value, &step) ? step : (struct amount){0};
+}
+
+bool ormap_siblings_are_valid(struct resp_slice siblings, struct resp_slice vector) {
+    struct ormap_sibling sibling;
+    struct dot last = {0};
+    struct amount step;
+    for (; ormap_sibling_next(&siblings, &sibling); last = sibling.dot)
+        if (dot_compare(&last, &sibling.dot) >= 0 || !vector_has(vector, &sibling.dot) ||
+            sibling.stamp > HLC_MAX_STAMP || sibling.increments > sibling.dot.counter ||
+            (sibling.increments > 0 && !read_step(sibling.value, &step)))
+            return false;
+    return siblings.len == 0 && last.counter > 0;
+}
+
+enum rd_err ormap_siblings_encode(struct arena *arena, const struct ormap_sibling *siblings,
+                                  size_t count, struct resp_slice *out) {
+    size_t room = 0;
+    for (size_t i = 0; i < count; i++)
+        room += SIBLING_MAX_BYTES + siblings[i].value.len;
+    uint8_t *first = arena_alloc(arena, room), *at = first;
+    if (first == NULL)
+        return RD_ENOMEM;
+    for (size_t i = 0; i < count; i++)
+        at = put_sibling(at, &siblings[i]);
+    *out = bytes_between(first, at);
+    return RD_OK;
+}
+
+/* ---- the join -------------------------------------------------------------------------------- */
+
+/* One side of a join. */
+struct side {
+    struct resp_slice rest;
+    struct ormap_sibling sibling;
+    struct resp_slice bytes; /* of that sibling; empty: there is none left */
+};
+
+static void advance(struct side *side) {
+    const struct resp_slice before = side->rest;
+    (void)ormap_sibling_next(&side->rest, &side->sibling);
+    side->bytes = (struct resp_slice){before.data, before.len - side->rest.len};
+}
+
+/* Of two with one dot. Equally wide ones differ only after damage; all replicas choose alike. */
+static struct resp_slice wider_of(const struct side *a, const struct side *b) {
+    if (a->sibling.increments != b->sibling.increments)
+        return a->sibling.increments > b->sibling.increments ? a->bytes : b->bytes;
+    return resp_slice_compare(a->bytes, b->bytes) >= 0 ? a->bytes : b->bytes;
+}
+
+enum rd_err ormap_siblings_join(struct arena *arena, struct resp_slice a,
+                                struct resp_slice a_vector, struct resp_slice b,
+                                struct resp_slice b_vector, struct resp_slice *out) {
+    if (resp_slice_equal(a, b)) {
+        *out = a;
+        return RD_OK;
+    }
+    uint8_t *first = arena_alloc(arena, a.len + b.len), *at = first;
+    if (first == NULL)
+        return RD_ENOMEM;
+    struct side left = {.rest = a}, right = {.rest = b};
+    advance(&left);
+    advance(&right);
+    while (left.bytes.len > 0 || right.bytes.len > 0) {
+        const int order = left.bytes.len > 0 && right.bytes.len > 0
+                              ? dot_compare(&left.sibling.dot, &right.sibling.dot)
+                              : (right.bytes.len > 0) - (left.bytes.len > 0);
+        if (order == 0)
+            at = put_bytes(at, wider_of(&left, &right));
+        if (order < 0 && !vector_has(b_vector, &left.sibling.dot))
+            at = put_bytes(at, left.bytes);
+        if (order > 0 && !vector_has(a_vector, &right.sibling.dot))
+            at = put_bytes(at, right.bytes);
+        if (order <= 0)
+            advance(&left);
+        if (order >= 0)
+            advance(&right);
+    }
+    *out = bytes_between(first, at);
+    return RD_OK;
+}
+
+/* ---- for readers ----------------------------------------------------------------------------- */
+
+struct resp_slice ormap_siblings_value(struct resp_slice siblings, bool is_score,
+                                       uint8_t room[AMOUNT_TEXT_BYTES]) {
+    struct ormap_sibling sibling, base = {0}, newest = {0};
+    struct amount sum = {0}, based;
+    bool adds = false;
+    while (ormap_sibling_next(&siblings, &sibling)) { /* of equal stamps the last dot wins */
+        newest = sibling.stamp >= newest.stamp ? sibling : newest;
+        if (sibling.increments > 0) {
+            const struct amount step = ormap_sibling_step(&sibling);
+            amount_add(&sum, &step);
+            adds = true;
+        } else if (sibling.stamp >= base.stamp) {
+            base = sibling;
+        }
+    }
+    if (!adds)
+        return base.value;
+    if (base.value.len > 0 && amount_parse(base.value, is_score, &based))
+        amount_add(&sum, &based);
+    else if (newest.increments == 0)
+        return base.value;
+    return (struct resp_slice){room, amount_print(&sum, is_score, room)};
+}

@@ -1,0 +1,127 @@
+/* Summaries of subtrees. See ormap_summary.h.
+ *
+ * Encoding (ormap_bytes.h): digest and stamp as words, the five times as numbers. Those of
+ * ormap_times are written plus 1, which makes 0 of never. */
+#include "replication/ormap/ormap_summary.h"
+
+#include "base/bounds.h"
+#include "base/hash.h"
+#include "replication/ormap/ormap_bytes.h"
+#include "replication/ormap/ormap_sibling.h"
+
+#define NEVER UINT64_MAX
+
+static const struct ormap_summary nothing = {.own.first_ms = NEVER, .inherited.first_ms = NEVER};
+
+static struct ormap_times times_of(uint64_t expires_ms) {
+    const uint64_t ms = expires_ms == 0 ? NEVER : expires_ms;
+    return (struct ormap_times){ms, ms};
+}
+
+static void widen(struct ormap_times *times, struct ormap_times more) {
+    times->first_ms = least(times->first_ms, more.first_ms);
+    times->last_ms = most(times->last_ms, more.last_ms);
+}
+
+static void add(struct ormap_summary *sum, const struct ormap_summary *more) {
+    sum->digest += more->digest;
+    if (more->newest_stamp > sum->newest_stamp ||
+        (more->newest_stamp == sum->newest_stamp &&
+         more->newest_key_expires_ms > sum->newest_key_expires_ms)) {
+        sum->newest_stamp = more->newest_stamp;
+        sum->newest_key_expires_ms = more->newest_key_expires_ms;
+    }
+    widen(&sum->own, more->own);
+    widen(&sum->inherited, more->inherited);
+}
+
+static bool take_times(struct resp_slice *rest, struct ormap_times *out) {
+    if (!take_number(rest, &out->first_ms) || !take_number(rest, &out->last_ms))
+        return false;
+    *out = (struct ormap_times){out->first_ms - 1, out->last_ms - 1};
+    return true;
+}
+
+static uint8_t *put_times(uint8_t *at, struct ormap_times times) {
+    return put_number(put_number(at, times.first_ms + 1), times.last_ms + 1);
+}
+
+struct ormap_summary ormap_summary_read(struct resp_slice bytes) {
+    struct ormap_summary read;
+    const bool is_there = take_word(&bytes, &read.digest) &&
+                          take_word(&bytes, &read.newest_stamp) &&
+                          take_number(&bytes, &read.newest_key_expires_ms) &&
+                          take_times(&bytes, &read.own) && take_times(&bytes, &read.inherited);
+    return is_there ? read : nothing;
+}
+
+/* Widens `*times` by those of the EXPIREs that siblings of the subtree may go by. True: all of
+ * them go by one. */
+static bool goes_by_expiries(const struct btree_child *child, const struct ormap_context *context,
+                             struct ormap_times *times) {
+    struct ormap_expiry expiry;
+    for (struct resp_slice rest = context->expiries; ormap_expiry_next(&rest, &expiry);) {
+        widen(times, times_of(expiry.expires_ms));
+        if (vector_covers_meet(expiry.saw, child->mark, context->vector))
+            return true;
+    }
+    return false;
+}
+
+struct ormap_times ormap_summary_expiry(const struct btree_child *child,
+                                        const struct ormap_context *context) {
+    const struct ormap_summary summary = ormap_summary_read(child->summary);
+    struct ormap_times key = nothing.inherited;
+    if (!goes_by_expiries(child, context, &key))
+        widen(&key, summary.inherited);
+    return (struct ormap_times){least(key.first_ms, summary.own.first_ms),
+                                least(key.last_ms, summary.own.last_ms)};
+}
+
+static void add_element(struct ormap_summary *sum, const struct ormap_slices *clock,
+                        struct btree_entry element) {
+    sum->digest +=
+        hash_xxh64(element.key.data, element.key.len + element.value.len, element.key.len);
+    struct ormap_sibling sibling;
+    while (ormap_sibling_next(&element.value, &sibling)) {
+        struct ormap_summary one = {.newest_stamp = sibling.stamp,
+                                    .newest_key_expires_ms = sibling.key_expires_ms,
+                                    .own = times_of(sibling.expires_ms),
+                                    .inherited = times_of(sibling.key_expires_ms)};
+        if (one.inherited.first_ms < sum->inherited.first_ms) {
+            const struct ormap_slice range = ormap_slices_at(clock, element.key);
+            struct ormap_expiry expiry;
+            if (ormap_expiry_of(&range.context, &sibling.dot, &expiry))
+                one.inherited.first_ms = NEVER;
+        }
+        add(sum, &one);
+    }
+}
+
+static void add_child(struct ormap_summary *sum, const struct ormap_slices *clock,
+                      const struct btree_node *node, uint32_t index) {
+    struct ormap_summary one = ormap_summary_read(btree_node_summary(node, index));
+    if (one.inherited.first_ms < sum->inherited.first_ms) {
+        const struct btree_child child = btree_node_child(node, index);
+        const struct ormap_slice range = ormap_slices_at(clock, child.range.low);
+        struct ormap_times unused = {0};
+        if (btree_range_contains(range.range, child.range) &&
+            goes_by_expiries(&child, &range.context, &unused))
+            one.inherited.first_ms = NEVER;
+    }
+    add(sum, &one);
+}
+
+size_t ormap_summary_write(const void *clock, const struct btree_node *node,
+                           uint8_t out[BTREE_SUMMARY_MAX_BYTES]) {
+    struct ormap_summary sum = nothing;
+    for (uint32_t i = 0; i < node->count; i++) {
+        if (node->height == 0)
+            add_element(&sum, clock, btree_node_entry(node, i));
+        else
+            add_child(&sum, clock, node, i);
+    }
+    uint8_t *at = put_word(put_word(out, sum.digest), sum.newest_stamp);
+    at = put_times(put_times(put_number(at, sum.newest_key_expires_ms), sum.own), sum.inherited);
+    return (size_t)(at - out);
+}
