@@ -257,12 +257,12 @@ static void import_append_only(const char *pattern, int status) {
     run_tool(status, "import %s/appendonlydir/%s --to 127.0.0.1:%d --replace", dir, pattern, port);
     if (status == FAILED) {
         expect_said("append-only");
-        expect_said("SAVE");
+        expect_said("Name the folder");
     }
 }
 
 START_TEST(an_append_only_base_does_not_pass_for_all_data) {
-    static const char *const parts[] = {"*.base.rdb", "*.incr.aof", "*.manifest", ""};
+    static const char *const parts[] = {"*.base.rdb", "*.incr.aof"};
     struct client redis;
     int redis_port = proc_port();
     start(1, "");

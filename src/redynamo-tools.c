@@ -29,8 +29,11 @@ static const struct tool {
     {"convert", tool_convert, 2, 2, "DIR blocks|sqlite",
      "changes the storage engine of a stopped node's data directory"},
     {"import", tool_import, 3, 32,
-     "FILE.rdb|--from HOST:PORT --to HOST:PORT [--replace] [OPTION]...",
-     "copies the keys and functions of Redis or Valkey into a cluster"},
+     "FILE.rdb|--from HOST:PORT --to HOST:PORT [--replace] [OPTION]...\n"
+     "        | --from HOST:PORT --to HOST:PORT --follow [--compare] [--flush] [OPTION]...\n"
+     "        | --from HOST:PORT --to HOST:PORT --compare [OPTION]...\n"
+     "        | APPEND-ONLY-FOLDER --to HOST:PORT [--flush] [OPTION]...",
+     "copies Redis or Valkey into a cluster, once or as a replica; or compares them"},
     {"export", tool_export, 2, 16, "--from HOST:PORT [OPTION]...",
      "writes the keys and functions of a cluster as commands for redis-cli --pipe"},
 };

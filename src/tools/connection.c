@@ -8,6 +8,7 @@
 #include <netinet/tcp.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
+#include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -88,6 +89,11 @@ static const char *last_failure(void) {
     return errno == 0        ? "the server has closed the connection"
            : errno == EAGAIN ? "the server does not answer"
                              : strerror(errno);
+}
+
+/* A call on a socket with a timeout ends early when the process is suspended and continued. */
+static bool was_interrupted(void) {
+    return errno == EINTR;
 }
 
 /* ---- opening --------------------------------------------------------------------------------- */
@@ -198,6 +204,10 @@ const char *connection_error(const struct connection *connection) {
                                        : connection->error;
 }
 
+const char *connection_address(const struct connection *connection) {
+    return connection->address;
+}
+
 /* ---- commands -------------------------------------------------------------------------------- */
 
 enum rd_err connection_encode(struct buf *out, size_t count, const struct resp_slice *words) {
@@ -217,16 +227,19 @@ void connection_send(struct connection *connection, size_t count, const struct r
     }
 }
 
-static bool flush(struct connection *connection) {
+bool connection_flush(struct connection *connection) {
     struct buf *queued = &connection->queued;
+    if (connection->error[0] != 0) {
+        return false;
+    }
     while (buf_len(queued) > 0) {
         size_t len = buf_len(queued) < KEPT_BYTES ? buf_len(queued) : KEPT_BYTES;
         errno = 0;
         int written = BIO_write(connection->out, buf_data(queued), (int)len);
-        if (written <= 0) {
+        if (written <= 0 && !was_interrupted()) {
             return fail(connection, "cannot write to", last_failure());
         }
-        buf_consume(queued, (size_t)written);
+        buf_consume(queued, written > 0 ? (size_t)written : 0);
     }
     buf_reset(queued, KEPT_BYTES);
     return true;
@@ -245,16 +258,20 @@ static bool out_of_memory(struct connection *connection) {
 /* Reads a line, without its end. Of a very long one, which can only be an error, the beginning. */
 static bool read_line(struct connection *connection, char line[LINE_BYTES]) {
     char rest[LINE_BYTES];
-    for (char *to = line;; to = rest) {
+    for (int have = 0;;) {
+        bool is_full = have == LINE_BYTES - 1;
+        char *to = is_full ? rest : line + have;
+        int room = is_full ? LINE_BYTES : LINE_BYTES - have;
         errno = 0;
-        int len = BIO_gets(connection->in, to, LINE_BYTES);
+        int len = BIO_gets(connection->in, to, room);
         if (len > 0 && to[len - 1] == '\n') {
             line[strcspn(line, "\r\n")] = 0;
             return true;
         }
-        if (len < LINE_BYTES - 1) {
+        if (len < room - 1 && !was_interrupted()) {
             return fail(connection, "cannot read from", last_failure());
         }
+        have += len > 0 && !is_full ? len : 0;
     }
 }
 
@@ -268,10 +285,10 @@ static bool read_string(struct connection *connection, size_t len, struct reply 
         errno = 0;
         int got = BIO_read(connection->in, bytes + have,
                            (int)(missing < KEPT_BYTES ? missing : KEPT_BYTES));
-        if (got <= 0) {
+        if (got <= 0 && !was_interrupted()) {
             return fail(connection, "cannot read from", last_failure());
         }
-        have += (size_t)got;
+        have += got > 0 ? (size_t)got : 0;
     }
     bool is_ended = memcmp(bytes + len, "\r\n", 2) == 0;
     bytes[len] = 0;
@@ -314,10 +331,38 @@ static bool read_reply(struct connection *connection, int depth, struct reply *o
 
 const struct reply *connection_receive(struct connection *connection) {
     arena_reset(&connection->arena);
-    return connection->error[0] == 0 && flush(connection) &&
-                   read_reply(connection, 0, &connection->reply)
+    return connection_flush(connection) && read_reply(connection, 0, &connection->reply)
                ? &connection->reply
                : NULL;
+}
+
+bool connection_error_has(const struct reply *reply, const char *text) {
+    return reply != NULL && reply->type == REPLY_ERROR &&
+           strstr((const char *)reply->text.data, text) != NULL;
+}
+
+/* The buffer waits until it has all that is asked for, so it is asked only for what it holds. */
+bool connection_read(struct connection *connection, int wait_ms, struct buf *out) {
+    uint8_t *to = NULL;
+    if (!connection_flush(connection)) {
+        return false;
+    }
+    int held = (int)BIO_pending(connection->in);
+    struct pollfd socket = {.fd = (int)BIO_get_fd(connection->out, NULL), .events = POLLIN};
+    if (held == 0 && poll(&socket, 1, wait_ms) <= 0) {
+        return true;
+    }
+    int room = held > 0 ? held : READ_BUFFER_BYTES;
+    if (buf_reserve(out, (size_t)room, &to) != RD_OK) {
+        return out_of_memory(connection);
+    }
+    errno = 0;
+    int got = BIO_read(held > 0 ? connection->in : connection->out, to, room);
+    if (got <= 0) {
+        return was_interrupted() || fail(connection, "cannot read from", last_failure());
+    }
+    buf_commit(out, (size_t)got);
+    return true;
 }
 
 const struct reply *connection_call(struct connection *connection, const char *word, ...) {

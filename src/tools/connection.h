@@ -32,6 +32,9 @@ struct reply {
     struct reply *items;
 };
 
+/* True if it is an error whose text has `text` in it. `reply` may be NULL. */
+bool connection_error_has(const struct reply *reply, const char *text);
+
 struct connection; /* opaque */
 
 /* Takes args[*at], and its value, if it is one of the options that redis-cli has, too: --user,
@@ -49,6 +52,9 @@ void connection_close(struct connection **connection);
 /* NULL while all is well, else a sentence that names the server. `connection` may be NULL. */
 const char *connection_error(const struct connection *connection);
 
+/* The server's HOST:PORT, borrowed from the options. */
+const char *connection_address(const struct connection *connection);
+
 /* Queues a command; its words are copied. */
 void connection_send(struct connection *connection, size_t count, const struct resp_slice *words);
 
@@ -59,6 +65,13 @@ const struct reply *connection_receive(struct connection *connection);
 /* Sends one command, whose words are texts and end with NULL, and receives the next reply. */
 const struct reply *connection_call(struct connection *connection, const char *word, ...)
     __attribute__((sentinel));
+
+/* Sends what is queued. False: the connection has failed. */
+bool connection_flush(struct connection *connection);
+
+/* For what is not a reply, such as a replication stream: appends the bytes that have arrived to
+ * `out`, and waits `wait_ms` at most for the first. False: the connection has failed. */
+bool connection_read(struct connection *connection, int wait_ms, struct buf *out);
 
 /* Appends a command to `out` as it goes over the wire. Errors as buf_append. */
 enum rd_err connection_encode(struct buf *out, size_t count, const struct resp_slice *words);

@@ -9,12 +9,14 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/text.h"
 #include "exec/types/rdb_stream.h"
 #include "replication/values/stream.h"
 
 #define HEAD_BYTES 9
 #define CHECKSUM_BYTES 8
 #define TIME_BYTES 8
+#define NUMBER_BYTES 20 /* as text */
 #define MARK_BYTES 40   /* hex digits that end a diskless transfer */
 #define FIRST_VERSION 5 /* the first with a checksum, of Redis 2.6 */
 
@@ -180,7 +182,16 @@ static void read_note(struct rdb_file *file) {
     /* The name with its length, and 1 as a number of one byte. */
     file->is_aof_base |=
         resp_slice_begins((struct resp_slice){file->r.at, file->r.left}, "\010aof-base\300\001");
-    skip(file, "ss");
+    bool is_stream_db =
+        resp_slice_begins((struct resp_slice){file->r.at, file->r.left}, "\016repl-stream-db");
+    skip(file, "s");
+    struct rdb_reader value = file->r;
+    struct blob *text = NULL;
+    skip(file, "s");
+    if (is_stream_db && !file->failed && rdb_read_string(&value, NUMBER_BYTES, &text) == RD_OK) {
+        (void)text_u64((const char *)text->bytes, text->len, &file->stream_db);
+        blob_unref(text);
+    }
 }
 
 /* Reads a record that is neither a key nor a library. False: `code` begins no such record. */
@@ -213,7 +224,7 @@ enum rd_err rdb_file_next(struct rdb_file *file, struct rdb_entry *out) {
         at = (size_t)(file->r.at - file->start);
         entry.type = (uint8_t)number(file, 1);
     } while (!file->failed && read_other(file, entry.type, &entry));
-    if (entry.type == END && file->r.left == 0) {
+    if (entry.type == END && (file->r.left == 0 || file->is_preamble)) {
         return RD_ENOTFOUND;
     }
     entry.is_library = entry.type == LIBRARY;
@@ -266,8 +277,7 @@ enum rd_err rdb_file_open(struct resp_slice bytes, struct rdb_file *out) {
     *out = (struct rdb_file){.version = version_of(bytes), .start = bytes.data};
     if (resp_slice_begins(bytes, "*") || resp_slice_begins(bytes, "#TS:") ||
         resp_slice_begins(bytes, "file ")) {
-        return refuse(
-            out, "has commands, or lists append-only files, and is not read. " RDB_FILE_AOF_ADVICE);
+        return refuse(out, "is only one of several append-only files. " RDB_FILE_AOF_ADVICE);
     }
     if (out->version == 0) {
         return refuse(out, "is not an RDB file: it does not begin with REDIS or VALKEY and a "
@@ -293,7 +303,22 @@ enum rd_err rdb_file_open(struct resp_slice bytes, struct rdb_file *out) {
     while ((err = rdb_file_next(&trial, &entry)) == RD_OK) {
     }
     out->is_aof_base = trial.is_aof_base;
+    out->stream_db = trial.stream_db;
     return err == RD_ENOTFOUND ? RD_OK : refuse(out, "%s", trial.error);
+}
+
+size_t rdb_file_preamble_bytes(struct resp_slice bytes) {
+    struct rdb_file file = {.version = version_of(bytes), .start = bytes.data, .is_preamble = true};
+    struct rdb_entry entry;
+    enum rd_err err;
+    if (file.version == 0) {
+        return 0;
+    }
+    file.r = (struct rdb_reader){bytes.data + HEAD_BYTES, bytes.len - HEAD_BYTES};
+    while ((err = rdb_file_next(&file, &entry)) == RD_OK) {
+    }
+    bool is_whole = err == RD_ENOTFOUND && take(&file, CHECKSUM_BYTES) != NULL;
+    return is_whole ? bytes.len - file.r.left : bytes.len;
 }
 
 uint64_t rdb_file_longest_string(struct resp_slice payload) {

@@ -11,18 +11,18 @@
 
 /* What to do about append-only files. */
 #define RDB_FILE_AOF_ADVICE                                                                        \
-    "Start Redis on its append-only files; then have it SAVE and import dump.rdb, or import with " \
-    "--from"
+    "Name the folder that has the manifest, or the single file of Redis 6, which ends in .aof"
 
 struct rdb_file {
     unsigned version;
-    bool is_aof_base; /* it says that it is the first of several append-only files */
-    char error[384];  /* after RD_ECORRUPT: what is wrong, to be put behind the file's name */
+    bool is_aof_base;   /* it says that it is the first of several append-only files */
+    uint64_t stream_db; /* the database in which the replication stream behind it begins */
+    char error[384];    /* after RD_ECORRUPT: what is wrong, to be put behind the file's name */
     /* The rest is private. */
     const uint8_t *start;
     struct rdb_reader r;
     uint64_t db, longest_bytes;
-    bool has_checksum, failed;
+    bool has_checksum, is_preamble, failed;
 };
 
 /* A key, or a library of functions. The bytes are borrowed from the file. */
@@ -39,6 +39,10 @@ struct rdb_entry {
 /* Checks the version, the checksum and the structure of the whole file, whose `bytes` must stay,
  * and goes to its beginning. Error: RD_ECORRUPT. */
 enum rd_err rdb_file_open(struct resp_slice bytes, struct rdb_file *out);
+
+/* The length of the RDB file with which an append-only file begins, for rdb_file_open; 0: it begins
+ * with none. If its end cannot be found, all bytes count. */
+size_t rdb_file_preamble_bytes(struct resp_slice bytes);
 
 /* The next entry. Errors: RD_ENOTFOUND (the end); RD_ECORRUPT (the bytes have changed). */
 enum rd_err rdb_file_next(struct rdb_file *file, struct rdb_entry *out);

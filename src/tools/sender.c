@@ -11,8 +11,7 @@
 #define MOST_PAUSES 10
 #define DEFAULT_BULK_BYTES ((uint64_t)16 << 20) /* for a user who may not ask CONFIG GET */
 
-/* True for errors that say nothing against the key itself. */
-static bool is_passing(struct resp_slice error) {
+bool sender_is_passing(struct resp_slice error) {
     static const char *const codes[] = {"NOQUORUM ", "UNKNOWN ", "OVERLOADED ", "CLUSTERDOWN ",
                                         "TRYAGAIN ", "LOADING ", "DISKFULL ",   "BUSY "};
     for (size_t i = 0; i < sizeof codes / sizeof codes[0]; i++) {
@@ -33,7 +32,7 @@ static void try_batch(struct sender *sender, char error[SENDER_REASON_BYTES]) {
     }
     for (size_t i = 0; i < sender->count; i++) {
         const struct reply *reply = connection_receive(sender->connection);
-        if (reply != NULL && reply->type == REPLY_ERROR && is_passing(reply->text)) {
+        if (reply != NULL && reply->type == REPLY_ERROR && sender_is_passing(reply->text)) {
             snprintf(error, SENDER_REASON_BYTES, "%s", (const char *)reply->text.data);
             bool unknown = resp_slice_begins(reply->text, "UNKNOWN ");
             sender->batch[i].may_be_done |= unknown;
@@ -55,17 +54,24 @@ static void pause_after(unsigned pauses) {
 
 const struct reply *sender_ask(struct sender *sender, const char *command, struct resp_slice key) {
     const struct resp_slice words[] = {resp_slice_text(command), key};
+    return sender_request(sender, 2, words);
+}
+
+const struct reply *sender_request(struct sender *sender, size_t count,
+                                   const struct resp_slice *words) {
     for (unsigned pauses = 0;; pauses++) {
-        connection_send(sender->connection, 2, words);
+        connection_send(sender->connection, count, words);
         const struct reply *reply = connection_receive(sender->connection);
         if (!transfer_is_connected(&sender->transfer, sender->connection) || reply == NULL) {
             return NULL;
         }
-        if (reply->type != REPLY_ERROR || !is_passing(reply->text)) {
+        if (reply->type != REPLY_ERROR || !sender_is_passing(reply->text)) {
             return reply;
         }
         if (pauses == MOST_PAUSES) {
-            transfer_fail(&sender->transfer, "%s does not answer reads: %s", sender->address,
+            sender->has_given_up = true;
+            transfer_fail(&sender->transfer, "%s does not answer %.*s: %s", sender->address,
+                          (int)words[0].len, (const char *)words[0].data,
                           (const char *)reply->text.data);
             return NULL;
         }
@@ -81,6 +87,7 @@ void sender_flush(struct sender *sender) {
         try_batch(sender, error);
     }
     if (transfer_is_connected(&sender->transfer, sender->connection) && sender->count > 0) {
+        sender->has_given_up = true;
         transfer_fail(&sender->transfer, "%s does not take writes: %s", sender->address, error);
     }
     sender->count = sender->bytes = 0;
@@ -137,6 +144,7 @@ static uint64_t ask_bulk_bytes(struct connection *connection) {
 
 bool sender_open(struct sender *sender, const struct connection_options *to) {
     sender->address = to->address;
+    sender->has_given_up = false;
     sender->connection = connection_open(to);
     if (transfer_is_connected(&sender->transfer, sender->connection)) {
         sender->bulk_bytes = ask_bulk_bytes(sender->connection);

@@ -28,6 +28,7 @@ struct sender {
     const char *address;
     uint64_t bulk_bytes; /* the server closes a connection that sends a longer word */
     uint64_t unknowns;   /* so many tries have got -UNKNOWN */
+    bool has_given_up;   /* the transfer has stopped because the errors did not pass */
     struct sender_command batch[SENDER_BATCH_COMMANDS];
     size_t count, bytes; /* of the batch */
     struct arena words;  /* of the batch */
@@ -49,6 +50,13 @@ void sender_call(struct sender *sender, struct sender_command noted, size_t coun
 /* After sender_flush: sends a command that reads `key`, again and again as the others. The reply is
  * borrowed until the next command. NULL: the transfer has stopped. */
 const struct reply *sender_ask(struct sender *sender, const char *command, struct resp_slice key);
+
+/* The same for any command that is safe to repeat. */
+const struct reply *sender_request(struct sender *sender, size_t count,
+                                   const struct resp_slice *words);
+
+/* True for errors that say nothing against the command itself. */
+bool sender_is_passing(struct resp_slice error);
 
 /* Returns when all commands have been answered, or the transfer has stopped. */
 void sender_flush(struct sender *sender);

@@ -34,7 +34,7 @@ tool_fn tool_restore;
 /* convert DIR ENGINE */
 tool_fn tool_convert;
 
-/* import FILE|--from ADDRESS --to ADDRESS [OPTION]... */
+/* import FILE|FOLDER|--from ADDRESS --to ADDRESS [OPTION]... */
 tool_fn tool_import;
 
 /* export --from ADDRESS [OPTION]... */

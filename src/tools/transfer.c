@@ -8,6 +8,8 @@
 #include "base/show.h"
 #include "store/timing.h"
 
+#define SCAN_COUNT "200"
+#define SHOWN_NAME_BYTES 200
 #define BAR_EVERY_US 100000
 #define LINE_EVERY_US 5000000
 
@@ -53,6 +55,47 @@ bool transfer_is_connected(struct transfer *transfer, const struct connection *c
     return transfer_goes_on(transfer);
 }
 
+bool transfer_demand(struct transfer *transfer, const struct connection *connection,
+                     const struct reply *reply, enum reply_type type, const char *command) {
+    if (transfer_is_connected(transfer, connection) && reply->type != type) {
+        transfer_fail(transfer, "%s has answered %s with: %s", connection_address(connection),
+                      command,
+                      reply->type == REPLY_ERROR ? (const char *)reply->text.data
+                                                 : "a reply of the wrong type");
+    }
+    return transfer_goes_on(transfer);
+}
+
+bool transfer_select(struct transfer *transfer, struct connection *connection, uint64_t db) {
+    char number[TRANSFER_NUMBER_BYTES];
+    transfer_number(number, db);
+    const struct reply *reply = connection_call(connection, "SELECT", number, NULL);
+    return !connection_error_has(reply, "out of range") &&
+           !connection_error_has(reply, "cluster mode") &&
+           transfer_demand(transfer, connection, reply, REPLY_STATUS, "SELECT");
+}
+
+const struct reply *transfer_scan(struct transfer *transfer, struct connection *connection,
+                                  struct transfer_scan *scan) {
+    if (strcmp(scan->cursor, "0") == 0 || !transfer_goes_on(transfer)) {
+        return NULL;
+    }
+    const struct reply *reply = connection_call(
+        connection, "SCAN", scan->cursor[0] == 0 ? "0" : scan->cursor, "COUNT", SCAN_COUNT, NULL);
+    if (!transfer_demand(transfer, connection, reply, REPLY_ARRAY, "SCAN") ||
+        !transfer_demand(transfer, connection, reply->count == 2 ? &reply->items[0] : reply,
+                         REPLY_STRING, "SCAN")) {
+        return NULL;
+    }
+    snprintf(scan->cursor, sizeof scan->cursor, "%s", (const char *)reply->items[0].text.data);
+    return &reply->items[1];
+}
+
+bool transfer_is_redis_cluster(const struct reply *info) {
+    const char *text = info == NULL ? "" : (const char *)info->text.data;
+    return strstr(text, "cluster_enabled:1") != NULL && strstr(text, "redynamo_version:") == NULL;
+}
+
 /* ---- what the user sees ---------------------------------------------------------------------- */
 
 static void remove_bar(struct transfer *transfer) {
@@ -60,6 +103,30 @@ static void remove_bar(struct transfer *transfer) {
         fputs("\r\x1b[K", stderr);
         transfer->has_bar = false;
     }
+}
+
+void transfer_say(struct transfer *transfer, const char *format, ...) {
+    char text[sizeof transfer->error];
+    char shown[sizeof text];
+    va_list args;
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    show_plainly(shown, sizeof shown, text, strlen(text));
+    remove_bar(transfer);
+    fprintf(stderr, "%s\n", shown);
+}
+
+void transfer_status(struct transfer *transfer, const char *text) {
+    uint64_t now_us = timing_now_us();
+    bool is_terminal = isatty(STDERR_FILENO);
+    if (now_us - transfer->shown_us < (is_terminal ? BAR_EVERY_US : LINE_EVERY_US)) {
+        return;
+    }
+    remove_bar(transfer);
+    fprintf(stderr, is_terminal ? "%s" : "%s\n", text);
+    transfer->has_bar = is_terminal;
+    transfer->shown_us = now_us;
 }
 
 void transfer_show(struct transfer *transfer, double share) {
@@ -83,8 +150,8 @@ void transfer_show(struct transfer *transfer, double share) {
 }
 
 /* The name is quoted so that redis-cli reads it back as the same bytes. */
-static void leave(struct transfer *transfer, const char *what, struct resp_slice name,
-                  const char *reason) {
+static void list(struct transfer *transfer, const char *what, struct resp_slice name,
+                 const char *reason) {
     char shown[sizeof transfer->error];
     bool is_plain = show_is_plain(name.data, name.len);
     remove_bar(transfer);
@@ -99,20 +166,36 @@ static void leave(struct transfer *transfer, const char *what, struct resp_slice
     }
     show_plainly(shown, sizeof shown, reason, strlen(reason));
     fprintf(transfer->list, "\": %s\n", shown);
-    transfer->left_out++;
+}
+
+void transfer_list_key(struct transfer *transfer, uint64_t db, struct resp_slice name,
+                       const char *reason) {
+    char what[48];
+    snprintf(what, sizeof what, "db %" PRIu64 " key", db);
+    list(transfer, what, name, reason);
 }
 
 void transfer_leave_key(struct transfer *transfer, uint64_t db, struct resp_slice name,
                         const char *reason) {
-    char what[48];
-    snprintf(what, sizeof what, "db %" PRIu64 " key", db);
-    leave(transfer, what, name, reason);
+    transfer_list_key(transfer, db, name, reason);
+    transfer->left_out++;
+}
+
+void transfer_stop_at_key(struct transfer *transfer, uint64_t db, struct resp_slice name,
+                          const char *reason) {
+    if (transfer_goes_on(transfer)) {
+        transfer_leave_key(transfer, db, name, reason);
+        transfer_fail(transfer, "stopped at key \"%.*s\": %s",
+                      (int)(name.len < SHOWN_NAME_BYTES ? name.len : SHOWN_NAME_BYTES),
+                      (const char *)name.data, reason);
+    }
 }
 
 void transfer_leave_library(struct transfer *transfer, struct resp_slice code, const char *reason) {
     const uint8_t *end = code.len == 0 ? NULL : memchr(code.data, '\n', code.len);
     code.len = end == NULL ? code.len : (size_t)(end - code.data);
-    leave(transfer, "library", code, reason);
+    list(transfer, "library", code, reason);
+    transfer->left_out++;
 }
 
 static const char *plural(uint64_t count, const char *one, const char *many) {
@@ -141,6 +224,9 @@ enum tool_status transfer_end(struct transfer *transfer, const char *verb) {
         fprintf(stderr, "redynamo-tools: %s%s\n", shown, shown[len - 1] == '.' ? "" : ".");
     }
     say_counts(transfer, verb);
+    if (transfer->commands > 0) {
+        fprintf(stderr, " Commands applied: %" PRIu64 ".", transfer->commands);
+    }
     if (transfer->expired > 0) {
         fprintf(stderr, " Already expired: %" PRIu64 ".", transfer->expired);
     }

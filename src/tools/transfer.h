@@ -22,9 +22,10 @@ struct transfer_key {
 struct transfer {
     void (*take_key)(struct transfer *transfer, const struct transfer_key *key);
     void (*take_library)(struct transfer *transfer, struct resp_slice code);
-    FILE *list;   /* gets a line for each thing that is left out */
-    bool replace; /* keys and libraries that the destination has already are overwritten */
-    uint64_t keys, libraries; /* that have arrived: counted by the destination */
+    FILE *list;         /* gets a line for each thing that is left out */
+    bool replace;       /* keys and libraries that the destination has already are overwritten */
+    bool takes_expired; /* expired keys of a file are handed over too: commands may prolong them */
+    uint64_t keys, libraries, commands; /* that have arrived: counted by the destination */
     uint64_t expired, left_out;
     char error[768]; /* why it has stopped; empty as long as it goes on */
     uint64_t shown_us;
@@ -32,6 +33,7 @@ struct transfer {
 };
 
 #define TRANSFER_MOST_STRING_BYTES ((uint64_t)512 << 20) /* as in Redis */
+#define TRANSFER_MOST_DATABASES 65536                    /* a proxy may accept any SELECT */
 #define TRANSFER_MOST_WORDS 6
 #define TRANSFER_NUMBER_BYTES 24
 
@@ -55,18 +57,53 @@ __attribute__((format(printf, 2, 3))) void transfer_fail(struct transfer *transf
  * NULL, as from connection_open. */
 bool transfer_is_connected(struct transfer *transfer, const struct connection *connection);
 
+/* True if the reply to `command`, from that connection, has that type; else the transfer stops. */
+bool transfer_demand(struct transfer *transfer, const struct connection *connection,
+                     const struct reply *reply, enum reply_type type, const char *command);
+
+/* Selects a database. False: the server has no such database, or the transfer has stopped. */
+bool transfer_select(struct transfer *transfer, struct connection *connection, uint64_t db);
+
+/* Where a SCAN stands. Zeroed: at its beginning. */
+struct transfer_scan {
+    char cursor[64];
+};
+
+/* The next names of the selected database: an array that is borrowed until the next reply. NULL:
+ * there are no more, or the transfer has stopped. */
+const struct reply *transfer_scan(struct transfer *transfer, struct connection *connection,
+                                  struct transfer_scan *scan);
+
+/* True if this reply to INFO, which may be NULL, is that of a node of Redis Cluster. */
+bool transfer_is_redis_cluster(const struct reply *info);
+
 /* True until it is stopped. */
 static inline bool transfer_goes_on(const struct transfer *transfer) {
     return transfer->error[0] == 0;
 }
+
+/* Lists a key, with something that the user has to know of it. */
+void transfer_list_key(struct transfer *transfer, uint64_t db, struct resp_slice name,
+                       const char *reason);
 
 /* Lists a key that is left out, or a library by the first line of its code. */
 void transfer_leave_key(struct transfer *transfer, uint64_t db, struct resp_slice name,
                         const char *reason);
 void transfer_leave_library(struct transfer *transfer, struct resp_slice code, const char *reason);
 
+/* Lists a key in the same way, and stops the transfer because of it. */
+void transfer_stop_at_key(struct transfer *transfer, uint64_t db, struct resp_slice name,
+                          const char *reason);
+
 /* Shows on stderr that `share` (0 to 1) is done: a bar on a terminal, else a line now and then. */
 void transfer_show(struct transfer *transfer, double share);
+
+/* Shows a state on stderr: in place of the last one on a terminal, else a line now and then. */
+void transfer_status(struct transfer *transfer, const char *text);
+
+/* Writes a line to stderr. */
+__attribute__((format(printf, 2, 3))) void transfer_say(struct transfer *transfer,
+                                                        const char *format, ...);
 
 /* Says how it has ended, with `verb` such as "Imported", and returns the exit status. */
 enum tool_status transfer_end(struct transfer *transfer, const char *verb);
@@ -74,5 +111,17 @@ enum tool_status transfer_end(struct transfer *transfer, const char *verb);
 /* The sources: they hand all that they have to the destination, until the transfer stops. */
 void transfer_from_file(struct transfer *transfer, const char *path);
 void transfer_from_server(struct transfer *transfer, const struct connection_options *options);
+
+/* The same for only the libraries of a server. */
+void transfer_libraries_from(struct transfer *transfer, struct connection *connection);
+
+struct rdb_file;
+
+/* The same for an RDB file that has been opened. `name` is for errors. */
+void transfer_from_rdb(struct transfer *transfer, const char *name, struct rdb_file file);
+
+/* Maps a file, which may be empty, until transfer_unmap. False: the transfer has stopped. */
+bool transfer_map(struct transfer *transfer, const char *path, struct resp_slice *out);
+void transfer_unmap(struct resp_slice bytes);
 
 #endif

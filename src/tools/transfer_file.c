@@ -15,7 +15,8 @@
 
 static enum rd_err hand_key(struct transfer *transfer, const struct rdb_file *file,
                             const struct rdb_entry *entry, struct resp_slice name) {
-    if (entry->expires_ms >= 0 && (uint64_t)entry->expires_ms <= timing_wall_ms()) {
+    if (!transfer->takes_expired && entry->expires_ms >= 0 &&
+        (uint64_t)entry->expires_ms <= timing_wall_ms()) {
         transfer->expired++;
         return RD_OK;
     }
@@ -27,7 +28,8 @@ static enum rd_err hand_key(struct transfer *transfer, const struct rdb_file *fi
         const struct transfer_key key = {
             .db = entry->db,
             .name = name,
-            .expires_ms = entry->expires_ms < 0 ? 0 : (uint64_t)entry->expires_ms,
+            .expires_ms =
+                entry->expires_ms < 0 ? 0 : (uint64_t)entry->expires_ms + (entry->expires_ms == 0),
             .payload = resp_slice_of(&payload),
             .longest_bytes = entry->longest_bytes};
         transfer->take_key(transfer, &key);
@@ -75,53 +77,67 @@ static bool lacks_later_writes(const struct rdb_file *file, const char *path) {
 
 /* ---- the file -------------------------------------------------------------------------------- */
 
-static void hand_all(struct transfer *transfer, const char *path, struct resp_slice bytes) {
-    struct rdb_file file;
+void transfer_from_rdb(struct transfer *transfer, const char *name, struct rdb_file file) {
     struct rdb_entry entry;
-    transfer_show(transfer, 0);
-    enum rd_err err = rdb_file_open(bytes, &file);
-    if (err == RD_OK && lacks_later_writes(&file, path)) {
-        transfer_fail(transfer,
-                      "%s is only the base of append-only files: it lacks the writes since their "
-                      "last rewrite. " RDB_FILE_AOF_ADVICE,
-                      path);
-    }
+    enum rd_err err = RD_OK;
     while (err == RD_OK && transfer_goes_on(transfer) &&
            (err = rdb_file_next(&file, &entry)) == RD_OK) {
         err = hand_entry(transfer, &file, &entry);
         transfer_show(transfer, rdb_file_share(&file));
     }
     if (err == RD_ECORRUPT) {
-        transfer_fail(transfer, "%s %s", path, file.error);
+        transfer_fail(transfer, "%s %s", name, file.error);
     } else if (err != RD_OK && err != RD_ENOTFOUND) {
-        transfer_fail(transfer, "cannot read %s: %s", path, rd_err_text(err));
+        transfer_fail(transfer, "cannot read %s: %s", name, rd_err_text(err));
     }
 }
 
-void transfer_from_file(struct transfer *transfer, const char *path) {
+bool transfer_map(struct transfer *transfer, const char *path, struct resp_slice *out) {
     struct stat status;
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    *out = (struct resp_slice){0};
     if (fd < 0 || fstat(fd, &status) != 0) {
         transfer_fail(transfer, "cannot open %s: %s", path, strerror(errno));
-    } else if (S_ISDIR(status.st_mode)) {
-        transfer_fail(transfer,
-                      "%s is a folder: name an RDB file. If it is Redis's "
-                      "appendonlydir: " RDB_FILE_AOF_ADVICE,
-                      path);
-    } else if (!S_ISREG(status.st_mode) || status.st_size == 0) {
-        transfer_fail(transfer, "%s is %s", path,
-                      S_ISREG(status.st_mode) ? "empty" : "not a regular file");
-    } else {
-        size_t len = (size_t)status.st_size;
-        void *bytes = mmap(NULL, len, PROT_READ, MAP_PRIVATE, fd, 0);
+    } else if (!S_ISREG(status.st_mode)) {
+        transfer_fail(transfer, "%s is not a regular file", path);
+    } else if (status.st_size > 0) {
+        void *bytes = mmap(NULL, (size_t)status.st_size, PROT_READ, MAP_PRIVATE, fd, 0);
         if (bytes == MAP_FAILED) {
             transfer_fail(transfer, "cannot read %s: %s", path, strerror(errno));
         } else {
-            hand_all(transfer, path, (struct resp_slice){bytes, len});
-            (void)munmap(bytes, len);
+            *out = (struct resp_slice){bytes, (size_t)status.st_size};
         }
     }
     if (fd >= 0) {
         close(fd);
     }
+    return transfer_goes_on(transfer);
+}
+
+void transfer_unmap(struct resp_slice bytes) {
+    if (bytes.len > 0) {
+        (void)munmap((void *)bytes.data, bytes.len);
+    }
+}
+
+void transfer_from_file(struct transfer *transfer, const char *path) {
+    struct resp_slice bytes;
+    struct rdb_file file;
+    if (!transfer_map(transfer, path, &bytes)) {
+        return;
+    }
+    transfer_show(transfer, 0);
+    if (bytes.len == 0) {
+        transfer_fail(transfer, "%s is empty", path);
+    } else if (rdb_file_open(bytes, &file) != RD_OK) {
+        transfer_fail(transfer, "%s %s", path, file.error);
+    } else if (lacks_later_writes(&file, path)) {
+        transfer_fail(transfer,
+                      "%s is only the base of append-only files: it lacks the writes since their "
+                      "last rewrite. " RDB_FILE_AOF_ADVICE,
+                      path);
+    } else {
+        transfer_from_rdb(transfer, path, file);
+    }
+    transfer_unmap(bytes);
 }

@@ -6,59 +6,33 @@
 #include "tools/scan_key.h"
 #include "tools/transfer.h"
 
-#define SCAN_COUNT "200"
-#define MOST_DATABASES 65536 /* a proxy may accept any SELECT */
-
 struct source {
     struct transfer *transfer;
     struct connection *connection;
-    const char *address;
     bool has_times;    /* it knows PEXPIRETIME, as Redis does from 7.0 on; else PTTL is asked */
     uint64_t asked_ms; /* the wall-clock time at which the keys at hand were asked for */
     uint64_t db;
     uint64_t seen, expected; /* keys */
 };
 
-static bool mentions(const struct reply *reply, const char *text) {
-    return reply != NULL && reply->type == REPLY_ERROR &&
-           strstr((const char *)reply->text.data, text) != NULL;
-}
-
-/* True if the reply to `command` has that type; else the transfer stops. */
-static bool demand(struct source *source, const struct reply *reply, enum reply_type type,
-                   const char *command) {
-    if (transfer_is_connected(source->transfer, source->connection) && reply->type != type) {
-        transfer_fail(source->transfer, "%s has answered %s with: %s", source->address, command,
-                      reply->type == REPLY_ERROR ? (const char *)reply->text.data
-                                                 : "a reply of the wrong type");
-    }
-    return transfer_goes_on(source->transfer);
-}
-
-/* False: there is no such database, or the transfer has stopped. */
 static bool select_db(struct source *source, uint64_t db) {
-    char number[TRANSFER_NUMBER_BYTES];
-    transfer_number(number, db);
-    const struct reply *reply = connection_call(source->connection, "SELECT", number, NULL);
     source->db = db;
-    return !mentions(reply, "out of range") && !mentions(reply, "cluster mode") &&
-           demand(source, reply, REPLY_STATUS, "SELECT");
+    return transfer_select(source->transfer, source->connection, db);
 }
 
 /* ---- libraries ------------------------------------------------------------------------------- */
 
-static void hand_libraries(struct source *source) {
-    const struct reply *reply =
-        connection_call(source->connection, "FUNCTION", "LIST", "WITHCODE", NULL);
-    if (mentions(reply, "unknown command") ||
-        !demand(source, reply, REPLY_ARRAY, "FUNCTION LIST")) {
+void transfer_libraries_from(struct transfer *transfer, struct connection *connection) {
+    const struct reply *reply = connection_call(connection, "FUNCTION", "LIST", "WITHCODE", NULL);
+    if (connection_error_has(reply, "unknown command") ||
+        !transfer_demand(transfer, connection, reply, REPLY_ARRAY, "FUNCTION LIST")) {
         return;
     }
-    for (size_t i = 0; i < reply->count && transfer_goes_on(source->transfer); i++) {
+    for (size_t i = 0; i < reply->count && transfer_goes_on(transfer); i++) {
         const struct reply *fields = reply->items[i].items;
         for (size_t k = 0; k + 1 < reply->items[i].count; k += 2) {
             if (strcmp((const char *)fields[k].text.data, "library_code") == 0) {
-                source->transfer->take_library(source->transfer, fields[k + 1].text);
+                transfer->take_library(transfer, fields[k + 1].text);
             }
         }
     }
@@ -155,33 +129,26 @@ static void hand_keys(struct source *source, const struct reply *found) {
 }
 
 static void hand_database(struct source *source) {
-    char cursor[64] = "0";
-    do {
-        const struct reply *reply =
-            connection_call(source->connection, "SCAN", cursor, "COUNT", SCAN_COUNT, NULL);
-        if (!demand(source, reply, REPLY_ARRAY, "SCAN") ||
-            !demand(source, reply->count == 2 ? &reply->items[0] : reply, REPLY_STRING, "SCAN")) {
-            return;
-        }
-        snprintf(cursor, sizeof cursor, "%s", (const char *)reply->items[0].text.data);
-        hand_keys(source, &reply->items[1]);
-    } while (strcmp(cursor, "0") != 0 && transfer_goes_on(source->transfer));
+    struct transfer_scan scan = {0};
+    for (const struct reply *names;
+         (names = transfer_scan(source->transfer, source->connection, &scan)) != NULL;) {
+        hand_keys(source, names);
+    }
 }
 
 /* Finds out what the server can do and how many keys it has; returns how many databases. */
 static uint64_t survey(struct source *source) {
     const struct reply *reply = connection_call(source->connection, "PEXPIRETIME", "", NULL);
-    source->has_times = !mentions(reply, "unknown command");
+    source->has_times = !connection_error_has(reply, "unknown command");
     reply = connection_call(source->connection, "INFO", NULL);
-    const char *info = reply == NULL ? "" : (const char *)reply->text.data;
-    if (strstr(info, "cluster_enabled:1") != NULL && strstr(info, "redynamo_version:") == NULL) {
+    if (transfer_is_redis_cluster(reply)) {
         fprintf(stderr,
                 "%s is a node of a cluster, and only its own keys are read. Do the same "
                 "for each other primary.\n",
-                source->address);
+                connection_address(source->connection));
     }
     uint64_t count = 0;
-    for (; count < MOST_DATABASES && (count == 0 || select_db(source, count)); count++) {
+    for (; count < TRANSFER_MOST_DATABASES && (count == 0 || select_db(source, count)); count++) {
         reply = connection_call(source->connection, "DBSIZE", NULL);
         source->expected += reply != NULL && reply->integer > 0 ? (uint64_t)reply->integer : 0;
     }
@@ -189,11 +156,10 @@ static uint64_t survey(struct source *source) {
 }
 
 void transfer_from_server(struct transfer *transfer, const struct connection_options *options) {
-    struct source source = {
-        .transfer = transfer, .connection = connection_open(options), .address = options->address};
+    struct source source = {.transfer = transfer, .connection = connection_open(options)};
     if (transfer_is_connected(transfer, source.connection)) {
         uint64_t databases = survey(&source);
-        hand_libraries(&source);
+        transfer_libraries_from(transfer, source.connection);
         for (uint64_t db = 0; db < databases && transfer_goes_on(transfer); db++) {
             if (databases == 1 || select_db(&source, db)) {
                 hand_database(&source);

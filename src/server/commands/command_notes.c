@@ -293,8 +293,9 @@ static const struct command_absence absences[] = {
      "A script runs at a home replica of its keys, and may run more than once. `redis.log` writes "
      "to that node's log."},
     {"Replication and failover", "failover replicaof slaveof",
-     "To move data here from Redis, stop its writes and run `redynamo-tools import --from "
-     "HOST:PORT --to HOST:PORT` (doc/import.md). Nodes have no primaries: each partition has N "
+     "To move data here from Redis, run `redynamo-tools import --from "
+     "HOST:PORT --to HOST:PORT --follow` (doc/import.md). Nodes have no primaries: each partition "
+     "has N "
      "home replicas, all of which take writes, and nothing fails over."},
     {"RDB files and the replication stream", "psync replconf sync",
      "A node sends no RDB file and no stream of changes. Use `redynamo-tools export` to copy the "
