@@ -16,6 +16,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 sys.dont_write_bytecode = True
+from move import run_move
 from nodes import HOST, Nodes
 
 HERE = Path(__file__).resolve().parent
@@ -127,6 +128,13 @@ def report(title: str, verdicts: list[str]) -> list[str]:
 def run_layout(name: str, options: argparse.Namespace, work: Path, files: list[Path]) -> list[str]:
     layout = LAYOUTS[name]
     verdicts = []
+    if options.round == "moving" or not (options.round or options.names):
+        folder = work / f"{name}-moving"
+        with Nodes(options.server.resolve(), folder, layout.directives) as nodes:
+            verdict = run_move(nodes, layout.database, work / "apps/move-bullmq.mjs", folder)
+        verdicts += report(f"{name}, moving in", [verdict])
+    if options.round == "moving":
+        return verdicts
     with Nodes(options.server.resolve(), work / name, layout.directives) as nodes:
         if options.round != "killing":
             verdicts += report(name, calm_round(nodes.ports, layout.database, files))
@@ -144,7 +152,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("server", type=Path, help="the program redynamo-server")
     parser.add_argument("names", nargs="*", metavar="scenario", help="default: all")
     parser.add_argument("--layout", choices=LAYOUTS, help="default: both")
-    parser.add_argument("--round", choices=["calm", "killing"], help="default: both")
+    parser.add_argument("--round", choices=["calm", "killing", "moving"], help="default: all")
     options = parser.parse_intermixed_args()
     known = find_scenarios(HERE)
     for name in options.names:
