@@ -60,7 +60,7 @@ enum action {
 enum mode { MIXED, COUNTER, LOSSY, MODES };
 static const unsigned usual_weights[MODES][ACTIONS] = {
     [MIXED] = {14, 10, 4, 2, 4, 24, 4, 6, 4, 2, 6, 6, 8, 6, 1, 0, 0, 0},
-    [COUNTER] = {1, 24, 1, 1, 4, 24, 4, 6, 4, 2, 6, 16, 24, 4, 1, 0, 0, 0},
+    [COUNTER] = {1, 24, 1, 1, 4, 48, 4, 2, 2, 8, 4, 24, 8, 2, 1, 0, 0, 0},
     [LOSSY] = {14, 10, 4, 2, 4, 24, 4, 6, 4, 2, 6, 6, 0, 6, 1, 6, 2, 1}};
 
 struct world {
@@ -276,6 +276,9 @@ static void deliver(struct world *world, const struct frame *frame) {
     }
     tally.gaps += !replica_take(replica, frame->bytes);
     compare(world, frame->to);
+    for (unsigned i = 1; i < RIG_REPLICAS && world->mode != LOSSY; i++)
+        if (below(world, 4) > 0) /* as an acknowledgement does */
+            replica_report(replica, &world->rig->replicas[(frame->to + i) % RIG_REPLICAS]);
 }
 
 /* Leaves a random part of each slice, or none. */
@@ -447,7 +450,7 @@ static void begin_repair(struct world *world, unsigned from, unsigned to) {
 
 static void step(struct world *world, enum action action) {
     const bool is_favoured =
-        world->mode == COUNTER && (action == ADD || action == REPORT) && below(world, 4) > 0;
+        world->mode == COUNTER && (action == ADD || action == REPORT) && below(world, 8) > 0;
     const unsigned node = is_favoured ? 0 : below(world, RIG_REPLICAS);
     const unsigned other = (node + 1 + below(world, RIG_REPLICAS - 1)) % RIG_REPLICAS;
     struct replica *replicas = world->rig->replicas;
