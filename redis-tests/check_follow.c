@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/wait.h>
 
 #include "redis-tests/lib/client.h"
 #include "redis-tests/lib/cluster.h"
@@ -247,6 +248,19 @@ START_TEST(a_stop_during_writes_is_a_failure) {
     kill(s.import, SIGTERM);
     expect_end(&s, FAILED, "still takes writes");
     stop_counting(&s, counting);
+    finish(&s);
+}
+END_TEST
+
+START_TEST(a_second_signal_ends_it_while_redis_does_not_answer) {
+    struct scene s;
+    start(&s, 1, "");
+    follow(&s);
+    expect(&s.redis.client, "+OK", "CLIENT PAUSE 600000 ALL");
+    int status = 0;
+    WAIT_FOR(kill(s.import, SIGTERM) == 0 && waitpid(s.import, &status, WNOHANG) == s.import);
+    ck_assert(WIFSIGNALED(status));
+    s.import = 0;
     finish(&s);
 }
 END_TEST
@@ -526,6 +540,7 @@ int main(void) {
     TCase *own = run_group(suite, NULL, NULL);
     tcase_add_test(own, a_busy_redis_is_followed_until_it_is_safe_to_switch);
     tcase_add_test(own, a_stop_during_writes_is_a_failure);
+    tcase_add_test(own, a_second_signal_ends_it_while_redis_does_not_answer);
     tcase_add_test(own, a_broken_link_resumes_or_begins_again);
     tcase_add_test(own, a_key_that_is_renewed_during_the_lag_survives);
     tcase_add_test(own, increments_count_once_when_the_node_is_killed);

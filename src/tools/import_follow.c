@@ -21,6 +21,8 @@
 #define IN_SYNC_MS 1000   /* of lag */
 #define QUIET_MS 1000     /* without a write, before it is safe to switch */
 #define STOP_WAIT_MS 3000 /* for a source that is out of reach, after a signal */
+#define COMPARE_SIGNAL SIGUSR1
+#define STOP_SIGNAL SIGUSR2 /* into which the first SIGINT or SIGTERM is turned */
 
 enum phase { LOADING, CATCHING_UP, IN_SYNC, SAFE };
 
@@ -58,28 +60,46 @@ static const char *source_address(const struct follower *follower) {
 
 /* ---- the user -------------------------------------------------------------------------------- */
 
-static sigset_t signal_set(void) {
+/* The signals that stay blocked until take_signal asks for them. */
+static sigset_t polled_signals(void) {
     sigset_t set;
     sigemptyset(&set);
-    sigaddset(&set, SIGINT);
-    sigaddset(&set, SIGTERM);
-    sigaddset(&set, SIGUSR1);
+    sigaddset(&set, COMPARE_SIGNAL);
+    sigaddset(&set, STOP_SIGNAL);
     return set;
+}
+
+/* A second signal must end the process even while it waits for a server that does not answer. */
+static void request_stop(int number) {
+    (void)number;
+    (void)signal(SIGINT, SIG_DFL);
+    (void)signal(SIGTERM, SIG_DFL);
+    (void)kill(getpid(), STOP_SIGNAL);
+}
+
+/* Before the link's thread starts, which inherits the mask. */
+static void catch_signals(void) {
+    const sigset_t set = polled_signals();
+    const struct sigaction action = {.sa_handler = request_stop, .sa_flags = SA_RESTART};
+    pthread_sigmask(SIG_BLOCK, &set, NULL);
+    sigaction(SIGINT, &action, NULL);
+    sigaction(SIGTERM, &action, NULL);
 }
 
 /* Sleeps for so long, or until a signal comes. */
 static void take_signal(struct follower *follower, long wait_ms) {
-    const sigset_t set = signal_set();
+    const sigset_t set = polled_signals();
     const struct timespec wait = {wait_ms / 1000, wait_ms % 1000 * 1000000};
     int number = sigtimedwait(&set, NULL, &wait);
-    if (number == SIGUSR1) {
-        follower->wants_comparison = true;
-    } else if (number > 0 && (follower->stop_ms != 0 || follower->phase == LOADING)) {
-        transfer_fail(follower->transfer, "interrupted; the cluster may lack keys and writes of %s",
+    follower->wants_comparison |= number == COMPARE_SIGNAL;
+    if (number != STOP_SIGNAL) {
+        return;
+    }
+    follower->stop_ms = now_ms();
+    if (follower->phase == LOADING) {
+        transfer_fail(follower->transfer, "interrupted before the snapshot of %s was loaded",
                       source_address(follower));
-        follower->stop_ms = now_ms();
-    } else if (number > 0) {
-        follower->stop_ms = now_ms();
+    } else if (transfer_goes_on(follower->transfer)) {
         transfer_say(follower->transfer,
                      "Stopping after the last writes. A second signal stops at once.");
     }
@@ -393,8 +413,7 @@ static bool step(struct follower *follower, long *wait_ms) {
 }
 
 static void follow(struct follower *follower) {
-    const sigset_t signals = signal_set();
-    pthread_sigmask(SIG_BLOCK, &signals, NULL); /* also for the link's thread */
+    catch_signals();
     follower->link = replica_link_open(&follower->options->from);
     if (follower->link == NULL) {
         transfer_fail(follower->transfer, "%s", rd_err_text(RD_ENOMEM));
@@ -403,7 +422,6 @@ static void follow(struct follower *follower) {
     for (long wait_ms = 0; transfer_goes_on(follower->transfer) && !step(follower, &wait_ms);) {
         reconnect_cluster(follower);
     }
-    pthread_sigmask(SIG_UNBLOCK, &signals, NULL);
     replica_link_close(&follower->link);
 }
 

@@ -90,14 +90,14 @@ static void take_unknown(struct replay *replay, const struct source_command *com
     }
     struct resp_slice *words = arena_calloc(&replay->arena, command->argc + 2, sizeof *words);
     const struct reply *keys = NULL;
-    if (replay->source != NULL && words != NULL) {
+    if (replay->source != NULL && words != NULL && transfer_goes_on(&replay->source->transfer)) {
         words[0] = resp_slice_text("COMMAND");
         words[1] = resp_slice_text("GETKEYS");
         memcpy(&words[2], command->argv, command->argc * sizeof *words);
         connection_send(replay->source->connection, command->argc + 2, words);
         keys = connection_receive(replay->source->connection);
-        replay->needs_snapshot |= keys == NULL;
     }
+    replay->needs_snapshot |= replay->source != NULL && keys == NULL;
     for (size_t i = 0; keys != NULL && i < keys->count; i++) {
         key_table_mark_stale(&replay->keys, (struct source_key){command->db, keys->items[i].text});
     }
