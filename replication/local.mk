@@ -137,6 +137,10 @@ check_PROGRAMS += tests/unit/check_handshake
 tests_unit_check_handshake_SOURCES = tests/unit/check_handshake.c $(NODE_RIG)
 tests_unit_check_handshake_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
+check_PROGRAMS += tests/unit/check_host_names
+tests_unit_check_host_names_SOURCES = tests/unit/check_host_names.c $(NODE_RIG)
+tests_unit_check_host_names_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+
 check_PROGRAMS += tests/unit/check_key_deadlines
 tests_unit_check_key_deadlines_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 tests_unit_check_key_deadlines_LDFLAGS = $(OOM_LDFLAGS)

@@ -70,4 +70,8 @@ bool handshake_check(const struct core *core, const struct certificate *birth,
 void handshake_prove(const char *secret, bool by_dialler, const struct handshake_facts *dialler,
                      const struct handshake_facts *acceptor, uint8_t out[HASH_HMAC_BYTES]);
 
+/* True if the speaker of a CHALLENGE, which was reached by the DNS name `dialled`, announces another
+ * one: DNS is out of date, and the address has gone to another node. */
+bool handshake_has_other_name(const struct wire_hello *hello, const char *dialled);
+
 #endif

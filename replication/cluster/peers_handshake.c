@@ -103,6 +103,8 @@ static void on_hello(struct peers *peers, struct link *link, const struct wire_h
     peers_prove_all(peers, link, proofs, &msg.hello);
     if (link->protocol == NODE_PROTOCOL_OLDEST)
         msg.hello.newest = 0; /* who knows no other one takes no field more */
+    if (link->protocol >= WIRE_CHALLENGE_HOST_SINCE && !link->mine.born)
+        msg.hello.host = resp_slice_text(peers->core->conf.announce_host);
     link->state = LINK_AWAIT_PROOF;
     peers_say_on(peers, link, &msg);
 }
@@ -182,6 +184,13 @@ static void on_challenge(struct peers *peers, struct link *link, const struct wi
     link->protocol = handshake_protocol(&link->mine, &link->theirs);
     if (outcast && link->member != MEMBER_NONE &&
         peers_take_proof(peers, link, hello->proof, hello->proofs, false)) {
+        if (handshake_has_other_name(hello, peers->members->items[link->member].address.host)) {
+            peers_refuse(peers, link,
+                         "the name of an offline member leads to your address, but you announce "
+                         "another name: to replace that member, use DYNCLUSTER REPLACE",
+                         REFUSED_OUTCAST);
+            return;
+        }
         peers->peers[link->member].vacant = !link->theirs.born;
         if (!link->theirs.born) {
             *news = (struct peers_news){

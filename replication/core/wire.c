@@ -11,7 +11,7 @@
 #include "base/text.h"
 #include "replication/core/node_conf.h"
 
-#define MAX_FIELDS 14
+#define MAX_FIELDS 15
 
 enum field_type {
     FIELD_END = 0,
@@ -56,7 +56,7 @@ static const struct form forms[WIRE_KINDS] = {
     [WIRE_HELLO] = {NAME("HELLO"), {HELLO_FIELDS, OFFER(hello.newest)}},
     [WIRE_CHALLENGE] = {NAME("CHALLENGE"),
                         {HELLO_FIELDS, BYTES(hello.proof), NUM_SINCE(13, hello.newest),
-                         BYTES_SINCE(13, hello.proofs)}},
+                         BYTES_SINCE(13, hello.proofs), BYTES_SINCE(16, hello.host)}},
     [WIRE_PROOF] = {NAME("PROOF"),
                     {BYTES(proof.proof), NUM(proof.port), BYTES(proof.host), NUM(proof.joins),
                      NUM(proof.status)}},

@@ -128,7 +128,11 @@ struct wire_hello {
     struct resp_slice proof; /* HELLO: empty */
     struct resp_slice
         proofs; /* CHALLENGE, from 13 on: of the other secrets that the speaker knows, as long as the first each */
+    struct resp_slice
+        host; /* CHALLENGE, from 16 on: what the speaker announces, if it is not born */
 };
+
+#define WIRE_CHALLENGE_HOST_SINCE 16
 
 /* FORWARD flags. */
 #define WIRE_FORWARD_DELETE 1u

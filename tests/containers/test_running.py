@@ -171,6 +171,19 @@ class Compose(Cases, unittest.TestCase):
 class StatefulSet(Cases, unittest.TestCase):
     specs = staticmethod(descriptions.pods)
 
+    def test_a_new_pod_at_the_old_address_of_a_member_does_not_replace_it(self) -> None:
+        ids = self.wait_until_well()
+        away = self.containers[2]
+        away.stop()
+        added = Container(self.network, descriptions.pod(len(self.containers)))
+        self.containers.append(added)
+        added.start(away.address)
+        self.network.publish(added.spec.name, added.address)
+        log = self.containers[0].log
+        wait_for("a member to meet it", lambda: "announce another name" in log.read_text() or added.is_ready())
+        away.start()
+        self.assertLess(ids, self.wait_until_well())
+
     def test_scaling_up_and_down(self) -> None:
         ids = self.wait_until_well()
         added = Container(self.network, descriptions.pod(len(self.containers)))

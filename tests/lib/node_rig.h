@@ -15,7 +15,7 @@
 #include "replication/node_private.h"
 
 #define RIG_MAX_PEERS 8
-#define RIG_MAX_ARGS 16
+#define RIG_MAX_ARGS 18
 #define RIG_OWN_INCARNATION 26 /* "Z" in object_text.h */
 
 /* A frame that the node has sent, decoded; `msg` borrows `bytes`. */

@@ -16,7 +16,7 @@ static const struct {
     const char *name, *fields;
 } forms[WIRE_KINDS] = {
     [WIRE_HELLO] = {"HELLO", "nbbbbnnnnnno"},
-    [WIRE_CHALLENGE] = {"CHALLENGE", "nbbbbnnnnnnbnb"},
+    [WIRE_CHALLENGE] = {"CHALLENGE", "nbbbbnnnnnnbnbb"},
     [WIRE_PROOF] = {"PROOF", "bnbnn"},
     [WIRE_WELCOME] = {"WELCOME", "b"},
     [WIRE_REFUSE] = {"REFUSE", "nb"},
