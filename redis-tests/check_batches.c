@@ -1,4 +1,4 @@
-/* Writes of one pipeline to one key, which go together (src/server/commands/write_batch.h). That
+/* Writes of one pipeline to one key, which go together (replication/owner/batch.h). That
  * their replies are those of Redis is seen by check_collections, whose commands come in
  * pipelines. */
 #include <stdio.h>
@@ -37,7 +37,7 @@ static void expect_numbered(struct raw *raw, const char *format, int number) {
     raw_expect(raw, text);
 }
 
-/* At each node: the first home replica, and those that propose or forward. */
+/* At each node: the owner, and those that forward. */
 START_TEST(a_pipeline_takes_few_commits) {
     const struct node *node = &cluster->nodes[_i];
     const long long before = node_info(node, "store_commits");
@@ -71,36 +71,6 @@ START_TEST(other_commands_keep_their_places) {
         }
     }
     raw_close(&raw);
-}
-END_TEST
-
-/* How many writes it takes to send `rounds` times a text of `count` commands that all reply OK or a
- * number. With W=3 each is stored at this node before the next. */
-static long long count_batches(const char *text, int count, int rounds) {
-    const struct node *node = &cluster->nodes[0];
-    struct raw raw;
-    raw_open(&raw, node->port);
-    send_numbered(&raw, "DYNQUORUM W 3\r\nRPUSH slow a a a a a a a a\r\n", 1);
-    (void)raw_reply(&raw);
-    raw_expect(&raw, ":*");
-    const long long before = node_info(node, "store_puts");
-    send_numbered(&raw, text, rounds);
-    for (int i = 0; i < count * rounds; i++) {
-        ck_assert_int_ne(raw_reply(&raw)[0], '-');
-    }
-    raw_close(&raw);
-    return node_info(node, "store_puts") - before;
-}
-
-#define THRICE(line) line "\r\n" line "\r\n" line "\r\n"
-
-/* A batch ends before the second of each new one. Those that take turns are all timed at once. */
-START_TEST(slow_commands_are_timed_first) {
-    static const char new_ones[] = THRICE("RPUSH slow a") THRICE("LSET slow 0 b")
-        THRICE("LREM slow 1 a") THRICE("LINSERT slow AFTER a a") THRICE("LTRIM slow 1 -1");
-    ck_assert_int_ge(count_batches(new_ones, 15, 1), 5);
-    ck_assert_int_lt(count_batches("RPUSH slow a b\r\nLREM slow 1 a\r\nLSET slow 0 c\r\n", 3, 40),
-                     20);
 }
 END_TEST
 
@@ -277,7 +247,6 @@ int main(void) {
     TCase *shared = run_group(suite, start, stop), *own = run_group(suite, NULL, NULL);
     tcase_add_loop_test(shared, a_pipeline_takes_few_commits, 0, 3);
     tcase_add_test(shared, other_commands_keep_their_places);
-    tcase_add_test(shared, slow_commands_are_timed_first);
     tcase_add_test(shared, of_many_sets_few_are_written);
     tcase_add_loop_test(shared, sets_hide_no_other_reply, 0,
                         sizeof among_sets / sizeof among_sets[0]);

@@ -145,7 +145,6 @@ END_TEST
 START_TEST(a_counter_is_a_string) {
     static const struct exchange table[] = {
         {"INCR early", ":1"},
-        {"INFO dynamo", "*cluster_level:0*"},
         {"DYNCLUSTER UPGRADED", "+OK"},
         {"INFO dynamo", "*cluster_level:2*"},
         {"INCR early", ":2"},

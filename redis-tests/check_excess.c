@@ -84,10 +84,10 @@ START_TEST(scripts_without_measure) {
     }
     PLAY(&c[0], large);
     for (size_t i = 0; i < 2; i++) { /* at most one of these nodes computes it itself */
-        expect(&c[i], ":8191", "EVAL \"" COUNTS_UP "\" 1 {m} 8191");
+        expect(&c[i], ":9000", "EVAL \"" COUNTS_UP "\" 1 {m} 9000");
     }
-    expect(&c[2], "-ERR *more than 8192 keys*", "EVAL \"" COUNTS_UP "\" 1 {m} 8192");
-    expect(&c[2], "[\"2\", \"2\", nil]", "MGET {m}1 {m}8191 {m}8192");
+    expect(&c[2], "-ERR *more than 100000 keys*", "EVAL \"" COUNTS_UP "\" 1 {m} 100000");
+    expect(&c[2], "[\"2\", \"2\", nil]", "MGET {m}1 {m}9000 {m}9001");
     expect_service();
     for (size_t i = 0; i < 3; i++) {
         ck_assert_int_lt(client_info(&c[i], "used_memory_lua"), 16 * MB);
@@ -149,8 +149,7 @@ START_TEST(sorts_without_measure) {
     expect(&c, "+OK", "SELECT 2");
     expect(&c, "+OK", "MULTI");
     expect(&c, "+QUEUED", "SORT name0 BY w* STORE sorted");
-    expect(&c, "-ERR *more than 8192 keys*", "EXEC");
-    expect(&c, ":0", "EXISTS sorted");
+    expect(&c, "[:9000]", "EXEC");
     expect(&c, ":1",
            "EVAL \"for i = 1, 200 do redis.call('rpush', KEYS[1], 'large') end "
            "return 1\" 1 same");

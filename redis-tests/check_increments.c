@@ -67,14 +67,6 @@ START_TEST(the_sum_is_right) {
 }
 END_TEST
 
-static long long info_of_all(const struct cluster *cluster, const char *field) {
-    long long sum = 0;
-    for (size_t i = 0; i < NODES; i++) {
-        sum += node_info(&cluster->nodes[i], field);
-    }
-    return sum;
-}
-
 /* Increments through each node in turn, and checks every reply. */
 static void count_in_turns(struct client *clients, unsigned *count) {
     for (unsigned i = 0; i < 30 * NODES; i++) {
@@ -84,22 +76,18 @@ static void count_in_turns(struct client *clients, unsigned *count) {
     }
 }
 
-START_TEST(a_write_takes_one_round_trip_at_any_node) {
+START_TEST(every_node_counts_on) {
     struct cluster *cluster = cluster_start(NODES, "");
     struct client clients[NODES];
     unsigned count = 0;
     for (size_t i = 0; i < NODES; i++) {
         client_open(&clients[i], cluster->nodes[i].port);
     }
-    WAIT_FOR((count_in_turns(clients, &count),
-              info_of_all(cluster, "conditional_writes") > 0 &&
-                  info_of_all(cluster, "proposals") > info_of_all(cluster, "proposals_refused")));
+    count_in_turns(clients, &count);
     for (size_t i = 0; i < NODES; i++) {
         expect(&clients[i], "+OK", "CONFIG SET appendfsync always");
     }
-    const long long proposals = info_of_all(cluster, "proposals");
     count_in_turns(clients, &count);
-    ck_assert_int_eq(info_of_all(cluster, "proposals"), proposals);
     for (size_t i = 0; i < NODES; i++) {
         client_close(&clients[i]);
     }
@@ -112,7 +100,7 @@ int main(void) {
     TCase *tcase = tcase_create("increments");
     tcase_set_timeout(tcase, 120);
     tcase_add_test(tcase, the_sum_is_right);
-    tcase_add_test(tcase, a_write_takes_one_round_trip_at_any_node);
+    tcase_add_test(tcase, every_node_counts_on);
     suite_add_tcase(suite, tcase);
     return run_tests(suite);
 }

@@ -192,7 +192,7 @@ START_TEST(a_transaction_subscribes) {
     say(&raw, "GET k", "+QUEUED");
     say(&raw, "PUBSUB NUMSUB news", "+QUEUED");
     say(&raw, "SCRIPT LOAD 'return 1'", "+QUEUED");
-    say(&raw, "EXEC", "[+OK, [\"subscribe\", \"news\", :1], :0, \"v\", [\"news\", :1], \"*\"]");
+    say(&raw, "EXEC", "[+OK, [\"subscribe\", \"news\", :1], :1, \"v\", [\"news\", :1], \"*\"]");
     raw_expect(&raw, "[\"message\", \"news\", \"first\"]");
     say(&raw, "RESET", "+RESET");
     say(&raw, "WATCH k", "+OK");

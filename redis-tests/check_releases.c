@@ -287,6 +287,115 @@ START_TEST(counters_wait_for_the_operator) {
 }
 END_TEST
 
+/* ---- owners ---------------------------------------------------------------------------------- */
+
+#define SLOTS 6 /* so that each node is the first home replica of some */
+
+/* The element comes through another node while the client waits. */
+static void pop_waiting(const struct node *node, struct client *pusher, int slot) {
+    struct client popper;
+    redisReply *reply = NULL;
+    int is_sent = 0;
+    client_open(&popper, node->port);
+    redisAppendCommand(popper.redis, "BRPOP {%d}jobs 20", slot);
+    while (is_sent == 0) {
+        ck_assert_int_eq(redisBufferWrite(popper.redis, &is_sent), REDIS_OK);
+    }
+    WAIT_FOR(node_info(node, "blocked_clients") == 1);
+    expect(pusher, ":1", "LPUSH {%d}jobs job", slot);
+    ck_assert_int_eq(redisGetReply(popper.redis, (void **)&reply), REDIS_OK);
+    ck_assert(reply->elements == 2 && strcmp(reply->element[1]->str, "job") == 0);
+    freeReplyObject(reply);
+    expect(pusher, ":0", "LLEN {%d}jobs", slot);
+    client_close(&popper);
+}
+
+/* Each reply shows that all `done` earlier rounds have taken effect once. */
+static void compute_in_slot(struct client *client, struct client *other, int slot, int done) {
+    char next[16], both[40];
+    snprintf(next, sizeof next, ":%d", done + 1);
+    snprintf(both, sizeof both, "[%s, %s]", next, next);
+    expect(client, next, "INCR {%d}count", slot);
+    expect(client, ":1", "HSET {%d}hash field%d value", slot, done);
+    expect(other, next, "HLEN {%d}hash", slot);
+    expect(client, "+OK", "MULTI");
+    expect(client, "+QUEUED", "RPUSH {%d}list element", slot);
+    expect(client, "+QUEUED", "APPEND {%d}text x", slot);
+    expect(client, both, "EXEC");
+    expect(client, next, "EVAL \"return redis.call('HINCRBY', KEYS[1], 'n', 1)\" 1 {%d}a", slot);
+    expect(client, next,
+           "EVAL \"return redis.call('APPEND', KEYS[1] .. 'undeclared', 'x')\" 1 {%d}a", slot);
+    expect(other, "+OK", "SET {%d}gone soon", slot);
+    expect(client, ":1", "DEL {%d}gone", slot);
+    expect(other, ":0", "EXISTS {%d}gone", slot);
+}
+
+/* One round through each node, in a spread and in a whole database. */
+static void compute_everywhere(const struct cluster *c, int *done) {
+    for (int i = 0; i < NODES; i++, ++*done) {
+        struct client client, other;
+        client_open(&client, c->nodes[i].port);
+        client_open(&other, c->nodes[(i + 1) % NODES].port);
+        for (int slot = 0; slot < SLOTS; slot++) {
+            compute_in_slot(&client, &other, slot, *done);
+            pop_waiting(&c->nodes[i], &other, slot);
+        }
+        expect(&client, "+OK", "SELECT 1");
+        expect(&other, "+OK", "SELECT 1");
+        compute_in_slot(&client, &other, 0, *done);
+        client_close(&client);
+        client_close(&other);
+    }
+    expect_understanding(c);
+}
+
+static long long count_partitions_led(const struct cluster *c) {
+    long long count = 0;
+    for (int i = 0; i < NODES; i++) {
+        count += c->nodes[i].program == NULL ? node_info(&c->nodes[i], "partitions_led") : 0;
+    }
+    return count;
+}
+
+/* Commands work with three old nodes, with two, with one and with none. */
+START_TEST(owners_wait_for_the_operator) {
+    struct cluster *c = cluster_make(NODES, "cluster-secret hush\n");
+    struct client client;
+    struct load load;
+    int done = 0;
+    for (int i = 0; i < NODES; i++) {
+        c->nodes[i].program = node_old_server();
+        node_launch(&c->nodes[i]);
+    }
+    cluster_wait(c);
+    compute_everywhere(c, &done);
+    load_start(&load, c, 1);
+    for (int i = 0; i < NODES; i++) {
+        node_stop(&c->nodes[i]);
+        c->nodes[i].program = NULL;
+        node_start(&c->nodes[i]);
+        cluster_wait(c);
+        compute_everywhere(c, &done);
+        ck_assert_int_eq(count_partitions_led(c), 0);
+    }
+    client_open(&client, c->nodes[0].port);
+    expect(&client, "+OK", "DYNCLUSTER UPGRADED");
+    client_close(&client);
+    compute_everywhere(c, &done);
+    ck_assert_int_gt(count_partitions_led(c), 0);
+    load_wait(&load, c, WRITES);
+    load_stop(&load);
+    for (int i = 0; i < NODES; i++) {
+        ck_assert_int_eq(node_info(&c->nodes[i], "cluster_level"), 2);
+        load_verify(&load, &c->nodes[i]);
+    }
+    load_free(&load);
+    cluster_free(&c);
+}
+END_TEST
+
+/* ---- large tables ---------------------------------------------------------------------------- */
+
 enum {
     LARGE_KEYS = 80000,
     LARGE_BATCH = 1000,
@@ -443,6 +552,7 @@ int main(void) {
     tcase_set_tags(data, "data"); /* for commits of which only the format is promised */
     tcase_add_test(data, a_large_table_is_taken_over);
     if (!node_old_server_is_first()) {
+        tcase_add_test(own, owners_wait_for_the_operator);
         tcase_add_test(own, runs_written_today_are_read_by_the_old_release);
         return run_tests(suite);
     }

@@ -122,7 +122,7 @@ START_TEST(a_list_keeps_its_place_in_a_pipeline) {
 }
 END_TEST
 
-/* Scripts of several clients go together, and one that lists keys must leave them. */
+/* Scripts of several clients share a batch, and one that lists keys must leave it. */
 START_TEST(lists_beside_other_scripts) {
     struct raw raws[8];
     for (size_t i = 0; i < sizeof raws / sizeof *raws; i++) {
@@ -151,13 +151,12 @@ END_TEST
 #define FOLLOW                                                                                     \
     "EVAL \"local at = 1 for i = 1, %d do at = redis.call('get', at) or 0 end return at\" 0"
 
-/* Each key names the next one, so each takes another run. */
+/* Each key names the next one, and the owner finds them all. */
 START_TEST(a_script_follows_a_chain_of_keys) {
     struct client c;
     open_at(&c, 0, 8);
     expect(&c, "nil", "EVAL \"for i = 1, 200 do redis.call('set', i, i + 1) end\" 0");
-    expect(&c, "\"101\"", FOLLOW, 100);
-    expect(&c, "-ERR the script was given up: each time it ran *", FOLLOW, 200);
+    expect(&c, "\"201\"", FOLLOW, 200);
     client_close(&c);
 }
 END_TEST

@@ -497,10 +497,13 @@ START_TEST(an_endless_script_is_killed_while_others_are_served) {
            "function() while true do pcall(function() while true do end end) end end)\"");
     raw_command(&endless, "EVAL \"redis.call('set', KEYS[1], 'x') while true do end\" 1 k");
     for (int i = 1; i <= 20; i++) {
-        expect(&other, ":*", "EVAL \"return redis.call('incr', KEYS[1])\" 1 k");
+        expect(&other, ":*", "EVAL \"return redis.call('incr', KEYS[1])\" 1 elsewhere");
     }
+    raw_command(&next, "INCRBY k 20"); /* which waits, unless it comes first */
+    expect(&other, "\"*0\"", "GET k");
     WAIT_FOR(strcmp(ask(&other, "SCRIPT KILL"), "+OK") == 0);
     raw_expect(&endless, "-ERR Script killed by user with SCRIPT KILL...");
+    raw_expect(&next, ":20");
     expect(&other, "\"20\"", "GET k");
     expect(&other, "-NOTBUSY *", "FUNCTION KILL");
     raw_command(&endless, "FCALL f 0");
@@ -591,17 +594,15 @@ START_TEST(a_long_script_ends_and_loses_no_write) {
     raw_expect(&raw, "+RESET"); /* so each came once */
     raw_command(&raw, "SELECT 1");
     raw_expect(&raw, "+OK");
-    /* While its key is written all the time the script cannot succeed, and overwrites nothing. */
+    /* While its key is written all the time the script succeeds, and overwrites nothing. */
     raw_command(&raw, "EVAL \"local n = redis.call('get', 'n') " SPIN(
                           "0.05") "return redis.call('set', 'n', n + 1000000)\" 1 n");
     long long count = 0;
     for (; raw_is_quiet(&raw, 2); count++) {
         expect(&c, ":*", "INCR n");
     }
-    const char *reply = raw_reply(&raw);
-    ck_assert_msg(reply[0] == '+' || strstr(reply, "other clients changed") != NULL, "%s", reply);
-    count += reply[0] == '+' ? 1000000 : 0;
-    ck_assert_int_eq(strtoll(ask(&c, "GET n") + 1, NULL, 10), count);
+    raw_expect(&raw, "+OK");
+    ck_assert_int_eq(strtoll(ask(&c, "GET n") + 1, NULL, 10), count + 1000000);
     raw_close(&raw);
     client_close(&c);
     cluster_free(&cluster);

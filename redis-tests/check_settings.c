@@ -187,7 +187,7 @@ static void maxmemory_clients(struct client *c) {
     set(c, "maxmemory-clients", "25%");
 }
 
-/* A read of another key overtakes a paused write, or waits for it. */
+/* A read of another slot overtakes a paused write, or waits for it. */
 static void ordered_pipelines(struct client *c) {
     static const char sent[] = "PING\r\nSET first 1\r\nGET second\r\n";
     expect(c, "+OK", "SET second there");
@@ -587,7 +587,6 @@ static const struct setting of_one[] = {
     {"busy-reply-threshold", busy_reply_threshold},
     {"acl-pubsub-default", acl_pubsub_default},
     {"acllog-max-len", acllog_max_len},
-    {"ordered-pipelines", ordered_pipelines},
     {"sentinel-master-names", sentinel_master_names},
     {"script-time-limit", script_time_limit},
     {"large-value-share", large_value_share},
@@ -613,9 +612,8 @@ static const struct setting of_one[] = {
 };
 
 static const struct setting of_three[] = {
-    {"read-quorum", read_quorum},
-    {"anti-entropy", anti_entropy},
-    {"anti-entropy-interval", anti_entropy_interval},
+    {"read-quorum", read_quorum},         {"ordered-pipelines", ordered_pipelines},
+    {"anti-entropy", anti_entropy},       {"anti-entropy-interval", anti_entropy_interval},
     {"tombstone-grace", tombstone_grace},
 };
 

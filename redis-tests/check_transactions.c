@@ -140,7 +140,7 @@ START_TEST(watch_sees_a_field_expire) {
 }
 END_TEST
 
-#define MOST_KEYS 8192
+#define MOST_KEYS 100000
 
 /* Sends `command`, each time with the next of `count` keys, as one transaction; EXEC is next. */
 static void queue_many(struct raw *raw, const char *command, int count) {
@@ -181,22 +181,22 @@ START_TEST(thousands_of_keys_are_one_step) {
     struct raw raw, other;
     raw_open(&raw, cluster->nodes[0].port);
     raw_open(&other, cluster->nodes[1].port);
-    name_many(&raw, "PFCOUNT", MOST_KEYS);
-    raw_expect(&raw, ":0");
+    name_many(&raw, "SUNION", MOST_KEYS);
+    raw_expect(&raw, "[]");
     name_many(&raw, "SUNION", MOST_KEYS + 1);
-    raw_expect(&raw, "-TOOLARGE this command takes at most 8192 keys*");
+    raw_expect(&raw, "-TOOLARGE this command takes at most 100000 keys*");
     queue_many(&raw, "INCR", MOST_KEYS + 1);
-    say(&raw, "EXEC", "-EXECABORT *more than 8192 keys");
+    say(&raw, "EXEC", "-EXECABORT *more than 100000 keys");
     for (int again = 0; again < 2; again++) {
         name_many(&raw, "WATCH", MOST_KEYS);
         raw_expect(&raw, "+OK");
     }
-    say(&other, "INCR {m}8191", ":1");
+    say(&other, "INCR {m}99999", ":1");
     queue_many(&raw, "INCR", 1);
     say(&raw, "EXEC", "nil");
     queue_many(&other, "INCR", MOST_KEYS);
     say(&other, "EXEC", "[:1, :1, *, :1, :2]");
-    say(&raw, "MGET {m}0 {m}8191 {m}8192", "[\"1\", \"2\", nil]");
+    say(&raw, "MGET {m}0 {m}99999 {m}100000", "[\"1\", \"2\", nil]");
     raw_close(&raw);
     raw_close(&other);
     cluster_free(&cluster);

@@ -469,6 +469,126 @@ START_TEST(waiting_for_replicas_can_be_unblocked) {
 }
 END_TEST
 
+/* To ask once a second, as waiters do in case a word is lost, would exceed the test's time. */
+#define ROUNDS 150
+
+START_TEST(a_reader_of_several_streams_is_woken_by_the_write) {
+    struct raw reader;
+    struct client other;
+    raw_open(&reader, cluster->nodes[0].port);
+    client_open(&other, cluster->nodes[1].port);
+    expect(&other, "+OK", "XGROUP CREATE {s}0 g $ MKSTREAM");
+    expect(&other, "+OK", "XGROUP CREATE {s}1 g $ MKSTREAM");
+    for (int i = 0; i < ROUNDS; i++) {
+        raw_command(&reader, _i == 0 ? "XREAD BLOCK 0 STREAMS {s}0 {s}1 $ $"
+                                     : "XREADGROUP GROUP g me BLOCK 0 STREAMS {s}0 {s}1 > >");
+        await_blocked(0, 1);
+        expect(&other, "\"*\"", "XADD {s}%d * f v", i > 0);
+        raw_expect(&reader, i == 0 ? "[[\"{s}0\", *" : "[[\"{s}1\", *");
+    }
+    raw_close(&reader);
+    client_close(&other);
+}
+END_TEST
+
+START_TEST(an_element_runs_through_a_chain_of_moves) {
+    struct raw movers[NODES];
+    struct client other;
+    char line[64];
+    client_open(&other, cluster->nodes[0].port);
+    for (int i = 0; i < NODES; i++) {
+        raw_open(&movers[i], cluster->nodes[i].port);
+    }
+    for (int round = 0; round < ROUNDS; round++) {
+        for (int i = 0; i < NODES; i++) {
+            snprintf(line, sizeof line, "BLMOVE {c}%d {c}%d LEFT RIGHT 0", i, i + 1);
+            raw_command(&movers[i], line);
+            await_blocked(i, 1);
+        }
+        expect(&other, ":1", "RPUSH {c}0 x");
+        for (int i = 0; i < NODES; i++) {
+            raw_expect(&movers[i], "\"x\"");
+        }
+    }
+    expect(&other, ":150", "LLEN {c}3");
+    for (int i = 0; i < NODES; i++) {
+        raw_close(&movers[i]);
+    }
+    client_close(&other);
+}
+END_TEST
+
+/* One of these nodes is the owner. */
+START_TEST(a_chain_of_one_nodes_clients_ends_before_the_next_command) {
+    enum { MOVERS = 20 };
+    struct raw movers[MOVERS];
+    struct client other;
+    char line[64];
+    client_open(&other, cluster->nodes[_i].port);
+    expect(&other, "+OK", "SELECT 1");
+    for (int i = 0; i < MOVERS; i++) {
+        raw_open(&movers[i], cluster->nodes[_i].port);
+        snprintf(line, sizeof line, "SELECT 1\r\nBLMOVE c%d c%d LEFT RIGHT 0\r\n", i, i + 1);
+        ck_assert(raw_send(&movers[i], line, strlen(line)));
+    }
+    await_blocked(_i, MOVERS);
+    expect(&other, ":1", "RPUSH c0 x");
+    expect(&other, ":1", "LLEN c%d", MOVERS);
+    for (int i = 0; i < MOVERS; i++) {
+        raw_expect(&movers[i], "+OK");
+        raw_expect(&movers[i], "\"x\"");
+        raw_close(&movers[i]);
+    }
+    client_close(&other);
+}
+END_TEST
+
+static void send_all(struct raw *raw, const char *format, int from, int to) {
+    struct buf all = {0};
+    for (int i = from; i < to; i++) {
+        ck_assert_int_eq(buf_printf(&all, format, i), RD_OK);
+    }
+    ck_assert(raw_send(raw, buf_data(&all), buf_len(&all)));
+    buf_free(&all);
+}
+
+/* Each node is paused, and each is killed. One of them is the queue's owner. */
+START_TEST(workers_lose_nothing_when_another_node_fails) {
+    enum { POPPERS = 4, EACH = JOBS / POPPERS };
+    struct node *victim = &cluster->nodes[_i % NODES];
+    struct raw workers[POPPERS], producer;
+    int taken[JOBS] = {0};
+    raw_open(&producer, cluster->nodes[(_i + 1) % NODES].port);
+    send_all(&producer, "LPUSH jobs %d\r\n", 0, JOBS / 2);
+    raw_expect(&producer, ":1");
+    for (int i = 0; i < POPPERS; i++) {
+        raw_open(&workers[i], cluster->nodes[(_i + 1 + i % 2) % NODES].port);
+        send_all(&workers[i], "BRPOP jobs %d\r\n", 1000, 1000 + EACH);
+    }
+    WAIT_FOR(!raw_is_quiet(&workers[0], 1));
+    (_i < NODES ? node_pause : node_kill)(victim);
+    send_all(&producer, "LPUSH jobs %d\r\n", JOBS / 2, JOBS);
+    for (int i = 1; i < JOBS; i++) {
+        raw_expect(&producer, ":*");
+    }
+    for (int i = 0; i < JOBS; i++) {
+        const char *reply = raw_reply(&workers[i % POPPERS]);
+        ck_assert_msg(reply[0] == '[', "%s", reply);
+        const long job = strtol(reply + strlen("[\"jobs\", \""), NULL, 10);
+        ck_assert(job >= 0 && job < JOBS && taken[job]++ == 0);
+    }
+    if (_i < NODES) {
+        node_resume(victim);
+    }
+    raw_command(&producer, "LLEN jobs");
+    raw_expect(&producer, ":0");
+    for (int i = 0; i < POPPERS; i++) {
+        raw_close(&workers[i]);
+    }
+    raw_close(&producer);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("waiting");
     TCase *tcase = tcase_create("waiting");
@@ -477,6 +597,10 @@ int main(void) {
     tcase_add_test(tcase, elements_come_from_any_node);
     tcase_add_test(tcase, whatever_brings_elements_is_noticed);
     tcase_add_test(tcase, a_reader_waits_for_several_streams);
+    tcase_add_loop_test(tcase, a_reader_of_several_streams_is_woken_by_the_write, 0, 2);
+    tcase_add_test(tcase, an_element_runs_through_a_chain_of_moves);
+    tcase_add_loop_test(tcase, a_chain_of_one_nodes_clients_ends_before_the_next_command, 0, NODES);
+    tcase_add_loop_test(tcase, workers_lose_nothing_when_another_node_fails, 0, 2 * NODES);
     tcase_add_test(tcase, consumers_share_a_stream);
     tcase_add_test(tcase, nothing_runs_behind_the_wait_of_a_client_that_has_gone);
     tcase_add_test(tcase, groups_work_in_transactions_and_scripts);

@@ -79,6 +79,9 @@ redis_tests_check_databases_LDADD = $(REDIS_TEST_LIBS)
 check_PROGRAMS += redis-tests/check_transactions
 redis_tests_check_transactions_LDADD = $(REDIS_TEST_LIBS)
 
+check_PROGRAMS += redis-tests/check_call_order
+redis_tests_check_call_order_LDADD = $(REDIS_TEST_LIBS)
+
 check_PROGRAMS += redis-tests/check_scripts
 redis_tests_check_scripts_LDADD = $(REDIS_TEST_LIBS)
 

@@ -182,11 +182,6 @@ tests_unit_check_op_compare_SOURCES = tests/unit/check_op_compare.c $(NODE_RIG) 
 tests_unit_check_op_compare_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 tests_unit_check_op_compare_LDFLAGS = $(OOM_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_op_conditional
-tests_unit_check_op_conditional_SOURCES = tests/unit/check_op_conditional.c $(NODE_RIG) $(NODE_RIG_OOM)
-tests_unit_check_op_conditional_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
-tests_unit_check_op_conditional_LDFLAGS = $(OOM_LDFLAGS)
-
 check_PROGRAMS += tests/unit/check_node_glance
 tests_unit_check_node_glance_SOURCES = tests/unit/check_node_glance.c $(NODE_RIG)
 tests_unit_check_node_glance_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
@@ -203,15 +198,22 @@ check_PROGRAMS += tests/unit/check_node
 tests_unit_check_node_SOURCES = tests/unit/check_node.c $(NODE_RIG)
 tests_unit_check_node_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-FUZZED_DECODERS = replication/certificate.c replication/context.c replication/hint.c replication/layout.c replication/member.c \
-	replication/object_codec.c replication/reap_pack.c replication/scan_page.c replication/wire.c \
-	replication/ormap/ormap_slice_codec.c replication/values/btree_node.c
+FUZZED_DECODERS = \
+	replication/cluster/certificate.c replication/cluster/layout.c replication/cluster/member.c \
+	replication/core/scan_page.c replication/core/wire.c \
+	replication/ormap/ormap_slice_codec.c \
+	replication/owner/command.c replication/owner/entry.c replication/owner/message.c replication/owner/sessions.c \
+	replication/reap/reap_pack.c \
+	replication/values/btree_node.c replication/values/context.c replication/values/hint.c replication/values/object_codec.c
 
 EXTRA_DIST += \
 	tests/fuzz/corpus/fuzz_node/nobody_has_a_place \
 	tests/fuzz/corpus/fuzz_node/places_taken \
 	tests/fuzz/corpus/fuzz_node/reaping \
 	tests/fuzz/corpus/fuzz_node/sync_without_rows \
+	tests/fuzz/corpus/fuzz_owners/forward_after_the_deadline \
+	tests/fuzz/corpus/fuzz_owners/owner_of_an_older_epoch \
+	tests/fuzz/corpus/fuzz_owners/peer_ends_the_own_epoch \
 	tests/fuzz/corpus/fuzz_wire/born \
 	tests/fuzz/corpus/fuzz_wire/reap_answer \
 	tests/fuzz/corpus/fuzz_wire/reap_check \
@@ -228,13 +230,13 @@ tests_fuzz_fuzz_node_SOURCES = tests/fuzz/fuzz_node.c tests/lib/node_rig.c tests
 tests_fuzz_fuzz_node_LDADD = $(UP_TO_REPLICATION)
 tests_fuzz_fuzz_node_LDFLAGS = $(FUZZ_LDFLAGS)
 
-check_PROGRAMS += tests/unit/check_op_multi
-tests_unit_check_op_multi_SOURCES = tests/unit/check_op_multi.c $(NODE_RIG) $(NODE_RIG_OOM)
-tests_unit_check_op_multi_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
-tests_unit_check_op_multi_LDFLAGS = $(OOM_LDFLAGS)
+check_PROGRAMS += tests/unit/check_together
+tests_unit_check_together_SOURCES = tests/unit/check_together.c $(NODE_RIG) $(NODE_RIG_OOM)
+tests_unit_check_together_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+tests_unit_check_together_LDFLAGS = $(OOM_LDFLAGS)
 
 check_PROGRAMS += tests/unit/check_node_oom
-tests_unit_check_node_oom_SOURCES = tests/unit/check_node_oom.c $(NODE_RIG) $(NODE_RIG_OOM)
+tests_unit_check_node_oom_SOURCES = tests/unit/check_node_oom.c $(NODE_RIG) $(NODE_RIG_OOM) $(RIG_CLUSTER)
 tests_unit_check_node_oom_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 tests_unit_check_node_oom_LDFLAGS = $(OOM_LDFLAGS)
 
@@ -269,6 +271,21 @@ check_PROGRAMS += tests/unit/check_awaited
 tests_unit_check_awaited_SOURCES = tests/unit/check_awaited.c $(NODE_RIG) $(NODE_RIG_PLACES)
 tests_unit_check_awaited_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
-check_PROGRAMS += tests/unit/check_op_rmw
-tests_unit_check_op_rmw_SOURCES = tests/unit/check_op_rmw.c $(NODE_RIG) $(NODE_RIG_PLACES)
-tests_unit_check_op_rmw_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+# Owners, followers and senders: rigs that are each other's peers.
+RIG_CLUSTER = tests/lib/rig_cluster.c tests/lib/rig_cluster.h
+
+check_PROGRAMS += tests/unit/check_owners
+tests_unit_check_owners_SOURCES = tests/unit/check_owners.c $(NODE_RIG) $(RIG_CLUSTER)
+tests_unit_check_owners_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+
+check_PROGRAMS += tests/unit/check_owner_messages
+tests_unit_check_owner_messages_SOURCES = tests/unit/check_owner_messages.c $(NODE_RIG) $(RIG_CLUSTER)
+tests_unit_check_owner_messages_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+
+EXTRA_PROGRAMS += tests/fuzz/fuzz_owners
+tests_fuzz_fuzz_owners_SOURCES = tests/fuzz/fuzz_owners.c tests/lib/node_rig.c tests/lib/node_rig.h $(RIG_CLUSTER)
+tests_fuzz_fuzz_owners_LDADD = $(UP_TO_REPLICATION)
+tests_fuzz_fuzz_owners_LDFLAGS = $(FUZZ_LDFLAGS)
+
+dist_check_SCRIPTS += tests/models/owner_log.py
+TESTS += tests/models/owner_log.py

@@ -14,8 +14,6 @@
 #include "replication/node_disk.h"
 #include "replication/node_old_keys.h"
 #include "replication/node_private.h"
-#include "replication/requests/op_confirm.h"
-#include "replication/requests/op_renew.h"
 #include "replication/requests/requests.h"
 #include "replication/requests/together.h"
 #include "replication/requests/write_begin.h"
@@ -103,6 +101,8 @@ static enum rd_err init_parts(struct node *node, const struct node_conf *conf, c
         err = peers_init(&node->peers, core, &node->members, conf->seeds, conf->seed_count);
     if (err == RD_OK)
         err = coordinator_init(&node->co, &cluster, &copies, requests_rows());
+    if (err == RD_OK && (node->owners = owners_new(&node->co)) == NULL)
+        err = RD_ENOMEM;
     if (err != RD_OK)
         return err;
     peers_init_secrets(&node->peers);
@@ -159,6 +159,7 @@ void node_free(struct node **node) {
     if (at == NULL)
         return;
     assert(at->magic == NODE_MAGIC && !at->stepping);
+    owners_free(at->owners);
     reap_free(&at->reap);
     husks_free(&at->husks);
     sweeps_free(&at->core.sweeps);
@@ -283,6 +284,7 @@ static bool tell_lost(struct node *node) {
     if (member == MEMBER_NONE)
         return false;
     requests_lost(&node->co, member);
+    owners_on_lost(node->owners, member);
     op_compare_lost(&node->compares, member);
     birth_lost(&node->birth, member);
     hints_lost(&node->hints, member);
@@ -304,8 +306,8 @@ static bool next_answer(struct replica *replica, struct replica_answer *out) {
     return !replica_is_quiet(replica) && replica_next(replica, out);
 }
 
-/* Runs what follows until nothing does. */
-static void settle(struct node *node) {
+/* Runs what follows until nothing does. Unless it `computes`, commands wait for a later step. */
+static void settle(struct node *node, bool computes) {
     struct replica_answer answer;
     do {
         refresh_placement(node);
@@ -314,13 +316,10 @@ static void settle(struct node *node) {
         if (node->co.parked > 0 && node->birth.state == BIRTH_BORN &&
             placement_is_known(&node->placement))
             write_begin_parked(&node->co);
-        if (node->co.rmw.listed_count == RMW_LISTED)
-            op_confirm_run(&node->compares);
         while (next_answer(&node->replica, &answer) || next_answer(&node->hints.copies, &answer))
             node_on_replica_answer(node, &answer);
-    } while ((op_rmw_is_over(&node->co.rmw) && op_rmw_settle(&node->co)) ||
-             (node->scan_jobs.answer_count > 0 && node_give_scans(node)) || tell_lost(node) ||
-             wake_forwards(node) || node->co.rmw.listed_count == RMW_LISTED);
+    } while ((node->scan_jobs.answer_count > 0 && node_give_scans(node)) || tell_lost(node) ||
+             wake_forwards(node) || (computes && owners_run(node->owners)));
     if (node->acks.count > 0)
         acks_send(&node->acks, &node->peers);
 }
@@ -373,8 +372,7 @@ static void tick_background(struct node *node) {
     exchange_tick(&node->exchange);
     scrub_tick(&node->scrub);
     husks_tick(&node->husks);
-    op_sweep_tick(&node->co);
-    op_renew_tick(&node->co);
+    owners_tick_background(node->owners);
     expirations_tick(&node->expirations);
     reap_tick(&node->reap);
 }
@@ -421,6 +419,7 @@ static void on_timer(struct node *node) {
     if (node->compares.due_us <= now)
         op_compare_tick(&node->compares);
     requests_tick(&node->co);
+    owners_on_timer(node->owners);
     send_synced_answers(node);
     if (node->co.parked > 0)
         node->co.parked = requests_parked(&node->co);
@@ -629,6 +628,7 @@ static void on_stored(struct node *node, uint64_t token, enum rd_err err, bool s
         users_stored(&node->users, err == RD_OK);
     replica_stored(&node->replica, token, err);
     replica_stored(&node->hints.copies, token, err);
+    owners_on_commit(node->owners);
     if (batch.sync)
         syncs_stored(&node->co, synced, op_sync_answer);
 }
@@ -668,11 +668,9 @@ static void on_link_up(struct node *node, const struct event *event) {
  * brought about since the last step belongs to this batch, too. */
 static void ask_and_settle(struct node *node) {
     do {
-        if (node->co.rmw.listed_count > 0)
-            op_confirm_run(&node->compares);
         op_compare_ask(&node->compares);
-        settle(node);
-    } while (node->co.rmw.listed_count > 0 || node->compares.open > 0);
+        settle(node, true);
+    } while (node->compares.open > 0);
 }
 
 /* All events but those that may bring a write. The writes that wait come first. */
@@ -746,11 +744,13 @@ void node_step(struct node *node, struct instant now, const struct event *event,
         on_frame(node, event);
     else if (event->kind != EV_CLIENT)
         on_other_event(node, event);
-    else if (!client_op_writes(event->client->op))
+    else
         node_on_client(node, event->client);
-    else if (node_admits(node, event->client))
-        write_queue_add(&node->writes, event->client); /* on its way to the replicas */
-    settle(node);
+    /* The commands that clients and peers send in one turn share batches and frames. */
+    const bool is_inflow = event->kind == EV_CLIENT || event->kind == EV_FRAME;
+    settle(node, !is_inflow || owners_has_many(node->owners));
+    if (!is_inflow)
+        owners_flush(node->owners);
     together_join(effects);
     node->core.turns += event->kind == EV_TURN_END; /* all that was sent until here leaves now */
     node->core.effects = NULL;
@@ -769,6 +769,8 @@ uint64_t node_deadline_us(const struct node *node) {
         due = node->next_tick_us;
     if (requests_due_us(&node->co) < due)
         due = requests_due_us(&node->co);
+    if (owners_due_us(node->owners) < due)
+        due = owners_due_us(node->owners);
     if (node->compares.due_us < due)
         due = node->compares.due_us;
     if (synced_answers_are_due(&node->synced_answers, due))

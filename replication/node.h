@@ -298,8 +298,9 @@ void node_set_tombstone_grace(struct node *node, uint64_t grace_ms);
 /* Says what read-modify-writes compute, before the first step. Without it they are refused. `arg` is borrowed for the node's life. */
 void node_set_rmw(struct node *node, rmw_fn *rmw, void *arg);
 
-/* Optional: says which element they name. It is called with the same `arg`. */
-void node_set_rmw_element(struct node *node, rmw_element_fn *element);
+/* True if a plain SET of this key keeps its place among the commands of its connection, so that
+ * later ones need not wait for its reply: in a whole database, and in a cluster of one node. */
+bool node_orders_sets(const struct node *node, struct resp_slice key);
 
 /* Optional: says how other nodes learn of its subscribers. `arg` is borrowed for its life. */
 void node_set_subscribers(struct node *node, subscribers_fn *subscribers, void *arg);

@@ -43,6 +43,7 @@ void node_check(const struct node *node) {
     check_settled(node);
     check_store(node);
     coordinator_check(&node->co);
+    owners_check(node->owners);
     requests_check(&node->co);
     assert(node->co.parked == requests_parked(&node->co));
     op_compare_check(&node->compares);

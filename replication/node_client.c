@@ -87,11 +87,32 @@ static bool change_members(struct node *node, const struct client_request *clien
     return true;
 }
 
-void node_on_client(struct node *node, const struct client_request *client) {
-    assert(!client_op_writes(client->op));
-    if (change_members(node, client) || !node_admits(node, client))
+bool node_orders_sets(const struct node *node, struct resp_slice key) {
+    return node->members.count == 1 || owners_is_whole(node->owners, key);
+}
+
+static void start_write(struct node *node, const struct client_request *client) {
+    if (!owners_takes(node->owners, client)) {
+        write_queue_add(&node->writes, client); /* on its way to the replicas */
         return;
+    }
+    if (node->writes.waiting_count > 0)
+        write_queue_run_clients(&node->writes);
+    owners_submit(node->owners, &(struct requester){.tag = client->tag}, client);
+}
+
+void node_on_client(struct node *node, const struct client_request *client) {
+    if (client->op == CLIENT_CONTINUE || (client->resumes && !node_is_open(node)))
+        owners_continue(node->owners, client);
+    if (client->op == CLIENT_CONTINUE || change_members(node, client) || !node_admits(node, client))
+        return;
+    if (client_op_writes(client->op)) {
+        start_write(node, client);
+        return;
+    }
     write_queue_run_clients(&node->writes); /* what came first is found by what comes now */
+    if (node->members.count == 1)
+        (void)owners_run(node->owners);
     if (client->op == CLIENT_READ)
         start_read(node, client);
     else if (client->op == CLIENT_USERS)
@@ -101,7 +122,7 @@ void node_on_client(struct node *node, const struct client_request *client) {
 }
 
 /* True if this node has only just had its first link, and none yet to a home of the partition. That
- * one may still take turns in its place, and neither would know of the other's. */
+ * one may still compute in its place, and neither would know of the other. */
 static bool is_meeting_homes(const struct node *node, uint16_t partition) {
     const struct peers *peers = &node->peers;
     uint16_t homes[PREFLIST_MAX_N];
@@ -160,8 +181,8 @@ static bool turns_away(struct node *node, const struct requester *from,
     }
     const uint64_t deletion =
         msg->forward.flags & (WIRE_FORWARD_DELETE | WIRE_FORWARD_WITH_CONTEXT);
-    const bool takes_turns = is_rmw || deletion == WIRE_FORWARD_DELETE;
-    if (takes_turns && !stands_in && is_meeting_homes(node, partition)) {
+    const bool is_command = is_rmw || deletion == WIRE_FORWARD_DELETE;
+    if (is_command && !stands_in && is_meeting_homes(node, partition)) {
         coordinator_turn_away(&node->co, from, RD_ENOQUORUM,
                               "the replica has just started; nothing was written");
         return true;
@@ -206,7 +227,9 @@ void node_on_forward(struct node *node, uint16_t member, const struct wire_msg *
         coordinator_turn_away(&node->co, &from, RD_ENOMEM, rd_err_text(RD_ENOMEM));
         return;
     }
-    write_begin_forwarded(&node->co, &from, &client,
-                          (msg->forward.flags & WIRE_FORWARD_STAND_IN) != 0);
+    if (client.op != CLIENT_WRITE || (client.value == NULL && !client.with_context))
+        owners_submit(node->owners, &from, &client);
+    else
+        write_begin_forwarded(&node->co, &from, &client);
     blob_unref(client.value);
 }

@@ -101,10 +101,7 @@ static void on_read(struct node *node, uint16_t member, const struct wire_msg *m
     bool exchange = question_origin(msg->read.id) == QUESTION_EXCHANGE;
     if (exchange)
         asker.partition = node_conf_partition(&node->core.conf, msg->read.key);
-    if (msg->read.turn != 0)
-        op_conditional_note_turn(&node->co, member,
-                                 node_conf_partition(&node->core.conf, msg->read.key));
-    if (msg->read.turn != 0 && op_rmw_defers(&node->co, msg->read.key, &asker))
+    if (msg->read.turn != 0 && owners_defers_read(node->owners, msg->read.key, &asker))
         return;
     if (answer_at_once(node, &asker, msg->read.key) ||
         (!exchange && msg->read.fallback == 0 && refuse_read(node, &asker, msg->read.key)))
@@ -232,29 +229,14 @@ static enum rd_err on_write_answer(struct node *node, uint16_t member, const str
 
 enum { TOGETHER = 16 }; /* so many acknowledgements wait for memory at once */
 
-/* Conditional writes are stored here when they are acknowledged: has memory bring their rows. */
-static void expect_rows(const struct node *node, const struct request **requests, size_t count) {
-    const struct store_view *view = &node->core.view;
-    struct row_name rows[TOGETHER];
-    size_t found = 0;
+/* What acknowledged writes carry is about to be freed: has memory bring it. */
+static void expect_values(const struct request **requests, size_t count) {
     for (size_t i = 0; i < count; i++) {
-        const struct request *at = requests[i];
-        const bool is_undecided = at->kind == REQUEST_CONDITIONAL || at->kind == REQUEST_PROPOSAL;
-        if (is_undecided || at->kind == REQUEST_WRITE) { /* they are sent on, or freed */
-            prefetch_to_read(at->write.encoded);
-            prefetch_to_read(at->write.delta);
-            prefetch_to_read(at->order.rmw != NULL ? at->order.rmw : at->order.value);
-        }
-        if (!is_undecided)
+        if (requests[i]->kind != REQUEST_WRITE)
             continue;
-        prefetch_to_read(at->rmw->reply.base);
-        prefetch_to_read(at->rmw->conditional.next.bundle);
-        prefetch_to_read(at->rmw->conditional.next.siblings);
-        prefetch_to_read(at->rmw->conditional.next.version.entries);
-        rows[found++] = request_row_name(at);
+        prefetch_to_read(requests[i]->write.encoded);
+        prefetch_to_read(requests[i]->order.value);
     }
-    if (found > 1 && view->prefetch != NULL)
-        view->prefetch(view->arg, rows, found, false, NULL);
 }
 
 static enum rd_err on_stored(struct node *node, uint16_t member, struct resp_slice acks) {
@@ -264,7 +246,7 @@ static enum rd_err on_stored(struct node *node, uint16_t member, struct resp_sli
     for (size_t count = TOGETHER; count == TOGETHER;) {
         for (count = 0; count < TOGETHER && acks_next(acks, &at, &ids[count], &rounds[count]);)
             count++;
-        expect_rows(node, requests, coordinator_expect(&node->co, ids, count, requests));
+        expect_values(requests, coordinator_expect(&node->co, ids, count, requests));
         for (size_t i = 0; i < count; i++)
             route_write_answer(node, ids[i],
                                &(struct write_answer){.member = member, .round = rounds[i]});
@@ -373,6 +355,8 @@ static enum rd_err dispatch(struct node *node, struct link *link, const struct w
         return on_write_answer(node, member, msg);
     case WIRE_STORED:
         return on_stored(node, member, msg->stored.acks);
+    case WIRE_OWNERS:
+        return owners_on_frame(node->owners, member, msg->owners.messages);
     case WIRE_COMPARE:
         return op_compare_asked(&node->compares, member, msg);
     case WIRE_COMPARE_ANSWER:
@@ -413,6 +397,7 @@ static enum rd_err dispatch(struct node *node, struct link *link, const struct w
 /* True if a client waits for it, somewhere. */
 static bool is_for_client(const struct wire_msg *msg) {
     return msg->kind == WIRE_COMPARE || msg->kind == WIRE_FORWARD || msg->kind == WIRE_TOGETHER ||
+           msg->kind == WIRE_OWNERS ||
            (msg->kind == WIRE_WRITE && node_is_counted(msg->write.id)) ||
            (msg->kind == WIRE_READ && node_is_counted(msg->read.id));
 }
@@ -488,17 +473,9 @@ static void answer_request(struct node *node, const struct replica_answer *answe
         const struct write_answer write = {
             .member = MEMBER_SELF, .round = answer->asker.round, .err = answer->err};
         requests_write_answer(&node->co, id, &write);
-    } else if (answer->step == REPLICA_LOADED) {
-        requests_loaded(&node->co, id, answer->err, answer->entry);
     } else {
-        requests_gathered(&node->co, id, answer->err, answer->entries);
+        requests_loaded(&node->co, id, answer->err, answer->entry);
     }
-}
-
-static void answer_computed(struct node *node, const struct replica_answer *answer) {
-    uint64_t tag = op_alone_stored(&node->co, &node->writes.held, &answer->asker, answer->err);
-    if (answer->err != RD_OK)
-        write_queue_stored(&node->writes, tag, answer->err);
 }
 
 void node_on_replica_answer(struct node *node, const struct replica_answer *answer) {
@@ -512,8 +489,9 @@ void node_on_replica_answer(struct node *node, const struct replica_answer *answ
     case ASKER_CLIENT:
         write_queue_stored(&node->writes, answer->asker.id, answer->err);
         break;
-    case ASKER_COMPUTED:
-        answer_computed(node, answer);
+    case ASKER_OWNERS:
+    case ASKER_ENTRY:
+        owners_on_replica_answer(node->owners, answer);
         break;
     case ASKER_TOGETHER:
         node_together_gathered(node, answer);

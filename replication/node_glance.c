@@ -28,8 +28,12 @@ __attribute__((always_inline)) static inline bool peek_alone(struct node *node, 
     uint16_t slot = slot_of_key(core->conf.partitioner, key.data, key.len);
     size_t homes =
         coordinator_homes_with_self(&node->co, slot_partition(slot, core->conf.partitions));
-    if (homes == 0 || (homes > 1 && r > 1) || replica_in_flight(&node->replica, key))
+    if (homes == 0 || (homes > 1 && r > 1) || replica_in_flight(&node->replica, key) ||
+        owners_follows_a_command(node->owners, request))
         return false;
+    if (node->members.count == 1 &&
+        (write_queue_has_slot(&node->writes, slot) || owners_has_fresh(node->owners)))
+        return false; /* a read of a single node overtakes no write that has come before it */
     if (homes > 1 && core->conf.read_repair && prng_chance(&core->prng, 1, READ_CHECKED_SHARE)) {
         request->thorough = true;
         return false;

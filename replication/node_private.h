@@ -17,6 +17,7 @@
 #include "replication/node.h"
 #include "replication/node_clock.h"
 #include "replication/node_time.h"
+#include "replication/owner/owners.h"
 #include "replication/reap/expirations.h"
 #include "replication/reap/husks.h"
 #include "replication/reap/reap.h"
@@ -96,6 +97,7 @@ struct node {
     struct replica replica;
     struct hints hints;
     struct placement placement;
+    struct owners *owners; /* owned */
     struct coordinator co;
     struct compares compares;
     struct write_queue writes;

@@ -14,6 +14,7 @@
 void node_begin_stop(struct node *node) {
     assert(!node->stepping);
     node->stops = true;
+    owners_begin_stop(node->owners);
     node->worked_us = node->next_tick_us = node->core.now.mono_us;
     node_clock_save(node);
 }
@@ -27,7 +28,7 @@ void node_tick_stop(struct node *node) {
     const struct wire_msg msg = {.kind = WIRE_STOPPING, .stopping.process = node->core.process};
     if (!node->stops)
         return;
-    if (node->co.in_flight > 0)
+    if (node->co.in_flight + owners_in_flight(node->owners) > 0)
         node->worked_us = node->core.now.mono_us;
     for (uint16_t member = MEMBER_SELF + 1; member < node->peers.peer_count; member++)
         if (is_awaited(node, member))
@@ -53,7 +54,7 @@ void node_on_stopping(struct node *node, uint16_t member, const struct wire_msg 
         return;
     }
     peer->stops |= process == peer->process;
-    if (!requests_depend_on(&node->co, member))
+    if (!requests_depend_on(&node->co, member) && !owners_depend_on(node->owners, member))
         (void)peers_say(
             &node->peers, member,
             &(struct wire_msg){.kind = WIRE_STOPPING_ANSWER, .stopping.process = process});

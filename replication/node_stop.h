@@ -5,8 +5,8 @@
  * each tick until they have answered. From then on they give such writes to other home replicas,
  * and answer when none of theirs waits for this node any more.
  *
- * Until its end it is a replica like any other. So a turn at a later home replica reads it, and
- * waits for a turn that it still has. */
+ * Until its end it is a replica like any other. So a later home replica that computes without
+ * an owner reads it, and waits for a command that it still has on the key. */
 #ifndef RD_REPLICATION_NODE_STOP_H
 #define RD_REPLICATION_NODE_STOP_H
 

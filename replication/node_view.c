@@ -17,7 +17,7 @@ uint64_t node_incarnation(const struct node *node) {
 }
 
 uint64_t node_in_flight(const struct node *node) {
-    return node->co.in_flight + node->compares.reads;
+    return node->co.in_flight + node->compares.reads + owners_in_flight(node->owners);
 }
 
 /* The members shown: those that count, which before birth are all that said who they are. */
@@ -373,8 +373,4 @@ const struct subscriber_counts *node_subscribers_elsewhere(const struct node *no
 void node_set_subscribers(struct node *node, subscribers_fn *subscribers, void *arg) {
     node->core.subscribers = subscribers;
     node->core.subscribers_arg = arg;
-}
-
-void node_set_rmw_element(struct node *node, rmw_element_fn *element) {
-    node->core.rmw_element = element;
 }

@@ -13,7 +13,6 @@
 #include "replication/requests/disk_space.h"
 #include "replication/requests/together.h"
 #include "replication/values/bundle.h"
-#include "replication/values/bytes.h"
 #include "replication/values/delta.h"
 
 /* A delta waits for its row only while fewer frames wait for theirs. See also is_clogged. */
@@ -66,11 +65,16 @@ bool node_is_counted(uint64_t id) {
     return question_origin(id) == QUESTION_REQUEST;
 }
 
-/* True of the second copy of a conditional write, which must not get another answer. Of those that
- * wait in the write queue, the queue finds that out. */
-static bool is_repeated(struct node *node, uint16_t member, const struct wire_msg *msg) {
-    return msg->write.condition.len > 0 &&
-           !forwarded_first(&node->writes.forwarded, member, msg->write.id);
+/* Nodes with protocol 14 or 15 send writes that are to be stored only on a condition. If that is
+ * refused they read the replicas instead, or forward the command. One answer stands for a frame. */
+static bool refuse_conditional(struct node *node, uint16_t member, const struct wire_msg *msg) {
+    const struct asker asker = {
+        .kind = ASKER_PEER, .member = member, .id = msg->write.id, .round = msg->write.round};
+    if (msg->write.condition.len == 0)
+        return false;
+    if (forwarded_first(&node->writes.forwarded, member, msg->write.id))
+        write_queue_refuse(&node->writes, &asker, RD_EAGAIN);
+    return true;
 }
 
 bool node_refuse_unaware(struct node *node, struct link *link, const struct wire_msg *msg) {
@@ -80,9 +84,8 @@ bool node_refuse_unaware(struct node *node, struct link *link, const struct wire
         node->birth.certificate.successors.count == 0)
         return false;
     birth_tell_over(&node->birth, link, true);
-    if (!is_repeated(node, link->member, msg))
-        write_queue_refuse(&node->writes, &asker,
-                           msg->write.condition.len > 0 ? RD_EAGAIN : RD_EREFUSED);
+    if (!refuse_conditional(node, link->member, msg))
+        write_queue_refuse(&node->writes, &asker, RD_EREFUSED);
     return true;
 }
 
@@ -150,13 +153,6 @@ static enum rd_err read_head(struct node *node, uint16_t member, const struct wi
         asker->partition = node_conf_partition(&node->core.conf, msg->write.key);
     if (hint_unpack(msg->write.targets.data, msg->write.targets.len, owed) != RD_OK)
         return RD_EPROTO;
-    if (msg->write.condition.len > 0) {
-        if (msg->write.condition.len != WIRE_CONDITION_BYTES || owed->count > 0 ||
-            !node_is_counted(asker->id))
-            return RD_EPROTO;
-        asker->conditional = true;
-        asker->digest = bytes_get_u64(msg->write.condition.data);
-    }
     if (node->birth.state != BIRTH_BORN)
         return RD_ECLUSTERDOWN;
     asker->removes = only_removes(node, member, msg);
@@ -214,8 +210,8 @@ static enum rd_err take_together(struct node *node, uint16_t member, const struc
 enum rd_err node_on_write(struct node *node, uint16_t member, const struct wire_msg *msg) {
     struct asker asker;
     struct hint_owed owed;
-    if (question_origin(msg->write.id) == QUESTION_HINT)
-        op_conditional_note_hint(&node->co, member);
+    if (refuse_conditional(node, member, msg))
+        return RD_OK;
     enum rd_err err = read_head(node, member, msg, &asker, &owed);
     if (err == RD_OK && owed.count > 0 && bundle_is_delta(msg->write.object))
         return take_together(node, member, msg, 1); /* it waits for the hint that it changes */
@@ -223,8 +219,8 @@ enum rd_err node_on_write(struct node *node, uint16_t member, const struct wire_
         err = write_queue_add_delta(&node->writes, msg->write.key, msg->write.object, &asker);
     else if (err == RD_OK)
         err = take_object(node, msg, &asker, &owed);
-    if (err != RD_OK && err != RD_EPROTO && !is_repeated(node, member, msg))
-        write_queue_refuse(&node->writes, &asker, asker.conditional ? RD_EAGAIN : err);
+    if (err != RD_OK && err != RD_EPROTO)
+        write_queue_refuse(&node->writes, &asker, err);
     return err == RD_EPROTO ? err : RD_OK;
 }
 
@@ -234,16 +230,14 @@ struct together_write {
     struct asker asker;
     struct object sent;
     struct hint_owed owed;
-    struct blob *delta;  /* a reference, of which `sent` is still to be made; or NULL */
-    bool only_condition; /* it has no object, and gets no answer */
+    struct blob *delta; /* a reference, of which `sent` is still to be made; or NULL */
 };
 
 struct together_writes {
     struct together_writes *prev, *next; /* the oldest first */
     uint64_t name;
     uint64_t since_us;
-    bool hints;       /* they are kept for others */
-    bool conditional; /* all are */
+    bool hints; /* they are kept for others */
     size_t count;
     struct together_write items[];
 };
@@ -268,19 +262,7 @@ static void refuse(struct node *node, const struct together_writes *writes, size
                    enum rd_err err) {
     assert(err != RD_OK && first <= writes->count);
     for (size_t i = first; i < writes->count; i++)
-        if (!writes->items[i].only_condition)
-            write_queue_refuse(&node->writes, &writes->items[i].asker, err);
-}
-
-/* Nothing of them has been stored. Conditional ones get one answer for all. */
-static void refuse_all(struct node *node, const struct together_writes *writes, enum rd_err err) {
-    size_t first = 0;
-    while (first < writes->count && writes->items[first].only_condition)
-        first++;
-    if (!writes->conditional)
-        refuse(node, writes, 0, err);
-    else if (first < writes->count)
-        write_queue_refuse(&node->writes, &writes->items[first].asker, RD_EAGAIN);
+        write_queue_refuse(&node->writes, &writes->items[i].asker, err);
 }
 
 /* Errors: RD_ENOMEM, RD_EAGAIN. */
@@ -297,18 +279,14 @@ static enum rd_err patch(struct node *node, const struct together_writes *writes
     return RD_OK;
 }
 
-/* Checks the conditions, and makes the objects of deltas from the copies that they change. Errors:
+/* Makes the objects of deltas from the copies that they change. Errors:
  * RD_ENOMEM, RD_EAGAIN. */
 static enum rd_err prepare_all(struct node *node, struct together_writes *writes,
                                struct replica_entry **entries) {
     enum rd_err err = RD_OK;
     for (size_t i = 0; i < writes->count && err == RD_OK; i++) {
         struct together_write *write = &writes->items[i];
-        const struct row_name name = replica_name(entries[i]);
-        if (writes->conditional &&
-            !op_conditional_holds(&node->co, &write->asker, &name, replica_digest(entries[i])))
-            err = RD_EAGAIN;
-        else if (write->delta != NULL)
+        if (write->delta != NULL)
             err = patch(node, writes, write, entries[i]);
     }
     return err;
@@ -321,8 +299,6 @@ static void merge_all(struct node *node, struct together_writes *writes,
     size_t i = 0;
     for (; i < writes->count && err == RD_OK; i++) {
         struct together_write *write = &writes->items[i];
-        if (write->only_condition)
-            continue;
         err = replica_merge_loaded(to, entries[i], &write->sent,
                                    writes->hints ? &write->owed : NULL, &write->asker);
         node->core.stats.hints_kept += writes->hints && err == RD_OK;
@@ -347,7 +323,7 @@ void node_together_gathered(struct node *node, const struct replica_answer *answ
     enum rd_err err =
         answer->err != RD_OK ? answer->err : prepare_all(node, writes, answer->entries);
     if (err != RD_OK)
-        refuse_all(node, writes, err);
+        refuse(node, writes, 0, err);
     else
         merge_all(node, writes, answer->entries);
     writes_free(writes);
@@ -361,12 +337,11 @@ static enum rd_err read_all(struct node *node, uint16_t member, const struct wir
         enum rd_err one = read_head(node, member, &list[i], &write->asker, &write->owed);
         const struct resp_slice object = list[i].write.object;
         bool hint = write->owed.count > 0 && keeps_hint(node, &list[i]);
-        write->only_condition = write->asker.conditional && object.len == 0;
-        if (write->asker.conditional != writes->conditional)
+        if (list[i].write.condition.len > 0)
             one = RD_EPROTO;
         if (one == RD_OK && bundle_is_delta(object))
             one = blob_new(object.data, object.len, &write->delta);
-        else if (one == RD_OK && !write->only_condition)
+        else if (one == RD_OK)
             one = read_sent(node, member, &list[i], &write->sent);
         writes->hints = i == 0 ? hint : writes->hints;
         if (one == RD_OK && hint != writes->hints)
@@ -418,7 +393,6 @@ enum rd_err node_take_later(void *arg, const struct arrived_write *write) {
     if (writes == NULL)
         return RD_ENOMEM;
     writes->count = 1;
-    writes->conditional = write->asker.conditional;
     writes->items[0].asker = write->asker;
     writes->items[0].delta = blob_ref(write->row);
     const enum rd_err err = gather(arg, writes, &write->key);
@@ -434,7 +408,6 @@ static enum rd_err take_together(struct node *node, uint16_t member, const struc
     enum rd_err err = writes == NULL || keys == NULL ? RD_ENOMEM : RD_OK;
     if (err == RD_OK) {
         writes->count = count;
-        writes->conditional = list[0].write.condition.len > 0;
         err = read_all(node, member, list, writes, keys);
     }
     if (err == RD_OK)
@@ -446,7 +419,7 @@ static enum rd_err take_together(struct node *node, uint16_t member, const struc
         return RD_OK;
     if (writes != NULL) {
         if (err != RD_EPROTO)
-            refuse_all(node, writes, err);
+            refuse(node, writes, 0, err);
         writes_free(writes);
     }
     return err == RD_EPROTO ? err : RD_OK;
@@ -466,15 +439,6 @@ static enum rd_err take_old_together(struct node *node, const struct link *link,
     return err;
 }
 
-/* Of conditional writes the first one with an object stands for all. */
-static bool ignores_or_refuses(struct node *node, struct link *link, const struct wire_msg *list,
-                               size_t count) {
-    const struct wire_msg *first = list;
-    while (first < list + count - 1 && first->write.object.len == 0)
-        first++;
-    return node_refuse_unaware(node, link, first) || is_repeated(node, link->member, first);
-}
-
 enum rd_err node_on_together(struct node *node, struct link *link, const struct wire_msg *msg) {
     struct wire_msg *list;
     size_t count;
@@ -482,12 +446,13 @@ enum rd_err node_on_together(struct node *node, struct link *link, const struct 
     enum rd_err err = together_split(msg->together.frames, &list, &count);
     if (err != RD_OK)
         return err;
-    if (list[0].write.condition.len > 0)
-        refused = ignores_or_refuses(node, link, list, count);
-    else
-        for (size_t i = 0; i < count; i++)
-            refused |= node_refuse_unaware(node, link, &list[i]);
-    if (!refused)
+    const struct wire_msg *first = list; /* with an object */
+    while (first < list + count - 1 && first->write.object.len == 0)
+        first++;
+    const bool is_conditional = refuse_conditional(node, link->member, first);
+    for (size_t i = 0; i < count && !is_conditional; i++)
+        refused |= node_refuse_unaware(node, link, &list[i]);
+    if (!refused && !is_conditional)
         err = link->protocol == NODE_PROTOCOL_OLDEST
                   ? take_old_together(node, link, list, count)
                   : take_together(node, link->member, list, count);

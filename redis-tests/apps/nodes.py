@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Self
 
 import redis
+from relays import Relays
 
 HOST = "127.0.0.1"
 PORTS = range(10240, 30240)  # as in redis-tests/lib/proc.c: below those that connections get
@@ -30,19 +31,23 @@ def claim_port(claims: list[socket.socket]) -> int:
 class Nodes:
     """A cluster with the default settings and `directives`. It runs inside a `with` block."""
 
-    def __init__(self, server: Path, folder: Path, directives: str) -> None:
+    def __init__(self, server: Path, folder: Path, directives: str, relayed: bool = False) -> None:
         self.server = server
         self.claims: list[socket.socket] = []
         self.ports = [claim_port(self.claims) for _ in range(3)]
         self.folders = [folder / f"node{index}" for index in range(3)]
         self.processes: dict[int, subprocess.Popen[bytes]] = {}
         peer_ports = [claim_port(self.claims) for _ in range(3)]
-        seeds = "".join(f"seed {HOST}:{port}\n" for port in peer_ports)
-        for own, port, peer_port in zip(self.folders, self.ports, peer_ports):
+        dialled = [claim_port(self.claims) for _ in range(3)] if relayed else peer_ports
+        self.relays = Relays(HOST, lambda: {i: p.pid for i, p in self.processes.copy().items()})
+        for index in range(3 if relayed else 0):
+            self.relays.open(index, dialled[index], peer_ports[index])
+        seeds = "".join(f"seed {HOST}:{port}\n" for port in dialled)
+        for own, port, peer_port, shown in zip(self.folders, self.ports, peer_ports, dialled):
             own.mkdir(parents=True)
             (own / "redynamo.conf").write_text(
                 f'bind {HOST}\nport {port}\ncluster-port {peer_port}\ndir "{own}"\n'
-                f'logfile "{own}/log"\n{seeds}{directives}\n')
+                f'logfile "{own}/log"\ncluster-announce-bus-port {shown}\n{seeds}{directives}\n')
 
     def __enter__(self) -> Self:
         try:
@@ -57,6 +62,7 @@ class Nodes:
     def __exit__(self, *_: object) -> None:
         for index in list(self.processes):
             self.kill(index)
+        self.relays.close()
         for claim in self.claims:
             claim.close()
 

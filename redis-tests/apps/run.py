@@ -16,6 +16,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 sys.dont_write_bytecode = True
+import faults
 from move import run_move
 from nodes import HOST, Nodes
 
@@ -120,6 +121,19 @@ class KillingRound:
         return [run.result() for run in runs]
 
 
+def faults_round(nodes: Nodes, database: int, file: Path) -> list[str]:
+    verdicts = []
+    with ThreadPoolExecutor(1) as pool:
+        for victim in range(3):
+            run = pool.submit(run_scenario, file, nodes.ports[(victim + 1) % 3], database,
+                              str(faults.SECONDS))
+            faults.inflict_faults(nodes, victim)
+            verdicts.append(run.result())
+    if any(verdict.startswith("FAIL") for verdict in verdicts):
+        print(nodes.logs())
+    return verdicts
+
+
 def report(title: str, verdicts: list[str]) -> list[str]:
     print(f"== {title}", *verdicts, sep="\n", flush=True)
     return verdicts
@@ -133,7 +147,12 @@ def run_layout(name: str, options: argparse.Namespace, work: Path, files: list[P
         with Nodes(options.server.resolve(), folder, layout.directives) as nodes:
             verdict = run_move(nodes, layout.database, work / "apps/move-bullmq.mjs", folder)
         verdicts += report(f"{name}, moving in", [verdict])
-    if options.round == "moving":
+    if options.round == "faults" or not (options.round or options.names):
+        folder = work / f"{name}-faults"
+        with Nodes(options.server.resolve(), folder, layout.directives, relayed=True) as nodes:
+            lines = faults_round(nodes, layout.database, work / "apps/faults-bullmq.mjs")
+        verdicts += report(f"{name}, each node paused, cut off and killed", lines)
+    if options.round in ("moving", "faults"):
         return verdicts
     with Nodes(options.server.resolve(), work / name, layout.directives) as nodes:
         if options.round != "killing":
@@ -152,7 +171,8 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("server", type=Path, help="the program redynamo-server")
     parser.add_argument("names", nargs="*", metavar="scenario", help="default: all")
     parser.add_argument("--layout", choices=LAYOUTS, help="default: both")
-    parser.add_argument("--round", choices=["calm", "killing", "moving"], help="default: all")
+    parser.add_argument("--round", choices=["calm", "killing", "moving", "faults"],
+                        help="default: all")
     options = parser.parse_intermixed_args()
     known = find_scenarios(HERE)
     for name in options.names:

@@ -185,6 +185,8 @@ void watch_answered(struct failure *failure, struct watch *watch, uint64_t asked
     prove(failure, watch, asked_us);
     watch->served_us = now;
     bool prompt = now - asked_us <= 2 * patience_since(failure, watch, asked_us);
+    if (prompt) /* one slow answer says little, and one quick answer all */
+        watch->distance_us = sooner(now - asked_us, watch->distance_us + failure->patience_us / 8);
     if (!prompt || watch->hold_us > now)
         return;
     uint32_t missed = watch->missed;

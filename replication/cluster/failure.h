@@ -60,12 +60,13 @@ struct watch {
     uint64_t probe_us;   /* when it was probed last */
     uint64_t proved_us;  /* the last time of which it is proven that it could be reached */
     uint64_t served_us;  /* when it last answered anything that it was asked */
-    uint64_t hold_us;    /* suspect until then at the least */
-    uint64_t up_us;      /* when it last came up, */
-    uint64_t times_up;   /* and how often it has */
-    uint32_t missed;     /* requests in a row */
-    uint32_t probes;     /* since it is doubted or suspect */
-    struct cargo cargo;  /* large values on their way to it, and from it */
+    uint64_t distance_us; /* about the shortest time that its probes have lately taken */
+    uint64_t hold_us;     /* suspect until then at the least */
+    uint64_t up_us;       /* when it last came up, */
+    uint64_t times_up;    /* and how often it has */
+    uint32_t missed;      /* requests in a row */
+    uint32_t probes;      /* since it is doubted or suspect */
+    struct cargo cargo;   /* large values on their way to it, and from it */
 };
 #define WATCH_MISSES 10
 

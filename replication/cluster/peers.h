@@ -87,7 +87,6 @@ struct peer {                         /* by member index */
     uint64_t checked_us;    /* when peers_check_on probed it last */
     uint64_t process;       /* that had the last ready link, */
     uint64_t met_us;        /* and when it had its first one */
-    uint64_t incarnation;   /* as it has last told (actors.h); 0: it has not */
     uint64_t full_until_us; /* its disk counts as full until then (node_disk.h) */
 
     struct latency_counts times; /* of its answers to reads and writes */

@@ -35,7 +35,8 @@ enum client_op {
                    * it was made from. RD_EAGAIN: there is a newer one, make it again */
     CLIENT_JOIN,  /* of a fresh node that was told whom to join (node_join): answered when it is a
                  * member, and its disk has that */
-    CLIENT_SYNC   /* WAITAOF (op_sync.h): the `number` of home replicas that have synced the write
+    CLIENT_CONTINUE, /* the paused command of `connection` and `key` is over; there is no reply */
+    CLIENT_SYNC /* WAITAOF (op_sync.h): the `number` of home replicas that have synced the write
                    * of `key` which began `waits_us` ago */
 };
 
@@ -43,6 +44,8 @@ enum client_op {
 static inline bool client_op_writes(enum client_op op) {
     return op == CLIENT_WRITE || op == CLIENT_RMW || op == CLIENT_ADOPT;
 }
+
+#define AWAITED_ALL UINT8_MAX
 
 struct client_request {
     uint64_t
@@ -72,7 +75,15 @@ struct client_request {
 
     bool only_reads; /* RMW: it cannot change anything: it can be repeated, and needs no disk */
 
-    struct resp_slice element; /* RMW: a guess of the name that it looks for, inside `value` */
+    /* WRITE, RMW: the commands of one connection take effect in their order, in each partition
+     * (owner/sender.h). 0: it has no order. */
+    uint64_t connection;
+
+    /* RMW: a reply may say that the command `is_paused`. The connection's later commands then wait
+     * for one that `resumes` it, or for CLIENT_CONTINUE. One that `reserves_ms` always pauses, and
+     * for so long at most no other connection may write in its partition. */
+    bool may_pause, resumes;
+    uint32_t reserves_ms;
 
     /* REPLICAS, SYNC: the object of an earlier reply, borrowed; or NULL. A replica that includes it
      * counts, whatever it lacks of later writes: of a busy key it always lacks some. */
@@ -83,7 +94,8 @@ struct client_request {
      * it. In us, plus one; 0: nobody waits. See awaited.h. A full disk does not refuse an order
      * of one key that has `waits_us`: it must add nothing but what was just removed. */
     uint64_t waits_us, behind_us;
-    uint8_t awaited_at; /* with `others`: which key they wait for, counted from 1; 0: none */
+    uint8_t
+        awaited_at; /* with `others`: which key they wait for, counted from 1; 0: none; or all */
 
     /* SCAN, FLUSH. `key`, if not NULL, is the key that the cursor stands behind, for a caller that has kept it. */
     uint64_t cursor;    /* 0: from the beginning */
@@ -111,6 +123,16 @@ struct replica_report {
     struct buf clock; /* printable: incarnation.epoch:counter ... */
 };
 
+/* Of a read for a command: who has answered, and with what. */
+struct read_report {
+    uint64_t digest;         /* of all that they have together */
+    uint32_t places;         /* a bit for each home replica that has, by its place */
+    uint32_t missing;        /* bit `member % 32` for each one that has not */
+    uint8_t answers, copies; /* so many replicas have answered; so many with all of it */
+    uint8_t fallbacks;       /* so many of them have counted for R */
+    bool is_agreed;          /* all home replicas have all of it */
+};
+
 /* The answer to a client. Owned by the effect. */
 struct client_reply {
     enum rd_err err; /* RD_OK, or which error */
@@ -122,7 +144,9 @@ struct client_reply {
     struct buf context; /* WRITE with_context: the new sealed token (for a READ: node_seal) */
     uint32_t
         stand_ins; /* of the nodes that answered and counted: fallbacks, no homes; RMW: in one of its readings or rounds, at most */
-    bool existed;  /* WRITE delete: a reader would have seen the key before */
+    bool existed;  /* WRITE delete, RMW that only reads: a reader would have seen the key before */
+    bool is_paused; /* RMW: see `may_pause` */
+    struct read_report report;
     struct replica_report *reports; /* REPLICAS */
     size_t report_count;
     /* COUNT; SCAN: of the keys found; FLUSH: of those deleted; READ by digest: unless it is 0, the

@@ -64,9 +64,8 @@ struct core {
     struct blob *lent;          /* borrowed; see node_lend.h */
     uint64_t
         husks_ms; /* values that expired before this, in wall ms, are stored as husks (husks.h); 0: none */
-    uint64_t users_hash;         /* of the roster of users (users.h); 0: there are none */
-    rmw_fn *rmw;                 /* NULL: there is none */
-    rmw_element_fn *rmw_element; /* likewise */
+    uint64_t users_hash; /* of the roster of users (users.h); 0: there are none */
+    rmw_fn *rmw;         /* NULL: there is none */
     void *rmw_arg;
     subscribers_fn *subscribers; /* NULL: there are none */
     void *subscribers_arg;

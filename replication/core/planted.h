@@ -33,7 +33,19 @@
     X(REMOVALS_FORGOTTEN, "the vector of a changed collection is made anew of what is left")       \
     X(FLOORS_FORGOTTEN, "who deletes a counter does not note how much of it was there")            \
     X(OTHER_PARTS_DROPPED, "an increment replaces what other nodes have counted")                  \
-    X(LOST_TURN_NOT_BURNT, "dots of a conditional write without an answer are given out again")    \
+    X(LOST_DOTS_NOT_BURNT, "dots of entries that a log has dropped are given out again")           \
+    X(OPEN_ROWS_SPREAD, "an owner applies an entry before a follower has accepted it")             \
+    X(DEPOSED_OWNER_WRITES, "a replica takes entries of an epoch below its promise")               \
+    X(READ_WITHOUT_A_ROUND, "an owner answers a read before a majority has heard from it")         \
+    X(APPLIED_WITHOUT_A_MAJORITY, "one of five replicas applies an entry as it arrives")           \
+    X(NO_OP_RESTS_ON_ONE_COPY, "a write that changes nothing passes nothing on")                   \
+    X(HALF_A_TRANSACTION, "a new owner goes by its rows, and adopts no changes")                   \
+    X(LONGEST_LOG_WINS, "a new owner adopts the longest log, whatever its epoch")                  \
+    X(OWNER_TRUSTS_ITS_COPY, "a new owner compares its rows with nobody")                          \
+    X(OWNER_SHARES_ITS_ACTOR, "entries take their dots from the actor of plain writes")            \
+    X(PIPELINE_OVERTAKES, "a command does not wait for its predecessor")                           \
+    X(REPEAT_IN_A_NEW_LOG, "a command is sent again although the log was begun anew")              \
+    X(RESTART_KEEPS_ITS_VOTE, "a replica without a log counts as one that has it")                 \
     X(LATE_WRITE, "after a pause a node writes what it computes from its old reading as new")
 
 #define PLANTED_ENUM(name, text) PLANTED_##name,

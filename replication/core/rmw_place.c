@@ -16,8 +16,8 @@ void rmw_place_change(struct rmw_place *place, const struct rmw_output *out, uin
     if (place->elements != NULL && (expired || out->change != RMW_ELEMENTS))
         elements_clear(place->elements);
     /* What is written of it gets its name later: to those that come behind it is another one than
-     * any they know. A long script's snapshot takes this version to a later turn, so it must differ
-     * from those of other turns, too. */
+     * any they know. A client may take this version to a later batch, so it must differ from
+     * those of other batches, too. */
     uint64_t step = place->elements != NULL ? place->elements->unique * 2 + 1 : 1;
     bool there =
         place->value != NULL || (place->elements != NULL && elements_count(place->elements) > 0);

@@ -1,7 +1,7 @@
 /* What a read-modify-write computes: a pure function that the driver supplies, since the core knows no commands.
  *
  * It is called with what the key holds and with the order as it came from the client, at a home of the key, perhaps more than once for one
- * request (op_rmw.h), and perhaps on another node than the one that the client asked. So the order must say everything, and the function
+ * request (owner/batch.h), and perhaps on another node than the one that the client asked. So the order must say everything, and the function
  * must look at nothing but its input and the limits of its node.
  *
  * A transaction is an order about several keys, its places: it is computed on all of them at once, and changes them where they stand.
@@ -23,11 +23,8 @@
 
 struct elements;
 
-/* So many keys a transaction has at most. Release 0.1.0 takes 256 (table/transaction.h). */
-#define RMW_MOST_KEYS 8192
-
-/* The same with their pages. Four levels of a tree are 4,369 pages, and RENAME has two trees. */
-#define RMW_MOST_OBJECTS 9000
+/* So many keys a transaction has at most. */
+#define RMW_MOST_KEYS 100000
 
 /* A key while something is computed on it. */
 struct rmw_place {
@@ -45,11 +42,7 @@ struct rmw_place {
         history; /* of an absent key: names the writes that it has had; 0: none is remembered */
     uint64_t lapsed_ms; /* of a collection: when an element last expired (lapse_latest_ms) */
     struct increment increment; /* how `value` has come about since it was read */
-    uint64_t busy_us;           /* of a transaction's first place: see rmw_output */
     bool changed;
-    /* Some order on it is a write, even if it has changed nothing, or a MONOTONIC read. Of a
-     * transaction's first place: on any. */
-    bool means_to_write;
 };
 
 struct rmw_input {
@@ -58,11 +51,15 @@ struct rmw_input {
     struct blob *value;       /* what a reader would see; NULL: there is no such string. Borrowed */
     struct elements *elements; /* the same of a collection, as of a place */
     uint64_t expires_ms;       /* of that key; 0: never */
-    uint64_t written_ms;       /* as of a place, like the next three */
-    uint64_t version, history, lapsed_ms;
-    struct rmw_place *
-        places; /* a transaction's, in the order in which it named its keys; NULL: one key, as above */
+    uint64_t written_ms;       /* as of a place */
+    struct rmw_place
+        *places; /* of the keys that the order names, sorted; NULL: one key, as above */
     size_t place_count;
+    bool is_unfenced; /* there is no owner, so another node may compute on the same keys */
+    /* With `places`: finds that of any other key of their slot, which lasts as long as they do.
+     * NULL: there is no way to. Errors: RD_ENOMEM; RD_EFULL: there are RMW_MOST_KEYS already. */
+    enum rd_err (*find)(void *arg, struct resp_slice key, struct rmw_place **out);
+    void *find_arg;
 };
 
 /* RMW_SET and RMW_DELETE replace whatever is there; RMW_ELEMENTS: a collection has other elements, or its key another expiry. */
@@ -77,6 +74,8 @@ struct rmw_output {
     struct buf reply;           /* for the client; opaque to the core; taken over */
     uint64_t busy_us;           /* about how long it has taken, also on an error; 0: not long */
     bool only_reads;            /* it has run no command that might have changed something */
+    bool is_void;               /* what it has done to the places is to be thrown away */
+    bool is_partial;            /* and its client will send it again, before its later commands */
 };
 
 /* Makes of a place what a computation of it has said, which was not RMW_KEEP: so that the next one on the same key finds it. Takes over `out->value`. */
@@ -95,9 +94,5 @@ static inline void rmw_place_forget(struct rmw_place *place, const struct blob *
 /* On an error the output is ignored but for being released. Errors: RD_ENOMEM; RD_EREFUSED: the
  * order is not understood here; RD_ETOOLARGE: it asks for too much. */
 typedef enum rd_err rmw_fn(void *arg, const struct rmw_input *in, struct rmw_output *out);
-
-/* The field or member that an order on one key is about, borrowed from the order. `data` is NULL if
- * it names none, or several. Only speed depends on it: it says which pages are read first. */
-typedef struct resp_slice rmw_element_fn(void *arg, const struct blob *order);
 
 #endif

@@ -176,6 +176,7 @@ static const struct form forms[WIRE_KINDS] = {
     [WIRE_SUBSCRIBERS_ACK] = {NAME_SINCE(WIRE_SUBSCRIBERS_SINCE, "SUBSCRIBERS-ACK"),
                               {NUM(subscribers.number)}},
     [WIRE_DISK] = {NAME_SINCE(WIRE_DISK_SINCE, "DISK"), {NUM(disk.full), NUM(disk.commit_ms)}},
+    [WIRE_OWNERS] = {NAME_SINCE(WIRE_OWNERS_SINCE, "OWNERS"), {BYTES(owners.messages)}},
 };
 
 const char *wire_name(enum wire_kind kind) {

@@ -103,6 +103,8 @@ enum wire_kind {
     WIRE_SUBSCRIBERS_ACK,
     /* the sender's disk is full, or slow (node_disk.h), from 15 on */
     WIRE_DISK,
+    /* owners of partitions, their followers and senders (owner/message.h), from 16 on */
+    WIRE_OWNERS,
     WIRE_KINDS
 };
 
@@ -143,8 +145,6 @@ struct wire_hello {
 #define WIRE_FORWARD_ADOPT 32u     /* with RMW: value is an adoption_order */
 #define WIRE_FORWARD_MONOTONIC 64u /* with RMW: it only reads, and w replicas are to have that */
 
-#define WIRE_CONDITION_BYTES 8 /* of a WRITE that has one */
-
 /* SCAN flags. */
 #define WIRE_SCAN_BEHIND_KEY 1u
 #define WIRE_SCAN_TOMBSTONES 2u
@@ -156,6 +156,7 @@ struct wire_hello {
 #define WIRE_STOPPING_SINCE 14
 #define WIRE_SUBSCRIBERS_SINCE 15
 #define WIRE_DISK_SINCE 15
+#define WIRE_OWNERS_SINCE 16
 
 /* What a READ wants of a long collection: all, only RD_ETOOBIG, or that and its digest. */
 enum wire_brief { WIRE_WHOLE, WIRE_BRIEF, WIRE_BY_DIGEST };
@@ -238,8 +239,7 @@ struct wire_msg {
             uint64_t id; /* request, given back in the answer */
             uint64_t
                 digest; /* of what the asker holds: who holds the same need not send it; 0: send it */
-            uint64_t
-                turn; /* 1: for a read-modify-write, which wants to be the only one (op_rmw.h) */
+            uint64_t turn; /* 1: the asker computes on it without an owner (owner/queue.h) */
             struct resp_slice key;
             uint64_t fallback; /* 1: wanted is what the receiver keeps for others */
             uint64_t brief;    /* enum wire_brief; any other number is as WIRE_WHOLE */
@@ -259,8 +259,7 @@ struct wire_msg {
             struct resp_slice targets; /* packed ids, sorted: kept as a hint for these; empty: the
                                         * receiver's own copy */
             uint64_t must; /* 1: an acknowledgement is to rest on the hint: it is kept for good */
-            struct resp_slice condition; /* from 14 on: the digest of the only copy that takes it
-                                          * (op_conditional.h); empty: any does */
+            struct resp_slice condition; /* sent only by protocols 14 and 15; then it is refused */
         } write;
         struct {
             uint64_t id;
@@ -280,7 +279,7 @@ struct wire_msg {
         struct {
             uint64_t id;
             struct resp_slice keys; /* packed, each with the digest of what the asker holds */
-            uint64_t turns;         /* from 14 on; 1: a key that has a turn here is not the same */
+            uint64_t turns;         /* 1, sent only by protocols 14 and 15: the answer is no */
         } compare;
         struct {
             uint64_t id;
@@ -304,7 +303,7 @@ struct wire_msg {
             struct resp_slice text, context;
             uint64_t stand_ins;      /* fallbacks among the acknowledgements that counted */
             struct resp_slice reply; /* of a read-modify-write */
-            uint64_t incarnation;    /* from 14 on: the speaker's, for proposals (op_propose.h) */
+            uint64_t incarnation;    /* sent only by protocols 14 and 15; ignored */
         } forward_answer;
         struct {
             uint64_t id;
@@ -424,6 +423,9 @@ struct wire_msg {
             uint64_t full;      /* 1: only the reserve is free */
             uint64_t commit_ms; /* that a slow commit has taken so far; 0: there is none */
         } disk;
+        struct {
+            struct resp_slice messages;
+        } owners;
         struct {
             uint64_t process; /* that stops, as in its handshake */
         } stopping;           /* STOPPING, STOPPING-ANSWER */

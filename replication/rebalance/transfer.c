@@ -315,7 +315,7 @@ static bool give_on(struct transfer *transfer, uint16_t partition, struct outbox
             passing->giving = GIVING_OPEN;
         return false;
     case GIVING_CLOSING:
-        if (!op_rmw_is_busy(transfer->co, partition))
+        if (!transfer->co->hooks.is_busy(transfer->co->hooks.arg, partition))
             promise(transfer, partition);
         return false;
     case GIVING_PROMISED:

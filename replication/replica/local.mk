@@ -19,10 +19,9 @@ replication_replica_libreplica_a_SOURCES = \
 	replication/replica/replica_check.c \
 	replication/replica/replica_hint.c \
 	replication/replica/replica_private.h \
-	replication/replica/replica_packed.c \
 	replication/replica/replica_put.c \
 	replication/replica/replica_replace.c \
-	replication/replica/replica_reserve.c \
+	replication/replica/replica_pin.c \
 	replication/replica/replica_shrink.c \
 	replication/replica/replica_snapshot.c \
 	replication/replica/replica_store.c \

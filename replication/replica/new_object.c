@@ -77,11 +77,8 @@ static enum rd_err remove_seen(const struct change *change, uint64_t stamp, stru
 
 static struct dot next_dot(struct core *core, const struct change *change,
                            const struct object *object, const struct context *context) {
-    if (change->issuer != 0) {
-        const struct version_entry *entry = version_newest_epoch(&object->version, change->issuer);
-        assert(entry != NULL);
-        return (struct dot){entry->actor, entry->counter + 1};
-    }
+    if (change->logged && !RD_PLANTED(core, OWNER_SHARES_ITS_ACTOR))
+        return actors_next_logged(&core->actors, &core->prng, &object->version);
     return change->hint != NULL ? fallback_dot(core, change->hint, object, context)
                                 : actors_next(&core->actors, &core->prng, &object->version);
 }

@@ -26,9 +26,9 @@ struct change {
     const struct replica_entry *hint; /* the copy of a node that stands in for the homes; or NULL */
     bool computed;                    /* by a read-modify-write, */
     uint64_t behind_stamp;            /* which wants its stamp behind this one, */
-    uint64_t age_us;                  /* and has read the key so long ago (op_rmw_age_us) */
-    uint64_t issuer; /* another node's incarnation, whose actor in the object goes on; 0: none */
-    bool again;      /* a later round of the same write: no limit turns it away any more */
+    uint64_t age_us;                  /* and has read the key so long ago */
+    bool logged; /* it waits in an owner's log before it gets into the own copy */
+    bool again;  /* a later round of the same write: no limit turns it away any more */
 };
 
 /* So many elements a collection has at most, since all of them are in one object that travels

@@ -109,7 +109,7 @@ static enum rd_err table_grow(struct replica *replica) {
     return RD_OK;
 }
 
-static uint64_t hash_of(const struct replica *replica, struct resp_slice key) {
+uint64_t replica_hash(const struct replica *replica, struct resp_slice key) {
     return hash_xxh64(key.data, key.len, replica->core->conf.hash_secret + 4);
 }
 
@@ -124,12 +124,12 @@ static struct replica_entry *table_find(const struct replica *replica, struct re
 
 struct replica_entry *replica_find(const struct replica *replica, struct resp_slice key,
                                    uint64_t *hash) {
-    *hash = hash_of(replica, key);
+    *hash = replica_hash(replica, key);
     return table_find(replica, key, *hash);
 }
 
 bool replica_in_flight(const struct replica *replica, struct resp_slice key) {
-    return replica->entry_count > 0 && table_find(replica, key, hash_of(replica, key)) != NULL;
+    return replica->entry_count > 0 && table_find(replica, key, replica_hash(replica, key)) != NULL;
 }
 
 /* Takes the entry out of the table, so that the next one who wants the key begins anew. */
@@ -142,25 +142,15 @@ void replica_detach(struct replica *replica, struct replica_entry *entry) {
     *at = entry->next_in_bucket;
     replica->entry_count--;
     entry->detached = true;
-    if (entry->reserved)
-        LL_PREPEND2(replica->stranded, entry, next_in_bucket);
     if (entry->born)
         --*births_at(replica, entry->place);
     entry->born = false;
 }
 
-void replica_unreserve(struct replica *replica, struct replica_entry *entry) {
-    if (entry->reserved && entry->detached)
-        LL_DELETE2(replica->stranded, entry, next_in_bucket);
-    entry->reserved = false;
-}
-
 static void entry_free(struct replica *replica, struct replica_entry *entry) {
-    replica_unreserve(replica, entry);
     replica_detach(replica, entry);
     if (!entry->loaded)
         DL_DELETE2(replica->loading, entry, prev_loading, next_loading);
-    *entry->tail = entry->blocked;
     while (entry->first != NULL) {
         struct waiter *waiter = entry->first;
         entry->first = waiter->next;
@@ -186,7 +176,7 @@ void replica_free_if_idle(struct replica *replica, struct replica_entry *entry) 
         entry_free(replica, entry);
 }
 
-static void unpin(struct replica *replica, struct replica_entry *entry) {
+void replica_unpin(struct replica *replica, struct replica_entry *entry) {
     entry->pins--;
     replica_free_if_idle(replica, entry);
 }
@@ -209,7 +199,7 @@ static void gather_free(struct replica *replica, struct replica_gather *gather) 
             entry->changing = NULL;
             replica_admit_all(replica, entry, &entry->readers);
         }
-        unpin(replica, entry);
+        replica_unpin(replica, entry);
     }
     free(gather);
 }
@@ -222,8 +212,6 @@ void replica_free(struct replica *replica) {
     for (uint32_t i = 0; i < replica->bucket_count; i++)
         while (replica->buckets[i] != NULL)
             entry_free(replica, replica->buckets[i]);
-    while (replica->stranded != NULL)
-        entry_free(replica, replica->stranded);
     free(replica->buckets);
     free(replica->births);
     free(replica->answers);
@@ -375,14 +363,11 @@ struct replica_entry *replica_entry_new(struct replica *replica, struct blob *ke
     return entry;
 }
 
-/* The entry of `key`; a new one has its object already if memory had it, else a store read has begun. */
-static enum rd_err open_entry(struct replica *replica, struct blob *key,
-                              struct replica_entry **out) {
-    uint64_t hash;
+enum rd_err replica_open(struct replica *replica, struct blob *key, uint16_t slot, uint64_t hash,
+                         struct replica_entry **out) {
     struct replica_entry *entry =
-        replica_find(replica, (struct resp_slice){key->bytes, key->len}, &hash);
+        table_find(replica, (struct resp_slice){key->bytes, key->len}, hash);
     if (entry == NULL) {
-        uint16_t slot = slot_of_key(replica->core->conf.partitioner, key->bytes, key->len);
         entry = replica_entry_new(replica, key, slot, hash);
         if (entry == NULL)
             return RD_ENOMEM;
@@ -390,6 +375,14 @@ static enum rd_err open_entry(struct replica *replica, struct blob *key,
     }
     *out = entry;
     return replica_unpack(entry);
+}
+
+/* The entry of `key`; a new one has its object already if memory had it, else a store read has begun. */
+static enum rd_err open_entry(struct replica *replica, struct blob *key,
+                              struct replica_entry **out) {
+    const uint16_t slot = slot_of_key(replica->core->conf.partitioner, key->bytes, key->len);
+    return replica_open(replica, key, slot,
+                        replica_hash(replica, (struct resp_slice){key->bytes, key->len}), out);
 }
 
 struct waiter *replica_waiter(struct replica *replica, enum replica_step step,
@@ -406,8 +399,17 @@ void replica_append(struct replica_entry *entry, struct waiter *waiter) {
     entry->tail = &waiter->next;
 }
 
+bool replica_has_forgotten(const struct core *core, const struct replica_entry *entry,
+                           const struct version *seen) {
+    if (entry->hint != NULL)
+        return false; /* a fallback replica forgets what it has delivered: fallback_dot knows */
+    return entry->overlaid ? actors_forgot_plain(&core->actors, &entry->held.version, seen)
+                           : actors_forgot(&core->actors, &entry->held.version, seen);
+}
+
 void replica_mark_changed(struct replica *replica, struct replica_entry *entry, uint64_t digest) {
     entry->digest = digest;
+    entry->logged = false;
     blob_unref(entry->row);
     entry->row = NULL;
     if (entry->dirty)
@@ -458,8 +460,7 @@ static enum rd_err merge_sent(struct replica *replica, struct replica_entry *ent
                                           : replica_hint_admit(replica, entry, waiter);
     if (err != RD_OK)
         return err;
-    if (entry->hint == NULL &&
-        actors_forgot(&core->actors, &entry->held.version, &waiter->sent.version)) {
+    if (replica_has_forgotten(core, entry, &waiter->sent.version)) {
         replica_renew_names(replica, entry, &waiter->sent);
     }
     uint64_t before = entry->digest;
@@ -538,10 +539,6 @@ static bool serve(struct replica *replica, struct replica_entry *entry, struct w
 /* Takes a new waiter in: serves it now if the entry is loaded, else lets it wait. */
 void replica_admit(struct replica *replica, struct replica_entry *entry, struct waiter *waiter) {
     enum rd_err err;
-    if (entry->reserved && waiter->step != REPLICA_READ) {
-        LL_PREPEND(entry->blocked, waiter);
-        return;
-    }
     if (entry->changing != NULL && waiter->step == REPLICA_READ) {
         LL_PREPEND(entry->readers, waiter);
         return;
@@ -584,7 +581,7 @@ static bool must_wait_again(struct replica *replica, const struct replica_answer
         replica_take_snapshot(entry, waiter);
         replica_admit(replica, entry, waiter);
     }
-    unpin(replica, entry);
+    replica_unpin(replica, entry);
     return true;
 }
 
@@ -701,7 +698,7 @@ bool replica_next(struct replica *replica, struct replica_answer *out) {
     if (replica->taken != NULL) {
         struct replica_entry *entry = replica->taken;
         replica->taken = NULL;
-        unpin(replica, entry);
+        replica_unpin(replica, entry);
     }
     while (replica->answer_count > 0) {
         *out = replica->answers[replica->answer_head++];

@@ -37,7 +37,8 @@ enum asker_kind {
     ASKER_HINTS,     /* a hint of this node, for itself: `id` names its delivery */
     ASKER_LEFTOVERS, /* the sweep over what is none of this node's: the same */
     ASKER_CLIENT,    /* a client that nobody else answers: `id` is its tag (write_queue.h) */
-    ASKER_COMPUTED,  /* the same, but `held` is the reply that waits for it (op_alone.h) */
+    ASKER_OWNERS,    /* a command or an entry of `partition` needs the row (owner/owners.h) */
+    ASKER_ENTRY,     /* `entry` of a log is being applied */
     ASKER_TOGETHER,  /* writes of a peer that belong together (together.h): `id` names them */
     ASKER_GATHER     /* the replica's own: see replica_gather */
 };
@@ -47,21 +48,20 @@ struct asker {
     uint16_t member;
     union {
         uint64_t id;
-        struct held_reply *held; /* ASKER_COMPUTED */
+        struct entry *entry; /* ASKER_ENTRY */
     };
     union {                 /* what else it knows the question by */
         uint64_t round;     /* a request's, and of what peers write */
-        uint64_t since_us;  /* ASKER_CLIENT, ASKER_COMPUTED: when it came */
+        uint64_t since_us;  /* ASKER_CLIENT: when it came */
         uint16_t partition; /* of the key that a peer's exchange reads, or its mirror writes */
         uint32_t part;      /* ASKER_REAP: its place among those that are under way */
     };
-    uint64_t digest;  /* ASKER_PEER that reads: of what it holds already; 0: unknown */
-    bool brief;       /* ASKER_PEER that reads: it wants no long collection */
-    bool by_digest;   /* ASKER_PEER that reads: the digest of a long collection will do */
-    bool conditional; /* ASKER_PEER that writes: only if the copy has `digest` (0: there is none) */
-    bool repair;      /* a merge by anti-entropy: counted if it changes the copy */
-    bool removes;     /* ASKER_PEER that writes: a full disk takes it, whatever its size */
-    uint64_t epoch;   /* ASKER_PEER that writes: birth->epoch when the frame came */
+    uint64_t digest; /* ASKER_PEER that reads: of what it holds already; 0: unknown */
+    bool brief;      /* ASKER_PEER that reads: it wants no long collection */
+    bool by_digest;  /* ASKER_PEER that reads: the digest of a long collection will do */
+    bool repair;     /* a merge by anti-entropy: counted if it changes the copy */
+    bool removes;    /* ASKER_PEER that writes: a full disk takes it, whatever its size */
+    uint64_t epoch;  /* ASKER_PEER that writes: birth->epoch when the frame came */
 };
 
 enum replica_step {
@@ -103,7 +103,6 @@ struct replica {
     struct replica_entry *loading;    /* list, in the order in which the store was asked */
     struct replica_entry *dirty;      /* list */
     struct replica_entry *committing; /* list: rows in batches that are not done */
-    struct replica_entry *stranded;   /* list by next_in_bucket: reserved, and in no bucket */
     struct replica_answer *answers;   /* queue, owned */
     size_t answer_head, answer_count, answer_cap;
     struct version taken_met;    /* and its vector */
@@ -172,43 +171,40 @@ enum rd_err replica_replace(struct replica *replica, struct replica_entry *entry
 /* True if replica_load would not have to read the disk. */
 bool replica_has_at_hand(const struct replica *replica, const struct row_name *name);
 
-/* Keeps the object of an entry as it is, from the step in which its REPLICA_LOADED or
- * REPLICA_GATHERED is taken: all but readers wait, and the entry lives on. That cannot be if
- * somebody else is about to change it. */
-bool replica_can_reserve(const struct replica_entry *entry);
-void replica_reserve(struct replica_entry *entry);
+/* The hash by which a key is found. */
+uint64_t replica_hash(const struct replica *replica, struct resp_slice key);
 
-/* True if a commit of a reserved entry has failed since. */
-bool replica_has_failed(const struct replica_entry *entry);
+/* Keeps the entry of `key`, which has that slot and hash, until replica_unpin: it may be looked at
+ * and changed whenever it is loaded. If it is not yet, `asker` is answered when it is. NULL without
+ * memory. */
+struct replica_entry *replica_pin(struct replica *replica, struct blob *key, uint16_t slot,
+                                  uint64_t hash, const struct asker *asker);
+void replica_unpin(struct replica *replica, struct replica_entry *entry);
 
-/* Ends a reservation, and the entry may be gone. The second one first does as replica_replace, and
- * as replica_bind if it `binds`. */
-void replica_release(struct replica *replica, struct replica_entry *entry);
-enum rd_err replica_redeem(struct replica *replica, struct replica_entry *entry,
-                           struct object *next, struct blob *row, const struct asker *asker,
-                           bool binds);
+/* After a failed commit an entry is loaded again, and nobody is told. */
+enum pin_state { PIN_LOADED, PIN_LOADING, PIN_FAILED };
+enum pin_state replica_pin_state(const struct replica_entry *entry);
 
-/* A new object that waits to be stored. It has only what storing needs, so that its siblings can be
- * freed while the processor's cache has them. Zeroed: there is none. */
-struct replica_packed {
-    struct blob *row, *delta; /* references: its encoding, and that of its bundle or NULL */
-    uint64_t digest, due_ms;
-    uint64_t old_digest, old_due_ms; /* of the copy that it was made of */
-};
+/* Says whether a log has changes of a pinned entry that are not applied. */
+void replica_set_overlaid(struct replica_entry *entry, bool is_overlaid);
 
-/* Frees what it owns, and zeroes it. */
-void replica_packed_free(struct replica_packed *packed);
+/* True if `seen` has dots of this node that the copy should have, and has not. */
+bool replica_has_forgotten(const struct core *core, const struct replica_entry *entry,
+                           const struct version *seen);
 
-/* Frees `next`, which was made of `old` and is encoded in `row`, and keeps it in `*out`. Does
- * nothing unless both have a value and neither pages nor an expiry. */
-void replica_pack(const struct replica *replica, const struct object *old, uint64_t old_digest,
-                  struct object *next, struct blob *row, struct replica_packed *out);
+/* Notes that an entry's last change has come from a log. `binds`: as replica_bind. */
+void replica_mark_logged(struct replica *replica, struct replica_entry *entry, bool binds);
 
-/* As replica_take and replica_redeem, of such an object. It stays the caller's. */
-enum rd_err replica_take_packed(struct replica *replica, struct blob *key, uint16_t slot,
-                                const struct replica_packed *packed, const struct asker *asker);
-enum rd_err replica_redeem_packed(struct replica *replica, struct replica_entry *entry,
-                                  const struct replica_packed *packed, const struct asker *asker);
+/* True if a loaded entry has a change that is not on disk, and has not come from a log. */
+bool replica_has_unlogged_write(const struct replica_entry *entry);
+
+/* True if the row of a loaded entry was damaged, and has not been written since. */
+bool replica_is_damaged(const struct replica_entry *entry);
+
+/* As replica_replace, for who knows the digest of `next`. */
+enum rd_err replica_replace_as(struct replica *replica, struct replica_entry *entry,
+                               struct object *next, struct blob *row, uint64_t digest,
+                               const struct asker *asker);
 
 /* What a write goes on from that replaces all that a copy holds. */
 struct replica_past {
@@ -219,7 +215,6 @@ struct replica_past {
     uint64_t digest;             /* of its row, or of that entry's object; 0: there is none */
     uint64_t due_ms;             /* of its row, as far as the count of keys with a TTL needs it */
     uint16_t slot;
-    bool is_bare; /* see replica_past_for */
 };
 
 /* Looks at the copy of `key`, which is of `slot`, if memory has it. False, with nothing to free: it
@@ -228,24 +223,13 @@ struct replica_past {
 bool replica_past(struct replica *replica, struct resp_slice key, uint16_t slot,
                   struct replica_past *out);
 
-/* The same for any write: past->object is all of the copy, which may be a tombstone. */
-bool replica_past_whole(struct replica *replica, struct resp_slice key, uint16_t slot,
-                        struct replica_past *out);
-
-/* The same for replica_succeed with `sent`. Where that has a value and the copy only strings,
- * past->object is bare: it has no sibling. */
+/* The same for replica_succeed: past->object is all of the copy, which may be a tombstone. */
 bool replica_past_for(struct replica *replica, struct resp_slice key, uint16_t slot,
-                      const struct object *sent, struct replica_past *out);
-
-/* As replica_put after replica_past_whole, whose object was `old`. The new one may be the same. */
-enum rd_err replica_put_whole(struct replica *replica, struct blob *key, struct replica_past *past,
-                              const struct object *old, struct blob *row,
-                              const struct asker *asker);
+                      struct replica_past *out);
 
 /* After replica_past_for, within the same step: takes a peer's write of `sent`, which was made of
  * past->object. Both are taken over, also on error. `row` is the encoding of `sent`; a reference is
- * taken. Answers as replica_merge. Errors: RD_ENOMEM; RD_EAGAIN: the write is conditional, and
- * would have to be merged. */
+ * taken. Answers as replica_merge. Error: RD_ENOMEM. */
 enum rd_err replica_succeed(struct replica *replica, struct blob *key, struct replica_past *past,
                             struct object *sent, struct blob *row, const struct asker *asker);
 
@@ -317,9 +301,6 @@ enum rd_err replica_make_husks(struct replica *replica, struct blob *key,
 /* The newest object of a loaded entry; the empty object if the key was never written. Borrowed
  * until the next change. */
 const struct object *replica_held(const struct replica_entry *entry);
-
-/* True if the object of a loaded entry is on disk, and was not damaged there. */
-bool replica_is_stored(const struct replica_entry *entry);
 
 /* The slot and key of an entry. Borrowed. */
 struct row_name replica_name(const struct replica_entry *entry);

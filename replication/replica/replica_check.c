@@ -9,7 +9,6 @@ static void check_entry(const struct replica *replica, const struct replica_entr
     assert(!entry->loaded || entry->packed || entry->digest == object_digest(&entry->held));
     assert(entry->packed ? entry->row != NULL && object_is_empty(&entry->held)
                          : entry->row == NULL || entry->dirty);
-    assert(entry->reserved ? entry->pins > 0 : entry->blocked == NULL);
     assert(entry->changing != NULL ? entry->pins > 0 : entry->readers == NULL);
     assert((entry->hint != NULL) == (replica->ledger != NULL));
     if (entry->hint != NULL)

@@ -53,8 +53,8 @@ struct replica_entry {
     uint16_t slot;
     bool loaded, dirty;
     bool bound;     /* dirty, and changed together with others (replica_bind) */
-    bool reserved;  /* replica_reserve, */
-    bool failed;    /* and a commit of it has failed since */
+    bool overlaid;  /* see replica_set_overlaid */
+    bool logged;    /* see replica_mark_logged */
     bool detached;  /* no longer in the hash: only answers name it */
     bool crowded;   /* the store had no row, and too many others at its place */
     bool born;      /* it is counted among the births: */
@@ -80,7 +80,6 @@ struct replica_entry {
     enum kind anchored;     /* of the row: the kind of its pages, */
     uint64_t oldest_anchor; /* and anchors_oldest; 0: it has none */
     struct waiter *first, **tail;
-    struct waiter *blocked; /* list, the newest first: they wait for it not to be reserved */
     struct replica_gather *changing; /* a peer's write that is about to change it, or NULL; */
     struct waiter *readers;          /* list, the newest first: they wait for that */
     struct replica_entry *next_dirty;
@@ -165,9 +164,6 @@ void replica_ask_store(struct replica *replica, struct replica_entry *entry);
 /* Takes the entry out of the hash, so that the next one who wants the key begins anew. */
 void replica_detach(struct replica *replica, struct replica_entry *entry);
 
-/* The entry is not reserved any more, if it was. Those who wait for that are not told. */
-void replica_unreserve(struct replica *replica, struct replica_entry *entry);
-
 /* Frees the entry if nobody has any business with it. */
 void replica_free_if_idle(struct replica *replica, struct replica_entry *entry);
 
@@ -185,13 +181,9 @@ void replica_mark_changed(struct replica *replica, struct replica_entry *entry, 
 /* Sees to it that `held` is what the entry holds. Error: RD_ENOMEM. */
 enum rd_err replica_unpack(struct replica_entry *entry);
 
-/* ---- replica_packed.c ------------------------------------------------------------------------ */
-
-/* Stores an object with a value under a key that is not in flight, and whose row, if there is one,
- * has a value too. That row is not read. Error: RD_ENOMEM, nothing changed. */
-enum rd_err replica_store_packed(struct replica *replica, struct blob *key, uint16_t slot,
-                                 uint64_t hash, const struct replica_packed *packed,
-                                 const struct asker *asker);
+/* Makes the entry of `key` if need be, and begins to load it. Error: RD_ENOMEM. */
+enum rd_err replica_open(struct replica *replica, struct blob *key, uint16_t slot, uint64_t hash,
+                         struct replica_entry **out);
 
 /* ---- replica_store.c ------------------------------------------------------------------------- */
 

@@ -16,6 +16,9 @@
 /* A counter has no more siblings than this, unless it has seen many restarts and partitions. */
 #define FEW_SIBLINGS 8
 
+/* What a write holds beside its row until that is stored: its key, its entry and its waiter. */
+#define PACKED_ENTRY_BYTES 400
+
 static uint64_t read_due_ms(struct replica *replica, const struct peeked_row *row) {
     struct object_glance seen;
     struct object object;
@@ -58,8 +61,7 @@ static bool past_of_row(struct replica *replica, struct resp_slice key, uint16_t
 /* The same of a key that is. */
 static bool past_of_entry(struct replica_entry *entry, struct replica_past *out) {
     const struct object *held = &entry->held;
-    if (!entry->loaded || entry->reserved || entry->load_err == RD_ECORRUPT ||
-        replica_unpack(entry) != RD_OK ||
+    if (!entry->loaded || entry->load_err == RD_ECORRUPT || replica_unpack(entry) != RD_OK ||
         !object_is_plain(held)) /* the parts of counters leave floors */
         return false;
     out->object.deleted_stamp = held->deleted_stamp;
@@ -98,27 +100,20 @@ static bool copy_of_entry(struct replica_entry *entry, struct object *out) {
 }
 
 bool replica_past_for(struct replica *replica, struct resp_slice key, uint16_t slot,
-                      const struct object *sent, struct replica_past *out) {
+                      struct replica_past *out) {
     struct peeked_row row;
     *out = (struct replica_past){.slot = slot};
     out->entry = replica_find(replica, key, &out->hash);
     out->digest = out->entry != NULL ? out->entry->digest : 0;
     if (out->entry != NULL)
-        return out->entry->loaded && !out->entry->reserved && !may_be_refused(replica, key, out) &&
+        return out->entry->loaded && !may_be_refused(replica, key, out) &&
                copy_of_entry(out->entry, &out->object);
     if (!replica_peek_row(replica, &(struct row_name){slot, key}, &row))
         return false;
     note_row(replica, &row, out);
     if (row.digest == 0)
         return !may_be_refused(replica, key, out);
-    out->is_bare = sent != NULL && object_has_value(sent) &&
-                   object_decode_string_past(row.bytes.data, row.bytes.len, &out->object);
-    return out->is_bare || recent_open(&replica->recent, &row, &out->object) == RD_OK;
-}
-
-bool replica_past_whole(struct replica *replica, struct resp_slice key, uint16_t slot,
-                        struct replica_past *out) {
-    return replica_past_for(replica, key, slot, NULL, out);
+    return recent_open(&replica->recent, &row, &out->object) == RD_OK;
 }
 
 bool replica_at_hand(struct replica *replica, struct resp_slice key, struct object *out) {
@@ -133,20 +128,34 @@ bool replica_at_hand(struct replica *replica, struct resp_slice key, struct obje
            recent_open(&replica->recent, &row, out) == RD_OK;
 }
 
-/* As replica_store_packed of `next`, whose encoding is `row`, in place of the row of `past`. */
+/* Stores `next`, which has a value and is encoded in `row`, in place of the row of `past`, which
+ * has a value too or is not there. Nearly always nobody asks for the key before the commit, so its
+ * entry can do without the siblings. Error: RD_ENOMEM, nothing changed. */
 static enum rd_err store_packed(struct replica *replica, struct blob *key,
                                 const struct replica_past *past, const struct object *next,
                                 struct blob *row, const struct asker *asker) {
-    const struct replica_packed packed = {.row = row,
-                                          .delta =
-                                              next->bundle != NULL ? next->bundle->delta : NULL,
-                                          .digest = object_digest(next),
-                                          .due_ms = replica_due_ms(replica, next),
-                                          .old_digest = past->digest,
-                                          .old_due_ms = past->due_ms};
+    struct waiter *waiter = replica_waiter(replica, REPLICA_STORED, asker);
+    struct replica_entry *entry =
+        waiter == NULL ? NULL : replica_entry_new(replica, key, past->slot, past->hash);
     assert(next->count > 0 && row != NULL);
+    if (entry == NULL) {
+        replica_waiter_free(replica, waiter);
+        return RD_ENOMEM;
+    }
     replica_note_lifetimes(replica, (struct resp_slice){key->bytes, key->len}, next);
-    return replica_store_packed(replica, key, past->slot, past->hash, &packed, asker);
+    entry->loaded = waiter->loaded = true;
+    entry->stored_digest = past->digest;
+    entry->stored_due_ms = past->due_ms;
+    entry->stored_live = past->digest != 0;
+    replica_mark_changed(replica, entry, object_digest(next));
+    entry->packed = true;
+    entry->row = blob_ref(row);
+    entry->delta = next->bundle != NULL ? blob_ref(next->bundle->delta) : NULL;
+    entry->packed_due_ms = replica_due_ms(replica, next);
+    replica->packed_bytes += row->len + PACKED_ENTRY_BYTES;
+    watched_touch(&replica->core->watched, key);
+    replica_admit(replica, entry, waiter);
+    return RD_OK;
 }
 
 enum rd_err replica_put(struct replica *replica, struct blob *key, struct replica_past *past,
@@ -164,11 +173,11 @@ enum rd_err replica_put(struct replica *replica, struct blob *key, struct replic
     return err;
 }
 
-enum rd_err replica_put_whole(struct replica *replica, struct blob *key, struct replica_past *past,
-                              const struct object *old, struct blob *row,
-                              const struct asker *asker) {
-    bool packs = object_has_value(&past->object) &&
-                 (past->digest == 0 || past->is_bare || object_has_value(old));
+/* As replica_put after replica_past_for, whose object was `old`. */
+static enum rd_err put_whole(struct replica *replica, struct blob *key, struct replica_past *past,
+                             const struct object *old, struct blob *row,
+                             const struct asker *asker) {
+    bool packs = object_has_value(&past->object) && (past->digest == 0 || object_has_value(old));
     if (past->entry != NULL || packs)
         return replica_put(replica, key, past, row, asker);
     /* A tombstone comes or goes, which only an entry that holds its object keeps count of. */
@@ -187,29 +196,28 @@ enum rd_err replica_put_whole(struct replica *replica, struct blob *key, struct 
     return err;
 }
 
-/* True if `sent`, which was made of `old`, can take its place. A proposal has this node's next dots
- * (op_propose.h); in any other write they mean that it has forgotten something. */
+/* True if `sent`, which was made of `old`, can take its place. */
 static bool may_succeed(const struct core *core, struct resp_slice key, const struct object *old,
                         const struct object *sent, const struct asker *asker) {
     if (!version_descends(&sent->version, &old->version) || asker->repair ||
         core->disk_state == DISK_FULL || /* replica_admit_to_disk */
         anchors_are_involved(key, old) || anchors_are_involved(key, sent)) /* describe_collection */
         return false;
-    return asker->conditional || (core->conf.conflict_resolution == CONFLICT_SIBLINGS &&
-                                  !actors_forgot(&core->actors, &old->version, &sent->version));
+    return core->conf.conflict_resolution == CONFLICT_SIBLINGS &&
+           !actors_forgot(&core->actors, &old->version, &sent->version);
 }
 
 enum rd_err replica_succeed(struct replica *replica, struct blob *key, struct replica_past *past,
                             struct object *sent, struct blob *row, const struct asker *asker) {
     struct core *core = replica->core;
     struct object old = past->object;
-    enum rd_err err = RD_EAGAIN;
+    enum rd_err err;
     past->object = *sent;
     *sent = (struct object){0};
     if (may_succeed(core, (struct resp_slice){key->bytes, key->len}, &old, &past->object, asker)) {
         hlc_seen(&core->hlc, object_newest_stamp(&past->object));
-        err = replica_put_whole(replica, key, past, &old, row, asker);
-    } else if (!asker->conditional) {
+        err = put_whole(replica, key, past, &old, row, asker);
+    } else {
         err = replica_merge(replica, key, &past->object, asker);
     }
     object_free(&past->object);

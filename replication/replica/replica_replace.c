@@ -3,9 +3,9 @@
 
 #include "replication/replica/replica_private.h"
 
-/* Makes `next` the newest object; `owed`: what is owed with it has changed too. */
+/* Makes `next` the newest object; `digest`: its own, or 0. `owed`: what is owed with it has changed too. */
 static enum rd_err replace(struct replica *replica, struct replica_entry *entry,
-                           struct object *next, struct blob *row, bool owed,
+                           struct object *next, struct blob *row, uint64_t digest, bool owed,
                            const struct asker *asker) {
     assert(version_descends(&next->version, &entry->held.version) ||
            RD_PLANTED(replica->core, DOT_TWICE_IN_FLIGHT) ||
@@ -18,7 +18,8 @@ static enum rd_err replace(struct replica *replica, struct replica_entry *entry,
     uint32_t siblings = next->count;
     replica_settle(replica, next);
     bool lost = entry->load_err == RD_ECORRUPT && !object_is_empty(next);
-    bool same = object_equal(next, &entry->held) && !lost;
+    digest = next->count == siblings ? digest : 0;
+    bool same = (digest != 0 ? digest == entry->digest : object_equal(next, &entry->held)) && !lost;
 #ifdef RD_PLANTED_BUGS
     if (replica_is_durable(entry) && !same) {
         object_free(&entry->durable);
@@ -36,7 +37,7 @@ static enum rd_err replace(struct replica *replica, struct replica_entry *entry,
     waiter->loaded = true;
     if (!same || owed) {
         entry->load_err = RD_OK;
-        replica_mark_dirty(replica, entry);
+        replica_mark_changed(replica, entry, digest != 0 ? digest : object_digest(&entry->held));
         if (row != NULL && entry->held.count == siblings)
             entry->row = blob_ref(row);
     }
@@ -47,7 +48,14 @@ static enum rd_err replace(struct replica *replica, struct replica_entry *entry,
 enum rd_err replica_replace(struct replica *replica, struct replica_entry *entry,
                             struct object *next, struct blob *row, const struct asker *asker) {
     assert(entry->loaded && entry->hint == NULL);
-    return replace(replica, entry, next, row, false, asker);
+    return replace(replica, entry, next, row, 0, false, asker);
+}
+
+enum rd_err replica_replace_as(struct replica *replica, struct replica_entry *entry,
+                               struct object *next, struct blob *row, uint64_t digest,
+                               const struct asker *asker) {
+    assert(entry->loaded && entry->hint == NULL);
+    return replace(replica, entry, next, row, digest, false, asker);
 }
 
 enum rd_err replica_replace_owing(struct replica *replica, struct replica_entry *entry,
@@ -63,7 +71,7 @@ enum rd_err replica_replace_owing(struct replica *replica, struct replica_entry 
     }
     struct hint_owed before = entry->hint->owed;
     bool changed = replica_hint_join(replica, entry, &brought);
-    err = replace(replica, entry, next, NULL, changed, asker);
+    err = replace(replica, entry, next, NULL, 0, changed, asker);
     if (err != RD_OK)
         entry->hint->owed = before;
     return err;

@@ -122,10 +122,6 @@ bool replica_peek_row(const struct replica *replica, const struct row_name *name
     return out->bytes.data == NULL || out->digest != 0;
 }
 
-bool replica_is_stored(const struct replica_entry *entry) {
-    return !entry->dirty && entry->last_batch == 0 && entry->load_err != RD_ECORRUPT;
-}
-
 bool replica_dirty(const struct replica *replica) {
     return replica->dirty != NULL;
 }
@@ -285,7 +281,6 @@ static void fail_entry(struct replica *replica, struct replica_entry *entry, enu
     burn_dots(replica->core, entry);
     replica->core->tombstones.known = false;
     entry->dirty = entry->packed = entry->bound = false;
-    entry->failed = true;
     entry->last_batch = entry->stored = entry->mirroring = 0;
     blob_unref(entry->row);
     entry->row = NULL;
@@ -490,7 +485,7 @@ static void give_up_on(struct replica *replica, struct replica_entry *entry, uin
         struct waiter *next = waiter->next;
         uint64_t since_us = waiter->asker.since_us;
         uint64_t delay_us = core_delay_us(replica->core, since_us);
-        bool client = waiter->asker.kind == ASKER_CLIENT || waiter->asker.kind == ASKER_COMPUTED;
+        bool client = waiter->asker.kind == ASKER_CLIENT;
         if (client && since_us + patience_us + delay_us <= now_us)
             replica_answer(replica, entry, waiter, RD_EUNKNOWN);
         else

@@ -1,6 +1,8 @@
 /* Objects that become smaller. See shrink.h. */
 #include "replication/replica/shrink.h"
 
+#include "replication/values/actors.h"
+
 #include "replication/values/hlc.h"
 #include "replication/values/lifetime.h"
 
@@ -18,12 +20,14 @@ static bool has_living_dot(const struct object *object, const struct actor *acto
 }
 
 uint32_t shrink_idle_entries(const struct object *object) {
-    uint32_t idle = 0;
+    uint32_t idle[2] = {0, 0};
     if (object->version.count <= object->count)
         return 0; /* not worth a look */
-    for (uint32_t i = 0; i < object->version.count; i++)
-        idle += !has_living_dot(object, &object->version.entries[i].actor);
-    return idle;
+    for (uint32_t i = 0; i < object->version.count; i++) {
+        const struct actor *actor = &object->version.entries[i].actor;
+        idle[actor->epoch > ACTORS_LOGGED] += !has_living_dot(object, actor);
+    }
+    return idle[0] > idle[1] ? idle[0] : idle[1];
 }
 
 static uint64_t stamp_ms(uint64_t stamp) {
@@ -110,9 +114,9 @@ enum rd_err shrink_keep(const struct version *living, const struct version *idle
                         const uint64_t *incarnations, size_t count, struct version *out) {
     struct version kept = {0};
     enum rd_err err = version_copy(living, &kept);
-    for (size_t i = 0; err == RD_OK && i < count; i++) {
-        const struct version_entry *alive = version_newest_epoch(living, incarnations[i]);
-        const struct version_entry *newest = version_newest_epoch(idle, incarnations[i]);
+    for (size_t i = 0; err == RD_OK && i < 2 * count; i++) {
+        const struct version_entry *alive = actors_find(living, incarnations[i / 2], i % 2 != 0);
+        const struct version_entry *newest = actors_find(idle, incarnations[i / 2], i % 2 != 0);
         if (newest != NULL && (alive == NULL || alive->actor.epoch < newest->actor.epoch))
             err = add(&kept, newest);
     }

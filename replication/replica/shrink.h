@@ -3,7 +3,7 @@
  *
  * An entry (actor, counter) of a vector is of use as long as an object may turn up somewhere that carries one of its dots, or one
  * may still be issued. If no such object is left, it stays for two reasons only: one of its dots is alive here, or a home may go on as that
- * actor: the newest epoch of its present incarnation. All others may go, on all homes alike.
+ * actor: the newest epoch of its present incarnation, of either kind (actors.h). All others may go, on all homes alike.
  */
 #ifndef RD_REPLICATION_REPLICA_SHRINK_H
 #define RD_REPLICATION_REPLICA_SHRINK_H
@@ -21,7 +21,8 @@ bool shrink_is_gone(const struct object *object, uint64_t wall_ms);
  * itself. */
 uint64_t shrink_gone_ms(const struct object *object);
 
-/* How many entries of the vector have no living dot. */
+/* How many entries of the vector have no living dot: of the kind that has more, since each home
+ * replica keeps one of each. */
 uint32_t shrink_idle_entries(const struct object *object);
 
 /* From when on the object may be of interest to a reaper, the grace not counted, in wall ms: the next expiry of a value, or shrink_gone_ms if there is

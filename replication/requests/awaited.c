@@ -45,11 +45,6 @@ static struct awaited_key *find(const struct awaited *awaited, struct resp_slice
     return found;
 }
 
-bool awaited_has(const struct awaited *awaited, struct resp_slice name) {
-    unsigned hash;
-    return awaited_any(awaited) && find(awaited, name, &hash) != NULL;
-}
-
 static size_t bytes_of(const struct awaited_key *key) {
     return sizeof(*key) + key->len;
 }

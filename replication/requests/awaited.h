@@ -66,9 +66,6 @@ void awaited_wake_all(struct awaited *awaited, struct resp_slice name);
 void awaited_heard(struct awaited *awaited, uint16_t member, struct resp_slice key);
 void awaited_pass(struct awaited *awaited, uint16_t member, struct resp_slice key);
 
-/* True if anybody waits for the key. */
-bool awaited_has(const struct awaited *awaited, struct resp_slice name);
-
 /* True if anybody waits for anything. */
 static inline bool awaited_any(const struct awaited *awaited) {
     return awaited->keys != NULL;

@@ -35,7 +35,6 @@ enum rd_err coordinator_init(struct coordinator *co, const struct cluster *clust
                                .mirror = copies->mirror,
                                .birth = cluster->birth,
                                .scan_jobs = copies->scan_jobs,
-                               .rmw.secret = core->conf.hash_secret + 5,
                                .slot_count = count,
                                .free_count = count};
     awaited_init(&co->awaited, core, cluster->peers);
@@ -68,8 +67,6 @@ void write_order_free(struct write_order *order) {
 static void request_free(struct coordinator *co, struct request *request) {
     if (co->rows[request->kind].release != NULL)
         co->rows[request->kind].release(request);
-    if (request->rmw != NULL)
-        co->rows[REQUEST_RMW].freed(co, request);
     write_order_free(&request->order);
     blob_unref(request->key);
     pool_give(&co->spare, request);
@@ -81,7 +78,6 @@ void coordinator_free(struct coordinator *co) {
     for (uint32_t i = 0; co->slots != NULL && i < co->slot_count; i++)
         if (co->slots[i] != NULL)
             request_free(co, co->slots[i]);
-    rmw_table_free(&co->rmw);
     awaited_free(&co->awaited);
     free(co->slots);
     free(co->generations);
@@ -111,7 +107,7 @@ static void insert_behind(struct coordinator *co, struct request *at, struct req
 }
 
 static uint64_t together_of(const struct request *request) {
-    return request->kind == REQUEST_WRITE && request->rmw != NULL ? request->rmw->together : 0;
+    return request->kind == REQUEST_WRITE ? request->write.together : 0;
 }
 
 static struct request *lingering_with(const struct coordinator *co, uint64_t together) {
@@ -149,8 +145,7 @@ static_assert(offsetof(struct op_write, to.all) >= offsetof(struct op_read, home
 
 static struct request *new_request(struct coordinator *co, enum request_kind kind) {
     struct request *request = pool_take(&co->spare, sizeof(*request));
-    bool usual = kind == REQUEST_READ || kind == REQUEST_WRITE || kind == REQUEST_PARKED ||
-                 kind == REQUEST_RMW;
+    bool usual = kind == REQUEST_READ || kind == REQUEST_WRITE || kind == REQUEST_PARKED;
     if (request != NULL)
         memset(request, 0, usual ? ZEROED_BYTES : sizeof(*request));
     return request;
@@ -215,11 +210,8 @@ size_t coordinator_expect(const struct coordinator *co, const uint64_t *ids, siz
         if (slot < co->slot_count && co->slots[slot] != NULL)
             touch(out[found++] = co->slots[slot], used_bytes);
     }
-    for (size_t i = 0; i < found; i++) {
+    for (size_t i = 0; i < found; i++)
         prefetch_to_read(out[i]->key);
-        if (out[i]->rmw != NULL)
-            touch(out[i]->rmw, RMW_ANSWERED_BYTES);
-    }
     return found;
 }
 
@@ -268,11 +260,15 @@ void coordinator_carries(struct coordinator *co, uint16_t member, uint64_t bytes
 }
 
 void coordinator_announce_delay(struct coordinator *co, struct request *request) {
-    const struct requester *from = &request->from;
-    const uint64_t more_ms = cargo_delay_us(&co->core->cargo, request->started_us) / 1000;
-    if (more_ms <= request->more_ms)
+    coordinator_announce_delay_to(co, &request->from, request->started_us, &request->more_ms);
+}
+
+void coordinator_announce_delay_to(struct coordinator *co, const struct requester *from,
+                                   uint64_t since_us, uint32_t *told_ms) {
+    const uint64_t more_ms = cargo_delay_us(&co->core->cargo, since_us) / 1000;
+    if (more_ms <= *told_ms)
         return;
-    request->more_ms = (uint32_t)more_ms;
+    *told_ms = (uint32_t)more_ms;
     if (from->kind != FROM_PEER || peers_protocol(co->peers, from->member) < WIRE_DELAY_SINCE)
         return;
     struct wire_msg msg = {.kind = WIRE_DELAY};
@@ -311,9 +307,8 @@ bool coordinator_may_answer(const struct coordinator *co, uint16_t member) {
            (peers_reachable(co->peers, member) && co->peers->peers[member].watch.state == WATCH_UP);
 }
 
-/* The bit of `member`; 0: it is no home. */
-static uint32_t place_bit(const struct coordinator *co, const struct request *request,
-                          uint16_t member) {
+uint32_t coordinator_place_bit(const struct coordinator *co, const struct request *request,
+                               uint16_t member) {
     uint16_t homes[PREFLIST_MAX_N];
     size_t count = coordinator_homes(co, request, homes);
     for (size_t i = 0; i < count; i++)
@@ -324,15 +319,16 @@ static uint32_t place_bit(const struct coordinator *co, const struct request *re
 
 bool coordinator_is_silent(const struct coordinator *co, const struct request *request,
                            uint16_t member) {
-    return request->silent != 0 && (request->silent & place_bit(co, request, member)) != 0;
+    return request->silent != 0 &&
+           (request->silent & coordinator_place_bit(co, request, member)) != 0;
 }
 
 void coordinator_note_silent(const struct coordinator *co, struct request *request, uint16_t member,
                              bool silent) {
     if (silent)
-        request->silent |= place_bit(co, request, member);
+        request->silent |= coordinator_place_bit(co, request, member);
     else if (request->silent != 0)
-        request->silent &= ~place_bit(co, request, member);
+        request->silent &= ~coordinator_place_bit(co, request, member);
 }
 
 /* A slow disk is no reason to wait for a replica that the request can do without. */
@@ -393,9 +389,6 @@ static void answer_peer(struct coordinator *co, const struct requester *from,
         msg.forward_answer.text =
             (struct resp_slice){(const uint8_t *)reply->text, strlen(reply->text)};
         msg.forward_answer.context = resp_slice_of(&reply->context);
-        if (buf_len(&reply->reply) > 0 &&
-            peers_protocol(co->peers, from->member) >= CONDITIONS_SINCE)
-            msg.forward_answer.incarnation = co->core->actors.incarnation;
     }
     peers_say(co->peers, from->member, &msg);
 }
@@ -404,7 +397,9 @@ static void answer_peer(struct coordinator *co, const struct requester *from,
  * so. */
 static void answer(struct coordinator *co, const struct requester *from, struct client_reply *reply,
                    bool handled) {
-    if (from->kind == FROM_REQUEST) {
+    if (from->kind == FROM_PART || from->kind == FROM_NOBODY) {
+        if (from->kind == FROM_PART)
+            co->hooks.on_part(co->hooks.arg, from, reply);
         client_reply_free(reply);
         return;
     }
@@ -428,23 +423,21 @@ static void note_replied(struct coordinator *co, struct request *request, enum r
 }
 
 void coordinator_say_stored(struct coordinator *co, struct request *request) {
-    assert(request->from.kind != FROM_PEER && request->rmw == NULL);
+    assert(request->from.kind == FROM_CLIENT);
     note_replied(co, request, RD_OK);
     effects_push(co->core->effects, EFF_STORED)->stored.tag = request->from.tag;
 }
 
+void coordinator_answer(struct coordinator *co, const struct requester *from,
+                        struct client_reply *reply) {
+    answer(co, from, reply, true);
+}
+
 void coordinator_reply(struct coordinator *co, struct request *request,
                        struct client_reply *reply) {
-    if (request->rmw != NULL)
-        co->rows[REQUEST_RMW].ended(co, request, reply);
-    /* Before it lingers: then it could be closed to make room for its successor. */
-    bool goes_on = reply != NULL && reply->err == RD_ELOADING &&
-                   request->from.kind == FROM_CLIENT &&
-                   co->rows[REQUEST_RESTING].takes_over(co, request);
     note_replied(co, request, reply == NULL ? RD_ENOMEM : reply->err);
-    if (goes_on)
-        client_reply_free(reply);
-    else
+    if (request->from.kind != FROM_CLIENT || reply == NULL || reply->err != RD_OK ||
+        !co->hooks.delays_reply(co->hooks.arg, request, reply))
         answer(co, &request->from, reply, true);
 }
 

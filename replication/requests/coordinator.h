@@ -18,15 +18,12 @@
 #include "replication/replica/mirror.h"
 #include "replication/replica/replica.h"
 #include "replication/requests/awaited.h"
+#include "replication/requests/hint_search.h"
 #include "replication/requests/op_count.h"
 #include "replication/requests/op_forward.h"
-#include "replication/requests/op_multi.h"
-#include "replication/requests/op_propose.h"
 #include "replication/requests/op_read.h"
 #include "replication/requests/op_report.h"
-#include "replication/requests/op_rmw.h"
 #include "replication/requests/op_scan.h"
-#include "replication/requests/op_sweep.h"
 #include "replication/requests/op_sync.h"
 #include "replication/requests/op_write.h"
 #include "replication/requests/syncs.h"
@@ -35,32 +32,30 @@ enum request_kind {
     REQUEST_PARKED, /* a write that waits for the cluster's birth */
     REQUEST_READ,
     REQUEST_WRITE,
-    REQUEST_RMW, /* waits for its turn or shares one; whose turn it is, is a READ and then a WRITE */
-    REQUEST_CONFIRM,     /* has a turn, and asks whether the other homes hold the same */
-    REQUEST_CONDITIONAL, /* has a turn, and has sent a write that they take only if they do */
-    REQUEST_MULTI,       /* a transaction: each of its keys has a REQUEST_RMW of its own */
-    REQUEST_PROPOSAL,    /* has been computed here, and sent to the first home */
     REQUEST_FORWARD,
     REQUEST_REPORT,
     REQUEST_COUNT,
     REQUEST_SCAN,
     REQUEST_SYNC,
-    REQUEST_SWEEP,  /* asks for hints, and then becomes a transaction */
-    REQUEST_RESTING /* a read-modify-write that has met RD_ELOADING, before its next try */
+    REQUEST_SEARCH /* for hints */
 };
 
 /* Who is answered in the end. */
 enum requester_kind {
     FROM_CLIENT, /* of this node */
     FROM_PEER,   /* which has forwarded the request */
-    FROM_REQUEST /* it is a part of another request of this node */
+    FROM_PART,   /* it is a part of the work on a command: see struct coordinator_hooks */
+    FROM_NOBODY
 };
 
 struct requester {
     enum requester_kind kind;
-    uint64_t tag;    /* the client's */
+    union {
+        uint64_t tag;  /* the client's */
+        void *subject; /* of a part */
+    };
     uint16_t member; /* the peer */
-    uint64_t id;     /* the peer's name for the request */
+    uint64_t id;     /* the peer's name for the request, or what a part is for */
 };
 
 /* What a write wants, kept while it waits: everything owned. */
@@ -69,18 +64,18 @@ struct write_order {
     bool with_context;
     struct context context;
     struct blob *token; /* the sealed context as it came, to be forwarded; NULL: none */
-    struct blob *rmw; /* a read-modify-write's own order; `value` is what it comes to; NULL: none */
-    bool adopts;      /* `rmw` is an adoption_order */
-    bool only_reads;  /* as in struct client_request; a peer need not have said it */
-    bool monotonic;   /* it only reads, and `w` replicas are to have what it shows */
-    struct buf
-        others; /* a transaction's other keys, as in struct client_request; empty: there are none */
     uint64_t expires_ms;
-    uint32_t r, w;    /* r: of a read-modify-write; 0: the node's own */
-    enum level level; /* as in struct client_request, like the next three */
+    uint32_t w;
+    enum level level; /* as in struct client_request */
+
+    /* Of a command that is forwarded (op_forward_command); as in struct client_request: */
+    bool is_command;
+    bool adopts, only_reads, monotonic;
     uint8_t awaited_at;
+    uint32_t r;
+    struct blob *rmw; /* its order; NULL: it is a SET or DEL */
+    struct buf others;
     uint64_t waits_us, behind_us;
-    uint64_t first_try_us; /* of one that has rested, else 0 */
 };
 
 /* Frees what it owns. */
@@ -100,8 +95,7 @@ struct request {
     uint64_t hedge_us;           /* READ: when more replicas are asked; 0: not wanted */
     struct request *prev, *next; /* by deadline */
     struct request *hedge_prev, *hedge_next;
-    struct write_order order; /* PARKED, WRITE, FORWARD, RMW */
-    struct rmw *rmw;          /* owned; NULL: it takes no turns */
+    struct write_order order; /* PARKED, WRITE, FORWARD */
     union {
         struct op_read read;
         struct op_write write;
@@ -109,7 +103,7 @@ struct request {
         struct op_report report;
         struct op_count count;
         struct op_scan scan;
-        struct hint_search search; /* SWEEP, MULTI */
+        struct hint_search search;
         struct op_sync *sync;
     };
 };
@@ -118,22 +112,15 @@ struct request {
 struct request_row {
     /* of a client's request; a write starts by write_begin.h */
     void (*start)(struct coordinator *, struct request *, const struct client_request *);
-    /* the own copy, or those of a transaction, are at hand */
+    /* the own copy is at hand */
     void (*loaded)(struct coordinator *, struct request *, enum rd_err, struct replica_entry *);
-    void (*gathered)(struct coordinator *, struct request *, enum rd_err, struct replica_entry **);
     void (*read_answer)(struct coordinator *, struct request *, const struct read_answer *);
     void (*write_answer)(struct coordinator *, struct request *, const struct write_answer *);
     void (*scan_answer)(struct coordinator *, struct request *, struct scan_answer *);
-    void (*compared)(struct coordinator *, struct request *, bool same); /* op_compare_turn */
     void (*lost)(struct coordinator *, struct request *, uint16_t member);
     void (*gone)(struct coordinator *, struct request *, uint16_t member);
     void (*moved)(struct coordinator *, struct request *);  /* not of answered requests, */
     void (*review)(struct coordinator *, struct request *); /* nor this */
-    /* RESTING: goes on for one that has ended with RD_ELOADING. False: that is its answer */
-    bool (*takes_over)(struct coordinator *, const struct request *);
-    /* RMW, for a request of any kind that takes turns: it is being answered; it is freed */
-    void (*ended)(struct coordinator *, struct request *, const struct client_reply *);
-    void (*freed)(struct coordinator *, struct request *);
     void (*hedge)(struct coordinator *, struct request *);
     void (*expired)(struct coordinator *, struct request *);
     void (*make_way)(struct coordinator *, struct request *); /* NULL: it is just closed */
@@ -141,6 +128,26 @@ struct request_row {
     void (*check)(const struct request *); /* asserts what holds of it between two steps */
     bool sends;                            /* it may send an object of its key */
 };
+
+/* How requests reach the path of commands (owner/owners.h), which lies above them. Each function
+ * gets `arg`, and opens or ends no request. */
+struct coordinator_hooks {
+    void *arg;
+    /* A request FROM_PART has ended. `reply` is NULL without memory, and freed afterwards. */
+    void (*on_part)(void *arg, const struct requester *from, struct client_reply *reply);
+    /* A client's request has succeeded. True: `reply` is taken over, and given to it later. */
+    bool (*delays_reply)(void *arg, const struct request *request, struct client_reply *reply);
+    /* True if a client's SET is begun as a command: if it `must`, or has to follow one. */
+    bool (*takes_set)(void *arg, const struct client_request *client, bool must);
+    /* True while this node computes for the partition, which is about to move. It then stops. */
+    bool (*is_busy)(void *arg, uint16_t partition);
+    /* Counts the keys of all commands and logs as touched (watched.h). */
+    void (*touch)(void *arg);
+};
+
+#define REQUEST_NOT_FOUNDED                                                                        \
+    "the cluster has not been founded yet, and too few of its future members are online to found " \
+    "it; nothing was written"
 
 struct coordinator {
     const struct request_row *rows; /* by kind: requests.h */
@@ -163,15 +170,13 @@ struct coordinator {
     struct request *deadlines; /* list, earliest first */
     struct request *moved;     /* of those, the last whose deadline was moved; may be NULL */
     struct request *hedges;    /* list, earliest first */
-    struct rmw_table rmw;
+    struct coordinator_hooks hooks;
+    uint64_t catching_up_us; /* until then: see write_targets_lag */
     struct awaited awaited;
     bool checking;     /* a forward may be waiting for a home that answers */
     bool may_go_on;    /* one may go on now: see coordinator_wake_soon */
-    bool sweeping;     /* a request of op_sweep_tick is under way */
     struct pool spare; /* requests that have ended */
     struct syncs syncs;
-    struct refusals refusals;
-    struct agreed_head agreed_heads[LARGE_HEADS_KEPT];
 };
 
 /* Reserves the table of core->conf.max_requests. `rows`: requests_rows(). Error: RD_ENOMEM. */
@@ -213,6 +218,10 @@ void coordinator_carries(struct coordinator *co, uint16_t member, uint64_t bytes
 /* If a peer has forwarded the request, tells it how much longer it takes here (cargo.h). */
 void coordinator_announce_delay(struct coordinator *co, struct request *request);
 
+/* The same for a command that came at `since_us`. `*told_ms`: what the peer has been told. */
+void coordinator_announce_delay_to(struct coordinator *co, const struct requester *from,
+                                   uint64_t since_us, uint32_t *told_ms);
+
 /* To be asked when the request's deadline has come, and before anything is done about that: true if
  * it is to go on waiting, since large values are on their way (cargo.h), or it was allowed more
  * time. Then the deadline has been moved by a bit. `hopes`: it waits for somebody who may answer;
@@ -227,6 +236,10 @@ bool coordinator_is_overdue(const struct coordinator *co, const struct request *
 /* True if `member`, which was asked, may still answer: it is this node, or linked and not
  * suspect. */
 bool coordinator_may_answer(const struct coordinator *co, uint16_t member);
+
+/* The bit of `member` by its place among the homes of the request's key; 0: it is none of them. */
+uint32_t coordinator_place_bit(const struct coordinator *co, const struct request *request,
+                               uint16_t member);
 
 /* The homes of the request's key that are in `silent`; and notes that `member`, if it is a home, is one of them, or has answered after all. */
 bool coordinator_is_silent(const struct coordinator *co, const struct request *request,
@@ -250,6 +263,10 @@ static inline void coordinator_wake_soon(struct coordinator *co) {
 
 /* A zeroed reply with `err`, or NULL without memory. */
 struct client_reply *coordinator_reply_new(struct coordinator *co, enum rd_err err);
+
+/* Answers a requester that has no request. `reply` as for coordinator_finish. */
+void coordinator_answer(struct coordinator *co, const struct requester *from,
+                        struct client_reply *reply);
 
 /* Answers the requester, once; the request stays in the table for what comes late, until
  * coordinator_close. `reply` as for coordinator_finish. */
@@ -309,11 +326,6 @@ size_t coordinator_fallbacks(const struct coordinator *co, uint16_t partition, u
 /* The key of a request that has one. It is borrowed. */
 static inline struct resp_slice request_key(const struct request *request) {
     return (struct resp_slice){request->key->bytes, request->key->len};
-}
-
-/* The name of the row of a request that has a key. It borrows the key. */
-static inline struct row_name request_row_name(const struct request *request) {
-    return (struct row_name){request->hash_slot, request_key(request)};
 }
 
 /* The asker of a local replica operation for `request`. */

@@ -4,8 +4,6 @@
 #include <string.h>
 
 #include "base/bounds.h"
-#include "replication/values/page.h"
-#include "replication/values/stream.h"
 
 bool disk_space_has_quorum(const struct coordinator *co, uint16_t partition, uint32_t w) {
     uint16_t homes[PREFLIST_MAX_N];
@@ -40,35 +38,6 @@ void disk_space_sort(const struct coordinator *co, const struct request *request
     memcpy(homes + kept, full, (count - kept) * sizeof(*homes));
 }
 
-/* Consumers must be able to work a stream off, and a field to get an expiry. */
-static bool adds_elements(const struct elements *elements) {
-    if (elements->kind == KIND_STREAM) {
-        return stream_has_grown(elements);
-    }
-    for (uint32_t i = 0; i < elements_change_count(elements); i++) {
-        const struct element *change = elements_change_at(elements, i);
-        if (!change->removed && !reserved_is(change->name) &&
-            (change->fresh || change->expires_ms == 0)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* A string that only gets another expiry is written with the value that was read. */
-static bool adds_data(const struct request *request) {
-    const struct rmw *rmw = request->rmw;
-    if (request->order.rmw == NULL) {
-        return request->order.value != NULL;
-    }
-    if (op_rmw_passes_on(rmw) || rmw->renews) {
-        return rmw->adopts;
-    }
-    return rmw->collects ? adds_elements(&rmw->elements)
-                         : request->order.value != NULL && request->order.value != rmw->shown;
-}
-
-bool disk_space_refuses(const struct coordinator *co, const struct request *request) {
-    return adds_data(request) && (co->core->disk_state == DISK_FULL ||
-                                  !disk_space_has_quorum(co, request->partition, request->order.w));
+bool disk_space_refuses(const struct coordinator *co, uint16_t partition, uint32_t w) {
+    return co->core->disk_state == DISK_FULL || !disk_space_has_quorum(co, partition, w);
 }

@@ -27,7 +27,7 @@ static inline bool disk_space_is_elsewhere(const struct coordinator *co, uint16_
 void disk_space_sort(const struct coordinator *co, const struct request *request, uint16_t *homes,
                      size_t count);
 
-/* True if the write, which has been computed, adds data that there is no space for. */
-bool disk_space_refuses(const struct coordinator *co, const struct request *request);
+/* True if there is no space for a write of the partition that adds data. */
+bool disk_space_refuses(const struct coordinator *co, uint16_t partition, uint32_t w);
 
 #endif

@@ -8,12 +8,6 @@ static size_t bucket_of(uint16_t member, uint64_t id) {
     return hash_xxh64(&id, sizeof(id), member) % FORWARDED_BUCKETS;
 }
 
-void forwarded_expect(const struct forwarded *forwarded, uint16_t member, uint64_t id) {
-    const struct forwarded_bucket *bucket = &forwarded->buckets[bucket_of(member, id)];
-    prefetch_to_write(bucket);
-    prefetch_to_write(&bucket->next);
-}
-
 bool forwarded_first(struct forwarded *forwarded, uint16_t member, uint64_t id) {
     struct forwarded_bucket *bucket = &forwarded->buckets[bucket_of(member, id)];
     for (unsigned i = 0; i < FORWARDED_DEPTH; i++)

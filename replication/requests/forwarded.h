@@ -27,7 +27,4 @@ struct forwarded {
  * before. */
 bool forwarded_first(struct forwarded *forwarded, uint16_t member, uint64_t id);
 
-/* That is about to be asked: has memory bring what it looks at. */
-void forwarded_expect(const struct forwarded *forwarded, uint16_t member, uint64_t id);
-
 #endif

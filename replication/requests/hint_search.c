@@ -37,43 +37,54 @@ static bool ask(struct coordinator *co, const struct request *request, uint16_t 
     return peers_say(co->peers, member, &msg);
 }
 
-bool hint_search_is_needed(const struct coordinator *co, const struct request *request) {
+bool hint_search_is_needed(const struct coordinator *co, uint16_t partition) {
     uint16_t list[PREFLIST_MAX_N + 1];
-    const size_t homes = coordinator_homes(co, request, list);
+    const size_t homes = placement_homes(co->placement, partition, list);
     return co->birth->certificate.layout.member_count > 0 ||
-           placement_list(co->placement, request->partition, list, homes + 1) > homes;
+           placement_list(co->placement, partition, list, homes + 1) > homes;
 }
 
-enum hints_found hint_search_begin(struct coordinator *co, struct request *request) {
+void hint_search_give_up(struct coordinator *co, struct request *request) {
+    coordinator_fail(co, request, RD_EEXIST, "a member may keep a hint");
+}
+
+static bool ask_all(struct coordinator *co, struct request *request) {
     uint16_t list[RING_MAX_MEMBERS];
     const size_t count = placement_list(co->placement, request->partition, list, RING_MAX_MEMBERS);
-    request->search = (struct hint_search){.begun_us = co->core->now.mono_us};
-    if (!hint_search_is_needed(co, request))
-        return HINTS_NONE;
     if (!placement_is_home(co->placement, request->partition))
-        return HINTS_MAYBE;
+        return false;
     for (size_t i = 0; i < count; i++)
         if (!coordinator_healthy(co, list[i]))
-            return HINTS_MAYBE;
+            return false;
     for (size_t i = 0; i < count; i++) {
         if (!ask(co, request, list[i], NULL))
-            return HINTS_MAYBE;
+            return false;
         request->search.awaited[list[i] / 64] |= bit_of(list[i]);
         request->search.awaited_count++;
     }
-    return HINTS_AWAITED;
+    return true;
 }
 
-enum hints_found hint_search_answer(struct coordinator *co, struct request *request,
-                                    const struct scan_answer *answer) {
+void hint_search_start(struct coordinator *co, struct request *request) {
+    if (!hint_search_is_needed(co, request->partition))
+        coordinator_finish(co, request, coordinator_reply_new(co, RD_OK));
+    else if (!ask_all(co, request))
+        hint_search_give_up(co, request);
+}
+
+void hint_search_answer(struct coordinator *co, struct request *request,
+                        struct scan_answer *answer) {
     const uint64_t bit = bit_of(answer->member);
     uint64_t *awaited = &request->search.awaited[answer->member / 64];
+    const bool is_among_erased_rows = answer->to.slot <= request->hash_slot;
     if ((*awaited & bit) == 0)
-        return HINTS_AWAITED;
-    if (answer->err != RD_OK || buf_len(&answer->page) > 0)
-        return HINTS_MAYBE;
-    if (answer->to.slot <= request->hash_slot) /* it has stopped among erased rows */
-        return ask(co, request, answer->member, answer->to.key) ? HINTS_AWAITED : HINTS_MAYBE;
-    *awaited &= ~bit;
-    return --request->search.awaited_count > 0 ? HINTS_AWAITED : HINTS_NONE;
+        return;
+    if (answer->err != RD_OK || buf_len(&answer->page) > 0 ||
+        (is_among_erased_rows && !ask(co, request, answer->member, answer->to.key))) {
+        hint_search_give_up(co, request);
+    } else if (!is_among_erased_rows) {
+        *awaited &= ~bit;
+        if (--request->search.awaited_count == 0)
+            coordinator_finish(co, request, coordinator_reply_new(co, RD_OK));
+    }
 }

@@ -25,17 +25,20 @@ enum hints_found {
 struct hint_search {
     uint64_t awaited[RING_MAX_MEMBERS / 64]; /* a bit for each member */
     uint32_t awaited_count;
-    uint64_t begun_us;
 };
 
-/* False if all members are homes of the request's key, and always have been. */
-bool hint_search_is_needed(const struct coordinator *co, const struct request *request);
+/* False if all members are homes of the partition, and always have been. */
+bool hint_search_is_needed(const struct coordinator *co, uint16_t partition);
 
-/* Begins it, once for a request. Never returns HINTS_UNASKED. */
-enum hints_found hint_search_begin(struct coordinator *co, struct request *request);
+/* Starts a REQUEST_SEARCH that has just been opened. It ends with RD_OK if there is no hint, and may
+ * do so at once. */
+void hint_search_start(struct coordinator *co, struct request *request);
 
-/* Takes an answer, while the result is HINTS_AWAITED. */
-enum hints_found hint_search_answer(struct coordinator *co, struct request *request,
-                                    const struct scan_answer *answer);
+/* A member has answered. */
+void hint_search_answer(struct coordinator *co, struct request *request,
+                        struct scan_answer *answer);
+
+/* Ends it: a member has a hint, or is late. */
+void hint_search_give_up(struct coordinator *co, struct request *request);
 
 #endif

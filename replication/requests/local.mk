@@ -8,65 +8,36 @@ replication_requests_librequests_a_SOURCES = \
 	replication/requests/coordinator.h \
 	replication/requests/disk_space.c \
 	replication/requests/disk_space.h \
-	replication/requests/first_pages.c \
-	replication/requests/first_pages.h \
 	replication/requests/forwarded.c \
 	replication/requests/forwarded.h \
 	replication/requests/hint_search.c \
 	replication/requests/hint_search.h \
-	replication/requests/op_alone.c \
-	replication/requests/op_alone.h \
 	replication/requests/op_compare.c \
 	replication/requests/op_compare.h \
-	replication/requests/op_conditional.c \
-	replication/requests/op_conditional.h \
-	replication/requests/op_confirm.c \
-	replication/requests/op_confirm.h \
 	replication/requests/op_count.c \
 	replication/requests/op_count.h \
 	replication/requests/op_flush.c \
 	replication/requests/op_flush.h \
 	replication/requests/op_forward.c \
 	replication/requests/op_forward.h \
-	replication/requests/op_large.c \
-	replication/requests/op_large.h \
-	replication/requests/op_multi.c \
-	replication/requests/op_multi.h \
-	replication/requests/op_multi_private.h \
-	replication/requests/op_multi_step.c \
-	replication/requests/op_propose.c \
-	replication/requests/op_propose.h \
 	replication/requests/op_read.c \
 	replication/requests/op_read.h \
-	replication/requests/op_renew.c \
-	replication/requests/op_renew.h \
 	replication/requests/op_report.c \
 	replication/requests/op_report.h \
-	replication/requests/op_rmw.c \
-	replication/requests/op_rmw.h \
-	replication/requests/op_rmw_place.c \
-	replication/requests/op_rmw_rounds.c \
-	replication/requests/op_rmw_steps.c \
 	replication/requests/op_scan.c \
 	replication/requests/op_scan.h \
 	replication/requests/op_scan_wave.c \
 	replication/requests/op_scan_wave.h \
-	replication/requests/op_sweep.c \
-	replication/requests/op_sweep.h \
 	replication/requests/op_sync.c \
 	replication/requests/op_sync.h \
 	replication/requests/op_write.c \
 	replication/requests/op_write.h \
 	replication/requests/op_write_targets.c \
 	replication/requests/op_write_targets.h \
-	replication/requests/page_waves.c \
-	replication/requests/page_waves.h \
 	replication/requests/read_repair.c \
 	replication/requests/read_repair.h \
 	replication/requests/requests.c \
 	replication/requests/requests.h \
-	replication/requests/rmw_table.c \
-	replication/requests/rmw_table.h \
 	replication/requests/syncs.c \
 	replication/requests/syncs.h \
 	replication/requests/tally.c \

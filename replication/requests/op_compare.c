@@ -54,7 +54,7 @@ void op_compare_free(struct compares *compares) {
 }
 
 /* A new one in the first place that is free; NULL: there is none, or no memory. */
-static struct compare *open_new(struct compares *compares, uint16_t member, bool turns) {
+static struct compare *open_new(struct compares *compares, uint16_t member) {
     uint16_t place = 0;
     while (place < compares->end && compares->items[place] != NULL)
         place++;
@@ -71,7 +71,6 @@ static struct compare *open_new(struct compares *compares, uint16_t member, bool
     compare->id = ++compares->number * COMPARES_MAX + place;
     compare->member = member;
     compare->asked = false;
-    compare->turns = turns;
     compare->decoded = 0;
     compare->patience_us = UINT64_MAX;
     compare->len = 0;
@@ -159,19 +158,17 @@ static uint16_t choose(const struct compares *compares, uint16_t partition, uint
 }
 
 /* One that is open for `member` and has room for the read. */
-static struct compare *open_for(struct compares *compares, uint16_t member, bool turns,
-                                size_t key_len) {
+static struct compare *open_for(struct compares *compares, uint16_t member, size_t key_len) {
     for (uint16_t i = 0, seen = 0; i < compares->end && seen < compares->open; i++) {
         struct compare *compare = compares->items[i];
         if (compare == NULL || compare->asked)
             continue;
         seen++;
-        if (compare->member == member && compare->turns == turns &&
-            compare->reads->count < GLANCES_MAX &&
+        if (compare->member == member && compare->reads->count < GLANCES_MAX &&
             compare->len + COMPARE_HEAD_BYTES + key_len <= COMPARE_KEYS_BYTES)
             return compare;
     }
-    return open_new(compares, member, turns);
+    return open_new(compares, member);
 }
 
 /* Adds a read; `digest` means nothing until the row has been looked at. */
@@ -179,7 +176,7 @@ static void add(struct compares *compares, struct compare *compare, struct glanc
                 const struct row_name *row, uint64_t digest) {
     put_key(compare, digest, row);
     compare->reads->items[compare->reads->count++].asker = asker;
-    compares->reads += !compare->turns;
+    compares->reads++;
 }
 
 /* True if the client wants to hear two homes, of which this node is one. */
@@ -210,23 +207,12 @@ bool op_compare_start(struct compares *compares, const struct client_request *cl
     }
     uint16_t member = choose(compares, partition, &patience_us);
     struct compare *compare =
-        member == MEMBER_NONE ? NULL : open_for(compares, member, false, row.key.len);
+        member == MEMBER_NONE ? NULL : open_for(compares, member, row.key.len);
     if (compare == NULL)
         return false;
     add(compares, compare, (struct glance_asker){client->tag, client->brief, client->unpaged}, &row,
         0);
     compare->patience_us = patience_us < compare->patience_us ? patience_us : compare->patience_us;
-    return true;
-}
-
-bool op_compare_turn(struct compares *compares, uint16_t member, uint64_t id,
-                     const struct row_name *name, uint64_t digest) {
-    struct compare *compare =
-        name->key.len > LONGEST_KEY ? NULL : open_for(compares, member, true, name->key.len);
-    if (compare == NULL)
-        return false;
-    add(compares, compare, (struct glance_asker){.tag = id}, name, digest);
-    compare->patience_us = (uint64_t)compares->co->core->conf.request_timeout_ms * 1000 / 4;
     return true;
 }
 
@@ -266,45 +252,6 @@ void op_compare_show(struct coordinator *co, uint64_t tag, struct resp_slice key
     blob_unref(name);
 }
 
-/* Has memory bring what the turns need that are about to hear their last answer. */
-static void expect_turns(const struct coordinator *co, const uint64_t *ids, size_t count) {
-    const struct store_view *view = &co->core->view;
-    const struct request *heads[RMW_LISTED];
-    struct row_name rows[RMW_LISTED];
-    size_t ready = 0;
-    assert(count <= RMW_LISTED);
-    if (view->prefetch == NULL || count < 2)
-        return;
-    count = coordinator_expect(co, ids, count, heads);
-    for (size_t i = 0; i < count; i++) {
-        const struct request *head = heads[i];
-        if (head->kind != REQUEST_CONFIRM || head->rmw->unconfirmed > 1)
-            continue;
-        prefetch_to_read(head->rmw->key);
-        prefetch_to_read(head->order.rmw);
-        rows[ready++] = request_row_name(head);
-    }
-    if (ready > 0)
-        view->prefetch(view->arg, rows, ready, true, NULL);
-}
-
-/* Tells the turns whether their bit is set in `same`. */
-static void end_turns(struct coordinator *co, struct client_glances *turns, const uint8_t *same) {
-    for (uint32_t first = 0; first < turns->count; first += RMW_LISTED) {
-        uint64_t ids[RMW_LISTED];
-        const uint32_t count = (uint32_t)least(RMW_LISTED, turns->count - first);
-        for (uint32_t i = 0; i < count; i++)
-            ids[i] = turns->items[first + i].asker.tag;
-        expect_turns(co, ids, count);
-        for (uint32_t i = 0; i < count; i++) {
-            struct request *request = coordinator_find(co, ids[i]);
-            if (request != NULL && co->rows[request->kind].compared != NULL)
-                co->rows[request->kind].compared(co, request, is_same(same, first + i));
-        }
-    }
-    turns->count = 0;
-}
-
 /* Answers the reads whose bit is set in `same`, and passes the others on. Those that are answered
  * with a glance stay in compare->reads. */
 static void end_reads(struct compares *compares, struct compare *compare, const uint8_t *same,
@@ -335,10 +282,7 @@ static void end_reads(struct compares *compares, struct compare *compare, const 
 
 static void end(struct compares *compares, struct compare *compare, const uint8_t *same,
                 bool thorough) {
-    if (compare->turns)
-        end_turns(compares->co, compare->reads, same);
-    else
-        end_reads(compares, compare, same, thorough);
+    end_reads(compares, compare, same, thorough);
     effects_glances(compares->co->core->effects, compare->reads);
     forget(compares, compare);
 }
@@ -409,7 +353,7 @@ static void look(struct compares *compares, struct compare *compare) {
             coordinator_turn_away(co, &(struct requester){.tag = asker.tag}, RD_EAGAIN,
                                   "the collection has pages");
         else if (copied == NO_ROOM &&
-                 (rest != NULL || (rest = open_new(compares, compare->member, false)) != NULL))
+                 (rest != NULL || (rest = open_new(compares, compare->member)) != NULL))
             add(compares, rest, asker, &rows[i], 0);
         else
             pass_on(co, asker, rows[i].key, co->core->now.mono_us, false);
@@ -420,8 +364,7 @@ static void look(struct compares *compares, struct compare *compare) {
 
 static void ask(struct compares *compares, struct compare *compare) {
     struct coordinator *co = compares->co;
-    if (!compare->turns)
-        look(compares, compare);
+    look(compares, compare);
     if (compare->reads->count == 0) {
         end(compares, compare, nothing, false);
         return;
@@ -429,7 +372,6 @@ static void ask(struct compares *compares, struct compare *compare) {
     struct wire_msg msg = {.kind = WIRE_COMPARE};
     msg.compare.id = compare->id;
     msg.compare.keys = (struct resp_slice){compare->keys, compare->len};
-    msg.compare.turns = compare->turns;
     if (!peers_say(co->peers, compare->member, &msg)) {
         end(compares, compare, nothing, false);
         return;
@@ -514,13 +456,9 @@ enum rd_err op_compare_asked(struct compares *compares, uint16_t member,
     uint32_t count = take_keys(co->core, msg->compare.keys, false, digests, rows);
     if (count == 0)
         return RD_EPROTO;
-    for (uint32_t i = 0; msg->compare.turns != 0 && i < count; i++)
-        op_conditional_note_turn(co, member,
-                                 slot_partition(rows[i].slot, co->core->conf.partitions));
-    bool can_tell = placement_is_known(co->placement);
+    bool can_tell = placement_is_known(co->placement) && msg->compare.turns == 0;
     for (uint32_t i = 0; can_tell && i < count; i++)
-        if (has_same(co, &rows[i], digests[i]) &&
-            (msg->compare.turns == 0 || !op_rmw_has_turn(co, rows[i].key)))
+        if (has_same(co, &rows[i], digests[i]))
             same[i / 8] |= (uint8_t)(1u << i % 8);
     answer.compare_answer.id = msg->compare.id;
     answer.compare_answer.same = (struct resp_slice){same, (count + 7) / 8};
@@ -538,7 +476,7 @@ void op_compare_check(const struct compares *compares) {
         assert((compare->id & PLACE_MASK) == i && compare->reads->count > 0);
         assert(!compare->asked || compare->due_us >= compares->due_us);
         open += !compare->asked;
-        reads += compare->turns ? 0 : compare->reads->count;
+        reads += compare->reads->count;
     }
     assert(open == compares->open && reads == compares->reads);
 }

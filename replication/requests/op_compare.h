@@ -7,8 +7,7 @@
  *     op_compare_start --> OPEN --the turn ends, or it is full--> ASKED --"the same"--> replies
  *                                                                  \--it holds something else | no answer in time | its link broke--> op_read
  *
- * A collection or a counter is decoded instead of copied. Turns ask with the same frames, and end
- * in their own way (op_confirm.h).
+ * A collection or a counter is decoded instead of copied.
  *
  * So whatever is not plain is left to op_read, which begins from the start: merging, repairs, hedges, fallbacks, errors. Nothing is taken from the
  * copies but what a client is shown: they are never merged, sent or stored, so they cannot bring back what was deleted meanwhile.
@@ -31,7 +30,6 @@ struct compare {
     uint64_t id;     /* its place in the table, and a number that is never used twice */
     uint16_t member; /* who is asked */
     bool asked;
-    bool turns; /* it is about turns: the tags are ids of requests, and nothing is copied */
     uint64_t asked_us, due_us; /* if it has been asked: when, and until when it may answer */
     uint64_t patience_us;
     struct client_glances *reads; /* owned */
@@ -63,11 +61,6 @@ void op_compare_free(struct compares *compares);
  * of reads. */
 bool op_compare_start(struct compares *compares, const struct client_request *client,
                       bool *thorough);
-
-/* Asks `member` whether it has `digest` under `name`, and no turn of its own for that key. The
- * request `id` hears the answer by its row's `compared`, later. False: it cannot be asked. */
-bool op_compare_turn(struct compares *compares, uint16_t member, uint64_t id,
-                     const struct row_name *name, uint64_t digest);
 
 /* Answers the client `tag` with `object` (taken over, zeroed), which is what `key` holds. */
 void op_compare_show(struct coordinator *co, uint64_t tag, struct resp_slice key,

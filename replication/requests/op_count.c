@@ -73,7 +73,8 @@ void op_count_start(struct coordinator *co, struct request *request,
     msg.count.id = request_id(request);
     msg.count.database = client->database;
     msg.count.counted = client->counted;
-    msg.count.channel = (struct resp_slice){client->key, client->key_len};
+    if (!of_keys)
+        msg.count.channel = (struct resp_slice){client->key, client->key_len};
     if (client->database != 0 && co->birth->certificate.level < LEVEL_ELEMENTS) {
         finish(co, request); /* nobody has written to it so far, and not all nodes know of it */
         return;

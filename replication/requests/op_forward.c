@@ -51,25 +51,32 @@ static bool disk_will_do(const struct coordinator *co, const struct request *req
 }
 
 /* True if this node may coordinate the write itself: as a fallback, or since it has become a home
- * while the write waited. A read-modify-write of a home is begun in its turn (is_for_here). */
+ * while the write waited. A command of a home is begun by is_for_here. */
 static bool may_coordinate(const struct coordinator *co, const struct request *request,
                            const uint16_t *homes, size_t count) {
     const struct node_conf *conf = &co->core->conf;
     for (size_t i = 0; i < count; i++)
         if (homes[i] == MEMBER_SELF)
-            return request->rmw == NULL && co->core->store_err == RD_OK;
+            return !request->order.is_command && co->core->store_err == RD_OK;
     return conf->sloppy_quorum && conf->hinted_handoff && disk_will_do(co, request);
+}
+
+static void begin_here(struct coordinator *co, struct request *request, uint32_t passed) {
+    struct client_reply *reply = coordinator_reply_new(co, RD_EAGAIN);
+    if (reply != NULL)
+        reply->number = passed;
+    coordinator_finish(co, request, reply);
 }
 
 /* No healthy home takes it: the node that was asked does, as a fallback. */
 static void stand_in(struct coordinator *co, struct request *request, const uint16_t *homes,
                      size_t count) {
-    if (request->rmw != NULL) {
+    if (request->order.is_command) {
+        uint32_t passed = 0;
         for (size_t i = 0; i < count; i++)
             if (peers_healthy(co->peers, homes[i]) || was_tried(&request->forward, homes[i]))
-                request->rmw->passed |= UINT32_C(1) << i;
-        memset(&request->forward, 0, sizeof(request->forward));
-        op_rmw_start(co, request);
+                passed |= coordinator_place_bit(co, request, homes[i]);
+        begin_here(co, request, passed);
         return;
     }
     request->kind = REQUEST_WRITE;
@@ -77,17 +84,10 @@ static void stand_in(struct coordinator *co, struct request *request, const uint
     op_write_start(co, request);
 }
 
-/* True if a read-modify-write has its turn here. One that only reads goes where the writes go. */
+/* True if a command is computed here. One that only reads goes where the writes go. */
 static bool is_for_here(const struct coordinator *co, const struct request *request,
                         uint16_t home) {
-    return home == MEMBER_SELF && request->rmw != NULL && co->core->store_err == RD_OK;
-}
-
-static void begin_here(struct coordinator *co, struct request *request) {
-    if (request->forward.tried_count > 0) /* they would ignore a conditional write of that name */
-        coordinator_rename(co, request);
-    memset(&request->forward, 0, sizeof(request->forward));
-    op_rmw_start(co, request);
+    return home == MEMBER_SELF && request->order.is_command && co->core->store_err == RD_OK;
 }
 
 /* Sends it to `member` as `msg` says; says whether it could. */
@@ -110,10 +110,10 @@ static bool hand_to(struct coordinator *co, struct request *request, uint16_t me
 }
 
 /* Moves homes that answer slowly, or owe an answer already, behind those that do not: nobody can take a write
- * back from them. A read-modify-write keeps the order, so that all run at one place. */
+ * back from them. A command keeps the order, so that all run at one place. */
 static void quickest_first(const struct coordinator *co, const struct request *request,
                            uint16_t *homes, size_t count) {
-    for (size_t i = 1; request->rmw == NULL && i < count; i++) {
+    for (size_t i = 1; !request->order.is_command && i < count; i++) {
         uint16_t home = homes[i];
         uint32_t slowness = peers_slowness(co->peers, home);
         size_t at = i;
@@ -134,9 +134,9 @@ static bool try_fallbacks(struct coordinator *co, struct request *request, struc
     return false;
 }
 
-/* True if a home that could take it, and has not answered lately, is worth waiting for before the next one gets a read-modify-write. */
+/* True if a home that could take it, and has not answered lately, is worth waiting for before the next one gets a command. */
 static bool keeps_order(const struct coordinator *co, const struct request *request) {
-    return request->rmw != NULL && !coordinator_waited(co, request->forward.began_us, 4);
+    return request->order.is_command && !coordinator_waited(co, request->forward.began_us, 4);
 }
 
 static bool may_take(const struct coordinator *co, const struct request *request, uint16_t home) {
@@ -157,7 +157,7 @@ static bool give_to_home(struct coordinator *co, struct request *request, const 
     for (size_t i = 0; i < count; i++) {
         if (is_for_here(co, request, homes[i]) &&
             !member_is_filling(&co->members->items[MEMBER_SELF])) {
-            begin_here(co, request);
+            begin_here(co, request, 0);
             return true;
         }
         if (is_unheard(co, request, homes[i]))
@@ -192,8 +192,8 @@ static bool try_anyone(struct coordinator *co, struct request *request, const ui
         if (homes[i] != MEMBER_SELF && hand_to(co, request, homes[i], msg))
             return true;
     for (size_t i = 0; i < count; i++)
-        if (homes[i] == MEMBER_SELF && request->rmw != NULL && disk_will_do(co, request)) {
-            begin_here(co, request);
+        if (homes[i] == MEMBER_SELF && request->order.is_command && disk_will_do(co, request)) {
+            begin_here(co, request, 0);
             return true;
         }
     return false;
@@ -205,7 +205,7 @@ static bool try_next(struct coordinator *co, struct request *request) {
     struct wire_msg msg;
     uint16_t homes[PREFLIST_MAX_N];
     size_t count = coordinator_homes(co, request, homes);
-    if (request->rmw != NULL && mirror_is_closing(co->mirror, request->partition)) {
+    if (request->order.rmw != NULL && mirror_is_closing(co->mirror, request->partition)) {
         request->forward.checking = co->checking = true; /* until somebody else is its home */
         return true;
     }
@@ -245,6 +245,15 @@ void op_forward_start(struct coordinator *co, struct request *request) {
         fail(co, request);
 }
 
+void op_forward_command(struct coordinator *co, struct request *request, uint64_t started_us) {
+    const uint64_t due_us = started_us + (uint64_t)co->core->conf.request_timeout_ms * 1000;
+    request->started_us = request->forward.began_us = started_us;
+    /* A slow disk may have kept the command open beyond that. */
+    coordinator_deadline_at(co, request, most(due_us, co->core->now.mono_us + 1));
+    if (!try_next(co, request))
+        fail(co, request);
+}
+
 /* A home that has just been suspended takes no write that may be old, but this one if it is sent again: so nobody stands in
  * beside a home that lives. It remembers the name that it has turned away. */
 static bool try_again(struct coordinator *co, struct request *request) {
@@ -260,8 +269,6 @@ void op_forward_answer(struct coordinator *co, struct request *request, uint16_t
     if (request->forward.checking || member != request->forward.member)
         return;
     peers_served(co->peers, member);
-    if (msg->forward_answer.incarnation != 0)
-        co->peers->peers[member].incarnation = msg->forward_answer.incarnation;
     if (!msg->forward_answer.handled &&
         ((msg->forward_answer.err == RD_EAGAIN && try_again(co, request)) || try_next(co, request)))
         return;
@@ -351,7 +358,6 @@ void op_forward_expired(struct coordinator *co, struct request *request) {
 void op_forward_check(const struct request *request) {
     const struct op_forward *op = &request->forward;
     assert(!request->replied && op->tried_count <= FORWARD_MAX_TRIES);
-    assert(request->rmw == NULL || request->rmw->key == NULL); /* it has no turn here */
     if (op->checking)
         return; /* nobody has it */
     assert(op->member != MEMBER_SELF && was_tried(op, op->member));

@@ -43,9 +43,13 @@ struct op_forward {
     uint64_t sent_us; /* and when */
 };
 
-/* Starts, with request->order filled. May end the request at once. A read-modify-write goes to the first
- * home of all, and runs here if that is this node. */
+/* Starts, with request->order filled. May end the request at once. */
 void op_forward_start(struct coordinator *co, struct request *request);
+
+/* The same for a command without an owner (owner/route.h), which began at `started_us`. It goes to
+ * the first healthy home, so that all of a key run at one node. If this node is to compute it, the
+ * request ends with RD_EAGAIN, and `number` has a bit for each place that has been passed over. */
+void op_forward_command(struct coordinator *co, struct request *request, uint64_t started_us);
 
 /* The home has answered. */
 void op_forward_answer(struct coordinator *co, struct request *request, uint16_t member,

@@ -10,7 +10,7 @@
 
 #define SHORTEST_HEDGE_US 1000
 
-/* To send and check a collection of this size takes about as long as a turn at another node. */
+/* To send and check a collection of this size takes about as long as a command at another node. */
 #define LONG_BYTES 32768
 
 /* A collection that has not been written for so long, and a request-timeout, is not busy. */
@@ -98,7 +98,7 @@ static bool ask_peer(struct coordinator *co, struct request *request, struct rea
     struct wire_msg msg = {.kind = WIRE_READ};
     msg.read.id = request_id(request);
     msg.read.digest = request->read.own_digest;
-    msg.read.turn = request->rmw != NULL && !request->rmw->rereads;
+    msg.read.turn = request->read.is_turn;
     msg.read.fallback = home->fallback;
     if ((request->read.brief || request->read.by_digest) &&
         asks_briefly(co, &request->read, home->member))
@@ -111,7 +111,7 @@ static bool ask_peer(struct coordinator *co, struct request *request, struct rea
 }
 
 static bool ask(struct coordinator *co, struct request *request, struct read_home *home) {
-    assert(!home->asked); /* once each: what else it is asked comes by op_read_again */
+    assert(!home->asked);
     if (home->member == MEMBER_SELF) {
         struct asker asker = request_asker(request, 0);
         if (replica_read(home->fallback ? co->hints : co->replica, request->key, &asker) != RD_OK)
@@ -203,12 +203,9 @@ static uint64_t hedge_delay(const struct coordinator *co, const struct op_read *
     return delay < timeout / 2 ? delay : timeout / 2;
 }
 
-/* A transaction counts once, however many of its keys fail. */
+/* A command counts its own failure, however many of its keys fail. */
 static void count_failure(struct coordinator *co, const struct request *request) {
-    if (request->rmw == NULL)
-        co->core->stats.quorum_failures_read++;
-    else if (request->rmw->multi == NULL || !op_multi_has_failed(request->rmw->multi))
-        co->core->stats.quorum_failures_write++;
+    co->core->stats.quorum_failures_read += !request->read.for_command;
 }
 
 /* Too few answered; those that can be are repaired all the same, or a damaged row would be in the
@@ -217,22 +214,13 @@ static void fail(struct coordinator *co, struct request *request) {
     struct op_read *op = &request->read;
     read_repair_all(co, request);
     count_failure(co, request);
-    bool out = request->rmw != NULL && op_rmw_is_out(request);
     uint32_t counted = quorum_counted(&op->quorum);
     coordinator_fail(
-        co, request, out ? RD_EUNKNOWN : RD_ENOQUORUM,
-        "%u of %u replicas answered, %u are needed%s%s", counted, op->home_count, op->quorum.needed,
+        co, request, RD_ENOQUORUM, "%u of %u replicas answered, %u are needed%s", counted,
+        op->home_count, op->quorum.needed,
         counted < op->quorum.needed
             ? ""
-            : ", one of them a home replica: only those know that a key does not exist",
-        out                    ? "; the write may have happened"
-        : request->rmw != NULL ? "; nothing was written"
-                               : "");
-}
-
-/* True of the read before a DEL, which only makes its count surer. */
-static bool is_optional(const struct request *request) {
-    return request->rmw != NULL && request->order.rmw == NULL;
+            : ", one of them a home replica: only those know that a key does not exist");
 }
 
 void op_read_start(struct coordinator *co, struct request *request, uint32_t r, bool monotonic) {
@@ -240,12 +228,14 @@ void op_read_start(struct coordinator *co, struct request *request, uint32_t r, 
     op->monotonic = monotonic;
     rank_homes(co, request, op);
     op->wanted = (uint8_t)(r < op->home_count ? r : op->home_count);
-    if (r < 2 && !peers_view_is_fresh(co->peers) && !is_optional(request))
+    if (r < 2 && !peers_view_is_fresh(co->peers))
         r = 2; /* this node stood still: its own copy alone may be of long ago */
     if (r > op->home_count)
         r = op->home_count;
     quorum_init(&op->quorum, r > 0 ? r : 1);
     uint32_t reachable = 0;
+    for (uint8_t i = 0; request->silent != 0 && i < op->home_count; i++)
+        op->homes[i].silent = coordinator_is_silent(co, request, op->homes[i].member);
     for (uint8_t i = 0; i < op->home_count; i++)
         reachable += coordinator_can_ask(co, op->homes[i].member) &&
                      (!op->homes[i].filling || co->core->conf.sloppy_quorum);
@@ -256,14 +246,12 @@ void op_read_start(struct coordinator *co, struct request *request, uint32_t r, 
     }
     if (reachable < op->quorum.needed) {
         count_failure(co, request);
-        bool out = request->rmw != NULL && op_rmw_is_out(request);
-        coordinator_fail(co, request, out ? RD_EUNKNOWN : RD_ENOQUORUM,
-                         "%u of %u replicas can be reached, %u are needed%s", reachable,
-                         op->home_count, op->quorum.needed,
-                         out ? "; the write may have happened" : "");
+        coordinator_fail(co, request, RD_ENOQUORUM,
+                         "%u of %u replicas can be reached, %u are needed", reachable,
+                         op->home_count, op->quorum.needed);
         return;
     }
-    op->ask_all = op->ask_all || request->rmw != NULL ||
+    op->ask_all = op->ask_all || op->for_command ||
                   (co->core->conf.read_repair && !monotonic &&
                    prng_chance(&co->core->prng, 1, READ_CHECKED_SHARE));
     op->own_first = op->homes[0].member == MEMBER_SELF && ask(co, request, &op->homes[0]);
@@ -273,11 +261,17 @@ void op_read_start(struct coordinator *co, struct request *request, uint32_t r, 
         fail(co, request);
         return;
     }
-    const uint64_t turn_us =
-        (uint64_t)co->core->conf.request_timeout_ms * 1000 / (is_optional(request) ? 8 : 2);
-    op->hedge_delay_us = request->rmw != NULL ? turn_us : hedge_delay(co, op);
+    op->hedge_delay_us = op->for_command ? (uint64_t)co->core->conf.request_timeout_ms * 1000 / 2
+                                         : hedge_delay(co, op);
     if (op->hedge_delay_us > 0 && request->hedge_us == 0)
         coordinator_hedge_at(co, request, co->core->now.mono_us + op->hedge_delay_us);
+}
+
+void op_read_for_command(struct coordinator *co, struct request *request, uint32_t r,
+                         bool is_turn) {
+    request->read.for_command = true;
+    request->read.is_turn = is_turn;
+    op_read_start(co, request, r, false);
 }
 
 /* ---- the end -------------------------------------------------------------------------------------- */
@@ -373,19 +367,45 @@ static void finish_by_digest(struct coordinator *co, struct request *request) {
     coordinator_finish(co, request, out);
 }
 
+static struct read_report make_report(const struct coordinator *co, const struct request *request) {
+    const struct op_read *op = &request->read;
+    struct read_report report = {.digest = object_digest(&op->merged),
+                                 .fallbacks = (uint8_t)stand_ins(op)};
+    uint8_t agreeing = 0;
+    for (uint8_t i = 0; i < op->count; i++) {
+        const struct read_home *home = &op->homes[i];
+        const bool is_good = home->answered && home->good;
+        report.answers += is_good;
+        report.copies += is_good && home->digest == report.digest;
+        if (i < op->home_count && is_good && !home->filling) {
+            report.places |= coordinator_place_bit(co, request, home->member);
+            agreeing += home->digest == report.digest;
+        } else if (i < op->home_count) {
+            report.missing |= UINT32_C(1) << home->member % 32;
+        }
+    }
+    report.is_agreed = agreeing == op->home_count;
+    return report;
+}
+
+static void finish_for_command(struct coordinator *co, struct request *request) {
+    struct client_reply *out = coordinator_reply_new(co, RD_OK);
+    (void)read_repair_all(co, request);
+    if (out != NULL) {
+        out->report = make_report(co, request);
+        out->object = request->read.merged;
+        request->read.merged = (struct object){0};
+    }
+    coordinator_finish(co, request, out);
+}
+
 /* R have answered. */
 static void finish(struct coordinator *co, struct request *request) {
     struct op_read *op = &request->read;
     assert(!request->replied && !op->repairing);
     settle(co, op);
-    if (request->rmw != NULL) {
-        if (op->merged.bundle != NULL && op->merged.bundle->row->len >= LONG_BYTES)
-            (void)read_repair_all(co, request); /* brief reads leave that to their turns */
-        struct object merged = op->merged;
-        op->merged = (struct object){0};
-        if (request->rmw->stand_ins < stand_ins(op))
-            request->rmw->stand_ins = stand_ins(op);
-        op_rmw_read(co, request, &merged);
+    if (op->for_command) {
+        finish_for_command(co, request);
         return;
     }
     if (op->withheld != 0) {
@@ -423,18 +443,13 @@ void op_read_repaired(struct coordinator *co, struct request *request, uint16_t 
         coordinator_fail(co, request, RD_ENOQUORUM, NOT_REPAIRED);
 }
 
-/* True if a read-modify-write has to hear more homes than R: any may have a turn of its own. That
- * goes for those too that this node doubts only because it has stood still itself, and for suspects
- * that are seen to take turns (scenario home_wakes_up). */
-static bool awaits_turn(const struct coordinator *co, const struct request *request) {
-    for (uint8_t i = 0; request->rmw != NULL && i < request->read.home_count; i++) {
+/* True if a command has to hear more homes than R: any may have computed on the key itself. That
+ * goes for those too that this node doubts only because it has stood still. */
+static bool awaits_more(const struct coordinator *co, const struct request *request) {
+    for (uint8_t i = 0; request->read.for_command && i < request->read.home_count; i++) {
         const struct read_home *home = &request->read.homes[i];
-        if (!home->asked || home->answered)
-            continue;
-        const uint64_t doubted_us = co->rmw.doubted_us[request->partition % RMW_DOUBTED];
-        if ((!home->silent && coordinator_healthy(co, home->member)) ||
-            peers_awaits_proof(co->peers, home->member) ||
-            (doubted_us != 0 && !coordinator_waited(co, doubted_us, 2)))
+        if (home->asked && !home->answered && !home->silent &&
+            (coordinator_healthy(co, home->member) || peers_awaits_proof(co->peers, home->member)))
             return true;
     }
     return false;
@@ -449,34 +464,26 @@ static bool can_tell(const struct coordinator *co, const struct op_read *op) {
            RD_PLANTED(co->core, EMPTY_FALLBACK_NIL);
 }
 
-/* No good answer is left to wait for. A DEL needs none: it also deletes damaged copies. */
-static void give_up(struct coordinator *co, struct request *request) {
-    if (is_optional(request))
-        finish(co, request);
-    else
-        fail(co, request);
-}
-
 /* What follows when the tally has changed; `failed`: by one that gave no good answer. */
 static void go_on(struct coordinator *co, struct request *request, bool failed) {
     struct op_read *op = &request->read;
     enum quorum_verdict verdict = quorum_verdict(&op->quorum);
     assert(!request->replied && !op->repairing);
-    if (verdict == QUORUM_MET && request->rmw != NULL && !op->own_first)
+    if (verdict == QUORUM_MET && op->for_command && !op->own_first)
         ask_enough(co, request); /* R may be 1 */
-    if (verdict == QUORUM_MET && can_tell(co, op) && !awaits_turn(co, request)) {
+    if (verdict == QUORUM_MET && can_tell(co, op) && !awaits_more(co, request)) {
         finish(co, request);
         return;
     }
     if (verdict == QUORUM_MET) {
         if (!ask_next(co, request, true) && is_complete(op))
-            give_up(co, request);
+            fail(co, request);
         return;
     }
     if (!op->own_first || failed)
         ask_enough(co, request);
     if (!op->own_first && quorum_verdict(&op->quorum) == QUORUM_LOST)
-        give_up(co, request);
+        fail(co, request);
 }
 
 static void count(struct coordinator *co, struct request *request, struct read_home *home,
@@ -531,7 +538,7 @@ void op_read_answer(struct coordinator *co, struct request *request,
         co->core->stats.late_answers++;
         return;
     }
-    if (home->member != MEMBER_SELF && request->rmw == NULL)
+    if (home->member != MEMBER_SELF && !op->for_command)
         peers_answered(co->peers, home->member, co->core->now.mono_us - home->asked_us);
     peers_served_since(co->peers, home->member, home->asked_us);
     if (answer->err == RD_ETOOBIG && op->brief && !request->replied) {
@@ -545,26 +552,7 @@ void op_read_answer(struct coordinator *co, struct request *request,
     if (answer->object != NULL && home->member != MEMBER_SELF)
         coordinator_carries(co, home->member, object_bytes(answer->object));
     bool good = take(co, op, home, answer);
-    if (home->again > 0)
-        home->again--;
-    else
-        count(co, request, home, good);
-}
-
-void op_read_again(struct coordinator *co, struct request *request, uint16_t member) {
-    struct op_read *op = &request->read;
-    assert(request->rmw != NULL);
-    struct read_home *home = find_home(op, member);
-    if (home == NULL)
-        return; /* the own copy comes first; then it is asked anyway */
-    struct wire_msg msg = {.kind = WIRE_READ};
-    msg.read.id = request_id(request);
-    msg.read.turn = 1;
-    msg.read.key = (struct resp_slice){request->key->bytes, request->key->len};
-    if (!peers_say(co->peers, member, &msg))
-        return;
-    home->again += !home->answered;
-    home->answered = false;
+    count(co, request, home, good);
 }
 
 /* A home that this read does not know, not even as a fallback, whose late answer would pass for a home's; MEMBER_NONE: there is none. */
@@ -657,7 +645,7 @@ void op_read_review(struct coordinator *co, struct request *request) {
     while (silent > 0 && ask_next(co, request, false))
         silent--;
     if (quorum_verdict(&op->quorum) == QUORUM_MET && can_tell(co, op) && !op->own_first &&
-        !awaits_turn(co, request))
+        !awaits_more(co, request))
         finish(co, request);
 }
 
@@ -666,15 +654,12 @@ void op_read_hedge(struct coordinator *co, struct request *request) {
     uint64_t now = co->core->now.mono_us;
     if (op->repairing || request->replied)
         return;
-    if (request->rmw != NULL) {
-        for (uint8_t i = 0; i < op->home_count && !is_optional(request); i++)
+    if (op->for_command) {
+        for (uint8_t i = 0; i < op->home_count; i++)
             if (op->homes[i].asked && !op->homes[i].answered && op->homes[i].member != MEMBER_SELF)
                 peers_missed(co->peers, op->homes[i].member, op->homes[i].asked_us);
-        if ((quorum_verdict(&op->quorum) == QUORUM_MET && can_tell(co, op)) ||
-            (is_optional(request) && !op->own_first))
+        if (quorum_verdict(&op->quorum) == QUORUM_MET && can_tell(co, op) && !op->own_first)
             finish(co, request);
-        else if (is_optional(request)) /* the own copy is late */
-            coordinator_hedge_at(co, request, now + op->hedge_delay_us);
         return;
     }
     for (uint8_t i = 0; i < op->count; i++) {
@@ -724,13 +709,12 @@ void op_read_check(const struct request *request) {
     bool waits = false;
     assert(op->healthy <= op->home_count && op->home_count <= op->count);
     assert(op->count <= READ_MAX_NODES && op->wanted <= op->home_count);
-    assert(!op->repairing || (op->monotonic && request->rmw == NULL && !request->replied));
+    assert(!op->repairing || (op->monotonic && !op->for_command && !request->replied));
     for (uint8_t i = 0; i < op->count; i++) {
         const struct read_home *home = &op->homes[i];
         assert(home->fallback == (i >= op->home_count));
         assert(home->asked || !(home->good || home->answered));
         assert(!home->repairing || op->repairing);
-        assert(home->again == 0 || request->rmw != NULL);
         assert(!op->own_first || home->member != MEMBER_SELF || waits_for(home));
         waits |= waits_for(home);
     }

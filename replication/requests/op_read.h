@@ -15,13 +15,12 @@
  * Nil is an answer like any other, of a home. A fallback that has nothing counts only beside a home's answer: fallbacks alone cannot say that
  * a key is not there (scenario notfound_from_empty_fallback).
  *
- * The read of a read-modify-write (op_rmw.h) asks all homes and waits for all that are healthy, until half the time is over; it
- * hands over what it has merged instead of replying.
+ * A read for a command (owner/readiness.h) asks all homes, and waits for all that are healthy until
+ * half the time is over. Its reply has the merged object as it is, and a report.
  *
  * A *brief* read is of a client that needs only a little of a collection. A replica that would have
  * to send a long one says so instead, and the read ends with RD_ETOOBIG. The client's command is
- * then computed in a turn (op_rmw.h), at the home replica from which all writes of the key come.
- * Every turn that reads a long collection repairs the replicas that are behind.
+ * then computed by the owner of the partition (owner/owners.h).
  *
  * WATCH, WAIT and WAITAOF only compare copies, and ask *by digest*. A replica then withholds a long
  * collection, and answers its digest. That settles the question if all copies are equal. If not,
@@ -59,7 +58,6 @@ struct read_home {
     uint64_t asked_us;
     uint64_t asked_digest; /* what it was told is here already */
     uint64_t digest;       /* of its answer */
-    uint32_t again;        /* answers that come before the one that counts */
     bool repairing;        /* MONOTONIC: its repair has not been acknowledged */
 };
 
@@ -73,9 +71,10 @@ struct op_read {
     bool monotonic, repairing;
     bool own_first; /* the own copy is being read, the others are asked behind it */
     bool brief, by_digest;
-    bool ask_all;        /* this read checks all homes */
-    uint64_t own_digest; /* of the own copy; 0: none, or not read yet */
-    uint64_t withheld;   /* the last such digest that was answered; 0: none */
+    bool for_command, is_turn; /* see op_read_for_command */
+    bool ask_all;              /* this read checks all homes */
+    uint64_t own_digest;       /* of the own copy; 0: none, or not read yet */
+    uint64_t withheld;         /* the last such digest that was answered; 0: none */
     uint64_t hedge_delay_us;
     struct object merged;
     /* Homes in the order in which they are asked, then fallbacks. Behind `count` they mean nothing. */
@@ -101,6 +100,9 @@ uint64_t op_read_living_digest(struct resp_slice row, uint64_t wall_ms);
  * monotonic, `by_digest`. May end it at once. */
 void op_read_start(struct coordinator *co, struct request *request, uint32_t r, bool monotonic);
 
+/* The same for a command. request->silent may be set. `is_turn`: as `turn` of a READ. */
+void op_read_for_command(struct coordinator *co, struct request *request, uint32_t r, bool is_turn);
+
 /* The reply that shows `object` (taken over, zeroed) of `key` to a client; NULL without memory. */
 struct client_reply *op_read_show(struct coordinator *co, struct blob *key, struct object *object);
 
@@ -114,9 +116,6 @@ void op_read_review(struct coordinator *co, struct request *request);
 
 /* A replica has acknowledged a repair, or failed to. */
 void op_read_repaired(struct coordinator *co, struct request *request, uint16_t member, bool ok);
-
-/* For a read-modify-write: what `member` answers, or has answered, is not enough; asks it once more. */
-void op_read_again(struct coordinator *co, struct request *request, uint16_t member);
 
 /* Places have moved: who has one now is asked instead of who had it. */
 void op_read_moved(struct coordinator *co, struct request *request);

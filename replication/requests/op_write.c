@@ -6,7 +6,6 @@
 #include "replication/replica/new_object.h"
 #include "replication/requests/coordinator.h"
 #include "replication/requests/disk_space.h"
-#include "replication/values/delta.h"
 #include "replication/values/key_order.h"
 
 void op_write_release(struct request *request) {
@@ -20,12 +19,7 @@ void op_write_release(struct request *request) {
 }
 
 static bool is_blind(const struct request *request) {
-    return !request->order.with_context;
-}
-
-/* True of a read-modify-write. A DEL takes turns with those, and is a plain write all the same. */
-static bool computes(const struct request *request) {
-    return request->order.rmw != NULL;
+    return !request->order.with_context && !request->write.is_made;
 }
 
 static void load(struct coordinator *co, struct request *request, enum write_state state) {
@@ -38,9 +32,11 @@ static void load(struct coordinator *co, struct request *request, enum write_sta
             request->write.sent ? "; the write may have happened" : "; nothing was written");
 }
 
-bool op_write_open(struct coordinator *co, struct request *request) {
+/* Sees whether enough replicas can be reached; else ends the request and returns false. */
+static bool open_write(struct coordinator *co, struct request *request) {
     struct op_write *op = &request->write;
-    uint32_t reachable = write_targets_start(co, request), w = request->order.w;
+    uint32_t reachable = write_targets_reachable(co, request->partition), w = request->order.w;
+    write_targets_start(co, request);
     if (w > op->to.home_count)
         w = op->to.home_count;
     request->order.w = w;
@@ -168,21 +164,18 @@ void op_write_caught_up(struct coordinator *co, struct request *request, uint16_
 /* Own dots that come back from outside and are not held mean that this node has forgotten
  * something. */
 static void remember(struct coordinator *co, const struct request *request,
-                     const struct object *held) {
+                     const struct replica_entry *entry) {
     struct core *core = co->core;
+    const struct object *held = replica_held(entry);
     const struct context *context = &request->order.context;
     bool lone = context->has_dot && context->dot.actor.incarnation == core->actors.incarnation &&
                 version_get(&held->version, &context->dot.actor) < context->dot.counter;
-    bool forgot = false;
     if (request->write.standing_in)
         return; /* it forgets what it has delivered: fallback_dot knows */
-    if (computes(request) && request->rmw->adopts) /* replicas that are lost may know later ones */
-        forgot = actors_forgot(&core->actors, &held->version, &request->rmw->adopted.version);
-    if (!lone && !forgot && !actors_forgot(&core->actors, &held->version, &context->version) &&
-        !actors_forgot(&core->actors, &held->version, &request->write.seen.version) &&
-        !actors_forgot(&core->actors, &held->version, &request->write.over.version))
-        return;
-    core_renew_names(core, held, &request->write.seen);
+    if (lone || replica_has_forgotten(core, entry, &context->version) ||
+        replica_has_forgotten(core, entry, &request->write.seen.version) ||
+        replica_has_forgotten(core, entry, &request->write.over.version))
+        core_renew_names(core, held, &request->write.seen);
 }
 
 /* True if `object` knows the value that was written to be replaced: by a writer who saw it. */
@@ -229,31 +222,16 @@ static enum rd_err make_next(struct coordinator *co, struct request *request,
                              struct object *next) {
     struct op_write *op = &request->write;
     const struct write_order *order = &request->order;
-    const struct rmw *rmw = computes(request) ? request->rmw : NULL;
-    struct context undone = {.has_dot = true};
     bool blind = is_blind(request) || RD_PLANTED(co->core, CONTEXT_IGNORED);
     struct change change = {.value = order->value,
                             .expires_ms = order->expires_ms,
                             .context = blind ? NULL : &order->context,
                             .newest_stamp = newest,
                             .hint = op->standing_in ? entry : NULL,
-                            .computed = rmw != NULL,
-                            .age_us = rmw != NULL ? op_rmw_age_us(co, request) : 0,
-                            .issuer = rmw != NULL ? rmw->issuer : 0,
                             .again = op->round > 1};
-    if (disk_space_is_short(co) && op->round == 1 && !op->sent && disk_space_refuses(co, request) &&
-        !op_rmw_only_restores(request))
+    if (disk_space_is_short(co) && op->round == 1 && !op->sent && order->value != NULL &&
+        disk_space_refuses(co, request->partition, order->w))
         return RD_ENOSPACE;
-    if (rmw != NULL && rmw->undoes) {
-        undone.dot = rmw->own[0];
-        change.context = &undone;
-    }
-    if (rmw != NULL && op_rmw_passes_on(rmw))
-        change.adopted = &rmw->adopted; /* empty for a write-back */
-    else if (rmw != NULL && rmw->collects)
-        change.elements = &rmw->change;
-    if (rmw != NULL && rmw->multi != NULL) /* so that of two transactions one wins everywhere */
-        change.behind_stamp = op_multi_stamp(rmw->multi);
     if (order->value == NULL && object_winner(next, co->core->now.wall_us / 1000) != NULL)
         op->existed = true;
     enum rd_err err = new_object_make(co->core, &change, next, &op->dot);
@@ -305,12 +283,7 @@ static enum rd_err encode(const struct coordinator *co, struct request *request,
     if (err != RD_OK)
         return err;
     blob_unref(request->write.encoded);
-    blob_unref(request->write.delta);
     request->write.encoded = encoded;
-    request->write.delta = NULL;
-    /* What is passed on is no change of the object before. */
-    if (computes(request) && !op_rmw_passes_on(request->rmw) && request->write.to.home_count > 1)
-        request->write.delta = delta_make(&request->rmw->basis, next);
     return RD_OK;
 }
 
@@ -335,11 +308,6 @@ static void refuse(struct coordinator *co, struct request *request, enum rd_err 
                          "the key has %u siblings already: read it with DYNGET, and write with its "
                          "context; nothing was written",
                          co->core->conf.max_siblings);
-    else if (err == RD_ETOOLARGE && computes(request) && request->rmw->collects)
-        coordinator_fail(co, request, err,
-                         "the object of this key would be larger than max-object-size, or have "
-                         "more than %d elements; nothing was written",
-                         COLLECTION_MOST);
     else
         coordinator_fail(co, request, err, "%s; nothing was written", rd_err_text(err));
 }
@@ -352,7 +320,7 @@ enum rd_err op_write_store(struct coordinator *co, struct request *request,
     if (!op->standing_in)
         return replica_replace(co->replica, entry, next, own_row(co, request), &asker);
     write_targets_own(co, request, &owed);
-    bool adds = request->order.value != NULL || (computes(request) && request->rmw->collects);
+    bool adds = request->order.value != NULL || op->is_made;
     if (adds && op->dot.counter > 0 && version_get(&next->version, &op->dot.actor) > 0) {
         owed.has_own = true;
         owed.own = op->dot.actor;
@@ -379,8 +347,10 @@ static bool is_one_too_many(const struct coordinator *co, const struct request *
            replica_is_crowded(op->standing_in ? co->hints : co->replica, entry);
 }
 
-enum rd_err op_write_plan(struct coordinator *co, struct request *request,
-                          struct replica_entry *entry, struct object *next) {
+/* Begins the next round: makes `*next` (zeroed; to be freed) of the copy in `entry` and the order.
+ * After an error nothing has been changed. */
+static enum rd_err plan(struct coordinator *co, struct request *request,
+                        struct replica_entry *entry, struct object *next) {
     const struct op_write *op = &request->write;
     const struct object *held = replica_held(entry);
     open_round(co, request);
@@ -388,9 +358,9 @@ enum rd_err op_write_plan(struct coordinator *co, struct request *request,
     if (RD_PLANTED(co->core, DOT_TWICE_IN_FLIGHT))
         held = replica_durable(entry);
 #endif
-    remember(co, request, held);
+    remember(co, request, entry);
     enum rd_err err = gather_known(request, held, next);
-    if (err == RD_OK && op->round > 1 && !computes(request) && is_overtaken(co, request, next))
+    if (err == RD_OK && op->round > 1 && is_overtaken(co, request, next))
         err = clear_beside(co, request, next);
     else if (err == RD_OK)
         err = make_next(co, request, entry, 0, next);
@@ -407,7 +377,7 @@ enum rd_err op_write_plan(struct coordinator *co, struct request *request,
     return err;
 }
 
-void op_write_send(struct coordinator *co, struct request *request) {
+static void send_round(struct coordinator *co, struct request *request) {
     struct op_write *op = &request->write;
     assert(op->state == WRITE_WRITING && op->encoded != NULL);
     write_targets_send(co, request);
@@ -421,13 +391,14 @@ void op_write_send(struct coordinator *co, struct request *request) {
 static bool knows_past(const struct coordinator *co, const struct request *request,
                        struct replica_past *past) {
     const struct resp_slice key = {request->key->bytes, request->key->len};
-    bool replaces_all = is_blind(request) && request->order.value != NULL &&
-                        !request->write.standing_in && !computes(request);
+    bool replaces_all =
+        is_blind(request) && request->order.value != NULL && !request->write.standing_in;
     return replaces_all && replica_past(co->replica, key, request->hash_slot, past);
 }
 
-enum rd_err op_write_plan_on(struct coordinator *co, struct request *request,
-                             struct replica_past *past) {
+/* The same of a copy that was not loaded: past->object becomes the new one, or is freed. */
+static enum rd_err plan_on(struct coordinator *co, struct request *request,
+                           struct replica_past *past) {
     open_round(co, request);
     enum rd_err err = make_next(co, request, NULL, past->stamp, &past->object);
     if (err == RD_OK)
@@ -450,19 +421,7 @@ static enum rd_err store_on_past(struct coordinator *co, struct request *request
 static void write_round(struct coordinator *co, struct request *request,
                         struct replica_entry *entry, struct replica_past *past) {
     struct object next = {0};
-    enum rd_err err = past != NULL ? op_write_plan_on(co, request, past)
-                                   : op_write_plan(co, request, entry, &next);
-    if (computes(request) && request->rmw->unasked) {
-        if (err == RD_OK && op_conditional_send(co, &request, &entry, &next, 1))
-            op_rmw_sent(request->rmw);
-        else
-            op_rmw_ask_after_all(co, request);
-        object_free(&next);
-        return;
-    }
-    if ((err == RD_ETOOLARGE || err == RD_ENOSPACE) && computes(request) &&
-        op_rmw_try_alone(co, request))
-        return;
+    enum rd_err err = past != NULL ? plan_on(co, request, past) : plan(co, request, entry, &next);
     if (err == RD_OK)
         err = past != NULL ? store_on_past(co, request, past)
                            : op_write_store(co, request, entry, &next);
@@ -470,14 +429,12 @@ static void write_round(struct coordinator *co, struct request *request,
         refuse(co, request, err);
         return;
     }
-    op_write_send(co, request);
-    if (computes(request))
-        op_rmw_sent(request->rmw);
+    send_round(co, request);
 }
 
 void op_write_start(struct coordinator *co, struct request *request) {
     struct replica_past past;
-    if (!op_write_open(co, request))
+    if (!open_write(co, request))
         return;
     if (knows_past(co, request, &past))
         write_round(co, request, NULL, &past);
@@ -505,45 +462,38 @@ void op_write_loaded(struct coordinator *co, struct request *request, enum rd_er
             give_up_catching(co, request);
         return;
     }
-    if (computes(request)) {
-        request->rmw->writer = new_object_writer(co->core, op->standing_in ? entry : NULL);
-        if (!op_rmw_prepare(co, request, entry))
-            return;
-    }
     write_round(co, request, entry, NULL);
 }
 
 /* ---- acknowledgements ------------------------------------------------------------------------ */
 
 /* Ends an answered write once nobody who was asked is missing. Who is may need a hint, or refuse a
- * conditional write or a delta, and need all of the object. */
+ * delta, and need all of the object. */
 static void close_if_complete(struct coordinator *co, struct request *request) {
     const struct op_write *op = &request->write;
-    bool waits = co->core->conf.hinted_handoff || op->taken || op->delta != NULL;
+    bool waits = co->core->conf.hinted_handoff || op->delta != NULL;
     if (waits && !write_targets_complete(request))
         return;
-    if (op->taken && write_targets_all_agreed(request))
-        op_large_agreed(co, request);
     write_targets_finish(co, request, false);
     coordinator_close(co, request);
 }
 
-void op_write_reply(struct coordinator *co, struct request *request) {
+/* Answers a write whose last round has been acknowledged; it waits for late answers. */
+static void reply(struct coordinator *co, struct request *request) {
     struct op_write *op = &request->write;
-    assert(op->state == WRITE_WRITING && (op->stored || op->taken));
+    assert(op->state == WRITE_WRITING && op->stored);
     uint32_t stand_ins = quorum_stand_ins(&op->quorum);
     co->core->stats.stand_ins += stand_ins;
-    if (request->rmw == NULL && request->from.kind != FROM_PEER && !request->order.with_context &&
-        !op->existed && stand_ins == 0) {
+    if (request->from.kind == FROM_CLIENT && !request->order.with_context && !op->existed &&
+        stand_ins == 0) {
         coordinator_say_stored(co, request);
         close_if_complete(co, request);
         return;
     }
-    struct client_reply *out =
-        computes(request) ? op_rmw_reply(co, request) : coordinator_reply_new(co, RD_OK);
+    struct client_reply *out = coordinator_reply_new(co, RD_OK);
     if (out != NULL) {
         out->existed = op->existed;
-        out->stand_ins = computes(request) ? out->stand_ins : stand_ins;
+        out->stand_ins = stand_ins;
         out->context = op->context;
         op->context = (struct buf){0};
     }
@@ -553,14 +503,15 @@ void op_write_reply(struct coordinator *co, struct request *request) {
 
 static void fail_unknown(struct coordinator *co, struct request *request) {
     struct op_write *op = &request->write;
-    co->core->stats.quorum_failures_write++;
+    co->core->stats.quorum_failures_write += !op->is_made;
     coordinator_fail(co, request, RD_EUNKNOWN,
                      "%u of %u replicas acknowledged, %u are needed: the write may have happened "
                      "or may still spread",
                      quorum_counted(&op->quorum), op->to.home_count, request->order.w);
 }
 
-bool op_write_is_covered(const struct request *request) {
+/* True if no replica that has acknowledged the round kept anything that it did not cover. */
+static bool is_covered(const struct request *request) {
     return object_is_empty(&request->write.seen) && request->write.met.version.count == 0;
 }
 
@@ -576,12 +527,9 @@ static void go_on(struct coordinator *co, struct request *request) {
         return;
     if (verdict == QUORUM_LOST) {
         fail_unknown(co, request);
-    } else if ((op->stored || op->taken) && !write_targets_lag(co, request)) {
-        if (computes(request) && !op_rmw_written(co, request))
-            return;
-        if (computes(request) || !is_blind(request) || op_write_is_covered(request) ||
-            RD_PLANTED(co->core, NO_SECOND_ROUND)) {
-            op_write_reply(co, request);
+    } else if (op->stored && !write_targets_lag(co, request)) {
+        if (!is_blind(request) || is_covered(request) || RD_PLANTED(co->core, NO_SECOND_ROUND)) {
+            reply(co, request);
             return;
         }
         co->core->stats.second_rounds++;
@@ -589,14 +537,42 @@ static void go_on(struct coordinator *co, struct request *request) {
     }
 }
 
+enum rd_err op_write_open_made(struct coordinator *co, const struct requester *from,
+                               const struct made_write *write, struct request **out) {
+    const uint16_t slot =
+        slot_of_key(co->core->conf.partitioner, write->key->bytes, write->key->len);
+    const enum rd_err err = coordinator_open_at(co, REQUEST_WRITE, from, write->key, slot, out);
+    if (err != RD_OK)
+        return err;
+    struct request *request = *out;
+    struct op_write *op = &request->write;
+    request->silent = write->silent;
+    op->is_made = true;
+    op->together = write->together;
+    op->dot = write->dot;
+    op->encoded = blob_ref(write->row);
+    op->delta = blob_ref(write->delta);
+    write_targets_start(co, request);
+    request->order.w = (uint32_t)least(write->w, op->to.home_count);
+    open_round(co, request);
+    write_targets_plan(co, request);
+    return RD_OK;
+}
+
+void op_write_send_made(struct coordinator *co, struct request *request, uint32_t stored) {
+    request->write.stored = (stored & coordinator_place_bit(co, request, MEMBER_SELF)) != 0;
+    write_targets_have(request, stored);
+    write_targets_send(co, request);
+    go_on(co, request);
+}
+
 /* True if what `target` keeps beside the write may have been acknowledged before the write began: W homes that were heard
  * know of all that was. Where the first round rests on a fallback, homes that are heard later may be the first to know. */
 static bool may_be_older(const struct request *request, const struct write_target *target) {
     const struct op_write *op = &request->write;
     ptrdiff_t at = target - op->to.all;
-    return op->round == 1 || computes(request) ||
-           (at < op->to.home_count && (op->heard >> at & 1) == 0 &&
-            (uint32_t)__builtin_popcount(op->heard) < request->order.w);
+    return op->round == 1 || (at < op->to.home_count && (op->heard >> at & 1) == 0 &&
+                              (uint32_t)__builtin_popcount(op->heard) < request->order.w);
 }
 
 /* Takes in what a replica kept beside the round: the object as it is now, and what it knew of when it merged the write. */
@@ -604,8 +580,6 @@ static enum rd_err note_uncovered(const struct coordinator *co, struct request *
                                   const struct write_answer *answer) {
     struct op_write *op = &request->write;
     bool over = is_overtaken(co, request, answer->object);
-    if (over && computes(request))
-        return RD_OK; /* it has taken effect */
     enum rd_err err = object_merge(over ? &op->over : &op->seen, answer->object, NULL);
     if (err == RD_OK && answer->met != NULL)
         err = version_join(&op->met.version, answer->met);
@@ -630,7 +604,7 @@ void op_write_answer(struct coordinator *co, struct request *request,
     if ((err == RD_EAGAIN && write_targets_send_again(co, request, target)) ||
         (err == RD_EREFUSED && write_targets_repeat(co, request, target)))
         return;
-    if (answer->member == MEMBER_SELF && err != RD_OK && !op->taken) {
+    if (answer->member == MEMBER_SELF && err != RD_OK) {
         /* a node that cannot keep its own dot must not vouch for the write */
         coordinator_fail(co, request, err,
                          "the coordinator could not store it (%s); other replicas may have it",
@@ -732,5 +706,5 @@ void op_write_check(const struct request *request) {
     assert(op->listed == 0 || op->listed >= op->to.home_count);
     assert(!op->stored || op->round > 0);
     assert(!op->existed || request->order.value == NULL); /* only a deletion asks for that */
-    assert(!request->replied || (op->state == WRITE_WRITING && (op->stored || op->taken)));
+    assert(!request->replied || (op->state == WRITE_WRITING && op->stored));
 }

@@ -4,7 +4,7 @@
  *                         |                                     |
  *                         +--> WRITING round 1 <----------------+
  *                                  | W acknowledged: nothing uncovered, or the write had a context --> reply
- *                                  | a plain SET or DEL, and a replica kept siblings it did not cover
+ *                                  | a plain SET, and a replica kept siblings it did not cover
  *                                  v
  *                              RELOADING --> WRITING round 2 --> reply --> LINGERING --> hints, done
  *
@@ -13,7 +13,7 @@
  *
  * The coordinator's copy is changed first in memory (keys in flight) and goes to its own disk and
  * to all other homes at the same time; the reply waits for its own disk and W distinct nodes in
- * all. A plain SET or DEL takes the local copy for its context; what replicas hold beyond it is
+ * all. A plain SET takes the local copy for its context; what replicas hold beyond it is
  * covered by the second round, so it replaces everything acknowledged before it. As long as fewer than
  * W homes have been heard, a fallback stood in for one: what another home is found to hold in the next
  * round may be older than the write, and is covered by one more.
@@ -34,6 +34,7 @@
 
 struct coordinator;
 struct request;
+struct requester;
 
 enum write_state { WRITE_LOADING, WRITE_CATCHING_UP, WRITE_WRITING, WRITE_RELOADING };
 
@@ -59,7 +60,8 @@ struct op_write {
     uint16_t listed;     /* of the partition's list of members so many were asked then; 0: homes */
     bool asked_again;    /* the homes have been, behind all others */
     bool stored;         /* the node's own copy is durable in this round */
-    bool taken;          /* it was conditional, and is decided: any W replicas will do */
+    bool is_made;        /* a command has made its object: see struct made_write */
+    uint64_t together;   /* likewise */
     bool sent;           /* something left this node: the outcome may be unknown */
     bool existed;
     struct dot dot;       /* issued in the last round, unless the order is a deletion */
@@ -76,33 +78,32 @@ struct op_write {
 /* Starts the write for a request just opened, with request->order filled. May end it at once. */
 void op_write_start(struct coordinator *co, struct request *request);
 
-/* ---- the same in steps, for those that are written together (op_multi.h) --------------------------- */
+/* ---- objects that commands have made (owner/fan_out.h) ---------------------------------------- */
 
-/* Sees whether enough replicas can be reached; else ends the request and returns false. */
-bool op_write_open(struct coordinator *co, struct request *request);
+/* Such a write has one round. All pointers are borrowed. */
+struct made_write {
+    struct blob *key;
+    struct blob *row;   /* the encoded object */
+    struct blob *delta; /* as in struct op_write */
+    struct dot dot;     /* the last one that it has taken; zeroed: none */
+    uint32_t w;
+    uint32_t silent;   /* as in struct request */
+    uint64_t together; /* names those that are to leave as one frame (together.h); 0: it is alone */
+};
 
-/* Begins the next round: makes `*next` (zeroed; to be freed) of the copy in `entry` and the order. Errors, after which nothing has been changed: RD_ENOMEM,
- * RD_ETOOLARGE, RD_ECROWDED. */
-enum rd_err op_write_plan(struct coordinator *co, struct request *request,
-                          struct replica_entry *entry, struct object *next);
-
-/* The same of a copy that was not loaded: past->object becomes the new one, or is freed. */
-enum rd_err op_write_plan_on(struct coordinator *co, struct request *request,
-                             struct replica_past *past);
+/* Opens its request, and chooses the fallback replicas. It is to be sent or finished in the same
+ * step. Errors: RD_EOVERLOADED, RD_ENOMEM. */
+enum rd_err op_write_open_made(struct coordinator *co, const struct requester *from,
+                               const struct made_write *write, struct request **out);
 
 /* Makes `next` (taken over, zeroed, also on error) the node's own copy: that of a home, or a hint. Errors, nothing changed: RD_ENOMEM, RD_EOVERLOADED,
  * RD_ETOOBIG. */
 enum rd_err op_write_store(struct coordinator *co, struct request *request,
                            struct replica_entry *entry, struct object *next);
 
-/* Sends the new object to the other replicas. */
-void op_write_send(struct coordinator *co, struct request *request);
-
-/* True if no replica that has acknowledged the round kept anything that it did not cover. */
-bool op_write_is_covered(const struct request *request);
-
-/* Answers a write whose last round has been acknowledged; it waits for late answers. */
-void op_write_reply(struct coordinator *co, struct request *request);
+/* Sends it. `stored`: a bit for each place whose home has it on disk already. Unless this node is
+ * among them, op_write_store must have been called. May end the request. */
+void op_write_send_made(struct coordinator *co, struct request *request, uint32_t stored);
 
 /* ---- what happens to it ---------------------------------------------------------------------------- */
 

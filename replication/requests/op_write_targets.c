@@ -9,7 +9,6 @@
 #include "replication/requests/coordinator.h"
 #include "replication/requests/together.h"
 #include "replication/values/bundle.h"
-#include "replication/values/bytes.h"
 #include "replication/values/delta.h"
 #include "replication/values/page.h"
 
@@ -66,28 +65,28 @@ static uint32_t room(const struct request *request) {
     return healthy < needed ? needed - healthy : 0;
 }
 
-uint32_t write_targets_start(struct coordinator *co, struct request *request) {
+uint32_t write_targets_reachable(const struct coordinator *co, uint16_t partition) {
+    uint16_t list[PREFLIST_MAX_N];
+    const size_t count = placement_homes(co->placement, partition, list);
+    uint32_t reachable = 0, missed = 0;
+    for (size_t i = 0; i < count; i++) {
+        reachable += coordinator_can_ask(co, list[i]) &&
+                     (!is_filling(co, list[i]) || co->core->conf.sloppy_quorum);
+        missed += !coordinator_healthy(co, list[i]);
+    }
+    return reachable +
+           (missed > 0 ? (uint32_t)coordinator_fallbacks(co, partition, list, missed) : 0);
+}
+
+void write_targets_start(struct coordinator *co, struct request *request) {
     struct write_targets *to = &request->write.to;
     uint16_t homes[PREFLIST_MAX_N];
-    uint32_t reachable = 0, missed = 0, fallbacks = 0;
     to->home_count = to->count = (uint8_t)coordinator_homes(co, request, homes);
     request->write.standing_in = true;
     for (uint8_t i = 0; i < to->home_count; i++) {
         to->all[i] = (struct write_target){.member = homes[i]};
         request->write.standing_in &= homes[i] != MEMBER_SELF;
-        reachable += coordinator_can_ask(co, homes[i]) &&
-                     (!is_filling(co, homes[i]) || co->core->conf.sloppy_quorum);
-        missed += !coordinator_healthy(co, homes[i]);
     }
-    while (fallbacks < missed) {
-        uint16_t member = next_fallback(co, request);
-        if (member == MEMBER_NONE)
-            break;
-        to->all[to->count++] = (struct write_target){.member = member};
-        fallbacks++;
-    }
-    to->count = to->home_count;
-    return reachable + fallbacks;
 }
 
 /* ---- planning ------------------------------------------------------------------------------------ */
@@ -142,9 +141,9 @@ void write_targets_own(struct coordinator *co, const struct request *request,
 /* ---- sending ------------------------------------------------------------------------------------- */
 
 /* `delta`: with what has changed since the object before, if that is known, and not all there
- * is. `condition`: WIRE_CONDITION_BYTES, or NULL for an ordinary write. */
+ * is. */
 static enum rd_err make_frame(const struct request *request, const struct hint_owed *owed,
-                              bool delta, const uint8_t *condition, struct blob **out) {
+                              bool delta, struct blob **out) {
     const struct op_write *op = &request->write;
     struct blob *object = delta && op->delta != NULL ? op->delta : op->encoded;
     struct wire_msg msg = {.kind = WIRE_WRITE};
@@ -156,17 +155,7 @@ static enum rd_err make_frame(const struct request *request, const struct hint_o
         msg.write.object = (struct resp_slice){object->bytes, object->len};
     msg.write.targets =
         (struct resp_slice){(const uint8_t *)owed->targets, owed->count * sizeof(owed->targets[0])};
-    if (condition != NULL)
-        msg.write.condition = (struct resp_slice){condition, WIRE_CONDITION_BYTES};
     return wire_encode_around(&msg, object, out);
-}
-
-enum rd_err write_targets_conditional_frame(const struct request *request, uint64_t condition,
-                                            struct blob **out) {
-    static const struct hint_owed nothing;
-    uint8_t bytes[WIRE_CONDITION_BYTES];
-    bytes_put_u64(bytes, condition);
-    return make_frame(request, &nothing, true, bytes, out);
 }
 
 static bool send(struct coordinator *co, const struct request *request, uint16_t member,
@@ -174,8 +163,8 @@ static bool send(struct coordinator *co, const struct request *request, uint16_t
     if (!peers_send(co->peers, member, frame))
         return false;
     coordinator_carries(co, member, core_cargo_of(co->core, request->write.encoded, frame->len));
-    if (request->rmw != NULL && request->rmw->together != 0)
-        together_mark(co->core->effects, request->rmw->together);
+    if (request->write.together != 0)
+        together_mark(co->core->effects, request->write.together);
     return true;
 }
 
@@ -187,10 +176,6 @@ static void expect(struct request *request, struct write_target *target, bool ho
     target->has_number = true;
 }
 
-static bool was_conditional(const struct request *request) {
-    return request->rmw != NULL && request->rmw->unasked && request->rmw->issuer == 0;
-}
-
 static bool is_long_collection(const struct blob *row) {
     return row->bytes[0] == BUNDLE_FORMAT &&
            (layers_room(row->len) > 0 || layers_are_in(row->bytes, row->len));
@@ -199,7 +184,7 @@ static bool is_long_collection(const struct blob *row) {
 /* A fallback replica refuses the first delta of a key, which costs a round trip. That pays for a
  * long collection, but not for its pages: there are many, and they are short. */
 static bool is_worth_a_delta(const struct request *request) {
-    return is_long_collection(request->write.encoded) && !was_conditional(request) &&
+    return is_long_collection(request->write.encoded) &&
            !page_is_key((struct resp_slice){request->key->bytes, request->key->len});
 }
 
@@ -214,8 +199,7 @@ static bool ask_fallback(struct coordinator *co, struct request *request,
         expect(request, target, false);
         return true;
     }
-    if (make_frame(request, &owed, !target->whole && is_worth_a_delta(request), NULL, &frame) !=
-        RD_OK)
+    if (make_frame(request, &owed, !target->whole && is_worth_a_delta(request), &frame) != RD_OK)
         return false;
     target->asked = send(co, request, target->member, frame);
     blob_unref(frame);
@@ -273,17 +257,9 @@ static void make_room(struct coordinator *co, struct request *request) {
             to->all[i].answered = true;
 }
 
-/* Who has refused a conditional write hardly has the object before. But it may have had another
- * reason, and that is worth a try where the whole would be long. */
-static bool retries_delta(const struct request *request) {
-    return request->rmw->together != 0 || is_long_collection(request->write.encoded);
-}
-
 /* All homes are sent one frame, so all that have a link must be able to read it. */
 static bool may_send_delta(const struct coordinator *co, const struct request *request) {
     const struct write_targets *to = &request->write.to;
-    if (was_conditional(request) && !retries_delta(request))
-        return false;
     for (uint8_t i = 0; i < to->home_count; i++) {
         uint16_t home = to->all[i].member;
         uint64_t protocol = home == MEMBER_SELF ? 0 : peers_protocol(co->peers, home);
@@ -291,6 +267,19 @@ static bool may_send_delta(const struct coordinator *co, const struct request *r
             return false;
     }
     return true;
+}
+
+void write_targets_have(struct request *request, uint32_t stored) {
+    struct write_targets *to = &request->write.to;
+    for (uint8_t i = 0; i < to->home_count; i++) {
+        struct write_target *home = &to->all[i];
+        if ((stored & bit(i)) == 0)
+            continue;
+        home->asked = home->answered = home->good = true;
+        home->filling = false;
+        expect(request, home, true);
+        quorum_add(&request->write.quorum, home->number, true);
+    }
 }
 
 void write_targets_send(struct coordinator *co, struct request *request) {
@@ -304,9 +293,9 @@ void write_targets_send(struct coordinator *co, struct request *request) {
     for (uint8_t i = 0; i < to->home_count; i++) {
         struct write_target *home = &to->all[i];
         bool self = home->member == MEMBER_SELF;
-        if (!home->asked) { /* else it was sent a conditional write */
+        if (!home->asked) { /* else it has the object */
             if (!self && made && frame == NULL)
-                made = make_frame(request, &nothing, delta, NULL, &frame) == RD_OK;
+                made = make_frame(request, &nothing, delta, &frame) == RD_OK;
             home->asked = self || (made && send(co, request, home->member, frame));
             home->asked_us = co->core->now.mono_us;
         }
@@ -333,17 +322,15 @@ static bool send_again(struct coordinator *co, struct request *request,
     struct blob *frame;
     if (target >= to->all + to->home_count)
         owe(co, to, bit(target->home), &owed);
-    const bool delta = target->conditional && retries_delta(request);
-    if (target->whole || make_frame(request, &owed, delta, NULL, &frame) != RD_OK)
+    if (target->whole || make_frame(request, &owed, false, &frame) != RD_OK)
         return false;
     const bool sent = send(co, request, target->member, frame);
     blob_unref(frame);
-    target->conditional = false;
-    target->whole = sent && !delta;
+    target->whole = sent;
     if (sent)
         target->asked_us = co->core->now.mono_us;
-    if (!delta && is_long_collection(request->write.encoded))
-        co->rmw.catching_up_us =
+    if (is_long_collection(request->write.encoded))
+        co->catching_up_us =
             co->core->now.mono_us + (uint64_t)co->core->conf.request_timeout_ms * 1000;
     return sent;
 }
@@ -353,7 +340,7 @@ static bool send_again(struct coordinator *co, struct request *request,
 static bool send_all_again(struct coordinator *co, uint64_t together, uint16_t member) {
     bool sent = false;
     for (struct request *leg = co->deadlines; leg != NULL; leg = leg->next) {
-        if (leg->kind != REQUEST_WRITE || leg->rmw == NULL || leg->rmw->together != together ||
+        if (leg->kind != REQUEST_WRITE || leg->write.together != together ||
             leg->write.state != WRITE_WRITING)
             continue;
         struct write_target *target = write_targets_find(leg, member, leg->write.round);
@@ -367,10 +354,9 @@ static bool send_all_again(struct coordinator *co, uint64_t together, uint16_t m
 
 bool write_targets_send_again(struct coordinator *co, struct request *request,
                               struct write_target *target) {
-    if (request->rmw == NULL || request->rmw->together == 0)
-        return (request->write.delta != NULL || was_conditional(request)) &&
-               send_again(co, request, target);
-    return target->whole || send_all_again(co, request->rmw->together, target->member);
+    if (request->write.together == 0)
+        return request->write.delta != NULL && send_again(co, request, target);
+    return target->whole || send_all_again(co, request->write.together, target->member);
 }
 
 bool write_targets_repeat(struct coordinator *co, struct request *request,
@@ -379,7 +365,7 @@ bool write_targets_repeat(struct coordinator *co, struct request *request,
         co->birth->certificate.successors.count == 0)
         return false;
     target->refused = true;
-    if (request->rmw != NULL && request->rmw->together != 0)
+    if (request->write.together != 0)
         return write_targets_send_again(co, request, target);
     target->whole = false;
     return send_again(co, request, target);
@@ -389,7 +375,7 @@ bool write_targets_lag(struct coordinator *co, struct request *request) {
     const uint64_t until_us =
         request->started_us + (uint64_t)co->core->conf.request_timeout_ms * 1000 / 2;
     const struct write_targets *to = &request->write.to;
-    if (co->core->now.mono_us >= co->rmw.catching_up_us || request->write.delta == NULL ||
+    if (co->core->now.mono_us >= co->catching_up_us || request->write.delta == NULL ||
         !is_long_collection(request->write.encoded) || co->core->now.mono_us >= until_us)
         return false;
     for (const struct write_target *at = to->all; at < to->all + to->count; at++)
@@ -525,14 +511,6 @@ bool write_targets_complete(const struct request *request) {
             return false;
     }
     return true;
-}
-
-bool write_targets_all_agreed(const struct request *request) {
-    const struct write_targets *to = &request->write.to;
-    bool all = true;
-    for (const struct write_target *home = to->all; home < to->all + to->home_count; home++)
-        all &= home->good && (home->conditional || home->member == MEMBER_SELF);
-    return all;
 }
 
 void write_targets_finish(struct coordinator *co, struct request *request, bool expired) {

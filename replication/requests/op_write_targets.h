@@ -34,12 +34,11 @@ struct write_target {
     bool good; /* it has the object, durably */
     bool
         missed; /* a home: not healthy when asked, or lost since, or silent, or it refused; a fallback: silent */
-    bool must;        /* a fallback: asked as one that is to count */
-    bool filling;     /* a home that counts as a fallback does, until it has been filled */
-    uint8_t home;     /* a fallback: the place of the home that it stands for */
-    bool whole;       /* it was sent the whole object after what had changed */
-    bool conditional; /* it was sent a conditional write, and has not refused that */
-    bool refused;     /* it has said RD_EREFUSED once */
+    bool must;    /* a fallback: asked as one that is to count */
+    bool filling; /* a home that counts as a fallback does, until it has been filled */
+    uint8_t home; /* a fallback: the place of the home that it stands for */
+    bool whole;   /* it was sent the whole object after what had changed */
+    bool refused; /* it has said RD_EREFUSED once */
     bool has_number;
     uint32_t number; /* in the quorum */
     uint64_t asked_us;
@@ -52,8 +51,11 @@ struct write_targets {
     struct write_target all[WRITE_MAX_TARGETS];
 };
 
-/* Lists the homes. Returns how many nodes can be counted on at the most. */
-uint32_t write_targets_start(struct coordinator *co, struct request *request);
+/* How many nodes a write of the partition can count on at the most. */
+uint32_t write_targets_reachable(const struct coordinator *co, uint16_t partition);
+
+/* Lists the homes. */
+void write_targets_start(struct coordinator *co, struct request *request);
 
 /* Begins a round: sees who is healthy and chooses fallbacks, sends nothing yet. */
 void write_targets_plan(struct coordinator *co, struct request *request);
@@ -69,19 +71,17 @@ uint32_t write_targets_good_homes(const struct request *request);
  * on this node. */
 void write_targets_send(struct coordinator *co, struct request *request);
 
-/* The frame of the round for a home that takes it only on that condition (op_conditional.h).
- * Without a round it has no object. The caller owns `*out`. Errors: as wire_encode. */
-enum rd_err write_targets_conditional_frame(const struct request *request, uint64_t condition,
-                                            struct blob **out);
+/* Before write_targets_send: the homes whose places have a bit in `stored` are counted, and not
+ * sent anything. */
+void write_targets_have(struct request *request, uint32_t stored);
 
 /* A replica has said RD_EREFUSED. It does so until both nodes know who has been replaced, which
  * they do by now: so it is sent the write once more. False: it is not. */
 bool write_targets_repeat(struct coordinator *co, struct request *request,
                           struct write_target *target);
 
-/* A replica has refused a condition, or does not have the object before a delta: sends it the write
- * without the condition, or all of the new object. In a transaction the same goes for the other
- * writes. False: it was neither, or it cannot be sent. */
+/* A replica does not have the object before a delta: sends it all of the new one, and so of the
+ * writes that belong together with it. False: there was no delta, or it cannot be sent. */
 bool write_targets_send_again(struct coordinator *co, struct request *request,
                               struct write_target *target);
 
@@ -113,9 +113,6 @@ bool write_targets_gone(struct coordinator *co, struct request *request, uint16_
 
 /* True if nobody is awaited any more. */
 bool write_targets_complete(const struct request *request);
-
-/* True if all homes have stored the round, and the others as a conditional write. */
-bool write_targets_all_agreed(const struct request *request);
 
 /* Nobody is waited for any more: the coordinator keeps a hint for each home that is not known to have
  * the object of an acknowledged write, or to have somebody who keeps it. `expired`: those that have

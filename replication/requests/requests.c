@@ -1,7 +1,7 @@
 /* The table of the kinds of requests, and those who walk through it.
  *
  * Invariant: a function of a row may end the request that it is called for, and no other one that
- * stands behind it in the list of deadlines (op_rmw.c and op_multi.c see to that): so each walk
+ * stands behind it in the list of deadlines: so each walk
  * notes the next request first. */
 #include "replication/requests/requests.h"
 
@@ -10,7 +10,6 @@
 #include <utlist.h>
 
 #include "replication/requests/coordinator.h"
-#include "replication/requests/op_confirm.h"
 #include "replication/requests/write_begin.h"
 
 #define REVIEW_SHARE 4 /* of request-timeout: who has waited so long is looked at again */
@@ -26,9 +25,7 @@ static void read_start(struct coordinator *co, struct request *request,
 }
 
 static void parked_expired(struct coordinator *co, struct request *request) {
-    coordinator_fail(co, request, RD_ECLUSTERDOWN,
-                     "the cluster has not been founded yet, and too few of its future members are "
-                     "online to found it; nothing was written");
+    coordinator_fail(co, request, RD_ECLUSTERDOWN, REQUEST_NOT_FOUNDED);
 }
 
 static void read_repaired(struct coordinator *co, struct request *request,
@@ -56,7 +53,6 @@ static void scan_deleted(struct coordinator *co, struct request *request,
 
 static const struct request_row rows[] = {
     [REQUEST_PARKED] = {.expired = parked_expired},
-    [REQUEST_RESTING] = {.takes_over = write_begin_later, .expired = write_begin_rested},
     [REQUEST_READ] = {.start = read_start,
                       .read_answer = op_read_answer,
                       .write_answer = read_repaired,
@@ -80,37 +76,6 @@ static const struct request_row rows[] = {
                        .release = op_write_release,
                        .check = op_write_check,
                        .sends = true},
-    /* It waits for others, and has asked nobody itself. */
-    [REQUEST_RMW] = {.ended = op_rmw_ended,
-                     .freed = op_rmw_release,
-                     .expired = op_rmw_expired,
-                     .sends = true},
-    [REQUEST_CONFIRM] = {.compared = op_confirm_answer,
-                         .moved = op_rmw_read_homes,
-                         .review = op_rmw_read_homes,
-                         .expired = op_rmw_read_homes,
-                         .sends = true},
-    [REQUEST_CONDITIONAL] = {.write_answer = op_conditional_answer,
-                             .lost = op_conditional_lost,
-                             .gone = op_conditional_lost,
-                             .review = op_conditional_review,
-                             .expired = op_conditional_expired,
-                             .release = op_write_release,
-                             .check = op_conditional_check,
-                             .sends = true},
-    [REQUEST_MULTI] = {.gathered = op_multi_gathered,
-                       .scan_answer = op_multi_searched,
-                       .review = op_multi_review,
-                       .expired = op_multi_expired,
-                       .release = op_multi_release,
-                       .check = op_multi_check},
-    [REQUEST_PROPOSAL] = {.write_answer = op_propose_answer,
-                          .lost = op_propose_lost,
-                          .review = op_propose_review,
-                          .expired = op_propose_expired,
-                          .release = op_write_release,
-                          .check = op_propose_check,
-                          .sends = true},
     [REQUEST_FORWARD] = {.lost = op_forward_lost,
                          .moved = forward_moved,
                          .review = op_forward_review,
@@ -141,9 +106,9 @@ static const struct request_row rows[] = {
                       .review = op_sync_review,
                       .expired = op_sync_finish,
                       .release = op_sync_release},
-    [REQUEST_SWEEP] = {.scan_answer = op_sweep_answer,
-                       .review = op_sweep_review,
-                       .expired = op_sweep_expired},
+    [REQUEST_SEARCH] = {.scan_answer = hint_search_answer,
+                        .review = hint_search_give_up,
+                        .expired = hint_search_give_up},
 };
 
 const struct request_row *requests_rows(void) {
@@ -159,11 +124,9 @@ void requests_check(const struct coordinator *co) {
     for (const struct request *at = co->deadlines; at != NULL; at = at->next) {
         assert((at->from.kind == FROM_PEER) == (at->from.member != MEMBER_SELF));
         assert(at->partition == slot_partition(at->hash_slot, co->core->conf.partitions));
-        assert((at->kind == REQUEST_RMW) <= (at->rmw != NULL));
         if (row_of(at)->check != NULL)
             row_of(at)->check(at);
     }
-    op_rmw_check(co);
 }
 
 /* ---- of one request -------------------------------------------------------------------------- */
@@ -192,13 +155,6 @@ void requests_loaded(struct coordinator *co, uint64_t id, enum rd_err err,
     struct request *request = coordinator_find(co, id);
     if (request != NULL && row_of(request)->loaded != NULL)
         row_of(request)->loaded(co, request, err, entry);
-}
-
-void requests_gathered(struct coordinator *co, uint64_t id, enum rd_err err,
-                       struct replica_entry **entries) {
-    struct request *request = coordinator_find(co, id);
-    if (request != NULL && row_of(request)->gathered != NULL)
-        row_of(request)->gathered(co, request, err, entries);
 }
 
 void requests_read_answer(struct coordinator *co, uint64_t id, const struct read_answer *answer) {
@@ -273,9 +229,6 @@ bool requests_depend_on(const struct coordinator *co, uint16_t member) {
     for (struct request *at = co->deadlines; at != NULL; at = at->next) {
         if (at->kind == REQUEST_FORWARD && !at->forward.checking && at->forward.member == member)
             return true;
-        if ((at->kind == REQUEST_PROPOSAL || at->kind == REQUEST_CONDITIONAL) &&
-            write_targets_find(at, member, at->write.round) != NULL)
-            return true;
     }
     return false;
 }
@@ -306,6 +259,7 @@ uint64_t requests_due_us(const struct coordinator *co) {
 }
 
 void requests_touch(struct coordinator *co) {
+    co->hooks.touch(co->hooks.arg);
     for (const struct request *at = co->deadlines; at != NULL; at = at->next)
         if (row_of(at)->sends)
             watched_touch(&co->core->watched, at->key);

@@ -32,8 +32,6 @@ void requests_start(struct coordinator *co, const struct client_request *client)
  * long as the call lasts; or `err` says why they are not. */
 void requests_loaded(struct coordinator *co, uint64_t id, enum rd_err err,
                      struct replica_entry *entry);
-void requests_gathered(struct coordinator *co, uint64_t id, enum rd_err err,
-                       struct replica_entry **entries);
 
 /* A replica has said what it holds, in answer to the request `id`; this node's own one, too. */
 void requests_read_answer(struct coordinator *co, uint64_t id, const struct read_answer *answer);

@@ -1,4 +1,4 @@
-/* Writes that belong together: those of one transaction (op_multi.h). What leaves for one node in one step goes as one frame, so that it arrives as a
+/* Writes that belong together: those of one entry (owner/fan_out.h). What leaves for one node in one step goes as one frame, so that it arrives as a
  * whole or not at all; who gets it merges all of it in one step, so that it is stored in one commit.
  *
  * Here only the frames: marked when they are sent, joined at the end of the step, taken apart at the other end. */
@@ -6,11 +6,10 @@
 #define RD_REPLICATION_REQUESTS_TOGETHER_H
 
 #include "replication/core/effects.h"
-#include "replication/core/rmw_port.h"
 #include "replication/core/wire.h"
 
 /* So many writes are in one frame at most. */
-#define TOGETHER_MOST RMW_MOST_OBJECTS
+#define TOGETHER_MOST 9000
 
 /* Makes one frame of WRITE frames that lie one behind the other. The caller owns `*out`. Errors: as
  * wire_encode. */

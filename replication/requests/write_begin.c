@@ -9,10 +9,6 @@
 #include "replication/requests/disk_space.h"
 #include "replication/values/slot.h"
 
-/* A request is tried again for so long while the order of a sorted set is read. */
-#define LOADING_US (UINT64_C(60) * 1000 * 1000)
-#define REST_US 100
-
 /* Opens a sealed context. One that covers nothing may have been sealed before the cluster was born,
  * with the zero key: it has no power, so it is believed. */
 static enum rd_err open_context(const struct coordinator *co, const struct client_request *client,
@@ -52,25 +48,8 @@ static enum rd_err fill_order(const struct coordinator *co, const struct client_
         if (err != RD_OK)
             return err;
     }
-    if (client->op != CLIENT_RMW && client->op != CLIENT_ADOPT) {
-        order->value = blob_ref(client->value);
-        return RD_OK;
-    }
-    order->rmw = blob_ref(client->value);
-    order->r = client->r;
-    order->only_reads = client->only_reads;
-    order->monotonic = client->only_reads && client->monotonic;
-    if (order->monotonic)
-        order->w = client->r != 0 ? client->r : co->core->conf.r;
-    if (client->op == CLIENT_ADOPT) { /* no replica may know better */
-        order->adopts = true;
-        order->level = LEVEL_ELEMENTS; /* older nodes do not know what this is */
-        order->r = order->w = co->core->conf.n;
-    }
-    order->waits_us = client->waits_us;
-    order->behind_us = client->behind_us;
-    order->awaited_at = client->awaited_at;
-    return buf_append(&order->others, client->others.data, client->others.len);
+    order->value = blob_ref(client->value);
+    return RD_OK;
 }
 
 /* Opens a request with its order. NULL: that failed, and the requester has been answered. */
@@ -91,18 +70,7 @@ static struct request *open_request(struct coordinator *co, const struct request
     if (client->value != NULL)
         coordinator_carries(co, from->kind == FROM_PEER ? from->member : MEMBER_SELF,
                             client->value->len);
-    if (!op_rmw_takes_turns(&order) || op_rmw_make(co, request) == RD_OK)
-        return request;
-    coordinator_fail(co, request, RD_ENOMEM, "out of memory; nothing was written");
-    return NULL;
-}
-
-/* Whether the cluster can have the level that a write may need. Who computes a read-modify-write
- * finds out whether it does need it, and uses it then. */
-static bool may_have_level(const struct coordinator *co, const struct write_order *order,
-                           char why[BIRTH_WHY_BYTES]) {
-    return order->rmw != NULL ? birth_can_use_level(co->birth, order->level, why)
-                              : birth_use_level(co->birth, order->level, why);
+    return request;
 }
 
 /* True if another home replica has the space for a write that this one has not. */
@@ -112,22 +80,19 @@ static bool fits_elsewhere(const struct coordinator *co, const struct request *r
 }
 
 /* True if this node is to coordinate the write: it is a home whose disk takes writes. Else the
- * write has been proposed, forwarded, or refused. */
+ * write has been forwarded or refused. */
 static bool stays_here(struct coordinator *co, struct request *request) {
     char why[BIRTH_WHY_BYTES];
     assert(co->birth->state == BIRTH_BORN && request->kind == REQUEST_PARKED);
-    if (!may_have_level(co, &request->order, why)) {
+    if (!birth_use_level(co->birth, request->order.level, why)) {
         coordinator_fail(co, request, RD_EOLDNODES, "%s; nothing was written", why);
         return false;
     }
     bool home = placement_is_home(co->placement, request->partition);
-    if (home && co->core->store_err == RD_OK && request->rmw == NULL &&
-        !fits_elsewhere(co, request)) {
+    if (home && co->core->store_err == RD_OK && !fits_elsewhere(co, request)) {
         request->kind = REQUEST_WRITE;
         return true;
     }
-    if (home && op_propose_start(co, request))
-        return false;
     request->kind = REQUEST_FORWARD;
     op_forward_start(co, request);
     return false;
@@ -147,7 +112,7 @@ struct request *write_begin(struct coordinator *co, const struct client_request 
 }
 
 void write_begin_forwarded(struct coordinator *co, const struct requester *from,
-                           const struct client_request *client, bool stands_in) {
+                           const struct client_request *client) {
     struct blob *key;
     enum rd_err err = blob_new(client->key, client->key_len, &key);
     if (err != RD_OK) {
@@ -160,9 +125,7 @@ void write_begin_forwarded(struct coordinator *co, const struct requester *from,
     if (request == NULL)
         return;
     coordinator_announce_delay(co, request); /* its sender may not know what is ahead of it */
-    if (request->rmw != NULL && !stands_in && !mirror_is_closing(co->mirror, request->partition))
-        op_rmw_start(co, request); /* the peer has chosen this home: it is not forwarded again */
-    else if (stays_here(co, request))
+    if (stays_here(co, request))
         op_write_start(co, request);
 }
 
@@ -176,38 +139,4 @@ void write_begin_parked(struct coordinator *co) {
         if (stays_here(co, request))
             op_write_start(co, request);
     }
-}
-
-bool write_begin_later(struct coordinator *co, const struct request *ended) {
-    const struct write_order *order = &ended->order;
-    const uint64_t now_us = co->core->now.mono_us;
-    const uint64_t first_us = order->first_try_us != 0 ? order->first_try_us : ended->started_us;
-    const struct client_request again = {.op = CLIENT_RMW,
-                                         .value = order->rmw,
-                                         .r = order->r,
-                                         .w = order->w,
-                                         .level = order->level,
-                                         .only_reads = order->only_reads,
-                                         .monotonic = order->monotonic,
-                                         .others = resp_slice_of(&order->others),
-                                         .waits_us = order->waits_us,
-                                         .behind_us = order->behind_us,
-                                         .awaited_at = order->awaited_at};
-    if (order->rmw == NULL || order->adopts || now_us - first_us > LOADING_US)
-        return false;
-    struct request *request = open_request(co, &ended->from, &again, ended->key, ended->hash_slot);
-    if (request != NULL) {
-        request->kind = REQUEST_RESTING;
-        request->order.first_try_us = first_us;
-        coordinator_deadline_at(co, request, now_us + REST_US);
-    }
-    return true;
-}
-
-void write_begin_rested(struct coordinator *co, struct request *request) {
-    request->kind = REQUEST_PARKED;
-    request->started_us = co->core->now.mono_us;
-    coordinator_deadline_at(
-        co, request, request->started_us + (uint64_t)co->core->conf.request_timeout_ms * 1000);
-    (void)stays_here(co, request); /* a read-modify-write never does */
 }

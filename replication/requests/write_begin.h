@@ -5,8 +5,7 @@
  *       +--it is not--> PARKED --write_begin_parked--> the same
  *
  * op_write_start makes the new object and sends it to the replicas (op_write.h). op_forward_start
- * gives the write to a home, where write_begin_forwarded goes on with it; read-modify-writes go
- * there too, also if that is this node (op_forward.h).
+ * gives the write to a home, where write_begin_forwarded goes on with it.
  */
 #ifndef RD_REPLICATION_REQUESTS_WRITE_BEGIN_H
 #define RD_REPLICATION_REQUESTS_WRITE_BEGIN_H
@@ -20,26 +19,18 @@ struct coordinator;
 struct request;
 struct requester;
 
-/* Begins a client's CLIENT_WRITE or CLIENT_RMW of `key` (a reference is taken), which is of `slot`;
+/* Begins a client's CLIENT_WRITE of `key` (a reference is taken), which is of `slot`;
  * what `client` says of the key is not looked at. Returns the request if this node is to
  * coordinate it: then op_write_start must follow. NULL: it is forwarded, parked or answered. */
 struct request *write_begin(struct coordinator *co, const struct client_request *client,
                             struct blob *key, uint16_t slot);
 
-/* Begins a write that the peer `from` has forwarded to this node, which may take it. `stands_in`:
- * as a fallback, since no home could. Answers the peer if that fails. */
+/* Begins a write that the peer `from` has forwarded to this node, which may take it.
+ * Answers the peer if that fails. */
 void write_begin_forwarded(struct coordinator *co, const struct requester *from,
-                           const struct client_request *client, bool stands_in);
+                           const struct client_request *client);
 
 /* The cluster has been born: begins the writes that waited for that. */
 void write_begin_parked(struct coordinator *co);
-
-/* A client's read-modify-write has `ended` with RD_ELOADING: a home replica has read one more part
- * of the order of a sorted set for it. Opens another request for the same client, which rests until
- * others have been served. False: it has been tried for too long, and the client is to be told. */
-bool write_begin_later(struct coordinator *co, const struct request *ended);
-
-/* Begins such a request, with a request-timeout of its own. */
-void write_begin_rested(struct coordinator *co, struct request *request);
 
 #endif

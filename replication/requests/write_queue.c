@@ -30,7 +30,6 @@ void write_queue_free(struct write_queue *queue) {
         blob_unref(queue->arrived[i].row);
         object_free(&queue->arrived[i].sent);
     }
-    op_alone_free(&queue->held);
     queue->waiting_count = queue->arrived_count = 0;
 }
 
@@ -39,25 +38,22 @@ static struct resp_slice name_of(const struct blob *key) {
 }
 
 /* Memory may bring these rows while the first of them is worked on. */
-static void expect_rows(const struct core *core, const struct row_name *rows, uint32_t count,
-                        const struct resp_slice *elements) {
+static void expect_rows(const struct core *core, const struct row_name *rows, uint32_t count) {
     if (core->view.prefetch != NULL && count > 1)
-        core->view.prefetch(core->view.arg, rows, count, true, elements);
+        core->view.prefetch(core->view.arg, rows, count, true, NULL);
 }
 
 /* ---- clients --------------------------------------------------------------------------------- */
 
-/* Lets a plain SET, or a read-modify-write of one key, wait if this node is a home of its key.
+/* Lets a plain SET wait if this node is a home of its key.
  * False: it is not to wait. */
 static bool let_wait(struct write_queue *queue, const struct client_request *client) {
     const struct coordinator *co = queue->co;
     const struct core *core = co->core;
     bool plain = client->op == CLIENT_WRITE && client->value != NULL && !client->with_context &&
                  client->level == LEVEL_FIRST;
-    bool computed = client->op == CLIENT_RMW && client->others.len == 0 && client->waits_us == 0 &&
-                    client->behind_us == 0;
-    if (!(plain || computed) || level_of_key((struct resp_slice){client->key, client->key_len}) >
-                                    co->birth->certificate.level)
+    if (!plain || level_of_key((struct resp_slice){client->key, client->key_len}) >
+                      co->birth->certificate.level)
         return false;
     struct waiting_write *write = &queue->waiting[queue->waiting_count];
     write->slot = slot_of_key(core->conf.partitioner, client->key, client->key_len);
@@ -72,18 +68,11 @@ static bool let_wait(struct write_queue *queue, const struct client_request *cli
     assert(queue->waiting_count < WRITE_QUEUE_MAX);
     if (!write->alone)
         placement_expect(co->placement, partition);
-    if (!write->alone && computed)
-        op_propose_expect(co, write->slot);
     write->value = blob_ref(client->value);
-    write->element = client->element;
+    write->connection = client->connection;
     write->tag = client->tag;
     write->expires_ms = client->expires_ms;
-    write->op = client->op;
-    write->level = client->level;
-    write->r = client->r;
     write->w = client->w;
-    write->only_reads = client->only_reads;
-    write->monotonic = client->monotonic;
     write->since_us = core->now.mono_us;
     queue->waiting_count++;
     return true;
@@ -98,6 +87,9 @@ void write_queue_add(struct write_queue *queue, const struct client_request *cli
         return;
     }
     write_queue_run_clients(queue);
+    if (!client->with_context &&
+        co->hooks.takes_set(co->hooks.arg, client, co->members->count == 1))
+        return;
     enum rd_err err = blob_new(client->key, client->key_len, &key);
     if (err != RD_OK) {
         coordinator_turn_away(co, &(struct requester){.tag = client->tag}, err, rd_err_text(err));
@@ -129,37 +121,34 @@ static bool put_alone(struct coordinator *co, const struct waiting_write *write)
 
 /* The road with its middle left out, for a node that is the key's only home. False: the write needs
  * a request, and nothing was done. */
-static bool run_alone(struct write_queue *queue, const struct waiting_write *write,
+static bool run_alone(struct coordinator *co, const struct waiting_write *write,
                       const struct client_request *client) {
-    if (write->op == CLIENT_WRITE)
-        return put_alone(queue->co, write);
-    return queue->co->members->count == 1 &&
-           op_alone_run(queue->co, &queue->held, client, write->key, write->slot, write->since_us);
+    const struct coordinator_hooks *hooks = &co->hooks;
+    if (co->members->count > 1)
+        return put_alone(co, write);
+    return hooks->takes_set(hooks->arg, client, false) || put_alone(co, write) ||
+           hooks->takes_set(hooks->arg, client, true);
 }
 
 void write_queue_run_clients(struct write_queue *queue) {
     struct row_name rows[WRITE_QUEUE_MAX];
     uint32_t count = queue->waiting_count;
-    struct resp_slice elements[WRITE_QUEUE_MAX];
-    for (uint32_t i = 0; i < count; i++) {
+    for (uint32_t i = 0; i < count; i++)
         rows[i] = (struct row_name){queue->waiting[i].slot, name_of(queue->waiting[i].key)};
-        elements[i] = queue->waiting[i].element;
-    }
-    expect_rows(queue->co->core, rows, count, elements);
+    expect_rows(queue->co->core, rows, count);
     queue->waiting_count = 0;
     for (uint32_t i = 0; i < count; i++) {
         const struct waiting_write *write = &queue->waiting[i];
-        const struct client_request client = {.op = write->op,
-                                              .level = write->level,
-                                              .r = write->r,
+        const struct client_request client = {.op = CLIENT_WRITE,
                                               .tag = write->tag,
+                                              .key = write->key->bytes,
+                                              .key_len = write->key->len,
                                               .value = write->value,
                                               .expires_ms = write->expires_ms,
-                                              .only_reads = write->only_reads,
-                                              .monotonic = write->monotonic,
+                                              .connection = write->connection,
                                               .w = write->w};
         struct request *request = NULL;
-        if (!run_alone(queue, write, &client))
+        if (!run_alone(queue->co, write, &client))
             request = write_begin(queue->co, &client, write->key, write->slot);
         if (request != NULL)
             op_write_start(queue->co, request);
@@ -206,31 +195,19 @@ static enum rd_err patch(struct coordinator *co, const struct object *old,
     return RD_OK;
 }
 
-/* True if a delta is to wait for its row. After a refusal the whole object
- * would be sent, and the row would have to be read all the same. A proposal is just forwarded. */
-static bool waits_for_row(const struct coordinator *co, const struct arrived_write *write,
-                          const struct row_name *name) {
-    return !(write->asker.conditional && op_conditional_is_proposal(co, name)) &&
-           !replica_has_at_hand(co->replica, name);
-}
-
-/* Has the write stored. Errors: RD_ENOMEM, RD_EAGAIN. */
+/* Has the write stored. A delta waits for its row: after a refusal the whole object would be sent,
+ * and the row would have to be read all the same. Errors: RD_ENOMEM, RD_EAGAIN. */
 static enum rd_err take(const struct write_queue *queue, struct arrived_write *write,
                         const struct row_name *name) {
     struct coordinator *co = queue->co;
     const struct asker *asker = &write->asker;
-    const bool is_delta = bundle_is_delta(name_of(write->row));
     struct replica_past past;
-    if (!is_delta && !asker->conditional)
+    if (!bundle_is_delta(name_of(write->row)))
         return replica_take(co->replica, write->key, write->slot, &write->sent, write->row, asker);
-    if (!replica_past_for(co->replica, name->key, name->slot, &write->sent, &past))
-        return is_delta && waits_for_row(co, write, name) ? queue->later(queue->later_arg, write)
-                                                          : RD_EAGAIN;
-    enum rd_err err = RD_OK;
-    if (asker->conditional && !op_conditional_holds(co, asker, name, past.digest))
-        err = RD_EAGAIN;
-    else if (is_delta)
-        err = patch(co, &past.object, write);
+    if (!replica_past_for(co->replica, name->key, name->slot, &past))
+        return replica_has_at_hand(co->replica, name) ? RD_EAGAIN
+                                                      : queue->later(queue->later_arg, write);
+    const enum rd_err err = patch(co, &past.object, write);
     if (err == RD_OK)
         return replica_succeed(co->replica, write->key, &past, &write->sent, write->row, asker);
     object_free(&past.object);
@@ -242,14 +219,12 @@ static void run_peers(struct write_queue *queue) {
     uint32_t count = queue->arrived_count;
     for (uint32_t i = 0; i < count; i++)
         rows[i] = (struct row_name){queue->arrived[i].slot, name_of(queue->arrived[i].key)};
-    expect_rows(queue->co->core, rows, count, NULL);
+    expect_rows(queue->co->core, rows, count);
     queue->arrived_count = 0;
     for (uint32_t i = 0; i < count; i++) {
         struct arrived_write *write = &queue->arrived[i];
         const struct asker *asker = &write->asker;
-        const bool is_new =
-            !asker->conditional || forwarded_first(&queue->forwarded, asker->member, asker->id);
-        const enum rd_err err = is_new ? take(queue, write, &rows[i]) : RD_OK;
+        const enum rd_err err = take(queue, write, &rows[i]);
         blob_unref(write->key);
         blob_unref(write->row);
         object_free(&write->sent);
@@ -264,10 +239,6 @@ static void line_up(struct write_queue *queue, const struct asker *asker) {
     struct arrived_write *write = &queue->arrived[queue->arrived_count];
     write->slot = slot_of_key(core->conf.partitioner, write->key->bytes, write->key->len);
     write->asker = *asker;
-    if (asker->conditional) {
-        forwarded_expect(&queue->forwarded, asker->member, asker->id);
-        placement_expect(queue->co->placement, slot_partition(write->slot, core->conf.partitions));
-    }
     if (++queue->arrived_count == WRITE_QUEUE_MAX || core->view.prefetch == NULL)
         run_peers(queue);
 }

@@ -18,32 +18,28 @@
  *
  * A write that has nobody to wait for but this node's disk makes no request. It is the same write
  * with those steps left out that are about others: the new object is made by new_object_make, as in
- * op_write.c, and takes the place of the old one. Read-modify-writes of one key wait here too.
- * In a cluster of one node they go the same way (op_alone.h).
+ * op_write.c, and takes the place of the old one. In a cluster of one node a SET that
+ * cannot go that way becomes a command, so that no later one of its connection overtakes it.
  */
 #ifndef RD_REPLICATION_REQUESTS_WRITE_QUEUE_H
 #define RD_REPLICATION_REQUESTS_WRITE_QUEUE_H
 
 #include "replication/replica/replica.h"
 #include "replication/requests/forwarded.h"
-#include "replication/requests/op_alone.h"
 
 struct client_request;
 struct coordinator;
 
 #define WRITE_QUEUE_MAX 16 /* of each kind */
 
-/* A client's plain SET, or a read-modify-write, whose order is in `value`. */
+/* A client's plain SET. */
 struct waiting_write {
     uint64_t tag, since_us, expires_ms;
     struct blob *key, *value; /* references */
-    struct resp_slice element;
-    enum client_op op;
-    enum level level;
-    uint32_t r, w;
+    uint64_t connection;
+    uint32_t w;
     uint16_t slot;
     bool alone; /* there is no other home */
-    bool only_reads, monotonic;
 };
 
 /* A peer's write to this node's own copy. */
@@ -65,8 +61,7 @@ struct write_queue {
     uint32_t waiting_count, arrived_count;
     struct waiting_write waiting[WRITE_QUEUE_MAX];
     struct arrived_write arrived[WRITE_QUEUE_MAX];
-    struct held_replies held;
-    struct forwarded forwarded; /* also of conditional writes */
+    struct forwarded forwarded;
 };
 
 /* Starts empty. */
@@ -76,12 +71,12 @@ void write_queue_init(struct write_queue *queue, struct coordinator *co,
 /* Frees what waits; nobody is answered. */
 void write_queue_free(struct write_queue *queue);
 
-/* Takes a client's CLIENT_WRITE or CLIENT_RMW, which is answered in this step or a later one. What
+/* Takes a client's CLIENT_WRITE, which is answered in this step or a later one. What
  * came before it has been carried out when it is. */
 void write_queue_add(struct write_queue *queue, const struct client_request *client);
 
 /* Takes a peer's write of `sent` (taken over, also on error), whose encoding is `row`, to this
- * node's own copy of `key`. The second copy of a conditional one is ignored. Error: RD_ENOMEM,
+ * node's own copy of `key`. Error: RD_ENOMEM,
  * and `asker` is to be told. */
 enum rd_err write_queue_add_peer(struct write_queue *queue, struct resp_slice key,
                                  struct resp_slice row, struct object *sent,
@@ -103,6 +98,14 @@ void write_queue_stored(struct write_queue *queue, uint64_t tag, enum rd_err err
 /* Tells a peer that its write was not stored; nobody, if it wants no answer. */
 void write_queue_refuse(const struct write_queue *queue, const struct asker *asker,
                         enum rd_err err);
+
+/* True if a client's write of this slot waits. */
+static inline bool write_queue_has_slot(const struct write_queue *queue, uint16_t slot) {
+    for (uint32_t i = 0; i < queue->waiting_count; i++)
+        if (queue->waiting[i].slot == slot)
+            return true;
+    return false;
+}
 
 /* True if nothing waits. */
 static inline bool write_queue_is_empty(const struct write_queue *queue) {

@@ -156,13 +156,6 @@ uint64_t anchors_since(const struct anchors *anchors, uint64_t writer) {
     return found ? anchors->items[from].since : UINT64_MAX;
 }
 
-size_t anchors_count_of(const struct anchors *anchors, uint64_t writer) {
-    size_t count = 0;
-    for (size_t i = 0; i < anchors->count; i++)
-        count += anchors->items[i].writer == writer;
-    return count;
-}
-
 uint64_t anchors_oldest(const struct object *object, uint64_t wall_ms, enum kind *kind) {
     struct anchor anchor;
     enum kind met;

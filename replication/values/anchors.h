@@ -21,7 +21,7 @@
 
 #define ANCHORS_MOST 64
 
-/* A writer that has so many asks all home replicas again, so that it can remove some. */
+/* A writer has fewer while all home replicas answer. */
 #define ANCHORS_MOST_UNASKED 8
 
 struct anchor {
@@ -45,9 +45,6 @@ void anchors_free(struct anchors *anchors);
 
 /* From which stamp on the elements of `writer` are alive; UINT64_MAX: none is. */
 uint64_t anchors_since(const struct anchors *anchors, uint64_t writer);
-
-/* How many of them are that writer's. */
-size_t anchors_count_of(const struct anchors *anchors, uint64_t writer);
 
 /* True if a sibling in a page is alive. */
 static inline bool anchors_hold(const struct anchors *anchors, const struct sibling *sibling) {

@@ -28,7 +28,6 @@ struct collection_change {
     uint64_t was_ms;     /* the key's expiry as it was read; 0: never, or there was no key */
     uint64_t expires_ms; /* the key's expiry from now on */
     bool agreed;         /* all homes are known to have just the object that is changed */
-    bool may_ask;        /* that can be found out: RD_EAGAIN where the object would shrink by it */
     bool keeps_parts;    /* those of a counter are never made one base, however many they are */
     bool alone; /* there is no other node: an incremented element is written like any other */
     struct layering layering;

@@ -322,13 +322,6 @@ static void drop_all(struct planner *planner, const struct term *terms, uint32_t
     }
 }
 
-/* To be asked where the object would shrink if all homes had it. */
-static bool is_agreed(struct planner *planner) {
-    if (planner->change->may_ask)
-        note(&planner->ledger, RD_EAGAIN);
-    return planner->change->agreed;
-}
-
 /* Plans an increment of the name whose old siblings are `terms`. */
 static void plan_increment(struct planner *planner, uint32_t index, const struct term *terms,
                            uint32_t count) {
@@ -339,7 +332,7 @@ static void plan_increment(struct planner *planner, uint32_t index, const struct
     const struct survey survey = survey_of(planner, terms, goes_on ? count : 0);
     const struct counter *was = &survey.counter;
     bool gathers = was->parts + (survey.own == NULL) > COUNTING_PARTS &&
-                   !planner->change->keeps_parts && is_agreed(planner);
+                   !planner->change->keeps_parts && planner->change->agreed;
     bool revives = was->parts == 0 && !was->has_base && was->overruled.data != NULL;
     bool based = gathers || revives || increment->from == INCREMENT_FROM_WRITTEN;
     struct counter counter = {.floors = &planner->ledger.old, .score = planner->score};
@@ -430,7 +423,8 @@ static void plan_floors(struct planner *planner) {
     struct counting *out = planner->out;
     bool expires = change->expires_ms != change->was_ms && change->expires_ms != 0 &&
                    object->count <= COUNTING_EXPIRE_SIBLINGS;
-    bool doubts = !mark_open(ledger, ledger->old.count > COUNTING_FLOORS && is_agreed(planner));
+    bool doubts =
+        !mark_open(ledger, ledger->old.count > COUNTING_FLOORS && planner->change->agreed);
     struct term term;
     struct part part;
     for (uint32_t i = 0; (expires || doubts) && (i = skip_to_part(object, i)) < object->count;

@@ -150,7 +150,6 @@ struct elements {
     struct elements_source *source; /* borrowed: it has more of them; or NULL */
     struct score_orders *orders;    /* see score_orders_offer; or NULL */
     uint64_t key_hash;              /* for them */
-    const struct elements *forked;  /* likewise: these began as a copy of those; or NULL */
     struct rank_changes *reordered; /* see elements_follow_order; or NULL */
     struct elements_effort effort;
     /* The rest is private to elements.c. */
@@ -273,12 +272,6 @@ void elements_borrow(struct elements *elements, struct bundle *bundle, bool all)
 /* Keeps a reference to `blob` until elements_free, for bytes that are borrowed from it. Error:
  * RD_ENOMEM. */
 enum rd_err elements_hold(const struct elements *elements, struct blob *blob);
-
-/* Makes `*to` (overwritten) the same elements without changes, to be changed apart from `from`,
- * which has no source. It borrows their bytes, so `from` must outlive it, and must not change
- * while ranks are asked of it. Free it also on error. What nobody has looked at is not copied.
- * Error: RD_ENOMEM. */
-enum rd_err elements_fork(const struct elements *from, struct elements *to);
 
 /* Of a sorted set, once: makes `reordered`, for the caller to fill with what has changed so far.
  * From then on each put and removal is noted there. False: no memory, see elements_error. */

@@ -70,10 +70,8 @@ struct large_setup {
     uint64_t writer;     /* the incarnation in the dots that will be given out */
     uint64_t since;   /* above all stamps that were read, and not above those that will be given */
     uint32_t missing; /* a bit for each home replica that has not answered for some object */
-    bool unasked;     /* all bits are set, but only because none has been asked yet */
     bool may_trust;   /* summaries may be believed (rule 6) */
-    bool agreed;      /* all of them have just this head, */
-    bool was_agreed;  /* or have had it */
+    bool agreed;      /* all of them have just this head */
     bool alone;       /* the cluster has one node: increments are stored as numbers, not parts */
     bool sweeps;      /* large_sweep will be called in the place of a command */
     bool keeps_dead;  /* a lost disk may still bring anchors or pages: neither is tidied away */
@@ -166,14 +164,6 @@ bool large_fears_hints(const struct large *large);
 
 /* Before large_apply: true if pages are not as their summaries say, or the root is missing. */
 bool large_is_in_doubt(const struct large *large);
-
-/* True if it would make a difference to have heard all home replicas: something is in doubt or
- * there twice, the pages are empty, or anchors pile up. Before large_apply it may not know yet. */
-bool large_needs_all_homes(const struct large *large);
-
-/* A guess, from the root page alone: how many pages lie below it on the path of a page_hash. At
- * most PAGE_MOST_DEPTH, and the same for all hashes of one child. */
-unsigned large_levels(const struct object *root, uint64_t hash);
 
 /* About what a new element adds to an object, with its dot, stamp and lengths. */
 static inline uint64_t large_element_bytes(const struct element *element) {

@@ -11,22 +11,6 @@ uint64_t large_place(const struct large *large, struct resp_slice name) {
     return large->setup.kind == KIND_LIST ? list_pages_place(name) : page_hash(name);
 }
 
-unsigned large_levels(const struct object *root, uint64_t hash) {
-    uint8_t room[RESERVED_BYTES + 2];
-    const struct resp_slice name = twig_summary_name(page_branch(hash, 0), room);
-    struct summary summary = {0};
-    struct bundle_element element;
-    bool found = false;
-    const uint32_t at = root->bundle != NULL ? bundle_index(root->bundle, name, &found) : 0;
-    if (!found)
-        return 0;
-    bundle_pair(root->bundle, at, &element);
-    (void)summary_decode(element.value, &summary); /* only its spans need memory */
-    const unsigned levels = summary.height;
-    summary_free(&summary);
-    return levels;
-}
-
 /* The page that follows one which has been read on the path of `hash`; NULL: there is none. */
 static struct twig *next_on_path(struct large *large, struct twig *twig, uint64_t hash) {
     if (twig->id.depth == PAGE_MOST_DEPTH)

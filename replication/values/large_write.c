@@ -274,15 +274,6 @@ static void touch(struct elements *elements) {
         (void)elements_remove(elements, name);
 }
 
-/* True if anchors are to be removed now, since all homes have them. Until some have come together
- * an agreement that is only remembered is not used: a write of one element is the cheapest. */
-static bool prunes_anchors(const struct large *large) {
-    const struct large_setup *setup = &large->setup;
-    const bool is_due = setup->was_agreed && anchors_count_of(&large->anchors, setup->writer) >=
-                                                 ANCHORS_MOST_UNASKED / 2;
-    return (setup->agreed || is_due) && anchors_expire_together(setup->head, setup->wall_ms);
-}
-
 /* Makes the anchors follow what has become of the pages. They go when the pages are empty, but not
  * while a missing home or a hint may have elements that have not arrived here yet. Nor before there
  * is a root, which a restore brings last. */
@@ -292,16 +283,15 @@ static void write_anchors(struct large *large, const struct twig *root, bool add
     assert(root->parent == NULL && root->object != NULL);
     const bool empty =
         root->found.count == 0 && !root->found.unsure && !object_is_empty(root->object);
-    const bool everywhere = prunes_anchors(large);
+    const bool everywhere = setup->agreed && anchors_expire_together(setup->head, setup->wall_ms);
     if (adds) {
-        const struct anchor anchor = {setup->writer, setup->since,
-                                      setup->unasked ? 0 : setup->missing};
+        const struct anchor anchor = {setup->writer, setup->since, setup->missing};
         anchors_add(&large->anchors, &anchor, everywhere, elements);
     } else if (empty && may_tidy(setup)) {
         anchors_remove(&large->anchors, elements);
     } else if (changed && large->anchors.count > 0 &&
                (root->edited || elements_change_count(elements) > 0)) {
-        if (everywhere) /* or no later removal could be a conditional write */
+        if (everywhere)
             anchors_keep_oldest(&large->anchors, elements);
         if (elements_change_count(elements) == 0)
             touch(elements);
@@ -342,15 +332,6 @@ bool large_rewrites_a_sum(const struct large *large) {
 
 bool large_fears_hints(const struct large *large) {
     return large->fears_hints;
-}
-
-bool large_needs_all_homes(const struct large *large) {
-    const enum kind kind = large->setup.kind;
-    const struct twig *root = page_kind_is_paged(kind) ? large->roots[kind] : NULL;
-    return root == NULL || root->found.count == 0 || root->found.unsure ||
-           large->anchors.count == 0 || elements_count(&large->doubles) > 0 ||
-           (anchors_count_of(&large->anchors, large->setup.writer) >= ANCHORS_MOST_UNASKED &&
-            !prunes_anchors(large));
 }
 
 /* ---- sweeping -------------------------------------------------------------------------------- */

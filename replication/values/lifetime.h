@@ -9,7 +9,7 @@
  * (`expires_ms`) beside that; the earlier one counts.
  *
  * That inherited expiry may be too early, if the key was prolonged meanwhile. A replica that sees
- * this has the EXPIRE written again (requests/op_renew.h).
+ * this has the EXPIRE written again (owner/duties.h).
  *
  * The strings of a counter (counter.h) go by EXPIREs in the same way; `expires_ms` is the expiry
  * that their key had.

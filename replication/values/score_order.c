@@ -365,27 +365,17 @@ static enum rd_err note_change(const struct score_order *order, const struct ele
 
 /* Makes elements->reordered if anything has changed. Errors are kept in `elements`. */
 static void find_changes(const struct score_order *order, const struct elements *elements) {
-    for (const struct elements *at = elements; at != NULL; at = at->forked) {
-        for (uint32_t i = 0; i < elements_change_count(at); i++) {
-            const struct resp_slice name = elements_change_at(at, i)->name;
-            if (elements->reordered == NULL && !elements_follow_order(elements))
-                return;
-            elements_note(elements, note_change(order, elements, name));
-        }
+    for (uint32_t i = 0; i < elements_change_count(elements); i++) {
+        const struct resp_slice name = elements_change_at(elements, i)->name;
+        if (elements->reordered == NULL && !elements_follow_order(elements))
+            return;
+        elements_note(elements, note_change(order, elements, name));
     }
-}
-
-/* Those that all forks began as; they outlive these. */
-static const struct elements *origin_of(const struct elements *elements) {
-    while (elements->forked != NULL)
-        elements = elements->forked;
-    return elements;
 }
 
 static const struct floors *floors_with(const struct elements *elements) {
     static const struct floors none;
-    const struct floors *floors = origin_of(elements)->floors;
-    return floors != NULL ? floors : &none;
+    return elements->floors != NULL ? elements->floors : &none;
 }
 
 /* A set gets its tree when it is asked for again: sorting all members does not pay for one
@@ -431,6 +421,6 @@ struct zset_member score_order_at(struct score_order *order, const struct elemen
     const enum rd_err err = btree_at(&tree, &order->cursor, rank, &entry);
     assert(err == RD_OK); /* all nodes are in memory */
     struct blob *leaf = order->cursor.leaf.row;
-    elements_note(elements, elements_hold(origin_of(elements), leaf != NULL ? leaf : order->root));
+    elements_note(elements, elements_hold(elements, leaf != NULL ? leaf : order->root));
     return read_key(entry.key);
 }

@@ -27,6 +27,7 @@ src_exec_table_libtable_a_SOURCES = \
 	src/exec/table/command_access.c src/exec/table/command_access.h \
 	src/exec/table/command_table.c src/exec/table/command_table.h \
 	src/exec/table/event_classes.c src/exec/table/event_classes.h \
+	src/exec/table/found_places.c src/exec/table/found_places.h \
 	src/exec/table/key_event_rules.c src/exec/table/key_event_rules.h \
 	src/exec/table/key_events.c src/exec/table/key_events.h \
 	src/exec/table/key_names.c src/exec/table/key_names.h \

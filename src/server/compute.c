@@ -53,8 +53,7 @@ static const char *permits(void *arg, struct resp_slice rights, const struct com
     return author->why;
 }
 
-struct transaction_tools server_tools(const struct server *server,
-                                      const struct command_table *commands) {
+struct transaction_tools server_tools(struct server *server, const struct command_table *commands) {
     return (struct transaction_tools){
         .commands = commands,
         .max_bytes = server->config->proto_max_bulk_bytes,
@@ -62,7 +61,10 @@ struct transaction_tools server_tools(const struct server *server,
         .partitioner = (enum partitioner)server->config->partitioner,
         .most_script_us = server_script_hold_us(server),
         .log = server_script_log,
-        .log_arg = (void *)server,
+        .log_arg = server,
+        .texts = &server->sent_texts,
+        .receivers = server->receivers,
+        .receivers_arg = server,
         .databases = config_databases(server->config),
     };
 }
@@ -82,7 +84,7 @@ enum rd_err compute_with_rights(struct transaction_tools *tools, const struct rm
     return err;
 }
 
-enum rd_err server_compute(const struct server *server, const struct command_table *commands,
+enum rd_err server_compute(struct server *server, const struct command_table *commands,
                            const struct rmw_input *in, struct rmw_output *out) {
     struct transaction_tools tools = server_tools(server, commands);
     return compute_with_rights(&tools, in, out);

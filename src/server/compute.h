@@ -13,12 +13,11 @@ struct command_table;
 struct server;
 
 /* As transaction_run (table/transaction.h). */
-enum rd_err server_compute(const struct server *server, const struct command_table *commands,
+enum rd_err server_compute(struct server *server, const struct command_table *commands,
                            const struct rmw_input *in, struct rmw_output *out);
 
 /* What server_compute computes with, but for `permits`. */
-struct transaction_tools server_tools(const struct server *server,
-                                      const struct command_table *commands);
+struct transaction_tools server_tools(struct server *server, const struct command_table *commands);
 
 /* As transaction_run, with `permits` filled in meanwhile: scripts have the rights that the order
  * names. Any thread may call it. */

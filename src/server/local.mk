@@ -92,7 +92,6 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/cmd_string.c \
 	src/server/commands/cmd_tracking.c \
 	src/server/commands/cmd_value.c src/server/commands/cmd_value.h \
-	src/server/commands/write_batch.c src/server/commands/write_batch.h \
 	src/server/commands/cmd_wait.c \
 	src/server/commands/cmd_xread.c src/server/commands/cmd_xread.h \
 	src/server/commands/command_docs.c src/server/commands/command_docs.h \
@@ -108,6 +107,7 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/info_manual.c src/server/commands/info_value.c \
 	src/server/commands/master_view.c src/server/commands/master_view.h \
 	src/server/commands/options.c src/server/commands/options.h \
+	src/server/commands/owner_read.c src/server/commands/owner_read.h \
 	src/server/commands/order.c src/server/commands/order.h \
 	src/server/commands/pubsub_rows.c src/server/commands/pubsub_rows.h \
 	src/server/commands/sentinel_rows.c src/server/commands/sentinel_rows.h \
@@ -144,6 +144,9 @@ src_server_clients_libclients_a_SOURCES = \
 	src/server/clients/invalidation.c src/server/clients/invalidation.h \
 	src/server/clients/key_timers.c src/server/clients/key_timers.h \
 	src/server/clients/keyspace.c src/server/clients/keyspace.h \
+	src/server/clients/call_order.c src/server/clients/call_order.h \
+	src/server/clients/call_count.c src/server/clients/call_requests.c \
+	src/server/clients/receivers.c src/server/clients/receivers.h \
 	src/server/clients/lanes.c src/server/clients/lanes.h \
 	src/server/clients/large_line.c src/server/clients/large_line.h \
 	src/server/clients/listening.c src/server/clients/listening.h \

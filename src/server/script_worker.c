@@ -136,6 +136,9 @@ enum rd_err script_worker_start(struct server *server, const struct command_tabl
     worker->work = *work;
     worker->tools = server_tools(server, commands);
     worker->tools.engine = NULL;
+    worker->tools.texts = NULL;
+    worker->tools.receivers = work->receivers;
+    worker->tools.receivers_arg = work->receivers_arg;
     worker->tools.most_script_us = (uint64_t)server->config->script_time_limit_ms * 1000;
     worker->tools.cancelled = &worker->cancelled;
     worker->tools.log = keep_log_line;

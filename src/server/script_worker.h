@@ -10,6 +10,7 @@
 
 struct command_table;
 struct script_worker;
+struct message;
 struct server;
 
 /* What a worker is given; all is copied or taken. */
@@ -17,6 +18,9 @@ struct script_work {
     struct blob *order; /* of transaction_pack_scripted; taken, also on error */
     struct resp_slice snapshot;
     uint64_t now_ms;
+    /* As in transaction_tools; called by the thread, which borrows the argument. */
+    uint64_t (*receivers)(void *arg, const struct message *message);
+    void *receivers_arg;
     void (*on_end)(void *arg); /* called by the loop when the result is there */
     void *arg;
 };

@@ -21,7 +21,8 @@ struct event_base;
 struct expiry;
 struct listener;
 struct log;
-struct order_lane;
+struct message;
+struct order;
 struct script_copies;
 struct script_engine;
 struct store;
@@ -55,8 +56,9 @@ struct server {
     struct heap *heap;                   /* owned; NULL without huge-pages */
     struct vitals *vitals;               /* owned: what it measures of itself */
     struct script_engine *scripts;       /* owned: runs them */
-    struct order_lane *order_lanes;      /* of commands/order.c, by slot; owned; NULL: none yet */
+    struct order *long_scripts;          /* list of commands/order.c: the first one runs */
     struct shelf shelf;                  /* the texts of those that EVALSHA may name */
+    struct shelf sent_texts;             /* and of those that it has been sent as an owner */
     struct script_copies *script_copies; /* owned: the libraries of functions */
     struct server_counters counters;
     char run_id[SERVER_RUN_ID_HEX + 1];
@@ -64,6 +66,7 @@ struct server {
     uint64_t started_wall_us;
     const char *executable; /* path of the program, for INFO; borrowed for the server's life */
     const char *commit;     /* that it was built from, likewise; NULL: it is not known */
+    uint64_t (*receivers)(void *server, const struct message *message); /* of a PUBLISH */
     void (*stop)(struct server *server); /* server_stop, for SHUTDOWN */
 
     struct buf doors; /* of run/settings.c: the lines of doors.h that the log has */

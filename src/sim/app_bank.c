@@ -53,7 +53,7 @@ static enum excuse total_may_be_wrong(const struct audit *audit, uint64_t until_
         if (call->verb == TRANSFER && call_may_have_written(call) &&
             call->op->asked_us <= until_us) {
             excuse = call_has_reply(call) ? audit_may_be_concurrent(audit, call)
-                                          : KNOWN_HALF_A_TRANSACTION;
+                                          : audit_may_be_in_part(audit, call);
         }
     }
     return excuse;
@@ -69,12 +69,31 @@ static void check_total(struct audit *audit, const struct app_call *call) {
     }
 }
 
+static enum excuse may_lose(const struct audit *audit) {
+    enum excuse excuse = EXCUSE_NONE;
+    for (size_t i = 0; i < audit->app->count; i++) {
+        const struct app_call *call = audit->app->calls[i];
+        for (size_t side = 0; call->verb == TRANSFER && call_may_have_written(call) && side < 2;
+             side++) {
+            const char account[] = {call->name[side], 0};
+            excuse = excuse_or(excuse, audit_may_be_lost(audit, call->op, account));
+        }
+    }
+    return excuse;
+}
+
 static void check(struct audit *audit) {
     int64_t expected[ACCOUNTS] = {OPENING, OPENING, OPENING}, balances[ACCOUNTS];
     const struct op *last = audit_ask(audit, NULL, GET_ALL);
     enum excuse excuse =
         last != NULL ? total_may_be_wrong(audit, UINT64_MAX) : EXCUSE_COPIES_DESTROYED;
     size_t transfers = 0;
+    if (last != NULL &&
+        facts_must_hold(audit->facts, FACT_TOTAL, excuse_or(excuse, may_lose(audit))) &&
+        read_balances(last, balances) != ACCOUNTS * OPENING) {
+        audit_violated(audit, NULL,
+                       "wrong total: a transfer among the accounts of @ is there in part");
+    }
     for (size_t i = 0; i < audit->app->count; i++) {
         const struct app_call *call = audit->app->calls[i];
         if (call->verb == BALANCES && call_has_reply(call)) {
@@ -86,6 +105,8 @@ static void check(struct audit *audit) {
                 excuse = excuse_or(excuse, audit_may_be_lost(audit, call->op, account));
             }
             transfers++;
+        } else if (call->verb == TRANSFER && !call_has_reply(call) && call_may_have_written(call)) {
+            excuse = excuse_or(excuse, EXCUSE_UNKNOWN_OUTCOME);
         }
     }
     audit->facts->counts[FACT_STRING][excuse] += transfers;

@@ -50,12 +50,9 @@ static void note(void *arg, const struct app_call *call, const struct resp_words
 
 static void check_fetch(struct audit *audit, const struct app_call *store,
                         const struct app_call *fetch) {
-    enum excuse excuse = call_has_reply(store)
-                             ? audit_may_miss(audit, store->op, fetch->op, "articles")
-                             : EXCUSE_UNKNOWN_OUTCOME;
-    if (!audit->plan->ordered_pipelines) {
-        excuse = excuse_or(excuse, KNOWN_PIPELINE_OVERTAKES);
-    }
+    const enum excuse excuse = call_has_reply(store)
+                                   ? audit_may_miss(audit, store->op, fetch->op, "articles")
+                                   : EXCUSE_UNKNOWN_OUTCOME;
     if (facts_must_hold(audit->facts, FACT_ANNOUNCED, excuse) &&
         !reply_is(fetch->op->result, "1")) {
         audit_violated(audit, fetch, "overtaken: %s was announced before it was stored",

@@ -113,14 +113,18 @@ static bool has_ended(const struct app_call *call) {
     return call->op != NULL && call->op->answered;
 }
 
-static bool may_begin(const struct apps *apps, const struct pipeline *pipeline, size_t at) {
+/* As in a server. All keys of an instance are of one slot. */
+static bool may_begin(const struct apps *apps, const struct pipeline *pipeline, size_t at,
+                      bool *is_chained) {
     for (size_t i = 0; i < at; i++) {
         const struct app_call *earlier = pipeline->calls[i];
-        if (!has_ended(earlier) &&
-            (apps->plan->ordered_pipelines ||
-             world_must_follow(apps->world, earlier->command, pipeline->calls[at]->command))) {
+        if (has_ended(earlier)) {
+            continue;
+        }
+        if (earlier->op == NULL || !world_keeps_order(apps->world, earlier->op)) {
             return false;
         }
+        *is_chained = true;
     }
     return true;
 }
@@ -146,9 +150,12 @@ static void advance(struct apps *apps, uint64_t number) {
     bool all_ended = true;
     for (size_t i = 0; i < pipeline->count && node_runs; i++) {
         struct app_call *call = pipeline->calls[i];
-        if (call->op == NULL && may_begin(apps, pipeline, i)) {
+        bool is_chained = false;
+        if (call->op == NULL && may_begin(apps, pipeline, i, &is_chained)) {
             const struct op request = {.node = pipeline->node,
                                        .client = UINT32_MAX,
+                                       .connection = number,
+                                       .is_chained = is_chained,
                                        .pipeline = number,
                                        .command = call->command,
                                        .database = call->app->database};

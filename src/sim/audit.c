@@ -162,19 +162,28 @@ static uint64_t machines_that_computed(const struct op *op) {
     return machines;
 }
 
-/* True if another machine computed on the instance at the same time, and a fault may have kept the
- * two from hearing of each other. */
+static bool was_unfenced(const struct op *op) {
+    for (size_t i = 0; i < op->computation_count; i++) {
+        if (op->computations[i].is_unfenced) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* True if another machine computed on the instance at the same time, one of the two without an
+ * owner, and a fault may have kept them from hearing of each other. */
 static bool is_contested(const struct audit *audit, const struct app_call *call) {
     const struct op *op = call->op;
     for (size_t i = 0; i < audit->app->count; i++) {
         const struct app_call *other = audit->app->calls[i];
         if (other == call || !call_may_have_written(other) || other->op->asked_us > end_us(op) ||
-            op->asked_us > end_us(other->op)) {
+            op->asked_us > end_us(other->op) || !(was_unfenced(op) || was_unfenced(other->op))) {
             continue;
         }
         const uint64_t machines = machines_that_computed(op) | machines_that_computed(other->op);
-        /* Home replicas that hear each other take turns. A fallback replica may compute beside
-         * them. */
+        /* Home replicas that hear each other agree who goes first. A fallback replica may
+         * compute beside them. */
         const uint32_t count = (uint32_t)__builtin_popcountll(machines);
         if (count > 1 &&
             fault_times_meet(
@@ -202,7 +211,11 @@ static enum excuse may_be_unseen(const struct audit *audit, const struct op *op)
 
 enum excuse audit_may_be_concurrent(const struct audit *audit, const struct app_call *call) {
     return excuse_or(may_be_unseen(audit, call->op),
-                     is_contested(audit, call) ? KNOWN_TWO_NODES_COMPUTE : EXCUSE_NONE);
+                     is_contested(audit, call) ? EXCUSE_NO_OWNER : EXCUSE_NONE);
+}
+
+enum excuse audit_may_be_in_part(const struct audit *audit, const struct app_call *call) {
+    return was_unfenced(call->op) ? EXCUSE_NO_OWNER : audit_may_be_concurrent(audit, call);
 }
 
 enum excuse audit_may_be_replaced(const struct audit *audit, uint64_t since_us) {

@@ -41,6 +41,9 @@ enum excuse audit_may_miss(const struct audit *audit, const struct op *earlier,
 /* Why an acknowledged call need not stand in one order with the others that have no such excuse. */
 enum excuse audit_may_be_concurrent(const struct audit *audit, const struct app_call *call);
 
+/* Why a transaction without an acknowledgement may be there in part. */
+enum excuse audit_may_be_in_part(const struct audit *audit, const struct app_call *call);
+
 /* Why calls that were computed from `since_us` on may have replaced a string without having seen
  * all that was acknowledged. */
 enum excuse audit_may_be_replaced(const struct audit *audit, uint64_t since_us);

@@ -34,10 +34,6 @@ void refusals_note(struct refusals *refusals, struct world *world, struct op *op
                       is_joining(world, op->node);
 }
 
-static bool takes_turns(const struct op *op) {
-    return op->value == NULL && !op->with_context;
-}
-
 /* True if the write has taken that part of request-timeout, by the fastest clock that there is. */
 static bool is_overdue(const struct op *op, const struct plan *plan, uint64_t divisor) {
     const uint64_t took_us = op->answered_us - op->asked_us;
@@ -64,10 +60,7 @@ static enum excuse excuse_of(const struct op *op, const struct plan *plan) {
     if (op->was_joining) {
         return EXCUSE_STILL_JOINING;
     }
-    if (ran_out_waiting(op, plan)) {
-        return EXCUSE_TIME_RAN_OUT;
-    }
-    return takes_turns(op) && is_overdue(op, plan, 1) ? KNOWN_DELETION_WAITS : EXCUSE_NONE;
+    return ran_out_waiting(op, plan) ? EXCUSE_TIME_RAN_OUT : EXCUSE_NONE;
 }
 
 void check_accepted(struct judge *judge, const struct history *history) {

@@ -8,8 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replication/cluster/member.h"
-#include "replication/values/slot.h"
 #include "sim/check_apps.h"
 #include "sim/mem.h"
 #include "sim/reply.h"
@@ -42,54 +40,12 @@ static const struct computation *last_computation(const struct app_call *call) {
     return count > 0 ? &call->op->computations[count - 1] : NULL;
 }
 
-static bool has_seen(const struct computation *computation, uint64_t state) {
-    for (size_t i = 0; i < COMPUTATION_STATES; i++) {
-        if (computation->states[i] == state) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static const struct computation *last_of_batch(const struct app *app,
-                                               const struct computation *last) {
-    for (size_t i = 0; i < app->count; i++) {
-        const struct computation *other = last_computation(app->calls[i]);
-        if (other != NULL && other->node == last->node && other->at_us == last->at_us &&
-            other->number > last->number) {
-            last = other;
-        }
-    }
-    return last;
-}
-
-static bool is_first_home(struct world *world, const struct blob *key, uint32_t machine) {
-    const struct node *node = world_node(world, machine);
-    const uint16_t slot = node_slot(node, key->bytes, key->len);
-    uint16_t first = MEMBER_NONE;
-    size_t homes = 0;
-    node_preflist(node, slot_partition(slot, node_partitions(node)), &first, 1, &homes);
-    return first == MEMBER_SELF;
-}
-
-/* A later home replica computes a write for the first one, where it takes effect when it arrives.
- * So it stands behind whatever another node has computed from the same state meanwhile. */
-static struct placed place(struct world *world, const struct app_call *call) {
-    const struct computation *own = last_computation(call), *last = own;
-    if (own == NULL) {
+static struct placed place(const struct app_call *call) {
+    const struct computation *last = last_computation(call);
+    if (last == NULL) {
         return (struct placed){.call = call, .at_us = call->op->asked_us};
     }
-    const bool is_proposed = own->changes && !is_first_home(world, call->op->key, own->node);
-    for (size_t i = 0; is_proposed && i < call->app->count; i++) {
-        const struct computation *other = last_computation(call->app->calls[i]);
-        if (other != NULL && other->node != own->node && other->number > last->number &&
-            other->at_us <= call->op->answered_us && has_seen(other, own->states[0])) {
-            last = other;
-        }
-    }
-    last = last != own ? last_of_batch(call->app, last) : own;
-    return (struct placed){
-        .call = call, .at_us = last->at_us, .rank = 2 * last->number + (last != own)};
+    return (struct placed){.call = call, .at_us = last->at_us, .rank = last->number};
 }
 
 static int by_place(const void *left, const void *right) {
@@ -119,8 +75,7 @@ static void collect(struct replay *replay, const struct app *app) {
             add(&replay->reads, &replay->read_count, &replay->read_cap,
                 (struct placed){.call = call});
         } else {
-            add(&replay->writes, &replay->write_count, &replay->write_cap,
-                place(replay->audit->world, call));
+            add(&replay->writes, &replay->write_count, &replay->write_cap, place(call));
         }
     }
 }

@@ -19,6 +19,9 @@
 
 struct cluster; /* opaque */
 
+/* If a node speaks this protocol, all commands run without an owner, as they do in a partition. */
+#define PROTOCOL_WITHOUT_OWNERS (WIRE_OWNERS_SINCE - 1)
+
 /* ---- begin and end --------------------------------------------------------------------------- */
 
 /* A configuration for stories: `nodes` nodes and the quiet network; for cluster_make. */
@@ -167,6 +170,9 @@ void cluster_lose(struct cluster *c, unsigned from, unsigned to, enum wire_kind 
                   unsigned count);
 void cluster_keep(struct cluster *c, unsigned from, unsigned to, enum wire_kind kind,
                   unsigned count);
+
+/* Until cluster_release no write of any kind gets from one node to the other. */
+void cluster_lose_writes(struct cluster *c, unsigned from, unsigned to);
 
 /* Sends all kept frames on their way. Returns how many. */
 size_t cluster_release(struct cluster *c);

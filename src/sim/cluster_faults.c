@@ -198,6 +198,12 @@ void cluster_keep(struct cluster *c, unsigned from, unsigned to, enum wire_kind 
     add_rule(c, from, to, kind, count, true);
 }
 
+void cluster_lose_writes(struct cluster *c, unsigned from, unsigned to) {
+    cluster_lose(c, from, to, WIRE_OWNERS, UINT32_MAX);
+    cluster_lose(c, from, to, WIRE_WRITE, UINT32_MAX);
+    cluster_lose(c, from, to, WIRE_TOGETHER, UINT32_MAX);
+}
+
 size_t cluster_release(struct cluster *c) {
     size_t count = c->kept_count;
     c->rule_count = 0;

@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/hash.h"
 #include "exec/commands/exec_rows.h"
 #include "exec/lua/script.h"
 #include "exec/table/key_names.h"
@@ -148,37 +147,17 @@ void commands_prepare(const struct commands *commands, struct op *op) {
     assert(op->key == NULL && op->value == NULL && op->command->len > 0);
     (void)line_next(commands, op, &at, &line);
     const enum command_route route = is_transaction(op) ? ROUTE_NONE : line.row->route;
-    if (route == ROUTE_READ || route == ROUTE_GET || route == ROUTE_STRLEN) {
+    const bool reads = route == ROUTE_READ || route == ROUTE_GET || route == ROUTE_STRLEN;
+    if (reads && !op->is_chained) {
         prepare_plain(op, &line, CLIENT_READ);
     } else if ((route == ROUTE_SET && line.argc == 3) || (route == ROUTE_DEL && line.argc == 2)) {
         prepare_plain(op, &line, CLIENT_WRITE);
-    } else if (route == ROUTE_CHANGE || route == ROUTE_SET) {
+    } else if (reads || route == ROUTE_CHANGE || route == ROUTE_SET) {
         prepare_computed(op, &line);
     } else {
         prepare_transaction(commands, op, &line);
     }
     line_free(&line);
-}
-
-/* True if it runs alone on its connection. Else its one key and its row are in `line`. */
-static bool runs_alone(const struct commands *commands, struct blob *command, struct line *line) {
-    const struct op op = {.command = command};
-    size_t at = 0;
-    (void)line_next(commands, &op, &at, line);
-    return is_transaction(&op) || command_is_whole(line->row) ||
-           command_keys(line->row, line->argv, line->argc).count != 1;
-}
-
-bool commands_must_follow(const struct commands *commands, struct blob *earlier,
-                          struct blob *later) {
-    struct line a = {0}, b = {0};
-    const bool must =
-        runs_alone(commands, earlier, &a) || runs_alone(commands, later, &b) ||
-        (resp_slice_compare(a.argv[a.row->first_key], b.argv[b.row->first_key]) == 0 &&
-         (command_writes(a.row) || command_writes(b.row)));
-    line_free(&a);
-    line_free(&b);
-    return must;
 }
 
 /* ---- computing ------------------------------------------------------------------------------- */
@@ -195,14 +174,6 @@ static struct resp_slice unwrap(const struct op *op, struct resp_slice reply) {
         reply = (struct resp_slice){reply.data + strlen(ONE_REPLY), reply.len - strlen(ONE_REPLY)};
     }
     return reply;
-}
-
-static void name_states(const struct op *op, const struct rmw_input *in, uint64_t *states) {
-    states[0] = hash_xxh64(op->key->bytes, op->key->len, in->version ^ in->history);
-    for (size_t i = 0; i < in->place_count && i < COMPUTATION_STATES; i++) {
-        const struct rmw_place *place = &in->places[i];
-        states[i] = hash_xxh64(place->key.data, place->key.len, place->version ^ place->history);
-    }
 }
 
 static void note_computation(struct op *op, struct computation computation,
@@ -226,8 +197,8 @@ enum rd_err commands_compute(struct commands *commands, const struct history *hi
     struct op *op =
         history_op(history, bytes_get_u64(in->order->bytes + in->order->len - TAG_BYTES));
     struct rmw_input untagged = *in;
-    struct computation computation = {.node = node, .at_us = now_us, .node_ms = in->now_ms};
-    name_states(op, in, computation.states);
+    struct computation computation = {
+        .node = node, .at_us = now_us, .node_ms = in->now_ms, .is_unfenced = in->is_unfenced};
     untagged.order = op->order;
     const enum rd_err err = transaction_run(&tools, &untagged, out);
     out->busy_us = op->computes_us;
@@ -235,13 +206,8 @@ enum rd_err commands_compute(struct commands *commands, const struct history *hi
         return err != RD_OK ? err : op->computation_fails;
     }
     computation.number = ++commands->computations;
-    computation.changes = out->change != RMW_KEEP;
     note_computation(op, computation, out);
     return RD_OK;
-}
-
-struct resp_slice commands_element(const struct commands *commands, const struct blob *order) {
-    return value_compute_element(&commands->index.table, order);
 }
 
 /* ---- from an answer to a reply --------------------------------------------------------------- */

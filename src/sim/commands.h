@@ -34,17 +34,10 @@ void commands_free(struct commands *commands);
 /* Fills in the request of an op that has a `command` and a tag. Aborts if that is no valid one. */
 void commands_prepare(const struct commands *commands, struct op *op);
 
-/* True if a server begins `later` only when `earlier`, of the same connection, has ended. */
-bool commands_must_follow(const struct commands *commands, struct blob *earlier,
-                          struct blob *later);
-
 /* Computes an order of `history` on machine `node` at true time `now_us`. Errors: as rmw_fn. */
 enum rd_err commands_compute(struct commands *commands, const struct history *history,
                              uint32_t node, uint64_t now_us, const struct rmw_input *in,
                              struct rmw_output *out);
-
-/* As rmw_element_fn. */
-struct resp_slice commands_element(const struct commands *commands, const struct blob *order);
 
 /* The op's node, whose time is `now_ms`, has answered. Puts the command's reply into reply->reply
  * and returns true; or changes the op's request, which is to be made again, and returns false. */

@@ -47,6 +47,8 @@
       "doc/guarantees.md", "A write that was *not* acknowledged may appear later")                 \
     X(FALLBACKS, "fallback replicas counted for a quorum", "doc/guarantees.md",                    \
       "may be missed until its hints are delivered")                                               \
+    X(NO_OWNER, "no majority of the home replicas was in reach", "doc/guarantees.md",              \
+      "each side computes on what it has")                                                         \
     X(SMALL_QUORUMS, "the quorums need not meet", "doc/guarantees.md",                             \
       "With a smaller R or W you get what the numbers say")                                        \
     X(WRONG_CLOCKS, "the nodes' clocks differed", "doc/guarantees.md",                             \
@@ -54,14 +56,15 @@
     X(COPY_LOST, "a replica that had lost its copy counted for a quorum", "doc/backup.md",         \
       "counts as a replica at once, though it lacks the writes")                                   \
     X(SET_READ_EARLY, "a SET was read and replaced before it was acknowledged",                    \
-      "doc/guarantees.md", "the value may appear once more beside the one that replaced it")       \
-    X(LAST_WRITE_WINS, "last-write-wins: the newer value was being deleted", "doc/guarantees.md",  \
-      "the older value can be read once more")                                                     \
+      "doc/corner-cases.md", "the value may appear once more beside the one that replaced it")     \
+    X(LAST_WRITE_WINS, "last-write-wins: the newer value was being deleted",                       \
+      "doc/corner-cases.md", "the older value can be read once more")                              \
     X(CONTEXT_UNKNOWN, "its context came from a write that only offline nodes may know",           \
-      "doc/guarantees.md", "is refused with `-NOQUORUM` while a node that may know it is offline") \
+      "doc/corner-cases.md",                                                                       \
+      "is refused with `-NOQUORUM` while a node that may know it is offline")                      \
     X(STORES_REFUSED, "a node had no room for hints, or its disk failed", "doc/sizing.md",         \
       "Writes that need it get `-NOQUORUM` or `-UNKNOWN`")                                         \
-    X(STILL_JOINING, "its node had only begun to join", "doc/guarantees.md",                       \
+    X(STILL_JOINING, "its node had only begun to join", "doc/corner-cases.md",                     \
       "needs the home replicas for every write")                                                   \
     X(TIME_RAN_OUT, "its time ran out while it waited for a node or a disk", "doc/health.md",      \
       "had not begun when `request-timeout` ran out, may be refused")                              \
@@ -72,15 +75,6 @@
 /* The same for faults of the product that wait for a new design. Whoever replaces that code removes
  * the row. X(name, text, page of the manual, its words) */
 #define KNOWN_FAILURES(X)                                                                          \
-    X(TWO_NODES_COMPUTE, "turns: two nodes computed on one key at once", "doc/guarantees.md",      \
-      "two nodes may both believe that they are the first")                                        \
-    X(HALF_A_TRANSACTION, "turns: a transaction without an acknowledgement may be there in part",  \
-      "doc/guarantees.md", "the transaction may exist only on a replica that is offline")          \
-    X(PIPELINE_OVERTAKES, "turns: a pipeline's writes to different keys overtake each other",      \
-      "doc/guarantees.md",                                                                         \
-      "other clients may see a pipeline's writes to different keys in another order")              \
-    X(DELETION_WAITS, "turns: a DEL with W=1 waits behind other turns, or for a handover",         \
-      "doc/guarantees.md", "the first healthy home replica, and takes turns with them")            \
     X(COUNT_OF_PAGES, "pages: an element that two sides have added is counted twice",              \
       "doc/types.md", "An element that both sides added may be counted twice")                     \
     X(DELETION_OF_PAGES, "pages: a deletion of the key removes more or less than it has seen",     \

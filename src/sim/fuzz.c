@@ -314,10 +314,10 @@ static void collect(const struct run *run, struct fuzz_result *out) {
     world_stats(run->world, &nodes);
     network_stats(world_network(run->world), &network);
     count_requests(run, out);
-    out->sometimes[SOMETIMES_CONDITIONAL] = nodes.conditional_writes;
-    out->sometimes[SOMETIMES_CONDITION_REFUSED] = nodes.conditional_refusals;
-    out->sometimes[SOMETIMES_PROPOSAL] = nodes.proposals;
-    out->sometimes[SOMETIMES_PROPOSAL_REFUSED] = nodes.proposals_refused;
+    out->sometimes[SOMETIMES_TAKEOVER] = nodes.owner_takeovers;
+    out->sometimes[SOMETIMES_REPEATED] = nodes.commands_repeated;
+    out->sometimes[SOMETIMES_NEW_LOG] = nodes.logs_begun_anew;
+    out->sometimes[SOMETIMES_UNFENCED] = nodes.commands_unfenced;
     out->sometimes[SOMETIMES_SECOND_ROUND] = nodes.second_rounds;
     out->sometimes[SOMETIMES_STAND_IN] = nodes.stand_ins;
     out->sometimes[SOMETIMES_JOINED] = faults_joins(run->faults);

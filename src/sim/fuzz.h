@@ -12,10 +12,10 @@
 
 /* Rare branches that many seeds together must reach. X(name, text) */
 #define FUZZ_SOMETIMES(X)                                                                          \
-    X(CONDITIONAL, "a turn sent a conditional write")                                              \
-    X(CONDITION_REFUSED, "all other homes refused one")                                            \
-    X(PROPOSAL, "a later home proposed a write")                                                   \
-    X(PROPOSAL_REFUSED, "the first home refused one")                                              \
+    X(TAKEOVER, "a partition was taken over")                                                      \
+    X(REPEATED, "commands were sent to the new owner again")                                       \
+    X(NEW_LOG, "a log was begun anew")                                                             \
+    X(UNFENCED, "a command was computed without an owner")                                         \
     X(SECOND_ROUND, "a plain SET wrote a second time")                                             \
     X(STAND_IN, "a fallback's acknowledgement counted")                                            \
     X(HINT_KEPT, "a hint was kept")                                                                \

@@ -6,15 +6,13 @@
 #include "replication/node.h"
 
 /* A node has computed an op's command. That may happen several times, or on several machines. */
-#define COMPUTATION_STATES 4
 struct computation {
     uint64_t number; /* among all of the world, from 1 */
     uint32_t node;
-    uint64_t at_us;                      /* true time */
-    uint64_t node_ms;                    /* the node's time */
-    bool changes;                        /* it is about one key, and has changed that */
-    struct blob *reply;                  /* owned */
-    uint64_t states[COMPUTATION_STATES]; /* name its first keys, and what they held before */
+    uint64_t at_us;     /* true time */
+    uint64_t node_ms;   /* the node's time */
+    bool is_unfenced;   /* without an owner */
+    struct blob *reply; /* owned */
 };
 
 /* What stands around the reply of a command when a node gives it. */
@@ -44,16 +42,19 @@ struct op {
     uint32_t losing;   /* REMOVE */
     enum level level;  /* WRITE, RMW */
     uint64_t waits_us; /* RMW: as in struct client_request, like the next */
-    bool only_reads;
+    bool only_reads, resumes;
+    uint32_t reserves_ms;
     uint64_t asked_us; /* true time */
 
     /* A real command (commands.h). Whoever asks leaves kind, key and value out. */
     struct blob *command;          /* its words; NULL: the op is a bare request */
+    bool is_chained;               /* a read goes to the owner, behind earlier commands */
     uint32_t database;             /* of its keys */
     uint64_t computes_us;          /* a fault: its computation says that it has taken so long, */
     enum rd_err computation_fails; /* or fails with this after it has made its changes */
+    uint64_t connection;           /* as in struct client_request */
     uint64_t pipeline;             /* for apps.c; 0: it is not an application's */
-    uint64_t repeated_us;          /* when a read was sent on to a home replica; 0: it was not */
+    uint64_t repeated_us;          /* when its time began again; 0: it has not */
     enum wrapping wrapping;
     struct blob *order;               /* `value` of an RMW, without the tag */
     struct computation *computations; /* owned; oldest first */

@@ -34,6 +34,7 @@ static void bare_request_text(const struct op *op, struct buf *out) {
         }
         break;
     case CLIENT_RMW:
+    case CLIENT_CONTINUE:
         break; /* always a command */
     case CLIENT_REPLICAS:
     case CLIENT_SYNC:

@@ -64,7 +64,11 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/scenario_rmw.c src/sim/scenario_turns.c src/sim/scenario_two_places.c src/sim/scenario_waiting.c src/sim/scenario_wiped.c \
 	src/sim/scenario_merged.c \
 	src/sim/scenario_share.c \
-	src/sim/scenario_conditional.c \
+	src/sim/stage.c src/sim/stage.h \
+	src/sim/scenario_list_owners.c \
+	src/sim/scenario_takeovers.c \
+	src/sim/scenario_senders.c \
+	src/sim/scenario_around_owners.c \
 	src/sim/scenario_deltas.c \
 	src/sim/scenario_large.c \
 	src/sim/scenario_ordered.c \
@@ -133,7 +137,10 @@ tests_cluster_check_planted_SOURCES = tests/cluster/check_planted.c \
 	replication/cluster/probe.c replication/reap/reap.c replication/reap/reap_part.c replication/reap/reap_round.c \
 	replication/replica/new_object.c replication/replica/replica.c replication/replica/replica_put.c \
 	replication/replica/replica_replace.c replication/replica/replica_snapshot.c replication/replica/replica_store.c \
-	replication/requests/op_conditional.c replication/requests/op_multi_step.c replication/requests/op_rmw.c
+	replication/owner/batch.c replication/owner/executor.c replication/owner/follower.c \
+	replication/owner/oplog.c replication/owner/readiness.c replication/owner/route.c \
+	replication/owner/sender.c replication/owner/takeover.c replication/owner/term.c \
+	replication/replica/replica_pin.c
 tests_cluster_check_planted_CPPFLAGS = $(AM_CPPFLAGS) -DRD_PLANTED_BUGS
 tests_cluster_check_planted_LDADD = $(TEST_LIBS) $(UP_TO_SIM)
 endif

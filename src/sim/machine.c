@@ -141,6 +141,16 @@ void machine_submit(struct world *world, const struct op *op) {
                                                   .a = op->tag});
 }
 
+/* The time of a command counts from when those before it on its connection have been answered. */
+static void restart_successors(struct world *world, const struct op *op) {
+    for (size_t k = op->tag; op->connection != 0 && k < world->history.count; k++) {
+        struct op *later = world->history.ops[k];
+        if (later->connection == op->connection && !later->answered) {
+            later->repeated_us = world->now_us;
+        }
+    }
+}
+
 static void give_reply(struct world *world, uint32_t i, uint64_t tag, struct client_reply *reply) {
     struct op *op = history_op(&world->history, tag);
     struct node *node = world->machines[i].node;
@@ -153,6 +163,7 @@ static void give_reply(struct world *world, uint32_t i, uint64_t tag, struct cli
         machine_submit(world, op);
         return;
     }
+    restart_successors(world, op);
     machine_note_homes(world, i, op);
     machine_note_times(world, op);
     trace_mark(&world->trace, world->now_us, EFF_REPLY, i, tag << 8 | reply->err);

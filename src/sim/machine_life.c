@@ -75,11 +75,6 @@ static enum rd_err compute(void *arg, const struct rmw_input *in, struct rmw_out
                             (uint32_t)(machine - world->machines), world->now_us, in, out);
 }
 
-static struct resp_slice element_of(void *arg, const struct blob *order) {
-    const struct machine *machine = arg;
-    return commands_element(&machine->world->commands, order);
-}
-
 enum rd_err machine_start(struct world *world, uint32_t i) {
     struct machine *machine = &world->machines[i];
     assert(machine->state == NODE_OFF);
@@ -110,7 +105,6 @@ enum rd_err machine_start(struct world *world, uint32_t i) {
     store_mem_set_resident(machine->disk.store, world->conf.resident);
     node_set_store_view(machine->node, &view);
     node_set_rmw(machine->node, compute, machine);
-    node_set_rmw_element(machine->node, element_of);
     network_listen(world->network, i, machine->conf.cluster_port, machine->life);
     machine->resumed_us = world->now_us;
     machine_step(
@@ -135,10 +129,11 @@ void machine_add_stats(struct node_stats *sum, const struct node *node) {
     sum->requests_forwarded += one.requests_forwarded;
     sum->late_answers += one.late_answers;
     sum->second_rounds += one.second_rounds;
-    sum->proposals += one.proposals;
-    sum->proposals_refused += one.proposals_refused;
-    sum->conditional_writes += one.conditional_writes;
-    sum->conditional_refusals += one.conditional_refusals;
+    sum->owner_takeovers += one.owner_takeovers;
+    sum->logs_begun_anew += one.logs_begun_anew;
+    sum->commands_repeated += one.commands_repeated;
+    sum->commands_unfenced += one.commands_unfenced;
+    sum->entries_repeated += one.entries_repeated;
     sum->fresh_incarnations += one.fresh_incarnations;
     sum->dot_clashes += one.dot_clashes;
     sum->frames_refused += one.frames_refused;

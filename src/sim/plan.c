@@ -34,7 +34,10 @@ static void draw_cluster(struct plan *plan, struct prng *prng) {
     world->node.commits_sync = world->turn_us % 5 == 0;
     struct node_conf *node = &world->node;
     node->partitions = pick(prng, partitions, sizeof partitions / sizeof *partitions);
-    node->partitioner = prng_chance(prng, 1, 4) ? PARTITIONER_MD5 : PARTITIONER_CRC16;
+    const uint64_t partitioner = prng_below(prng, 4);
+    node->partitioner = partitioner == 0   ? PARTITIONER_MD5
+                        : partitioner == 1 ? PARTITIONER_DATABASE
+                                           : PARTITIONER_CRC16;
     node->conflict_resolution =
         prng_chance(prng, 1, 10) ? CONFLICT_LAST_WRITE_WINS : CONFLICT_SIBLINGS;
     if (prng_chance(prng, 1, 4)) { /* any N, R and W */
@@ -319,7 +322,6 @@ static void draw_apps(struct plan *plan, uint64_t seed) {
     plan->app_calls = 1000 + (uint32_t)prng_below(&prng, 1500);
     plan->app_database = prng_chance(&prng, 1, 4);
     plan->rush_us = pick(&prng, rushes_us, sizeof rushes_us / sizeof *rushes_us);
-    plan->ordered_pipelines = prng_chance(&prng, 1, 2);
     if (prng_chance(&prng, 1, 3)) {
         plan->world.node.inline_elements = 1u << prng_below(&prng, 6);
     }
@@ -332,6 +334,9 @@ static void draw_apps(struct plan *plan, uint64_t seed) {
  * collections nor databases, and FLUSHDB is for database 0. */
 static void fit_apps(struct plan *plan) {
     const bool flushes = plan->request_weights[REQUEST_FLUSH] > 0;
+    if (plan->world.mixed && plan->world.node.partitioner == PARTITIONER_DATABASE) {
+        plan->world.node.partitioner = PARTITIONER_CRC16; /* the oldest release does not know it */
+    }
     plan->app_database = !plan->world.mixed && (flushes || plan->app_database != 0);
     for (int i = flushes ? 0 : APP_FIRST_OF_COLLECTIONS; i < APP_KINDS && plan->world.mixed; i++) {
         plan->app_weights[i] = 0;
@@ -387,9 +392,9 @@ static void count_much(struct plan *plan) {
     plan->fault_weights[FAULT_KILL] += 5;
 }
 
-/* Many read-modify-writes on rows in memory, with enough time between two faults for them to become
- * conditional writes. In the plans that are not `together` links break and frames go astray. */
-static void write_conditionally(struct plan *plan, bool together) {
+/* Many read-modify-writes on rows in memory, with enough time between two faults for owners to settle.
+ * In the plans that are not `together` links break and frames go astray. */
+static void compute_much(struct plan *plan, bool together) {
     struct node_conf *node = &plan->world.node;
     plan->world.nodes = plan->seed % 3 == 0 ? 5 : 3;
     plan->world.resident = true;
@@ -482,7 +487,7 @@ static void draw_all(struct plan *plan, uint64_t seed, enum plan_mode mode) {
         count_much(plan);
     }
     if (mode == PLAN_CONDITIONAL) {
-        write_conditionally(plan, together);
+        compute_much(plan, together);
     }
     if (mode == PLAN_SERIAL ||
         (mode == PLAN_AS_DRAWN && plan->fault_mean_us == 0 && !plan->stormy)) {
@@ -567,10 +572,8 @@ static void faults_text(const struct plan *plan, struct buf *out) {
 static void apps_text(const struct plan *plan, struct buf *out) {
 #define PLAN_APP_TEXT(name, lower, text) text,
     static const char *const apps[] = {PLAN_APPS(PLAN_APP_TEXT)};
-    mem_printf(out,
-               "  %u clients of applications, %u calls in database %u%s, in rushes of %llu us\n",
+    mem_printf(out, "  %u clients of applications, %u calls in database %u, in rushes of %llu us\n",
                plan->app_clients, plan->app_calls, plan->app_database,
-               plan->ordered_pipelines ? " with ordered-pipelines" : "",
                (unsigned long long)plan->rush_us);
     for (int i = 0; i < APP_KINDS; i++) {
         if (plan->app_weights[i] > 0) {
@@ -578,6 +581,9 @@ static void apps_text(const struct plan *plan, struct buf *out) {
         }
     }
 }
+
+static const char *const partitioners[] = {
+    [PARTITIONER_CRC16] = "crc16", [PARTITIONER_MD5] = "md5", [PARTITIONER_DATABASE] = "database"};
 
 void plan_text(const struct plan *plan, struct buf *out) {
     static const char *const requests[] = {PLAN_REQUESTS(PLAN_TEXT)};
@@ -587,7 +593,7 @@ void plan_text(const struct plan *plan, struct buf *out) {
                "  %u nodes in %u zones, N=%u R=%u W=%u, %u partitions, %s, %s, max-siblings %u, "
                "max-inline-elements %u, replica groups of %u\n",
                world->nodes, world->zones, node->n, node->r, node->w, node->partitions,
-               node->partitioner == PARTITIONER_MD5 ? "md5" : "crc16",
+               partitioners[node->partitioner],
                node->conflict_resolution == CONFLICT_SIBLINGS ? "siblings" : "last-write-wins",
                node->max_siblings, node->inline_elements, world->group_size);
     if (world->mixed) {

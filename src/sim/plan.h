@@ -103,7 +103,7 @@ enum plan_mode {
     PLAN_REAPING, /* much is deleted, and forgotten at once, while frames are late, whatever the seed says */
     PLAN_MEMBERS,     /* nodes join and leave, whatever the seed says */
     PLAN_COUNTING,    /* counters are changed while nodes are parted, whatever the seed says */
-    PLAN_CONDITIONAL, /* most turns send conditional writes, whatever the seed says */
+    PLAN_CONDITIONAL, /* rows are in memory and quorums usual, whatever the seed says */
     PLAN_CHURN,       /* machines lose their disks for good while others join and leave */
     PLAN_UNSYNCED,   /* one of the others without `appendfsync always`, and the power fails often */
     PLAN_SUSPENDING, /* nodes are suspended in the middle of requests, and nothing else */
@@ -144,7 +144,6 @@ struct plan {
     uint32_t app_database;
     uint64_t rush_period_us;             /* their clients begin something so often, */
     uint64_t rush_us;                    /* all within so long */
-    bool ordered_pipelines;              /* as the directive */
     uint32_t fault_weights[FAULT_KINDS]; /* 0: off */
     uint64_t fault_mean_us;              /* between two faults; 0: none at all */
     uint64_t fault_length_us;            /* mean, of those that last */

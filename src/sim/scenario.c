@@ -4,21 +4,25 @@
 #include <assert.h>
 #include <string.h>
 
+static const struct scenario *(*const lists[])(size_t *count) = {
+    scenario_list_core, scenario_list_owners, scenario_list_types};
+
 size_t scenario_count(void) {
-    size_t core, types;
-    scenario_list_core(&core);
-    scenario_list_types(&types);
-    return core + types;
+    size_t sum = 0, count;
+    for (size_t k = 0; k < sizeof lists / sizeof *lists; k++) {
+        lists[k](&count);
+        sum += count;
+    }
+    return sum;
 }
 
 const struct scenario *scenario_at(size_t i) {
-    size_t count;
-    const struct scenario *core = scenario_list_core(&count);
     assert(i < scenario_count());
-    if (i < count)
-        return &core[i];
-    i -= count;
-    return &scenario_list_types(&count)[i];
+    for (size_t k = 0, count;; k++, i -= count) {
+        const struct scenario *list = lists[k](&count);
+        if (i < count)
+            return &list[i];
+    }
 }
 
 const struct scenario *scenario_find(const char *name) {

@@ -17,11 +17,12 @@ struct scenario {
     void (*tell)(struct cluster *c);
 };
 
-/* The two lists that they are kept in. Static storage. */
+/* The lists that they are kept in. Static storage. */
 const struct scenario *scenario_list_core(size_t *count);
 const struct scenario *scenario_list_types(size_t *count);
+const struct scenario *scenario_list_owners(size_t *count);
 
-/* How many there are in both lists. */
+/* How many there are in all lists. */
 size_t scenario_count(void);
 
 /* Number `i` of those, in the order in which they are best read. */
@@ -77,7 +78,6 @@ void scenario_removal_in_a_page_without_its_key(struct cluster *c);
 void scenario_paged_write_sends_little(struct cluster *c);
 void scenario_busy_collection_stretches_time(struct cluster *c);
 void scenario_fallback_is_sent_little(struct cluster *c);
-void scenario_deltas_outrun_a_whole_row(struct cluster *c);
 void scenario_brief_reads_repair(struct cluster *c);
 void scenario_digests_of_unequal_copies(struct cluster *c);
 void scenario_sweep_meets_a_new_member(struct cluster *c);
@@ -92,17 +92,14 @@ void scenario_queue_leaves_nothing(struct cluster *c);
 
 /* scenario_paged_turns.c: commands on pages that take one round trip. */
 void scenario_paged_write_in_one_trip(struct cluster *c);
-void scenario_anchors_wait_for_all_homes(struct cluster *c);
 void scenario_trusted_summaries_are_right(struct cluster *c);
 void scenario_wrong_summary_is_found(struct cluster *c);
 void scenario_paged_read_is_confirmed(struct cluster *c);
 void scenario_reads_unchecked(struct cluster *c);
 void scenario_each_row_for_itself(struct cluster *c);
 void scenario_doubt_asks_all_homes(struct cluster *c);
-void scenario_lost_yes_for_pages(struct cluster *c);
 void scenario_pages_meet_a_partition(struct cluster *c);
 void scenario_no_then_yes(struct cluster *c);
-void scenario_refuser_is_sent_little(struct cluster *c);
 void scenario_changes_wait_for_a_page(struct cluster *c);
 void scenario_changes_wait_for_a_row(struct cluster *c);
 void scenario_many_pages_take_longer(struct cluster *c);
@@ -114,7 +111,6 @@ void scenario_too_large_fails_alone(struct cluster *c);
 void scenario_long_pages_come_in_waves(struct cluster *c);
 void scenario_failed_order_leaves_nothing(struct cluster *c);
 void scenario_new_writer_sends_little(struct cluster *c);
-void scenario_pages_are_read_with_the_head(struct cluster *c);
 void scenario_pages_wait_for_another_turn(struct cluster *c);
 void scenario_anchor_only_in_a_hint(struct cluster *c);
 void scenario_page_only_in_a_hint(struct cluster *c);
@@ -172,7 +168,6 @@ void scenario_half_written_append_returns(struct cluster *none);
 void scenario_stamps_ahead_after_a_crash(struct cluster *c);
 void scenario_write_held_through_a_suspension(struct cluster *c);
 void scenario_write_waits_for_the_founding(struct cluster *c);
-void scenario_deletion_overtakes_a_set(struct cluster *c);
 void scenario_earlier_field_hides_a_later_one(struct cluster *c);
 void scenario_page_comes_before_its_anchor(struct cluster *c);
 void scenario_write_expires_in_a_suspension(struct cluster *c);
@@ -188,13 +183,10 @@ void scenario_words_of_elements_get_lost(struct cluster *c);
 void scenario_who_knew_the_waiting_dies(struct cluster *c);
 
 /* scenario_turns.c: how their turns end. */
-void scenario_rmw_shares_the_outcome(struct cluster *c);
 void scenario_del_comes_late(struct cluster *c);
 void scenario_rmw_at_a_woken_home(struct cluster *c);
 void scenario_rmw_at_a_woken_neighbour(struct cluster *c);
-void scenario_rmw_home_lost_between_rounds(struct cluster *c);
 void scenario_rmw_nothing_to_do(struct cluster *c);
-void scenario_rmw_last_write_wins(struct cluster *c);
 void scenario_rmw_beside_many_writes(struct cluster *c);
 void scenario_turn_without_a_read(struct cluster *c);
 void scenario_removal_without_a_dot(struct cluster *c);
@@ -202,31 +194,7 @@ void scenario_counts_its_own_attempt(struct cluster *c);
 void scenario_nothing_to_do_unasked(struct cluster *c);
 void scenario_knows_no_more_is_not_equal(struct cluster *c);
 void scenario_same_but_not_on_disk(struct cluster *c);
-void scenario_own_copy_left_open(struct cluster *c);
 void scenario_attempt_leaks_by_repair(struct cluster *c);
-void scenario_silence_taken_for_no(struct cluster *c);
-void scenario_older_nodes_confirm_nothing(struct cluster *c);
-void scenario_turn_in_one_trip(struct cluster *c);
-void scenario_hint_of_an_attempt(struct cluster *c);
-void scenario_first_yes_decides(struct cluster *c);
-void scenario_lost_yes_is_unknown(struct cluster *c);
-void scenario_dot_of_a_lost_turn(struct cluster *c);
-void scenario_write_beside_an_attempt(struct cluster *c);
-void scenario_attempt_overtakes_a_turn(struct cluster *c);
-void scenario_attempt_overtakes_a_long_turn(struct cluster *c);
-void scenario_attempt_meets_a_partition(struct cluster *c);
-void scenario_half_withdrawn(struct cluster *c);
-void scenario_yes_forgotten(struct cluster *c);
-void scenario_two_agree_after_a_partition(struct cluster *c);
-void scenario_nothing_to_write(struct cluster *c);
-void scenario_proposal_saves_the_hop(struct cluster *c);
-void scenario_proposals_at_once(struct cluster *c);
-void scenario_proposal_from_an_old_copy(struct cluster *c);
-void scenario_proposal_of_a_burnt_dot(struct cluster *c);
-void scenario_proposal_without_an_answer(struct cluster *c);
-void scenario_proposal_held_through_a_suspension(struct cluster *c);
-void scenario_proposal_by_another_clock(struct cluster *c);
-void scenario_proposal_wakes_nobody(struct cluster *c);
 
 /* scenario_multi.c: transactions over several keys. */
 void scenario_transaction_cut_off(struct cluster *c);
@@ -565,5 +533,43 @@ void scenario_flush_beside_a_failing_fallback(struct cluster *c);
 void scenario_removal_beside_busy_keys(struct cluster *c);
 void scenario_rebuild_does_not_pause(struct cluster *c);
 void scenario_removal_beside_a_bad_disk(struct cluster *c);
+
+/* Of owners. They make their own clusters. `model` is NULL, or says which bug is planted. */
+void scenario_pop_outlives_its_owner(struct cluster *model);
+void scenario_owner_comes_back(struct cluster *model);
+void scenario_open_rows_spread(struct cluster *model);
+void scenario_applied_without_a_majority(struct cluster *model);
+void scenario_longest_log_wins(struct cluster *model);
+void scenario_half_a_transaction(struct cluster *model);
+void scenario_deposed_owner_writes(struct cluster *model);
+void scenario_restart_forgets_a_promise(struct cluster *model);
+void scenario_read_without_a_round(struct cluster *model);
+void scenario_round_after_a_gap(struct cluster *model);
+void scenario_trimmed_too_soon(struct cluster *model);
+void scenario_owner_trusts_its_copy(struct cluster *model);
+void scenario_no_op_rests_on_one_copy(struct cluster *model);
+void scenario_owners_duel(struct cluster *model);
+void scenario_long_script_deposes_its_owner(struct cluster *model);
+void scenario_delta_fits_one_encoding(struct cluster *model);
+void scenario_owners_actor_is_reaped(struct cluster *model);
+void scenario_pipeline_overtakes(struct cluster *model);
+void scenario_repeated_read_sees_later_write(struct cluster *model);
+void scenario_reply_of_the_old_owner(struct cluster *model);
+void scenario_repeat_after_forgetting(struct cluster *model);
+void scenario_repeat_after_restarts(struct cluster *model);
+void scenario_unknown_hides_an_open_one(struct cluster *model);
+void scenario_restart_keeps_its_vote(struct cluster *model);
+void scenario_old_log_after_restarts(struct cluster *model);
+void scenario_lost_dots_not_burnt(struct cluster *model);
+void scenario_set_behind_the_owners_back(struct cluster *model);
+void scenario_set_misses_the_overlay(struct cluster *model);
+void scenario_owner_shares_its_actor(struct cluster *model);
+void scenario_set_before_the_first_round(struct cluster *model);
+void scenario_read_before_the_promise(struct cluster *model);
+void scenario_base_dies_with_its_owner(struct cluster *model);
+void scenario_far_owner_stays(struct cluster *model);
+void scenario_repeat_without_its_copies(struct cluster *model);
+void scenario_script_finds_a_paged_key(struct cluster *model);
+void scenario_long_batch_is_cut_short(struct cluster *model);
 
 #endif

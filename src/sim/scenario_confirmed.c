@@ -1,5 +1,5 @@
-/* Scenarios: turns that have their copy confirmed instead of reading the other homes
- * (replication/requests/op_confirm.h). Most are named after what goes wrong with a simpler rule.
+/* Scenarios: an owner has its copy confirmed by the others' hashes, and nodes without an owner read
+ * each other. Most are named after what goes wrong with a simpler rule.
  * All rows are in memory, and the key's homes are n1, n2 and n3 of five nodes. */
 #include <stdio.h>
 #include <string.h>
@@ -13,7 +13,7 @@ static struct cluster *begin_with(char key[32], const char *first, uint64_t n3_s
     struct world_conf conf;
     cluster_conf(&conf, 5);
     conf.memory = conf.resident = true;
-    conf.node.r = 3; /* so that no write is a conditional one */
+    conf.node.r = 3;
     struct cluster *c = cluster_make(&conf);
     world_node_conf(cluster_world(c), 2)->protocol = n3_speaks;
     cluster_form(c);
@@ -69,7 +69,7 @@ static void race(struct cluster *c, const char *key, const char *command, unsign
 
 void scenario_removal_without_a_dot(struct cluster *c) {
     char key[32], got[32] = "";
-    c = begin(key, "RPUSH $k a b c d e f g h i j k l m n o p");
+    c = begin_with(key, "RPUSH $k a b c d e f g h i j k l m n o p", PROTOCOL_WITHOUT_OWNERS);
     cluster_cut(c, 4, 1);
     cluster_elapse_ms(c, 10);
     for (unsigned i = 0; i < 8; i++) {
@@ -87,12 +87,12 @@ void scenario_removal_without_a_dot(struct cluster *c) {
 
 void scenario_counts_its_own_attempt(struct cluster *c) {
     char key[32];
-    c = begin(key, "APPEND $k 0");
+    c = begin_with(key, "APPEND $k 0", PROTOCOL_WITHOUT_OWNERS);
     cluster_cut(c, 4, 1);
     cluster_elapse_ms(c, 10);
     for (unsigned i = 0; i < 8; i++) {
         struct op *ops[2];
-        cluster_keep(c, 1, 2, WIRE_COMPARE_ANSWER, i < 4); /* n1 reads while n2 waits for this */
+        cluster_keep(c, 1, 2, WIRE_READ_ANSWER, i < 4); /* n1 reads while n2 waits for this */
         race(c, key, "APPEND $k +", i % 4, ops);
         const int64_t lengths =
             reply_number(shown_word(c, ops[0])) + reply_number(shown_word(c, ops[1]));
@@ -123,7 +123,7 @@ void scenario_knows_no_more_is_not_equal(struct cluster *c) {
     cluster_lose(c, 3, 2, WIRE_WRITE, 1);
     struct op *set = cluster_set_later(c, 3, key, "x");
     cluster_elapse_ms(c, 20);
-    cluster_keep(c, 3, 1, WIRE_COMPARE_ANSWER, 1);
+    cluster_keep(c, 3, 1, WIRE_OWNERS, 1);
     struct op *append = shown_send(c, 1, key, "APPEND $k a\nGET $k");
     cluster_elapse_ms(c, 20);
     cluster_expect_true(c, cluster_release(c) == 1, "n3 was asked to confirm");
@@ -137,7 +137,7 @@ void scenario_knows_no_more_is_not_equal(struct cluster *c) {
 void scenario_same_but_not_on_disk(struct cluster *c) {
     char key[32];
     c = begin(key, "GETDEL $k");
-    cluster_keep(c, 3, 1, WIRE_COMPARE_ANSWER, 1);
+    cluster_keep(c, 3, 1, WIRE_OWNERS, 1);
     struct op *setnx = shown_send(c, 1, key, "SETNX $k y");
     cluster_elapse_ms(c, 20);
     world_disk_conf(cluster_world(c))->commit_min_us = 100000;
@@ -149,22 +149,6 @@ void scenario_same_but_not_on_disk(struct cluster *c) {
     cluster_crash_losing_unsynced(c, 1);
     cluster_expect_true(c, cluster_await(c, setnx)->err != RD_OK, "it has not been answered");
     cluster_stop(&c);
-}
-
-/* A SET reaches n1 while a confirmation is on its way, and a second one only the other homes. */
-void scenario_own_copy_left_open(struct cluster *c) {
-    char key[32];
-    c = begin(key, "APPEND $k 0");
-    cluster_keep(c, 3, 1, WIRE_COMPARE_ANSWER, 1);
-    struct op *setnx = shown_send(c, 1, key, "SETNX $k y");
-    cluster_elapse_ms(c, 20);
-    const struct op *written = cluster_dynset(c, 2, key, "x", cluster_get(c, 2, key));
-    cluster_lose(c, 2, 1, WIRE_WRITE, 1);
-    cluster_dynset(c, 2, key, NULL, written);
-    cluster_elapse_ms(c, 20);
-    cluster_expect_true(c, cluster_release(c) == 1, "n3 was asked to confirm");
-    cluster_expect_reply(c, setnx, "1");
-    end(c, key, "y");
 }
 
 /* n1 hears nothing after it has asked. There is no attempt that a repair or a hint could spread. */
@@ -179,29 +163,4 @@ void scenario_attempt_leaks_by_repair(struct cluster *c) {
     cluster_await_up(c, 1);
     cluster_repair(c);
     end(c, key, "0");
-}
-
-/* One confirmation is lost. Another comes when its turn has begun to read. */
-void scenario_silence_taken_for_no(struct cluster *c) {
-    char key[32];
-    c = begin(key, "APPEND $k 0");
-    cluster_lose(c, 3, 1, WIRE_COMPARE_ANSWER, 1);
-    shown_ask(c, 1, key, "APPEND $k a\nGET $k", "2 0a");
-    cluster_elapse_ms(c, 1000);
-    cluster_keep(c, 3, 1, WIRE_COMPARE_ANSWER, 1);
-    keep_from_n1(c, WIRE_READ);
-    struct op *append = shown_send(c, 1, key, "APPEND $k b\nGET $k");
-    cluster_elapse_ms(c, world_node_conf(cluster_world(c), 0)->request_timeout_ms / 3);
-    cluster_expect_true(c, cluster_release(c) == 3, "it has asked, and then begun to read");
-    cluster_expect_reply(c, append, "3 0ab");
-    end(c, key, "0ab");
-}
-
-void scenario_older_nodes_confirm_nothing(struct cluster *c) {
-    char key[32];
-    c = begin_with(key, "APPEND $k 0", NODE_PROTOCOL_OLDEST);
-    keep_from_n1(c, WIRE_COMPARE);
-    shown_ask(c, 1, key, "APPEND $k a\nGET $k", "2 0a");
-    cluster_expect_true(c, cluster_release(c) == 0, "nobody was asked to confirm");
-    cluster_stop(&c);
 }

@@ -248,8 +248,14 @@ void scenario_a_part_for_each_start(struct cluster *c) {
     tell_twice(c, a_part_for_each_start);
 }
 
-/* A new cluster keeps ordinary strings while all homes answer, and counters when one does not. */
+/* A cluster without owners keeps ordinary strings while all homes answer, and counters when one
+ * does not. */
 void scenario_counters_begin_with_a_fault(struct cluster *c) {
+    struct world_conf conf;
+    cluster_conf(&conf, 5);
+    conf.node.protocol = PROTOCOL_WITHOUT_OWNERS;
+    c = cluster_make(&conf);
+    cluster_form(c);
     struct tale t = {.c = c, .field = ""};
     shown_begin(c, t.key);
     add(&t, 2, 5);
@@ -261,6 +267,7 @@ void scenario_counters_begin_with_a_fault(struct cluster *c) {
     add(&t, 1, 1);
     add(&t, 2, 100);
     expect(&t, "111");
+    cluster_stop(&c);
 }
 
 /* A client reads a counter, which is incremented before it writes with that context. */

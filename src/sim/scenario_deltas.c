@@ -56,14 +56,14 @@ static void expect_end(struct cluster *c, const char *key, const char *text) {
     }
 }
 
-/* n3 misses a change. For the next one it is sent the whole string, and deltas again after that. */
+/* n3 loses its copy. For the next change it is sent the whole string, and deltas again after that. */
 void scenario_long_string_changes_a_little(struct cluster *c) {
     char key[32];
     assert(c == NULL);
     c = begin(DELTA_PROTOCOL, key);
     cluster_expect_true(c, copies_for_two(c, key) == 0, "the changes have come as deltas");
     expect_end(c, key, "ab");
-    cluster_lose(c, 1, 3, WIRE_WRITE, 1);
+    cluster_erase(c, 3, key);
     cluster_expect_true(c, copies_for_two(c, key) == 1, "n3 is sent all of it once");
     expect_end(c, key, "abab");
     cluster_expect_true(c, copies_for_two(c, key) == 0, "n3 has caught up");

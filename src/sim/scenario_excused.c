@@ -24,6 +24,7 @@ static void strand_append(int64_t ahead_ms, const char *values) {
     char key[32];
     cluster_conf(&conf, 3);
     conf.node.sloppy_quorum = false;
+    conf.node.protocol = PROTOCOL_WITHOUT_OWNERS;
     struct cluster *c = cluster_make(&conf);
     cluster_form(c);
     cluster_key_at(c, n123, 3, key);
@@ -311,32 +312,6 @@ void scenario_write_waits_for_the_founding(struct cluster *c) {
 }
 
 /* ---- deletion_overtakes_a_set ---------------------------------------------------------------- */
-
-/* With N=2, R=1 and W=1 a DEL at one home can come before the SET that the other has acknowledged,
- * and the value stays. The clients that go on after a loss of disks do that by chance. */
-void scenario_deletion_overtakes_a_set(struct cluster *c) {
-    struct world_conf conf;
-    assert(c == NULL);
-    cluster_conf(&conf, 2);
-    conf.node.n = 2;
-    conf.node.r = conf.node.w = 1;
-    c = cluster_make(&conf);
-    cluster_form(c);
-    cluster_set(c, 1, "key", "old");
-    cluster_elapse_ms(c, 100);
-    cluster_keep(c, 1, 2, WIRE_WRITE, 1);
-    const uint64_t set_us = cluster_set(c, 1, "key", "new")->answered_us;
-    const struct op *deletion = cluster_del(c, 2, "key");
-    cluster_release(c);
-    cluster_elapse_ms(c, 2000);
-    cluster_expect_everywhere(c, "key", "new");
-    cluster_expect_true(c, check_adopted_may_miss(&conf.node, set_us, deletion),
-                        "that is expected");
-    deletion = cluster_del(c, 2, "key");
-    cluster_expect_everywhere(c, "key", "");
-    cluster_expect_true(c, !check_adopted_may_miss(&conf.node, set_us, deletion), "so is that");
-    cluster_stop(&c);
-}
 
 /* ---- earlier_field_hides_a_later_one, page_comes_before_its_anchor --------------------------- */
 

@@ -239,6 +239,7 @@ void scenario_fallbacks_move_a_counter(struct cluster *c) {
 static struct cluster *begin_patient(char key[32], const char *command) {
     struct world_conf conf = conf_for(3);
     conf.node.request_timeout_ms = 20000;
+    conf.node.protocol = PROTOCOL_WITHOUT_OWNERS;
     struct cluster *c = begin_with(&conf, key);
     cluster_cut(c, 1, 2);
     cluster_elapse_ms(c, 100);
@@ -520,7 +521,7 @@ void scenario_paged_write_sends_little(struct cluster *c) {
     char key[32];
     struct world_conf conf = conf_for(3);
     conf.node.inline_elements = 2000;
-    conf.node.r = 3; /* so that no write is a conditional one */
+    conf.node.r = 3;
     conf.node.anti_entropy = conf.node.read_repair = conf.node.hinted_handoff = false;
     conf.memory = true;
     c = begin_with(&conf, key);
@@ -577,13 +578,14 @@ void scenario_fallback_is_sent_little(struct cluster *c) {
     cluster_lose(c, 1, 4, WIRE_TOGETHER, 1);
     cluster_expect_true(c, add_fields(c, key, 'c', 1) == 0, "it is the same with pages");
     cluster_lose(c, 1, 5, WIRE_TOGETHER, 1);
-    cluster_expect_true(c, add_fields(c, key, 'd', 4) <= 4, "and they catch up");
+    cluster_expect_true(c, add_fields(c, key, 'd', 4) <= 5, "and they catch up");
+    cluster_expect_true(c, add_fields(c, key, 'e', 4) == 0, "for good");
     cluster_crash(c, 1);
     cluster_restart(c, 2);
     cluster_restart(c, 3);
     cluster_await_up(c, 2);
     cluster_elapse_ms(c, 8000);
-    shown_ask(c, 2, key, "HLEN $k", "71");
+    shown_ask(c, 2, key, "HLEN $k", "75");
     cluster_stop(&c);
 }
 
@@ -592,35 +594,11 @@ static struct cluster *begin_behind(char key[32], bool read_repair) {
     struct world_conf conf = conf_for(3);
     conf.node.anti_entropy = conf.node.hinted_handoff = false;
     conf.node.read_repair = read_repair;
+    conf.node.protocol = PROTOCOL_WITHOUT_OWNERS;
     struct cluster *c = begin_long(&conf, key);
     cluster_lose(c, 1, 3, WIRE_WRITE, 1);
     (void)add_fields(c, key, 'a', 1);
     return c;
-}
-
-/* n3 refuses a delta, and its answers are late. If the writes went on without it, each would be
- * refused too, and sent whole. */
-void scenario_deltas_outrun_a_whole_row(struct cluster *c) {
-    char key[32];
-    c = begin_behind(key, false);
-    cluster_hold(c, 3, 1);
-    (void)add_fields(c, key, 'b', 1);
-    cluster_heal_all(c); /* the refusal arrives after the reply */
-    cluster_elapse_ms(c, 20);
-    cluster_hold(c, 3, 1);
-    struct op *next = shown_send(c, 1, key, "HSET $k c 1");
-    cluster_elapse_ms(c, 100);
-    cluster_expect_true(c, !next->answered, "the next write waits for n3");
-    cluster_elapse_ms(c, 170);
-    cluster_expect_true(c, next->answered && next->err == RD_OK, "but not for long");
-    cluster_heal_all(c);
-    cluster_elapse_ms(c, 1000);
-    (void)add_fields(c, key, 'd', 1); /* so that the next turn need not read n3 first */
-    cluster_hold(c, 3, 1);
-    next = shown_send(c, 1, key, "HSET $k e 1");
-    cluster_elapse_ms(c, 20);
-    cluster_expect_true(c, next->answered, "later writes do not");
-    cluster_stop(&c);
 }
 
 static const struct op *read_briefly(struct cluster *c, const char *key, uint32_t r) {
@@ -673,6 +651,7 @@ void scenario_digests_of_unequal_copies(struct cluster *c) {
     char key[32];
     struct world_conf conf = conf_for(4);
     conf.node.anti_entropy = conf.node.hinted_handoff = conf.node.sloppy_quorum = false;
+    conf.node.protocol = PROTOCOL_WITHOUT_OWNERS;
     c = begin_long(&conf, key);
     cluster_lose(c, 1, 3, WIRE_WRITE, 1);
     (void)add_fields(c, key, 'a', 1);

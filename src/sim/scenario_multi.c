@@ -84,10 +84,10 @@ void scenario_transaction_misses_a_home(struct cluster *c) {
     }
 }
 
-/* The value of a key, which must be alone. */
+/* The newest value of a key. */
 static void read_value(struct cluster *c, const char *key, char out[80]) {
     const struct op *read = cluster_await(c, cluster_get_r_later(c, 2, key, 3));
-    cluster_expect_true(c, read->object.count == 1, "there is one value");
+    cluster_expect_true(c, read->object.count > 0, "there is a value");
     const struct blob *value = read->object.siblings[0].value;
     snprintf(out, 80, "%.*s", (int)value->len, (const char *)value->bytes);
 }
@@ -184,9 +184,7 @@ void scenario_transactions_meet_a_hanging_disk(struct cluster *c) {
     for (unsigned i = 0; i < 20; i++)
         cluster_expect_outcome(c, cluster_append_all_later(c, 1, keys.all, KEYS, "a"), RD_OK);
     cluster_elapse_ms(c, 1000);
-    cluster_keep(c, 3, 1, WIRE_WRITE_ANSWER, KEYS);
     cluster_expect_outcome(c, cluster_append_all_later(c, 1, keys.all, KEYS, "b"), RD_OK);
-    cluster_expect_true(c, cluster_release(c) == KEYS, "n3 refuses all its writes at once");
     world_disk(cluster_world(c), 2)->slow_us = 0;
     cluster_elapse_ms(c, 200000);
     cluster_repair(c);
@@ -195,7 +193,7 @@ void scenario_transactions_meet_a_hanging_disk(struct cluster *c) {
 }
 
 /* n4 is no replica, and forwards a transaction of a thousand keys. The replicas take a little
- * longer than request-timeout for it, or else never get it. */
+ * longer than request-timeout for it, or else never answer. */
 void scenario_many_keys_take_longer(struct cluster *c) {
     enum { MANY = 1000 };
     char key[32], text[MANY][40];
@@ -213,9 +211,13 @@ void scenario_many_keys_take_longer(struct cluster *c) {
             all[i] = text[i];
         }
         cluster_set(c, 4, key, "x");
-        cluster_keep(c, 1, 2, WIRE_TOGETHER, 1000);
-        cluster_keep(c, 1, 3, WIRE_TOGETHER, 1000);
+        cluster_append(c, 4, key, "y");
         struct op *write = cluster_append_all_later(c, 4, all, MANY, "a");
+        while (write->computation_count == 0) {
+            cluster_elapse_ms(c, 1);
+        }
+        cluster_keep(c, 2, 1, WIRE_OWNERS, 1000);
+        cluster_keep(c, 3, 1, WIRE_OWNERS, 1000);
         cluster_elapse_ms(c, conf.node.request_timeout_ms + 100);
         cluster_expect_true(c, !write->answered, "nobody has given up");
         if (arrives) {

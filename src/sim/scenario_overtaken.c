@@ -89,15 +89,17 @@ static void append_beside_set(struct cluster *c, const unsigned nodes[3]) {
     cluster_set(c, nodes[2], key, "old");
     cluster_skew_ms(c, nodes[2], 0);
     cluster_elapse_ms(c, 10);
-    cluster_keep(c, nodes[0], nodes[1], WIRE_WRITE, 1);
-    cluster_keep(c, nodes[0], nodes[2], WIRE_WRITE, 1);
+    cluster_command(c, nodes[0], "INCR {%s}other", key);
+    cluster_elapse_ms(c, 10);
     struct op *append = cluster_append_later(c, nodes[0], key, "+");
-    append->r = 3; /* so that it is no conditional write */
+    cluster_elapse_ms(c, 1); /* the followers confirm its copy, and then hear no more */
+    cluster_keep(c, nodes[0], nodes[1], WIRE_OWNERS, 1);
+    cluster_keep(c, nodes[0], nodes[2], WIRE_OWNERS, 1);
     cluster_elapse_ms(c, 10);
     cluster_lose(c, nodes[1], nodes[0], WIRE_WRITE, 1);
     cluster_set(c, nodes[1], key, "new");
     cluster_release(c);
-    cluster_elapse_ms(c, 2);
+    cluster_elapse_ms(c, 5);
     cluster_expect_stored(c, nodes[2], key, "{new old+}");
     cluster_expect_outcome(c, append, RD_OK);
     cluster_elapse_ms(c, 2000);

@@ -1,5 +1,4 @@
-/* Scenarios: commands on a collection with pages that take one round trip, as a conditional write
- * (replication/requests/op_conditional.h) or with confirmed copies. The key's homes are n1, n2 and
+/* Scenarios: commands on a collection with pages at their owner. The key's homes are n1, n2 and
  * n3. Its own object takes two elements here, and a page one. */
 #include <stdio.h>
 #include <string.h>
@@ -19,8 +18,7 @@ static uint64_t bytes_sent(struct cluster *c) {
     return stats.bytes;
 }
 
-/* n1 writes conditionally only to peers that have just answered something. It asks about a key
- * that nobody writes, so that nothing is repaired. */
+/* n1 asks about a key that nobody writes, so that it has heard all, and nothing is repaired. */
 static void hear_homes(struct cluster *c, const char *key) {
     char other[40];
     snprintf(other, sizeof other, "{%s}other", key);
@@ -58,18 +56,6 @@ static struct cluster *begin(char key[32]) {
 static void ask(struct cluster *c, const char *key, const char *command, const char *reply) {
     shown_ask(c, 1, key, command, reply);
     cluster_elapse_ms(c, 10);
-}
-
-/* As ask. It is sent as a conditional write, which all refuse or not. */
-static void ask_conditionally(struct cluster *c, const char *key, const char *command,
-                              const char *reply, bool refused) {
-    const struct node_stats before = shown_stats(c);
-    ask(c, key, command, reply);
-    const struct node_stats after = shown_stats(c);
-    cluster_expect_true(c, after.conditional_writes == before.conditional_writes + 1,
-                        "the write was conditional");
-    cluster_expect_true(c, after.conditional_refusals == before.conditional_refusals + refused,
-                        refused ? "all have refused it" : "it was taken");
 }
 
 static void keep_all(struct cluster *c, enum wire_kind kind) {
@@ -125,21 +111,14 @@ static size_t count_anchors(struct cluster *c, const char *key) {
     return count;
 }
 
-/* All homes have taken the write before, so anchors can go without asking anybody. But not after a
- * pause, in which one of them may have lost power. */
+/* All homes have taken the write before, so anchors can go without asking anybody. */
 void scenario_paged_write_in_one_trip(struct cluster *c) {
     char key[32];
     c = begin(key);
     for (unsigned i = 0; i < 70; i++) {
-        ask_conditionally(c, key, "HSET $k c 1", "0", false);
+        ask(c, key, "HSET $k c 1", "0");
         cluster_expect_true(c, count_anchors(c, key) < ANCHORS_MOST_UNASKED, "anchors stay few");
     }
-    while (count_anchors(c, key) < ANCHORS_MOST_UNASKED / 2)
-        ask(c, key, "HSET $k c 1", "0");
-    cluster_elapse_ms(c, 2000);
-    hear_homes(c, key);
-    ask_conditionally(c, key, "HSET $k c 1", "0", false);
-    cluster_expect_true(c, count_anchors(c, key) > ANCHORS_MOST_UNASKED / 2, "none has gone");
     end(c, key, "1 1 1");
 }
 
@@ -149,7 +128,7 @@ static void confirm_read(const char *command) {
     char key[32];
     struct cluster *c = begin(key);
     keep_all(c, WIRE_READ);
-    cluster_keep(c, 3, 1, WIRE_COMPARE_ANSWER, 1);
+    cluster_keep(c, 3, 1, WIRE_OWNERS, 1);
     struct op *read = shown_send(c, 1, key, "%s", command);
     cluster_elapse_ms(c, 20);
     cluster_expect_true(c, !read->answered, "it waits for n3");
@@ -174,7 +153,7 @@ void scenario_reads_unchecked(struct cluster *c) {
     c = begin(key);
     write_behind_n1(c, key, "HSET $k c 2");
     repair_head_and_root(c, key);
-    ask_conditionally(c, key, "HVALS $k\nHSET $k a 5", "1 1 2 0", true);
+    ask(c, key, "HVALS $k\nHSET $k a 5", "1 1 2 0");
     end(c, key, "5 1 2");
 }
 
@@ -184,7 +163,7 @@ void scenario_each_row_for_itself(struct cluster *c) {
     c = begin(key);
     write_behind_n1(c, key, "HSET $k c 2");
     repair_head_and_root(c, key);
-    ask_conditionally(c, key, "HINCRBY $k a 1\nHINCRBY $k c 1", "2 3", true);
+    ask(c, key, "HINCRBY $k a 1\nHINCRBY $k c 1", "2 3");
     end(c, key, "2 1 3");
 }
 
@@ -194,32 +173,10 @@ void scenario_doubt_asks_all_homes(struct cluster *c) {
     c = begin(key);
     write_behind_n1(c, key, "HSET $k d 1");
     repair_head_and_root(c, key);
-    const uint64_t before = shown_stats(c).conditional_writes;
     ask(c, key, "HGET $k d\nHSET $k d 2", "1 0");
     ask(c, key, "HGETDEL $k FIELDS 4 a b c d", "1 1 1 2");
-    cluster_expect_true(c, shown_stats(c).conditional_writes == before, "neither was conditional");
     cluster_expect_true(c, count_anchors(c, key) == 0, "the key is gone with its last field");
     cluster_stop(&c);
-}
-
-/* n2 takes two commands that share a turn, but n1 never hears of it, and n3 is cut off. The next
- * write of n1 must not have their dots. */
-void scenario_lost_yes_for_pages(struct cluster *c) {
-    char key[32];
-    c = begin(key);
-    struct op *first = shown_send(c, 1, key, "HSET $k d 1");
-    struct op *second = shown_send(c, 1, key, "HSET $k e 1");
-    struct op *third = shown_send(c, 1, key, "HSET $k f 1");
-    cluster_expect_outcome(c, first, RD_OK);
-    cluster_silence(c, 2, 1);
-    cluster_silence(c, 3, 1);
-    cluster_expect_outcome(c, second, RD_EUNKNOWN);
-    cluster_expect_outcome(c, third, RD_EUNKNOWN);
-    cluster_expect_true(c, shown_stats(c).fresh_incarnations == 1, "n1 has a new incarnation");
-    heal(c, key);
-    shown_run(c, 1, key, "HSET $k g 1");
-    ask(c, key, "HLEN $k", "7");
-    end(c, key, "1 1 1 1 1 1 1");
 }
 
 /* n1 is cut off from both other homes just as it writes. Fallback replicas take all objects. */
@@ -250,7 +207,7 @@ void scenario_no_then_yes(struct cluster *c) {
     c = begin(key);
     world_network_conf(cluster_world(c))->duplicate_ppm = 1000000;
     world_disk_conf(cluster_world(c))->commit_min_us = 20000;
-    ask_conditionally(c, key, "HINCRBY $k c 1", "2", false);
+    ask(c, key, "HINCRBY $k c 1", "2");
     end(c, key, "1 1 2");
 }
 
@@ -335,56 +292,6 @@ void scenario_page_forgotten_in_part(struct cluster *c) {
     end(c, key, "1 1 2");
 }
 
-/* n3 refuses conditions for a while, since a hint for another key has just arrived. */
-static void make_n3_refuse(struct cluster *c, const char *key) {
-    char other[32];
-    cluster_key_at(c, (const unsigned[]){2, 1, 3}, 3, other);
-    cluster_lose(c, 2, 3, WIRE_WRITE, 1);
-    cluster_set(c, 2, other, "x");
-    while (shown_stats(c).hints_delivered == 0)
-        cluster_elapse_ms(c, 100);
-    hear_homes(c, key);
-}
-
-/* Who has refused a write may have had another head, though it has merged the write since. So
- * anchors pile up, until a write has its copies confirmed. */
-void scenario_anchors_wait_for_all_homes(struct cluster *c) {
-    struct world_conf conf = conf_for(3);
-    char key[32];
-    conf.node.hinted_handoff = true;
-    c = begin_with(&conf, key);
-    make_n3_refuse(c, key);
-    for (size_t count = count_anchors(c, key); count < ANCHORS_MOST_UNASKED; count++) {
-        ask_conditionally(c, key, "HSET $k c 1", "0", false);
-        cluster_expect_true(c, count_anchors(c, key) == count + 1, "no anchor has gone");
-    }
-    ask(c, key, "HDEL $k a", "1"); /* it adds no anchor, and removes some all the same */
-    cluster_expect_true(c, count_anchors(c, key) == 1, "only the oldest is left");
-    ask_conditionally(c, key, "HDEL $k b", "1", false);
-    end(c, key, "1");
-}
-
-/* n3 has the same copies, but refuses conditions. It is sent the changes once more, and not the
- * long object of the key. */
-void scenario_refuser_is_sent_little(struct cluster *c) {
-    char key[32];
-    for (unsigned late = 0; late < 2; late++) {
-        struct world_conf conf = conf_for(3);
-        conf.node.hinted_handoff = true;
-        c = begin_with(&conf, key);
-        make_head_long(c, key);
-        make_n3_refuse(c, key);
-        const uint64_t before = bytes_sent(c);
-        cluster_keep(c, 3, 1, WIRE_WRITE_ANSWER, late);
-        ask_conditionally(c, key, "HSET $k c 2", "0", false);
-        cluster_expect_true(c, cluster_release(c) == late, "n3 has refused it");
-        cluster_elapse_ms(c, 20);
-        cluster_expect_true(c, bytes_sent(c) - before < LONG_VALUE, "only changes were sent");
-        cluster_expect_true(c, cluster_repair(c) == 0, "n3 has them");
-        cluster_stop(&c);
-    }
-}
-
 /* n3 has half of its rows in memory, and a slow disk. While it reads a page for one write the next
  * one arrives, which must wait, or its changes would not fit. */
 void scenario_changes_wait_for_a_page(struct cluster *c) {
@@ -393,7 +300,7 @@ void scenario_changes_wait_for_a_page(struct cluster *c) {
     make_head_long(c, key);
     store_mem_set_resident(world_disk(cluster_world(c), 2)->store, false);
     world_disk(cluster_world(c), 2)->slow_us = 10000;
-    const uint64_t sent = shown_stats(c).conditional_writes, before = bytes_sent(c);
+    const uint64_t before = bytes_sent(c);
     for (unsigned i = 0; i < 30; i++) {
         if (i % 2 == 0)
             shown_run(c, 1, key, "HSET $k d%u 1", i);
@@ -401,7 +308,6 @@ void scenario_changes_wait_for_a_page(struct cluster *c) {
             shown_run(c, 1, key, "HSET $k c 1");
     }
     cluster_elapse_ms(c, 500);
-    cluster_expect_true(c, shown_stats(c).conditional_writes >= sent + 10, "many were conditional");
     cluster_expect_true(c, bytes_sent(c) - before < LONG_VALUE, "only changes were sent");
     cluster_expect_true(c, cluster_repair(c) == 0, "n3 has them");
     cluster_stop(&c);
@@ -410,7 +316,7 @@ void scenario_changes_wait_for_a_page(struct cluster *c) {
 /* The same of a key without pages. n3 has no row in memory at every second commit. */
 void scenario_changes_wait_for_a_row(struct cluster *c) {
     char key[32];
-    for (uint32_t r = 2; r <= 3; r++) { /* with 3 no write is conditional */
+    for (uint32_t r = 2; r <= 3; r++) {
         struct world_conf conf = conf_for(3);
         conf.node.inline_elements = 100;
         conf.node.r = r;
@@ -439,15 +345,24 @@ static struct op *write_many_pages(struct cluster *c, unsigned node, const char 
     return op;
 }
 
+/* When the followers are sent the pages, n1 gets none of their answers any more. */
+static void keep_answers_when_written(struct cluster *c) {
+    const uint64_t before = bytes_sent(c);
+    while (bytes_sent(c) - before < 100 * MANY_FIELDS)
+        cluster_elapse_ms(c, 1);
+    cluster_keep(c, 2, 1, WIRE_OWNERS, 1000);
+    cluster_keep(c, 3, 1, WIRE_OWNERS, 1000);
+}
+
 /* n4 is no replica, and forwards the write. The replicas take a little longer than request-timeout
- * for it, or else never get it. */
+ * for it, or else never answer. */
 void scenario_many_pages_take_longer(struct cluster *c) {
     const struct world_conf conf = conf_for(4);
     char key[32];
     for (unsigned arrives = 0; arrives < 2; arrives++) {
         c = begin_with(&conf, key);
-        keep_all(c, WIRE_TOGETHER);
         struct op *write = write_many_pages(c, 4, key);
+        keep_answers_when_written(c);
         cluster_elapse_ms(c, conf.node.request_timeout_ms + 100);
         cluster_expect_true(c, !write->answered, "nobody has given up");
         if (arrives)
@@ -459,29 +374,21 @@ void scenario_many_pages_take_longer(struct cluster *c) {
     }
 }
 
-/* The same holds for a script that has computed for long, however few its pages are. n2 gives it
- * more time only if n1 is offline: else n1 could overtake it with a conditional write. */
+/* The same holds for a script that has computed for long, however few its pages are. */
 void scenario_long_attempts_take_longer(struct cluster *c) {
-    enum { AT_N1, N1_OFFLINE, N1_UNSEEN };
     const struct world_conf conf = conf_for(4);
     char key[32];
-    for (unsigned variant = AT_N1; variant <= N1_UNSEEN; variant++) {
-        c = begin_with(&conf, key);
-        if (variant == N1_OFFLINE)
-            cluster_crash(c, 1);
-        else if (variant == N1_UNSEEN)
-            cluster_cut(c, 4, 1);
-        cluster_elapse_ms(c, 10);
-        keep_all(c, WIRE_TOGETHER);
-        cluster_keep(c, 2, 1, WIRE_TOGETHER, 1000);
-        cluster_keep(c, 2, 3, WIRE_TOGETHER, 1000);
-        struct op *write = shown_send(c, 4, key, "HSET $k d 2");
-        write->computes_us = 200000;
-        cluster_elapse_ms(c, conf.node.request_timeout_ms + 100);
-        (void)cluster_release(c);
-        cluster_expect_outcome(c, write, variant == N1_UNSEEN ? RD_EUNKNOWN : RD_OK);
-        cluster_stop(&c);
-    }
+    c = begin_with(&conf, key);
+    struct op *write = shown_send(c, 4, key, "HSET $k d 2");
+    write->computes_us = 200000;
+    while (write->computation_count == 0)
+        cluster_elapse_ms(c, 1);
+    cluster_keep(c, 2, 1, WIRE_OWNERS, 1000);
+    cluster_keep(c, 3, 1, WIRE_OWNERS, 1000);
+    cluster_elapse_ms(c, conf.node.request_timeout_ms + 100);
+    (void)cluster_release(c);
+    cluster_expect_outcome(c, write, RD_OK);
+    cluster_stop(&c);
 }
 
 /* n1 has been asked for a write of many pages. n4 forwards a command, or a transaction of two keys,
@@ -518,9 +425,10 @@ void scenario_forwards_wait_behind_many_pages(struct cluster *c) {
  * outlast all the later ones, since a DEL at n3 has not seen it. */
 void scenario_anchor_before_the_cut(struct cluster *c) {
     char key[32];
-    for (uint32_t r = 2; r <= 3; r++) { /* with 3 no write is conditional */
+    for (uint32_t r = 2; r <= 3; r++) {
         struct world_conf conf = conf_for(5);
         conf.node.hinted_handoff = true;
+        conf.node.protocol = PROTOCOL_WITHOUT_OWNERS;
         c = begin_with(&conf, key);
         cluster_lose(c, 1, 3, WIRE_TOGETHER, 1);
         for (unsigned fallback = 4; fallback <= 5; fallback++)
@@ -579,28 +487,13 @@ void scenario_new_writer_sends_little(struct cluster *c) {
     cluster_stop(&c);
 }
 
-/* With n3 offline a write reads n2 first: the head, the root and the page in one round trip. */
-void scenario_pages_are_read_with_the_head(struct cluster *c) {
-    char key[32];
-    c = begin(key);
-    cluster_crash(c, 3);
-    cluster_elapse_ms(c, 8000);
-    cluster_keep(c, 1, 2, WIRE_READ, 1000);
-    struct op *write = shown_send(c, 1, key, "HSET $k c 2");
-    cluster_elapse_ms(c, 20);
-    cluster_expect_true(c, cluster_release(c) == 3, "all three are asked for at once");
-    cluster_keep(c, 1, 2, WIRE_READ, 1000);
-    cluster_expect_reply(c, write, "0");
-    cluster_expect_true(c, cluster_release(c) == 0, "nothing is read again");
-    cluster_stop(&c);
-}
-
-/* n2 cannot reach n1, and has a turn of its own. That reading of n1 has to wait for it, or both
- * would remove the same field. Only without n3 does n1 read head and pages together. */
+/* n2 cannot reach n1, and has begun to read. When n1 reads too, n2 has to read again, or both would
+ * remove the same field. */
 static void wait_for_another_turn(bool without_n3) {
     struct world_conf conf = conf_for(3);
     char key[32];
     conf.node.request_timeout_ms = 60000;
+    conf.node.protocol = PROTOCOL_WITHOUT_OWNERS;
     struct cluster *c = begin_with(&conf, key);
     cluster_cut(c, 1, 2);
     cluster_elapse_ms(c, 8000);
@@ -618,10 +511,9 @@ static void wait_for_another_turn(bool without_n3) {
     }
     struct op *at_n1 = shown_send(c, 1, key, "HDEL $k c");
     cluster_elapse_ms(c, 50);
-    cluster_expect_true(c, !at_n1->answered && !at_n2->answered, "n1 waits for the turn of n2");
     cluster_release(c);
-    cluster_expect_reply(c, at_n2, "1");
-    cluster_expect_reply(c, at_n1, "0");
+    cluster_expect_reply(c, at_n1, "1");
+    cluster_expect_reply(c, at_n2, "0");
     cluster_heal_all(c);
     cluster_await_up(c, 1);
     end(c, key, "1 1");

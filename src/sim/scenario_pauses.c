@@ -12,10 +12,11 @@
 
 struct pause {
     uint64_t seed;
-    bool confirms;    /* the other replicas confirm the first one's copy; else it reads them */
+    bool has_owner;   /* else the first home replica reads the others */
     bool transaction; /* the command is one on two keys */
     bool stops_clock; /* the whole machine is suspended, and its monotonic clock with it */
     uint64_t ms;
+    struct cluster *model; /* as for stage_conf */
 };
 
 struct stage {
@@ -26,8 +27,11 @@ struct stage {
 static struct stage begin(const struct pause *pause) {
     struct world_conf conf;
     cluster_conf(&conf, 3);
+    if (pause->model != NULL) {
+        conf.node.planted_bug = world_node_conf(cluster_world(pause->model), 0)->planted_bug;
+    }
     conf.seed = pause->seed;
-    conf.memory = conf.resident = pause->confirms;
+    conf.node.protocol = pause->has_owner ? NODE_PROTOCOL_NEWEST : PROTOCOL_WITHOUT_OWNERS;
     struct stage stage = {.c = cluster_make(&conf)};
     cluster_form(stage.c);
     cluster_set(stage.c, 1, "founded", "yes");
@@ -40,15 +44,15 @@ static struct op *suspend_behind_reading(const struct stage *stage, const struct
                                          const char *command) {
     struct cluster *c = stage->c;
     const unsigned first = stage->homes[0];
-    const enum wire_kind answer = pause->confirms ? WIRE_COMPARE_ANSWER : WIRE_READ_ANSWER;
+    const enum wire_kind answer = pause->has_owner ? WIRE_OWNERS : WIRE_READ_ANSWER;
+    cluster_command(c, first, "INCR {k}3");
     cluster_elapse_ms(c, 20);
     cluster_record(c, false);
     for (size_t i = 1; i < 3; i++) {
         cluster_keep(c, stage->homes[i], first, answer,
-                     pause->transaction && !pause->confirms ? 2 : 1);
+                     pause->transaction && !pause->has_owner ? 2 : 1);
     }
     struct op *op = cluster_command_later(c, first, "%s", command);
-    op->r = 3; /* so that it is no conditional write */
     cluster_elapse_ms(c, 5);
     world_pause(cluster_world(c), first - 1);
     cluster_expect_true(c, cluster_release(c) >= 2, "both other replicas have answered");
@@ -97,7 +101,7 @@ static void append_meets_set(const struct pause *pause) {
     }
     resume(&stage, pause, before);
     expect_newest(&stage, "newer", "newer+");
-    if (!pause->stops_clock) {
+    if (!pause->stops_clock && !pause->has_owner) {
         cluster_expect_outcome(c, append, RD_ENOQUORUM);
         cluster_expect_everywhere(c, "{k}2", "old");
     }
@@ -108,22 +112,21 @@ void scenario_pause_takes_back_a_write(struct cluster *none) {
     (void)none;
     for (unsigned i = 0; i < 4 * ORDERS; i++) {
         append_meets_set(&(struct pause){
-            .seed = i, .confirms = i % 2 == 0, .transaction = i / 2 % 2 == 0, .ms = 1200});
+            .seed = i, .has_owner = i % 2 == 0, .transaction = i / 2 % 2 == 0, .ms = 1200});
     }
 }
 
-void scenario_machine_is_suspended(struct cluster *none) {
-    (void)none;
+void scenario_machine_is_suspended(struct cluster *model) {
     for (unsigned i = 0; i < 2 * ORDERS; i++) {
-        append_meets_set(
-            &(struct pause){.seed = i, .confirms = i % 2 == 0, .stops_clock = true, .ms = 1200});
+        append_meets_set(&(struct pause){
+            .seed = i, .has_owner = i % 2 == 0, .stops_clock = true, .ms = 1200, .model = model});
     }
 }
 
 void scenario_pause_gives_a_lock_twice(struct cluster *none) {
     (void)none;
     for (unsigned i = 0; i < 4 * ORDERS; i++) {
-        const struct pause pause = {.seed = i, .confirms = i % 2 == 0};
+        const struct pause pause = {.seed = i, .has_owner = i % 2 == 0};
         struct stage stage = begin(&pause);
         struct op *late = suspend_behind_reading(&stage, &pause, "SET " KEY " first NX");
         const struct instant before = world_instant(cluster_world(stage.c), stage.homes[0] - 1);
@@ -132,7 +135,11 @@ void scenario_pause_gives_a_lock_twice(struct cluster *none) {
             stage.c, cluster_command_later(stage.c, stage.homes[1], "SET " KEY " second NX"), "OK");
         cluster_elapse_ms(stage.c, 200);
         resume(&stage, &pause, before);
-        cluster_expect_outcome(stage.c, late, RD_ENOQUORUM);
+        if (pause.has_owner) {
+            cluster_expect_reply(stage.c, late, "(nil)");
+        } else {
+            cluster_expect_outcome(stage.c, late, RD_ENOQUORUM);
+        }
         cluster_expect_everywhere(stage.c, KEY, "second");
         cluster_stop(&stage.c);
     }

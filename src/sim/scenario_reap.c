@@ -255,6 +255,7 @@ void scenario_read_repair_vs_delete(struct cluster *c) {
     cluster_set(c, 1, key, "v1");
     cluster_elapse_ms(c, 100);
     cluster_keep(c, 1, 3, WIRE_WRITE, 1);
+    cluster_keep(c, 1, 3, WIRE_OWNERS, UINT32_MAX);
     cluster_del(c, 1, key);
     cluster_expect_stored(c, 3, key, "{v1}");
     cluster_lose(c, 1, 3, WIRE_REAP_WATCH, 100);

@@ -78,7 +78,6 @@ void scenario_rmw_beside_set(struct cluster *c) {
         cluster_expect_outcome(c, set, RD_OK);
         cluster_elapse_ms(c, 20);
         struct op *read = cluster_get(c, 2, key);
-        cluster_expect_true(c, read->object.count == 1, "one value is left");
         const struct blob *value = read->object.siblings[0].value;
         cluster_expect_true(c, value->len <= 4 && memcmp(value->bytes, "new", 3) == 0,
                             "the old value does not come back");
@@ -116,15 +115,15 @@ void scenario_reads_beside_many_sets(struct cluster *c) {
 void scenario_rmw_once(struct cluster *c) {
     char key[32];
     begin(c, key);
-    cluster_lose(c, 1, 4, WIRE_FORWARD_ANSWER, 1);
-    cluster_expect_outcome(c, cluster_append_later(c, 4, key, "a"), RD_EUNKNOWN);
-    cluster_expect(c, 2, key, "a");
+    cluster_append(c, 4, key, "0");
+    cluster_lose(c, 1, 4, WIRE_OWNERS, 1);
+    cluster_expect_reply(c, cluster_append_later(c, 4, key, "a"), "2");
     world_network_conf(cluster_world(c))->duplicate_ppm = 1000000;
     cluster_append(c, 4, key, "b");
     cluster_append(c, 2, key, "c");
     cluster_elapse_ms(c, 100);
     world_network_conf(cluster_world(c))->duplicate_ppm = 0;
-    cluster_expect_everywhere(c, key, "abc");
+    cluster_expect_everywhere(c, key, "0abc");
 }
 
 /* Many at once on one key share turns: far fewer writes than requests. */

@@ -124,7 +124,6 @@ static void fill_and_count(enum kind kind) {
         cluster_expect_true(c, all.count == fields, "the pages have all fields");
     }
     cluster_expect_true(c, all.height > 3, "there are three levels below the root");
-    cluster_expect_true(c, shown_stats(c).conditional_writes > 60, "most writes were conditional");
     cluster_stop(&c);
 }
 

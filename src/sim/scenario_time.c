@@ -125,7 +125,7 @@ void scenario_lww_deleted_value_comes_late(struct cluster *c) {
     cluster_skew_ms(c, 1, 400);
     cluster_keep(c, 1, 3, WIRE_WRITE, 1);
     cluster_set(c, 1, key, "deleted");
-    cluster_lose(c, 1, 3, WIRE_WRITE, 1);
+    cluster_lose_writes(c, 1, 3);
     cluster_del(c, 1, key);
     cluster_expect_stored(c, 3, key, "nothing");
     cluster_set(c, 3, key, "new");

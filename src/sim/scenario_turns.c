@@ -1,4 +1,4 @@
-/* Scenarios: how turns of read-modify-writes end, and what those who share them are told. */
+/* Scenarios: read-modify-writes and deletions that meet other writes, or are held up. */
 #include <stdio.h>
 #include <string.h>
 
@@ -6,77 +6,6 @@
 #include "sim/scenario.h"
 
 static const unsigned n123[] = {1, 2, 3};
-
-/* True if a sibling that n2 reads has `letter` in its value. */
-static bool is_in_value(struct cluster *c, const char *key, char letter) {
-    const struct op *read = cluster_get(c, 2, key);
-    bool there = false;
-    for (uint32_t i = 0; i < read->object.count; i++) {
-        const struct blob *value = read->object.siblings[i].value;
-        there = there || memchr(value->bytes, letter, value->len) != NULL;
-    }
-    return there;
-}
-
-/* Two share a turn, and the acknowledgements of what it writes are lost. */
-void scenario_rmw_shares_the_outcome(struct cluster *c) {
-    char key[32];
-    cluster_key_at(c, n123, 3, key);
-    cluster_append(c, 1, key, "0");
-    cluster_elapse_ms(c, 20);
-    struct op *first = cluster_append_later(c, 1, key, "a");
-    struct op *head = cluster_append_later(c, 1, key, "b");
-    struct op *sharer = cluster_append_later(c, 1, key, "c");
-    cluster_expect_outcome(c, first, RD_OK);
-    for (unsigned node = 2; node <= 3; node++) {
-        cluster_lose(c, node, 1, WIRE_WRITE_ANSWER, 100);
-        cluster_lose(c, node, 1, WIRE_STORED, 100);
-    }
-    cluster_expect_outcome(c, head, RD_EUNKNOWN);
-    cluster_expect_outcome(c, sharer, RD_EUNKNOWN);
-    cluster_expect_true(c, is_in_value(c, key, 'c'), "it has been written");
-}
-
-/* An APPEND that has been written meets a sibling; n3 dies before it is written again, or, with R=3, before all are read again. */
-static void lose_a_home_between_rounds(uint32_t r, uint32_t w) {
-    struct world_conf conf;
-    char key[32];
-    cluster_conf(&conf, 3);
-    conf.node.r = r;
-    conf.node.w = w;
-    struct cluster *c = cluster_make(&conf);
-    cluster_form(c);
-    cluster_key_at(c, n123, 3, key);
-    cluster_set(c, 1, "other", "x");
-    cluster_elapse_ms(c, 20);
-    cluster_keep(c, 1, 2, WIRE_WRITE, 1);
-    cluster_keep(c, 1, 3, WIRE_WRITE, 1);
-    struct op *append = cluster_append_later(c, 1, key, "a");
-    cluster_elapse_ms(c, 8);
-    cluster_dynset(c, 2, key, "x", NULL);
-    if (r == 3) {
-        cluster_keep(c, 2, 1, WIRE_WRITE_ANSWER, 1);
-        cluster_keep(c, 1, 3, WIRE_WRITE, 1);
-    } else {
-        cluster_release(c);
-        cluster_keep(c, 2, 1, WIRE_READ_ANSWER, 1);
-        cluster_elapse_ms(c, 8);
-    }
-    cluster_crash(c, 3);
-    cluster_elapse_ms(c, 5);
-    cluster_release(c);
-    cluster_expect_outcome(c, append, RD_EUNKNOWN);
-    cluster_restart(c, 3);
-    cluster_elapse_ms(c, 5000);
-    cluster_expect_true(c, is_in_value(c, key, 'a'), "it has been written");
-    cluster_stop(&c);
-}
-
-void scenario_rmw_home_lost_between_rounds(struct cluster *c) {
-    (void)c;
-    lose_a_home_between_rounds(1, 3);
-    lose_a_home_between_rounds(3, 2);
-}
 
 /* A SETNX  has written "lock" at n1 when it meets "x", which is deleted or replaced right then: that "x" does not come back. */
 void scenario_rmw_nothing_to_do(struct cluster *c) {
@@ -107,39 +36,6 @@ void scenario_rmw_nothing_to_do(struct cluster *c) {
         cluster_del(c, 1, key);
         cluster_elapse_ms(c, 100);
     }
-}
-
-/* Last-write-wins. n4 has lost sight of n1, so n1 and n2 both compute. What n2 writes for "a" is read and replaced by n1, which adds "b"; but n2 hears only of
- * an "x" that beats it. */
-void scenario_rmw_last_write_wins(struct cluster *c) {
-    struct world_conf conf;
-    char key[32];
-    cluster_conf(&conf, 4);
-    conf.node.conflict_resolution = CONFLICT_LAST_WRITE_WINS;
-    c = cluster_make(&conf);
-    cluster_form(c);
-    cluster_key_at(c, n123, 3, key);
-    cluster_append(c, 1, key, "0");
-    cluster_elapse_ms(c, 20);
-    cluster_cut(c, 4, 1);
-    cluster_elapse_ms(c, 20);
-    cluster_skew_ms(c, 1, 700); /* "b" is the newest */
-    cluster_lose(c, 2, 1, WIRE_WRITE, 1);
-    cluster_keep(c, 2, 3, WIRE_WRITE, 1);
-    struct op *a = cluster_append_later(c, 4, key, "a");
-    cluster_elapse_ms(c, 8);
-    cluster_lose(c, 3, 1, WIRE_WRITE, 3);
-    cluster_lose(c, 3, 2, WIRE_WRITE, 3);
-    cluster_set_later(c, 3, key, "x");
-    cluster_elapse_ms(c, 3);
-    cluster_release(c);
-    cluster_elapse_ms(c, 3);
-    cluster_crash(c, 3);
-    struct op *b = cluster_append_later(c, 1, key, "b");
-    cluster_expect_outcome(c, a, RD_EUNKNOWN);
-    cluster_expect_outcome(c, b, RD_OK);
-    cluster_expect(c, 2, key, "0ab");
-    cluster_stop(&c);
 }
 
 /* A DEL, or a SET of "new", through any node beside five APPENDs (in place of EXPIREs, which write the value anew just so) through others. When all is
@@ -201,9 +97,9 @@ void scenario_rmw_beside_many_writes(struct cluster *c) {
 }
 
 /* A deletion is held up on its way to the home that is to do it. When nothing is heard of that one another could do it; but the first one does it yet, and
- * takes what was written in between with it. So it is not said to be done. */
+ * takes what was written in between with it. So the first one must refuse it then. */
 void scenario_del_comes_late(struct cluster *c) {
-    unsigned unknown = 0, homes[16];
+    unsigned homes[16];
     char key[16];
     for (unsigned node = 1; node <= 4; node++) { /* silence is noticed before the time is over */
         cluster_crash(c, node);
@@ -224,16 +120,12 @@ void scenario_del_comes_late(struct cluster *c) {
         cluster_hold(c, homes[i], asked);
         struct op *deletion = cluster_del_later(c, asked, key);
         cluster_elapse_ms(c, 3500);
-        cluster_expect_true(c, deletion->answered, "it is answered");
-        unknown += deletion->err == RD_EUNKNOWN;
+        cluster_expect_true(c, deletion->answered && deletion->err == RD_OK, "it is done");
         cluster_set(c, homes[(i + 1) % 3], key, "v2");
         cluster_heal_all(c);
         cluster_elapse_ms(c, 5000);
-        if (deletion->err == RD_OK) {
-            cluster_expect(c, homes[i], key, "v2");
-        }
+        cluster_expect(c, homes[i], key, "v2");
     }
-    cluster_expect_true(c, unknown > 0, "one of them was held up");
 }
 
 /* A clock that jumps tells n1 that it has been suspended: until others have answered it, it takes no write that may be old. n2 sends its own

@@ -9,7 +9,9 @@
 #include "base/hash.h"
 #include "replication/cluster/acks.h"
 #include "replication/core/wire.h"
+#include "replication/owner/message.h"
 #include "replication/values/delta.h"
+#include "replication/values/slot.h"
 #include "sim/mem.h"
 
 #define LONGEST_SHOWN 40
@@ -121,6 +123,19 @@ static size_t count_acks(struct resp_slice acks) {
     return count;
 }
 
+static void owner_messages(struct buf *out, struct resp_slice messages) {
+    struct unpacker unpacker = {.bytes = messages};
+    struct owner_message message;
+    while (unpack_has_more(&unpacker) && message_unpack(&unpacker, SLOT_COUNT, &message)) {
+        mem_printf(out, " %s", message_name(message.kind));
+        if (message.kind == MESSAGE_RESET || message.kind == MESSAGE_ENTRY) {
+            mem_printf(out, " %llu", (unsigned long long)message.round.index);
+        } else if (message.kind == MESSAGE_ACK) {
+            mem_printf(out, " %llu", (unsigned long long)message.ack.stored);
+        }
+    }
+}
+
 void trace_text_frame(struct buf *out, const struct resp_slice *argv, size_t argc) {
     struct wire_msg msg;
     if (wire_decode(argv, argc, &msg) != RD_OK) {
@@ -162,6 +177,9 @@ void trace_text_frame(struct buf *out, const struct resp_slice *argv, size_t arg
         break;
     case WIRE_STORED:
         mem_printf(out, " %zu writes", count_acks(msg.stored.acks));
+        break;
+    case WIRE_OWNERS:
+        owner_messages(out, msg.owners.messages);
         break;
     case WIRE_FORWARD:
         forward(out, &msg);

@@ -226,6 +226,9 @@ static void handle_client(struct world *world, const struct sim_event *event) {
         .forced = op->forced,
         .losing = op->losing,
         .only_reads = op->only_reads,
+        .connection = op->connection,
+        .resumes = op->resumes,
+        .reserves_ms = op->reserves_ms,
         .waits_us = op->waits_us};
     trace_mark(&world->trace, world->now_us, 2002, event->node, op->tag);
     if (world->trace.listener != NULL) {
@@ -340,8 +343,13 @@ struct op *world_ask(struct world *world, const struct op *request) {
     return op;
 }
 
-bool world_must_follow(const struct world *world, struct blob *earlier, struct blob *later) {
-    return commands_must_follow(&world->commands, earlier, later);
+bool world_keeps_order(const struct world *world, const struct op *op) {
+    const struct node *node = world->machines[op->node].node;
+    return op->kind == CLIENT_RMW ||
+           (op->kind == CLIENT_WRITE &&
+            (op->value == NULL ||
+             (node != NULL &&
+              node_orders_sets(node, (struct resp_slice){op->key->bytes, op->key->len}))));
 }
 
 uint64_t world_resumed_us(const struct world *world, uint32_t node) {
@@ -368,6 +376,16 @@ uint64_t world_answer_us(const struct world *world, const struct op *op) {
            slow_disks_us(world, op);
 }
 
+static bool is_held(const struct world *world, const struct op *op) {
+    for (size_t k = world->first_open; op->connection != 0 && k + 1 < op->tag; k++) {
+        if (world->history.ops[k]->connection == op->connection &&
+            !world->history.ops[k]->answered) {
+            return true;
+        }
+    }
+    return false;
+}
+
 const struct op *world_overdue(struct world *world) {
     machine_skip_answered(world);
     for (size_t k = world->first_open; k < world->history.count; k++) {
@@ -375,7 +393,7 @@ const struct op *world_overdue(struct world *world) {
         const struct machine *machine = &world->machines[op->node];
         uint64_t since_us = most(machine->resumed_us, most(op->asked_us, op->repeated_us));
         if (!op->answered && machine->state == NODE_RUNNING &&
-            world->now_us - since_us > world_answer_us(world, op)) {
+            world->now_us - since_us > world_answer_us(world, op) && !is_held(world, op)) {
             return op;
         }
     }

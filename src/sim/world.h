@@ -106,8 +106,8 @@ uint32_t world_nodes(const struct world *world);
  * (borrowed, lives as long as the world) once it has come. */
 struct op *world_ask(struct world *world, const struct op *request);
 
-/* As commands_must_follow (commands.h). */
-bool world_must_follow(const struct world *world, struct blob *earlier, struct blob *later);
+/* True if later commands of its connection, in its slot, need not wait for the op's reply. */
+bool world_keeps_order(const struct world *world, const struct op *op);
 
 /* All that was asked. Borrowed. */
 const struct history *world_history(const struct world *world);

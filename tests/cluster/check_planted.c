@@ -1,12 +1,14 @@
-/* The checkers are checked: each planted bug is found within a bounded number of seeds, and
- * without one nothing is. */
+/* The checkers are checked: each planted bug is found by the scenario of its name, or within a
+ * bounded number of seeds, and without one nothing is. */
 #include "sim/fuzz.h"
+#include "sim/scenario.h"
 
 #include "tests/lib/run.h"
 
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -14,11 +16,8 @@ enum { MOST_SEEDS = 100 };
 
 /* Where the first seeds do not find it: one that did when it was last looked for. If it does not any more, all are tried. */
 static const uint64_t tried_first[PLANTED_COUNT] = {
-    [PLANTED_REUSED_DOT_AFTER_RESTART] = 11,
-    [PLANTED_DOTS_NOT_BURNT] = 11,
-    [PLANTED_FLOORS_FORGOTTEN] = 13,
-    [PLANTED_LOST_TURN_NOT_BURNT] = 61,
-    [PLANTED_REAP_UNCHECKED] = 6,
+    [PLANTED_REUSED_DOT_AFTER_RESTART] = 11, [PLANTED_DOTS_NOT_BURNT] = 30,
+    [PLANTED_FLOORS_FORGOTTEN] = 13,         [PLANTED_REAP_UNCHECKED] = 6,
     [PLANTED_NO_SECOND_ROUND] = 5,
 };
 
@@ -39,10 +38,6 @@ static enum plan_mode mode_for(int bug) {
     case PLANTED_FLOORS_FORGOTTEN:
     case PLANTED_OTHER_PARTS_DROPPED:
         return PLAN_COUNTING;
-    case PLANTED_LOST_TURN_NOT_BURNT:
-        return PLAN_CONDITIONAL;
-    case PLANTED_LATE_WRITE:
-        return PLAN_SUSPENDING;
     default:
         return PLAN_AS_DRAWN;
     }
@@ -69,9 +64,47 @@ static bool found_by(uint64_t seed, int bug) {
     return !(WIFEXITED(status) && WEXITSTATUS(status) == 0);
 }
 
+/* Those of owners need rare schedules, so each has a scenario. NULL: this one has none. */
+static const struct scenario *scenario_for(int bug) {
+    size_t count;
+    if (bug == PLANTED_LATE_WRITE) {
+        return scenario_find("machine_is_suspended");
+    }
+    const struct scenario *list = scenario_list_owners(&count);
+    const char *name = bug == PLANTED_REPEAT_IN_A_NEW_LOG ? "repeat_after_restarts" : names[bug];
+    for (size_t i = 0; i < count; i++) {
+        if (strcasecmp(list[i].name, name) == 0) {
+            return &list[i];
+        }
+    }
+    return NULL;
+}
+
+static bool fails_with(const struct scenario *scenario, int bug) {
+    pid_t child = fork();
+    ck_assert_int_ge(child, 0);
+    if (child == 0) {
+        struct world_conf conf;
+        signal(SIGABRT, SIG_DFL);
+        close(STDERR_FILENO); /* the story */
+        cluster_conf(&conf, 1);
+        conf.node.planted_bug = bug;
+        scenario->tell(cluster_make(&conf));
+        _exit(0);
+    }
+    int status = 0;
+    ck_assert_int_eq(waitpid(child, &status, 0), child);
+    return !(WIFEXITED(status) && WEXITSTATUS(status) == 0);
+}
+
 START_TEST(is_found) {
     const char *only = getenv("PLANTED"); /* for whoever works on one checker */
     if (only != NULL && strcmp(only, names[_i]) != 0) {
+        return;
+    }
+    const struct scenario *scenario = scenario_for(_i);
+    if (scenario != NULL) {
+        ck_assert_msg(fails_with(scenario, _i), "%s is not found by its scenario", names[_i]);
         return;
     }
     bool from_one = test_long() || tried_first[_i] == 0;

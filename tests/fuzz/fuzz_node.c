@@ -8,7 +8,6 @@
 #include <string.h>
 
 #include "replication/reap/reap_pack.h"
-#include "replication/values/bytes.h"
 #include "tests/lib/node_rig.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -86,13 +85,9 @@ static struct resp_slice take_key(struct input *input) {
     return rig_slice(keys[take(input) % 3]);
 }
 
-/* By the id of a WRITE: none, or one that holds for a key without a row, at a later home or at the
- * first one, or one that is too short. */
-static struct resp_slice take_condition(const struct rig *rig, const struct wire_msg *msg,
-                                        uint8_t room[WIRE_CONDITION_BYTES]) {
-    const uint64_t id = msg->write.id;
-    bytes_put_u64(room, id % 2 == 0 ? 0 : rig->node->core.actors.incarnation);
-    return (struct resp_slice){room, id < 192 ? 0 : WIRE_CONDITION_BYTES - (id == 255)};
+/* By the id of a WRITE: none, or one as protocols 14 and 15 send it. */
+static struct resp_slice take_condition(const struct wire_msg *msg) {
+    return rig_slice(msg->write.id < 192 ? "" : "a digest");
 }
 
 /* What replicas and coordinators say to each other. */
@@ -102,7 +97,6 @@ static void replica_frame(struct rig *rig, struct input *input, uint64_t link) {
                                            WIRE_STORED};
     struct wire_msg msg = {.kind = kinds[take(input) % 7]};
     struct buf object = {0}, met = {0};
-    uint8_t condition[WIRE_CONDITION_BYTES];
     switch (msg.kind) {
     case WIRE_READ:
         msg.read.id = take(input);
@@ -122,7 +116,7 @@ static void replica_frame(struct rig *rig, struct input *input, uint64_t link) {
         msg.write.key = take_key(input);
         make_object(input, &object);
         msg.write.object = resp_slice_of(&object);
-        msg.write.condition = take_condition(rig, &msg, condition);
+        msg.write.condition = take_condition(&msg);
         break;
     case WIRE_STORED:
         msg.stored.acks = take_bytes(input, take(input) % 32);
@@ -230,19 +224,18 @@ static void reap_frame(struct rig *rig, struct input *input, uint64_t link) {
 static const char *const pair[] = {"{k}", "{k}l"};
 
 /* Writes that belong together, perhaps with something wrong at the end. */
-static void make_writes(const struct rig *rig, struct input *input, struct buf *out) {
+static void make_writes(struct input *input, struct buf *out) {
     for (uint8_t n = take(input) % 4; n > 0; n--) {
         struct wire_msg msg = {.kind = WIRE_WRITE};
         struct buf object = {0};
         struct blob *frame;
-        uint8_t condition[WIRE_CONDITION_BYTES];
         msg.write.id = take(input);
         msg.write.round = take(input) % 4;
         msg.write.key = rig_slice(pair[take(input) % 2]);
         make_object(input, &object);
         if (msg.write.round > 0) /* else it is only a condition */
             msg.write.object = resp_slice_of(&object);
-        msg.write.condition = take_condition(rig, &msg, condition);
+        msg.write.condition = take_condition(&msg);
         if (wire_encode(&msg, &frame) != RD_OK ||
             buf_append(out, frame->bytes, frame->len) != RD_OK)
             abort();
@@ -260,7 +253,7 @@ static void other_frame(struct rig *rig, struct input *input, uint64_t link) {
     struct buf writes = {0};
     switch (msg.kind) {
     case WIRE_TOGETHER:
-        make_writes(rig, input, &writes);
+        make_writes(input, &writes);
         msg.together.frames = resp_slice_of(&writes);
         break;
     case WIRE_FORWARD:
@@ -349,12 +342,8 @@ static void make_token(struct rig *rig, struct input *input, const char *key, st
 
 /* Makes all that a transaction, or a read-modify-write, is about hold its order; a short one changes nothing. */
 static enum rd_err compute(void *arg, const struct rmw_input *in, struct rmw_output *out) {
-    (void)arg;
+    (void)arg, (void)out;
     struct blob *order = in->order->len > 2 ? (struct blob *)(uintptr_t)in->order : NULL;
-    if (in->places == NULL && order != NULL) {
-        out->change = RMW_SET;
-        out->value = blob_ref(order);
-    }
     for (size_t i = 0; i < in->place_count && order != NULL; i++) {
         blob_unref(in->places[i].value);
         in->places[i].value = blob_ref(order);
@@ -393,7 +382,8 @@ static void client(struct rig *rig, struct input *input) {
         request.context = (const char *)buf_data(&token);
         request.context_len = buf_len(&token);
     }
-    if ((byte & 128) == 0 && blob_new("value", 5, &request.value) != RD_OK)
+    if (((byte & 128) == 0 || request.op == CLIENT_RMW) &&
+        blob_new("value", 5, &request.value) != RD_OK)
         abort();
     rig_ask(rig, request);
     blob_unref(request.value);
@@ -482,8 +472,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     node_set_rmw(rig.node, compute, NULL);
     if ((how & 2) != 0)
         rig_show_rows(&rig);
-    if ((how & 4) != 0)
-        rig.node->core.generation = 1; /* a first start: writes may be conditional at once */
     while (input.at < input.end) {
         act(&rig, &input);
         drop_replies(&rig);

@@ -73,13 +73,32 @@ START_TEST(a_fresh_incarnation_continues_nothing) {
 END_TEST
 
 START_TEST(used_up_epochs_end_the_incarnation) {
-    actors.last_epoch = UINT32_MAX - 1;
+    actors.last_epoch = ACTORS_LOGGED - 2;
     struct dot dot = next("");
     ck_assert_uint_eq(dot.actor.incarnation, 26);
-    ck_assert_uint_eq(dot.actor.epoch, UINT32_MAX);
+    ck_assert_uint_eq(dot.actor.epoch, ACTORS_LOGGED - 1);
     dot = next("");
     ck_assert_uint_ne(dot.actor.incarnation, 26);
     ck_assert_uint_eq(dot.actor.epoch, 1);
+}
+END_TEST
+
+/* A plain write may be made of a copy that lacks what still waits in a log. */
+START_TEST(logged_changes_have_actors_of_their_own) {
+    struct version held = {0}, logged = {0};
+    const struct dot first = actors_next(&actors, &prng, &held);
+    ck_assert(version_advance(&held, &first) == RD_OK && version_advance(&logged, &first) == RD_OK);
+    for (uint64_t counter = 1; counter <= 2; counter++) {
+        const struct dot dot = actors_next_logged(&actors, &prng, &logged);
+        ck_assert(dot.actor.epoch > ACTORS_LOGGED && dot.counter == counter);
+        ck_assert_int_eq(version_advance(&logged, &dot), RD_OK);
+    }
+    const struct dot second = actors_next(&actors, &prng, &logged);
+    ck_assert(second.actor.epoch == first.actor.epoch && second.counter == 2);
+    ck_assert(actors_forgot(&actors, &held, &logged));
+    ck_assert(!actors_forgot_plain(&actors, &held, &logged));
+    version_free(&held);
+    version_free(&logged);
 }
 END_TEST
 
@@ -114,6 +133,7 @@ static Suite *make_suite(void) {
     tcase_add_test(tcase, a_copy_without_one_begins_an_epoch);
     tcase_add_test(tcase, a_fresh_incarnation_continues_nothing);
     tcase_add_test(tcase, used_up_epochs_end_the_incarnation);
+    tcase_add_test(tcase, logged_changes_have_actors_of_their_own);
     tcase_add_test(tcase, counters_stay_where_decoders_accept_them);
     tcase_add_test(tcase, own_dots_not_held_were_forgotten);
     suite_add_tcase(suite, tcase);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "replication/owner/state.h"
 #include "tests/lib/node_rig_words.h"
 #include "tests/lib/run.h"
 
@@ -156,12 +157,12 @@ static void tell_born(unsigned peer, unsigned peers) {
 START_TEST(alone_it_is_born_with_its_first_write) {
     start(0);
     uint64_t tag = rig_set(&rig, "k", "v");
-    ck_assert_int_eq(state(), BIRTH_BOUND);
     rig_turn_end(&rig);
     ck_assert_int_eq(state(), BIRTH_BOUND); /* not before its own promise is on disk */
     rig_committed(&rig, RD_OK);
     ck_assert_int_eq(stored_state(), BIRTH_BOUND);
     ck_assert_int_eq(state(), BIRTH_BORN);
+    rig_elapse(&rig, OWNERS_TICK_US / 1000 + 1);
     rig_load_all(&rig);
     rig_turn_end(&rig);
     ck_assert(!rig_replied(&rig, tag));

@@ -119,6 +119,7 @@ END_TEST
 /* Its timeout is shorter than its first pause. The entry comes behind its first request. */
 START_TEST(a_reader_of_several_streams_asks_at_its_timeout) {
     const int fd = fake_connect(fake);
+    fake->member_count = 2; /* of a release whose nodes do not tell of entries in several streams */
     fake->hold = true;
     ck_assert_str_eq(fake_ask(fake, fd, "XREAD BLOCK 1 STREAMS {s}a {s}b 0 0"), "");
     ck_assert_str_eq(fake_ask(fake, pusher, "XADD {s}b 1 f v"), "");

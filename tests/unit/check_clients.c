@@ -51,6 +51,7 @@ END_TEST
 
 START_TEST(replies_leave_in_order) {
     struct fake *fake = fake_new(1);
+    fake->member_count = 2; /* so each slot has its own order */
     fake->order = FAKE_LAST;
     int fd = fake_connect(fake);
     send_text(fd, "SET a 1\r\nSET b 2\r\nPING\r\nGET c\r\nPING x\r\n");
@@ -460,6 +461,7 @@ START_TEST(a_transaction_is_executed_without_its_connection) {
     struct fake *fake = fake_new(1);
     fake->hold = true;
     int fd = fake_connect(fake), other = fake_connect(fake);
+    fake->member_count = 2; /* so the SET is not chained */
     send_text(fd, "SET a 1\r\nMULTI\r\nINCR a\r\nINCR a\r\n");
     send_text(fd, cases[_i][0]);
     fake_turn(fake, 0);
@@ -481,6 +483,7 @@ END_TEST
 /* SET, SET, FLUSHALL, and the peer goes: nothing may be left. */
 START_TEST(a_barrier_waits_for_them_without_its_connection) {
     struct fake *fake = fake_new(1);
+    fake->member_count = 2; /* so each slot has its own order */
     fake->hold = true;
     int fd = fake_connect(fake);
     send_text(fd, "SET a 1\r\nSET a 2\r\nSET b 1\r\nFLUSHALL\r\n");

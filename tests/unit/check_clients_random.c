@@ -87,10 +87,13 @@ static void append_arg(struct buf *out, const void *bytes, size_t len) {
 }
 
 /* Appends one random command; returns false if it was left out. */
-static bool append_command(struct prng *prng, struct buf *out) {
+static bool append_command(const struct fake *fake, struct prng *prng, struct buf *out) {
     const struct command *row =
         command_by_ordinal(command_rows(), (size_t)prng_below(prng, command_total(command_rows())));
-    if (is_special(row)) {
+    /* With other members these wait until all have heard of the change. */
+    const bool outlasts_lease =
+        strcmp(row->name, "script|flush") == 0 || strncmp(row->name, "function|", 9) == 0;
+    if (is_special(row) || (outlasts_lease && fake->member_count > 1)) {
         return false;
     }
     const char *bar = strchr(row->name, '|');
@@ -146,6 +149,7 @@ static size_t count_replies(const struct buf *received) {
 START_TEST(each_command_has_one_reply) {
     struct fake *fake = fake_new((uint64_t)_i);
     fake->order = FAKE_ANY;
+    fake->member_count = 1 + (size_t)_i % 2;
     struct prng prng;
     prng_seed(&prng, (uint64_t)_i + 77);
     int fd = fake_connect(fake);
@@ -153,7 +157,7 @@ START_TEST(each_command_has_one_reply) {
         struct buf sent = {0}, received = {0};
         size_t wanted = 0;
         for (uint64_t i = prng_below(&prng, 40); i > 0; i--) {
-            wanted += append_command(&prng, &sent);
+            wanted += append_command(fake, &prng, &sent);
         }
         fake_send(fd, buf_data(&sent), buf_len(&sent));
         fake_collect(fake, fd, &received);
@@ -162,7 +166,7 @@ START_TEST(each_command_has_one_reply) {
         buf_free(&received);
     }
     ck_assert_uint_eq(fake->server.clients->tickets.open, 0);
-    ck_assert_uint_eq(fake->server.clients->lanes.claim_count, 0);
+    ck_assert_uint_eq(fake->server.clients->lanes.lane_count, 0);
     ck_assert_uint_eq(fake->server.clients->first->in_flight, 0);
     close(fd);
     fake_free(fake);
@@ -178,7 +182,7 @@ START_TEST(noise_harms_nobody_else) {
         int fd = fake_connect(fake);
         struct buf sent = {0}, received = {0};
         while (buf_len(&sent) < 200) {
-            append_command(&prng, &sent);
+            append_command(fake, &prng, &sent);
         }
         uint8_t *bytes = (uint8_t *)buf_data(&sent);
         for (uint64_t i = prng_below(&prng, 4); i > 0; i--) {

@@ -749,14 +749,12 @@ START_TEST(names_with_several_siblings_count_once) {
     MUST(all.object.bundle->names == MANY && all.object.count > MANY);
     MUST(object_copy_spread(&all.object, &spread) == RD_OK);
     for (int round = 0; round < 20; round++) {
-        struct elements lazy, fork, eager;
+        struct elements lazy, eager;
         MUST(collection_read(&all.object, object_winner(&all.object, 0), 0, 1, &lazy) == RD_OK);
         MUST(collection_read(&spread, object_winner(&spread, 0), 0, 1, &eager) == RD_OK);
         MUST(elements_find(&lazy, slice("n0300", 5)) != NULL && lazy.unlisted);
         MUST(elements_find(&lazy, slice("n0301", 5)) != NULL && lazy.living.uncounted > 0);
-        MUST(elements_fork(&lazy, &fork) == RD_OK);
-        must_behave_alike(round % 2 == 0 ? &lazy : &fork, &eager, &prng);
-        elements_free(&fork);
+        must_behave_alike(&lazy, &eager, &prng);
         elements_free(&lazy);
         elements_free(&eager);
     }

@@ -13,6 +13,11 @@ static struct core core;
 static struct effects effects;
 static struct coordinator co;
 
+static bool delays_no_reply(void *arg, const struct request *request, struct client_reply *reply) {
+    (void)arg, (void)request, (void)reply;
+    return false;
+}
+
 static enum rd_err start(void) {
     const struct cluster cluster = {.core = &core};
     const struct copies copies = {0};
@@ -26,6 +31,7 @@ static void setup(void) {
     core.now = (struct instant){1000000, 1700000000000000};
     prng_seed(&core.prng, 1);
     ck_assert_int_eq(start(), RD_OK);
+    co.hooks.delays_reply = delays_no_reply;
 }
 
 static void teardown(void) {

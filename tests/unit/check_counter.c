@@ -42,12 +42,11 @@ static struct dot next_dot(const struct copy *copy) {
 /* What a reader sees under that name, as a text; "": nothing. */
 static const char *shown(const struct copy *copy, const char *name, char text[64]) {
     struct object object;
-    struct elements read, elements;
+    struct elements elements;
     OK(object_copy(&copy->object, &object));
     OK(counter_fold_string(&object, NOW_MS));
     const struct sibling *winner = object_winner(&object, NOW_MS);
-    OK(collection_read(&object, winner, NOW_MS, 0, &read));
-    OK(elements_fork(&read, &elements)); /* as a script sees them */
+    OK(collection_read(&object, winner, NOW_MS, 0, &elements));
     const struct element *element = elements_find(&elements, slice_of(name));
     text[0] = 0;
     if (winner != NULL && winner->kind == KIND_STRING)
@@ -57,7 +56,6 @@ static const char *shown(const struct copy *copy, const char *name, char text[64
     else if (element != NULL)
         snprintf(text, 64, "%.*s", (int)element->value.len, (const char *)element->value.data);
     elements_free(&elements);
-    elements_free(&read);
     object_free(&object);
     return text;
 }
@@ -330,18 +328,16 @@ static uint32_t floor_count(const struct copy *copy) {
     return count;
 }
 
-/* The lowest score by the order that is kept in memory, as a script finds it; -1: there is none. */
+/* The lowest score by the order that is kept in memory; -1: there is none. */
 static int lowest_kept_score(struct score_orders *orders, const struct copy *copy) {
-    struct elements read, elements;
-    OK(collection_read(&copy->object, object_winner(&copy->object, NOW_MS), NOW_MS, 0, &read));
-    score_orders_offer(orders, slice_of("key"), &read);
-    MUST(read.orders != NULL);
-    OK(elements_fork(&read, &elements));
+    struct elements elements;
+    OK(collection_read(&copy->object, object_winner(&copy->object, NOW_MS), NOW_MS, 0, &elements));
+    score_orders_offer(orders, slice_of("key"), &elements);
+    MUST(elements.orders != NULL);
     (void)score_order_of(&elements); /* a key gets one when it is asked for again */
     struct score_order *order = score_order_of(&elements);
     const int score = order != NULL ? (int)score_order_at(order, &elements, 0).score : -1;
     elements_free(&elements);
-    elements_free(&read);
     return score;
 }
 

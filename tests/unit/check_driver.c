@@ -401,11 +401,13 @@ END_TEST
 START_TEST(submitting_from_a_reply) {
     struct rig rig;
     start(&rig, 1);
+    submit_set(rig.drivers[0], 0, "first", "v"); /* the cluster is born */
+    run_until_replies(&rig, 1);
     rig.again = (struct rig_submit){rig.drivers[0], 2};
     submit_set(rig.drivers[0], 1, "k", "v");
     for (unsigned i = 0; i < 10 && !driver_turn(rig.drivers[0]); i++) {
     }
-    ck_assert_uint_eq(rig.replies, 2);
+    ck_assert_uint_eq(rig.replies, 3);
     ck_assert_str_eq(rig.value, "v");
     stop(&rig);
 }

@@ -88,20 +88,6 @@ static void compare(const struct model *model, const struct elements *elements) 
     MUST(at == elements_count(elements) && change == elements_change_count(elements));
 }
 
-/* A fork has the same elements and no changes, and what is done to it stays there. */
-static void change_a_fork(const struct model *model, const struct elements *elements) {
-    struct model forked = *model;
-    struct elements fork;
-    MUST(elements_fork(elements, &fork) == RD_OK && elements_change_count(&fork) == 0);
-    settle(&forked, &fork);
-    for (uint32_t i = 0; i + 1 < NAMES; i += 7) {
-        put(&forked, &fork, i, 5000);
-        take(&forked, &fork, i + 1);
-    }
-    compare(&forked, &fork);
-    elements_free(&fork);
-}
-
 /* Phases that add, remove, go over all in order, and begin anew. */
 START_TEST(is_like_an_array) {
     struct prng prng;
@@ -121,7 +107,6 @@ START_TEST(is_like_an_array) {
                 take(&model, &elements, i);
             }
         }
-        change_a_fork(&model, &elements);
         compare(&model, &elements);
         if (prng_chance(&prng, 1, 3)) {
             settle(&model, &elements);
@@ -202,7 +187,6 @@ START_TEST(many_are_added_at_once) {
     }
     settle(&model, &elements);
     compare(&model, &elements);
-    change_a_fork(&model, &elements);
     elements_free(&elements);
 }
 END_TEST
@@ -236,10 +220,7 @@ static enum rd_err use(struct elements *elements) {
         elements_put(elements, name_of(&model, i * 90), elements_keep(elements, "value", 5), 0);
         elements_remove(elements, name_of(&model, i * 70));
     }
-    struct elements fork;
-    enum rd_err err = elements_fork(elements, &fork);
-    elements_free(&fork);
-    return err != RD_OK ? err : elements_error(elements);
+    return elements_error(elements);
 }
 
 START_TEST(memory_runs_out_cleanly) {
@@ -304,9 +285,6 @@ START_TEST(the_first_steps_are_like_all) {
             const uint32_t at = bundle_index(object.bundle, change->name, &is_there);
             MUST(elements_change_place(&elements, change, object.bundle, &found) == at);
             MUST(found == is_there && change->fresh == !found);
-        }
-        if (round % 17 == 0) {
-            change_a_fork(&model, &elements);
         }
         compare(&model, &elements);
         elements_free(&elements);

@@ -18,6 +18,7 @@ static int fd;
 
 static void setup(void) {
     fake = fake_new(1);
+    fake->member_count = 2; /* so each slot has its own order */
     fd = fake_connect_modest(fake);
     (void)fake_ask(fake, fd, "HELLO 3");
     ck_assert_str_eq(fake_ask(fake, fd, "CLIENT TRACKING on"), "+OK\r\n");

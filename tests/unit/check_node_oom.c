@@ -11,6 +11,7 @@
 #include "tests/lib/node_rig_oom.h"
 #include "tests/lib/node_rig_words.h"
 #include "tests/lib/oom.h"
+#include "tests/lib/rig_cluster.h"
 #include "tests/lib/run.h"
 
 static struct rig rig;
@@ -182,12 +183,101 @@ static void live_unborn(void) {
     finish();
 }
 
+/* ---- commands in a cluster ------------------------------------------------------------------- */
+
+#define KEY "{k}"
+#define OTHER "{k}2"
+#define LETTERS "abcd"
+
+static struct rig_cluster cluster;
+static struct {
+    unsigned place; /* of the node without memory: 0 owner, 1 its successor, 2 sender */
+    enum level level;
+    bool has_cold_stores;
+} casting;
+
+static void await_replies(const struct rig *sender) {
+    for (int i = 0; sender->unanswered > 0 && i < 300; i++)
+        rig_cluster_elapse(&cluster, 10);
+    ck_assert_uint_eq(sender->unanswered, 0);
+}
+
+/* With an owner no disk ever has a part of a transaction. */
+static void check_whole(struct rig *node) {
+    const bool is_there = rig_row(node, 0, KEY) != NULL;
+    ck_assert(is_there == (rig_row(node, 0, OTHER) != NULL));
+}
+
+/* Each letter was appended by one command. It is there once if that was acknowledged, and not at
+ * all if the client was told that nothing was written. */
+static void check_letters(struct rig *sender, const uint64_t *tags) {
+    const uint64_t tag = rig_command(sender, (struct client_request){0}, KEY, NULL, "?");
+    await_replies(sender);
+    struct client_reply *read = rig_reply(sender, tag);
+    ck_assert_msg(read->err == RD_OK, "%s", read->text);
+    for (size_t i = 0; i < strlen(LETTERS); i++) {
+        struct client_reply *reply = rig_reply(sender, tags[i]);
+        unsigned count = 0;
+        for (size_t at = 0; at < buf_len(&read->reply); at++)
+            count += buf_data(&read->reply)[at] == (uint8_t)LETTERS[i];
+        ck_assert_uint_le(count, 1);
+        if (reply != NULL && reply->err == RD_OK)
+            ck_assert_uint_eq(count, 1);
+        else if (reply != NULL && strstr(reply->text, "nothing was written") != NULL)
+            ck_assert_uint_eq(count, 0);
+        else
+            ck_assert(oom.fired);
+        client_reply_free(reply);
+    }
+    client_reply_free(read);
+}
+
+/* A takeover, a pipeline, a collection that gets pages, and an owner that is cut off with an entry
+ * in flight. */
+static void live_in_a_cluster(void) {
+    const struct client_request request = {.connection = 1};
+    struct node_conf conf = rig_conf();
+    unsigned homes[3];
+    uint64_t tags[sizeof(LETTERS)];
+    conf.inline_elements = 1;
+    cluster.has_cold_stores = casting.has_cold_stores;
+    rig_cluster_start(&cluster, &conf, 3, casting.level);
+    for (unsigned place = 0; place < 3; place++)
+        homes[place] = rig_cluster_home(&cluster, KEY, place);
+    struct rig *sender = &cluster.nodes[homes[2]];
+    oom_steps_watch(&oom, &cluster.nodes[homes[casting.place]]);
+    tags[0] = rig_command(sender, request, KEY, OTHER, "a");
+    tags[1] = rig_command(sender, request, KEY, OTHER, "b");
+    rig_command(sender, request, "{k}set", NULL, "+a");
+    rig_command(sender, request, "{k}set", NULL, "+b");
+    await_replies(sender);
+    for (unsigned i = 0; i < 3 && casting.level == LEVEL_OWNERS; i++)
+        check_whole(&cluster.nodes[i]);
+    tags[2] = rig_command(sender, request, KEY, NULL, "c");
+    rig_cluster_iterate(&cluster, homes[2]);
+    rig_cluster_iterate(&cluster, homes[0]);
+    cluster.is_cut_off[homes[0]] = casting.level == LEVEL_OWNERS;
+    tags[3] = rig_command(sender, request, KEY, NULL, "d");
+    rig_set(sender, "{k}set", NULL);
+    await_replies(sender);
+    oom.left = 0;
+    cluster.is_cut_off[homes[0]] = false;
+    rig_cluster_elapse(&cluster, 1500);
+    check_letters(sender, tags);
+    rig_cluster_elapse(&cluster, 1500);
+    for (unsigned i = 0; i < 3; i++) {
+        const struct node_stats stats = rig_stats(&cluster.nodes[i]);
+        ck_assert(stats.requests_in_flight == 0 && stats.keys_in_flight == 0);
+    }
+    rig_cluster_free(&cluster);
+}
+
 /* ---- all of them ----------------------------------------------------------------------------- */
 
-static void run_all(void (*live)(void), bool last) {
+static void run_all(void (*live)(void), bool last, unsigned long stride) {
     oom_spare(sizeof(UT_hash_table), HASH_INITIAL_NUM_BUCKETS * sizeof(UT_hash_bucket));
     unsigned long n = 1;
-    for (;; n++) {
+    for (;; n += stride) {
         oom = (struct oom_steps){.left = n, .lasting = last};
         live();
         if (!oom.fired)
@@ -197,12 +287,22 @@ static void run_all(void (*live)(void), bool last) {
 }
 
 START_TEST(a_born_node) {
-    run_all(live_born, _i == 1);
+    run_all(live_born, _i == 1, 1);
 }
 END_TEST
 
 START_TEST(an_unborn_node) {
-    run_all(live_unborn, _i == 1);
+    run_all(live_unborn, _i == 1, 1);
+}
+END_TEST
+
+/* The short run fails each allocation only with an owner and rows in memory, and samples the rest. */
+START_TEST(an_owner_a_follower_or_a_sender) {
+    casting.place = (unsigned)_i / 2 % 3;
+    casting.has_cold_stores = _i / 6 % 2 == 1;
+    casting.level = _i < 12 ? LEVEL_OWNERS : LEVEL_ELEMENTS;
+    const bool is_complete = test_long() || (_i < 6 && _i % 2 == 0 && !test_is_slow());
+    run_all(live_in_a_cluster, _i % 2 == 1, is_complete ? 1 : 23);
 }
 END_TEST
 
@@ -245,6 +345,7 @@ static Suite *make_suite(void) {
     tcase_set_timeout(tcase, 300);
     tcase_add_loop_test(tcase, a_born_node, 0, 2);
     tcase_add_loop_test(tcase, an_unborn_node, 0, 2);
+    tcase_add_loop_test(tcase, an_owner_a_follower_or_a_sender, 0, 24);
     tcase_add_test(tcase, a_start);
     suite_add_tcase(suite, tcase);
     return suite;

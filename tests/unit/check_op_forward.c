@@ -30,7 +30,10 @@ static char key[16]; /* of which the node is no home */
 static uint64_t forward(const char *value) {
     struct node_conf conf = rig_conf();
     start(&conf, 4);
-    return rig_set(&rig, rig_key(&rig, false, 0, key), value);
+    const uint64_t tag = rig_set(&rig, rig_key(&rig, false, 0, key), value);
+    if (value == NULL)
+        rig_turn_end(&rig); /* a command leaves with the others of its loop iteration */
+    return tag;
 }
 
 /* The peer that has the FORWARD; asserts that one has. */
@@ -207,7 +210,7 @@ START_TEST(a_home_coordinates_for_its_peers) {
     struct wire_msg msg = {.kind = WIRE_FORWARD};
     char here[32];
     rig_key_here(&rig, "k", here);
-    rig_calm_down(&rig); /* or the DEL would read first */
+    rig_calm_down(&rig);
     msg.forward.id = 99;
     msg.forward.w = 1;
     msg.forward.key = rig_slice(here);
@@ -228,16 +231,22 @@ START_TEST(a_home_coordinates_for_its_peers) {
     msg.forward.id++;
     msg.forward.flags = WIRE_FORWARD_DELETE;
     rig_say(&rig, 1, &msg);
-    rig_load_all(&rig);
+    rig_settle(&rig);
+    for (unsigned peer = 1; peer <= 2; peer++) {
+        struct wire_msg same = {.kind = WIRE_READ_ANSWER, .read_answer.same = 1};
+        same.read_answer.id = rig_take(&rig, peer, WIRE_READ).read.id;
+        rig_say(&rig, peer, &same);
+    }
+    rig_turn_end(&rig);
     rig_take(&rig, 1, WIRE_WRITE);
-    rig_commit(&rig, RD_OK);
+    rig_committed(&rig, RD_OK);
     answer = rig_take(&rig, 1, WIRE_FORWARD_ANSWER);
     ck_assert_uint_eq(answer.forward_answer.existed, 1);
     msg.forward.id++;
     rig_say(&rig, 1, &msg);
-    rig_cut(&rig, 1); /* the write goes on without it */
-    rig_load_all(&rig);
+    rig_cut(&rig, 1); /* the command ends without it */
     rig_settle(&rig);
+    rig_elapse(&rig, 1000);
     rig_drop_frames(&rig);
 }
 END_TEST

@@ -604,48 +604,6 @@ END_TEST
 
 /* ---- deletes --------------------------------------------------------------------------------- */
 
-/* Peer 1 acknowledges, and may report what was `elsewhere`. */
-static const struct {
-    const char *held, *elsewhere; /* NULL: nothing */
-    bool existed;
-    const char *left;
-} deletions[] = {
-    {"A1 | A1@5=a", NULL, true, "A1 |"},
-    {"A1 | | deleted 9", NULL, false, "A1 |"},
-    {"A1 | A1@5=a/1", NULL, false, "A1 |"}, /* expired long ago */
-    {"A1 | A1@5=a/99999999999999", NULL, true, "A1 |"},
-    {NULL, NULL, false, NULL},
-    {NULL, "B1 | B1@5=b", true, "B1 |"},
-};
-
-START_TEST(a_delete_says_what_there_was) {
-    char key[32];
-    rig_calm_down(&rig); /* or the DEL would read first */
-    rig_key_here(&rig, "k", key);
-    if (deletions[_i].held != NULL)
-        rig_put_object(&rig, key, deletions[_i].held);
-    uint64_t tag = rig_set(&rig, key, NULL);
-    rig_load_all(&rig);
-    struct wire_msg one = rig_take(&rig, 1, WIRE_WRITE);
-    rig_answer_write(&rig, 1, &one, RD_OK, deletions[_i].elsewhere);
-    rig_settle(&rig);
-    if (deletions[_i].elsewhere != NULL) {
-        rig_take(&rig, 2, WIRE_WRITE);
-        one = rig_take(&rig, 1, WIRE_WRITE);
-        ck_assert_uint_eq(one.write.round, 2);
-        rig_ack(&rig, 1, &one);
-        rig_settle(&rig);
-    }
-    rig_take(&rig, 2, WIRE_WRITE);
-    struct client_reply *reply = rig_reply(&rig, tag);
-    ck_assert(reply->err == RD_OK && reply->existed == deletions[_i].existed);
-    client_reply_free(reply);
-    ck_assert((rig_row(&rig, 0, key) != NULL) == (deletions[_i].left != NULL));
-    if (deletions[_i].left != NULL)
-        rig_check_stored(&rig, key, deletions[_i].left);
-}
-END_TEST
-
 START_TEST(a_delete_with_context_leaves_the_rest) {
     rig_put_object(&rig, "k", "A1 B1 | B1@9=b A1@5=a");
     uint64_t tag = rig_write_after(&rig, "k", NULL, "A1 | A1@5=a");
@@ -784,8 +742,6 @@ static Suite *make_suite(void) {
     tcase_add_test(tcase, too_many_siblings_are_refused);
     tcase_add_test(tcase, more_siblings_than_the_limit_may_become_fewer);
     tcase_add_test(tcase, too_large_objects_are_refused);
-    tcase_add_loop_test(tcase, a_delete_says_what_there_was, 0,
-                        sizeof deletions / sizeof *deletions);
     tcase_add_test(tcase, a_delete_with_context_leaves_the_rest);
     tcase_add_test(tcase, own_dots_in_a_context_that_are_not_held_end_the_incarnation);
     tcase_add_test(tcase, own_dots_that_a_replica_reports_end_the_incarnation);

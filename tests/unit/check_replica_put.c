@@ -240,101 +240,6 @@ START_TEST(a_peer_that_knows_more_of_this_node_ends_its_incarnation) {
 }
 END_TEST
 
-/* Packs an object as the successor of the one that memory has. */
-static struct replica_packed pack(const char *text) {
-    struct replica_packed packed = {0};
-    struct object old = {0}, next = object_of(text);
-    struct blob *row = NULL;
-    ck_assert_int_eq(object_decode(in_memory->bytes, in_memory->len, &old), RD_OK);
-    ck_assert_int_eq(object_encode_blob(&next, &row), RD_OK);
-    replica_pack(&replica, &old, row_digest, &next, row, &packed);
-    ck_assert_int_eq(object_is_empty(&next), packed.row != NULL);
-    object_free(&next);
-    object_free(&old);
-    blob_unref(row);
-    return packed;
-}
-
-START_TEST(only_what_lasts_is_packed) {
-    remember("A2 | A2@5=a");
-    ck_assert_ptr_null(pack("A3 | A3@9=b/99").row);
-    ck_assert_ptr_null(pack("A2 | | deleted 9").row);
-    remember("A2 | A2@5=a/99"); /* it may be a husk by then */
-    ck_assert_ptr_null(pack("A3 | A3@9=b").row);
-    remember("A2 | | deleted 5");
-    ck_assert_ptr_null(pack("A3 | A3@9=b | deleted 5").row);
-}
-END_TEST
-
-/* _i: 0 the copy is still the same; 1 its row has changed; 2 a change is on its way there. */
-START_TEST(a_packed_object_replaces_only_what_it_was_made_of) {
-    const struct asker who = asker(1);
-    struct blob *key = key_of("k");
-    remember("A2 | A2@5=a");
-    struct replica_packed packed = pack("A3 | A3@9=b");
-    if (_i == 1)
-        remember("A2 B1 | B1@7=c");
-    if (_i == 2)
-        merge("k", "A2 B1 | B1@7=c", 0);
-    ck_assert_int_eq(replica_take_packed(&replica, key, 5, &packed, &who), RD_OK);
-    replica_packed_free(&packed);
-    blob_unref(key);
-    ck_assert_uint_eq(flush(1, _i == 0 ? "A3 | A3=b" : "A3 B1 | A3=b B1=c"), 1);
-    ck_assert_uint_eq(effects.items[effects.count - 1].store_put.old_digest, row_digest);
-    ck_assert(effects.items[effects.count - 1].store_put.was_live);
-    expect_nothing();
-    stored(1, RD_OK);
-    expect_uncovered(1, _i != 0);
-    expect_nothing();
-}
-END_TEST
-
-/* _i: 1 another write waits for the reservation. */
-START_TEST(a_reserved_copy_takes_a_packed_object) {
-    const struct asker who = asker(2);
-    remember("A2 | A2@5=a");
-    load("k", 1);
-    struct replica_entry *entry = expect(REPLICA_LOADED, 1, RD_OK);
-    replica_reserve(entry);
-    expect_nothing();
-    struct replica_packed packed = pack("A3 | A3@9=b");
-    if (_i == 1)
-        merge("k", "A2 B1 | B1@7=c", 0);
-    ck_assert_int_eq(replica_redeem_packed(&replica, entry, &packed, &who), RD_OK);
-    replica_packed_free(&packed);
-    read_key("k", 3);
-    const char *shape = _i == 0 ? "A3 | A3=b" : "A3 B1 | A3=b B1=c";
-    ck_assert_uint_eq(flush(1, shape), 1);
-    expect_nothing();
-    stored(1, RD_OK);
-    expect(REPLICA_STORED, 2, RD_OK);
-    expect_held(REPLICA_READ, 3, shape);
-    expect_nothing();
-}
-END_TEST
-
-/* True if of the row `old` only the vector is read for a write of `sent`. */
-static bool is_read_bare(const char *old, const char *sent) {
-    struct object object = object_of(sent);
-    struct replica_past past;
-    remember(old);
-    ck_assert(replica_past_for(&replica, resp_slice_text("k"), 5, &object, &past));
-    ck_assert(past.digest == row_digest && past.object.version.count > 0);
-    ck_assert(!past.is_bare || past.object.count == 0);
-    object_free(&past.object);
-    object_free(&object);
-    return past.is_bare;
-}
-
-/* Tombstones and husks are counted, which takes the whole object. */
-START_TEST(a_value_after_a_string_needs_only_its_vector) {
-    ck_assert(is_read_bare("A2 | A2@5=a", "A3 | A3@9=b"));
-    ck_assert(!is_read_bare("A2 | A2@5=a", "A2 | | deleted 9"));
-    ck_assert(!is_read_bare("A2 | | deleted 5", "A3 | A3@9=b | deleted 5"));
-    ck_assert(!is_read_bare("A2 | A2@5~/99", "A3 | A3@9=b"));
-}
-END_TEST
-
 static void forget_memory(void) {
     blob_unref(in_memory);
     in_memory = NULL;
@@ -440,10 +345,6 @@ static Suite *make_suite(void) {
     tcase_add_test(tcase, a_peer_that_knows_more_of_this_node_ends_its_incarnation);
     tcase_add_test(tcase, a_collection_is_copied_once);
     tcase_add_loop_test(tcase, a_full_collection_refuses_before_it_is_copied, 0, 2);
-    tcase_add_test(tcase, only_what_lasts_is_packed);
-    tcase_add_loop_test(tcase, a_packed_object_replaces_only_what_it_was_made_of, 0, 3);
-    tcase_add_loop_test(tcase, a_reserved_copy_takes_a_packed_object, 0, 2);
-    tcase_add_test(tcase, a_value_after_a_string_needs_only_its_vector);
     suite_add_tcase(suite, tcase);
     return suite;
 }

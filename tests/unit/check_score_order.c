@@ -155,11 +155,9 @@ END_TEST
 
 START_TEST(a_name_outlives_its_order) {
     struct set set = set_new(600);
-    struct elements read, fork;
+    struct elements read;
     open_set(&set, "key", &read);
-    MUST(elements_fork(&read, &fork) == RD_OK);
-    const struct zset_member member = score_order_at(score_order_of(&fork), &fork, 10);
-    elements_free(&fork);
+    const struct zset_member member = score_order_at(score_order_of(&read), &read, 10);
     write_one(&set, 10, NAN);
     ck_assert(has_order(&set, "key"));
     score_orders_free(&set.orders);

@@ -34,6 +34,7 @@ struct table {
     struct blob *order; /* the last one: elements borrow from it, as they do during a turn */
     struct buf reply;   /* to that */
     struct transaction_answer answer;
+    bool is_void;
 };
 
 static void open_table(struct table *table) {
@@ -94,6 +95,7 @@ static void compute(struct table *table, const char *const *lines, size_t count)
     ck_assert_int_eq(transaction_run(&tools, &in, &out), RD_OK);
     buf_free(&table->reply);
     table->reply = out.reply;
+    table->is_void = out.is_void;
     ck_assert_int_eq(transaction_read_answer(resp_slice_of(&table->reply), &table->answer), RD_OK);
     blob_unref(table->order);
     table->order = order;
@@ -117,7 +119,7 @@ START_TEST(keys_that_were_not_named) {
     compute(&table, lines, 2);
     ck_assert_int_eq(table.answer.outcome, TRANSACTION_ASKS);
     ck_assert_uint_eq(table.answer.now_ms, 1000);
-    ck_assert(!table.places[0].changed);
+    ck_assert(table.is_void);
     struct buf keys = {0};
     ck_assert_int_eq(buf_append(&keys, table.answer.keys.data, table.answer.keys.len), RD_OK);
     ck_assert(client_reply_next_key(&keys, &at, &key) && memcmp(key.data, "{k}b", 4) == 0);
@@ -149,7 +151,7 @@ START_TEST(a_stopped_script_changes_nothing) {
     add_place(&table, "{k}a");
     compute(&table, lines, 3);
     ck_assert_int_eq(table.answer.outcome, TRANSACTION_LATE);
-    ck_assert(table.answer.reply.data[0] == '-' && !table.places[0].changed);
+    ck_assert(table.answer.reply.data[0] == '-' && table.is_void);
     close_table(&table);
 }
 END_TEST
@@ -165,46 +167,6 @@ START_TEST(a_wrong_script_keeps_what_it_wrote) {
     ck_assert_int_eq(table.answer.outcome, TRANSACTION_DONE);
     ck_assert(table.places[0].changed && table.places[0].value->len == 2);
     close_table(&table);
-}
-END_TEST
-
-/* An order on one key shares its turn: what it gives up must not stay in the set. */
-START_TEST(one_key_is_left_as_it_was) {
-    static const struct {
-        const char *line;
-        enum rmw_change change;
-        uint32_t count;
-    } cases[] = {
-        {"eval 'redis.call(\"sadd\", KEYS[1], \"b\")' 1 {k}a", RMW_ELEMENTS, 2},
-        {"eval 'redis.call(\"sadd\", KEYS[1], \"b\") redis.call(\"get\", \"{k}b\")' 1 {k}a",
-         RMW_KEEP, 1},
-        {"eval 'redis.call(\"del\", KEYS[1]) while true do end' 1 {k}a", RMW_KEEP, 1},
-        {"eval 'redis.call(\"del\", KEYS[1]) redis.call(\"hset\", KEYS[1], 1, 2, 3, 4)' 1 {k}a",
-         RMW_ELEMENTS, 2},
-        {"eval 'redis.call(\"set\", KEYS[1], 5)' 1 {k}a", RMW_SET, 0},
-        {"eval 'redis.call(\"srem\", KEYS[1], \"x\")' 1 {k}a", RMW_ELEMENTS, 0},
-    };
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        struct table table;
-        open_table(&table);
-        add_place(&table, "{k}a");
-        table.elements[0].kind = KIND_SET;
-        const struct resp_slice name = {(const uint8_t *)"x", 1}, nothing = {0};
-        ck_assert_int_eq(elements_add(&table.elements[0], name, nothing, 0), RD_OK);
-        const struct transaction_tools tools = tools_of(&table);
-        struct blob *order = pack(&cases[i].line, 1, "{k}a");
-        const struct rmw_input in = {
-            .order = order, .now_ms = 1000, .elements = &table.elements[0]};
-        struct rmw_output out = {0};
-        ck_assert_int_eq(transaction_run(&tools, &in, &out), RD_OK);
-        ck_assert_msg(out.change == cases[i].change, "%s: %d", cases[i].line, (int)out.change);
-        ck_assert_uint_eq(elements_count(&table.elements[0]), cases[i].count);
-        ck_assert(out.change != RMW_KEEP || elements_change_count(&table.elements[0]) == 0);
-        blob_unref(out.value);
-        buf_free(&out.reply);
-        blob_unref(order);
-        close_table(&table);
-    }
 }
 END_TEST
 
@@ -475,7 +437,6 @@ int main(void) {
     tcase_add_test(tcase, keys_that_were_not_named);
     tcase_add_test(tcase, a_stopped_script_changes_nothing);
     tcase_add_test(tcase, a_wrong_script_keeps_what_it_wrote);
-    tcase_add_test(tcase, one_key_is_left_as_it_was);
     tcase_add_test(tcase, messages_come_with_the_answer);
     tcase_add_loop_test(tcase, facts_that_lie, 0, 2);
     tcase_add_loop_test(tcase, lists_that_lie, 0, 2);

@@ -4,7 +4,6 @@
 
 #include <assert.h>
 #include <check.h>
-#include <errno.h>
 #include <event2/event.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -20,6 +19,7 @@
 #include "replication/node_level.h"
 #include "replication/node_settled.h"
 #include "replication/values/collection.h"
+#include "replication/values/database.h"
 #include "replication/values/key_order.h"
 #include "replication/values/lifetime.h"
 #include "server/clients/client.h"
@@ -98,7 +98,7 @@ void fake_free(struct fake *fake) {
     script_engine_free(fake->server.scripts);
     script_copies_free(fake->server.script_copies);
     shelf_clear(&fake->server.shelf);
-    free(fake->server.order_lanes);
+    shelf_clear(&fake->server.sent_texts);
     for (size_t i = 0; i < fake->request_count; i++) {
         free_request(&fake->requests[i].request);
     }
@@ -187,12 +187,6 @@ const char *fake_ask(struct fake *fake, int fd, const char *words) {
     fake_send_words(fd, words);
     fake_settle(fake);
     return fake_received(fd, NULL);
-}
-
-bool fake_is_closed(int fd) {
-    char byte;
-    ssize_t got = recv(fd, &byte, 1, MSG_PEEK);
-    return got == 0 || (got < 0 && errno == ECONNRESET);
 }
 
 /* ---- keys ------------------------------------------------------------------------------------------- */
@@ -295,16 +289,17 @@ static void store_place(struct fake *fake, struct object *object, uint64_t now_m
     answer_write(fake, object, &write, reply);
 }
 
-static enum rd_err compute(const struct fake *fake, const struct rmw_input *in,
-                           struct rmw_output *out) {
-    const struct transaction_tools tools = {command_rows(), 1 << 20, fake->server.scripts,
-                                            .most_script_us = 100000, .databases = 16};
+static enum rd_err compute(struct fake *fake, const struct rmw_input *in, struct rmw_output *out) {
+    const struct transaction_tools tools = {
+        command_rows(),           1 << 20,         fake->server.scripts,
+        .most_script_us = 100000, .databases = 16, .texts = &fake->server.sent_texts};
     return transaction_run(&tools, in, out);
 }
 
-/* A transaction over several keys. */
-static void answer_many(struct fake *fake, const struct client_request *request,
-                        struct client_reply *reply) {
+/* As the node does it: computes on what is there, and writes what comes of it. It finds no keys that
+ * the request does not name. */
+static void answer_rmw(struct fake *fake, const struct client_request *request,
+                       struct client_reply *reply) {
     struct rmw_place places[TRANSACTION_FEW_KEYS] = {{.key = {request->key, request->key_len}}};
     struct elements elements[TRANSACTION_FEW_KEYS];
     struct buf others = {0};
@@ -321,11 +316,14 @@ static void answer_many(struct fake *fake, const struct client_request *request,
     }
     const struct rmw_input in = {
         .order = request->value, .now_ms = now_ms, .places = places, .place_count = count};
+    reply->existed = places[0].version != 0;
     reply->err = compute(fake, &in, &out);
+    reply->is_paused = reply->err == RD_OK && (out.is_partial || request->reserves_ms != 0);
+    fake->paused += reply->is_paused;
     fake->last_only_reads = out.only_reads;
     reply->reply = out.reply;
     for (size_t i = 0; i < count; i++) {
-        if (reply->err == RD_OK && places[i].changed) {
+        if (reply->err == RD_OK && !out.is_void && places[i].changed) {
             store_place(fake, object_of(fake, places[i].key.data, places[i].key.len), now_ms,
                         &places[i], reply);
         }
@@ -335,35 +333,6 @@ static void answer_many(struct fake *fake, const struct client_request *request,
         elements_free(&elements[i]);
     }
     buf_free(&others);
-}
-
-/* As the node does it: computes on what is there, and writes what comes of it. */
-static void answer_rmw(struct fake *fake, struct object *object,
-                       const struct client_request *request, struct client_reply *reply) {
-    uint64_t now_ms = clock_now().wall_us / 1000;
-    struct rmw_place place = {0};
-    struct elements elements;
-    struct rmw_output out = {0};
-    if (request->others.len > 0) {
-        answer_many(fake, request, reply);
-        return;
-    }
-    fill_place(fake, object, now_ms, &elements, &place);
-    const struct rmw_input in = {.order = request->value,
-                                 .now_ms = now_ms,
-                                 .value = place.value,
-                                 .elements = place.elements,
-                                 .expires_ms = place.expires_ms,
-                                 .version = place.version};
-    reply->err = compute(fake, &in, &out);
-    fake->last_only_reads = out.only_reads;
-    if (reply->err == RD_OK && out.change != RMW_KEEP) {
-        rmw_place_change(&place, &out, now_ms);
-        store_place(fake, object, now_ms, &place, reply);
-    }
-    blob_unref(place.value);
-    elements_free(&elements);
-    reply->reply = out.reply;
 }
 
 static void answer_replicas(struct client_reply *reply) {
@@ -445,8 +414,32 @@ static void answer_scan(struct fake *fake, const struct client_request *request,
     scan_position_free(&at);
 }
 
+bool node_orders_sets(const struct node *node, struct resp_slice key) {
+    return node->driver.fake->member_count == 1 || database_of(key) != 0;
+}
+
+static bool is_chained(const struct fake *fake, const struct client_request *request) {
+    const struct resp_slice key = {request->key, request->key_len};
+    return request->op == CLIENT_RMW ||
+           (request->op == CLIENT_WRITE && !request->with_context &&
+            (request->value == NULL || node_orders_sets((struct node *)fake->server.driver, key)));
+}
+
+/* The request, or the first one that a node would have it follow. */
+static size_t first_in_order(const struct fake *fake, size_t index) {
+    const struct client_request *request = &fake->requests[index].request;
+    for (size_t i = 0; i < index && is_chained(fake, request); i++) {
+        const struct client_request *earlier = &fake->requests[i].request;
+        if (earlier->connection == request->connection && is_chained(fake, earlier)) {
+            return i;
+        }
+    }
+    return index;
+}
+
 void fake_answer(struct fake *fake, size_t index) {
     ck_assert_uint_lt(index, fake->request_count);
+    index = first_in_order(fake, index);
     struct client_request request = fake->requests[index].request;
     memmove(fake->requests + index, fake->requests + index + 1,
             (fake->request_count - index - 1) * sizeof(fake->requests[0]));
@@ -481,7 +474,7 @@ void fake_answer(struct fake *fake, size_t index) {
         if (request.op == CLIENT_WRITE) {
             answer_write(fake, object, &request, reply);
         } else if (request.op == CLIENT_RMW) {
-            answer_rmw(fake, object, &request, reply);
+            answer_rmw(fake, &request, reply);
         } else {
             ck_assert_int_eq(object_copy(object, &reply->object), RD_OK);
             ck_assert_int_eq(blob_new(request.key, request.key_len, &reply->key), RD_OK);
@@ -511,6 +504,10 @@ static void *copy_of(const void *bytes, size_t len) {
 
 void driver_submit(struct driver *driver, const struct client_request *request) {
     struct fake *fake = driver->fake;
+    fake->paused -= request->op == CLIENT_CONTINUE || request->resumes;
+    if (request->op == CLIENT_CONTINUE) {
+        return;
+    }
     if (fake->request_count == fake->request_cap) {
         struct fake_request *old = fake->requests;
         fake->request_cap = fake->request_cap == 0 ? 64 : fake->request_cap * 2;

@@ -45,6 +45,7 @@ struct fake {
     size_t request_count, request_cap;
     size_t most_requests; /* that were open at once */
     uint64_t submitted;
+    int paused; /* requests that were answered so, and neither resumed nor continued */
     struct fake_key keys[FAKE_KEYS];
     size_t key_count;
     uint64_t counter;
@@ -109,7 +110,7 @@ bool fake_is_closed(int fd);
 /* Gives `key` one more sibling, written by somebody who saw nothing, expiring at `expires_ms` (0: never). */
 void fake_add_sibling(struct fake *fake, const char *key, const char *value, uint64_t expires_ms);
 
-/* Answers open request number `index` in order of arrival. */
+/* Answers open request number `index` in order of arrival, or the first that it has to follow. */
 void fake_answer(struct fake *fake, size_t index);
 
 #endif

@@ -1,5 +1,6 @@
 /* What the peer of a connection sends to the server of server_fake.h. */
 #include <check.h>
+#include <errno.h>
 #include <string.h>
 #include <sys/socket.h>
 
@@ -24,4 +25,10 @@ void fake_send_words(int fd, const char *words) {
     }
     fake_send(fd, buf_data(&out), buf_len(&out));
     buf_free(&out);
+}
+
+bool fake_is_closed(int fd) {
+    char byte;
+    ssize_t got = recv(fd, &byte, 1, MSG_PEEK);
+    return got == 0 || (got < 0 && errno == ECONNRESET);
 }

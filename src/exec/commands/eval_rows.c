@@ -6,7 +6,7 @@
 
 #define SCRIPTING COMMAND_ACL_SCRIPTING
 #define FUNCTIONS .acl = SCRIPTING, .group = "scripting", .since = "7.0.0"
-#define RUNS (COMMAND_NOSCRIPT | COMMAND_STALE | COMMAND_WHOLE)
+#define RUNS (COMMAND_NOSCRIPT | COMMAND_STALE)
 #define ANY_KEY .key_note = "A script may do with its keys what it likes."
 #define ITS_TIME .complexity = "Depends on the script that is executed."
 #define SCRIPT_SYNTAX(what) .syntax = what " numkeys [key...] [arg...]"
@@ -21,13 +21,13 @@ static const struct command rows[] = {
      .summary = "Runs a Lua script that only reads.", SCRIPT_SYNTAX("script"),
      .value = value_script, .joint = VALUE_SCRIPT},
     {"evalsha", ROUTE(EVALSHA), -3, KEYS(0, 0, 0, "RW access update"), .count_at = 2,
-     .flags = RUNS | COMMAND_MAY_WRITE | COMMAND_BY_SLOT, .acl = SCRIPTING, .group = "scripting",
-     .since = "2.6.0", ITS_TIME, .summary = "Runs a Lua script by its SHA-1.",
-     SCRIPT_SYNTAX("sha1"), .value = value_script, .joint = VALUE_SCRIPT},
+     .flags = RUNS | COMMAND_MAY_WRITE, .acl = SCRIPTING, .group = "scripting", .since = "2.6.0",
+     ITS_TIME, .summary = "Runs a Lua script by its SHA-1.", SCRIPT_SYNTAX("sha1"),
+     .value = value_script, .joint = VALUE_SCRIPT},
     {"evalsha_ro", ROUTE(EVALSHA), -3, KEYS(0, 0, 0, "RO access"), .count_at = 2,
-     .flags = RUNS | READS | COMMAND_BY_SLOT, .acl = SCRIPTING, .group = "scripting",
-     .since = "7.0.0", ITS_TIME, .summary = "Runs a Lua script that only reads by its SHA-1.",
-     SCRIPT_SYNTAX("sha1"), .value = value_script, .joint = VALUE_SCRIPT},
+     .flags = RUNS | READS, .acl = SCRIPTING, .group = "scripting", .since = "7.0.0", ITS_TIME,
+     .summary = "Runs a Lua script that only reads by its SHA-1.", SCRIPT_SYNTAX("sha1"),
+     .value = value_script, .joint = VALUE_SCRIPT},
     {"fcall", ROUTE(FCALL), -3, KEYS(0, 0, 0, "RW access update"), .count_at = 2, ANY_KEY,
      .flags = RUNS | COMMAND_MAY_WRITE, FUNCTIONS, ITS_TIME,
      .summary = "Calls a function of a library.", SCRIPT_SYNTAX("function"), .value = value_script,

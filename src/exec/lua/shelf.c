@@ -17,7 +17,7 @@ struct shelf_item {
     char name[SCRIPT_SHA_HEX];
     struct blob *body; /* owned reference */
     struct shelf_storing storing;
-    bool is_ordered;
+    bool may_list;
 };
 
 static void drop(struct shelf *shelf, struct shelf_item *item) {
@@ -60,36 +60,29 @@ const struct blob *shelf_find(struct shelf *shelf, struct resp_slice name) {
     return item->body;
 }
 
-static bool names_publish(struct resp_slice text) {
-    static const char word[] = "publish";
-    const size_t len = sizeof word - 1;
-    for (size_t i = 0; i + len <= text.len; i++) {
-        if ((text.data[i] | 0x20) == 'p' &&
-            strncasecmp((const char *)text.data + i, word, len) == 0) {
-            return true;
-        }
-    }
-    return false;
+bool shelf_is_listing(struct resp_slice word) {
+    const char *text = (const char *)word.data;
+    return word.len == strlen("keys") &&
+           (strncasecmp(text, "keys", word.len) == 0 || strncasecmp(text, "scan", word.len) == 0);
 }
 
-/* True if the text has the word as a whole string of Lua: KEYS[1] and 'hscan' do not count. */
-static bool quotes(struct resp_slice text, const char *word) {
-    const size_t len = strlen(word);
+/* Only a whole string of Lua counts, so KEYS[1] and 'hscan' do not. */
+bool shelf_text_may_list(struct resp_slice text) {
+    const size_t len = strlen("keys");
     for (size_t i = 0; i + len + 2 <= text.len; i++) {
         const uint8_t open = text.data[i], close = open == '[' ? ']' : open;
         if ((open == '\'' || open == '"' || open == '[') && text.data[i + len + 1] == close &&
-            strncasecmp((const char *)text.data + i + 1, word, len) == 0) {
+            shelf_is_listing((struct resp_slice){text.data + i + 1, len})) {
             return true;
         }
     }
     return false;
 }
 
-bool shelf_is_ordered_command(struct resp_slice word) {
-    const char *text = (const char *)word.data;
-    return word.len == strlen("keys") ? strncasecmp(text, "keys", word.len) == 0 ||
-                                            strncasecmp(text, "scan", word.len) == 0
-                                      : word.len <= strlen("spublish") && names_publish(word);
+bool shelf_may_list(struct shelf *shelf, struct resp_slice name) {
+    const struct shelf_item *item =
+        name.len == SCRIPT_SHA_HEX ? find(shelf, (const char *)name.data) : NULL;
+    return item == NULL || item->may_list;
 }
 
 enum rd_err shelf_put(struct shelf *shelf, const char name[SCRIPT_SHA_HEX + 1],
@@ -103,19 +96,13 @@ enum rd_err shelf_put(struct shelf *shelf, const char name[SCRIPT_SHA_HEX + 1],
         return RD_ENOMEM;
     }
     memcpy(item->name, name, sizeof item->name);
-    item->is_ordered = names_publish(body) || quotes(body, "keys") || quotes(body, "scan");
+    item->may_list = shelf_text_may_list(body);
     add_last(shelf, item);
     shelf->bytes += body.len;
     while (shelf->bytes > SHELF_MOST_BYTES && shelf->items != item) {
         drop(shelf, shelf->items);
     }
     return RD_OK;
-}
-
-bool shelf_has_quiet(struct shelf *shelf, struct resp_slice name) {
-    const struct shelf_item *item =
-        name.len == SCRIPT_SHA_HEX ? find(shelf, (const char *)name.data) : NULL;
-    return item != NULL && !item->is_ordered;
 }
 
 struct shelf_storing *shelf_storing(struct shelf *shelf, const char name[SCRIPT_SHA_HEX]) {

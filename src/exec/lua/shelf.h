@@ -25,12 +25,14 @@ enum rd_err shelf_put(struct shelf *shelf, const char name[SCRIPT_SHA_HEX + 1],
 /* The text of the script of that name, in any case, or NULL. Borrowed until the next call. */
 const struct blob *shelf_find(struct shelf *shelf, struct resp_slice name);
 
-/* True if there is a script of that name, in lower case, whose text names none of the commands that
- * reach beyond its slot: PUBLISH, KEYS and SCAN. */
-bool shelf_has_quiet(struct shelf *shelf, struct resp_slice name);
+/* True of the words KEYS and SCAN, in any case: these commands see beyond a script's slot. */
+bool shelf_is_listing(struct resp_slice word);
 
-/* True if an argument of a script is the name of such a command, in any case. */
-bool shelf_is_ordered_command(struct resp_slice word);
+/* True if a script's text has such a word in quotes. */
+bool shelf_text_may_list(struct resp_slice text);
+
+/* The same of the script of that name, in lower case; true if there is none. */
+bool shelf_may_list(struct shelf *shelf, struct resp_slice name);
 
 /* What is known of a script's copy for other nodes (script_texts.h), in wall ms. Begins zeroed. */
 struct shelf_storing {

@@ -36,10 +36,10 @@ typedef enum call_progress command_fn(struct call *call);
 #define COMMAND_ALLOW_BUSY (1u << 12)
 #define COMMAND_SHOWN_FLAGS 13u
 
-/* What one connection sends takes effect in its order. Commands on different keys do not notice
- * each other and run side by side. A command without keys may be about anything: it runs when every
- * earlier command of the connection has finished, and nothing behind it is looked at before it has
- * finished itself. The next two flags, which are ours, make exceptions. */
+/* What one connection sends takes effect in its order (server/clients/call_order.h). A command
+ * without keys may be about anything: it runs when every earlier command of the connection has
+ * finished, and nothing behind it is looked at before it has finished itself. The next two flags,
+ * which are ours, make exceptions. */
 
 /* It has no keys, and is about nothing but the connection itself, or what never changes. */
 #define COMMAND_AT_ONCE (1u << 16)
@@ -68,10 +68,6 @@ typedef enum call_progress command_fn(struct call *call);
 
 /* Ours: its keys are the first half of what stands behind the word STREAMS. */
 #define COMMAND_STREAMS (1u << 24)
-
-/* Ours: it runs the script that its first argument names. Though it is whole, those that follow
- * each other may wait only for the ones of their slot, beyond which a script has no keys. */
-#define COMMAND_BY_SLOT (1u << 25)
 
 /* Access categories that do not follow from the flags. */
 #define COMMAND_ACL_KEYSPACE (1u << 0)

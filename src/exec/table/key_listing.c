@@ -148,8 +148,10 @@ static enum rd_err write_told(const struct run *run, const struct key_listing *l
 static enum rd_err write_places(struct run *run, const struct key_listing *listing,
                                 struct resp_writer *w) {
     const struct resp_slice pattern = listing->pattern;
-    for (size_t i = 0; i < run->count && run->work <= TRANSACTION_MOST_WORK; i++) {
-        const struct rmw_place *place = &run->places[i];
+    const struct found_places *found = &run->scripted->found;
+    for (size_t i = 0; i < run->count + found->count && run->work <= TRANSACTION_MOST_WORK; i++) {
+        const struct rmw_place *place =
+            i < run->count ? &run->places[i] : found->items[i - run->count];
         const struct resp_slice name = database_shown(place->key);
         const size_t allowed = (size_t)(TRANSACTION_MOST_WORK - run->work) / STEP_WORK_BYTES;
         size_t steps = allowed;

@@ -16,11 +16,7 @@ enum rd_err request_for_command(const struct command *row, const struct resp_sli
     request->key_len = argv[row->first_key].len;
     request->only_reads = !command_writes(row);
     request->level = command_level(row, argv, argc);
-    const enum rd_err err = value_pack(argv, argc, proto, &request->value);
-    if (err == RD_OK && row->element_at != 0) {
-        request->element = value_packed_arg(request->value, argv, (size_t)row->element_at);
-    }
-    return err;
+    return value_pack(argv, argc, proto, &request->value);
 }
 
 enum rd_err request_for_keys(const struct transaction_keys *keys, struct buf *others,

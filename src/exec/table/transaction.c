@@ -55,52 +55,94 @@ enum rd_err transaction_add(struct transaction *transaction, const struct resp_s
     return err;
 }
 
-/* One for each watched key. */
+/* `marks` is a hash table of these, at most half full. */
 struct mark {
     uint64_t hash;
-    size_t at; /* in `watches` */
+    size_t end; /* 1 + where its key is in `watches`; 0: the place is free */
 };
 
-/* Looks whether a key, which has that hash, is watched already. Error: RD_ENOMEM. */
-static enum rd_err find_watched(const struct transaction *transaction, struct resp_slice key,
-                                uint64_t hash, bool *found) {
-    enum rd_err err = RD_OK;
-    *found = false;
-    for (size_t i = 0; i < transaction->watched && !*found && err == RD_OK; i++) {
-        struct resp_slice *pair;
-        struct mark mark;
-        size_t count;
-        memcpy(&mark, buf_data(&transaction->marks) + i * sizeof mark, sizeof mark);
-        if (mark.hash != hash) {
-            continue;
+#define FIRST_MARKS 8
+
+static struct mark *marks_of(const struct buf *marks, size_t *count) {
+    *count = buf_len(marks) / sizeof(struct mark);
+    return (struct mark *)(void *)marks->base;
+}
+
+/* Makes room for one more. Error: RD_ENOMEM. */
+static enum rd_err grow_marks(struct transaction *transaction) {
+    size_t old_count, count;
+    const struct mark *old = marks_of(&transaction->marks, &old_count);
+    if (transaction->watched < old_count / 2) {
+        return RD_OK;
+    }
+    const size_t bytes = (old_count == 0 ? FIRST_MARKS : 2 * old_count) * sizeof *old;
+    struct buf grown = {0};
+    uint8_t *room;
+    if (buf_reserve(&grown, bytes, &room) != RD_OK) {
+        return RD_ENOMEM;
+    }
+    memset(room, 0, bytes);
+    buf_commit(&grown, bytes);
+    struct mark *marks = marks_of(&grown, &count);
+    for (size_t i = 0; i < old_count; i++) {
+        size_t at = old[i].hash;
+        while (old[i].end != 0 && marks[at & (count - 1)].end != 0) {
+            at++;
         }
-        err = value_take_args(resp_slice_of(&transaction->watches), &mark.at, &pair, &count);
-        if (err == RD_OK) {
-            *found = resp_slice_compare(pair[0], key) == 0;
-            free(pair);
+        if (old[i].end != 0) {
+            marks[at & (count - 1)] = old[i];
         }
     }
-    return err;
+    buf_free(&transaction->marks);
+    transaction->marks = grown;
+    return RD_OK;
+}
+
+/* Finds the mark of a key, or the free place for it. Error: RD_ENOMEM. */
+static enum rd_err find_mark(const struct transaction *transaction, struct resp_slice key,
+                             uint64_t hash, struct mark **out) {
+    size_t count;
+    struct mark *marks = marks_of(&transaction->marks, &count);
+    for (size_t i = hash;; i++) {
+        struct mark *mark = *out = &marks[i & (count - 1)];
+        bool is_found = mark->end == 0;
+        if (!is_found && mark->hash == hash) {
+            struct resp_slice *pair;
+            size_t at = mark->end - 1, parts;
+            if (value_take_args(resp_slice_of(&transaction->watches), &at, &pair, &parts) !=
+                RD_OK) {
+                return RD_ENOMEM;
+            }
+            is_found = resp_slice_equal(pair[0], key);
+            free(pair);
+        }
+        if (is_found) {
+            return RD_OK;
+        }
+    }
 }
 
 static enum rd_err add_watch(struct transaction *transaction, struct resp_slice key,
                              struct resp_slice noted, uint64_t max_bytes) {
+    static const char secret = 0; /* its address is: a client cannot choose keys that collide */
     const struct resp_slice pair[] = {key, noted};
-    uint64_t bytes = value_args_bytes(pair, 2), used = buf_len(&transaction->watches);
-    const struct mark mark = {hash_xxh64(key.data, key.len, 0), used};
-    bool found;
-    enum rd_err err = find_watched(transaction, key, mark.hash, &found);
-    if (err != RD_OK || found) {
+    const uint64_t bytes = value_args_bytes(pair, 2), used = buf_len(&transaction->watches);
+    const uint64_t hash = hash_xxh64(key.data, key.len, (uintptr_t)&secret);
+    struct mark *mark = NULL;
+    enum rd_err err = grow_marks(transaction);
+    err = err != RD_OK ? err : find_mark(transaction, key, hash, &mark);
+    if (err != RD_OK || mark->end != 0) {
         return err;
     }
     if (transaction->watched == TRANSACTION_MOST_KEYS || bytes > max_bytes ||
         used > max_bytes - bytes) {
         return RD_ETOOLARGE;
     }
-    err = buf_append(&transaction->marks, &mark, sizeof mark);
-    err = err != RD_OK ? err : value_add_args(&transaction->watches, pair, 2);
-    transaction->watched += err == RD_OK;
-    buf_truncate(&transaction->marks, transaction->watched * sizeof mark);
+    err = value_add_args(&transaction->watches, pair, 2);
+    if (err == RD_OK) {
+        *mark = (struct mark){hash, used + 1};
+        transaction->watched++;
+    }
     return err;
 }
 
@@ -160,7 +202,10 @@ enum rd_err transaction_pack_scripted(const struct transaction *transaction,
     struct buf packed = {0}, client = {0}; /* its database, and its rights behind that */
     bytes_put_u64(now, head->now_ms);
     bytes_put_u64(seed, head->seed);
-    bytes_put_u64(database, head->database | (head->traced ? TRANSACTION_TRACED : 0));
+    bytes_put_u64(database, head->database | (head->traced ? TRANSACTION_TRACED : 0) |
+                                (head->is_by_name ? TRANSACTION_BY_NAME : 0) |
+                                (head->gives_texts ? TRANSACTION_GIVES_TEXTS : 0) |
+                                (head->is_keyless ? TRANSACTION_KEYLESS : 0));
     if (head->key != NULL) {
         parts[3] = *head->key;
     }

@@ -26,12 +26,16 @@
 struct command;
 struct command_table;
 struct script_engine;
+struct shelf;
 struct value_op;
 
-#define TRANSACTION_MOST_COMMANDS 65536
+#define TRANSACTION_MOST_COMMANDS (1U << 17)
 
 /* So many keys at most, watched ones included: each takes a request's place at the node that computes it. */
 #define TRANSACTION_MOST_KEYS RMW_MOST_KEYS
+
+/* Nodes without LEVEL_OWNERS take no more. */
+#define TRANSACTION_OLD_MOST_KEYS 8192
 
 /* Nodes of release 0.1.0 take no more. Nor is it exceeded by what need not be one step. */
 #define TRANSACTION_FEW_KEYS 256
@@ -45,18 +49,26 @@ struct value_op;
 /* So many bytes may its reply have: it may have to go to another node in one frame, and leave room for others on that link (net/link.h). */
 #define TRANSACTION_MOST_REPLY (UINT64_C(128) << 20)
 
+/* Added to the first byte of a read's order, for nodes with LEVEL_OWNERS: a reply of more than so
+ * many bytes is left empty, and the order is partial (rmw_port.h). */
+#define TRANSACTION_BRIEFLY 0x40
+#define TRANSACTION_BRIEF_BYTES (256U << 10)
+
 /* Zeroed: there is none. */
 struct transaction {
     bool open;           /* since MULTI */
     bool failed;         /* a command could not be queued, or a WATCH failed: EXEC will refuse */
     bool has_local;      /* transaction_is_local is true of one of the commands */
+    bool has_names;      /* one of them names a script whose text the transaction lacks */
+    bool has_slot;       /* one of them has a key, */
+    uint16_t slot;       /* and the first one is of this slot */
     uint32_t count;      /* commands */
     uint32_t began_in;   /* the database when MULTI came, */
     uint32_t database;   /* and that of the next command: SELECT may be one of them */
     uint32_t watched;    /* keys */
     struct buf commands; /* packed, one behind the other */
     struct buf watches;  /* packed: key, version */
-    struct buf marks;    /* to find those keys quickly */
+    struct buf marks;    /* a hash table of those keys */
     struct buf asked;    /* packed: keys that only its scripts know of (TRANSACTION_ASKS) */
     struct buf told;     /* what its scripts have asked of this node (questions.h) */
 };
@@ -124,6 +136,11 @@ struct transaction_head {
     uint32_t database;            /* in which its scripts are */
     struct resp_slice rights;     /* of their user, for transaction_tools.permits; empty: all */
     bool traced; /* the answer is to tell what they have called: transaction_call_trace */
+
+    /* Only for nodes with LEVEL_OWNERS: */
+    bool is_by_name;  /* its EVALSHAs name texts of transaction_tools.texts */
+    bool gives_texts; /* those of its EVALs are to be kept there */
+    bool is_keyless;  /* its one key only stands for the database: its scripts have named none */
 };
 
 /* Makes the order of a transaction that has scripts. Errors: RD_ENOMEM, RD_ETOOBIG. */
@@ -141,7 +158,8 @@ enum transaction_outcome {
     TRANSACTION_ASKS,      /* nothing was written: it needs other keys, too */
     TRANSACTION_LATE,      /* as STOPPED, because the time of its scripts was over */
     TRANSACTION_OVERTAKEN, /* TRANSACTION_APPLY: nothing was written, since a key has changed */
-    TRANSACTION_ASKS_NODE  /* as ASKS, but `keys` are questions to the client's node */
+    TRANSACTION_ASKS_NODE, /* as ASKS, but `keys` are questions to the client's node */
+    TRANSACTION_ASKS_TEXTS /* nothing was written: the node lacks the text of a script */
 };
 
 struct transaction_answer {
@@ -172,6 +190,9 @@ bool transaction_next_denial(struct resp_slice messages, size_t *at,
  * the order was computed by a node with a peer protocol before 15. */
 struct resp_slice transaction_call_trace(struct resp_slice messages);
 
+/* Of an order that `is_keyless`: finds among the messages a key that it has changed. */
+bool transaction_changed_key(struct resp_slice messages, struct resp_slice *out);
+
 /* ---- computing ------------------------------------------------------------------------------- */
 
 /* What a node computes with. */
@@ -193,6 +214,12 @@ struct transaction_tools {
                            struct transaction_denial *out);
     void *permits_arg;
     uint32_t databases; /* that scripts can select */
+
+    struct shelf *texts; /* of the scripts that orders have given; NULL: none are kept */
+
+    /* What PUBLISH replies; NULL: 0. */
+    uint64_t (*receivers)(void *arg, const struct message *message);
+    void *receivers_arg;
 };
 
 /* The computation of read-modify-writes: of an order of value_pack, transaction_pack or

@@ -26,9 +26,6 @@
 
 static struct rmw_place *find_place(const struct run *run, const struct resp_slice *key) {
     size_t low = 0, high = run->count;
-    if (run->one_place) {
-        return run->places;
-    }
     while (low < high) {
         size_t middle = (low + high) / 2;
         int order = resp_slice_compare(run->places[middle].key, *key);
@@ -38,7 +35,7 @@ static struct rmw_place *find_place(const struct run *run, const struct resp_sli
         low = order < 0 ? middle + 1 : low;
         high = order < 0 ? high : middle;
     }
-    return run->scripted == NULL ? NULL : scripted_place(run->scripted, *key);
+    return run->scripted == NULL ? NULL : found_places_get(&run->scripted->found, *key);
 }
 
 /* The work that a command has done on `elements`, which may be NULL. Each look costs `look_bytes`,
@@ -302,77 +299,7 @@ static enum rd_err run_all(struct run *run) {
     return err != RD_OK ? err : transaction_check_limits(run);
 }
 
-/* True if the key ends as a collection, or as one whose last elements were removed: then what
- * others have added stays. */
-static bool changes_elements(const struct rmw_place *place) {
-    const struct elements *elements = place->elements;
-    return value_collects(elements) ||
-           (elements != NULL && !elements->replaced && elements_change_count(elements) > 0);
-}
-
-/* ---- orders ---------------------------------------------------------------------------------- */
-
-/* What comes of a transaction on one key, whose place is the caller's no more. */
-static void take_one(struct rmw_place *place, struct rmw_output *out) {
-    if (!place->changed) {
-        blob_unref(place->value);
-        return;
-    }
-    out->change = place->value != NULL      ? RMW_SET
-                  : changes_elements(place) ? RMW_ELEMENTS
-                                            : RMW_DELETE;
-    out->value = place->value;
-    out->expires_ms = place->expires_ms;
-    out->increment = place->increment;
-}
-
-static struct rmw_place place_of(const struct rmw_input *in) {
-    return (struct rmw_place){.value = in->value != NULL ? blob_ref(in->value) : NULL,
-                              .elements = in->elements,
-                              .expires_ms = in->expires_ms,
-                              .written_ms = in->written_ms,
-                              .version = in->version,
-                              .history = in->history,
-                              .lapsed_ms = in->lapsed_ms};
-}
-
-/* Makes a place of the one key. */
-static enum rd_err run_on_one(struct run *run, const struct rmw_input *in, struct rmw_output *out) {
-    struct rmw_place place = place_of(in);
-    run->places = &place;
-    run->count = 1;
-    run->one_place = true;
-    enum rd_err err = run_all(run);
-    if (err != RD_OK) {
-        blob_unref(place.value);
-        return err;
-    }
-    take_one(&place, out);
-    return RD_OK;
-}
-
 /* ---- orders with scripts --------------------------------------------------------------------- */
-
-/* Does to `to` what was done to a copy of it. */
-static enum rd_err repeat_changes(const struct elements *from, struct elements *to) {
-    to->examined |= from->consumed;
-    if (from->replaced) {
-        elements_clear(to);
-    }
-    for (uint32_t i = 0; i < elements_change_count(from); i++) {
-        const struct element *change = elements_change_at(from, i);
-        if (change->removed) {
-            elements_remove(to, change->name);
-            continue;
-        }
-        to->kind = from->kind; /* another one, if all were removed before this was put */
-        (void)elements_increment(
-            to, elements_keep(to, change->name.data, change->name.len),
-            elements_keep(to, change->value.data, change->value.len), change->expires_ms,
-            change->increment != NULL ? change->increment : &(struct increment){0});
-    }
-    return elements_error(to);
-}
 
 static enum rd_err run_task(struct run *run) {
     if (run->scripted->task == TRANSACTION_COMPUTE) {
@@ -382,47 +309,9 @@ static enum rd_err run_task(struct run *run) {
     return scripted_exchange(run);
 }
 
-/* The key may have a turn together with others, whose changes stay when this order gives up: so it
- * works on a copy. A large collection is not copied: its source is told instead. */
-static enum rd_err run_scripts_on_one(struct run *run, const struct rmw_input *in,
-                                      struct resp_slice key, struct rmw_output *out) {
-    struct rmw_place place = place_of(in);
-    struct elements copy = {0};
-    enum rd_err err = RD_OK;
-    place.key = key;
-    struct elements_source *source = in->elements != NULL ? in->elements->source : NULL;
-    if (in->elements != NULL && source == NULL) {
-        err = elements_fork(in->elements, &copy);
-        place.elements = &copy;
-    }
-    run->places = &place;
-    run->count = 1;
-    if (err == RD_OK) {
-        err = run_task(run);
-    }
-    place.changed = place.changed && !scripted_is_void(run->scripted);
-    if (source != NULL) {
-        source->spoiled |= err != RD_OK || scripted_is_void(run->scripted);
-    } else if (err == RD_OK && place.changed && in->elements != NULL) {
-        err = repeat_changes(&copy, in->elements);
-    }
-    if (copy.copied && in->elements != NULL) {
-        in->elements->copied = true;
-    }
-    place.elements = in->elements;
-    if (err == RD_OK && place.changed) {
-        take_one(&place, out);
-    } else {
-        blob_unref(place.value);
-    }
-    elements_free(&copy);
-    return err;
-}
-
-/* Reads what stands in front of such an order: time, chance, facts, database, rights, and its
- * first key if it has one. */
-static enum rd_err read_head(struct run *run, const struct rmw_input *in, bool *has_key,
-                             struct resp_slice *key) {
+/* Reads what stands in front of such an order: time, chance, facts, database, and rights.
+ * Only nodes with peer protocol 15 or an older one need the first key behind them. */
+static enum rd_err read_head(struct run *run, const struct rmw_input *in) {
     struct resp_slice *parts;
     size_t count;
     enum rd_err err = value_take_args(run->order, &run->at, &parts, &count);
@@ -432,16 +321,17 @@ static enum rd_err read_head(struct run *run, const struct rmw_input *in, bool *
     bool right =
         (count == 3 || count == 4) && parts[0].len == 8 && parts[1].len >= 8 && parts[2].len >= 8;
     if (right) {
-        uint64_t now_ms = bytes_get_u64(parts[0].data);
+        const uint64_t now_ms = bytes_get_u64(parts[0].data), flags = bytes_get_u64(parts[2].data);
         run->now_ms = now_ms != 0 ? now_ms : in->now_ms;
         run->scripted->seed = bytes_get_u64(parts[1].data);
-        run->scripted->database = (uint32_t)bytes_get_u64(parts[2].data);
-        run->scripted->traced = (bytes_get_u64(parts[2].data) & TRANSACTION_TRACED) != 0;
+        run->scripted->database = (uint32_t)flags;
+        run->scripted->traced = (flags & TRANSACTION_TRACED) != 0;
+        run->scripted->is_by_name = (flags & TRANSACTION_BY_NAME) != 0;
+        run->scripted->gives_texts = (flags & TRANSACTION_GIVES_TEXTS) != 0;
+        run->scripted->is_keyless = (flags & TRANSACTION_KEYLESS) != 0 && run->count == 1;
         run->scripted->rights = (struct resp_slice){parts[2].data + 8, parts[2].len - 8};
         right = run->scripted->database < DATABASE_MOST &&
                 (parts[2].len == 8 || run->tools->permits != NULL);
-        *has_key = count == 4;
-        *key = count == 4 ? parts[3] : (struct resp_slice){0};
         err = buf_append(&run->scripted->told, parts[1].data + 8, parts[1].len - 8);
     }
     free(parts);
@@ -451,23 +341,17 @@ static enum rd_err read_head(struct run *run, const struct rmw_input *in, bool *
 static enum rd_err run_scripts(struct run *run, enum transaction_task task,
                                const struct rmw_input *in, struct rmw_output *out) {
     struct scripted scripted = {.task = task};
-    struct resp_slice key = {0};
-    bool has_key = false;
     run->scripted = &scripted;
     run->command = run_command;
-    enum rd_err err = run->tools->engine == NULL ? RD_EREFUSED : read_head(run, in, &has_key, &key);
-    if (err == RD_OK && in->places == NULL && has_key) {
-        err = run_scripts_on_one(run, in, key, out);
-    } else if (err == RD_OK) {
+    enum rd_err err = run->tools->engine == NULL ? RD_EREFUSED : read_head(run, in);
+    if (err == RD_OK) {
         err = run_task(run);
     }
-    if (scripted_is_void(&scripted)) {
-        for (size_t i = 0; i < in->place_count; i++) {
-            in->places[i].changed = false;
-        }
-        if (run->events != NULL) {
-            buf_truncate(run->events, 0);
-        }
+    out->is_void = scripted_is_void(&scripted);
+    out->is_partial =
+        out->is_void && scripted.stop != SCRIPTED_LARGE && scripted.stop != SCRIPTED_CROWDED;
+    if (out->is_void && run->events != NULL) {
+        buf_truncate(run->events, 0);
     }
     if (err == RD_OK || scripted.stop != SCRIPTED_GOES_ON) {
         err = scripted_answer(run, &out->reply);
@@ -478,20 +362,56 @@ static enum rd_err run_scripts(struct run *run, enum transaction_task task,
     return err;
 }
 
+/* ---- orders ---------------------------------------------------------------------------------- */
+
+static enum rd_err run_single(const struct transaction_tools *tools, const struct rmw_input *in,
+                              struct rmw_output *out, struct buf *events) {
+    return events != NULL
+               ? single_events_compute(tools->commands, tools->max_bytes, in, out, events)
+               : value_compute(tools->commands, tools->max_bytes, in, out);
+}
+
+static enum rd_err run_single_on_place(const struct transaction_tools *tools,
+                                       const struct rmw_input *in, struct rmw_output *out,
+                                       struct buf *events) {
+    struct rmw_place *place = in->places;
+    const struct rmw_input one = {.order = in->order,
+                                  .now_ms = in->now_ms,
+                                  .value = place->value,
+                                  .elements = place->elements,
+                                  .expires_ms = place->expires_ms,
+                                  .written_ms = place->written_ms};
+    const enum rd_err err =
+        in->place_count == 1 ? run_single(tools, &one, out, events) : RD_EREFUSED;
+    if (err == RD_OK && out->change != RMW_KEEP) {
+        rmw_place_change(place, out, in->now_ms);
+    } else {
+        blob_unref(out->value);
+    }
+    out->value = NULL;
+    return err;
+}
+
 static enum rd_err run_order(const struct transaction_tools *tools, const struct rmw_input *in,
                              struct rmw_output *out, struct buf *events) {
     const struct blob *order = in->order;
-    unsigned first = order->len == 0 ? 0 : order->bytes[0] & ~KEY_EVENTS_WANTED;
+    unsigned first =
+        order->len == 0 ? 0 : order->bytes[0] & ~(KEY_EVENTS_WANTED | TRANSACTION_BRIEFLY);
     unsigned mark = first & ~3u, proto = first & 3u;
     unsigned task = mark - TRANSACTION_SCRIPTED_MARK;
     bool scripted = task <= TRANSACTION_APPLY;
     if (proto < 2 || (mark != TRANSACTION_MARK && !scripted)) {
-        return in->places != NULL ? RD_EREFUSED
-               : events != NULL
-                   ? single_events_compute(tools->commands, tools->max_bytes, in, out, events)
-                   : value_compute(tools->commands, tools->max_bytes, in, out);
+        const enum rd_err err =
+            (in->places != NULL ? run_single_on_place : run_single)(tools, in, out, events);
+        if (err == RD_OK && buf_len(&out->reply) > TRANSACTION_BRIEF_BYTES && out->only_reads &&
+            (order->bytes[0] & TRANSACTION_BRIEFLY) != 0) {
+            buf_free(&out->reply);
+            out->is_void = out->is_partial = true;
+        }
+        return err;
     }
     struct run run = {.tools = tools,
+                      .in = in,
                       .events = events,
                       .now_ms = in->now_ms,
                       .places = in->places,
@@ -500,10 +420,11 @@ static enum rd_err run_order(const struct transaction_tools *tools, const struct
                       .at = 1,
                       .proto = (int)proto,
                       .reply = &out->reply};
-    (void)take_effort(&run, in->elements, 0); /* that of others who share the turn */
-    enum rd_err err = scripted             ? run_scripts(&run, (enum transaction_task)task, in, out)
-                      : in->places != NULL ? run_all(&run)
-                                           : run_on_one(&run, in, out);
+    for (size_t i = 0; i < in->place_count; i++) {
+        (void)take_effort(&run, in->places[i].elements, 0); /* that of earlier commands */
+    }
+    enum rd_err err =
+        scripted ? run_scripts(&run, (enum transaction_task)task, in, out) : run_all(&run);
     out->busy_us = most(out->busy_us, run.work / WORK_PER_US);
     out->only_reads = !run.writes;
     buf_free(&run.one);

@@ -3,6 +3,7 @@
 #define RD_EXEC_TABLE_TRANSACTION_RUN_H
 
 #include "exec/table/call_trace.h"
+#include "exec/table/found_places.h"
 #include "exec/table/transaction.h"
 
 /* The first byte of an order is the protocol of the reply (2 or 3) and one of these; without one it
@@ -12,10 +13,11 @@
 
 /* Added to the database in an order's head, where nodes before peer protocol 15 ignore it. */
 #define TRANSACTION_TRACED (UINT64_C(1) << 32)
+#define TRANSACTION_BY_NAME (UINT64_C(1) << 33) /* these three as in struct transaction_head */
+#define TRANSACTION_GIVES_TEXTS (UINT64_C(1) << 34)
+#define TRANSACTION_KEYLESS (UINT64_C(1) << 35)
 
 #define TRANSACTION_KEPT_BYTES 4096
-
-struct guess;
 
 /* Why an order with scripts has to be given up. */
 enum scripted_stop {
@@ -23,6 +25,7 @@ enum scripted_stop {
     SCRIPTED_LARGE,    /* a script took too much memory */
     SCRIPTED_LATE,     /* or too much time */
     SCRIPTED_CROWDED,  /* they are about too many keys */
+    SCRIPTED_NO_TEXT,  /* that of one of them is not here */
     SCRIPTED_OVERTAKEN /* their changes come after those of somebody else */
 };
 
@@ -30,17 +33,16 @@ enum scripted_stop {
 struct scripted {
     enum transaction_task task;
     uint64_t seed;
-    uint32_t database;        /* of the client */
-    struct resp_slice rights; /* of its user; empty: all */
-    unsigned denials;         /* that are among the messages */
-    uint64_t cpu_us;          /* what its scripts have taken */
-    struct guess **guesses;   /* owned: places that the scripts have asked for and are not there */
-    size_t guess_count;
+    uint32_t database;          /* of the client */
+    struct resp_slice rights;   /* of its user; empty: all */
+    unsigned denials;           /* that are among the messages */
+    uint64_t cpu_us;            /* what its scripts have taken */
+    struct found_places found;  /* of keys that the order does not name */
     struct buf messages;        /* packed: the calls of PUBLISH and SPUBLISH */
     struct buf told, questions; /* those with facts, and those without (questions.h) */
     struct buf texts;           /* of the EVALs so far: see SCRIPTED_MOST_TEXTS */
     struct call_trace trace;    /* stays empty unless `traced` */
-    bool traced;
+    bool traced, is_by_name, gives_texts, is_keyless; /* as in struct transaction_head */
     enum scripted_stop stop;
     size_t stopped_at;   /* LARGE, LATE: where in the reply the error begins */
     bool guesses_follow; /* its first guess came after an open question, and so may be needless */
@@ -52,7 +54,7 @@ struct run {
     uint64_t now_ms;
     struct rmw_place *places; /* by key */
     size_t count;
-    bool one_place; /* and no command is about another key */
+    const struct rmw_input *in;
     struct resp_slice order;
     size_t at; /* in it */
     int proto;

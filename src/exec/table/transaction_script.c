@@ -5,7 +5,7 @@
  * TRANSACTION_ASKS_NODE the questions, and the time.
  *
  * A message of three parts is to be published, one of two is a denial, one of one the call
- * trace. */
+ * trace, and the second of four parts is a key that has changed. */
 #include "exec/table/transaction_script.h"
 
 #include <assert.h>
@@ -15,6 +15,7 @@
 
 #include "base/text.h"
 #include "exec/lua/script.h"
+#include "exec/lua/shelf.h"
 #include "exec/table/command_table.h"
 #include "exec/table/key_listing.h"
 #include "exec/table/key_names.h"
@@ -28,37 +29,7 @@
 #include "replication/values/database.h"
 #include "replication/values/elements.h"
 
-#define GUESSES_AT_ONCE 64
-
-/* A key that the order does not name, as if it were absent. */
-struct guess {
-    struct rmw_place place;
-    struct elements elements;
-    uint8_t key[];
-};
-
 /* ---- places ---------------------------------------------------------------------------------- */
-
-/* Where a key is among the guesses, which are sorted, or where it belongs. */
-static size_t guess_index(const struct scripted *scripted, struct resp_slice key) {
-    size_t low = 0, high = scripted->guess_count;
-    while (low < high) {
-        size_t middle = (low + high) / 2;
-        if (resp_slice_compare(scripted->guesses[middle]->place.key, key) < 0) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
-}
-
-struct rmw_place *scripted_place(const struct scripted *scripted, struct resp_slice key) {
-    size_t at = guess_index(scripted, key);
-    bool found = at < scripted->guess_count &&
-                 resp_slice_compare(scripted->guesses[at]->place.key, key) == 0;
-    return found ? &scripted->guesses[at]->place : NULL;
-}
 
 static int compare_with_place(const void *key, const void *place) {
     return resp_slice_compare(*(const struct resp_slice *)key,
@@ -74,46 +45,38 @@ static const struct rmw_place *named_place(const struct run *run, struct resp_sl
 
 static const struct rmw_place *any_place(const struct run *run, struct resp_slice key) {
     const struct rmw_place *named = named_place(run, key);
-    return named != NULL ? named : scripted_place(run->scripted, key);
+    return named != NULL ? named : found_places_get(&run->scripted->found, key);
 }
 
-/* Any place that there is, or NULL. */
+/* The place of any key that the scripts have named, or NULL. */
 static struct rmw_place *first_place(const struct run *run) {
-    return run->count > 0                   ? run->places
-           : run->scripted->guess_count > 0 ? &run->scripted->guesses[0]->place
-                                            : NULL;
+    const struct found_places *found = &run->scripted->found;
+    if (run->count > 0 && !run->scripted->is_keyless) {
+        return run->places;
+    }
+    return found->count > 0 ? found->items[0] : NULL;
 }
 
-static enum rd_err add_guess(struct run *run, struct resp_slice key) {
+static bool are_of_one_slot(const struct run *run, struct resp_slice a, struct resp_slice b) {
+    const enum partitioner partitioner = run->tools->partitioner;
+    return slot_of_key(partitioner, a.data, a.len) == slot_of_key(partitioner, b.data, b.len);
+}
+
+/* A script without keys may select another database, whose keys this node cannot find. */
+static enum rd_err add_place(struct run *run, struct resp_slice key) {
     struct scripted *scripted = run->scripted;
-    scripted->guesses_follow |= scripted->guess_count == 0 && buf_len(&scripted->questions) > 0;
-    if (run->count + scripted->guess_count == TRANSACTION_MOST_KEYS) {
-        scripted->stop = SCRIPTED_CROWDED;
-        return RD_EFULL;
+    struct rmw_input in = *run->in;
+    if (scripted->is_keyless && !are_of_one_slot(run, key, run->places[0].key)) {
+        in.find = NULL;
     }
-    if (scripted->guess_count % GUESSES_AT_ONCE == 0) {
-        struct guess **grown =
-            realloc(scripted->guesses, (scripted->guess_count + GUESSES_AT_ONCE) * sizeof *grown);
-        if (grown == NULL) {
-            return RD_ENOMEM;
-        }
-        scripted->guesses = grown;
-    }
+    scripted->guesses_follow |=
+        in.find == NULL && scripted->found.count == 0 && buf_len(&scripted->questions) > 0;
     run->work += key.len;
-    struct guess *guess = malloc(sizeof *guess + key.len);
-    if (guess == NULL) {
-        return RD_ENOMEM;
+    const enum rd_err err = found_places_add(&scripted->found, &in, key, scripted->seed);
+    if (err == RD_EFULL) {
+        scripted->stop = SCRIPTED_CROWDED;
     }
-    if (key.len > 0) {
-        memcpy(guess->key, key.data, key.len);
-    }
-    guess->place = (struct rmw_place){.key = {guess->key, key.len}, .elements = &guess->elements};
-    elements_init(&guess->elements, KIND_STRING, scripted->seed + scripted->guess_count);
-    struct guess **at = &scripted->guesses[guess_index(scripted, key)];
-    memmove(at + 1, at, (size_t)(scripted->guesses + scripted->guess_count - at) * sizeof *at);
-    *at = guess;
-    scripted->guess_count++;
-    return RD_OK;
+    return err;
 }
 
 #define OTHER_SLOT                                                                                 \
@@ -125,24 +88,22 @@ static enum rd_err add_guess(struct run *run, struct resp_slice key) {
  * says so. */
 static enum rd_err need_places(struct run *run, const struct command_keys *keys,
                                const struct resp_slice *argv, struct buf *reply) {
-    enum partitioner partitioner = run->tools->partitioner;
     for (size_t i = 0; i < keys->count; i++) {
         struct resp_slice key = argv[command_key(keys, i)];
-        const struct rmw_place *named = named_place(run, key);
-        if (named != NULL && named->elements != NULL && named->elements->source != NULL) {
-            named->elements->source->branches = true;
-        }
-        if (named != NULL || scripted_place(run->scripted, key) != NULL) {
-            continue;
-        }
+        const struct rmw_place *place = any_place(run, key);
         const struct rmw_place *first = first_place(run);
-        if (first != NULL && slot_of_key(partitioner, key.data, key.len) !=
-                                 slot_of_key(partitioner, first->key.data, first->key.len)) {
+        const bool is_new = place == NULL || (run->scripted->is_keyless && place == run->places);
+        if (is_new && first != NULL && !are_of_one_slot(run, key, first->key)) {
             return buf_append(reply, OTHER_SLOT, strlen(OTHER_SLOT));
         }
-        enum rd_err err = add_guess(run, key);
+        const enum rd_err err = place == NULL ? add_place(run, key) : RD_OK;
         if (err != RD_OK) {
             return err;
+        }
+        place = place != NULL ? place : any_place(run, key);
+        run->scripted->is_keyless &= place != run->places; /* it has named that very key */
+        if (place->elements != NULL && place->elements->source != NULL) {
+            place->elements->source->branches = true;
         }
     }
     return RD_OK;
@@ -155,15 +116,16 @@ static enum rd_err need_places(struct run *run, const struct command_keys *keys,
 static enum rd_err find_for_sort(struct sort_op *sort, const struct sort_lookup *lookup,
                                  struct resp_slice *value) {
     struct run *run = sort->arg;
-    const struct rmw_place *place = named_place(run, lookup->key);
     run->work += TRANSACTION_MOST_WORK / (4 * MOST_LOOKUPS);
-    if (place != NULL) {
-        *value = sort_value_of(lookup, place->value, place->elements);
-        return transaction_check_limits(run);
+    const enum rd_err err =
+        any_place(run, lookup->key) == NULL ? add_place(run, lookup->key) : RD_OK;
+    if (err != RD_OK) {
+        return err;
     }
-    sort->incomplete = true;
-    return any_place(run, lookup->key) != NULL ? transaction_check_limits(run)
-                                               : add_guess(run, lookup->key);
+    const struct rmw_place *place = any_place(run, lookup->key);
+    *value = sort_value_of(lookup, place->value, place->elements);
+    sort->incomplete |= found_places_have_guesses(&run->scripted->found);
+    return transaction_check_limits(run);
 }
 
 enum rd_err scripted_sort(struct run *run, struct value_op *op) {
@@ -201,15 +163,29 @@ static const char *refusal(const struct run *run, const struct command *row, siz
     return NULL;
 }
 
-static enum rd_err note_message(struct run *run, const struct resp_slice *argv, size_t argc,
-                                struct buf *reply) {
+static enum rd_err note_message(struct run *run, const struct resp_slice *argv, size_t argc) {
     struct buf *messages = &run->scripted->messages;
     uint64_t bytes = value_args_bytes(argv, argc);
     if (bytes > TRANSACTION_MOST_REPLY || buf_len(messages) > TRANSACTION_MOST_REPLY - bytes) {
         return RD_ETOOLARGE;
     }
-    enum rd_err err = value_add_args(messages, argv, argc);
-    return err != RD_OK ? err : buf_printf(reply, ":0\r\n"); /* nobody has it yet */
+    return value_add_args(messages, argv, argc);
+}
+
+static struct message message_of(const struct resp_slice argv[3]) {
+    const bool sharded = argv[0].data[0] == 's' || argv[0].data[0] == 'S';
+    return (struct message){.sharded = sharded, .channel = argv[1], .text = argv[2]};
+}
+
+/* The message leaves when the order has taken effect. The reply counts the subscribers of now. */
+static enum rd_err publish(struct run *run, const struct resp_slice *argv, size_t argc,
+                           struct buf *reply) {
+    const struct transaction_tools *tools = run->tools;
+    const struct message message = message_of(argv);
+    const enum rd_err err = note_message(run, argv, argc);
+    const uint64_t count =
+        tools->receivers != NULL ? tools->receivers(tools->receivers_arg, &message) : 0;
+    return err != RD_OK ? err : buf_printf(reply, ":%llu\r\n", (unsigned long long)count);
 }
 
 /* What a collection is given must last until that is written, and what a script has does not. */
@@ -269,9 +245,7 @@ static enum rd_err deny(struct run *run, const struct transaction_denial *denied
                         struct buf *reply) {
     struct resp_slice parts[] = {{&denied->reason, 1}, denied->object};
     parts[1].len = parts[1].len < DENIED_BYTES ? parts[1].len : DENIED_BYTES;
-    enum rd_err err =
-        run->scripted->denials++ < MOST_DENIALS ? note_message(run, parts, 2, reply) : RD_OK;
-    buf_truncate(reply, 0);
+    enum rd_err err = run->scripted->denials++ < MOST_DENIALS ? note_message(run, parts, 2) : RD_OK;
     return err != RD_OK ? err : buf_printf(reply, "-ERR ACL failure in script: %s\r\n", why);
 }
 
@@ -323,7 +297,7 @@ static enum rd_err call(void *arg, const struct resp_slice *argv, size_t argc, i
         return err;
     }
     if (is_publish(row)) {
-        return note_message(run, argv, argc, reply);
+        return publish(run, argv, argc, reply);
     }
     if (row->value == NULL) {
         return pubsub_facts_ask(&scripted->told, &scripted->questions, row, argv, argc, reply);
@@ -399,13 +373,41 @@ static bool find_text(struct scripted *scripted, struct resp_slice *given) {
     return false;
 }
 
+/* Keeps the text of an EVAL for the EVALSHAs of later orders, and of this one. */
+static enum rd_err keep_text(const struct run *run, struct resp_slice body) {
+    if (run->scripted->gives_texts && run->tools->texts != NULL) {
+        char name[SCRIPT_SHA_HEX + 1];
+        script_name(body, name);
+        (void)shelf_put(run->tools->texts, name, body); /* else it is asked for again */
+    }
+    /* No EVALSHA can name the text of the last command, and most orders have only one. */
+    return run->at < run->order.len ? note_text(run->scripted, body) : RD_OK;
+}
+
+/* Replaces the name of a script by its text. False: there is none. */
+static bool find_named(const struct run *run, struct resp_slice *given) {
+    struct scripted *scripted = run->scripted;
+    if (!scripted->is_by_name || given->len != SCRIPT_SHA_HEX) {
+        return find_text(scripted, given);
+    }
+    const struct blob *body =
+        run->tools->texts != NULL ? shelf_find(run->tools->texts, *given) : NULL;
+    if (body == NULL) {
+        scripted->stop = SCRIPTED_NO_TEXT;
+        return false;
+    }
+    *given = (struct resp_slice){body->bytes, body->len};
+    return true;
+}
+
 /* Fills in what is to run, and scripted->no_writes. False: there is nothing, and `wrong` has the
  * error. */
-static bool find_code(struct scripted *scripted, const struct command *row, struct resp_slice given,
+static bool find_code(const struct run *run, const struct command *row, struct resp_slice given,
                       struct script_order *order, char wrong[SCRIPT_WRONG_BYTES]) {
+    struct scripted *scripted = run->scripted;
     const bool read_only = strstr(row->name, "_ro") != NULL;
     const char *error = NULL;
-    if (scripted_is_by_name(row) && !find_text(scripted, &given)) {
+    if (scripted_is_by_name(row) && !find_named(run, &given)) {
         error = "NOSCRIPT No matching script. Please use EVAL.";
     } else if (is_fcall(row->name)) {
         const uint8_t *lf = given.len > 2 ? memchr(given.data + 2, '\n', given.len - 2) : NULL;
@@ -474,7 +476,7 @@ static struct resp_slice *show_keys(const struct resp_slice *keys, size_t count)
 enum rd_err scripted_run(struct run *run, const struct command *row, const struct resp_slice *argv,
                          size_t argc) {
     if (is_publish(row)) {
-        return note_message(run, argv, argc, run->reply);
+        return publish(run, argv, argc, run->reply);
     }
     if (key_listing_is(row)) {
         return key_listing_run(run, row, argv, argc, any_place);
@@ -487,16 +489,15 @@ enum rd_err scripted_run(struct run *run, const struct command *row, const struc
                                  .cancelled = run->tools->cancelled};
     char wrong[SCRIPT_WRONG_BYTES];
     size_t key_count = 0, replied = buf_len(run->reply);
-    /* No EVALSHA can name the text of the last command, and most orders have only one. */
-    const bool may_be_named =
-        run->at < run->order.len && !scripted_is_by_name(row) && !is_fcall(row->name);
-    enum rd_err err = may_be_named ? note_text(scripted, argv[1]) : RD_OK;
+    const bool has_text = !scripted_is_by_name(row) && !is_fcall(row->name);
+    enum rd_err err = has_text ? keep_text(run, argv[1]) : RD_OK;
     err = err != RD_OK ? err : check_arguments(run, row, argv, argc, &key_count);
     if (err != RD_OK || buf_len(run->reply) > replied) {
         return err;
     }
-    if (!find_code(scripted, row, argv[1], &order, wrong)) {
-        return buf_printf(run->reply, "-%s\r\n", wrong);
+    if (!find_code(run, row, argv[1], &order, wrong)) {
+        return scripted->stop == SCRIPTED_NO_TEXT ? RD_EFULL
+                                                  : buf_printf(run->reply, "-%s\r\n", wrong);
     }
     struct resp_slice *keys = show_keys(&argv[3], key_count);
     if (keys == NULL) {
@@ -550,7 +551,7 @@ enum rd_err scripted_exchange(struct run *run) {
 /* ---- the answer ------------------------------------------------------------------------------ */
 
 bool scripted_is_void(const struct scripted *scripted) {
-    return scripted->guess_count > 0 || buf_len(&scripted->questions) > 0 ||
+    return found_places_have_guesses(&scripted->found) || buf_len(&scripted->questions) > 0 ||
            scripted->stop != SCRIPTED_GOES_ON;
 }
 
@@ -565,8 +566,8 @@ static enum rd_err ask_for_keys(struct run *run, struct buf *reply) {
     const struct scripted *scripted = run->scripted;
     enum rd_err err = RD_OK;
     buf_truncate(reply, 0);
-    for (size_t i = 0; i < scripted->guess_count && err == RD_OK; i++) {
-        err = client_reply_add_key(reply, scripted->guesses[i]->place.key);
+    for (size_t i = 0; i < scripted->found.count && err == RD_OK; i++) {
+        err = client_reply_add_key(reply, scripted->found.items[i]->key);
     }
     return err != RD_OK ? err : put_end(reply, run->now_ms, TRANSACTION_ASKS);
 }
@@ -578,6 +579,16 @@ static enum rd_err ask_node(struct run *run, struct buf *reply) {
     return err != RD_OK ? err : put_end(reply, run->now_ms, TRANSACTION_ASKS_NODE);
 }
 
+static enum rd_err add_changed_key(const struct found_places *found, struct buf *reply) {
+    for (uint32_t i = 0; i < found->count; i++) {
+        if (found->items[i]->changed) {
+            const struct resp_slice parts[4] = {resp_slice_text("changed"), found->items[i]->key};
+            return value_add_args(reply, parts, 4);
+        }
+    }
+    return RD_OK;
+}
+
 static enum rd_err end_with_messages(const struct scripted *scripted, struct buf *reply) {
     const struct resp_slice trace = resp_slice_of(&scripted->trace.calls);
     const size_t begin = buf_len(reply);
@@ -586,11 +597,18 @@ static enum rd_err end_with_messages(const struct scripted *scripted, struct buf
     if (err == RD_OK && trace.len > 0) {
         err = value_add_args(reply, &trace, 1);
     }
+    if (err == RD_OK && scripted->is_keyless) {
+        err = add_changed_key(&scripted->found, reply);
+    }
     return err != RD_OK ? err : put_end(reply, buf_len(reply) - begin, TRANSACTION_DONE);
 }
 
 enum rd_err scripted_answer(struct run *run, struct buf *reply) {
     const struct scripted *scripted = run->scripted;
+    if (scripted->stop == SCRIPTED_NO_TEXT) {
+        buf_truncate(reply, 0);
+        return put_end(reply, 0, TRANSACTION_ASKS_TEXTS);
+    }
     if (scripted->guesses_follow) {
         return ask_node(run, reply);
     }
@@ -602,7 +620,7 @@ enum rd_err scripted_answer(struct run *run, struct buf *reply) {
                                      TRANSACTION_MOST_KEYS);
         return err != RD_OK ? err : put_end(reply, 0, TRANSACTION_STOPPED);
     }
-    if (scripted->guess_count > 0) {
+    if (found_places_have_guesses(&scripted->found)) {
         return ask_for_keys(run, reply);
     }
     if (buf_len(&scripted->questions) > 0) {
@@ -633,6 +651,8 @@ enum rd_err transaction_read_answer(struct resp_slice bytes, struct transaction_
     case TRANSACTION_LATE:
     case TRANSACTION_OVERTAKEN:
         return len > 0 ? RD_OK : RD_EREFUSED;
+    case TRANSACTION_ASKS_TEXTS:
+        return RD_OK;
     case TRANSACTION_ASKS:
     case TRANSACTION_ASKS_NODE:
         out->keys = out->reply;
@@ -671,8 +691,7 @@ bool transaction_next_message(struct resp_slice messages, size_t *at, struct mes
     if (!next_with(messages, at, 3, parts)) {
         return false;
     }
-    bool sharded = parts[0].data[0] == 's' || parts[0].data[0] == 'S';
-    *out = (struct message){.sharded = sharded, .channel = parts[1], .text = parts[2]};
+    *out = message_of(parts);
     return true;
 }
 
@@ -693,14 +712,16 @@ struct resp_slice transaction_call_trace(struct resp_slice messages) {
     return trace;
 }
 
+bool transaction_changed_key(struct resp_slice messages, struct resp_slice *out) {
+    struct resp_slice parts[4] = {0};
+    size_t at = 0;
+    const bool is_there = next_with(messages, &at, 4, parts);
+    *out = parts[1];
+    return is_there;
+}
+
 void scripted_free(struct scripted *scripted) {
-    for (size_t i = 0; i < scripted->guess_count; i++) {
-        struct guess *guess = scripted->guesses[i];
-        blob_unref(guess->place.value);
-        elements_free(&guess->elements);
-        free(guess);
-    }
-    free(scripted->guesses);
+    found_places_free(&scripted->found);
     buf_free(&scripted->messages);
     buf_free(&scripted->trace.calls);
     buf_free(&scripted->told);

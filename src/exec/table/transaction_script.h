@@ -1,10 +1,9 @@
 /* Scripts as commands of a transaction.
  *
- * redis.call runs the same functions on the same places as any command. A key that the order does
- * not name, but which is in its slot, is taken to be absent, and the script goes on: whatever comes
- * of that is thrown away, and the answer asks for all keys that were missed. The order is then sent
- * again with them. So a script that is right about its keys runs once, and others twice, or three
- * times if what one key holds names the next. */
+ * redis.call runs the same functions on the same places as any command, and the node finds those of
+ * keys that the order does not name (found_places.h). Where they are only guessed, whatever comes of
+ * the script is thrown away, and the answer asks for all of them. The order is then sent again, with
+ * these keys. */
 #ifndef RD_EXEC_TABLE_TRANSACTION_SCRIPT_H
 #define RD_EXEC_TABLE_TRANSACTION_SCRIPT_H
 
@@ -35,9 +34,6 @@ enum rd_err scripted_sort(struct run *run, struct value_op *op);
 /* Does TRANSACTION_SNAPSHOT or TRANSACTION_APPLY; run->at is behind the order's head. Errors as of
  * run->command. */
 enum rd_err scripted_exchange(struct run *run);
-
-/* The place of a key that a script has asked for, or NULL. */
-struct rmw_place *scripted_place(const struct scripted *scripted, struct resp_slice key);
 
 /* Makes of `reply`, which has the transaction's, an answer for transaction_read_answer. Error:
  * RD_ENOMEM. */

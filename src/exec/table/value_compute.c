@@ -5,6 +5,7 @@
 
 #include "exec/table/command_table.h"
 #include "exec/table/key_events.h"
+#include "exec/table/transaction.h"
 #include "exec/types/value_kind.h"
 #include "exec/types/values.h"
 
@@ -29,7 +30,7 @@ static inline enum rd_err unpack(const struct command_table *commands, const str
     const struct resp_slice order = {packed->bytes, packed->len};
     const struct command *parent;
     size_t at = 1;
-    out->proto = order.len == 0 ? 0 : order.data[0] & ~KEY_EVENTS_WANTED;
+    out->proto = order.len == 0 ? 0 : order.data[0] & ~(KEY_EVENTS_WANTED | TRANSACTION_BRIEFLY);
     if (out->proto != 2 && out->proto != 3) {
         return RD_EREFUSED;
     }
@@ -45,20 +46,6 @@ static inline enum rd_err unpack(const struct command_table *commands, const str
     }
     out->row = row;
     return RD_OK;
-}
-
-struct resp_slice value_compute_element(const struct command_table *commands,
-                                        const struct blob *order) {
-    struct resp_slice element = {0};
-    struct unpacked command;
-    if (unpack(commands, order, &command) != RD_OK) {
-        return element;
-    }
-    if (command.row->element_at != 0 && command.argc == (size_t)abs(command.row->arity)) {
-        element = command.argv[command.row->element_at];
-    }
-    value_free_args(command.argv, command.room);
-    return element;
 }
 
 enum rd_err value_compute(const struct command_table *commands, uint64_t max_bytes,

@@ -16,8 +16,4 @@ value_fn *command_value(const struct command *row, const struct elements *elemen
 enum rd_err value_compute(const struct command_table *commands, uint64_t max_bytes,
                           const struct rmw_input *in, struct rmw_output *out);
 
-/* As rmw_element_fn, of any order. */
-struct resp_slice value_compute_element(const struct command_table *commands,
-                                        const struct blob *order);
-
 #endif

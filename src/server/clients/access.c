@@ -149,8 +149,7 @@ static void check_waiting(struct client *client) {
 
 /* Scripts that have been taken from a pipeline, and wait, are to run with the new rights. */
 static void restrict_scripts(struct client *client) {
-    for (struct call *call = client->first_call; client->by_slot && call != NULL;
-         call = call->next) {
+    for (struct call *call = client->first_call; call != NULL; call = call->next) {
         call->account = call->account != NULL ? call->account : client->account;
     }
 }

@@ -1,4 +1,4 @@
-/* A call: its memory, its reply, its requests, its end. Not here: which command it is and when it may start (dispatch.c).
+/* A call: its memory, its reply, the answers to its requests, its end. Not here: which command it is and when it may start (dispatch.c).
  *
  * Invariants: a call of a live connection is in the connection's queue until it is done and all before it are; a call without one is in
  * clients->orphans. `writing` is true only while the command's function, or its on_reply, runs. Only the head of the queue writes to the connection's
@@ -23,11 +23,9 @@
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
 #include "server/clients/client_stats.h"
-#include "server/clock.h"
 #include "server/config/config.h"
 #include "server/driver.h"
 #include "server/server.h"
-#include "server/vitals.h"
 
 #define FREE_CALLS_MAX 4096
 #define KEPT_OUT_BYTES 1024
@@ -236,8 +234,40 @@ void call_holds(struct call *call, size_t bytes) {
     }
 }
 
+static void make_ready(struct call *call) {
+    struct clients *clients = call->clients;
+    call->next_ready = NULL;
+    if (clients->last_ready == NULL) {
+        clients->first_ready = call;
+    } else {
+        clients->last_ready->next_ready = call;
+    }
+    clients->last_ready = call;
+}
+
+static void free_transaction(void *transaction) {
+    transaction_free(transaction);
+    free(transaction);
+}
+
+bool call_take_transaction(struct call *exec, struct client *client) {
+    struct transaction *taken = malloc(sizeof(*taken));
+    if (taken == NULL) {
+        return false;
+    }
+    *taken = client->transaction;
+    client->transaction = (struct transaction){0};
+    exec->state = taken;
+    exec->free_state = free_transaction;
+    hold(exec, buf_len(&taken->commands) + buf_len(&taken->watches));
+    return true;
+}
+
 void call_orphan(struct call *call, struct call *barrier) {
     struct clients *clients = call->clients;
+    if (call->on_first != NULL && call->client->first_call != call) {
+        make_ready(call);
+    }
     call->barrier = barrier;
     if (barrier != NULL) {
         barrier->waiting++;
@@ -344,71 +374,7 @@ static void end_reply(struct call *call) {
 
 /* ---- the end ---------------------------------------------------------------------------------------- */
 
-/* The time that the call took. Mostly it is known from when the node's answer came. Only what may have been busy by itself for long (LCS) is worth a
- * look at the clock; it is the driver's, so that the commands behind are not blamed. */
-static uint64_t time_taken(const struct call *call) {
-    struct clients *clients = call->clients;
-    if ((call->row->flags & (COMMAND_FAST | COMMAND_WRITE)) == 0) {
-        clients->now_us = driver_read_clock(clients->server->driver).mono_us;
-    }
-    return clients->now_us > call->begun_us ? clients->now_us - call->begun_us : 0;
-}
-
-static void log_slow(struct call *call, uint64_t took_us) {
-    struct clients *clients = call->clients;
-    const struct client *client = call->client;
-    if (call->args_gone && call->copy == NULL) {
-        return;
-    }
-    const struct slowlog_fact fact = {
-        .command = call->row->name,
-        .argv = call->argv,
-        .argc = call->argc,
-        .copy = call->args_gone ? call->copy : NULL,
-        .address = client == NULL ? "" : client->address,
-        .client_name = client == NULL || client->name == NULL ? "" : client->name,
-        .wall_us = clock_now().wall_us,
-        .took_us = took_us,
-    };
-    slowlog_add(&clients->slowlog, &fact, (size_t)clients->server->config->slowlog_max_len);
-}
-
-static void count_call(struct call *call) {
-    struct clients *clients = call->clients;
-    clients->server->counters.commands_processed++;
-    if (call->row == NULL) {
-        return;
-    }
-    size_t ordinal = command_ordinal(clients->commands, call->row);
-    struct command_stats *stats = &clients->command_stats[ordinal];
-    if (call->rejected) {
-        stats->rejected++;
-        return;
-    }
-    uint64_t took_us = time_taken(call);
-    stats->calls++;
-    stats->usec += took_us;
-    stats->failed += call->failed;
-    vitals_command(clients->server->vitals, ordinal, (call->row->flags & COMMAND_FAST) != 0,
-                   took_us);
-    if (took_us >= (uint64_t)clients->server->config->slowlog_log_slower_than_us) { /* -1: never */
-        log_slow(call, took_us);
-    }
-}
-
-static void make_ready(struct call *call) {
-    struct clients *clients = call->clients;
-    call->next_ready = NULL;
-    if (clients->last_ready == NULL) {
-        clients->first_ready = call;
-    } else {
-        clients->last_ready->next_ready = call;
-    }
-    clients->last_ready = call;
-}
-
-static void on_grant(void *arg, void *owner) {
-    (void)arg;
+static void on_grant(void *owner) {
     struct call *call = owner;
     assert(call->parked && call->waiting > 0);
     if (--call->waiting == 0) {
@@ -418,6 +384,7 @@ static void on_grant(void *arg, void *owner) {
 
 /* Takes finished calls off the head of the connection's queue and sends their replies. */
 static void advance(struct client *client) {
+    const bool moves = client->first_call->done;
     struct call *call;
     while ((call = client->first_call) != NULL && call->done) {
         if (!call->direct && !call->muted && buf_len(&call->out) > 0 &&
@@ -437,10 +404,13 @@ static void advance(struct client *client) {
         }
         recycle(call);
     }
+    if (moves && call != NULL && call->on_first != NULL) {
+        make_ready(call);
+    }
     if (client->barrier != NULL && client->barrier == client->first_call) {
         struct call *barrier = client->barrier;
         client->barrier = NULL;
-        on_grant(NULL, barrier);
+        on_grant(barrier);
     }
     client_check_output(client);
     client_touch(client);
@@ -457,11 +427,11 @@ static void finish(struct call *call) {
     if (call->observation.begun) {
         call->clients->hooks->end(call);
     }
-    count_call(call);
-    if (call->claim_count > 0) {
-        lanes_leave(&call->clients->lanes, call->claims, call->claim_count, on_grant, NULL);
-        call->claim_count = 0;
+    call_count(call);
+    for (size_t i = 0; i < call->claim_count; i++) {
+        lanes_leave(&call->clients->lanes, &call->claims[i], on_grant);
     }
+    call->claim_count = 0;
     call->done = true;
     if (call->client != NULL) {
         if (call->client->alone == call) {
@@ -478,7 +448,7 @@ static void finish(struct call *call) {
         forget_orphan(call);
         recycle(call);
         if (barrier != NULL) {
-            on_grant(NULL, barrier);
+            on_grant(barrier);
         }
     }
 }
@@ -541,7 +511,18 @@ enum call_progress call_carry_out(struct call *call) {
     return command_function(call->clients->commands, call->row)(call);
 }
 
+static void note_write(const struct call *call) {
+    if (call->client == NULL || !command_writes(call->row)) {
+        return;
+    }
+    call->client->has_written = true;
+    if (call->last_key_at != 0) {
+        client_note_write(call->client, &call->argv[call->last_key_at]);
+    }
+}
+
 static void start(struct call *call) {
+    note_write(call);
     if (pauses_or_begins(call) || must_settle(call)) {
         return;
     }
@@ -573,7 +554,13 @@ static void run_ready(struct clients *clients) {
         if (clients->first_ready == NULL) {
             clients->last_ready = NULL;
         }
-        start(call);
+        command_fn *next = call->on_first;
+        call->on_first = NULL;
+        if (next == NULL) {
+            start(call);
+        } else if (next(call) == CALL_DONE) {
+            finish(call);
+        }
     }
     clients->running_ready = false;
 }
@@ -584,25 +571,45 @@ void call_run(struct call *call) {
     run_ready(clients);
 }
 
+enum call_progress call_chain(struct call *call) {
+    if (call->claim_count == 1) {
+        lanes_chain(call->claims, on_grant);
+    }
+    return CALL_WAITS;
+}
+
+void call_go_on(struct call *call, command_fn *next) {
+    call->on_first = next;
+    make_ready(call);
+}
+
+enum call_progress call_when_first(struct call *call, command_fn *next) {
+    if (call->client == NULL || call->client->first_call == call) {
+        return next(call);
+    }
+    call->on_first = next;
+    return CALL_WAITS;
+}
+
 struct call *call_follower(const struct call *call) {
-    const struct lane_claim *claim = call->claim_count == 1 ? lanes_next(call->claims) : NULL;
-    struct call *next = claim != NULL && !claim->granted ? claim->owner : NULL;
+    const struct lane_claim *claim = call->claim_count == 1 ? call->claims->next : NULL;
+    struct call *next = claim != NULL && claim->state == CLAIM_WAITS ? claim->owner : NULL;
     return next != NULL && next->claim_count == 1 && next->waiting == 1 ? next : NULL;
 }
 
-void call_take_along(struct call *follower, bool is_last) {
-    struct clients *clients = follower->clients;
+void call_take_along(struct call *follower) {
     assert(follower->parked && follower->waiting == 1);
     follower->parked = false;
     follower->waiting = 0;
-    follower->claims->granted = true;
-    if (!is_last) {
-        lanes_leave(&clients->lanes, follower->claims, 1, on_grant, NULL);
-        follower->claim_count = 0;
+    follower->claims->state = CLAIM_HOLDS;
+    if (follower->clients->observed) {
+        follower->clients->hooks->begin(follower);
     }
-    if (clients->observed) {
-        clients->hooks->begin(follower);
-    }
+}
+
+struct call *call_predecessor(const struct call *call) {
+    const struct lane_claim *claim = call->claim_count == 1 ? call->claims->previous : NULL;
+    return claim != NULL ? claim->owner : NULL;
 }
 
 void call_run_settled(struct clients *clients) {
@@ -615,9 +622,10 @@ void call_run_settled(struct clients *clients) {
     run_ready(clients);
 }
 
-void call_lift_barrier(struct call *barrier) {
-    struct clients *clients = barrier->clients;
-    on_grant(NULL, barrier);
+void call_run_orphans(struct clients *clients, struct call *barrier) {
+    if (barrier != NULL) {
+        on_grant(barrier);
+    }
     run_ready(clients);
 }
 
@@ -637,40 +645,7 @@ void call_end(struct call *call) {
     run_ready(clients);
 }
 
-/* ---- requests --------------------------------------------------------------------------------------- */
-
-/* What the connection has set and the request has not. */
-static void fill_in(const struct call *call, struct client_request *request) {
-    request->r = request->r != 0 ? request->r : call->r;
-    request->w = request->w != 0 ? request->w : call->w;
-    request->monotonic = request->monotonic || call->monotonic;
-    request->brief = call->brief;
-}
-
-bool call_glance(struct call *call, struct client_request *request, struct client_glance *out) {
-    struct driver *driver = call->clients->server->driver;
-    fill_in(call, request);
-    return node_glance(driver_node(driver), driver_now(driver), request, out);
-}
-
-bool call_open_collection(struct call *call, struct client_request *request, struct object *out) {
-    struct driver *driver = call->clients->server->driver;
-    fill_in(call, request);
-    return node_open_collection(driver_node(driver), driver_now(driver), request, out);
-}
-
-enum rd_err call_await(struct call *call, uint32_t part, struct client_request *request) {
-    fill_in(call, request);
-    return tickets_open(&call->clients->tickets, call, part, call->clients->now_us, &request->tag);
-}
-
-enum rd_err call_submit(struct call *call, uint32_t part, struct client_request *request) {
-    enum rd_err err = call_await(call, part, request);
-    if (err == RD_OK) {
-        driver_submit(call->clients->server->driver, request);
-    }
-    return err;
-}
+/* ---- answers ------------------------------------------------------------------------------------ */
 
 /* False: out of memory, so the read is to be used now. */
 static bool put_off_read(struct call *call, uint32_t part, const struct client_reply *reply) {
@@ -711,11 +686,28 @@ bool call_put_off_until_first(struct call *call, uint32_t part, const struct cli
            put_off_read(call, part, reply);
 }
 
+bool call_put_off_until_room(struct call *call, size_t bytes,
+                             enum rd_err (*ask_again)(struct call *call)) {
+    if (call->client == NULL) {
+        return false;
+    }
+    learn(call->client, bytes);
+    call->ask_again = ask_again;
+    call->put_off_us = call->clients->now_us;
+    call->client->reads_put_off = true;
+    client_touch(call->client);
+    return true;
+}
+
 /* The time until now was the peer's, not the call's. */
 bool call_ask_again(struct call *call) {
-    if (call->put_off != NULL) {
+    if (call->put_off != NULL || call->ask_again != NULL) {
         call->begun_us += call->clients->now_us - call->put_off_us;
     }
+    if (call->ask_again != NULL && call->ask_again(call) != RD_OK) {
+        return false;
+    }
+    call->ask_again = NULL;
     while (call->put_off != NULL) {
         const struct put_off *off = call->put_off;
         struct client_request request = {
@@ -746,8 +738,8 @@ static void go_on(struct call *call, enum call_progress progress) {
     struct clients *clients = call->clients;
     if (progress == CALL_DONE) {
         finish(call);
-        run_ready(clients);
     }
+    run_ready(clients);
 }
 
 void call_answer(struct clients *clients, uint64_t tag, struct client_reply *reply) {

@@ -4,7 +4,7 @@
  * which the commands came. What a connection's state says (protocol, R and W...) is noted when the command
  * arrives, so that a later HELLO or DYNQUORUM does not change it.
  *
- *     dispatch -> [parked: a key is busy, or a barrier] -> run -> [waits for the node] -> done -> sent in turn
+ *     dispatch -> [parked: see call_order.h] -> run -> [waits for the node] -> done -> sent in turn
  *
  * A command's function reads call->argv, then either writes one reply with call_reply and returns CALL_DONE, or submits requests, sets
  * call->on_reply and returns CALL_WAITS; on_reply is called once for each request's answer and returns the same. The arguments last only until
@@ -69,6 +69,7 @@ struct call {
     bool brief; /* its reads are (client_op.h) */
     uint32_t database;
     uint32_t r, w;                     /* 0: the node's own */
+    uint64_t connection;               /* of its requests (client_op.h): the number of its lane */
     const struct acl_account *account; /* whose rights it has; NULL: it may do everything */
 
     /* For the command's function. */
@@ -100,19 +101,20 @@ struct call {
     bool direct;  /* it writes to the connection's output, not to `out` */
     bool parked;
     bool done;
-    uint8_t batch_size;   /* of a write_batch that begins with it, at most; 0: not known */
     uint8_t denied;       /* enum acl_reason: it has lost a right while it waited */
-    uint64_t batch_timed; /* a bit for each slow command that batch_size has been found with */
+    size_t last_key_at;   /* among its arguments; 0: it has no key */
+    command_fn *on_first; /* see call_when_first; NULL: it does not wait for that */
     bool args_gone;       /* the command waits, and nobody has kept its arguments */
     bool failed;          /* the reply is an error */
     bool rejected;        /* it never ran */
     size_t reply_at;      /* where in the output the reply begins */
     struct buf out;
-    size_t held_bytes;       /* its part of the connection's */
-    size_t kept_bytes;       /* likewise: of `kept` */
-    struct put_off *put_off; /* owned: reads that have to be made once more */
-    uint64_t put_off_us;     /* monotonic: when the first of them was put off */
-    uint64_t begun_us;       /* monotonic */
+    size_t held_bytes;                           /* its part of the connection's */
+    size_t kept_bytes;                           /* likewise: of `kept` */
+    struct put_off *put_off;                     /* owned: reads that have to be made once more */
+    enum rd_err (*ask_again)(struct call *call); /* see call_put_off_until_room; or NULL */
+    uint64_t put_off_us;                         /* monotonic: when the first of them was put off */
+    uint64_t begun_us;                           /* monotonic */
 };
 
 /* The server that serves the call. */
@@ -190,7 +192,26 @@ bool call_open_collection(struct call *call, struct client_request *request, str
  * the call. `part` comes back to on_reply. Error: RD_ENOMEM, nothing was sent. */
 enum rd_err call_submit(struct call *call, uint32_t part, struct client_request *request);
 
-/* The first half of that: the call awaits the reply, and driver_submit must follow. Error:
+/* True if earlier calls of its lane are in flight. The call must then make only requests that the
+ * node keeps behind theirs: CLIENT_RMW, a deletion, or a SET if node_orders_sets. call_order.c knows
+ * which commands can; the others never find this true. */
+static inline bool call_follows(const struct call *call) {
+    return call->claim_count == 1 && lanes_follows(call->claims);
+}
+
+/* The call has submitted all its requests, and they are of those kinds: the next call of its lane
+ * may follow it. Until then it holds the lane. Returns CALL_WAITS. */
+enum call_progress call_chain(struct call *call);
+
+/* Goes on with `next` when the connection's earlier calls have ended, or it has gone. Returns what
+ * a command's function is to return. */
+enum call_progress call_when_first(struct call *call, command_fn *next);
+
+/* Has another call, which waits for no request and is its connection's first, go on with `next`
+ * when the running one has returned. */
+void call_go_on(struct call *call, command_fn *next);
+
+/* The first half of call_submit: the call awaits the reply, and driver_submit must follow. Error:
  * RD_ENOMEM. */
 enum rd_err call_await(struct call *call, uint32_t part, struct client_request *request);
 
@@ -201,6 +222,15 @@ bool call_put_off_until_first(struct call *call, uint32_t part, const struct cli
 /* The same, if there is no room for what `reply` has brought; else that is counted. Both need
  * reply->key, which only replies of reads have. For those it is called before on_reply. */
 bool call_put_off_if_large(struct call *call, uint32_t part, const struct client_reply *reply);
+
+/* For on_reply, whose request has been refused a reply of at least `bytes`: has `ask_again` submit
+ * it anew when the connection has sent the replies before this one. False: it has gone, and nothing
+ * was done. */
+bool call_put_off_until_room(struct call *call, size_t bytes,
+                             enum rd_err (*ask_again)(struct call *call));
+
+/* The call's command that is paused at `key` will not be resumed (client_op.h). */
+void call_continue(const struct call *call, uint64_t connection, struct resp_slice key);
 
 /* ---- for dispatch.c, client.c and client_list.c ---------------------------------------------------- */
 
@@ -217,13 +247,18 @@ enum call_progress call_carry_out(struct call *call);
 /* Ends a call whose error has been written and that is not to run, and runs what becomes runnable by that. */
 void call_refused(struct call *call);
 
-/* Of a call with one key: the next call in its lane, if that has one key too, and waits for nothing
- * else. Otherwise NULL. */
+/* Makes the connection's transaction the state of its EXEC. False: out of memory. */
+bool call_take_transaction(struct call *exec, struct client *client);
+
+/* Of a call with one lane: the next call in that, if it waits for nothing else. Otherwise NULL. */
 struct call *call_follower(const struct call *call);
 
-/* Begins that follower, which the caller carries out behind the calls before it. Until it ends it
- * keeps later calls waiting if it `is_last`; otherwise it leaves its lane at once. */
-void call_take_along(struct call *follower, bool is_last);
+/* Begins that follower, which holds the lane together with the calls before it. Whoever calls this
+ * carries it out. */
+void call_take_along(struct call *follower);
+
+/* The call before this one in its lane, or NULL. */
+struct call *call_predecessor(const struct call *call);
 
 /* Ends a call that waits for something else than the node, once its reply is written. */
 void call_end(struct call *call);
@@ -243,8 +278,12 @@ void call_orphan(struct call *call, struct call *barrier);
 /* At the end of a turn: runs the calls that waited for writes to settle and need not any more. */
 void call_run_settled(struct clients *clients);
 
-/* Lets a barrier run once its keys are free and the orphans that it waits for have ended. */
-void call_lift_barrier(struct call *barrier);
+/* All calls of a connection are orphans now: runs those that need not wait any more. `barrier`, or
+ * NULL, runs once the others have ended. */
+void call_run_orphans(struct clients *clients, struct call *barrier);
+
+/* Counts a call that has ended, and logs it if it was slow. */
+void call_count(struct call *call);
 
 /* Frees a call outright, when the server ends. */
 void call_free(struct call *call);

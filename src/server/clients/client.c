@@ -79,30 +79,13 @@ enum rd_err client_new(struct clients *clients, int fd, struct tls *tls, const c
     return RD_OK;
 }
 
-static void free_transaction(void *transaction) {
-    transaction_free(transaction);
-    free(transaction);
-}
-
-/* EXEC waits: it keeps the transaction, or, without memory for that, will find none. */
-static void leave_transaction(struct client *client, struct call *exec) {
-    struct transaction *left = malloc(sizeof(*left));
-    if (left == NULL) {
-        return;
-    }
-    *left = client->transaction;
-    client->transaction = (struct transaction){0};
-    exec->state = left;
-    exec->free_state = free_transaction;
-}
-
 /* Hands the unfinished calls over to nobody: what was received is executed all the same, a barrier behind all others. */
 static void orphan_calls(struct client *client) {
     struct call *barrier = client->barrier;
     client->barrier = NULL;
     /* Behind MULTI a barrier is EXEC, or a WATCH, which has keys. */
     if (barrier != NULL && client->transaction.open && !command_has_keys(barrier->row)) {
-        leave_transaction(client, barrier);
+        (void)call_take_transaction(barrier, client); /* without memory it will find none */
     }
     struct call *next;
     for (struct call *call = client->first_call; call != NULL; call = next) {
@@ -114,9 +97,7 @@ static void orphan_calls(struct client *client) {
         }
     }
     client->first_call = client->last_call = NULL;
-    if (barrier != NULL) {
-        call_lift_barrier(barrier);
-    }
+    call_run_orphans(client->clients, barrier);
 }
 
 /* Takes the connection out of those who wait for the pace. */
@@ -252,7 +233,8 @@ static void follow_patience(struct client *client) {
 static void follow_room(struct client *client) {
     bool full = client->large.held || (client->starved && buf_len(&client->in) >= KEPT_BYTES);
     bool on_trust = client->stalled && !client->last_words && !client->doomed;
-    bool waits = client->alone != NULL && buf_len(&client->in) < KEPT_BYTES; /* for its end */
+    bool waits = (client->alone != NULL || client->barrier != NULL) &&
+                 buf_len(&client->in) < KEPT_BYTES; /* for its end */
     bool wanted = (may_take(client) || on_trust || waits || client->discard_bytes > 0) &&
                   !client->ended && !full && !is_output_held(client);
     if (on_trust) {

@@ -112,7 +112,8 @@ struct client {
     size_t expected_bytes; /* of a command and its reply, by the last ones */
     bool reads_put_off;    /* some of them have reads to be made again */
     struct call *alone;    /* nothing is parsed before it has finished */
-    bool by_slot;          /* the unfinished calls have claimed slots, not keys (COMMAND_BY_SLOT) */
+    uint16_t open_slot;    /* of the lane that they are in, */
+    uint8_t open_sorts;    /* and what they are: both are call_order.c's */
     struct call *barrier;  /* waits for all before it; nothing is parsed meanwhile */
 
     /* Output. */

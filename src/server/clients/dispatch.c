@@ -1,8 +1,7 @@
 /* From arguments to a call: which command, whether it may be called so, and when it may start.
  *
- * Every command, also a wrong one, becomes a call, since its error must leave in order. Commands
- * with keys claim their lanes here; a command that is whole (command.h) is parked until it is the
- * oldest call of its connection.
+ * Every command, also a wrong one, becomes a call, since its error must leave in order. It is parked
+ * for as long as call_order.h says.
  */
 #include "server/clients/dispatch.h"
 
@@ -11,13 +10,13 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/hash.h"
 #include "exec/table/command_table.h"
 #include "exec/types/values.h"
 #include "replication/values/database.h"
 #include "replication/values/slot.h"
 #include "server/clients/access.h"
 #include "server/clients/call.h"
+#include "server/clients/call_order.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
 #include "server/clock.h"
@@ -128,7 +127,7 @@ static struct resp_slice queued_database(const struct call *call, struct transac
 }
 
 /* Behind MULTI: keeps the command until EXEC, or answers why not. */
-static void queue(struct call *call) {
+static void queue(struct call *call, const struct command_keys *keys) {
     struct transaction *transaction = &call->client->transaction;
     const struct config *config = call->clients->server->config;
     const struct resp_slice *argv = call->argv;
@@ -158,82 +157,13 @@ static void queue(struct call *call) {
         return;
     }
     transaction->has_local |= call->row->value == NULL;
+    if (!transaction->has_slot && keys->count > 0 && (call->row->flags & COMMAND_PUBSUB) == 0) {
+        const struct resp_slice key = argv[command_key(keys, 0)];
+        transaction->slot = slot_of_key((enum partitioner)config->partitioner, key.data, key.len);
+        transaction->has_slot = true;
+    }
     resp_write_simple(call_reply(call), "QUEUED");
     call_end(call);
-}
-
-#define FEW_KEYS                                                                                   \
-    16 /* more may be one key many times, whose claims would be compared with each other */
-
-/* Added to the seed, the number of a connection would give short keys of two of them one hash, and
- * one of them may wait for long. */
-static struct lane_claim claim_of(struct call *call, const void *name, size_t len) {
-    return (struct lane_claim){.hash = hash_xxh64(name, len, call->clients->lanes.seed) ^
-                                       call->client->id * UINT64_C(0x9e3779b97f4a7c15),
-                               .owner = call,
-                               .exclusive = command_writes(call->row)};
-}
-
-/* Claims the call's keys. Error: RD_ENOMEM, nothing claimed. */
-static enum rd_err claim_keys(struct call *call, const struct command_keys *keys) {
-    if (keys->count == 0) {
-        return RD_OK;
-    }
-    struct lane_claim *claims = &call->one_claim;
-    if (keys->count > 1) {
-        claims = malloc(keys->count * sizeof(*claims));
-        if (claims == NULL) {
-            return RD_ENOMEM;
-        }
-    }
-    for (size_t i = 0; i < keys->count; i++) {
-        const struct resp_slice *key = &call->argv[command_key(keys, i)];
-        claims[i] = claim_of(call, key->data, key->len);
-    }
-    size_t count = keys->count > FEW_KEYS ? lanes_unique(claims, keys->count) : keys->count;
-    call->claims = claims;
-    call->claim_count = count;
-    call->waiting = lanes_enter(&call->clients->lanes, claims, count);
-    return RD_OK;
-}
-
-/* True if the script may run beside the connection's other scripts. One that publishes may not,
- * since messages come in the order of their publisher's commands; nor may one that lists keys. */
-static bool goes_by_slot(const struct call *call, const struct command_keys *keys) {
-    const struct client *client = call->client;
-    if ((call->row->flags & COMMAND_BY_SLOT) == 0 || keys->count == 0 ||
-        (client->first_call != call && !client->by_slot) ||
-        !shelf_has_quiet(&call->clients->server->shelf, call->argv[1])) {
-        return false;
-    }
-    for (size_t i = 2; i < call->argc; i++) {
-        if (shelf_is_ordered_command(call->argv[i])) {
-            return false;
-        }
-    }
-    return true;
-}
-
-static void claim_slot(struct call *call, const struct command_keys *keys) {
-    const struct resp_slice *key = &call->argv[command_key(keys, 0)];
-    const uint16_t slot = slot_of_key((enum partitioner)call->clients->server->config->partitioner,
-                                      key->data, key->len);
-    call->one_claim = claim_of(call, &slot, sizeof slot);
-    call->claims = &call->one_claim;
-    call->claim_count = 1;
-    call->waiting = lanes_enter(&call->clients->lanes, call->claims, 1);
-    call->client->by_slot = true;
-}
-
-static void note_write(struct call *call, const struct command_keys *keys) {
-    if (!command_writes(call->row)) {
-        return;
-    }
-    if (keys->count == 0) {
-        call->client->has_written = true;
-        return;
-    }
-    client_note_write(call->client, &call->argv[command_key(keys, keys->count - 1)]);
 }
 
 /* From here on the call's keys have their stored names. False: the error is written. */
@@ -273,33 +203,6 @@ static bool is_http_request(struct client *client, const struct resp_slice *name
     return true;
 }
 
-/* The call waits for all before it, and all behind it for the call. */
-static void take_turns(struct call *call) {
-    struct client *client = call->client;
-    client->alone = call;
-    if (client->first_call != call) {
-        client->barrier = call;
-        call->waiting++;
-    }
-}
-
-/* Says for which earlier calls this one waits. Error: RD_ENOMEM, nothing claimed. */
-static enum rd_err line_up(struct call *call, const struct command_keys *keys) {
-    struct client *client = call->client;
-    const bool ordered = call->clients->server->config->ordered_pipelines;
-    client->by_slot &= client->first_call != call;
-    if (!ordered && goes_by_slot(call, keys)) {
-        claim_slot(call, keys);
-        return RD_OK;
-    }
-    enum rd_err err = claim_keys(call, keys);
-    if (err == RD_OK &&
-        (command_is_whole(call->row) || ((ordered || client->by_slot) && keys->count > 0))) {
-        take_turns(call);
-    }
-    return err;
-}
-
 void dispatch(struct client *client, const struct resp_slice *argv, size_t argc) {
     const struct command *parent;
     const struct command *row = command_resolve(client->clients->commands, argv, argc, &parent);
@@ -327,15 +230,15 @@ void dispatch(struct client *client, const struct resp_slice *argv, size_t argc)
     }
     client->last_command = call->row;
     if (client->transaction.open && (call->row->flags & COMMAND_IN_MULTI) == 0) {
-        queue(call);
+        queue(call, &keys);
         return;
     }
-    if (line_up(call, &keys) != RD_OK) {
+    if (call_order_line_up(call, &keys) != RD_OK) {
         call_fail(call, RD_ENOMEM, NULL);
         call_refused(call);
         return;
     }
-    note_write(call, &keys);
+    call->last_key_at = keys.count > 0 ? command_key(&keys, keys.count - 1) : 0;
     if (call->waiting == 0) {
         call_run(call);
         return;

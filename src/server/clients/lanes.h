@@ -1,10 +1,15 @@
-/* Lanes: who may touch a key now.
+/* Lanes: which of a connection's calls may run now.
  *
- * Commands of one connection that touch the same key take effect in the order of their arrival, while commands on
- * different keys run side by side. A command makes a claim for each of its keys before it runs; claims of one key form a
- * lane and are granted in order, neighbouring shared ones (reads) together. A command makes all its claims at
- * once, so that lanes cannot deadlock. Keys are known by a 64-bit hash that mixes in the connection: two keys that collide only wait for each other needlessly.
- */
+ * A lane has the calls that must take effect in their order, as claims. The first claim is granted,
+ * and so is one that can run beside the claim before it:
+ *
+ *     the claim before it      is granted if
+ *     CLAIM_READS              it only reads, too
+ *     CLAIM_CHAINED            it can follow: the node keeps its request behind that one's
+ *     CLAIM_HOLDS, CLAIM_WAITS never
+ *
+ * A call makes all its claims at once, so lanes cannot deadlock. Each operation takes constant time
+ * for each claim that it changes. */
 #ifndef RD_SERVER_CLIENTS_LANES_H
 #define RD_SERVER_CLIENTS_LANES_H
 
@@ -14,25 +19,26 @@
 
 #include "base/err.h"
 
-/* One key of one owner. The owner keeps it, at the same address, from lanes_enter to lanes_leave. */
-struct lane_claim {
-    uint64_t hash;
-    void *owner;    /* claims of one owner never wait for each other */
-    bool exclusive; /* a write */
-    bool granted;
-    struct lane_claim *next; /* private to lanes.c */
-};
+enum claim_state { CLAIM_WAITS, CLAIM_HOLDS, CLAIM_READS, CLAIM_CHAINED };
 
-struct lane_bucket {
-    struct lane_claim *first, *last;
+/* Its owner fills in the first four, and does not move it from lanes_enter to lanes_leave. */
+struct lane_claim {
+    uint64_t lane;
+    void *owner;
+    bool reads, can_follow;
+    uint8_t state;                      /* enum claim_state */
+    struct lane_claim *previous, *next; /* in its lane */
+    struct lane_claim *next_in_bucket;  /* of the last one of a lane */
 };
 
 struct lanes {
-    struct lane_bucket *buckets; /* owned */
-    size_t bucket_count;         /* a power of two */
-    size_t claim_count;
-    uint64_t seed; /* of the hashes, random: nobody can choose keys that share one */
+    struct lane_claim **buckets; /* owned: the last claim of each lane */
+    unsigned bucket_bits;
+    size_t lane_count;
 };
+
+/* Is told of a claim that has been granted. It must not change the lanes. */
+typedef void lane_grant_fn(void *owner);
 
 /* Makes an empty table. Error: RD_ENOMEM. Free with lanes_free. */
 enum rd_err lanes_init(struct lanes *lanes);
@@ -40,17 +46,19 @@ enum rd_err lanes_init(struct lanes *lanes);
 /* Frees the table; claims still in it are forgotten. */
 void lanes_free(struct lanes *lanes);
 
-/* Leaves one of the claims with the same hash, and returns how many there are then. All must be of one owner and of one kind. */
-size_t lanes_unique(struct lane_claim *claims, size_t count);
+/* Queues a claim. False: its owner has just claimed that lane, and nothing was done. */
+bool lanes_enter(struct lanes *lanes, struct lane_claim *claim);
 
-/* Queues `count` claims of one owner and returns how many of them must wait. */
-size_t lanes_enter(struct lanes *lanes, struct lane_claim *claims, size_t count);
+/* True if a granted claim has chained ones before it, so that its request must be chained too. */
+static inline bool lanes_follows(const struct lane_claim *claim) {
+    return claim->previous != NULL && claim->previous->state == CLAIM_CHAINED;
+}
 
-/* The claim behind this one in its lane, or NULL. */
-struct lane_claim *lanes_next(const struct lane_claim *claim);
+/* The node has the requests of a granted claim, and keeps their order: the next claim may follow.
+ * Nothing happens to one of several reads that run together. */
+void lanes_chain(struct lane_claim *claim, lane_grant_fn *on_grant);
 
-/* Takes the claims out. Calls `on_grant` for each claim of others that is granted by that; it must not change the lanes. */
-void lanes_leave(struct lanes *lanes, struct lane_claim *claims, size_t count,
-                 void (*on_grant)(void *arg, void *owner), void *arg);
+/* Takes a claim out. */
+void lanes_leave(struct lanes *lanes, struct lane_claim *claim, lane_grant_fn *on_grant);
 
 #endif

@@ -334,7 +334,7 @@ bool tracking_skips_own(const struct call *call) {
 }
 
 /* Not where the call reads as well: what it has read behind its write may be cached. And not for
- * scripts: those of several clients share one list of events. */
+ * scripts, which may read too. */
 void tracking_own_change(struct call *call, struct resp_slice key) {
     if (!tracking_skips_own(call) || call->client->tracker->options.bcast ||
         call->observation.reads || call->row->joint == VALUE_SCRIPT) {

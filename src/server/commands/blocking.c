@@ -475,17 +475,35 @@ static enum call_progress on_reply(struct call *call, uint32_t part, struct clie
 
 /* ---- there may be something ------------------------------ */
 
-/* Has one of the line ask, the oldest that can. */
+static struct blocking *blocking_of(const struct wait_call *waiter) {
+    return ((struct call *)waiter->owner)->state;
+}
+
+/* The line of a move's destination, if a move is the first there, and is idle. Otherwise NULL. */
+static struct wait_line *next_in_chain(const struct blocking *blocking) {
+    const struct call *call = blocking->call;
+    struct wait_line *line =
+        blocking->is_move ? wait_lines_find(&call->clients->waits, KIND_LIST, call->argv[2]) : NULL;
+    const struct wait_call *first = line != NULL ? line->first->waiter : NULL;
+    return first != NULL && !first->busy && blocking_of(first)->is_move ? line : NULL;
+}
+
+/* Has one of the line ask, the oldest that can. Moves that wait for what it moves ask right behind
+ * it, so the owner runs them all before a command that follows the push. */
 static void serve(struct clients *clients, struct wait_line *line) {
-    struct wait_call *idle = wait_line_idle(line);
-    line->covered = false;
-    wait_line_make_due(&clients->waits, line, idle != NULL ? idle : line->first->waiter);
-    if (idle == NULL) {
-        return;
-    }
-    struct blocking *blocking = ((struct call *)idle->owner)->state;
-    if (go_on(blocking) == CALL_DONE) {
-        call_end(blocking->call);
+    while (line != NULL) {
+        struct wait_call *idle = wait_line_idle(line);
+        line->covered = false;
+        wait_line_make_due(&clients->waits, line, idle != NULL ? idle : line->first->waiter);
+        if (idle == NULL) {
+            return;
+        }
+        struct blocking *blocking = blocking_of(idle);
+        if (go_on(blocking) == CALL_DONE) {
+            call_end(blocking->call);
+            return;
+        }
+        line = next_in_chain(blocking);
     }
 }
 

@@ -1,11 +1,10 @@
 /* EVAL EVALSHA EVAL_RO EVALSHA_RO FCALL FCALL_RO, and SCRIPT but for its FLUSH.
  *
  * The node that a client asks finds the text of a script (script_texts.h) or the library of a
- * function (script_copies.h), and sends it along, so that the home replica need not know it. Before
- * a node uses the texts in its memory it learns of any SCRIPT FLUSH at another one. */
+ * function (script_copies.h), so the owner of its keys need not know either (order.h).
+ * Before a node uses the texts in its memory it learns of any SCRIPT FLUSH at another one. */
 #include "server/commands/cmd_eval.h"
 
-#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -24,15 +23,6 @@
 #define NO_SCRIPT "NOSCRIPT No matching script. Please use EVAL."
 
 /* ---- texts ----------------------------------------------------------------------------------- */
-
-/* The name as nodes keep it. False: it cannot be one. */
-static bool lower_name(struct resp_slice given, char name[SCRIPT_SHA_HEX + 1]) {
-    for (size_t i = 0; i < given.len && i < SCRIPT_SHA_HEX; i++) {
-        name[i] = (char)tolower(given.data[i]);
-    }
-    name[SCRIPT_SHA_HEX] = '\0';
-    return given.len == SCRIPT_SHA_HEX;
-}
 
 /* Keeps a script so that EVALSHA finds it. `name`: filled; *known: it was there; `wrong`: gets the
  * error if it cannot be compiled. Error: RD_ENOMEM. */
@@ -63,22 +53,6 @@ static bool keep_script(struct call *call, struct resp_slice body, char name[SCR
     return kept;
 }
 
-/* Adds a command to a transaction with other words in place of its first two. */
-static enum rd_err add_changed(struct call *call, struct transaction *transaction,
-                               const struct resp_slice first_two[2], const struct resp_slice *argv,
-                               size_t argc) {
-    struct resp_slice *copy = malloc(argc * sizeof *copy);
-    if (copy == NULL) {
-        return RD_ENOMEM;
-    }
-    memcpy(copy, argv, argc * sizeof *copy);
-    memcpy(copy, first_two, 2 * sizeof *copy);
-    enum rd_err err = transaction_add(transaction, copy, argc,
-                                      config_transaction_bytes(call_server(call)->config));
-    free(copy);
-    return err;
-}
-
 /* An FCALL gets its library in place of the name; never what the client has written there. */
 static enum rd_err add_fcall(struct call *call, struct transaction *transaction,
                              const struct resp_slice *argv, size_t argc) {
@@ -92,29 +66,27 @@ static enum rd_err add_fcall(struct call *call, struct transaction *transaction,
     }
     if (err == RD_OK) {
         const struct resp_slice words[] = {argv[0], resp_slice_of(&packed)};
-        err = add_changed(call, transaction, words, argv, argc);
+        err = script_texts_add(call, transaction, words, argv, argc);
     }
     buf_free(&packed);
     return err;
 }
 
-/* Adds a command to a transaction; an EVALSHA becomes an EVAL, if its script is known. */
+/* Adds a command to a transaction. An EVALSHA loses its name if this node does not know the script:
+ * the owner may still have its text. */
 static enum rd_err add_script(struct call *call, struct transaction *transaction,
                               const struct command *row, const struct resp_slice *argv,
                               size_t argc) {
     if (row->route == ROUTE_FCALL) {
         return add_fcall(call, transaction, argv, argc);
     }
-    const struct blob *body =
-        scripted_is_by_name(row) ? shelf_find(&call_server(call)->shelf, argv[1]) : NULL;
-    if (body == NULL) {
-        return transaction_add(transaction, argv, argc,
-                               config_transaction_bytes(call_server(call)->config));
+    if (scripted_is_by_name(row) && shelf_find(&call_server(call)->shelf, argv[1]) == NULL) {
+        const struct resp_slice words[] = {argv[0], resp_slice_text("")};
+        return script_texts_add(call, transaction, words, argv, argc);
     }
-    const struct resp_slice words[] = {
-        resp_slice_text(strstr(row->name, "_ro") != NULL ? "eval_ro" : "eval"),
-        {body->bytes, body->len}};
-    return add_changed(call, transaction, words, argv, argc);
+    transaction->has_names |= scripted_is_by_name(row);
+    return transaction_add(transaction, argv, argc,
+                           config_transaction_bytes(call_server(call)->config));
 }
 
 /* ---- one script ------------------------------------------------------------------------------ */
@@ -163,7 +135,7 @@ static enum call_progress evalsha(struct call *call) {
     if (!cmd_value_check(call)) {
         return CALL_DONE;
     }
-    if (!lower_name(call->argv[1], name)) {
+    if (!script_texts_name(call->argv[1], name)) {
         return call_error(call, NO_SCRIPT);
     }
     if (shelf_find(&call_server(call)->shelf, call->argv[1]) != NULL) {
@@ -197,68 +169,12 @@ enum call_progress cmd_fcall(struct call *call) {
 
 /* ---- behind MULTI ---------------------------------------------------------------------------- */
 
-/* The names of the first texts in a transaction: see SCRIPTED_MOST_TEXTS. */
-struct sent_texts {
-    char names[SCRIPTED_MOST_TEXTS][SCRIPT_SHA_HEX + 1];
-    size_t count;
-};
-
-static bool was_sent(const struct sent_texts *sent, const char *name) {
-    for (size_t i = 0; i < sent->count; i++) {
-        if (strcmp(sent->names[i], name) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* As add_script, but a text that is in the transaction already is not repeated. */
-static enum rd_err add_script_once(struct call *call, struct transaction *transaction,
-                                   struct sent_texts *sent, const struct resp_slice *argv,
-                                   size_t argc) {
+static enum rd_err add_queued(struct call *call, struct transaction *transaction,
+                              const struct resp_slice *argv, size_t argc, void *arg) {
     const struct command *parent;
-    const struct command *row = command_resolve(call->clients->commands, argv, argc, &parent);
-    char name[SCRIPT_SHA_HEX + 1];
-    if (row->route == ROUTE_EVAL && sent->count < SCRIPTED_MOST_TEXTS) {
-        script_name(argv[1], sent->names[sent->count++]);
-    } else if (scripted_is_by_name(row) && lower_name(argv[1], name)) {
-        if (was_sent(sent, name)) {
-            const struct resp_slice words[] = {argv[0], resp_slice_text(name)};
-            return add_changed(call, transaction, words, argv, argc);
-        }
-        if (sent->count < SCRIPTED_MOST_TEXTS &&
-            shelf_find(&call_server(call)->shelf, argv[1]) != NULL) {
-            memcpy(sent->names[sent->count++], name, sizeof name);
-        }
-    }
-    return add_script(call, transaction, row, argv, argc);
-}
-
-/* Puts the texts of scripts in place of their names. */
-static enum rd_err fill_in(struct call *call, struct transaction *transaction) {
-    struct sent_texts sent = {.count = 0};
-    const struct resp_slice queued = resp_slice_of(&transaction->commands);
-    struct transaction filled = *transaction;
-    size_t at = 0;
-    enum rd_err err = RD_OK;
-    filled.commands = (struct buf){0};
-    filled.count = 0;
-    for (uint32_t i = 0; i < transaction->count && err == RD_OK; i++) {
-        struct resp_slice *argv;
-        size_t argc;
-        err = value_take_args(queued, &at, &argv, &argc);
-        if (err == RD_OK) {
-            err = add_script_once(call, &filled, &sent, argv, argc);
-            free(argv);
-        }
-    }
-    if (err != RD_OK) {
-        buf_free(&filled.commands);
-        return err;
-    }
-    buf_free(&transaction->commands);
-    *transaction = filled;
-    return RD_OK;
+    (void)arg;
+    return add_script(call, transaction,
+                      command_resolve(call->clients->commands, argv, argc, &parent), argv, argc);
 }
 
 /* Puts the scripts of its EVALs on the shelf, and appends the names of those that are not there. */
@@ -281,7 +197,7 @@ static enum rd_err find_unknown(struct call *call, const struct transaction *tra
             bool known;
             err = shelve(call_server(call), argv[1], name, &known, &wrong);
             buf_free(&wrong);
-        } else if (scripted_is_by_name(row) && lower_name(argv[1], name) &&
+        } else if (scripted_is_by_name(row) && script_texts_name(argv[1], name) &&
                    shelf_find(&call_server(call)->shelf, argv[1]) == NULL) {
             err = buf_append(names, name, SCRIPT_SHA_HEX);
         }
@@ -297,7 +213,7 @@ static void free_queued(void *transaction) {
 
 static enum call_progress run_queued(struct call *call, void *state) {
     struct transaction *transaction = state;
-    enum rd_err err = fill_in(call, transaction);
+    enum rd_err err = script_texts_rewrite(call, transaction, add_queued, NULL);
     enum call_progress progress =
         err != RD_OK ? call_fail(call, err, NULL) : order_run(call, transaction, false);
     free_queued(transaction);
@@ -393,7 +309,7 @@ static enum call_progress exists(struct call *call) {
     char name[SCRIPT_SHA_HEX + 1];
     enum rd_err err = call_keep_args(call);
     for (size_t i = 2; i < call->argc && err == RD_OK; i++) {
-        if (lower_name(call->argv[i], name)) {
+        if (script_texts_name(call->argv[i], name)) {
             err = buf_append(&names, name, SCRIPT_SHA_HEX);
         }
     }

@@ -1,10 +1,24 @@
 /* Commands on several keys: MGET, MSET, DEL, UNLINK, EXISTS. */
+#include <assert.h>
+
+#include "exec/table/transaction.h"
+#include "replication/node.h"
 #include "replication/values/object.h"
 #include "server/clients/call.h"
 #include "server/commands/cmd_multi.h"
 #include "server/commands/commands.h"
 #include "server/commands/gather.h"
+#include "server/commands/owner_read.h"
 #include "server/commands/reading.h"
+#include "server/driver.h"
+#include "server/server.h"
+
+/* Behind gather, if the node keeps those requests in order: they may all have been sent. */
+static enum call_progress chain_if_few(struct call *call, size_t key_count,
+                                       enum call_progress progress) {
+    return progress == CALL_WAITS && key_count <= GATHER_WINDOW ? call_chain(call) : progress;
+}
+static_assert(GATHER_WINDOW >= TRANSACTION_FEW_KEYS, "so many keys may follow other calls");
 
 /* ---- MGET ------------------------------------------------------------------------------------------- */
 
@@ -86,7 +100,13 @@ enum call_progress cmd_mset(struct call *call) {
     if (call->argc % 2 == 0) {
         return call_error(call, "ERR wrong number of arguments for 'mset' command");
     }
-    return multi_is_better(call) ? multi_alone(call) : gather_sets(call, 0);
+    if (multi_is_better(call)) {
+        return multi_alone(call);
+    }
+    const enum call_progress progress = gather_sets(call, 0);
+    return node_orders_sets(driver_node(call_server(call)->driver), call->argv[1])
+               ? chain_if_few(call, call->argc / 2, progress)
+               : progress;
 }
 
 /* ---- DEL, UNLINK, EXISTS ---------------------------------------------------------------------------- */
@@ -124,7 +144,8 @@ enum call_progress cmd_del(struct call *call) {
                                             .answer = count_deleted,
                                             .finish = write_number,
                                             .repeated = GATHER_FIRST_OF_EACH};
-    return multi_is_better(call) ? multi_alone(call) : gather(call, &plan);
+    return multi_is_better(call) ? multi_alone(call)
+                                 : chain_if_few(call, call->argc - 1, gather(call, &plan));
 }
 
 enum call_progress cmd_unlink(struct call *call) {
@@ -140,5 +161,5 @@ enum call_progress cmd_exists(struct call *call) {
                                             .answer = count_existing,
                                             .finish = write_number,
                                             .only_counts_collections = true};
-    return gather(call, &plan);
+    return call->argc == 2 && owner_read_is_needed(call) ? owner_read(call) : gather(call, &plan);
 }

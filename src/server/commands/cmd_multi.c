@@ -1,6 +1,7 @@
 /* MULTI EXEC DISCARD WATCH UNWATCH. What a transaction is: transaction.h. Commands behind MULTI are queued by dispatch.c.
  *
- * EXEC waits for all that the connection has sent before it, and what comes behind it waits for EXEC. */
+ * EXEC takes effect after all that the connection has sent before it, and before what comes behind
+ * it (call_order.h). */
 #include <stdlib.h>
 #include <string.h>
 
@@ -8,6 +9,7 @@
 #include "replication/node_level.h"
 #include "replication/values/collection.h"
 #include "server/clients/call.h"
+#include "server/clients/call_order.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
 #include "server/commands/cmd_acl.h"
@@ -121,22 +123,23 @@ static enum call_progress submit(struct call *call, uint32_t part,
     if (!keys->one_slot) {
         return call_error(call, EXEC_ONE_SLOT);
     }
-    if (keys->count > TRANSACTION_MOST_KEYS && command_has_keys(call->row)) {
-        return call_errorf(call, "TOOLARGE this command takes at most %d keys; nothing was written",
-                           TRANSACTION_MOST_KEYS);
+    const size_t most_keys = slot_most_keys(call);
+    if (keys->count > most_keys && command_has_keys(call->row)) {
+        return call_errorf(
+            call, "TOOLARGE this command takes at most %zu keys; nothing was written", most_keys);
     }
-    if (keys->count > TRANSACTION_MOST_KEYS) {
-        return call_errorf(call, "EXECABORT Transaction discarded: it is about more than %d keys",
-                           TRANSACTION_MOST_KEYS);
+    if (keys->count > most_keys) {
+        return call_errorf(call, "EXECABORT Transaction discarded: it is about more than %zu keys",
+                           most_keys);
     }
     enum rd_err err = send(call, part, transaction, keys, &request);
-    return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
+    return err != RD_OK ? call_fail(call, err, NULL) : call_chain(call);
 }
 
 enum call_progress cmd_exec(struct call *call) {
     struct transaction_keys keys = {0};
-    /* A connection that has gone has left it here. */
-    struct transaction *from = call->client != NULL ? &call->client->transaction : call->state;
+    struct transaction *from =
+        call->state == NULL && call->client != NULL ? &call->client->transaction : call->state;
     if (from == NULL || !from->open) {
         return call_error(call, "ERR EXEC without MULTI");
     }
@@ -219,9 +222,7 @@ bool cmd_value_one_slot(const struct call *call, const struct resp_slice *one,
 
 bool multi_is_better(const struct call *call) {
     struct command_keys keys = command_keys(call->row, call->argv, call->argc);
-    bool whole =
-        call->database != 0 || call_server(call)->config->partitioner == PARTITIONER_DATABASE;
-    return whole && keys.count > 1 && keys.count <= TRANSACTION_FEW_KEYS;
+    return call_is_of_whole_database(call) && keys.count > 1 && keys.count <= TRANSACTION_FEW_KEYS;
 }
 
 enum call_progress multi_alone(struct call *call) {

@@ -14,6 +14,7 @@
 #include "server/clients/client_list.h"
 #include "server/clients/delivery.h"
 #include "server/clients/listening.h"
+#include "server/clients/receivers.h"
 #include "server/commands/commands.h"
 #include "server/commands/master_view.h"
 #include "server/driver.h"
@@ -128,33 +129,10 @@ static const struct subscriber_counts *elsewhere_of(const struct call *call) {
     return node_subscribers_elsewhere(driver_node(call_server(call)->driver));
 }
 
-struct receivers {
-    struct resp_slice channel;
-    uint64_t count;
-};
-
-static void add_if_matches(void *arg, const struct subscriber_count *pattern) {
-    struct receivers *receivers = arg;
-    receivers->count += channels_match(pattern->name, receivers->channel) ? pattern->count : 0;
-}
-
-/* The subscriptions at other nodes that the message is for. */
-static uint64_t count_elsewhere(const struct call *call, const struct message *message) {
-    const struct subscriber_counts *elsewhere = elsewhere_of(call);
-    const enum channel_kind kind = message->sharded ? CHANNEL_SHARD : CHANNEL_PLAIN;
-    struct receivers receivers = {message->channel,
-                                  subscriber_counts_get(elsewhere, kind, message->channel)};
-    if (!message->sharded) {
-        subscriber_counts_each(elsewhere, CHANNEL_PATTERN, add_if_matches, &receivers);
-    }
-    return receivers.count;
-}
-
 static enum call_progress publish(struct call *call, bool sharded) {
     const struct message message = {
         .sharded = sharded, .channel = call->argv[1], .text = call->argv[2]};
-    uint64_t receivers = channels_give(&call->clients->listening.channels, &message, NULL) +
-                         count_elsewhere(call, &message);
+    const uint64_t receivers = receivers_count(call_server(call), &message);
     driver_publish(call_server(call)->driver, &message);
     resp_write_int(call_reply(call), (int64_t)receivers);
     return CALL_DONE;

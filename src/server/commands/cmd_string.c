@@ -1,11 +1,13 @@
 /* GET, SET, SETEX, STRLEN: what reads a value or replaces it without a look. Other commands on one value: cmd_value.c. */
 #include "exec/types/values.h"
+#include "replication/node.h"
 #include "replication/values/object.h"
 #include "server/clients/call.h"
+#include "server/clients/client.h"
 #include "server/commands/commands.h"
 #include "server/commands/options.h"
+#include "server/commands/owner_read.h"
 #include "server/commands/reading.h"
-#include "server/commands/write_batch.h"
 #include "server/config/config.h"
 #include "server/driver.h"
 #include "server/server.h"
@@ -44,6 +46,9 @@ static enum call_progress read_key(struct call *call,
     call->show = show;
     if (call_glance(call, &request, &glance)) {
         return show_glance(call, &glance);
+    }
+    if (owner_read_is_needed(call)) {
+        return owner_read(call);
     }
     call->on_glance = show_glance;
     call->on_reply = read_reply;
@@ -98,52 +103,100 @@ static bool parse_set(const struct call *call, struct plain_set *out) {
     return true;
 }
 
-/* The value of `*out` is a new reference. Errors: as call_arg_blob. */
-static enum rd_err make_write(const struct call *call, const struct resp_slice *value,
-                              uint64_t expires_ms, struct client_request *out) {
+static enum rd_err submit_set(struct call *call, const struct resp_slice *value,
+                              uint64_t expires_ms, reply_fn *on_reply) {
     const struct resp_slice *key = &call->argv[1];
-    *out = (struct client_request){
+    struct client_request write = {
         .op = CLIENT_WRITE, .key = key->data, .key_len = key->len, .expires_ms = expires_ms};
-    return call_arg_blob(call, value, &out->value);
-}
-
-/* One that may be too large has to be sent, or it would not be refused. */
-static bool fits_batch(const struct call *call) {
-    struct plain_set set;
-    uint64_t expires_ms;
-    return call->row->route == ROUTE_SET && parse_set(call, &set) &&
-           expiry_time(call, &set.expiry, &expires_ms) &&
-           set.value->len <= (uint64_t)call_server(call)->config->max_object_bytes / 2;
-}
-
-static enum rd_err make_write_of_batch(const struct call *call, struct client_request *out) {
-    struct plain_set set;
-    uint64_t expires_ms = INT64_MAX; /* if it has gone beyond that since fits_batch */
-    (void)parse_set(call, &set);
-    (void)expiry_time(call, &set.expiry, &expires_ms);
-    return make_write(call, set.value, expires_ms, out);
-}
-
-enum call_progress cmd_set(struct call *call) {
-    static const struct write_batch_kind sets = {fits_batch, make_write_of_batch};
-    struct client_request write;
-    struct plain_set set;
-    uint64_t expires_ms = 0;
-    if (!parse_set(call, &set) || call->observation.reads_first) {
-        return cmd_value_change(call);
-    }
-    if (set.expiry.at != 0 && !expiry_resolve(call, &set.expiry, &expires_ms)) {
-        return CALL_DONE;
-    }
-    if (write_batch_begin(call, &sets)) {
-        return CALL_WAITS;
-    }
-    call->on_reply = set_reply;
-    enum rd_err err = make_write(call, set.value, expires_ms, &write);
+    call->on_reply = on_reply;
+    enum rd_err err = call_arg_blob(call, value, &write.value);
     err = err != RD_OK ? err : call_await(call, 0, &write);
     if (err == RD_OK) {
         driver_submit(call_server(call)->driver, &write);
     }
     blob_unref(write.value);
-    return err == RD_OK ? CALL_WAITS : call_fail(call, err, NULL);
+    return err;
+}
+
+/* ---- SETs that overwrite each other ----------------------------------------------------------
+ *
+ * Where the node does not keep SETs in order each one waits for the reply of the one before. So of
+ * those of one key that wait behind each other only the last is sent, and its reply is that of
+ * all. */
+
+#define MOST_OVERWRITTEN 128
+
+/* True if `call` is a plain SET that can share a request with `first`. One that may be too large
+ * has to be sent, or it would not be refused. */
+static bool is_like(const struct call *call, const struct call *first, struct plain_set *set,
+                    uint64_t *expires_ms) {
+    return call->row->route == ROUTE_SET && call->w == first->w &&
+           resp_slice_equal(call->argv[1], first->argv[1]) && parse_set(call, set) &&
+           expiry_time(call, &set->expiry, expires_ms) &&
+           set->value->len <= (uint64_t)call_server(call)->config->max_object_bytes / 2;
+}
+
+static enum call_progress reply_to_all(struct call *last, uint32_t part,
+                                       struct client_reply *reply) {
+    struct call *call = last;
+    while (call_predecessor(call) != NULL) {
+        call = call_predecessor(call);
+    }
+    while (call != last) {
+        struct call *next = call->claims->next->owner;
+        (void)set_reply(call, part, reply);
+        call_end(call);
+        call = next;
+    }
+    return set_reply(last, part, reply);
+}
+
+/* False: no such SET waits behind `first`, or there is no memory, and nothing was done. Client-side
+ * caching needs to know which call has changed a key. */
+static bool send_last_of_key(struct call *first) {
+    struct plain_set set, last_set = {0};
+    uint64_t expires_ms = 0, last_expires_ms = 0;
+    struct call *last = NULL;
+    struct call *call = first;
+    if (call_follower(first) == NULL || (first->client != NULL && first->client->tracker != NULL)) {
+        return false;
+    }
+    for (int i = 0; i < MOST_OVERWRITTEN && call != NULL && is_like(call, first, &set, &expires_ms);
+         i++) {
+        last = call;
+        last_set = set;
+        last_expires_ms = expires_ms;
+        call = call_follower(call);
+    }
+    if (last == NULL || last == first ||
+        submit_set(last, last_set.value, last_expires_ms, reply_to_all) != RD_OK) {
+        return false;
+    }
+    first->on_reply = set_reply;
+    for (call = first; call != last;) {
+        call = call_follower(call);
+        call_take_along(call);
+    }
+    return true;
+}
+
+enum call_progress cmd_set(struct call *call) {
+    struct plain_set set;
+    uint64_t expires_ms = 0;
+    const bool is_ordered = node_orders_sets(driver_node(call_server(call)->driver), call->argv[1]);
+    if (!parse_set(call, &set) || call->observation.reads_first ||
+        (!is_ordered && call_follows(call))) {
+        return cmd_value_change(call);
+    }
+    if (set.expiry.at != 0 && !expiry_resolve(call, &set.expiry, &expires_ms)) {
+        return CALL_DONE;
+    }
+    if (!is_ordered && send_last_of_key(call)) {
+        return CALL_WAITS;
+    }
+    const enum rd_err err = submit_set(call, set.value, expires_ms, set_reply);
+    if (err != RD_OK) {
+        return call_fail(call, err, NULL);
+    }
+    return is_ordered ? call_chain(call) : CALL_WAITS;
 }

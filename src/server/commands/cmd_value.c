@@ -19,8 +19,8 @@
 #include "server/commands/commands.h"
 #include "server/commands/large_list.h"
 #include "server/commands/options.h"
+#include "server/commands/owner_read.h"
 #include "server/commands/reading.h"
-#include "server/commands/write_batch.h"
 #include "server/config/config.h"
 #include "server/driver.h"
 #include "server/server.h"
@@ -47,25 +47,11 @@ enum call_progress cmd_value_run(struct call *call, struct value_op *op) {
     return err != RD_OK ? call_fail(call, err, NULL) : CALL_DONE;
 }
 
-/* Appends the error to `reply` if the arguments are wrong. Errors: as value_run. */
-static enum rd_err check_arguments(const struct call *call, struct buf *reply) {
-    struct value_op op = make_op(call);
-    op.checking = true;
-    return value_run(call->row->value, &op, call->proto, reply);
-}
-
-/* True of a call that cmd_value_change would send to a home replica. */
-static bool is_right_change(const struct call *call) {
-    struct buf reply = {0};
-    const bool right = call->row->route == ROUTE_CHANGE && check_arguments(call, &reply) == RD_OK &&
-                       buf_len(&reply) == 0;
-    buf_free(&reply);
-    return right;
-}
-
 bool cmd_value_check(struct call *call) {
     struct buf reply = {0};
-    enum rd_err err = check_arguments(call, &reply);
+    struct value_op op = make_op(call);
+    op.checking = true;
+    enum rd_err err = value_run(call->row->value, &op, call->proto, &reply);
     if (err != RD_OK) {
         call_fail(call, err, NULL);
     } else if (buf_len(&reply) > 0) {
@@ -120,8 +106,8 @@ static const struct client_reply *with_key(const struct call *call, struct clien
     return reply;
 }
 
-/* That home replica may have failed, or take no turns now, or a write in the same turn may have
- * been too large. Then the others are read after all. An order would only be waited for again. */
+/* That home replica may have failed, or be unable to
+ * compute now. Then the others are read after all. An order would only be waited for again. */
 static enum call_progress long_reply(struct call *call, uint32_t part, struct client_reply *reply) {
     if (reply->err != RD_OK && reply->err != RD_ELOADING) {
         return read_whole(call);
@@ -135,7 +121,7 @@ static enum call_progress long_reply(struct call *call, uint32_t part, struct cl
 }
 
 /* The collection is too long to be sent here. A range may be long too, so a connection has one at
- * a time computed. The turn has the connection's W, so that it can be shared with writes. */
+ * a time computed. */
 static enum call_progress read_long(struct call *call, uint32_t part, struct client_reply *reply) {
     if ((call->row->flags & COMMAND_FAST) == 0 &&
         call_put_off_until_first(call, part, with_key(call, reply))) {
@@ -204,10 +190,18 @@ static enum call_progress read_whole(struct call *call) {
     return submit(call, &request);
 }
 
-/* Goes on with a collection that the node had at hand. Only a large one may have to wait. */
+/* Only a large collection may have to wait, and be read again. */
+static bool is_large(const struct call *call, const struct object *object) {
+    return object_bytes(object) >= CALL_LARGE_BYTES ||
+           anchors_are_shown(object, call_time_ms(call));
+}
+
+/* Goes on with a collection that the node had at hand. */
 static enum call_progress read_opened(struct call *call, struct client_reply *reply) {
-    const struct object *object = &reply->object;
-    if (object_bytes(object) >= CALL_LARGE_BYTES || anchors_are_shown(object, call_time_ms(call))) {
+    if (is_large(call, &reply->object)) {
+        if (call_follows(call)) {
+            return owner_read(call);
+        }
         if (call_keep_args(call) != RD_OK) {
             return call_fail(call, RD_ENOMEM, NULL);
         }
@@ -231,14 +225,16 @@ enum call_progress cmd_value_read(struct call *call) {
         client_reply_release(&reply);
         return progress;
     }
+    if (owner_read_is_needed(call)) {
+        return owner_read(call);
+    }
     return call_keep_args(call) != RD_OK ? call_fail(call, RD_ENOMEM, NULL)
                                          : submit(call, &request);
 }
 
 enum call_progress cmd_value_change(struct call *call) {
-    static const struct write_batch_kind changes = {.fits = is_right_change};
     if (call->argc > 2 && !cmd_value_check(call)) { /* a key alone is never wrong */
         return CALL_DONE;
     }
-    return write_batch_begin(call, &changes) ? CALL_WAITS : compute_at_home(call, 0, change_reply);
+    return compute_at_home(call, 0, change_reply) == CALL_WAITS ? call_chain(call) : CALL_DONE;
 }

@@ -1,15 +1,16 @@
 /* XREAD and XREADGROUP, with BLOCK, too.
  *
- * Whoever waits asks a home of the streams again and again, the pauses growing from FIRST_PAUSE_MS
- * to LONGEST_PAUSE_MS. It takes nothing, so any number may read one stream, and an answer that is
- * lost does no harm. "$" is looked up once, at first, and is an id from then on.
+ * A request that finds nothing has the owner of the streams note this node, which it then tells of
+ * the next entry in any of them (replication/requests/awaited.h). The reader then asks again. It
+ * takes nothing, so any number may read one stream, and an answer that is lost does no harm. "$" is
+ * looked up once, at first, and is an id from then on.
  *
  * XREADGROUP does take something. So while it waits it only peeks (stream_read.h), and sends the
  * command itself when there is something. If the answer to that is lost the client is told.
  *
- * A request about one stream also has the home replica note this node, which it then tells of the
- * next entry (replication/requests/awaited.h). That cuts the pause short. The pauses remain for
- * several streams, and for when that message is lost.
+ * The note is lost with its owner, so a reader also asks every BLOCKING_LOOK_US. After an error,
+ * and while nodes of older releases may compute its requests, it asks sooner: the pauses grow from
+ * FIRST_PAUSE_MS to LONGEST_PAUSE_MS.
  *
  * Invariant: either one request is under way, or the timer runs. */
 #include "server/commands/cmd_xread.h"
@@ -23,13 +24,16 @@
 #include "exec/types/stream_read.h"
 #include "exec/types/stream_text.h"
 #include "server/clients/call.h"
+#include "server/clients/call_order.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
+#include "server/commands/blocking.h"
 #include "server/commands/cmd_multi.h"
 #include "server/commands/cmd_value.h"
 #include "server/commands/commands.h"
 #include "server/commands/exec_reply.h"
 #include "server/commands/reading.h"
+#include "server/commands/slot_submit.h"
 #include "server/driver.h"
 #include "server/server.h"
 
@@ -49,11 +53,12 @@ struct waiting {
     struct resp_slice *peek;     /* owned: XREADGROUP with the option to peek; else NULL */
     char (*ids)[STREAM_ID_TEXT]; /* owned: of each stream, where it was "$" */
     struct event *timer;         /* owned */
-    struct wait_call *place;     /* in the line of its first stream; NULL: it has left */
+    struct wait_call *place;     /* in the lines of its streams; NULL: it has left */
     uint64_t end_us;             /* monotonic; 0: never */
     uint64_t pause_ms;           /* the next one */
     bool asks;                   /* a request is under way */
     bool woken;                  /* meanwhile there was a new entry: no pause follows */
+    bool is_noted;               /* the owner will tell of new entries */
     bool overdue;                /* its time is up, and it has asked for the last time */
     bool waits;                  /* there was nothing at first: it counts as blocked */
     enum wait_end end;           /* why it is to end when that has been answered */
@@ -90,14 +95,19 @@ bool cmd_xread_on_filled(struct clients *clients, struct resp_slice key) {
     return line != NULL;
 }
 
-static void leave_line(struct waiting *waiting) {
-    const struct wait_place *behind = waiting->place->places[0].next;
-    while (waiting->read.group_at != 0 && behind != NULL) {
-        if (is_same_group(waiting, behind->waiter->owner)) {
-            wake(behind->waiter->owner);
-            break;
-        }
+static void wake_next_of_group(const struct wait_place *place) {
+    const struct wait_place *behind = place->next;
+    while (behind != NULL && !is_same_group(place->waiter->owner, behind->waiter->owner)) {
         behind = behind->next;
+    }
+    if (behind != NULL) {
+        wake(behind->waiter->owner);
+    }
+}
+
+static void leave_lines(struct waiting *waiting) {
+    for (size_t i = 0; waiting->read.group_at != 0 && i < waiting->place->count; i++) {
+        wake_next_of_group(&waiting->place->places[i]);
     }
     wait_lines_leave(&waiting->call->clients->readers, waiting->place, NULL, NULL);
     waiting->place = NULL;
@@ -128,7 +138,7 @@ static void leave(struct waiting *waiting) {
     struct call *call = waiting->call;
     call->end_wait = NULL;
     event_del(waiting->timer);
-    leave_line(waiting);
+    leave_lines(waiting);
     if (waiting->waits) {
         call->clients->blocked--;
         call->clients->now_us = call->begun_us = now_us(call); /* it was idle, not slow */
@@ -154,8 +164,9 @@ static void end_wait(struct call *call, enum wait_end why) {
 /* Asks for entries; `peeks`: only whether there are any. */
 static enum call_progress ask(struct waiting *waiting, bool peeks) {
     struct call *call = waiting->call;
-    struct client_request request = {.waits_us = 1,
-                                     .behind_us = 1}; /* all are told, in any order */
+    /* All are told, in any order. Nodes of older releases can note one stream only. */
+    struct client_request request = {
+        .waits_us = 1, .behind_us = 1, .awaited_at = waiting->read.streams > 1 ? AWAITED_ALL : 0};
     waiting->woken = false;
     const enum rd_err err =
         peeks ? cmd_value_send(call, PART_PEEK, waiting->peek, call->argc + 1, &request)
@@ -203,8 +214,8 @@ static void on_timer(evutil_socket_t fd, short what, void *arg) {
     (void)fd;
     (void)what;
     bool over = waiting->end_us != 0 && now_us(waiting->call) >= waiting->end_us;
-    /* A reader of several streams is not told of entries, so it asks a last time. */
-    if (over && waiting->read.streams > 1 && !waiting->overdue) {
+    /* A reader that may not have been told of entries asks a last time. */
+    if (over && !waiting->is_noted && waiting->read.streams > 1 && !waiting->overdue) {
         waiting->overdue = true;
         over = false;
     }
@@ -222,7 +233,9 @@ static bool is_wanted(const struct waiting *waiting) {
 /* There was nothing: asks again after a pause. */
 static enum call_progress pause(struct waiting *waiting) {
     struct call *call = waiting->call;
-    uint64_t now = now_us(call), pause_us = waiting->woken ? 0 : waiting->pause_ms * 1000;
+    const uint64_t now = now_us(call);
+    uint64_t pause_us = waiting->is_noted ? BLOCKING_LOOK_US : waiting->pause_ms * 1000;
+    pause_us = waiting->woken ? 0 : pause_us;
     if (!is_wanted(waiting)) {
         return end(waiting);
     }
@@ -278,6 +291,7 @@ static enum call_progress on_reply(struct call *call, uint32_t part, struct clie
     struct waiting *waiting = call->state;
     struct resp_slice reply = cmd_value_reply(answer);
     waiting->asks = false;
+    waiting->is_noted = answer->err == RD_OK && call_has_owners(call);
     bool may_have_taken = answer->err == RD_EUNKNOWN && part == PART_READ && waiting->peek != NULL;
     bool may_pass = !cmd_value_error_lasts(answer->err);
     if (answer->err != RD_OK && may_pass && waiting->waits && !may_have_taken) {
@@ -339,7 +353,7 @@ static bool begin(struct waiting *waiting) {
         return false;
     }
     waiting->place = wait_lines_join(&call->clients->readers, LINE_KIND, &call->argv[read->keys_at],
-                                     1, waiting, now_us(call));
+                                     read->streams, waiting, now_us(call));
     if (waiting->place == NULL) {
         return false;
     }
@@ -357,7 +371,7 @@ enum call_progress cmd_xread(struct call *call) {
         return CALL_DONE;
     }
     if (!stream_parse_read(&op, &read) || !read.blocks || call->client == NULL ||
-        read.streams > TRANSACTION_MOST_KEYS) {
+        read.streams > slot_most_keys(call)) {
         return cmd_value_places(call);
     }
     for (size_t i = 1; i < read.streams; i++) {

@@ -9,7 +9,7 @@
 
 /* Said of each command that reads a value and writes another one. */
 #define ONE_HOME                                                                                   \
-    "Runs at the key's first healthy home replica, one at a time for each key. During a "          \
+    "Runs at the key's owner, in one order with its other commands. During a "                     \
     "partition both "                                                                              \
     "sides accept it: it is no lock."
 #define EACH_ON_ITS_OWN                                                                            \
@@ -99,8 +99,7 @@ static const struct command_note notes[] = {
     {"decr", ONE_HOME},
     {"decrby", ONE_HOME},
     {"del",
-     "A write that overlaps with it in time may survive it. Runs at each key's first healthy "
-     "home replica, in turn with what reads and writes the key. " EACH_ON_ITS_OWN " " ONE_STEP},
+     "A plain SET that overlaps with it in time may survive it. " EACH_ON_ITS_OWN " " ONE_STEP},
     {"dump",
      "In the format of Redis 7.0, which all later ones read too, and never compressed; a hash "
      "whose fields expire in that of Redis 7.4. It does not say when a consumer of a stream was "
@@ -153,7 +152,8 @@ static const struct command_note notes[] = {
     {"multi",
      "In database 0 all keys must be of one slot, as those with the same hash tag `{...}` are "
      "(else "
-     "`EXEC` answers `-CROSSSLOT`); in others any keys will do. At most 8,192, and `EXEC`'s reply "
+     "`EXEC` answers `-CROSSSLOT`); in others any keys will do. At most 100,000, and `EXEC`'s "
+     "reply "
      "has 128 MB at most. What reads and writes "
      "values can be part of it, and `PING`, "
      "`ECHO`, `TIME`, and `KEYS` and `SCAN` [as in scripts](scripts.md#keys); in it commands on "
@@ -178,8 +178,8 @@ static const struct command_note notes[] = {
     {"psubscribe", "A pattern that needs a million steps or more for a name does not match it: "
                    "others would wait meanwhile."},
     {"publish", "The reply counts the subscriptions at all nodes that are online; of a name above "
-                "64 KB, only those at the node that is asked. In a transaction or script it "
-                "replies 0, and the message leaves when that has taken effect."},
+                "64 KB, only those at the node that is asked. In a transaction or script the "
+                "message leaves when that has taken effect."},
     {"pubsub|channels", ALL_SUBSCRIBERS},
     {"pubsub|numpat", ALL_SUBSCRIBERS},
     {"pubsub|numsub", ALL_SUBSCRIBERS},
@@ -264,10 +264,9 @@ static const struct command_note notes[] = {
              "and `IDMPAUTO` are not built yet."},
     {"xinfo|stream",
      "With the option `PEEK`, which Redis does not have, it replies only `last-generated-id`."},
-    {"xread", ONE_SLOT
-     " Whoever waits for several streams has a new entry a fifth of a second later at most. What "
-     "repair brings from the other side of a partition may have a lower id than "
-     "the last one read: see [Streams](types.md#streams)."},
+    {"xread",
+     ONE_SLOT " What repair brings from the other side of a partition may have a lower id than "
+              "the last one read: see [Streams](types.md#streams)."},
     {"xreadgroup",
      ONE_SLOT " During a partition both sides may deliver the same entry; afterwards the group "
               "delivers what it has missed, also with lower ids: see [Consumer "

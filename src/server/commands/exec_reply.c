@@ -54,7 +54,7 @@ bool exec_reply_is_carried_out(struct resp_slice reply) {
 }
 
 void exec_reply_write(struct call *call, struct resp_slice reply) {
-    if (exec_reply_is_carried_out(reply) && call->client != NULL) {
+    if (exec_reply_is_carried_out(reply) && call->client != NULL && call->client->alone == call) {
         call->client->database = call->database;
     }
     resp_write_raw(call_reply(call), reply.data, reply.len);

@@ -1,24 +1,22 @@
 /* Transactions with scripts on their way; see order.h.
  *
- * Of scripts about one slot a node has one order under way. Those that come meanwhile wait, and go
- * together in the next one: a home computes them one after the other, and writes once. So clients
- * that use the same keys do not take turns with a round trip for each.
+ * Most are one request, which the owner of their keys computes. One that has to come back here, for
+ * a text, a fact or a snapshot, is paused at the owner, and the connection's later commands wait
+ * there. Invariant: such an order is resumed by its next request, or continued by `release`.
  *
- * Such an order shares its fate. Where one script spoils it for the others (it is stopped, or is
- * about too many keys) all of them are sent again, each for itself.
- *
- * An order that needs more than busy-reply-threshold is given up at the home replica. It waits in
- * the lane for long ones, of which a node runs one at a time, and then goes through these stages:
+ * An order that needs more than busy-reply-threshold is given up at the owner. It waits in the
+ * server's list of long ones, of which a node runs one at a time, and then goes through these stages,
+ * in which other connections' commands do not write in its partition:
  *
  *     STAGE_SNAPSHOT --> STAGE_BACKGROUND --> STAGE_APPLY --> reply
- *           ^              | more keys          | a key has changed meanwhile
+ *           ^              | more keys          | a plain write has changed a key meanwhile
  *           +--------------+--------------------+
  */
 #include "server/commands/order.h"
 
-#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
+#include <utlist.h>
 
 #include "exec/table/command_table.h"
 #include "exec/table/key_events.h"
@@ -26,19 +24,22 @@
 #include "exec/table/questions.h"
 #include "exec/types/value.h"
 #include "replication/values/bytes.h"
+#include "replication/values/database.h"
 #include "replication/values/slot.h"
 #include "server/acl/describe.h"
 #include "server/clients/access.h"
 #include "server/clients/call.h"
-#include "server/clients/channels.h"
+#include "server/clients/call_order.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
 #include "server/clients/monitor.h"
+#include "server/clients/receivers.h"
 #include "server/commands/cmd_pubsub.h"
 #include "server/commands/cmd_scan.h"
 #include "server/commands/exec_reply.h"
 #include "server/commands/options.h"
 #include "server/commands/reading.h"
+#include "server/commands/script_texts.h"
 #include "server/commands/slot_submit.h"
 #include "server/compute.h"
 #include "server/config/config.h"
@@ -46,198 +47,95 @@
 #include "server/script_worker.h"
 #include "server/server.h"
 
-/* A script is sent so often: each time it may have found the name of another key in the last. One
- * that takes the next job of a queue finds a new name whenever another worker has been quicker. */
+/* A script is sent so often: each time it may have found the name of another key in the last. */
 #define MOST_TRIES 128
 
 /* A long one runs so often while others change its keys. */
 #define MOST_OVERTAKEN 5
 
-/* Behind the lanes of the slots. */
-#define LONG_LANE SLOT_COUNT
-
-/* What goes together: so many scripts, and so many bytes of them. */
-#define MOST_TOGETHER 64
-#define MOST_TOGETHER_BYTES (1u << 20)
-
 enum stage {
-    STAGE_AT_HOME,    /* a home replica computes it */
-    STAGE_SNAPSHOT,   /* a home replica sends what its keys hold */
+    STAGE_AT_OWNER,   /* the owner computes it */
+    STAGE_SNAPSHOT,   /* the owner sends what its keys hold */
     STAGE_BACKGROUND, /* a thread of this node computes it on that */
-    STAGE_APPLY       /* a home replica takes the changes */
+    STAGE_APPLY       /* the owner takes the changes */
 };
 
 /* What is kept while it is computed, since it may have to be sent again. */
 struct order {
     struct transaction transaction; /* owned */
     struct call *call;              /* whose state it is */
-    struct order *next;             /* behind it in its lane, or in the crew */
-    struct order *crew;             /* list: those that go with it */
-    struct order_lane *lane;        /* that it holds until it has been answered, or NULL */
+    struct order *prev, *next;      /* of the long ones; `prev` is NULL if it is not among them */
     uint64_t now_ms, seed;
-    unsigned tries;
-    size_t key_count;
+    unsigned tries, overtaken;
     bool only;
-    bool alone; /* it goes with no others */
-    enum stage stage;
-    struct script_worker *worker; /* owned: from STAGE_BACKGROUND on */
-    unsigned overtaken;
+    bool goes_to_owner; /* of its database, if it has no keys */
+    bool is_keyless;    /* its last request did so */
+    bool gives_texts;   /* the owner has asked for them */
     bool killed;
-    struct buf questions;      /* of its last run (questions.h), */
-    size_t answered;           /* the bytes of those that have been looked at, */
-    struct resp_slice listing; /* and the one whose keys are being listed */
+    enum stage stage;
+
+    uint64_t connection; /* of its first request, */
+    struct buf key;      /* and the key of that */
+    bool is_paused;      /* there */
+
+    struct script_worker *worker;        /* owned: from STAGE_BACKGROUND on */
+    struct subscriber_counts *receivers; /* owned: the worker's */
+    struct buf questions;                /* of its last run (questions.h), */
+    size_t answered;                     /* the bytes of those that have been looked at, */
+    struct resp_slice question;          /* and the one whose keys are being listed, */
+    struct key_listing listing;          /* which borrows from it */
+    struct buf answer;                   /* the last one, while its messages wait */
 };
 
-/* The scripts about one slot that wait for the one that is under way. */
-struct order_lane {
-    struct order *first, *last;
-    struct order *holder; /* NULL: none is under way */
-};
+static void free_worker(struct order *order) {
+    script_worker_free(&order->worker);
+    if (order->receivers != NULL) {
+        subscriber_counts_clear(order->receivers);
+        free(order->receivers);
+        order->receivers = NULL;
+    }
+}
 
 static void free_order(void *arg) {
     struct order *order = arg;
-    script_worker_free(&order->worker);
+    if (order->prev != NULL) { /* the server ends */
+        DL_DELETE(call_server(order->call)->long_scripts, order);
+    }
+    free_worker(order);
     transaction_free(&order->transaction);
+    buf_free(&order->key);
     buf_free(&order->questions);
+    buf_free(&order->answer);
     free(order);
 }
 
 static enum call_progress send(struct call *call);
-static enum call_progress on_reply(struct call *call, uint32_t part_number,
-                                   struct client_reply *reply);
-
-/* ---- lanes ----------------------------------------------------------------------------------- */
-
-static bool goes_with(const struct order *lead, const struct order *other) {
-    const struct call *a = lead->call, *b = other->call;
-    return !other->alone && a->proto == b->proto && a->database == b->database && a->r == b->r &&
-           a->w == b->w && a->monotonic == b->monotonic && a->account == b->account;
-}
-
-/* Takes the first one that waits. */
-static struct order *take_first(struct order_lane *lane) {
-    struct order *order = lane->first;
-    lane->first = order->next;
-    order->next = NULL;
-    return order;
-}
-
-/* Sends what has waited, as much as goes together. */
-static void lane_go_on(struct order_lane *lane) {
-    if (lane->first == NULL) {
-        lane->holder = NULL;
-        return;
-    }
-    struct order *lead = take_first(lane), **end = &lead->crew;
-    size_t keys = lead->key_count, bytes = buf_len(&lead->transaction.commands);
-    for (unsigned count = 1; lane->first != NULL && count < MOST_TOGETHER; count++) {
-        const struct order *next = lane->first;
-        keys += next->key_count;
-        bytes += buf_len(&next->transaction.commands);
-        if (!goes_with(lead, next) || keys > TRANSACTION_FEW_KEYS || bytes > MOST_TOGETHER_BYTES) {
-            break;
-        }
-        *end = take_first(lane);
-        end = &(*end)->next;
-    }
-    lead->lane = lane;
-    lane->holder = lead;
-    if (send(lead->call) == CALL_DONE) {
-        call_end(lead->call);
-    }
-}
-
-/* NULL: there is no memory for lanes. */
-static struct order_lane *find_lane(struct server *server, size_t index) {
-    if (server->order_lanes == NULL) {
-        server->order_lanes = calloc(LONG_LANE + 1, sizeof *server->order_lanes);
-    }
-    return server->order_lanes == NULL ? NULL : &server->order_lanes[index];
-}
-
-/* Takes the lane. False: somebody has it, and the order waits. */
-static bool enter_lane(struct order *order, struct order_lane *lane) {
-    if (lane->holder == NULL) {
-        lane->holder = order;
-        order->lane = lane;
-        return true;
-    }
-    order->call->on_reply = on_reply;
-    if (lane->first == NULL) {
-        lane->first = order;
-    } else {
-        lane->last->next = order;
-    }
-    lane->last = order;
-    return false;
-}
-
-/* The same for the lane of the order's slot, if it has to take that. */
-static bool enter_slot_lane(struct order *order, const struct transaction_keys *keys) {
-    struct server *server = call_server(order->call);
-    if (order->lane != NULL || order->alone || !order->only) {
-        return true;
-    }
-    struct order_lane *lane =
-        find_lane(server, slot_of_key((enum partitioner)server->config->partitioner,
-                                      keys->items[0].data, keys->items[0].len));
-    order->key_count = keys->count;
-    return lane == NULL || enter_lane(order, lane); /* without memory each goes its way */
-}
 
 /* ---- the end --------------------------------------------------------------------------------- */
 
 #define NOT_UNDERSTOOD "another node has sent a reply that is not understood"
 
-/* How an order has ended. */
-struct outcome {
-    enum rd_err err; /* then `text` says more */
-    const char *text;
-    struct resp_slice reply; /* of EXEC, or one error for all */
-    bool stopped;            /* it is the latter */
-};
-
-/* Writes the reply of one call; *at: where in an array of replies its own begins. */
-static void write_reply(struct order *order, const struct outcome *outcome, size_t *at) {
-    struct call *call = order->call;
-    struct resp_slice own;
-    if (outcome->err != RD_OK) {
-        call_fail(call, outcome->err, outcome->text);
-    } else if (outcome->stopped) {
-        resp_write_raw(call_reply(call), outcome->reply.data, outcome->reply.len);
-    } else if (!order->only) {
-        exec_reply_write(call, outcome->reply);
-    } else if (exec_reply_next(outcome->reply, at, &own)) {
-        resp_write_raw(call_reply(call), own.data, own.len);
-    } else {
-        call_fail(call, RD_EREFUSED, NOT_UNDERSTOOD);
+/* It will not be sent again: lets the connection's later commands, and the next long one, go on. */
+static void release(struct call *call) {
+    struct order *order = call->state;
+    struct server *server = call_server(call);
+    if (order->is_paused) {
+        order->is_paused = false;
+        call_continue(call, order->connection, resp_slice_of(&order->key));
     }
-}
-
-/* Replies to all that were sent together, and lets others have the lane. */
-static enum call_progress conclude(struct call *call, const struct outcome *outcome) {
-    struct order *order = call->state, *crew = order->crew;
-    struct order_lane *lane = order->lane;
-    size_t at = exec_reply_first(outcome->reply);
-    order->crew = NULL;
-    order->lane = NULL;
-    write_reply(order, outcome, &at);
-    for (struct order *other = crew; other != NULL; other = other->next) {
-        write_reply(other, outcome, &at);
+    if (order->prev == NULL) {
+        return;
     }
-    while (crew != NULL) {
-        struct order *next = crew->next; /* it goes with its call */
-        call_end(crew->call);
-        crew = next;
+    DL_DELETE(server->long_scripts, order);
+    order->prev = NULL;
+    if (server->long_scripts != NULL) {
+        call_go_on(server->long_scripts->call, send);
     }
-    if (lane != NULL) {
-        lane_go_on(lane);
-    }
-    return CALL_DONE;
 }
 
 static enum call_progress fail(struct call *call, enum rd_err err, const char *text) {
-    return conclude(call, &(struct outcome){.err = err, .text = text});
+    release(call);
+    return call_fail(call, err, text);
 }
 
 /* The computation has failed at this node. */
@@ -245,38 +143,13 @@ static enum call_progress fail_computing(struct call *call, enum rd_err err) {
     return fail(call, err, err == RD_ETOOLARGE ? RMW_TOO_MUCH "; nothing was written" : NULL);
 }
 
-/* `error`: a whole reply. */
 static enum call_progress give_up(struct call *call, const char *error) {
-    return conclude(call, &(struct outcome){.reply = resp_slice_text(error), .stopped = true});
-}
-
-/* Sends each for itself. */
-static enum call_progress part(struct call *call) {
-    struct order *order = call->state, *crew = order->crew;
-    order->crew = NULL;
-    order->tries = 0;
-    while (crew != NULL) {
-        struct order *next = crew->next;
-        crew->next = NULL;
-        crew->alone = true;
-        if (send(crew->call) == CALL_DONE) {
-            call_end(crew->call);
-        }
-        crew = next;
-    }
-    return send(call);
+    release(call);
+    return call_error(call, error);
 }
 
 /* ---- the answer ------------------------------------------------------------------------------ */
 
-static void publish(struct call *call, struct resp_slice messages) {
-    struct message message;
-    for (size_t at = 0; transaction_next_message(messages, &at, &message);) {
-        driver_publish(call_server(call)->driver, &message);
-    }
-}
-
-/* Those that went together are of one user, and ACL LOG names the connection of the first. */
 static void note_denials(const struct call *call, struct resp_slice messages) {
     struct transaction_denial denial;
     for (size_t at = 0; call->account != NULL && transaction_next_denial(messages, &at, &denial);) {
@@ -288,9 +161,70 @@ static void note_denials(const struct call *call, struct resp_slice messages) {
     }
 }
 
+/* WAIT asks for the connection's last write, and only the owner knows that of a keyless script. */
+static void note_changed_key(const struct call *call, struct resp_slice messages) {
+    const struct call *later = call->next;
+    struct resp_slice key;
+    if (call->client == NULL || !transaction_changed_key(messages, &key)) {
+        return;
+    }
+    while (later != NULL && (later->last_key_at == 0 || !command_writes(later->row))) {
+        later = later->next;
+    }
+    if (later == NULL) {
+        client_note_write(call->client, &key);
+    }
+}
+
+static enum call_progress conclude(struct call *call, const struct transaction_answer *answer) {
+    const struct order *order = call->state;
+    struct resp_slice own = answer->reply;
+    struct message message;
+    size_t at = 0;
+    if (answer->messages.len > 0) {
+        while (transaction_next_message(answer->messages, &at, &message)) {
+            driver_publish(call_server(call)->driver, &message);
+        }
+        note_denials(call, answer->messages);
+        note_changed_key(call, answer->messages);
+        monitor_show_script(call->clients, transaction_call_trace(answer->messages));
+    }
+    if (answer->outcome == TRANSACTION_DONE && !order->only) {
+        exec_reply_write(call, answer->reply);
+        return CALL_DONE;
+    }
+    if (answer->outcome == TRANSACTION_DONE) { /* an array of one */
+        at = exec_reply_first(answer->reply);
+        own = (struct resp_slice){own.data + at, own.len - at};
+    }
+    if (own.len == 0) {
+        return call_fail(call, RD_EREFUSED, NOT_UNDERSTOOD);
+    }
+    resp_write_raw(call_reply(call), own.data, own.len);
+    return CALL_DONE;
+}
+
+static enum call_progress conclude_kept(struct call *call) {
+    const struct order *order = call->state;
+    struct transaction_answer answer;
+    (void)transaction_read_answer(resp_slice_of(&order->answer), &answer); /* it has been read */
+    return conclude(call, &answer);
+}
+
+/* Messages leave in the order of their publisher's commands, which may end in another one. */
+static enum call_progress conclude_in_order(struct call *call, struct resp_slice bytes,
+                                            const struct transaction_answer *answer) {
+    struct order *order = call->state;
+    release(call);
+    if (answer->messages.len == 0 || buf_append(&order->answer, bytes.data, bytes.len) != RD_OK) {
+        return conclude(call, answer);
+    }
+    return call_when_first(call, conclude_kept);
+}
+
 #define NEVER_ENDS                                                                                 \
-    "-ERR the script was given up: each time it ran it needed further keys, or another list of "   \
-    "keys. Nothing was written. Pass its keys to EVAL, or give SCAN a larger COUNT\r\n"
+    "ERR the script was given up: each time it ran it needed further keys, or another list of "    \
+    "keys. Nothing was written. Pass its keys to EVAL, or give SCAN a larger COUNT"
 
 static enum call_progress answer_questions(struct call *call);
 
@@ -311,7 +245,7 @@ static enum call_progress on_listed(struct call *call, const struct scan_result 
     bytes_put_u64(cursor, result->cursor);
     enum rd_err err = buf_append(&facts, cursor, sizeof cursor);
     err = err != RD_OK ? err : buf_append(&facts, result->names.data, result->names.len);
-    err = err != RD_OK ? err : tell(call, order->listing, &facts);
+    err = err != RD_OK ? err : tell(call, order->question, &facts);
     buf_free(&facts);
     return err != RD_OK ? fail_computing(call, err) : answer_questions(call);
 }
@@ -341,36 +275,24 @@ static enum rd_err answer_one(struct call *call, struct resp_slice question,
     return err;
 }
 
-/* From now on the order goes with no others, and those of its slot need not wait for it. */
-static void leave_slot_lane(struct order *order) {
-    struct order_lane *lane = order->lane;
-    order->alone = true;
-    order->lane = NULL;
-    if (lane != NULL) {
-        lane_go_on(lane);
-    }
+static enum call_progress list_keys(struct call *call) {
+    const struct order *order = call->state;
+    return scan_list(call, &order->listing, on_listed);
 }
 
-/* Answers those that are left, and sends the order again. */
+/* Answers those that are left, and sends the order again. A list is to show what the connection's
+ * earlier commands have written in other slots. */
 static enum call_progress answer_questions(struct call *call) {
     struct order *order = call->state;
-    struct key_listing listing;
     enum rd_err err = RD_OK;
     while (err == RD_OK &&
-           client_reply_take_key(&order->questions, &order->answered, &order->listing) == RD_OK) {
-        err = answer_one(call, order->listing, &listing);
+           client_reply_take_key(&order->questions, &order->answered, &order->question) == RD_OK) {
+        err = answer_one(call, order->question, &order->listing);
     }
-    if ((err == RD_EAGAIN || err == RD_ETOOLARGE) && order->crew != NULL) {
-        buf_free(&order->transaction.told);
-        return part(call);
+    if (err == RD_EAGAIN) {
+        return call_when_first(call, list_keys);
     }
-    if (err != RD_EAGAIN) {
-        return err != RD_OK ? fail(call, err, NULL) : send(call);
-    }
-    if (order->stage == STAGE_AT_HOME) { /* a list may take long */
-        leave_slot_lane(order);
-    }
-    return scan_list(call, &listing, on_listed);
+    return err != RD_OK ? fail(call, err, NULL) : send(call);
 }
 
 /* The scripts need more keys, or facts of this node: the order is sent again, with them. */
@@ -378,7 +300,7 @@ static enum call_progress send_again(struct call *call, const struct transaction
     struct order *order = call->state;
     const bool for_keys = answer->outcome == TRANSACTION_ASKS;
     if (++order->tries == MOST_TRIES) {
-        return order->crew != NULL ? part(call) : give_up(call, NEVER_ENDS);
+        return give_up(call, NEVER_ENDS);
     }
     order->now_ms = answer->now_ms;
     order->answered = 0;
@@ -388,39 +310,52 @@ static enum call_progress send_again(struct call *call, const struct transaction
     return err != RD_OK ? fail(call, err, NULL) : answer_questions(call);
 }
 
+static enum call_progress send_with_texts(struct call *call) {
+    struct order *order = call->state;
+    if (!order->transaction.has_names) {
+        return fail(call, RD_EREFUSED, NOT_UNDERSTOOD);
+    }
+    order->gives_texts = true;
+    const enum rd_err err = script_texts_fill_in(call, &order->transaction);
+    return err != RD_OK ? fail(call, err, NULL) : send(call);
+}
+
 static enum call_progress run_in_background(struct call *call, struct resp_slice snapshot);
 
-/* The order has needed more time than a home replica gives it. */
+/* The order has needed more time than an owner gives it. The connection's earlier calls have ended:
+ * it could not wait for them while it holds up other long ones. */
 static enum call_progress become_long(struct call *call) {
     struct order *order = call->state;
-    struct order_lane *lane = find_lane(call_server(call), LONG_LANE);
-    if (lane == NULL) {
-        return fail(call, RD_ENOMEM, NULL);
+    struct server *server = call_server(call);
+    const enum rd_err err = script_texts_fill_in(call, &order->transaction);
+    if (err != RD_OK) {
+        return fail(call, err, NULL);
     }
     order->now_ms = 0;
     order->stage = STAGE_SNAPSHOT;
-    leave_slot_lane(order);
-    return enter_lane(order, lane) ? send(call) : CALL_WAITS;
+    DL_APPEND(server->long_scripts, order);
+    return server->long_scripts == order ? send(call) : CALL_WAITS;
 }
 
 static bool may_become_long(const struct call *call) {
     const struct order *order = call->state;
     const struct server *server = call_server(call);
-    return order->stage == STAGE_AT_HOME &&
+    return order->stage == STAGE_AT_OWNER &&
            server_script_hold_us(server) < (uint64_t)server->config->script_time_limit_ms * 1000;
 }
 
 #define OVERTAKEN                                                                                  \
-    "-ERR the script was given up: it ran in the background, and each time other clients changed " \
+    "ERR the script was given up: it ran in the background, and each time other clients changed "  \
     "its keys before it had ended. Nothing was written. Make it shorter, or raise "                \
-    "busy-reply-threshold\r\n"
+    "busy-reply-threshold"
 
 static enum call_progress take_answer(struct call *call, struct resp_slice bytes) {
     struct order *order = call->state;
     struct transaction_answer answer;
     enum rd_err err = transaction_read_answer(bytes, &answer);
     if (err == RD_OK && answer.outcome == TRANSACTION_DONE && order->stage == STAGE_APPLY) {
-        err = transaction_read_answer(script_worker_result(order->worker).answer, &answer);
+        bytes = script_worker_result(order->worker).answer;
+        err = transaction_read_answer(bytes, &answer);
     }
     if (err != RD_OK) {
         return fail(call, RD_EREFUSED, NOT_UNDERSTOOD);
@@ -434,7 +369,7 @@ static enum call_progress take_answer(struct call *call, struct resp_slice bytes
         order->stage = STAGE_APPLY;
         return send(call);
     }
-    if (order->stage != STAGE_AT_HOME) {
+    if (order->stage != STAGE_AT_OWNER) {
         order->stage = STAGE_SNAPSHOT; /* if it is sent again */
     }
     if (answer.outcome == TRANSACTION_ASKS || answer.outcome == TRANSACTION_ASKS_NODE) {
@@ -444,51 +379,29 @@ static enum call_progress take_answer(struct call *call, struct resp_slice bytes
         order->now_ms = 0;
         return ++order->overtaken == MOST_OVERTAKEN ? give_up(call, OVERTAKEN) : send(call);
     }
-    if (!done && order->crew != NULL) {
-        return part(call);
+    if (answer.outcome == TRANSACTION_ASKS_TEXTS) {
+        return send_with_texts(call);
     }
     if (answer.outcome == TRANSACTION_LATE && may_become_long(call)) {
-        return become_long(call);
+        return call_when_first(call, become_long);
     }
-    publish(call, answer.messages);
-    note_denials(call, answer.messages);
-    monitor_show_script(call->clients, transaction_call_trace(answer.messages));
-    return conclude(call, &(struct outcome){.reply = answer.reply, .stopped = !done});
+    return conclude_in_order(call, bytes, &answer);
 }
 
 static enum call_progress on_reply(struct call *call, uint32_t part_number,
                                    struct client_reply *reply) {
-    const struct order *order = call->state;
+    struct order *order = call->state;
     bool only_reads = call->number == 0; /* which the node that has forwarded it does not know */
     (void)part_number;
+    order->is_paused |= reply->is_paused;
     if (reply->err == RD_EUNKNOWN && only_reads) {
         return fail(call, RD_ENOQUORUM, reading_failure(call));
-    }
-    if ((reply->err == RD_ETOOLARGE || reply->err == RD_ENOSPACE) && order->crew != NULL) {
-        return part(call);
     }
     return reply->err != RD_OK ? fail(call, reply->err, reply->text)
                                : take_answer(call, resp_slice_of(&reply->reply));
 }
 
 /* ---- the question ---------------------------------------------------------------------------- */
-
-/* Makes one transaction of all that go together; free it with transaction_free. */
-static enum rd_err combine(const struct order *lead, struct transaction *out) {
-    const struct buf *told = &lead->transaction.told; /* the lead asks for all */
-    *out = (struct transaction){0};
-    enum rd_err err = buf_append(&out->told, buf_data(told), buf_len(told));
-    for (const struct order *order = lead; order != NULL && err == RD_OK;
-         order = order == lead ? lead->crew : order->next) {
-        const struct transaction *one = &order->transaction;
-        out->count += one->count;
-        err = buf_append(&out->commands, buf_data(&one->commands), buf_len(&one->commands));
-        if (err == RD_OK) {
-            err = buf_append(&out->asked, buf_data(&one->asked), buf_len(&one->asked));
-        }
-    }
-    return err;
-}
 
 /* The name of the call's user and its rights as they are now; nothing if it may do everything. */
 static enum rd_err pack_rights(const struct call *call, struct buf *out) {
@@ -502,9 +415,10 @@ static enum rd_err pack_rights(const struct call *call, struct buf *out) {
     return err != RD_OK || has_none ? err : acl_describe_rights(&account->user, out);
 }
 
-static enum rd_err pack(const struct call *call, const struct transaction *transaction,
-                        const struct transaction_keys *keys, struct blob **out) {
+/* `key`: its first one, or NULL. */
+static enum rd_err pack(const struct call *call, const struct resp_slice *key, struct blob **out) {
     const struct order *order = call->state;
+    const struct transaction *transaction = &order->transaction;
     struct buf rights = {0};
     struct transaction other = {0}; /* in place of its commands */
     enum rd_err err = pack_rights(call, &rights);
@@ -512,12 +426,15 @@ static enum rd_err pack(const struct call *call, const struct transaction *trans
         .task = order->stage == STAGE_SNAPSHOT ? TRANSACTION_SNAPSHOT
                 : order->stage == STAGE_APPLY  ? TRANSACTION_APPLY
                                                : TRANSACTION_COMPUTE,
-        .key = keys->count > 0 ? &keys->items[0] : NULL,
+        .key = key,
         .now_ms = order->now_ms,
         .seed = order->seed,
         .database = order->only ? call->database : transaction->began_in,
         .rights = resp_slice_of(&rights),
         .traced = call->clients->monitors != NULL,
+        .is_by_name = transaction->has_names,
+        .gives_texts = order->gives_texts,
+        .is_keyless = order->is_keyless,
     };
     if (err == RD_OK && order->stage == STAGE_APPLY) {
         const struct script_result result = script_worker_result(order->worker);
@@ -533,13 +450,12 @@ static enum rd_err pack(const struct call *call, const struct transaction *trans
     return err;
 }
 
-/* Without keys there is nothing that another node would know better. */
-static enum call_progress compute_here(struct call *call, const struct transaction *transaction,
-                                       const struct transaction_keys *keys) {
+/* Without keys, or an owner of the database, there is nothing that another node would know better. */
+static enum call_progress compute_here(struct call *call) {
     struct rmw_input in = {.now_ms = call_time_ms(call)};
     struct rmw_output out = {0};
     struct blob *packed = NULL;
-    enum rd_err err = pack(call, transaction, keys, &packed);
+    enum rd_err err = pack(call, NULL, &packed);
     in.order = packed;
     if (err == RD_OK) {
         err = server_compute(call_server(call), call->clients->commands, &in, &out);
@@ -551,63 +467,89 @@ static enum call_progress compute_here(struct call *call, const struct transacti
     return progress;
 }
 
-static void note_writes(const struct order *lead, const struct transaction_keys *keys) {
-    for (const struct order *order = lead; order != NULL && keys->writes;
-         order = order == lead ? lead->crew : order->next) {
-        if (order->call->client != NULL) {
-            client_note_write(order->call->client, &keys->last_written);
-        }
-    }
+/* For how long the partition is to be held. A script that only reads need not hold it, but the
+ * connection's later commands must wait for it too. */
+static uint32_t reserved_ms(const struct call *call, const struct transaction_keys *keys) {
+    const struct config *config = call_server(call)->config;
+    const int64_t ms = config->script_time_limit_ms + config->request_timeout_ms;
+    return !keys->writes ? 1 : ms < UINT32_MAX ? (uint32_t)ms : UINT32_MAX;
 }
 
-static enum call_progress submit(struct call *call, const struct transaction *transaction,
-                                 struct transaction_keys *keys) {
-    const struct order *order = call->state;
-    struct client_request request = {0};
-    keys->writes = keys->writes && order->stage != STAGE_SNAPSHOT;
-    enum rd_err err = pack(call, transaction, keys, &request.value);
-    if (err == RD_OK) {
-        call->on_reply = on_reply;
-        note_writes(order, keys);
-        err = slot_submit(call, 0, keys, &request);
-    }
-    blob_unref(request.value);
-    return err != RD_OK ? fail(call, err, NULL) : CALL_WAITS;
-}
-
-#define TOO_MANY_KEYS                                                                              \
-    "-ERR the script was stopped: it is about more than 8192 keys. Nothing was written\r\n"
-static_assert(TRANSACTION_MOST_KEYS == 8192, "the text says so");
-
-static enum call_progress send_keys(struct call *call, const struct transaction *transaction,
-                                    struct transaction_keys *keys) {
+/* Gives the request its place among the connection's commands. A script that has found its keys in
+ * another database stays paused where it was, and has no place there. Error: RD_ENOMEM. */
+static enum rd_err place(struct call *call, struct resp_slice key, struct client_request *request) {
     struct order *order = call->state;
+    const struct resp_slice paused_at = resp_slice_of(&order->key);
+    request->may_pause = true;
+    if (!order->is_paused) {
+        order->connection = call->connection;
+        buf_truncate(&order->key, 0);
+        return buf_append(&order->key, key.data, key.len);
+    }
+    const struct node *node = driver_node(call_server(call)->driver);
+    request->resumes =
+        node_slot(node, key.data, key.len) == node_slot(node, paused_at.data, paused_at.len);
+    call->connection = request->resumes ? order->connection : 0;
+    return RD_OK;
+}
+
+static enum call_progress submit(struct call *call, struct transaction_keys *keys) {
+    struct order *order = call->state;
+    struct client_request request = {0};
+    if (order->stage == STAGE_SNAPSHOT) {
+        request.reserves_ms = reserved_ms(call, keys);
+        keys->writes = false;
+    }
+    call->on_reply = on_reply;
+    enum rd_err err = place(call, keys->items[0], &request);
+    err = err != RD_OK ? err : pack(call, &keys->items[0], &request.value);
+    err = err != RD_OK ? err : slot_submit(call, 0, keys, &request);
+    blob_unref(request.value);
+    if (err != RD_OK) {
+        return fail(call, err, NULL);
+    }
+    order->is_paused &= !request.resumes;
+    if (keys->writes && !order->is_keyless && call->last_key_at == 0 && call->client != NULL) {
+        client_note_write(call->client, &keys->last_written);
+    }
+    return call_chain(call);
+}
+
+/* The key with the empty name stands for the database. */
+static enum call_progress submit_keyless(struct call *call, struct transaction_keys keys) {
+    uint8_t head[DATABASE_HEAD_BYTES];
+    struct resp_slice key = {head, database_write_key(call->database, resp_slice_text(""), head)};
+    keys.items = &key;
+    keys.count = 1;
+    return submit(call, &keys);
+}
+
+static enum call_progress send_keys(struct call *call, struct transaction_keys *keys) {
+    struct order *order = call->state;
+    order->is_keyless = keys->count == 0 && order->goes_to_owner;
     if (!keys->one_slot) {
-        return give_up(call, "-" EXEC_ONE_SLOT "\r\n");
+        return give_up(call, EXEC_ONE_SLOT);
     }
-    if (keys->count > TRANSACTION_MOST_KEYS) {
-        return order->crew != NULL ? part(call) : give_up(call, TOO_MANY_KEYS);
+    if (keys->count > TRANSACTION_OLD_MOST_KEYS && keys->count > slot_most_keys(call)) {
+        release(call);
+        return call_errorf(
+            call, "ERR the script was stopped: it is about more than %zu keys. Nothing was written",
+            slot_most_keys(call));
     }
-    if (keys->count == 0) {
-        return compute_here(call, transaction, keys);
+    if (keys->count > 0) {
+        return submit(call, keys);
     }
-    return enter_slot_lane(order, keys) ? submit(call, transaction, keys) : CALL_WAITS;
+    return order->is_keyless ? submit_keyless(call, *keys) : compute_here(call);
 }
 
 static enum call_progress send(struct call *call) {
     const struct order *order = call->state;
-    struct transaction all = {0};
     struct transaction_keys keys = {0};
-    enum rd_err err = order->crew != NULL ? combine(order, &all) : RD_OK;
-    const struct transaction *transaction = order->crew != NULL ? &all : &order->transaction;
-    if (err == RD_OK) {
-        err = transaction_keys(transaction, call->clients->commands,
-                               (enum partitioner)call_server(call)->config->partitioner, &keys);
-    }
-    enum call_progress progress =
-        err != RD_OK ? fail(call, err, NULL) : send_keys(call, transaction, &keys);
+    const enum rd_err err =
+        transaction_keys(&order->transaction, call->clients->commands,
+                         (enum partitioner)call_server(call)->config->partitioner, &keys);
+    enum call_progress progress = err != RD_OK ? fail(call, err, NULL) : send_keys(call, &keys);
     free(keys.items);
-    transaction_free(&all);
     return progress;
 }
 
@@ -620,9 +562,9 @@ static void on_worker_end(void *arg) {
     call->clients->now_us = driver_read_clock(call_server(call)->driver).mono_us;
     enum call_progress progress =
         call_server(call)->stopping
-            ? give_up(call, "-ERR the script was stopped: this node is shutting down. Nothing was "
-                            "written\r\n")
-        : order->killed       ? give_up(call, "-ERR Script killed by user with SCRIPT KILL...\r\n")
+            ? give_up(call, "ERR the script was stopped: this node is shutting down. Nothing was "
+                            "written")
+        : order->killed       ? give_up(call, "ERR Script killed by user with SCRIPT KILL...")
         : result.err != RD_OK ? fail_computing(call, result.err)
                               : take_answer(call, result.answer);
     if (progress == CALL_DONE) {
@@ -633,11 +575,18 @@ static void on_worker_end(void *arg) {
 static enum call_progress run_in_background(struct call *call, struct resp_slice snapshot) {
     struct order *order = call->state;
     struct server *server = call_server(call);
-    struct script_work work = {
-        .snapshot = snapshot, .now_ms = call_time_ms(call), .on_end = on_worker_end, .arg = call};
-    script_worker_free(&order->worker);
+    free_worker(order);
     order->stage = STAGE_BACKGROUND;
-    enum rd_err err = pack(call, &order->transaction, &(struct transaction_keys){0}, &work.order);
+    order->receivers = calloc(1, sizeof *order->receivers);
+    struct script_work work = {.snapshot = snapshot,
+                               .now_ms = call_time_ms(call),
+                               .receivers = receivers_count_in,
+                               .receivers_arg = order->receivers,
+                               .on_end = on_worker_end,
+                               .arg = call};
+    enum rd_err err =
+        order->receivers == NULL ? RD_ENOMEM : receivers_copy(server, order->receivers);
+    err = err != RD_OK ? err : pack(call, NULL, &work.order);
     if (err == RD_OK && call->clients->observed) {
         work.order->bytes[0] |= KEY_EVENTS_WANTED;
     }
@@ -655,8 +604,7 @@ static enum call_progress run_in_background(struct call *call, struct resp_slice
 }
 
 bool order_kill_long(struct server *server) {
-    struct order *order =
-        server->order_lanes == NULL ? NULL : server->order_lanes[LONG_LANE].holder;
+    struct order *order = server->long_scripts;
     if (order == NULL || order->stage == STAGE_APPLY) {
         return false;
     }
@@ -676,6 +624,7 @@ enum call_progress order_run(struct call *call, struct transaction *transaction,
     order->transaction = *transaction;
     order->call = call;
     order->only = only;
+    order->goes_to_owner = only && call_has_database_owner(call);
     order->seed = driver_now(call_server(call)->driver).mono_us ^
                   call_server(call)->counters.commands_processed << 40;
     *transaction = (struct transaction){0};
@@ -684,5 +633,8 @@ enum call_progress order_run(struct call *call, struct transaction *transaction,
     }
     call->state = order;
     call->free_state = free_order;
-    return send(call);
+    const enum rd_err err =
+        call_has_owners(call) ? RD_OK : script_texts_fill_in(call, &order->transaction);
+    call->on_reply = on_reply;
+    return err != RD_OK ? call_fail(call, err, NULL) : send(call);
 }

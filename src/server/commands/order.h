@@ -1,5 +1,5 @@
-/* Transactions with scripts: one goes to a home of its keys, which computes it (transaction.h), and
- * once more if the scripts are about other keys, too. */
+/* Transactions with scripts: one goes to the owner of its keys, which computes it (transaction.h).
+ * An EVALSHA goes as its name, and the text follows if the owner asks for it. */
 #ifndef RD_SERVER_COMMANDS_ORDER_H
 #define RD_SERVER_COMMANDS_ORDER_H
 

@@ -1,12 +1,15 @@
 /* Looking for the texts of scripts, and storing them; see script_texts.h. */
 #include "server/commands/script_texts.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "exec/table/transaction_script.h"
 #include "replication/values/database.h"
 #include "replication/values/object.h"
 #include "server/clients/call.h"
+#include "server/clients/client_list.h"
 #include "server/commands/options.h"
 #include "server/server.h"
 
@@ -181,4 +184,104 @@ enum call_progress script_texts_store(struct call *call, const char name[SCRIPT_
         err = call_submit(call, 0, &request);
     }
     return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
+}
+
+/* ---- in transactions ------------------------------------------------------------------------- */
+
+bool script_texts_name(struct resp_slice given, char name[SCRIPT_SHA_HEX + 1]) {
+    for (size_t i = 0; i < given.len && i < SCRIPT_SHA_HEX; i++) {
+        name[i] = (char)tolower(given.data[i]);
+    }
+    name[SCRIPT_SHA_HEX] = '\0';
+    return given.len == SCRIPT_SHA_HEX;
+}
+
+enum rd_err script_texts_add(struct call *call, struct transaction *transaction,
+                             const struct resp_slice first_two[2], const struct resp_slice *argv,
+                             size_t argc) {
+    struct resp_slice *copy = malloc(argc * sizeof *copy);
+    if (copy == NULL) {
+        return RD_ENOMEM;
+    }
+    memcpy(copy, argv, argc * sizeof *copy);
+    memcpy(copy, first_two, 2 * sizeof *copy);
+    enum rd_err err = transaction_add(transaction, copy, argc,
+                                      config_transaction_bytes(call_server(call)->config));
+    free(copy);
+    return err;
+}
+
+enum rd_err script_texts_rewrite(struct call *call, struct transaction *transaction,
+                                 script_texts_rewrite_fn *add, void *arg) {
+    const struct resp_slice queued = resp_slice_of(&transaction->commands);
+    struct transaction made = *transaction;
+    size_t at = 0;
+    enum rd_err err = RD_OK;
+    made.commands = (struct buf){0};
+    made.count = 0;
+    made.has_names = false;
+    for (uint32_t i = 0; i < transaction->count && err == RD_OK; i++) {
+        struct resp_slice *argv;
+        size_t argc;
+        err = value_take_args(queued, &at, &argv, &argc);
+        if (err == RD_OK) {
+            err = add(call, &made, argv, argc, arg);
+            free(argv);
+        }
+    }
+    if (err != RD_OK) {
+        buf_free(&made.commands);
+        return err;
+    }
+    buf_free(&transaction->commands);
+    *transaction = made;
+    return RD_OK;
+}
+
+/* The names of the first texts in a transaction: see SCRIPTED_MOST_TEXTS. */
+struct sent_texts {
+    char names[SCRIPTED_MOST_TEXTS][SCRIPT_SHA_HEX + 1];
+    size_t count;
+};
+
+static bool was_sent(const struct sent_texts *sent, const char *name) {
+    for (size_t i = 0; i < sent->count; i++) {
+        if (strcmp(sent->names[i], name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum rd_err add_with_text(struct call *call, struct transaction *transaction,
+                                 const struct resp_slice *argv, size_t argc, void *arg) {
+    struct sent_texts *sent = arg;
+    const struct command *parent;
+    const struct command *row = command_resolve(call->clients->commands, argv, argc, &parent);
+    char name[SCRIPT_SHA_HEX + 1];
+    if (row->route == ROUTE_EVAL && sent->count < SCRIPTED_MOST_TEXTS) {
+        script_name(argv[1], sent->names[sent->count++]);
+    }
+    if (!scripted_is_by_name(row) || !script_texts_name(argv[1], name)) {
+        return transaction_add(transaction, argv, argc,
+                               config_transaction_bytes(call_server(call)->config));
+    }
+    struct resp_slice words[] = {argv[0], resp_slice_text(name)};
+    const struct blob *body =
+        was_sent(sent, name) ? NULL : shelf_find(&call_server(call)->shelf, words[1]);
+    if (body != NULL) {
+        words[0] = resp_slice_text(strstr(row->name, "_ro") != NULL ? "eval_ro" : "eval");
+        words[1] = (struct resp_slice){body->bytes, body->len};
+    }
+    if (body != NULL && sent->count < SCRIPTED_MOST_TEXTS) {
+        memcpy(sent->names[sent->count++], name, sizeof name);
+    }
+    return script_texts_add(call, transaction, words, argv, argc);
+}
+
+enum rd_err script_texts_fill_in(struct call *call, struct transaction *transaction) {
+    struct sent_texts sent;
+    sent.count = 0;
+    return transaction->has_names ? script_texts_rewrite(call, transaction, add_with_text, &sent)
+                                  : RD_OK;
 }

@@ -11,6 +11,7 @@
 #include "exec/table/command.h"
 
 struct call;
+struct transaction;
 
 /* What goes on with a call when texts have been looked for, or stored. */
 typedef enum call_progress script_texts_next(struct call *call, void *state);
@@ -31,5 +32,29 @@ bool script_texts_is_due(const struct call *call, const char name[SCRIPT_SHA_HEX
 enum call_progress script_texts_store(struct call *call, const char name[SCRIPT_SHA_HEX + 1],
                                       script_texts_next *next, void *state,
                                       void (*free_state)(void *state));
+
+/* ---- in transactions ------------------------------------------------------------------------- */
+
+/* Makes the name of a script as nodes keep it. False: `given` cannot be one. */
+bool script_texts_name(struct resp_slice given, char name[SCRIPT_SHA_HEX + 1]);
+
+/* Adds a command to a transaction with other words in place of its first two. Errors: as
+ * transaction_add. */
+enum rd_err script_texts_add(struct call *call, struct transaction *transaction,
+                             const struct resp_slice first_two[2], const struct resp_slice *argv,
+                             size_t argc);
+
+/* Adds what is to stand in place of a command to `transaction`. */
+typedef enum rd_err script_texts_rewrite_fn(struct call *call, struct transaction *transaction,
+                                            const struct resp_slice *argv, size_t argc, void *arg);
+
+/* Replaces each command of a transaction by what `add` makes of it. After an error, which is one of
+ * `add` or RD_ENOMEM, the transaction is as it was. */
+enum rd_err script_texts_rewrite(struct call *call, struct transaction *transaction,
+                                 script_texts_rewrite_fn *add, void *arg);
+
+/* Makes EVALs of a transaction's EVALSHAs, with the texts that this node has: once for each text.
+ * Errors: as transaction_add. */
+enum rd_err script_texts_fill_in(struct call *call, struct transaction *transaction);
 
 #endif

@@ -3,6 +3,7 @@
 #ifndef RD_SERVER_COMMANDS_SLOT_SUBMIT_H
 #define RD_SERVER_COMMANDS_SLOT_SUBMIT_H
 
+#include <stddef.h>
 #include <stdint.h>
 
 #include "base/err.h"
@@ -15,5 +16,8 @@ struct transaction_keys;
  * of the request. Borrows both. `part` as for call_submit. Error: RD_ENOMEM, nothing was sent. */
 enum rd_err slot_submit(struct call *call, uint32_t part, const struct transaction_keys *keys,
                         struct client_request *request);
+
+/* How many keys such a request can have with the members that the cluster has now. */
+size_t slot_most_keys(const struct call *call);
 
 #endif

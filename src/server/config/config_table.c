@@ -115,9 +115,10 @@ static const struct config_directive directives[] = {
      "machine's: past it those that have most are disconnected. 0: no limit."},
     {"ordered-pipelines", CONFIG_BOOL, CONFIG_MUTABLE, AT(ordered_pipelines), "no", 0, 0, NULL,
      NULL,
-     "yes: each command of a pipeline begins when the one before it has ended, so other clients\n"
-     "see its writes in their order, as with Redis. That costs a round trip between nodes for\n"
-     "each command. no: only commands on the same key wait for each other."},
+     "Commands of one connection take effect in their order within a slot, a whole database, or a\n"
+     "single node. yes: also across slots and databases, as with Redis. A command then waits for "
+     "the\n"
+     "replies before it whenever the slot changes, which costs a round trip between nodes."},
     {"sentinel-master-names", CONFIG_TEXT, CONFIG_MUTABLE, AT(sentinel_master_names), "mymaster", 0,
      1024, NULL, NULL,
      "The names that SENTINEL MASTERS lists, several in quotes with spaces between them. redis-py\n"

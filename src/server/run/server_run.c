@@ -27,6 +27,7 @@
 #include "server/clients/client_list.h"
 #include "server/clients/delivery.h"
 #include "server/clients/observers.h"
+#include "server/clients/receivers.h"
 #include "server/clients/sentinel.h"
 #include "server/clock.h"
 #include "server/commands/blocking.h"
@@ -253,13 +254,8 @@ static void log_warnings(struct server *server, const struct config *config) {
 }
 
 static enum rd_err compute(void *arg, const struct rmw_input *in, struct rmw_output *out) {
-    const struct server *server = arg;
+    struct server *server = arg;
     return server_compute(server, &server->commands.table, in, out);
-}
-
-static struct resp_slice element_of(void *arg, const struct blob *order) {
-    const struct server *server = arg;
-    return value_compute_element(&server->commands.table, order);
 }
 
 /* The log hears how far a store is that takes long to open or to close. */
@@ -353,7 +349,6 @@ static enum rd_err make_driver(struct server *server, const struct config *confi
     }
     if (err == RD_OK) {
         node_set_rmw(driver_node(server->driver), compute, server);
-        node_set_rmw_element(driver_node(server->driver), element_of);
     }
     if (err != RD_OK) {
         snprintf(reason, CONFIG_REASON_BYTES, "%s", why);
@@ -428,6 +423,7 @@ enum rd_err server_new(struct config **config, const char *executable, struct se
     allocator_start_thread();
     server->executable = executable;
     server->stop = server_stop;
+    server->receivers = receivers_count;
     server->config = *config;
     command_index_make(&server->commands, command_rows());
     name_run(server);
@@ -494,8 +490,8 @@ void server_free(struct server **server) {
     vitals_free(&s->vitals);
     script_engine_free(s->scripts);
     shelf_clear(&s->shelf);
+    shelf_clear(&s->sent_texts);
     script_copies_free(s->script_copies);
-    free(s->order_lanes);
     expiry_free(&s->expiry);
     buf_free(&s->doors);
     driver_free(&s->driver);

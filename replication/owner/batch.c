@@ -1,0 +1,483 @@
+/* One attempt at a batch. See batch.h. */
+#include "replication/owner/batch.h"
+
+#include <assert.h>
+#include <stddef.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "replication/owner/chores.h"
+#include "replication/owner/pages.h"
+#include "replication/replica/new_object.h"
+#include "replication/requests/disk_space.h"
+#include "replication/requests/together.h"
+#include "replication/values/key_order.h"
+
+/* A command is begun so often at most: each time it may have found the name of another key. */
+#define MOST_ATTEMPTS 128
+
+/* The objects of an entry may have to travel whole, in one frame. Together they can have so many
+ * times max-object-size, but no more bytes than its highest setting. */
+#define MOST_OBJECTS_WRITTEN 3
+#define MOST_BYTES_WRITTEN (UINT64_C(512) << 20)
+
+#define FEW_KEYS 16 /* their places fit on the stack */
+
+#define TOO_MUCH_WRITTEN                                                                           \
+    "a key would have too many elements or exceed max-object-size, or the changed keys together "  \
+    "would exceed three times that size"
+#define NEVER_ENDS                                                                                 \
+    "the script was given up: each time it ran it needed further keys; pass its keys to EVAL"
+#define TOO_MANY_UNFENCED                                                                          \
+    "so many keys can be changed together only while most home replicas are online, and all "      \
+    "nodes are upgraded"
+
+static struct core *core_of(const struct batch *batch) {
+    return batch->owners->core;
+}
+
+/* ---- drafts ---------------------------------------------------------------------------------- */
+
+/* A number that no other draft has: of this process, whose incarnation is random. */
+static uint64_t unique_number(const struct batch *batch) {
+    return core_of(batch)->actors.incarnation ^
+           ++batch->owners->serial * UINT64_C(0x9e3779b97f4a7c15);
+}
+
+/* NULL without memory. */
+static struct draft *add_draft(struct batch *batch, struct working_key *key) {
+    struct draft *draft = pool_take(&batch->owners->spare_drafts, sizeof(*draft));
+    if (draft == NULL)
+        return NULL;
+    memset(draft, 0, offsetof(struct draft, elements));
+    draft->key = key;
+    key->draft = draft;
+    if (batch->drafts == NULL)
+        batch->drafts = draft;
+    else
+        batch->last_draft->next = draft;
+    batch->last_draft = draft;
+    batch->draft_count++;
+    return draft;
+}
+
+static enum rd_err open_draft(struct batch *batch, struct draft *draft,
+                              const struct clearance *clearance) {
+    const enum rd_err err =
+        draft_open(draft, &batch->owners->keys, batch->term != NULL, unique_number(batch));
+    draft->standing = readiness_standing(draft->key, clearance, draft->digest, batch->w);
+    draft->change.agreed = draft->standing.is_agreed;
+    return err;
+}
+
+/* `is_last`: no further attempt is made at these commands together. */
+static void close_drafts(struct batch *batch, bool is_last) {
+    if (batch->has_pages)
+        pages_free(batch);
+    for (struct draft *draft = batch->drafts, *next; draft != NULL; draft = next) {
+        next = draft->next;
+        draft->key->draft = NULL;
+        if (is_last && draft->key->plan != NULL)
+            *draft->key->plan = (struct page_plan){0};
+        draft_close(draft);
+        pool_give(&batch->owners->spare_drafts, draft);
+    }
+    batch->drafts = NULL;
+}
+
+/* The first time that a command is seen to have pages, it asks for more (readiness.h). */
+static void note_pages(struct batch *batch, struct command *command) {
+    batch->has_pages = true;
+    batch->must_repeat |= !command->running.has_pages;
+    command->running.has_pages = true;
+}
+
+static enum rd_err open_drafts(struct batch *batch) {
+    for (uint32_t i = 0; i < batch->count; i++) {
+        struct command *command = batch->commands[i];
+        const bool sees_pages = command->task == TASK_ORDER || command->task == TASK_SWEEP;
+        for (uint32_t k = 0; !command->running.is_skipped && k < command->running.key_count; k++) {
+            struct working_key *key = command->running.keys[k];
+            if (key->draft == NULL) {
+                const enum rd_err err = add_draft(batch, key) == NULL
+                                            ? RD_ENOMEM
+                                            : open_draft(batch, key->draft, &batch->clearances[i]);
+                if (err != RD_OK)
+                    return err;
+            }
+            if (sees_pages && (command->task == TASK_SWEEP || pages_are_needed(batch, key->draft)))
+                note_pages(batch, command);
+        }
+    }
+    return batch->has_pages && !batch->must_repeat ? pages_open(batch) : RD_OK;
+}
+
+/* ---- running commands ------------------------------------------------------------------------ */
+
+/* For rmw_input: the place of a key that the command has not named. One that is not ready is shown
+ * as absent, so that the command goes on and finds as many as it can. */
+static enum rd_err find_place(void *arg, struct resp_slice name, struct rmw_place **out) {
+    struct batch *batch = arg;
+    struct command *command = batch->commands[batch->current];
+    const struct clearance *clearance = &batch->clearances[batch->current];
+    const bool is_hint = command->running.keys[0]->is_hint;
+    struct working_key *key = working_set_find(&batch->owners->keys, name, is_hint);
+    if (key != NULL && key->draft != NULL && key->draft->user == batch->current + 1) {
+        *out = &key->draft->place;
+        return RD_OK;
+    }
+    if (command->running.key_count >= RMW_MOST_KEYS)
+        return RD_EFULL;
+    key = command_add_key(&batch->owners->commands, command, name, is_hint);
+    const bool is_new = key != NULL && key->draft == NULL;
+    if (key == NULL || (is_new && add_draft(batch, key) == NULL))
+        return RD_ENOMEM;
+    bool is_ready = readiness_allows(key, clearance);
+    if (is_new && is_ready) {
+        const enum rd_err err = open_draft(batch, key->draft, clearance);
+        if (err != RD_OK)
+            return err;
+        is_ready = !batch->has_pages && !pages_are_needed(batch, key->draft);
+    }
+    if (!is_new && key->draft->large == NULL && pages_are_needed(batch, key->draft))
+        is_ready = false; /* it was opened for a SET or DEL, which need no pages */
+    if (is_new && !is_ready)
+        draft_open_absent(key->draft, unique_number(batch));
+    batch->lacks_keys |= !is_ready;
+    key->draft->user = batch->current + 1;
+    *out = &key->draft->place;
+    return RD_OK;
+}
+
+static enum rd_err compute_order(struct batch *batch, struct command *command,
+                                 struct rmw_output *out) {
+    const struct core *core = core_of(batch);
+    struct working_key *const *keys = command->running.keys;
+    const uint32_t count = command->running.named_count;
+    struct rmw_place room[FEW_KEYS];
+    struct rmw_place *places = count <= FEW_KEYS ? room : malloc(count * sizeof(*places));
+    if (places == NULL)
+        return RD_ENOMEM;
+    for (uint32_t i = 0; i < count; i++)
+        places[i] = keys[i]->draft->place;
+    const struct rmw_input in = {.order = command->order,
+                                 .now_ms = core->now.wall_us / 1000,
+                                 .places = places,
+                                 .place_count = count,
+                                 .is_unfenced = batch->term == NULL,
+                                 .find = find_place,
+                                 .find_arg = batch};
+    const enum rd_err err = core->rmw != NULL ? core->rmw(core->rmw_arg, &in, out) : RD_EREFUSED;
+    for (uint32_t i = 0; i < count; i++)
+        command->running.keys[i]->draft->place = places[i];
+    if (places != room)
+        free(places);
+    return err;
+}
+
+static void compute_put(const struct batch *batch, struct command *command, struct draft *draft) {
+    const struct rmw_output out = {.change = command->order != NULL ? RMW_SET : RMW_DELETE,
+                                   .value = blob_ref(command->order),
+                                   .expires_ms = command->expires_ms};
+    command->result.existed = draft_exists(draft);
+    rmw_place_change(&draft->place, &out, core_of(batch)->now.wall_us / 1000);
+}
+
+static enum rd_err compute(struct batch *batch, struct command *command, struct rmw_output *out) {
+    struct draft *first = command->running.keys[0]->draft;
+    switch (command->task) {
+    case TASK_ORDER:
+        command->result.existed = command->only_reads && draft_exists(first);
+        return compute_order(batch, command, out);
+    case TASK_PUT:
+        compute_put(batch, command, first);
+        return RD_OK;
+    case TASK_ADOPT:
+        return chores_adopt(batch->owners->co, command, first);
+    case TASK_RENEW:
+        return chores_renew(batch->owners->co, first);
+    default:
+        return RD_OK; /* a sweep is all in pages.h */
+    }
+}
+
+/* If the command's client waits for elements, and has got none, notes that (awaited.h); if it has
+ * got some, who waits behind it. */
+static void note_waiters(const struct batch *batch, const struct command *command) {
+    const struct running *running = &command->running;
+    const bool awaits_all = command->awaited_at == AWAITED_ALL || running->named_count == 1;
+    if ((command->waits_us | command->behind_us) == 0)
+        return;
+    for (uint32_t i = 0; i < running->named_count; i++) {
+        const struct working_key *key = running->keys[i];
+        const uint64_t waits_us =
+            key->draft->place.changed ? command->behind_us : command->waits_us;
+        if (waits_us > 0 && (awaits_all || i + 1 == command->awaited_at))
+            awaited_add(&batch->owners->co->awaited, working_key_name(key), running->member,
+                        waits_us - 1);
+    }
+}
+
+/* Notes in the drafts what the command has done. Error: RD_ETOOLARGE. */
+static enum rd_err note_changes(const struct batch *batch, struct command *command,
+                                bool means_to_write) {
+    const struct running *running = &command->running;
+    uint64_t stamp = 0;
+    enum rd_err err = RD_OK;
+    command->result.fallbacks = running->keys[0]->is_hint;
+    for (uint32_t i = 0; running->key_count > 1 && i < running->key_count; i++)
+        stamp = most(stamp, object_newest_stamp(&running->keys[i]->draft->basis));
+    for (uint32_t i = 0; i < running->key_count; i++) {
+        struct draft *draft = running->keys[i]->draft;
+        const struct blob *value = draft->place.value;
+        if (draft->place.changed && value != NULL &&
+            value->len > core_of(batch)->conf.max_object_bytes)
+            err = RD_ETOOLARGE;
+        draft->has_changed |= draft->place.changed;
+        draft->place.changed = false;
+        draft->is_relied_on |= means_to_write;
+        draft->after_stamp = most(draft->after_stamp, stamp); /* one transaction wins everywhere */
+        if (draft->key->reading != NULL)
+            command->result.fallbacks =
+                (uint32_t)most(command->result.fallbacks, draft->key->reading->report.fallbacks);
+    }
+    return err;
+}
+
+/* Runs the current command. False: its changes are to be thrown away. */
+static bool run_command(struct batch *batch) {
+    struct command *command = batch->commands[batch->current];
+    struct rmw_output out = {0};
+    command_decide(command, VERDICT_DONE, RD_OK);
+    for (uint32_t i = 0; i < command->running.key_count; i++)
+        command->running.keys[i]->draft->user = batch->current + 1;
+    enum rd_err err = compute(batch, command, &out);
+    const bool is_too_much = err == RD_ETOOLARGE;
+    const bool is_paused = out.is_partial || command->reserves_ms != 0;
+    batch->busy_us += out.busy_us;
+    if (command->task == TASK_ORDER)
+        command->result.bytes = out.reply;
+    command->result.verdict = is_paused && command->connection != 0 ? VERDICT_PAUSED : VERDICT_DONE;
+    if (err == RD_OK && !out.is_void && !batch->lacks_keys)
+        note_waiters(batch, command);
+    const bool is_client = command->task == TASK_ORDER || command->task == TASK_PUT;
+    const enum rd_err noted =
+        note_changes(batch, command, is_client && (!out.only_reads || command->monotonic));
+    err = err != RD_OK ? err : noted;
+    if (err != RD_OK) {
+        const char *why = is_too_much ? RMW_TOO_MUCH : NULL;
+        why = why == NULL && batch->has_pages && err != RD_ETOOLARGE ? pages_explain(&err) : why;
+        command_fail(command, err, "%s; nothing was written", why != NULL ? why : rd_err_text(err));
+    }
+    return err == RD_OK && !out.is_void && !batch->lacks_keys;
+}
+
+/* Leaves the commands behind the current one to a later batch. */
+static void cut_short(struct batch *batch) {
+    while (batch->count > batch->current + 1)
+        batch->computed_count -= !batch->commands[--batch->count]->running.is_skipped;
+    batch->spoiled = batch->count;
+}
+
+/* With pages all commands run in any case, so that one attempt finds the pages of all. */
+static void run_commands(struct batch *batch) {
+    for (batch->current = 0; batch->current < batch->count; batch->current++) {
+        if (batch->commands[batch->current]->running.is_skipped || run_command(batch)) {
+            if (batch->busy_us >= BATCH_MOST_BUSY_US && batch->spoiled == batch->count)
+                cut_short(batch);
+            continue;
+        }
+        batch->spoiled = (uint32_t)least(batch->spoiled, batch->current);
+        if (!batch->has_pages || batch->lacks_keys)
+            break;
+    }
+    for (struct draft *draft = batch->drafts; draft != NULL; draft = draft->next)
+        draft->place.changed = draft->has_changed;
+}
+
+/* ---- the entry ------------------------------------------------------------------------------- */
+
+/* A command that finds nothing to change may be the repetition of one that reached few replicas. */
+static bool is_written_back(const struct batch *batch, const struct draft *draft) {
+    return draft->is_relied_on && (draft->standing.is_scarce || draft->standing.is_unstored) &&
+           draft->digest != 0 && !draft->key->is_hint &&
+           !RD_PLANTED(core_of(batch), NO_OP_RESTS_ON_ONE_COPY);
+}
+
+/* Blocking commands on one key only take elements, or put back what they have just taken. */
+static bool only_restores(const struct batch *batch) {
+    for (uint32_t i = 0; i < batch->count; i++) {
+        const struct command *command = batch->commands[i];
+        if (!command->running.is_skipped && command->task != TASK_RENEW &&
+            (command->waits_us == 0 || command->running.named_count > 1))
+            return false;
+    }
+    return true;
+}
+
+/* Errors: of the elements, RD_ENOSPACE, RD_EOLDNODES. */
+static enum rd_err conclude_draft(struct batch *batch, struct draft *draft) {
+    const struct coordinator *co = batch->owners->co;
+    const enum rd_err err = draft_conclude(draft, co);
+    if (err != RD_OK || !draft->writes)
+        return err;
+    if (disk_space_is_short(co) && draft_adds_data(draft) && !only_restores(batch) &&
+        disk_space_refuses(co, batch->partition->number, batch->w))
+        return RD_ENOSPACE;
+    if (birth_use_level(co->birth, (enum level)most(draft_level(draft), batch->level),
+                        batch->owners->why))
+        return RD_OK;
+    batch->why = batch->owners->why;
+    return RD_EOLDNODES;
+}
+
+/* How old the readings may be, if this node has stood still or waited for a slow disk since the
+ * first command came; else 0. Others may have written the keys in that time. */
+static uint64_t age_us(const struct batch *batch) {
+    const struct core *core = core_of(batch);
+    const struct running *running = &batch_leader(batch)->running;
+    const bool stood_still = batch->owners->co->peers->failure.late_us >= running->queued_us ||
+                             core->slow_disks.until_us > running->queued_us;
+    if (!stood_still || core->now.wall_us <= running->wall_us || RD_PLANTED(core, LATE_WRITE))
+        return 0;
+    return core->now.wall_us - running->wall_us;
+}
+
+static enum rd_err make_changes(struct batch *batch, struct entry *entry) {
+    const uint64_t one = core_of(batch)->conf.max_object_bytes;
+    const uint64_t all = least(MOST_OBJECTS_WRITTEN * one, MOST_BYTES_WRITTEN);
+    const struct draft_making making = {batch->term != NULL && batch->homes->count > 1,
+                                        age_us(batch)};
+    uint64_t bytes = 0, string_bytes = 0, room = one;
+    for (struct draft *draft = batch->drafts; draft != NULL; draft = draft->next) {
+        if (!draft->writes) {
+            if (!is_written_back(batch, draft) || object_bytes(&draft->basis) > room)
+                continue;
+            room -= object_bytes(&draft->basis);
+        }
+        struct key_change *change = &entry->changes[entry->count++];
+        const enum rd_err err = draft_make(draft, &batch->owners->keys, &making, change);
+        if (err != RD_OK) {
+            batch->why = err == RD_ETOOLARGE && draft->collects ? TOO_MUCH_WRITTEN : NULL;
+            return err;
+        }
+        bytes += draft->writes ? change->row->len + change->name->len : 0;
+        string_bytes += draft->writes && !draft->collects ? change->row->len : 0;
+        entry->bytes += sizeof(*change) + change->name->len +
+                        (change->delta != NULL ? change->delta->len : change->row->len);
+    }
+    batch->why = TOO_MUCH_WRITTEN;
+    return entry->count > 1 && (bytes > all || string_bytes > one) ? RD_ETOOLARGE : RD_OK;
+}
+
+/* A read writes only to tidy pages up. That can wait until the disk takes writes again. */
+static bool may_change(const struct batch *batch) {
+    return batch->spoiled == batch->count && (batch->w != 0 || core_of(batch)->store_err == RD_OK);
+}
+
+static enum rd_err make_entry(struct batch *batch, struct entry **out) {
+    const struct core *core = core_of(batch);
+    uint32_t count = 0;
+    bool is_unstored = false;
+    for (struct draft *draft = batch->drafts; draft != NULL; draft = draft->next) {
+        const enum rd_err err = may_change(batch) ? conclude_draft(batch, draft) : RD_OK;
+        if (err != RD_OK)
+            return err;
+        count += draft->writes || is_written_back(batch, draft);
+        is_unstored |= draft->standing.is_unstored;
+    }
+    if (batch->term == NULL && count > TOGETHER_MOST) {
+        batch->why = TOO_MANY_UNFENCED;
+        return RD_ETOOLARGE;
+    }
+    struct entry *entry = entry_new(batch->partition->number, count);
+    if (entry == NULL)
+        return RD_ENOMEM;
+    const uint64_t incarnation = core->actors.incarnation;
+    const enum rd_err err = may_change(batch) ? make_changes(batch, entry) : RD_OK;
+    /* Anchors name the incarnation that their elements were to get. */
+    if (err != RD_OK || (batch->has_pages && incarnation != core->actors.incarnation)) {
+        entry_free(&batch->owners->keys, entry);
+        return err;
+    }
+    if (is_unstored)
+        entry->store_batch = core->flushed + replica_dirty(working_set_replica(&batch->owners->keys,
+                                                                               batch->drafts->key));
+    *out = entry;
+    return RD_OK;
+}
+
+/* ---- what comes of an attempt ---------------------------------------------------------------- */
+
+static void fail_leader(const struct batch *batch, enum rd_err err) {
+    struct command *leader = batch_leader(batch);
+    const char *why = batch->why;
+    if (err == RD_ELOADING) {
+        command_decide(leader, VERDICT_RETURNED, err);
+    } else if (err == RD_ECROWDED) {
+        command_fail(leader, err,
+                     "%d other keys have the same hash as this one, which happens only if "
+                     "somebody chooses such names; nothing was written",
+                     KEY_PLACE_MOST);
+    } else {
+        why = why == NULL && batch->has_pages ? pages_explain(&err) : why;
+        command_fail(leader, err, "%s; nothing was written", why != NULL ? why : rd_err_text(err));
+    }
+}
+
+/* True if the spoiled command is to be begun again. */
+static bool repeats_spoiled(struct batch *batch) {
+    struct command *command = batch->commands[batch->spoiled];
+    command->running.is_alone = true;
+    if (!batch->lacks_keys)
+        return batch->computed_count > 1;
+    if (batch->computed_count > 1 || ++command->running.attempts < MOST_ATTEMPTS)
+        return true;
+    command_fail(command, RD_ETOOLARGE, NEVER_ENDS "; nothing was written");
+    return false;
+}
+
+/* Error: that of the batch as a whole. Without one, `*out` is NULL if it is to be chosen again. */
+static enum rd_err attempt(struct batch *batch, struct entry **out) {
+    enum rd_err err = open_drafts(batch);
+    if (err != RD_OK || batch->must_repeat)
+        return err;
+    run_commands(batch);
+    err = batch->lacks_keys ? RD_OK : pages_close(batch);
+    if (err != RD_OK || batch->must_repeat ||
+        (batch->spoiled < batch->count && repeats_spoiled(batch)))
+        return err;
+    if (batch->fears_hints && batch_leader(batch)->running.hints == HINTS_UNASKED) {
+        readiness_search(batch->owners, batch_leader(batch));
+        return RD_OK;
+    }
+    return make_entry(batch, out);
+}
+
+struct entry *batch_compute(struct batch *batch, bool *is_stuck) {
+    struct partition *partition = batch->partition;
+    struct entry *entry = NULL;
+    memset(&batch->drafts, 0, sizeof(*batch) - offsetof(struct batch, drafts));
+    batch->spoiled = batch->count;
+    const enum rd_err err = attempt(batch, &entry);
+    close_drafts(batch, err != RD_OK || entry != NULL);
+    *is_stuck = false;
+    if (err != RD_OK && batch->computed_count > 1) {
+        struct command *leader = batch_leader(batch);
+        command_drop_keys(&batch->owners->commands, leader, leader->running.named_count);
+        partition->batch_limit = batch->computed_count / 2;
+        return NULL;
+    }
+    if (err != RD_OK) {
+        if (batch->computed_count == 1)
+            fail_leader(batch, err);
+        entry = entry_new(partition->number, 0);
+        *is_stuck = entry == NULL;
+    } else if (entry != NULL && partition->batch_limit != 0) {
+        partition->batch_limit =
+            partition->batch_limit < BATCH_MOST ? partition->batch_limit + 1 : 0;
+    }
+    if (entry != NULL)
+        entry->w = (uint8_t)most(batch->w, 1);
+    return entry;
+}

@@ -1,0 +1,50 @@
+/* A batch while it is computed: what batch.c, pages.c and chores.c share. */
+#ifndef RD_REPLICATION_OWNER_BATCH_STATE_H
+#define RD_REPLICATION_OWNER_BATCH_STATE_H
+
+#include "replication/owner/draft.h"
+#include "replication/owner/readiness.h"
+
+#define BATCH_MOST 256 /* commands */
+
+/* One step of the node computes for about so long at most, so that peers hear from it. */
+#define BATCH_MOST_BUSY_US 20000
+
+/* Commands of one slot that are computed one after the other on the same drafts, and written as one
+ * entry. Nothing of it outlives the step. */
+struct batch {
+    struct owners *owners;
+    struct partition *partition;
+    const struct homes *homes;
+    struct term *term; /* NULL: they run without an owner */
+    struct command *commands[BATCH_MOST];
+    struct clearance clearances[BATCH_MOST]; /* of each */
+    uint32_t count;
+    uint32_t computed_count; /* of them: those that are not skipped */
+    size_t order_bytes;
+    uint8_t w; /* of those that may write; 0: none may */
+
+    enum level level; /* that its SETs need */
+    /* Of one attempt: */
+    struct draft *drafts, *last_draft; /* list */
+    uint32_t draft_count;
+    uint32_t current;    /* the command that runs */
+    uint32_t spoiled;    /* the first one whose changes are to be thrown away; `count`: none */
+    bool lacks_keys;     /* the one that runs has looked at a key that is not ready */
+    bool has_pages;      /* a draft has `large` */
+    bool must_repeat;    /* it has to be computed again, with more pages or in another way */
+    bool fears_hints;    /* only because a hint may still come has a key kept its anchors */
+    uint64_t page_bytes; /* of the pages among the drafts */
+    uint64_t busy_us;    /* about how long it has taken; 0: not long */
+    const char *why;     /* what an error means; NULL: nothing special */
+};
+
+/* The first command that is computed. Pages that the batch needs are kept with its keys. */
+static inline struct command *batch_leader(const struct batch *batch) {
+    uint32_t i = 0;
+    while (i + 1 < batch->count && batch->commands[i]->running.is_skipped)
+        i++;
+    return batch->commands[i];
+}
+
+#endif

@@ -1,0 +1,82 @@
+/* A key while a batch of commands is computed on it: what a reader would see, and what becomes of
+ * it (rmw_port.h).
+ *
+ * What has been computed is written in one of three ways: a string in the place of all there is; a
+ * deletion of all there is; or a collection, of which only the elements that have changed take
+ * notice. A string that has only been incremented, or is a counter and only gets another expiry, is
+ * written like a collection (collection.h). */
+#ifndef RD_REPLICATION_OWNER_DRAFT_H
+#define RD_REPLICATION_OWNER_DRAFT_H
+
+#include "replication/owner/entry.h"
+#include "replication/values/collection.h"
+
+struct large;
+
+/* What is known of the other home replicas' copies of a key. */
+struct key_standing {
+    uint32_t missing; /* bit `member % 32` for each one that may have more than the view */
+    bool is_agreed;   /* all have just the view */
+    bool is_scarce;   /* fewer than W may have it */
+    bool is_unstored; /* it shows a write that may be on no disk yet */
+};
+
+struct draft {
+    struct rmw_place place; /* first: commands are given its address */
+    struct draft *next;     /* in its batch */
+    struct working_key *key;
+    struct object basis; /* the view */
+    uint64_t digest;     /* of that */
+    struct key_standing standing;
+    struct collection_change change;
+    struct blob *shown;    /* a reference: the string that was read, then its new sum; or NULL */
+    struct object adopted; /* what an old disk has, if that is to be merged */
+    struct large *large;   /* owned by pages.h; NULL: its pages are not looked at */
+    uint64_t after_stamp;  /* its stamp is to come after this one */
+    uint32_t user;         /* 1 + the place in the batch of the last command that has had it */
+    bool is_page;
+    bool is_counter;   /* `basis` has the parts or floors of a string (counter.h) */
+    bool has_changed;  /* by a command before the one that runs */
+    bool is_relied_on; /* a command that means to write has looked at it */
+    bool writes;       /* it has a new object */
+    bool collects;     /* its elements are written, which stay beside whatever there is */
+    bool adopts;
+    struct elements elements; /* of `basis`, and what the commands have changed in them */
+};
+
+/* Fills a draft whose `key` is set, and whose other fields before `elements` are
+ * zeroed. `unique`: as in elements_init. It is to be closed also after an error: RD_ENOMEM. */
+enum rd_err draft_open(struct draft *draft, const struct working_set *keys, bool with_overlay,
+                       uint64_t unique);
+
+/* Makes it that of an absent key, for a command whose result is going to be thrown away. */
+void draft_open_absent(struct draft *draft, uint64_t unique);
+
+/* True if a reader would see the key now. */
+bool draft_exists(const struct draft *draft);
+
+/* All commands have run: decides how the place is written. An error is that of its elements. */
+enum rd_err draft_conclude(struct draft *draft, const struct coordinator *co);
+
+/* True if what is written takes more space on disk. */
+bool draft_adds_data(const struct draft *draft);
+
+/* The level that the cluster needs for it. */
+enum level draft_level(const struct draft *draft);
+
+/* How a new object is to be made. */
+struct draft_making {
+    bool is_logged;  /* it waits in a log before it gets into the row */
+    uint64_t age_us; /* as in struct change */
+};
+
+/* Makes the new object, which takes a reference to the key; unless it `writes`, that is the view.
+ * `*out` is to be freed with its entry, also after an error: as of new_object_make, or
+ * RD_ECROWDED. */
+enum rd_err draft_make(struct draft *draft, const struct working_set *keys,
+                       const struct draft_making *making, struct key_change *out);
+
+/* Frees what it owns. */
+void draft_close(struct draft *draft);
+
+#endif

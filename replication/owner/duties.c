@@ -1,0 +1,92 @@
+/* Sweeps and renewals, until they become commands. See duties.h. */
+#include "replication/owner/duties.h"
+
+#include "replication/owner/sender.h"
+
+/* In one tick. Most keys that are looked at are the duty of another home. */
+#define MOST_SWEEPS_PASSED 64
+#define MOST_RENEWALS_PASSED 1024
+#define MOST_RENEWALS_BEGUN 128
+
+enum duty { DUTY_NONE, DUTY_LATER, DUTY_NOW };
+
+/* An owner notes work that no other replica knows of. */
+static enum duty duty_of(const struct owners *owners, uint16_t partition) {
+    const struct coordinator *co = owners->co;
+    const struct partition *state = owners->partitions[partition];
+    const bool has_owned = state != NULL && state->owned_epoch != 0;
+    struct homes homes;
+    homes_find(co, partition, &homes);
+    const uint8_t place = homes_place(&homes, MEMBER_SELF);
+    if (place == homes.count || (place > 0 && !has_owned))
+        return DUTY_NONE;
+    for (uint8_t i = 0; i < homes.count; i++)
+        if (!coordinator_healthy(co, homes.members[i]) ||
+            member_is_filling(&co->members->items[homes.members[i]]))
+            return DUTY_LATER;
+    const bool can = coordinator_is_home(co, partition) && co->core->store_err == RD_OK &&
+                     !mirror_is_closing(co->mirror, partition);
+    return can ? DUTY_NOW : DUTY_LATER;
+}
+
+/* Submits the command if that is this node's duty now. */
+static enum duty begin(struct owners *owners, struct blob *key, enum task task, uint8_t kind) {
+    const struct node_conf *conf = &owners->core->conf;
+    const uint16_t slot = slot_of_key(conf->partitioner, key->bytes, key->len);
+    const uint16_t partition = slot_partition(slot, conf->partitions);
+    const enum duty duty = duty_of(owners, partition);
+    if (duty != DUTY_NOW)
+        return duty;
+    struct command *command =
+        partition_open(owners, partition) != NULL ? command_new(&owners->commands) : NULL;
+    if (command == NULL)
+        return DUTY_LATER;
+    command->task = task;
+    command->sweep_kind = kind;
+    command->key = blob_ref(key);
+    command->slot = slot;
+    command->partition = partition;
+    command->r = (uint8_t)conf->r;
+    command->w = (uint8_t)conf->w;
+    command->sending.from.kind = FROM_NOBODY;
+    sender_submit(owners, command);
+    return DUTY_NOW;
+}
+
+static void tick_sweeps(struct owners *owners) {
+    struct sweeps *sweeps = &owners->core->sweeps;
+    enum duty duty = DUTY_NONE;
+    struct sweep sweep;
+    if (owners->is_sweeping || sweeps_await_parts(sweeps, owners_now_us(owners)))
+        return;
+    for (unsigned i = 0; i < MOST_SWEEPS_PASSED && duty == DUTY_NONE && sweeps_take(sweeps, &sweep);
+         i++) {
+        duty = begin(owners, sweep.key, TASK_SWEEP, sweep.kind);
+        if (duty == DUTY_LATER)
+            sweeps_add(sweeps, (struct resp_slice){sweep.key->bytes, sweep.key->len},
+                       (enum kind)sweep.kind);
+        blob_unref(sweep.key);
+    }
+    owners->is_sweeping = duty == DUTY_NOW;
+}
+
+static void tick_renewals(struct owners *owners) {
+    struct renewals *renewals = &owners->core->renewals;
+    unsigned begun = 0;
+    for (size_t left = least(renewals->count, MOST_RENEWALS_PASSED);
+         left > 0 && begun < MOST_RENEWALS_BEGUN; left--) {
+        struct blob *key = renewals_take(renewals);
+        if (key == NULL)
+            return;
+        const enum duty duty = begin(owners, key, TASK_RENEW, 0);
+        begun += duty == DUTY_NOW;
+        if (duty == DUTY_LATER)
+            renewals_add(renewals, (struct resp_slice){key->bytes, key->len});
+        blob_unref(key);
+    }
+}
+
+void duties_tick(struct owners *owners) {
+    tick_sweeps(owners);
+    tick_renewals(owners);
+}

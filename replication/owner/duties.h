@@ -1,0 +1,12 @@
+/* Commands that a node gives itself, as the first home replica of a key, while all are online:
+ * sweeps of dead elements in pages (core/sweeps.h), and renewals (core/renewals.h). */
+#ifndef RD_REPLICATION_OWNER_DUTIES_H
+#define RD_REPLICATION_OWNER_DUTIES_H
+
+#include "replication/owner/state.h"
+
+/* Begins some of those that are listed; one sweep at a time. To be called about each
+ * PEERS_TICK_US. */
+void duties_tick(struct owners *owners);
+
+#endif

@@ -1,0 +1,100 @@
+/* Queueing and relaying commands. See intake.h. */
+#include "replication/owner/intake.h"
+
+#include "replication/owner/queue.h"
+#include "replication/owner/term.h"
+
+/* Queues hold so many times max_requests. Senders send the rest again. */
+#define QUEUED_PER_REQUEST 4
+
+void intake_relay_back(struct owners *owners, uint16_t member,
+                       const struct owner_message *message) {
+    const uint16_t sender = liveness_find_process(&owners->liveness, message->sender);
+    if (sender != MEMBER_NONE && sender != MEMBER_SELF && sender != member)
+        outbox_send(&owners->outbox, sender, message);
+}
+
+/* A message is relayed once: only one that comes from its sender is. */
+static void relay_or_refuse(struct owners *owners, const struct partition *partition,
+                            uint16_t member, const struct owner_message *message) {
+    const struct following *following = &partition->following;
+    const struct oplog *log = &partition->log;
+    struct owner_message ended = partition_message(partition, MESSAGE_ENDED, message->epoch);
+    if (following->promised == message->epoch && following->leader != MEMBER_NONE &&
+        following->leader != member && !liveness_is_silent(&owners->liveness, following->leader) &&
+        liveness_process(&owners->liveness, member) == message->sender) {
+        outbox_send(&owners->outbox, following->leader, message);
+        if (message->payload.len > 0 || message->commands.poll_us != 0)
+            liveness_note_asked(&owners->liveness, following->leader);
+        return;
+    }
+    ended.ended.sender = message->sender;
+    ended.ended.is_sure = message->epoch <= partition->owned_epoch;
+    ended.ended.has_last = ended.ended.is_sure && log->head.epoch == message->epoch;
+    const struct session *session = sessions_find(&log->sessions, message->sender);
+    ended.ended.last = session != NULL ? session->last : 0;
+    outbox_send(&owners->outbox, member, &ended);
+}
+
+/* Errors: RD_EPROTO; RD_ENOMEM: neither it nor a later one may be taken. */
+static enum rd_err take_command(struct owners *owners, struct partition *partition,
+                                struct session *session, struct unpacker *unpacker) {
+    struct command *command = command_new(&owners->commands);
+    if (command == NULL)
+        return RD_ENOMEM;
+    enum rd_err err = command_unpack(unpacker, &owners->core->conf, command);
+    if (err == RD_OK && command->partition != partition->number)
+        err = RD_EPROTO;
+    command->sender = session->sender;
+    if (err == RD_OK && command->id > most(session->received, session->floor)) {
+        session->received = command->id;
+        queue_add(owners, partition, command, session->member, false);
+    } else if (err == RD_OK && command->id > session->floor && command->id <= session->answered) {
+        term_recall_result(partition, session, command);
+        term_send_result(owners, partition, session, command->id, &command->result);
+    }
+    command_unref(&owners->commands, command);
+    return err;
+}
+
+static void answer_poll(struct owners *owners, const struct partition *partition,
+                        const struct session *session, const struct owner_message *poll) {
+    struct owner_message status =
+        partition_message(partition, MESSAGE_STATUS, partition->term->epoch);
+    const uint64_t delay_us = core_delay_us(owners->core, owners_now_us(owners));
+    status.status.sender = session->sender;
+    status.status.polled = poll->commands.previous;
+    status.status.poll_us = poll->commands.poll_us;
+    status.status.received = session->received;
+    status.status.answered = session->answered;
+    status.status.delay_ms = delay_us / 1000;
+    outbox_send(&owners->outbox, session->member, &status);
+}
+
+enum rd_err intake_on_commands(struct owners *owners, struct partition *partition, uint16_t member,
+                               const struct owner_message *message) {
+    struct unpacker unpacker = {.bytes = message->payload};
+    if (message->sender == 0 || message->sender == owners->core->process)
+        return RD_EPROTO;
+    if (partition->term == NULL || partition->term->epoch != message->epoch) {
+        relay_or_refuse(owners, partition, member, message);
+        return RD_OK;
+    }
+    struct session *session =
+        sessions_open(&partition->log.sessions, message->sender, owners_now_us(owners));
+    if (session == NULL)
+        return RD_OK;
+    session->member = member;
+    session->is_present = true;
+    session_confirm(session, message->commands.floor);
+    partition_make_untidy(owners, partition);
+    if (message->commands.poll_us != 0)
+        answer_poll(owners, partition, session, message);
+    if (message->commands.previous > most(session->received, session->floor))
+        return RD_OK;
+    enum rd_err err = RD_OK;
+    while (err == RD_OK && unpack_has_more(&unpacker) &&
+           owners->queued_count < QUEUED_PER_REQUEST * owners->core->conf.max_requests)
+        err = take_command(owners, partition, session, &unpacker);
+    return err == RD_EPROTO ? err : RD_OK;
+}

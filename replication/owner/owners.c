@@ -1,0 +1,616 @@
+/* Events, and who deals with them. See owners.h. */
+#include "replication/owner/owners.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include <utlist.h>
+
+#include "replication/owner/batch_state.h"
+#include "replication/owner/duties.h"
+#include "replication/owner/executor.h"
+#include "replication/owner/fan_out.h"
+#include "replication/owner/follower.h"
+#include "replication/owner/intake.h"
+#include "replication/owner/queue.h"
+#include "replication/owner/readiness.h"
+#include "replication/owner/refresh.h"
+#include "replication/owner/route.h"
+#include "replication/owner/sender.h"
+#include "replication/owner/takeover.h"
+#include "replication/owner/term.h"
+
+#define MANY_FRESH 64 /* commands: what they need is still in the processor's cache */
+#define LATE_US 30000 /* a tick that is so late shows that this node could not listen */
+
+/* ---- commands -------------------------------------------------------------------------------- */
+
+static struct resp_slice key_of(const struct client_request *client) {
+    return (struct resp_slice){client->key, client->key_len};
+}
+
+bool owners_follows_a_command(struct owners *owners, const struct client_request *client) {
+    return owners->scoped_count + owners->unscoped_count > 0 &&
+           sender_has_open(owners, client->connection,
+                           node_conf_partition(&owners->core->conf, key_of(client)));
+}
+
+bool owners_is_whole(const struct owners *owners, struct resp_slice key) {
+    return readiness_is_whole(owners->core, key);
+}
+
+/* On a single node a SET has nobody to go around, and write_queue.h keeps its order. */
+bool owners_takes(struct owners *owners, const struct client_request *client) {
+    if (client->op != CLIENT_WRITE)
+        return true;
+    if (client->with_context)
+        return false;
+    return client->value == NULL || owners_follows_a_command(owners, client) ||
+           (owners->co->members->count > 1 && readiness_is_whole(owners->core, key_of(client)));
+}
+
+static enum rd_err describe(const struct owners *owners, const struct client_request *client,
+                            struct command *out) {
+    const struct node_conf *conf = &owners->core->conf;
+    const bool adopts = client->op == CLIENT_ADOPT; /* no replica may know better */
+    out->task = adopts ? TASK_ADOPT : client->op == CLIENT_WRITE ? TASK_PUT : TASK_ORDER;
+    out->slot = slot_of_key(conf->partitioner, client->key, client->key_len);
+    out->partition = slot_partition(out->slot, conf->partitions);
+    out->order = blob_ref(client->value);
+    out->expires_ms = client->expires_ms;
+    out->level =
+        (enum level)most(adopts ? LEVEL_ELEMENTS : client->level, level_of_key(key_of(client)));
+    out->only_reads = client->only_reads && out->task == TASK_ORDER;
+    out->monotonic = out->only_reads && client->monotonic;
+    out->r = (uint8_t)(adopts ? conf->n : client->r != 0 ? client->r : conf->r);
+    out->w = (uint8_t)(adopts || out->monotonic ? out->r : client->w != 0 ? client->w : conf->w);
+    if (out->task == TASK_PUT) /* it replaces what the replicas hold that acknowledge it */
+        out->r = out->w;
+    out->waits_us = client->waits_us;
+    out->behind_us = client->behind_us;
+    out->awaited_at = client->awaited_at;
+    out->connection = client->connection;
+    out->resumes = client->resumes;
+    out->reserves_ms = client->connection != 0 ? client->reserves_ms : 0;
+    out->sending.may_pause = client->may_pause;
+    const enum rd_err err = blob_new(client->key, client->key_len, &out->key);
+    if (err != RD_OK || out->task != TASK_ORDER || client->others.len == 0)
+        return err;
+    return buf_append(&out->others, client->others.data, client->others.len);
+}
+
+static enum rd_err submit(struct owners *owners, const struct requester *from,
+                          const struct client_request *client) {
+    if (owners->open_count >= owners->core->conf.max_requests)
+        return RD_EOVERLOADED;
+    struct command *command = command_new(&owners->commands);
+    if (command == NULL)
+        return RD_ENOMEM;
+    enum rd_err err = describe(owners, client, command);
+    if (err == RD_OK && partition_open(owners, command->partition) == NULL)
+        err = RD_ENOMEM;
+    if (err != RD_OK) {
+        command_unref(&owners->commands, command);
+        return err;
+    }
+    command->sending.from = *from;
+    command->sending.is_chosen = from->kind == FROM_PEER;
+    if (client->value != NULL)
+        coordinator_carries(owners->co, from->member, client->value->len);
+    sender_submit(owners, command);
+    return RD_OK;
+}
+
+void owners_submit(struct owners *owners, const struct requester *from,
+                   const struct client_request *client) {
+    const enum rd_err err = submit(owners, from, client);
+    if (err == RD_OK)
+        return;
+    if (client->resumes)
+        owners_continue(owners, client);
+    coordinator_turn_away(owners->co, from, err, rd_err_text(err));
+}
+
+/* A reservation ends with the next command of its connection, so one is sent that does nothing. */
+void owners_continue(struct owners *owners, const struct client_request *client) {
+    struct command *paused = sender_find_paused(
+        owners, client->connection, node_conf_partition(&owners->core->conf, key_of(client)));
+    if (paused == NULL)
+        return;
+    struct command *command = paused->reserves_ms != 0 ? command_new(&owners->commands) : NULL;
+    if (command == NULL) {
+        sender_continue(owners, paused);
+        return;
+    }
+    command->task = TASK_REFRESH;
+    command->key = blob_ref(paused->key);
+    command->slot = paused->slot;
+    command->partition = paused->partition;
+    command->r = command->w = 1;
+    command->connection = paused->connection;
+    command->resumes = true;
+    command->sending.from.kind = FROM_NOBODY;
+    sender_submit(owners, command);
+}
+
+bool owners_has_fresh(const struct owners *owners) {
+    return owners->fresh_count > 0;
+}
+
+bool owners_has_many(const struct owners *owners) {
+    return owners->fresh_count >= MANY_FRESH;
+}
+
+/* ---- the coordinator's hooks ----------------------------------------------------------------- */
+
+static void on_part(void *arg, const struct requester *from, struct client_reply *reply) {
+    struct owners *owners = arg;
+    switch ((enum part)from->id) {
+    case PART_READ:
+        readiness_on_read(owners, from->subject, reply);
+        break;
+    case PART_WRITE:
+        fan_out_on_answer(owners, from->subject, reply);
+        break;
+    case PART_SEARCH:
+        readiness_on_search(owners, from->subject, reply);
+        break;
+    case PART_FORWARD:
+        route_on_forwarded(owners, from->subject, reply);
+        break;
+    case PART_REFRESH:
+        refresh_on_done(owners, from->subject, reply);
+        break;
+    }
+}
+
+static bool delays_reply(void *arg, const struct request *request, struct client_reply *reply) {
+    return refresh_delays_reply(arg, request, reply);
+}
+
+static bool is_reserved(const struct owners *owners, const struct client_request *client) {
+    if (owners->reserved_us <= owners_now_us(owners))
+        return false;
+    const struct partition *partition =
+        owners->partitions[node_conf_partition(&owners->core->conf, key_of(client))];
+    return partition != NULL && partition->term != NULL &&
+           partition->term->reserved.until_us > owners_now_us(owners);
+}
+
+/* On a single node a SET waits for a long script, like any command. */
+static bool takes_set(void *arg, const struct client_request *client, bool must) {
+    const struct owners *owners = arg;
+    if (!must && !owners_follows_a_command(arg, client) &&
+        !(is_reserved(owners, client) && owners->co->members->count == 1))
+        return false;
+    owners_submit(arg, &(struct requester){.tag = client->tag}, client);
+    return true;
+}
+
+/* ---- messages -------------------------------------------------------------------------------- */
+
+/* `member` has said at `since_us` or later that it needs so much time. */
+static void note_delay(struct owners *owners, uint16_t member, uint64_t since_us, uint64_t ms) {
+    const uint64_t now_us = owners_now_us(owners);
+    const uint64_t until_us = least(since_us, now_us) + least(ms, CARGO_MOST_US / 1000) * 1000;
+    if (until_us > now_us)
+        liveness_note_busy(&owners->liveness, member, until_us - now_us);
+}
+
+static enum rd_err on_answer_to_sender(struct owners *owners, struct partition *partition,
+                                       uint16_t member, const struct owner_message *message) {
+    struct following *following = &partition->following;
+    if (message->sender == 0 && message->kind == MESSAGE_ENDED) {
+        following->has_ended |=
+            following->promised == message->epoch && following->leader == member;
+        return route_on_message(owners, partition, member, message);
+    }
+    if (message->sender != owners->core->process) {
+        intake_relay_back(owners, member, message);
+        return RD_OK;
+    }
+    if (message->kind == MESSAGE_STATUS && message->status.delay_ms > 0)
+        note_delay(owners, member, message->status.poll_us, message->status.delay_ms);
+    return route_on_message(owners, partition, member, message);
+}
+
+static enum rd_err dispatch(struct owners *owners, struct partition *partition, uint16_t member,
+                            const struct owner_message *message) {
+    const bool is_of_term = partition->term != NULL && partition->term->epoch == message->epoch;
+    switch (message->kind) {
+    case MESSAGE_COMMANDS:
+        return intake_on_commands(owners, partition, member, message);
+    case MESSAGE_RESULT:
+    case MESSAGE_STATUS:
+    case MESSAGE_ENDED:
+        return on_answer_to_sender(owners, partition, member, message);
+    case MESSAGE_OWNER:
+        (void)takeover_on_message(owners, partition, member, message);
+        return route_on_message(owners, partition, member, message);
+    case MESSAGE_DECLINE:
+        return route_on_message(owners, partition, member, message);
+    case MESSAGE_RESET:
+    case MESSAGE_ENTRY:
+    case MESSAGE_POLL:
+        return takeover_admits(owners, partition, member, message->epoch)
+                   ? follower_on_round(owners, partition, message)
+                   : RD_OK;
+    case MESSAGE_ACK:
+    case MESSAGE_REFUSE:
+        if (is_of_term)
+            term_on_answer(owners, partition, member, message);
+        return message->kind == MESSAGE_ACK
+                   ? RD_OK
+                   : takeover_on_message(owners, partition, member, message);
+    case MESSAGE_BUSY:
+        note_delay(owners, member, owners_now_us(owners), message->busy.ms);
+        return RD_OK;
+    case MESSAGE_DOUBT:
+        liveness_probe(&owners->liveness, partition->following.leader);
+        return RD_OK;
+    default:
+        return takeover_on_message(owners, partition, member, message);
+    }
+}
+
+static enum rd_err take_messages(struct owners *owners, uint16_t member,
+                                 struct resp_slice messages) {
+    struct unpacker unpacker = {.bytes = messages};
+    struct owner_message message;
+    enum rd_err err = RD_OK;
+    while (err == RD_OK && unpack_has_more(&unpacker)) {
+        if (!message_unpack(&unpacker, owners->core->conf.partitions, &message))
+            return RD_EPROTO;
+        core_trace(owners->core,
+                   "partition %llu: %s of epoch %llu from member %u: %llu %llu %llu %llu",
+                   (unsigned long long)message.partition, message_name(message.kind),
+                   (unsigned long long)message.epoch, member,
+                   (unsigned long long)message.numbers[0], (unsigned long long)message.numbers[1],
+                   (unsigned long long)message.numbers[2], (unsigned long long)message.numbers[3]);
+        struct partition *partition = partition_open(owners, (uint16_t)message.partition);
+        owners->highest_epoch = most(owners->highest_epoch, message.epoch);
+        if (partition != NULL)
+            err = dispatch(owners, partition, member, &message);
+    }
+    return err;
+}
+
+/* A peer says BORN with the level before it sends what needs that level. */
+enum rd_err owners_on_frame(struct owners *owners, uint16_t member, struct resp_slice messages) {
+    if (owners->co->birth->state != BIRTH_BORN || !placement_is_known(owners->co->placement))
+        return RD_OK;
+    peers_served(owners->co->peers, member);
+    coordinator_carries(owners->co, member, messages.len);
+    return take_messages(owners, member, messages);
+}
+
+/* ---- other events ---------------------------------------------------------------------------- */
+
+void owners_on_replica_answer(struct owners *owners, const struct replica_answer *answer) {
+    if (answer->asker.kind == ASKER_OWNERS) {
+        partition_make_due(owners, owners->partitions[answer->asker.partition]);
+        return;
+    }
+    struct entry *entry = answer->asker.entry;
+    struct partition *partition = owners->partitions[entry->partition];
+    const enum rd_err err = oplog_on_stored(&owners->keys, &partition->log, entry, answer->err);
+    partition_make_due(owners, partition);
+    if (err != RD_OK && partition->term != NULL)
+        term_fail(owners, partition, err);
+    else if (err != RD_OK)
+        follower_fail(owners, partition);
+}
+
+static void make_awaited_due(struct owners *owners) {
+    for (struct partition *at = owners->awaited; at != NULL; at = at->next_awaited)
+        partition_make_due(owners, at);
+}
+
+void owners_on_commit(struct owners *owners) {
+    if (owners->awaits_store)
+        make_awaited_due(owners);
+    owners->awaits_store = false;
+}
+
+void owners_on_lost(struct owners *owners, uint16_t member) {
+    if (peers_reachable(owners->co->peers, member))
+        return; /* it has another link, and polls find out what was lost with this one */
+    outbox_drop(&owners->outbox, member);
+    for (uint32_t i = 0; i < owners->core->conf.partitions; i++) {
+        struct partition *partition = owners->partitions[i];
+        if (partition == NULL)
+            continue;
+        if (partition->term != NULL)
+            term_on_lost(owners, partition, member);
+        route_on_lost(partition, member);
+    }
+    make_awaited_due(owners);
+}
+
+bool owners_defers_read(struct owners *owners, struct resp_slice key, const struct asker *asker) {
+    return queue_defers_read(owners, key, asker);
+}
+
+void owners_begin_stop(struct owners *owners) {
+    owners->liveness.is_stopping = true;
+}
+
+/* A former home replica must not vouch for its old log if it becomes one again. */
+static void drop_foreign_logs(struct owners *owners) {
+    for (uint32_t i = 0; i < owners->core->conf.partitions; i++) {
+        struct partition *partition = owners->partitions[i];
+        if (partition == NULL || partition->log.head.id == 0 ||
+            placement_is_home(owners->co->placement, partition->number))
+            continue;
+        term_end(owners, partition);
+        follower_drop_arrived(owners, partition);
+        oplog_forget(&owners->keys, &partition->log);
+    }
+}
+
+void owners_tick_background(struct owners *owners) {
+    if (placement_is_known(owners->co->placement) &&
+        owners->seen_version != birth_version(owners->co->birth)) {
+        owners->seen_version = birth_version(owners->co->birth);
+        drop_foreign_logs(owners);
+    }
+    duties_tick(owners);
+}
+
+/* ---- running --------------------------------------------------------------------------------- */
+
+static void run_partition(struct owners *owners, struct partition *partition) {
+    struct homes homes;
+    homes_find(owners->co, partition->number, &homes);
+    route_advance(owners, partition, &homes);
+    if (partition->term == NULL)
+        follower_advance(owners, partition);
+    else if (partition->log.entries != NULL || partition->term->homes.count > 1 ||
+             partition->term->is_draining || homes.count != 1 || homes.members[0] != MEMBER_SELF)
+        term_advance(owners, partition, &homes);
+    while (partition->term != NULL && executor_run(owners, partition, &homes) &&
+           partition->term != NULL)
+        term_advance(owners, partition, &homes);
+    if (partition->unfenced.first != NULL || partition->unfenced_entries != NULL)
+        executor_run_unfenced(owners, partition, &homes);
+}
+
+bool owners_run(struct owners *owners) {
+    bool has_run = false;
+    owners->fresh_count = 0;
+    for (;; has_run = true) {
+        if (buf_len(&owners->outbox.frames[MEMBER_SELF]) > 0) {
+            struct buf own = outbox_take_own(&owners->outbox);
+            (void)take_messages(owners, MEMBER_SELF, resp_slice_of(&own));
+            buf_free(&own);
+            continue;
+        }
+        struct partition *partition = owners->due;
+        if (partition == NULL)
+            break;
+        owners->due = partition->next_due;
+        partition->is_due = false;
+        run_partition(owners, partition);
+    }
+    if (owners->busy_us >= BATCH_MOST_BUSY_US)
+        owners->tick_us = least(owners->tick_us, owners_now_us(owners) + 1);
+    return has_run;
+}
+
+void owners_flush(struct owners *owners) {
+    outbox_flush(&owners->outbox);
+}
+
+/* ---- time ------------------------------------------------------------------------------------ */
+
+static bool awaits_something(const struct partition *partition) {
+    return partition->route.ready != NULL || partition->route.sent != NULL ||
+           partition->queue.first != NULL || partition->unfenced.first != NULL ||
+           partition->unfenced_entries != NULL || partition->candidacy != NULL ||
+           partition->following.arrived != NULL ||
+           (partition->term != NULL &&
+            (partition->log.entries != NULL || partition->term->is_draining));
+}
+
+static void tick_partition(struct owners *owners, struct partition *partition) {
+    struct homes homes;
+    route_tick(owners, partition);
+    if (partition->candidacy != NULL)
+        takeover_tick(owners, partition);
+    if (partition->term == NULL)
+        return;
+    homes_find(owners->co, partition->number, &homes);
+    term_review(owners, partition, &homes);
+}
+
+static void tick(struct owners *owners) {
+    const uint64_t now_us = owners_now_us(owners);
+    if (now_us - owners->tick_us >= LATE_US)
+        owners->liveness.late_us = now_us;
+    owners->busy_us = 0;
+    sender_tick(owners);
+    refresh_tick(owners);
+    executor_announce_delays(owners);
+    for (struct partition **at = &owners->awaited; *at != NULL;) {
+        struct partition *partition = *at;
+        tick_partition(owners, partition);
+        if (partition->is_due || awaits_something(partition)) {
+            partition_make_due(owners, partition);
+            at = &partition->next_awaited;
+        } else {
+            *at = partition->next_awaited;
+            partition->is_awaited = false;
+        }
+    }
+    owners->tick_us = owners->awaited != NULL ? now_us + OWNERS_TICK_US : UINT64_MAX;
+}
+
+/* A log whose owner has gone keeps its keys from being forgotten, until somebody takes over. */
+static void settle_orphan(struct owners *owners, struct partition *partition) {
+    struct oplog *log = &partition->log;
+    struct homes homes;
+    homes_find(owners->co, partition->number, &homes);
+    if (log->head.homes == 1 || !partition_has_log(owners, &homes))
+        oplog_settle(&owners->keys, log, log->last);
+    else
+        takeover_begin(owners, partition);
+}
+
+/* Returns whether anything is left for a later sweep. */
+static bool tidy(struct owners *owners, struct partition *partition) {
+    const struct route *route = &partition->route;
+    const uint64_t now_us = owners_now_us(owners);
+    route_confirm(owners, partition);
+    const bool is_restless = partition->term != NULL && !term_is_as_planned(partition->term);
+    if (is_restless)
+        tick_partition(owners, partition);
+    if (partition->term != NULL)
+        term_tidy(owners, partition);
+    else if (partition->log.entries != NULL &&
+             now_us - partition->following.heard_us >= 2 * owners_timeout_us(owners))
+        settle_orphan(owners, partition);
+    const bool has_results = sessions_expire(&partition->log.sessions, now_us);
+    return is_restless || has_results || partition->log.entries != NULL || route->sent != NULL;
+}
+
+static void sweep(struct owners *owners) {
+    struct partition *partition = owners->untidy;
+    owners->untidy = NULL;
+    owners->sweep_us = UINT64_MAX;
+    while (partition != NULL) {
+        struct partition *next = partition->next_untidy;
+        partition->is_untidy = false;
+        if (tidy(owners, partition))
+            partition_make_untidy(owners, partition);
+        partition = next;
+    }
+}
+
+void owners_on_timer(struct owners *owners) {
+    if (owners->tick_us <= owners_now_us(owners))
+        tick(owners);
+    if (owners->sweep_us <= owners_now_us(owners))
+        sweep(owners);
+}
+
+uint64_t owners_due_us(const struct owners *owners) {
+    return least(owners->tick_us, owners->sweep_us);
+}
+
+/* ---- questions ------------------------------------------------------------------------------- */
+
+uint64_t owners_in_flight(const struct owners *owners) {
+    uint64_t count = owners->open_count;
+    for (const struct partition *at = owners->awaited; at != NULL; at = at->next_awaited)
+        count += at->term != NULL && at->route.sent == NULL &&
+                 (at->queue.first != NULL || at->log.entries != NULL);
+    return count;
+}
+
+static bool is_busy(void *arg, uint16_t number) {
+    struct owners *owners = arg;
+    struct partition *partition = owners->partitions[number];
+    if (partition == NULL)
+        return false;
+    takeover_abandon(partition);
+    if (partition->term != NULL)
+        tick_partition(owners, partition);
+    return partition->term != NULL || partition->unfenced.first != NULL ||
+           partition->unfenced_entries != NULL;
+}
+
+bool owners_depend_on(const struct owners *owners, uint16_t member) {
+    for (const struct partition *at = owners->awaited; at != NULL; at = at->next_awaited) {
+        if (at->route.sent != NULL && at->route.via == member)
+            return true;
+        if (at->term == NULL || at->term->unreleased == NULL)
+            continue;
+        const uint8_t place = homes_place(&at->term->homes, member);
+        if (place < at->term->homes.count && at->term->followers[place].is_enrolled)
+            return true;
+    }
+    return false;
+}
+
+bool owners_is_unsettled(const struct owners *owners, uint64_t until_us) {
+    for (const struct partition *at = owners->awaited; at != NULL; at = at->next_awaited) {
+        const struct entry *entry = at->term != NULL ? at->term->unspread : NULL;
+        if (entry != NULL && entry->stored_us != 0 && entry->stored_us <= until_us)
+            return true;
+    }
+    return false;
+}
+
+static void touch(void *arg) {
+    const struct owners *owners = arg;
+    working_set_touch(&owners->keys);
+    for (const struct partition *at = owners->untidy; at != NULL; at = at->next_untidy)
+        oplog_touch(owners->core, &at->log);
+}
+
+void owners_check(const struct owners *owners) {
+    uint32_t open = 0;
+    for (const struct command *at = owners->commands.oldest; at != NULL; at = at->newer) {
+        const enum command_state state = at->sending.state;
+        open += state != COMMAND_FOREIGN && state != COMMAND_PAUSED;
+        assert(state != COMMAND_HELD || at->sending.predecessor != NULL);
+    }
+    assert(open == owners->open_count);
+    for (const struct partition *at = owners->awaited; at != NULL; at = at->next_awaited) {
+        assert(at->term == NULL ||
+               (at->candidacy == NULL && at->log.head.epoch == at->term->epoch));
+        assert(at->term != NULL || at->queue.first == NULL);
+        oplog_check(&at->log);
+    }
+}
+
+/* ---- beginning and end ----------------------------------------------------------------------- */
+
+struct owners *owners_new(struct coordinator *co) {
+    struct owners *owners = calloc(1, sizeof(*owners));
+    if (owners == NULL)
+        return NULL;
+    owners->partitions = calloc(co->core->conf.partitions, sizeof(*owners->partitions));
+    owners->liveness.refusals = calloc(co->core->conf.partitions, sizeof(struct refusals));
+    if (owners->partitions == NULL || owners->liveness.refusals == NULL) {
+        free(owners->liveness.refusals);
+        free(owners->partitions);
+        free(owners);
+        return NULL;
+    }
+    owners->co = owners->keys.co = owners->liveness.co = owners->outbox.co = co;
+    owners->core = co->core;
+    owners->commands.keys = &owners->keys;
+    owners->tick_us = owners->sweep_us = UINT64_MAX;
+    co->hooks =
+        (struct coordinator_hooks){owners, on_part, delays_reply, takes_set, is_busy, touch};
+    return owners;
+}
+
+static void free_partition(struct owners *owners, struct partition *partition) {
+    struct entry *entry, *next;
+    takeover_abandon(partition);
+    follower_drop_arrived(owners, partition);
+    oplog_free(&owners->keys, &partition->log);
+    DL_FOREACH_SAFE(partition->unfenced_entries, entry, next) {
+        entry_free(&owners->keys, entry);
+    }
+    free(partition->term);
+    free(partition);
+}
+
+void owners_free(struct owners *owners) {
+    if (owners == NULL)
+        return;
+    for (uint32_t i = 0; i < owners->core->conf.partitions; i++)
+        if (owners->partitions[i] != NULL)
+            free_partition(owners, owners->partitions[i]);
+    refresh_free_all(owners);
+    command_set_free(&owners->commands);
+    working_set_free(&owners->keys);
+    outbox_free(&owners->outbox);
+    pool_free(&owners->spare_drafts);
+    free(owners->liveness.refusals);
+    free(owners->partitions);
+    free(owners);
+}

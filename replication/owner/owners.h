@@ -1,0 +1,106 @@
+/* The one path of all commands that compute: each partition has an owner.
+ *
+ * A *command* is whatever reads before it writes: INCR, HSET, DEL, a transaction, a script. In a
+ * whole database a SET is one too. One home replica, the *owner*, computes a partition's commands
+ * in order, and streams the changes to the others, its *followers*. That is primary-backup
+ * replication with epochs, as in Viewstamped Replication. Only the last few entries are in a log,
+ * in memory. All that is older is ordinary rows, which repair and membership carry as they do all
+ * rows.
+ *
+ *     client --> sender.h --> route.h ==> intake.h --> queue.h --> executor.h --> batch.h
+ *                   ^                                                  |
+ *                   +======== result ======= term.h <-- oplog.h <-- entry.h
+ *                                              ||
+ *                                          follower.h
+ *
+ * takeover.h says how a node becomes the owner, and readiness.h when its rows will do. Where no
+ * majority is in reach, or some members have an older release, the same executor runs *unfenced*:
+ * without a log, and with plain writes (fan_out.h). doc/requests.md has the reasons.
+ *
+ * Events only note what has happened. The work is done in owners_run, so that all commands of one
+ * pass of the event loop share batches and frames. */
+#ifndef RD_REPLICATION_OWNER_OWNERS_H
+#define RD_REPLICATION_OWNER_OWNERS_H
+
+#include "replication/requests/coordinator.h"
+
+struct owners; /* opaque */
+
+/* Makes them, and becomes the coordinator's hooks. Borrows `co`. NULL without memory. */
+struct owners *owners_new(struct coordinator *co);
+
+/* Frees all; nobody is answered. To be called before the replicas are freed. NULL is ignored. */
+void owners_free(struct owners *owners);
+
+/* ---- commands -------------------------------------------------------------------------------- */
+
+/* True if the key is of a whole database, all of whose writes go through the owner. */
+bool owners_is_whole(const struct owners *owners, struct resp_slice key);
+
+/* True if the request's connection has open commands that it would have to follow. */
+bool owners_follows_a_command(struct owners *owners, const struct client_request *client);
+
+/* True if a write of a client, or a forwarded one, is a command. */
+bool owners_takes(struct owners *owners, const struct client_request *client);
+
+/* Begins such a one. It is answered in this step or a later one. */
+void owners_submit(struct owners *owners, const struct requester *from,
+                   const struct client_request *client);
+
+/* Takes a CLIENT_CONTINUE. */
+void owners_continue(struct owners *owners, const struct client_request *client);
+
+/* True if commands have been submitted that owners_run has not seen, and if so many have that it
+ * should not wait for the end of the turn. */
+bool owners_has_fresh(const struct owners *owners);
+bool owners_has_many(const struct owners *owners);
+
+/* ---- events ---------------------------------------------------------------------------------- */
+
+/* Takes the messages of an OWNERS frame. Error: RD_EPROTO. */
+enum rd_err owners_on_frame(struct owners *owners, uint16_t member, struct resp_slice messages);
+
+/* The replica has answered an ASKER_OWNERS or ASKER_ENTRY. */
+void owners_on_replica_answer(struct owners *owners, const struct replica_answer *answer);
+
+/* A commit has ended. */
+void owners_on_commit(struct owners *owners);
+
+/* A link to `member` has ended. */
+void owners_on_lost(struct owners *owners, uint16_t member);
+
+/* A peer reads `key` in order to compute on it without an owner. True if the replica answers it
+ * later. */
+bool owners_defers_read(struct owners *owners, struct resp_slice key, const struct asker *asker);
+
+/* This node is about to stop, and leaves its partitions to others. */
+void owners_begin_stop(struct owners *owners);
+
+/* To be called with each EV_TIMER, and when owners_due_us has come. */
+void owners_on_timer(struct owners *owners);
+uint64_t owners_due_us(const struct owners *owners);
+
+/* Begins sweeps and renewals. To be called about each PEERS_TICK_US. */
+void owners_tick_background(struct owners *owners);
+
+/* Does all that the events have made possible. Returns whether there was anything. */
+bool owners_run(struct owners *owners);
+
+/* Sends the frames. */
+void owners_flush(struct owners *owners);
+
+/* ---- questions ------------------------------------------------------------------------------- */
+
+/* How many commands this node has sent and not answered, or has to compute. */
+uint64_t owners_in_flight(const struct owners *owners);
+
+/* True if a command of this node waits for `member`. */
+bool owners_depend_on(const struct owners *owners, uint16_t member);
+
+/* True if a follower has yet to store an entry that was acknowledged by `until_us`. */
+bool owners_is_unsettled(const struct owners *owners, uint64_t until_us);
+
+/* Asserts the invariants. */
+void owners_check(const struct owners *owners);
+
+#endif

@@ -1,0 +1,111 @@
+/* Replies that wait for an owner to be told. See refresh.h. */
+#include "replication/owner/refresh.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include <utlist.h>
+
+#include "replication/owner/readiness.h"
+#include "replication/owner/sender.h"
+
+struct refresh {
+    struct refresh *prev, *next;
+    struct requester from;
+    struct client_reply *reply; /* owned; NULL: the client has been answered */
+    uint64_t started_us;        /* of its request */
+    bool must_be_seen;          /* a majority has the write, so each later command is to see it */
+    bool has_failed;
+    uint32_t open;      /* commands */
+    uint32_t last_slot; /* for which one was sent */
+};
+
+static void tell_owner(struct owners *owners, struct refresh *refresh, struct blob *key) {
+    const struct node_conf *conf = &owners->core->conf;
+    const struct resp_slice name = {key->bytes, key->len};
+    const uint16_t slot = slot_of_key(conf->partitioner, name.data, name.len);
+    const uint16_t partition = slot_partition(slot, conf->partitions);
+    if (slot == refresh->last_slot || !readiness_is_whole(owners->core, name) ||
+        partition_open(owners, partition) == NULL)
+        return;
+    struct command *command = command_new(&owners->commands);
+    if (command == NULL)
+        return;
+    command->task = TASK_REFRESH;
+    command->key = blob_ref(key);
+    command->slot = slot;
+    command->partition = partition;
+    command->r = command->w = 1;
+    command->sending.from = part_requester(PART_REFRESH, refresh);
+    command->sending.is_counted = true;
+    refresh->last_slot = slot;
+    refresh->open++;
+    sender_submit(owners, command);
+}
+
+bool refresh_delays_reply(struct owners *owners, const struct request *request,
+                          struct client_reply *reply) {
+    const bool is_write = request->kind == REQUEST_WRITE || request->kind == REQUEST_FORWARD;
+    const struct op_flush *flush = request->kind == REQUEST_SCAN ? &request->scan.deletion : NULL;
+    if (birth_level(owners->co->birth) < LEVEL_OWNERS || owners->core->conf.n == 1 ||
+        !(is_write ? readiness_is_whole(owners->core, request_key(request))
+                   : flush != NULL && flush->count > 0))
+        return false;
+    struct refresh *refresh = malloc(sizeof(*refresh));
+    if (refresh == NULL)
+        return false;
+    const uint32_t w = is_write && request->order.w != 0 ? request->order.w : owners->core->conf.w;
+    *refresh = (struct refresh){.from = request->from,
+                                .reply = reply,
+                                .started_us = request->started_us,
+                                .must_be_seen = 2 * w > owners->core->conf.n,
+                                .last_slot = SLOT_COUNT};
+    if (is_write)
+        tell_owner(owners, refresh, request->key);
+    for (uint32_t i = 0; flush != NULL && i < flush->count; i++)
+        tell_owner(owners, refresh, flush->items[i].key);
+    if (refresh->open == 0) {
+        free(refresh);
+        return false;
+    }
+    DL_APPEND(owners->refreshes, refresh);
+    return true;
+}
+
+static void answer(struct owners *owners, struct refresh *refresh) {
+    struct client_reply *reply = refresh->reply;
+    if (reply == NULL)
+        return;
+    if (refresh->must_be_seen && (refresh->has_failed || refresh->open > 0)) {
+        reply->err = RD_EUNKNOWN;
+        snprintf(reply->text, sizeof(reply->text),
+                 "it is written, but the owner of the database did not answer, and may miss it");
+    }
+    refresh->reply = NULL;
+    coordinator_answer(owners->co, &refresh->from, reply);
+}
+
+void refresh_on_done(struct owners *owners, struct refresh *refresh,
+                     const struct client_reply *reply) {
+    refresh->has_failed |= reply == NULL || reply->err != RD_OK;
+    if (--refresh->open > 0)
+        return;
+    answer(owners, refresh);
+    DL_DELETE(owners->refreshes, refresh);
+    free(refresh);
+}
+
+void refresh_tick(struct owners *owners) {
+    for (struct refresh *at = owners->refreshes; at != NULL; at = at->next)
+        if (owners_now_us(owners) - at->started_us >= core_timeout_us(owners->core, at->started_us))
+            answer(owners, at);
+}
+
+void refresh_free_all(struct owners *owners) {
+    struct refresh *refresh, *next;
+    DL_FOREACH_SAFE(owners->refreshes, refresh, next) {
+        client_reply_free(refresh->reply);
+        free(refresh);
+    }
+    owners->refreshes = NULL;
+}

@@ -1,0 +1,26 @@
+/* Writes that go around the owner of a whole database: DYNSET, DYNDEL and FLUSHDB.
+ *
+ * An owner trusts its rows there, and may be the one replica that such a write has missed. So its
+ * client is answered only when the owner has been told to compare its rows again. If no owner can
+ * be told, the next one does that anyway. */
+#ifndef RD_REPLICATION_OWNER_REFRESH_H
+#define RD_REPLICATION_OWNER_REFRESH_H
+
+#include "replication/owner/state.h"
+
+/* A client's request has succeeded. True if it has changed a whole database: then `reply` is taken
+ * over, and given to the client later. */
+bool refresh_delays_reply(struct owners *owners, const struct request *request,
+                          struct client_reply *reply);
+
+/* A PART_REFRESH has ended with `reply`, which is NULL without memory. */
+void refresh_on_done(struct owners *owners, struct refresh *refresh,
+                     const struct client_reply *reply);
+
+/* Answers those whose time is over. */
+void refresh_tick(struct owners *owners);
+
+/* Frees those that wait; nobody is answered. */
+void refresh_free_all(struct owners *owners);
+
+#endif

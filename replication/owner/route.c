@@ -1,0 +1,534 @@
+/* Finding owners, and the stream of commands to them. See route.h. */
+#include "replication/owner/route.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include "replication/owner/queue.h"
+#include "replication/owner/sender.h"
+
+#define DECLINED_US 100000  /* for so long a home replica that has declined is not asked again */
+#define MESSAGE_BYTES 60000 /* of commands; one that is longer has a message to itself */
+
+static uint64_t floor_of(const struct route *route) {
+    return route->sent != NULL ? route->sent->id - 1 : route->last_id;
+}
+
+static uint64_t last_open(const struct route *route) {
+    return route->sent != NULL ? route->sent->sending.prev->id : 0;
+}
+
+static void give_up(struct owners *owners, struct partition *partition) {
+    partition->route.is_valid = false;
+    partition->route.asked_us = 0;
+    partition_make_due(owners, partition);
+}
+
+/* ---- sending --------------------------------------------------------------------------------- */
+
+static struct packer *open_message(struct owners *owners, struct partition *partition,
+                                   uint64_t previous, bool is_poll) {
+    struct route *route = &partition->route;
+    struct owner_message message = partition_message(partition, MESSAGE_COMMANDS, route->epoch);
+    message.commands.sender = owners->core->process;
+    message.commands.floor = route->confirmed = floor_of(route);
+    message.commands.previous = previous;
+    message.commands.poll_us = is_poll ? owners_now_us(owners) : 0;
+    return outbox_open(&owners->outbox, route->via, &message);
+}
+
+/* A node's own commands share their structs with its executor. */
+static void queue_own(struct owners *owners, struct partition *partition, struct command *first) {
+    struct route *route = &partition->route;
+    if (partition->term == NULL || partition->term->epoch != route->epoch)
+        return; /* its ENDED is on its way */
+    struct session *session =
+        sessions_open(&partition->log.sessions, owners->core->process, owners_now_us(owners));
+    if (session != NULL) {
+        session->is_present = true;
+        session_confirm(session, floor_of(route));
+    }
+    for (struct command *command = first; command != NULL; command = command->sending.next)
+        queue_add(owners, partition, command, command->sending.from.member, false);
+}
+
+/* Sends the open commands from `first` on. */
+static void transmit(struct owners *owners, struct partition *partition, struct command *first) {
+    struct route *route = &partition->route;
+    if (route->via == MEMBER_SELF) {
+        queue_own(owners, partition, first);
+        return;
+    }
+    for (struct command *command = first; command != NULL;) {
+        const uint64_t previous = command == route->sent ? 0 : command->sending.prev->id;
+        struct packer *packer = open_message(owners, partition, previous, false);
+        do {
+            command_pack(packer, command);
+            command = command->sending.next;
+        } while (command != NULL && buf_len(packer->out) < MESSAGE_BYTES);
+        outbox_close(&owners->outbox);
+    }
+    if (first != NULL)
+        liveness_note_asked(&owners->liveness, route->via);
+}
+
+static void send_ready(struct owners *owners, struct partition *partition) {
+    struct route *route = &partition->route;
+    struct command *first = route->ready;
+    if (route->sent == NULL)
+        route->heard_us = route->polled_us = owners_now_us(owners);
+    while (route->ready != NULL) {
+        struct command *command = route->ready;
+        const struct command *before = command->sending.predecessor;
+        command->id = route->last_id = ++owners->last_id;
+        command->after = before != NULL && before->partition == partition->number &&
+                                 before->sending.state == COMMAND_SENT
+                             ? before->id
+                             : 0;
+        command->sending.log_id = route->log_id;
+        command->sending.epoch = route->epoch;
+        sender_move(owners, command, COMMAND_SENT);
+    }
+    owners->core->stats.requests_forwarded +=
+        route->via != MEMBER_SELF ? route->last_id - first->id + 1 : 0;
+    transmit(owners, partition, first);
+    if (route->via != MEMBER_SELF || partition->log.head.homes > 1)
+        partition_make_untidy(owners, partition);
+}
+
+static void send_poll(struct owners *owners, struct partition *partition, bool is_poll) {
+    (void)open_message(owners, partition, last_open(&partition->route), is_poll);
+    outbox_close(&owners->outbox);
+}
+
+void route_confirm(struct owners *owners, struct partition *partition) {
+    struct route *route = &partition->route;
+    if (!route->is_valid || floor_of(route) == route->confirmed)
+        return;
+    if (route->via != MEMBER_SELF) {
+        send_poll(owners, partition, false);
+        return;
+    }
+    route->confirmed = floor_of(route);
+    queue_own(owners, partition, NULL);
+}
+
+/* ---- without an owner ------------------------------------------------------------------------ */
+
+static void run_here(struct owners *owners, struct partition *partition, struct command *command) {
+    sender_move(owners, command, COMMAND_UNFENCED);
+    queue_add(owners, partition, command, command->sending.from.member, true);
+}
+
+static enum rd_err describe(const struct command *command, struct write_order *order) {
+    const bool is_put = command->task == TASK_PUT;
+    assert(is_put || command->order != NULL); /* or it would be taken for a DEL */
+    *order = (struct write_order){.value = is_put ? blob_ref(command->order) : NULL,
+                                  .rmw = is_put ? NULL : blob_ref(command->order),
+                                  .is_command = true,
+                                  .adopts = command->task == TASK_ADOPT,
+                                  .only_reads = command->only_reads,
+                                  .monotonic = command->monotonic,
+                                  .expires_ms = command->expires_ms,
+                                  .r = command->r,
+                                  .w = command->w,
+                                  .awaited_at = command->awaited_at,
+                                  .waits_us = command->waits_us,
+                                  .behind_us = command->behind_us};
+    return buf_append(&order->others, buf_data(&command->others), buf_len(&command->others));
+}
+
+static void forward(struct owners *owners, struct command *command) {
+    const struct requester from = part_requester(PART_FORWARD, command);
+    struct request *request;
+    enum rd_err err = coordinator_open_at(owners->co, REQUEST_FORWARD, &from, command->key,
+                                          command->slot, &request);
+    if (err != RD_OK) {
+        command_fail(command, err, "%s; nothing was written", rd_err_text(err));
+        sender_finish(owners, command);
+        return;
+    }
+    sender_move(owners, command, COMMAND_FORWARDED);
+    command->refs++;
+    err = describe(command, &request->order);
+    if (err != RD_OK)
+        coordinator_fail(owners->co, request, err, "out of memory; nothing was written");
+    else
+        op_forward_command(owners->co, request, command->sending.started_us);
+}
+
+void route_on_forwarded(struct owners *owners, struct command *command,
+                        struct client_reply *reply) {
+    assert(command->sending.state == COMMAND_FORWARDED);
+    if (reply != NULL && reply->err == RD_EAGAIN) {
+        command->sending.passed = (uint32_t)reply->number;
+        run_here(owners, owners->partitions[command->partition], command);
+    } else {
+        const enum rd_err err = reply != NULL ? reply->err : RD_EUNKNOWN;
+        if (err == RD_ELOADING) {
+            command_decide(command, VERDICT_RETURNED, err);
+        } else if (err != RD_OK) {
+            command_fail(command, err, "%s", reply != NULL ? reply->text : "out of memory");
+        } else {
+            command_decide(command, command->sending.may_pause ? VERDICT_PAUSED : VERDICT_DONE,
+                           err);
+            command->result.existed = reply->existed;
+            command->result.fallbacks = reply->stand_ins;
+            command->result.bytes = reply->reply;
+            reply->reply = (struct buf){0};
+        }
+        command->sending.is_counted = true;
+        sender_finish(owners, command);
+    }
+    command_unref(&owners->commands, command);
+}
+
+/* A peer that has chosen this node would not learn of a second choice in time. */
+static bool stays_here(const struct owners *owners, const struct command *command) {
+    const struct coordinator *co = owners->co;
+    if (command->task == TASK_SWEEP || command->task == TASK_RENEW)
+        return true;
+    return command->sending.is_chosen && !mirror_is_closing(co->mirror, command->partition) &&
+           placement_is_home(co->placement, command->partition);
+}
+
+static void release_impatient(struct owners *owners, struct partition *partition,
+                              const struct homes *homes) {
+    for (struct command *command = partition->route.ready, *next; command != NULL; command = next) {
+        next = command->sending.next;
+        if (!sender_is_impatient(owners, command) || homes->count == 1)
+            continue;
+        sender_hold_successors(owners, command);
+        if (homes_place(homes, MEMBER_SELF) < homes->count &&
+            liveness_is_fit(&owners->liveness, partition->number, MEMBER_SELF))
+            run_here(owners, partition, command);
+        else
+            forward(owners, command);
+        next = partition->route.ready; /* those behind it may have left the list */
+    }
+}
+
+static void go_unfenced(struct owners *owners, struct partition *partition) {
+    struct route *route = &partition->route;
+    for (struct command *read = route->sent, *next; read != NULL; read = next) {
+        next = read->sending.next;
+        if (!read->keeps_reply && read->sending.predecessor == NULL)
+            sender_take_back(owners, read, false);
+    }
+    while (route->ready != NULL) {
+        struct command *command = route->ready;
+        if (command->sending.predecessor != NULL) {
+            command->sending.started_us = 0;
+            sender_move(owners, command, COMMAND_HELD);
+        } else if (command->task == TASK_REFRESH) {
+            command_decide(command, VERDICT_DONE, RD_OK);
+            sender_finish(owners, command);
+        } else if (stays_here(owners, command)) {
+            run_here(owners, partition, command);
+        } else {
+            forward(owners, command);
+        }
+    }
+}
+
+/* ---- finding the owner ----------------------------------------------------------------------- */
+
+/* The place to ask, or `count`. Those that would rather not own come last. */
+static uint8_t choose(const struct owners *owners, const struct route *route,
+                      const struct homes *homes) {
+    const struct liveness *liveness = &owners->liveness;
+    uint8_t second = homes->count;
+    for (uint8_t place = 0; place < homes->count; place++) {
+        const uint16_t member = homes->members[place];
+        if ((route->declined >> place & 1) != 0 || liveness_is_silent(liveness, member))
+            continue;
+        if (liveness_counts(liveness, homes, member))
+            return place;
+        second = (uint8_t)least(second, place);
+    }
+    return second;
+}
+
+static bool has_hope(const struct owners *owners, const struct route *route,
+                     const struct homes *homes) {
+    for (uint8_t place = 0; place < homes->count; place++)
+        if ((route->declined >> place & 1) == 0 &&
+            !liveness_is_lost(&owners->liveness, homes->members[place]))
+            return true;
+    return false;
+}
+
+/* Followers take over when the owner has been silent for them too. If they begin to listen now,
+ * their patience ends soon after that of this node. */
+static void spread_doubt(struct owners *owners, struct partition *partition, uint16_t late) {
+    const struct owner_message doubt = partition_message(partition, MESSAGE_DOUBT, 0);
+    const uint64_t patience_us = liveness_patience_us(&owners->liveness);
+    struct homes homes;
+    if (liveness_silence_us(&owners->liveness, late) < patience_us / 10 ||
+        owners_now_us(owners) - partition->route.doubted_us < patience_us)
+        return;
+    partition->route.doubted_us = owners_now_us(owners);
+    homes_find(owners->co, partition->number, &homes);
+    for (uint8_t place = 0; place < homes.count; place++)
+        if (homes.members[place] != late)
+            outbox_send(&owners->outbox, homes.members[place], &doubt);
+}
+
+static void find_owner(struct owners *owners, struct partition *partition,
+                       const struct homes *homes) {
+    struct route *route = &partition->route;
+    const uint64_t now_us = owners_now_us(owners);
+    if (route->declined != 0 && now_us - route->declined_us >= DECLINED_US)
+        route->declined = 0;
+    const uint8_t place = choose(owners, route, homes);
+    if (place == homes->count) {
+        if (!has_hope(owners, route, homes))
+            go_unfenced(owners, partition);
+        return;
+    }
+    const uint16_t member = homes->members[place];
+    if (route->asked_us != 0 && route->asked == member && now_us - route->asked_us < OWNERS_TICK_US)
+        return;
+    if (route->asked_us != 0) /* it is late: the others may be too, and that takes time to see */
+        for (uint8_t other = 0; other < homes->count; other++)
+            (void)liveness_confirm(&owners->liveness, homes->members[other]);
+    spread_doubt(owners, partition, member);
+    const struct owner_message want =
+        partition_message(partition, MESSAGE_WANT, most(route->least_epoch, route->epoch));
+    outbox_send(&owners->outbox, member, &want);
+    liveness_note_asked(&owners->liveness, member);
+    route->asked = member;
+    route->asked_us = now_us;
+}
+
+static void refuse_by_level(struct owners *owners, struct route *route) {
+    const struct birth *birth = owners->co->birth;
+    for (struct command *command = route->ready, *next; command != NULL; command = next) {
+        next = command->sending.next;
+        if (birth_can_use_level(birth, command->level, owners->why))
+            continue;
+        command_fail(command, RD_EOLDNODES, "%s; nothing was written", owners->why);
+        sender_finish(owners, command);
+    }
+}
+
+/* A cluster that never had an older release uses owners from its first command on. */
+static bool prepare_cluster(struct owners *owners, struct route *route) {
+    struct birth *birth = owners->co->birth;
+    if (birth->state != BIRTH_BORN || !placement_is_known(owners->co->placement)) {
+        birth_want(birth);
+        return false;
+    }
+    if (birth_level(birth) >= LEVEL_OWNERS)
+        return true;
+    if (owners->co->members->count > 1 && birth_level_at_founding(birth) >= LEVEL_OWNERS)
+        (void)birth_use_level(birth, LEVEL_OWNERS, owners->why);
+    refuse_by_level(owners, route);
+    return true;
+}
+
+/* What is sent to an owner that has been cut off cannot be served without one any more. So a route
+ * that has been idle is asked for again, unless its owner has just answered something. */
+static bool is_outdated(const struct owners *owners, const struct route *route,
+                        const struct homes *homes) {
+    const struct liveness *liveness = &owners->liveness;
+    if (route->via == MEMBER_SELF)
+        return false;
+    if (homes->count > 1 && liveness_is_leaving(liveness, route->via))
+        return true;
+    return (route->via != route->owner || !peers_answers(owners->co->peers, route->via)) &&
+           owners_now_us(owners) - route->heard_us >= liveness_patience_us(liveness);
+}
+
+void route_advance(struct owners *owners, struct partition *partition, const struct homes *homes) {
+    struct route *route = &partition->route;
+    if ((route->ready == NULL && (route->is_valid || route->sent == NULL)) ||
+        !prepare_cluster(owners, route))
+        return;
+    release_impatient(owners, partition, homes);
+    if (route->ready == NULL && route->sent == NULL)
+        return;
+    if (route->is_valid && route->sent == NULL && is_outdated(owners, route, homes))
+        route->is_valid = false;
+    if (route->is_valid && route->ready != NULL)
+        send_ready(owners, partition);
+    else if (!route->is_valid && partition_has_log(owners, homes))
+        find_owner(owners, partition, homes);
+    else if (!route->is_valid)
+        go_unfenced(owners, partition);
+}
+
+/* This node is the owner, and its followers do not answer. What it has not computed can still be
+ * served without them. */
+static void withdraw_impatient(struct owners *owners, struct partition *partition) {
+    if (partition->term == NULL ||
+        liveness_silent_places(&owners->liveness, &partition->term->homes) == 0)
+        return;
+    for (struct command *command = partition->queue.first, *next; command != NULL; command = next) {
+        next = command->running.next;
+        if (command->sending.state == COMMAND_SENT && sender_is_impatient(owners, command) &&
+            command->sending.epoch == partition->term->epoch) {
+            queue_withdraw(owners, partition, command);
+            sender_take_back(owners, command, false);
+        }
+    }
+}
+
+void route_tick(struct owners *owners, struct partition *partition) {
+    struct route *route = &partition->route;
+    const struct liveness *liveness = &owners->liveness;
+    const uint64_t now_us = owners_now_us(owners), patience_us = liveness_patience_us(liveness);
+    withdraw_impatient(owners, partition);
+    if (!route->is_valid || route->via == MEMBER_SELF || route->sent == NULL)
+        return;
+    const uint64_t since_us = most(route->heard_us, liveness->late_us);
+    spread_doubt(owners, partition, route->via);
+    if (liveness_is_silent(liveness, route->via) ||
+        now_us - since_us >= 2 * patience_us + liveness_delay_us(liveness, route->via, since_us)) {
+        give_up(owners, partition);
+    } else if (now_us - most(route->polled_us, route->sent->sending.started_us) >=
+               patience_us / 3) {
+        route->polled_us = now_us;
+        send_poll(owners, partition, true);
+        liveness_note_asked(liveness, route->via);
+    }
+}
+
+void route_on_lost(struct partition *partition, uint16_t member) {
+    if (partition->route.is_valid && partition->route.via == member)
+        partition->route.is_valid = false;
+}
+
+/* ---- what comes back ------------------------------------------------------------------------- */
+
+static void take_results(struct owners *owners, struct route *route) {
+    while (route->sent != NULL && route->sent->sending.has_result)
+        sender_finish(owners, route->sent);
+}
+
+void route_on_own_result(struct owners *owners, struct partition *partition,
+                         struct command *command) {
+    command->sending.has_result = true;
+    take_results(owners, &partition->route);
+}
+
+static enum rd_err on_result(struct owners *owners, struct route *route,
+                             struct resp_slice payload) {
+    struct unpacker unpacker = {.bytes = payload};
+    struct command *command = route->sent;
+    struct resp_slice bytes;
+    struct result result;
+    const uint64_t id = result_unpack(&unpacker, &result, &bytes);
+    if (unpacker.has_failed || unpack_has_more(&unpacker))
+        return RD_EPROTO;
+    while (command != NULL && command->id < id)
+        command = command->sending.next;
+    if (command == NULL || command->id != id || command->sending.has_result ||
+        buf_append(&result.bytes, bytes.data, bytes.len) != RD_OK)
+        return RD_OK;
+    buf_free(&command->result.bytes);
+    command->result = result;
+    command->sending.has_result = true;
+    take_results(owners, route);
+    return RD_OK;
+}
+
+/* Results of an older epoch that still wait for earlier ones are dropped: a read before them may be
+ * computed again, and see later writes than they did. */
+static void send_again(struct owners *owners, struct partition *partition) {
+    struct route *route = &partition->route;
+    for (struct command *command = route->sent; command != NULL; command = command->sending.next) {
+        command->sending.has_result = command->sending.log_id != route->log_id;
+        command->running.is_computed = false;
+        if (command->sending.has_result && !RD_PLANTED(owners->core, REPEAT_IN_A_NEW_LOG))
+            command_decide(command, VERDICT_FORGOTTEN, RD_OK);
+        else
+            command->sending.has_result = false;
+    }
+    take_results(owners, route);
+    owners->core->stats.commands_repeated += route->sent != NULL;
+    transmit(owners, partition, route->sent);
+}
+
+static void on_owner(struct owners *owners, struct partition *partition, uint16_t member,
+                     const struct owner_message *message) {
+    struct route *route = &partition->route;
+    const uint16_t owner = liveness_find_process(&owners->liveness, message->owner.process);
+    const bool is_new = message->epoch > route->epoch;
+    if (message->epoch < most(route->least_epoch, route->epoch) || (route->is_valid && !is_new) ||
+        (owner == MEMBER_SELF) != (member == MEMBER_SELF && partition->term != NULL &&
+                                   partition->term->epoch == message->epoch))
+        return;
+    const bool is_direct = owner != MEMBER_NONE && !liveness_is_silent(&owners->liveness, owner);
+    if (!is_direct && member == MEMBER_SELF)
+        return;
+    route->is_valid = true;
+    route->owner = owner;
+    route->via = is_direct ? owner : member;
+    route->epoch = message->epoch;
+    route->log_id = message->owner.log_id;
+    route->heard_us = route->polled_us = owners_now_us(owners);
+    route->asked_us = 0;
+    route->declined = 0;
+    if (is_new)
+        send_again(owners, partition);
+    else if (route->via != MEMBER_SELF)
+        transmit(owners, partition, route->sent);
+    partition_make_due(owners, partition);
+}
+
+static void on_ended(struct owners *owners, struct partition *partition,
+                     const struct owner_message *message) {
+    struct route *route = &partition->route;
+    if (message->ended.is_sure != 0)
+        route->least_epoch = most(route->least_epoch, message->epoch + 1);
+    if (message->epoch != route->epoch)
+        return;
+    if (route->is_valid)
+        give_up(owners, partition);
+    for (struct command *command = route->sent, *next;
+         command != NULL && message->ended.has_last != 0; command = next) {
+        next = command->sending.next;
+        if (command->id > message->ended.last && command->sending.epoch == message->epoch)
+            sender_take_back(owners, command, false);
+    }
+}
+
+static void on_status(struct owners *owners, struct partition *partition,
+                      const struct owner_message *message) {
+    struct route *route = &partition->route;
+    if (route->sent != NULL && (route->sent->id <= message->status.answered ||
+                                message->status.received < message->status.polled))
+        transmit(owners, partition, route->sent);
+}
+
+static void on_decline(struct owners *owners, struct partition *partition, uint16_t member) {
+    struct route *route = &partition->route;
+    struct homes homes;
+    homes_find(owners->co, partition->number, &homes);
+    if (route->declined == 0)
+        route->declined_us = owners_now_us(owners);
+    route->declined |= UINT32_C(1) << homes_place(&homes, member);
+    route->asked_us = 0;
+    partition_make_due(owners, partition);
+}
+
+enum rd_err route_on_message(struct owners *owners, struct partition *partition, uint16_t member,
+                             const struct owner_message *message) {
+    struct route *route = &partition->route;
+    if (message->kind == MESSAGE_OWNER) {
+        on_owner(owners, partition, member, message);
+    } else if (message->kind == MESSAGE_DECLINE) {
+        on_decline(owners, partition, member);
+    } else if (message->kind == MESSAGE_ENDED) {
+        if (member == MEMBER_SELF || message->epoch != partition->owned_epoch)
+            on_ended(owners, partition, message); /* of its own epoch this node knows best */
+    } else if (message->epoch == route->epoch && route->via != MEMBER_SELF) {
+        route->heard_us = owners_now_us(owners);
+        if (message->kind == MESSAGE_RESULT)
+            return on_result(owners, route, message->payload);
+        if (route->is_valid)
+            on_status(owners, partition, message);
+    }
+    return RD_OK;
+}

@@ -1,0 +1,73 @@
+/* Partitions, and the lists in which they wait. See state.h. */
+#include "replication/owner/state.h"
+
+#include <stdlib.h>
+
+#define LEAVES_AT_ONCE 256
+
+struct partition *partition_open(struct owners *owners, uint16_t number) {
+    struct partition *partition = owners->partitions[number];
+    if (partition != NULL)
+        return partition;
+    partition = calloc(1, sizeof(*partition));
+    if (partition == NULL)
+        return NULL;
+    partition->number = number;
+    partition->following.leader = MEMBER_NONE;
+    owners->partitions[number] = partition;
+    return partition;
+}
+
+void partition_make_due(struct owners *owners, struct partition *partition) {
+    if (partition->is_due)
+        return;
+    partition->is_due = true;
+    partition->next_due = NULL;
+    if (owners->due == NULL)
+        owners->due = partition;
+    else
+        owners->last_due->next_due = partition;
+    owners->last_due = partition;
+    if (partition->is_awaited)
+        return;
+    partition->is_awaited = true;
+    partition->next_awaited = owners->awaited;
+    owners->awaited = partition;
+    owners->tick_us = least(owners->tick_us, owners_now_us(owners) + OWNERS_TICK_US);
+}
+
+void partition_make_untidy(struct owners *owners, struct partition *partition) {
+    if (partition->is_untidy)
+        return;
+    partition->is_untidy = true;
+    partition->next_untidy = owners->untidy;
+    owners->untidy = partition;
+    owners->sweep_us = least(owners->sweep_us, owners_now_us(owners) + OWNERS_SWEEP_US);
+}
+
+bool partition_has_log(const struct owners *owners, const struct homes *homes) {
+    return birth_level(owners->co->birth) >= LEVEL_OWNERS ||
+           (homes->count == 1 && homes->members[0] == MEMBER_SELF);
+}
+
+uint64_t partition_hash(const struct owners *owners, uint16_t number) {
+    const struct store_view *view = &owners->core->view;
+    const uint32_t partitions = owners->core->conf.partitions;
+    uint64_t leaves[LEAVES_AT_ONCE];
+    uint64_t hash = 0;
+    if (view->leaves == NULL || view->leaves_per_slot > LEAVES_AT_ONCE)
+        return 0;
+    const uint32_t first = slot_first(number, partitions);
+    const uint32_t end = first + SLOT_COUNT / partitions;
+    const uint32_t step = LEAVES_AT_ONCE / view->leaves_per_slot;
+    for (uint32_t slot = first; slot < end; slot += step) {
+        if (end - slot > step && view->next_leafy != NULL)
+            slot = view->next_leafy(view->arg, (uint16_t)slot, (uint16_t)(end - 1));
+        const uint32_t count = (uint32_t)least(step, end - slot);
+        if (count > 0)
+            view->leaves(view->arg, (uint16_t)slot, (uint16_t)(slot + count - 1), leaves);
+        for (uint32_t i = 0; i < count * view->leaves_per_slot; i++)
+            hash += leaves[i];
+    }
+    return hash | 1;
+}

@@ -1,0 +1,52 @@
+/* Entries that stay in memory while commands use them. See replica_pin in replica.h. */
+#include "replication/replica/replica_private.h"
+
+bool replica_has_at_hand(const struct replica *replica, const struct row_name *name) {
+    const struct store_view *view = &replica->core->view;
+    struct peeked_row row;
+    uint64_t hash;
+    const struct replica_entry *entry = replica_find(replica, name->key, &hash);
+    if (entry != NULL)
+        return entry->loaded;
+    return view->peek != NULL && view->peek(view->arg, name->slot, name->key, &row);
+}
+
+struct replica_entry *replica_pin(struct replica *replica, struct blob *key, uint16_t slot,
+                                  uint64_t hash, const struct asker *asker) {
+    struct replica_entry *entry;
+    if (replica_open(replica, key, slot, hash, &entry) != RD_OK)
+        return NULL;
+    if (!entry->loaded) {
+        struct waiter *waiter = replica_waiter(replica, REPLICA_LOADED, asker);
+        if (waiter == NULL)
+            return NULL;
+        replica_append(entry, waiter);
+    }
+    watched_touch(&replica->core->watched, key);
+    entry->pins++;
+    return entry;
+}
+
+enum pin_state replica_pin_state(const struct replica_entry *entry) {
+    if (entry->detached)
+        return PIN_FAILED;
+    return entry->loaded ? PIN_LOADED : PIN_LOADING;
+}
+
+void replica_set_overlaid(struct replica_entry *entry, bool is_overlaid) {
+    entry->overlaid = is_overlaid;
+}
+
+void replica_mark_logged(struct replica *replica, struct replica_entry *entry, bool binds) {
+    entry->logged = true;
+    if (binds)
+        replica_bind(replica, &entry, 1);
+}
+
+bool replica_has_unlogged_write(const struct replica_entry *entry) {
+    return !entry->logged && !replica_is_durable(entry);
+}
+
+bool replica_is_damaged(const struct replica_entry *entry) {
+    return entry->load_err == RD_ECORRUPT;
+}

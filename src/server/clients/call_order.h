@@ -1,0 +1,35 @@
+/* For which of its connection's earlier calls a new one waits.
+ *
+ * A connection has a lane (lanes.h) for each slot, and in a cluster of one node one lane for all.
+ * The calls of a lane take effect in their order. Most of them are one request that the node keeps
+ * in order, and any number of those are in flight together (call_chain).
+ *
+ * Calls of different lanes run side by side if all are plain commands, or all are scripts that list
+ * no keys. Otherwise, and always with ordered-pipelines, the new call is a barrier: it waits for
+ * all before it. So does one that is whole (command.h), and nothing behind that is taken until it
+ * has ended. */
+#ifndef RD_SERVER_CLIENTS_CALL_ORDER_H
+#define RD_SERVER_CLIENTS_CALL_ORDER_H
+
+#include <stdbool.h>
+
+#include "base/err.h"
+
+struct call;
+struct command_keys;
+
+/* Lines up the newest call of a connection, whose keys have their stored names: it may run when
+ * call->waiting is 0. An EXEC may take the connection's transaction along, as its state. Error:
+ * RD_ENOMEM, nothing was claimed. */
+enum rd_err call_order_line_up(struct call *call, const struct command_keys *keys);
+
+/* True if the call's database lies in one slot. */
+bool call_is_of_whole_database(const struct call *call);
+
+/* True if no node of a release without owners can get the call's requests. */
+bool call_has_owners(const struct call *call);
+
+/* True if both hold. */
+bool call_has_database_owner(const struct call *call);
+
+#endif

@@ -1,0 +1,45 @@
+/* What a call asks of the node. The answers come to call.c. See call.h. */
+#include "server/clients/call.h"
+#include "server/clients/client_list.h"
+#include "server/driver.h"
+#include "server/server.h"
+
+/* What the connection has set and the request has not. */
+static void fill_in(const struct call *call, struct client_request *request) {
+    request->r = request->r != 0 ? request->r : call->r;
+    request->w = request->w != 0 ? request->w : call->w;
+    request->monotonic = request->monotonic || call->monotonic;
+    request->brief = call->brief;
+    request->connection = call->connection;
+}
+
+bool call_glance(struct call *call, struct client_request *request, struct client_glance *out) {
+    struct driver *driver = call->clients->server->driver;
+    fill_in(call, request);
+    return node_glance(driver_node(driver), driver_now(driver), request, out);
+}
+
+bool call_open_collection(struct call *call, struct client_request *request, struct object *out) {
+    struct driver *driver = call->clients->server->driver;
+    fill_in(call, request);
+    return node_open_collection(driver_node(driver), driver_now(driver), request, out);
+}
+
+enum rd_err call_await(struct call *call, uint32_t part, struct client_request *request) {
+    fill_in(call, request);
+    return tickets_open(&call->clients->tickets, call, part, call->clients->now_us, &request->tag);
+}
+
+enum rd_err call_submit(struct call *call, uint32_t part, struct client_request *request) {
+    enum rd_err err = call_await(call, part, request);
+    if (err == RD_OK) {
+        driver_submit(call->clients->server->driver, request);
+    }
+    return err;
+}
+
+void call_continue(const struct call *call, uint64_t connection, struct resp_slice key) {
+    const struct client_request request = {
+        .op = CLIENT_CONTINUE, .connection = connection, .key = key.data, .key_len = key.len};
+    driver_submit(call->clients->server->driver, &request);
+}
