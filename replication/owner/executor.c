@@ -332,7 +332,7 @@ static bool is_misplaced(const struct owners *owners, const struct homes *homes,
     if (command->running.keys[0]->is_hint == is_home)
         return true;
     if (!is_home)
-        return is_home_back(owners, homes, command);
+        return !sender_is_late(owners, command) && is_home_back(owners, homes, command);
     return partition_has_log(owners, homes) && !sender_is_impatient(owners, command) &&
            liveness_has_majority(&owners->liveness, homes) &&
            liveness_counts(&owners->liveness, homes, MEMBER_SELF) &&

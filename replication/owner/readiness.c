@@ -1,6 +1,8 @@
 /* Hashes and readings before a command. See readiness.h. */
 #include "replication/owner/readiness.h"
 
+#include "replication/owner/sender.h"
+
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
@@ -280,16 +282,20 @@ static enum readiness judge_rows(struct command *command) {
     return READY;
 }
 
-/* A SET or DEL needs no old value, so it also replaces one that is damaged everywhere. */
+/* A SET or DEL needs no old value. So it also replaces one that is damaged everywhere, and with W=1
+ * it does not fail with its reading. */
 static bool can_do_without(const struct owners *owners, const struct term *term,
                            const struct command *command, const struct clearance *clearance) {
     const struct working_key *key = command->running.keys[0];
-    if (command->task != TASK_PUT ||
-        !(replica_is_damaged(key->row) || (term == NULL && command->w == 1)))
+    const bool is_damaged = replica_is_damaged(key->row);
+    if (command->task != TASK_PUT || (command->w > 1 && !is_damaged))
         return false;
+    if (has_reading(key, clearance))
+        return true;
     const uint64_t waited_us = owners_now_us(owners) - command->running.queued_us;
-    return has_reading(key, clearance) ||
-           (command->w == 1 && waited_us >= owners_timeout_us(owners) / PUT_WAIT_SHARE);
+    return command->w == 1 && (term == NULL || is_damaged) &&
+           (waited_us >= owners_timeout_us(owners) / PUT_WAIT_SHARE ||
+            sender_is_late(owners, command));
 }
 
 /* A head and its pages must be of one moment, but each is read on its own. If reading all of them

@@ -192,6 +192,16 @@ static bool stays_here(const struct owners *owners, const struct command *comman
            placement_is_home(co->placement, command->partition);
 }
 
+/* A fallback replica does so only when there is no time to forward the command. */
+static bool can_serve_alone(const struct owners *owners, const struct homes *homes,
+                            const struct command *command) {
+    uint16_t fallback;
+    if (homes_place(homes, MEMBER_SELF) < homes->count)
+        return liveness_is_fit(&owners->liveness, homes->partition, MEMBER_SELF);
+    return command->task == TASK_PUT && sender_is_late(owners, command) &&
+           coordinator_fallbacks(owners->co, homes->partition, &fallback, 1) > 0;
+}
+
 static void release_impatient(struct owners *owners, struct partition *partition,
                               const struct homes *homes) {
     for (struct command *command = partition->route.ready, *next; command != NULL; command = next) {
@@ -199,8 +209,7 @@ static void release_impatient(struct owners *owners, struct partition *partition
         if (!sender_is_impatient(owners, command) || homes->count == 1)
             continue;
         sender_hold_successors(owners, command);
-        if (homes_place(homes, MEMBER_SELF) < homes->count &&
-            liveness_is_fit(&owners->liveness, partition->number, MEMBER_SELF))
+        if (can_serve_alone(owners, homes, command))
             run_here(owners, partition, command);
         else
             forward(owners, command);
@@ -361,13 +370,10 @@ void route_advance(struct owners *owners, struct partition *partition, const str
 /* This node is the owner, and its followers do not answer. What it has not computed can still be
  * served without them. */
 static void withdraw_impatient(struct owners *owners, struct partition *partition) {
-    if (partition->term == NULL ||
-        liveness_silent_places(&owners->liveness, &partition->term->homes) == 0)
-        return;
     for (struct command *command = partition->queue.first, *next; command != NULL; command = next) {
         next = command->running.next;
-        if (command->sending.state == COMMAND_SENT && sender_is_impatient(owners, command) &&
-            command->sending.epoch == partition->term->epoch) {
+        if (command->sending.state == COMMAND_SENT && sender_is_late(owners, command) &&
+            partition->term->homes.count > 1 && command->sending.epoch == partition->term->epoch) {
             queue_withdraw(owners, partition, command);
             sender_take_back(owners, command, false);
         }

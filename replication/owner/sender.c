@@ -340,6 +340,8 @@ bool sender_is_overdue(const struct owners *owners, const struct command *comman
     if (sending->from.kind == FROM_CLIENT && sending->state != COMMAND_UNFENCED &&
         now_us - sending->created_us < LIFE_US)
         since_us = most(since_us, owners->liveness.late_us);
+    if (sending->state != COMMAND_SENT && sender_is_impatient(owners, command))
+        since_us += owners_timeout_us(owners) / 8; /* an owner may have given it back just now */
     /* The owner sends a large value on, and answers in its own time. */
     return now_us >= since_us + owners_timeout_us(owners) +
                          liveness_delay_us(&owners->liveness, via, since_us) +
@@ -349,7 +351,13 @@ bool sender_is_overdue(const struct owners *owners, const struct command *comman
 bool sender_is_impatient(const struct owners *owners, const struct command *command) {
     return (command->task == TASK_ORDER || command->task == TASK_PUT) && command->r == 1 &&
            command->w == 1 && command->sending.predecessor == NULL &&
+           command->sending.started_us != 0 &&
            owners_now_us(owners) - command->sending.started_us >= owners_timeout_us(owners) / 2;
+}
+
+bool sender_is_late(const struct owners *owners, const struct command *command) {
+    return sender_is_impatient(owners, command) &&
+           owners_now_us(owners) - command->sending.started_us >= owners_timeout_us(owners) / 4 * 3;
 }
 
 static bool may_have_run(const struct owners *owners, const struct command *command) {

@@ -51,6 +51,9 @@ void sender_note_computed(struct owners *owners, struct command *command);
 /* True if it has R=1 and W=1, and has waited for an owner long enough. */
 bool sender_is_impatient(const struct owners *owners, const struct command *command);
 
+/* True if such a one has used three quarters of its time. */
+bool sender_is_late(const struct owners *owners, const struct command *command);
+
 /* True if its time is over. */
 bool sender_is_overdue(const struct owners *owners, const struct command *command);
 

@@ -215,7 +215,15 @@ enum excuse audit_may_be_concurrent(const struct audit *audit, const struct app_
 }
 
 enum excuse audit_may_be_in_part(const struct audit *audit, const struct app_call *call) {
-    return was_unfenced(call->op) ? EXCUSE_NO_OWNER : audit_may_be_concurrent(audit, call);
+    struct node_stats stats;
+    world_stats(audit->world, &stats);
+    if (was_unfenced(call->op)) {
+        return EXCUSE_NO_OWNER;
+    }
+    return excuse_or(audit_may_be_concurrent(audit, call),
+                     stats.logs_begun_anew > 0 && audit_met_a_fault(audit, call->op)
+                         ? EXCUSE_LOG_LOST
+                         : EXCUSE_NONE);
 }
 
 enum excuse audit_may_be_replaced(const struct audit *audit, uint64_t since_us) {

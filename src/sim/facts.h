@@ -49,6 +49,8 @@
       "may be missed until its hints are delivered")                                               \
     X(NO_OWNER, "no majority of the home replicas was in reach", "doc/guarantees.md",              \
       "each side computes on what it has")                                                         \
+    X(LOG_LOST, "two home replicas failed at once, and it was never acknowledged",                 \
+      "doc/guarantees.md", "may exist only on the replica that is out of reach")                   \
     X(SMALL_QUORUMS, "the quorums need not meet", "doc/guarantees.md",                             \
       "With a smaller R or W you get what the numbers say")                                        \
     X(WRONG_CLOCKS, "the nodes' clocks differed", "doc/guarantees.md",                             \
