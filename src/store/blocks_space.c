@@ -12,8 +12,13 @@
 #define MOST 3          /* memtables' limits: no more is taken until the merge is done */
 #define LEAST_MOST_BYTES ((uint64_t)32 << 20)
 
+/* However small the limit on the rows is: with smaller memtables most time goes into merges. */
+#define LEAST_FITTED_BYTES ((uint64_t)8 << 20)
+
 void engine_scale(struct store_blocks *engine) {
-    engine->memtable_limit = reserve_scale(&engine->store.reserve, engine->usual_limit);
+    const struct reserve *reserve = &engine->store.reserve;
+    const uint64_t fitted = most(reserve_fit(reserve, engine->usual_limit), LEAST_FITTED_BYTES);
+    engine->memtable_limit = least(reserve_scale(reserve, engine->usual_limit), fitted);
     engine->journal_limit = engine->memtable_limit * JOURNAL_PER_MEMTABLE;
 }
 
@@ -107,11 +112,24 @@ static void help_merger(struct store_blocks *engine) {
     }
 }
 
+/* True if the files come near twice the limit on the rows. */
+static bool outgrows_limit(struct store_blocks *engine) {
+    const struct reserve *reserve = &engine->store.reserve;
+    if (reserve->limit_bytes == 0 || !engine_may_shrink(engine)) {
+        return false;
+    }
+    const uint64_t bytes = block_writer_taken(&engine->writer.blocks) + reserve->held_bytes +
+                           engine->sides[0].journal.size + engine->sides[1].journal.size +
+                           disk_file_bytes(engine->dir, CATALOGUE_FILE) +
+                           disk_file_bytes(engine->dir, CATALOGUE_FILE "-wal");
+    return bytes / 7 > reserve->limit_bytes / 4;
+}
+
 bool engine_reclaim(struct store_blocks *engine) {
     const struct reserve *reserve = &engine->store.reserve;
     const struct merge_side *active = engine_active(engine);
     help_merger(engine);
-    engine->reclaims |= reserve->state != DISK_OK;
+    engine->reclaims |= reserve->state != DISK_OK || outgrows_limit(engine);
     if (!engine->reclaims) {
         return false;
     }

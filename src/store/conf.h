@@ -32,6 +32,7 @@ struct store_conf {
     /* blocks: preallocated for each journal; 16 MB. sqlite: of the write-ahead log before a
      * checkpoint begins; 64 MB. */
     uint64_t journal_bytes;
+    uint64_t limit_bytes;       /* see store_set_limit */
     uint64_t ignored_hash_bits; /* blocks: rows in memory collide if only these bits differ */
     const char *vfs; /* SQLite's file system; borrowed while the store is open; NULL: the usual */
 };

@@ -479,6 +479,12 @@ bool journal_is_long(const struct journal *journal) {
     return journal->size > 2 * journal->least;
 }
 
+void journal_lower_least(struct journal *journal, uint64_t bytes) {
+    if (bytes >= sizeof zeros && bytes < journal->least) {
+        journal->least = block_end(bytes);
+    }
+}
+
 /* It need not be synced: nothing that is cut off counts, so a start may find either length. */
 void journal_shorten(struct journal *journal) {
     assert(journal->empty);

@@ -121,6 +121,9 @@ bool journal_is_long(const struct journal *journal);
 /* Cuts an empty journal back to what is preallocated. If that fails it stays as it is. */
 void journal_shorten(struct journal *journal);
 
+/* From now on journal_shorten leaves no more than about `bytes`. */
+void journal_lower_least(struct journal *journal, uint64_t bytes);
+
 /* ---- reading what is there ------------------------------------------------------------------------- */
 
 struct journal_record {

@@ -20,6 +20,7 @@
 #include "store/thread.h"
 #include "store/timing.h"
 
+#define LONG_JOURNAL_MEMTABLES 5 /* more than a journal needs for one merge */
 #define RETRY_MS 200
 #define WORK_US 1000 /* between two rests, at least */
 #define REST_MOST_US 10000
@@ -150,7 +151,10 @@ static enum rd_err clear(struct merger *merger, struct merge_side *side) {
         merger->cleared = true;
     }
     const enum rd_err err = journal_reset(&side->journal);
-    if (err == RD_OK && merger->table->policy.reclaims) {
+    const struct table_writer *table = merger->table;
+    const bool is_too_long = table->policy.is_limited &&
+                             side->journal.size > LONG_JOURNAL_MEMTABLES * table->spare_bytes;
+    if (err == RD_OK && (table->policy.reclaims || is_too_long)) {
         journal_shorten(&side->journal);
     }
     return err;
@@ -163,7 +167,7 @@ static void shrink(struct merger *merger, struct merge_side *side) {
     journal_shorten(&side->journal);
     if (!table->shrinking.done) {
         table_writer_shrink(table);
-        if (table->policy.reclaims) {
+        if (table->policy.reclaims || table->policy.is_limited) {
             catalogue_vacuum(&table->catalogue);
         }
         merger->distrust |=

@@ -21,6 +21,7 @@
 #define QUIET_US 1000000
 #define RELEASED_US 10000000
 #define SCALE_SHARE 16 /* of the free space, for a memtable or a log */
+#define LIMIT_SHARE 16 /* of the limit on the rows, for the base, a memtable or a log */
 
 /* What a commit and each of its rows may take in a log, beside keys and values. */
 #define COMMIT_BYTES 4096
@@ -38,8 +39,14 @@ static uint64_t usable_bytes(const struct reserve *reserve) {
     return reserve->free_bytes + reserve->held_bytes;
 }
 
+uint64_t reserve_fit(const struct reserve *reserve, uint64_t usual_bytes) {
+    return reserve->limit_bytes == 0
+               ? usual_bytes
+               : least(usual_bytes, most(reserve->limit_bytes / LIMIT_SHARE, MB));
+}
+
 static uint64_t base_bytes(const struct reserve *reserve) {
-    return least(BASE_BYTES, reserve->total_bytes / 4);
+    return least(reserve_fit(reserve, BASE_BYTES), reserve->total_bytes / 4);
 }
 
 static bool is_known(const struct reserve *reserve) {
@@ -80,9 +87,11 @@ static void resize(struct reserve *reserve, uint64_t bytes) {
 static void hold(struct reserve *reserve, bool may_shrink) {
     const uint64_t needed = reserve->needed_bytes;
     const uint64_t possible = minus(usable_bytes(reserve), MARGIN_BYTES) / MB * MB;
-    const uint64_t wanted = least((needed + needed / 4) / MB * MB, possible);
+    const uint64_t step = reserve->limit_bytes != 0 ? most(needed / 16, MB) : needed / 4;
+    const uint64_t wanted = least((needed + step) / MB * MB, possible);
+    const uint64_t tolerated = wanted + (reserve->limit_bytes != 0 ? wanted / 16 : wanted / 4);
     if (reserve->held_bytes < least(needed, possible) ||
-        (may_shrink && reserve->held_bytes > wanted + wanted / 4)) {
+        (may_shrink && reserve->held_bytes > tolerated)) {
         resize(reserve, wanted);
     }
 }
@@ -97,7 +106,7 @@ void reserve_adjust(struct reserve *reserve) {
         reserve->released_us != 0 && now_us < reserve->released_us + RELEASED_US;
     open_file(reserve, O_CREAT);
     if (reserve->fd >= 0 && (is_quiet || (reserve->state == DISK_OK && !was_released))) {
-        hold(reserve, is_quiet);
+        hold(reserve, is_quiet || reserve->limit_bytes != 0);
     }
 }
 

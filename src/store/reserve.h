@@ -6,7 +6,8 @@
  * the store works on a disk that is low it frees a part of the file, and allocates it again later.
  *
  * The reserve is what the engine needs to finish its work (struct disk_demand), plus 16 MB, twice
- * the largest row that was written, and what tombstones would take more than the keys do. */
+ * the largest row that was written, and what tombstones would take more than the keys do. A store
+ * whose rows are limited to less than 256 MB has less than those 16. */
 #ifndef RD_STORE_RESERVE_H
 #define RD_STORE_RESERVE_H
 
@@ -30,6 +31,7 @@ struct reserve {
     int dir_fd; /* -1: the store has no disk */
     int fd;     /* of the file; -1: it is not open */
     enum disk_state state;
+    uint64_t limit_bytes; /* of the rows, as in store_set_limit; 0: there is none */
 
     /* As of the last measurement. */
     uint64_t measured_us;
@@ -92,6 +94,9 @@ void reserve_note_work(struct reserve *reserve);
 /* Frees half of the file, after a write has found no space. False: nothing became free. Some file
  * systems count blocks even for an empty file. */
 bool reserve_release(struct reserve *reserve);
+
+/* `usual_bytes`, or less if the rows are limited to a small size. */
+uint64_t reserve_fit(const struct reserve *reserve, uint64_t usual_bytes);
 
 /* The size for a memtable or a log that would have `usual_bytes` on a large disk. */
 uint64_t reserve_scale(const struct reserve *reserve, uint64_t usual_bytes);

@@ -3,6 +3,7 @@
 
 #define MANY_RUNS 16
 #define GARBAGE_SHARE 3
+#define LIMITED_GARBAGE_SHARE 4
 #define IDLE_GARBAGE_SHARE 16 /* well above what filters make of new keys by their mistakes */
 #define LOW_DISK_GARBAGE_SHARE 64
 #define USUAL_SECTIONS 64
@@ -81,11 +82,11 @@ static bool is_loose(const struct section *section, unsigned share) {
 }
 
 static unsigned kept_by_wish(const struct section *section, const struct section_plan *plan,
-                             uint64_t most_bytes) {
+                             uint64_t most_bytes, unsigned garbage_share) {
     if (needs_rewriting(section, plan->new_bytes, most_bytes)) {
         return 0;
     }
-    const unsigned kept = kept_for_garbage(section, plan->new_bytes, GARBAGE_SHARE);
+    const unsigned kept = kept_for_garbage(section, plan->new_bytes, garbage_share);
     return kept == section->count && kept >= MANY_RUNS && plan->rows > 0
                ? kept_for_growth(section, plan->new_bytes, 0)
                : kept;
@@ -135,13 +136,15 @@ uint64_t runs_plan(const struct sections *sections, struct runs_policy *policy,
     const uint64_t most_bytes = larger(table_bytes / RUNS_LARGEST_SHARE, 4 * section_bytes);
     const uint64_t budget =
         policy->room != RUNS_ROOM_FOR_MANY ? 0 : RUNS_BUDGET_MEMTABLES * policy->merge_bytes;
+    const unsigned garbage_share = policy->is_limited ? LIMITED_GARBAGE_SHARE : GARBAGE_SHARE;
     const size_t first = policy->turn;
     for (size_t asked = 0; asked < sections->count; asked++) {
         const size_t i = (first + asked) % sections->count;
         const struct section *section = &sections->all[i];
         if (spent <= budget && policy->room != RUNS_ROOM_FOR_NONE) {
             const bool reclaims = policy->reclaims && is_loose(section, LOW_DISK_GARBAGE_SHARE);
-            plans[i].kept = reclaims ? 0 : kept_by_wish(section, &plans[i], most_bytes);
+            plans[i].kept =
+                reclaims ? 0 : kept_by_wish(section, &plans[i], most_bytes, garbage_share);
             plans[i].packs = policy->packs && is_loose(section, IDLE_GARBAGE_SHARE);
             spent += section_run_bytes(section, plans[i].packs ? 0 : plans[i].kept);
             policy->turn = i + 1;

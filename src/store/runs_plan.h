@@ -34,6 +34,7 @@ struct runs_policy {
     uint64_t merge_bytes;    /* its limit now, which is lower on a small disk */
     bool reclaims;           /* the disk is low: very little garbage is reason enough */
     bool packs;              /* the node is idle: little garbage is reason enough */
+    bool is_limited; /* the rows are (store_set_limit): less garbage than usual is reason enough */
     enum runs_room room;
     size_t turn; /* the section that is asked first */
 };

@@ -619,6 +619,10 @@ enum rd_err store_set_fsync(struct store *store, enum store_fsync mode) {
     return store->ops->set_fsync(store, mode);
 }
 
+void store_set_limit(struct store *store, uint64_t bytes) {
+    store->reserve.limit_bytes = bytes;
+}
+
 bool store_sync_behind(struct store *store, uint64_t *ticket) {
     if (*ticket == 0) {
         *ticket = ++store->last_ticket;

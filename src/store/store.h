@@ -163,6 +163,10 @@ uint16_t store_next_leafy(const struct store *store, uint16_t first_slot, uint16
  * before a change to ALWAYS is on disk. Errors: RD_EIO, RD_ENOMEM; the mode is then as before. */
 enum rd_err store_set_fsync(struct store *store, enum store_fsync mode);
 
+/* Says that the caller keeps the rows to about `bytes`; 0: it does not. The store then keeps its
+ * journals, its reserve and the room for the next merge in proportion. */
+void store_set_limit(struct store *store, uint64_t bytes);
+
 /* Brings all that was committed to disk, whatever the mode, and waits for that. May be called from
  * a handler of store_poll. Error: RD_EIO. */
 enum rd_err store_sync(struct store *store);

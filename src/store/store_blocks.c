@@ -82,6 +82,10 @@ static void hand_over(struct store_blocks *engine) {
     engine->writer.may_begin_runs = engine->store.allows_runs;
     engine->writer.spare_bytes = engine->memtable_limit;
     engine->writer.policy.reclaims = engine->store.reserve.state != DISK_OK;
+    engine->writer.policy.is_limited = engine->store.reserve.limit_bytes != 0;
+    if (engine->writer.policy.is_limited) {
+        journal_lower_least(&side->journal, reserve_fit(&engine->store.reserve, JOURNAL_BYTES));
+    }
     reserve_note_work(&engine->store.reserve);
     merger_begin(engine->merger, side);
 }
@@ -530,7 +534,8 @@ static enum rd_err open_journal(struct store_blocks *engine, const struct store_
         .index = i,
         .bytes = conf->journal_bytes != 0
                      ? conf->journal_bytes
-                     : least(JOURNAL_BYTES, engine->store.reserve.total_bytes / DISK_PER_JOURNAL),
+                     : least(reserve_fit(&engine->store.reserve, JOURNAL_BYTES),
+                             engine->store.reserve.total_bytes / DISK_PER_JOURNAL),
         .syncs = conf->fsync == STORE_FSYNC_ALWAYS,
     };
     return journal_open(&journal, &engine->sides[i].journal, reason);
@@ -562,6 +567,7 @@ static enum rd_err open_files(struct store_blocks *engine, const struct store_co
     bool looked = false;
     enum rd_err err = conf->locked ? RD_OK : sqlite_dir_lock(conf->dir, &engine->lock_fd, reason);
     if (err == RD_OK) {
+        store_set_limit(&engine->store, conf->limit_bytes);
         reserve_open(&engine->store.reserve, conf->dir);
         err = writable_try(conf->dir, reason);
     }

@@ -315,7 +315,8 @@ static void update_cache(struct cache *cache, const struct batch *batch) {
 
 /* Fits the log to the free space of the disk. SQLite cuts the file when the log starts over. */
 static void scale_log(struct store_sqlite *engine) {
-    const uint64_t bytes = reserve_scale(&engine->store.reserve, engine->usual_log_bytes);
+    const struct reserve *reserve = &engine->store.reserve;
+    const uint64_t bytes = reserve_fit(reserve, reserve_scale(reserve, engine->usual_log_bytes));
     const uint64_t now = engine->log_bytes;
     char sql[64];
     if (bytes > now - now / 8 && bytes < now + now / 8) {
@@ -538,6 +539,7 @@ enum rd_err store_sqlite_open(const struct store_conf *conf, struct store **out,
         err = sqlite_dir_lock(conf->dir, &engine->lock_fd, reason);
     }
     if (err == RD_OK) {
+        store_set_limit(&engine->store, conf->limit_bytes);
         reserve_open(&engine->store.reserve, conf->dir);
         err = writable_try(conf->dir, reason);
     }

@@ -289,6 +289,10 @@ void table_merge_end(struct table_writer *writer) {
     writer->shrinking = (struct block_shrinking){0};
     if (writer->snapshot.state != SNAPSHOT_READY && table_extent(writer->last, &extent) == RD_OK) {
         block_writer_give_back(&writer->blocks, extent.maps, extent.count, writer->spare_bytes);
+        if (writer->policy.is_limited) {
+            block_writer_limit(&writer->blocks, extent.maps, extent.count,
+                               writer->space.used_bytes + 4 * writer->spare_bytes);
+        }
     }
     table_extent_free(&extent);
 }
