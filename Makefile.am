@@ -38,7 +38,7 @@ UP_TO_REQUESTS = replication/requests/librequests.a $(UP_TO_REPLICA)
 UP_TO_REPAIR = replication/repair/librepair.a $(UP_TO_REQUESTS)
 UP_TO_REBALANCE = replication/rebalance/librebalance.a $(UP_TO_REPAIR)
 UP_TO_REAP = replication/reap/libreap.a $(UP_TO_REBALANCE)
-UP_TO_REPLICATION = replication/libreplication.a replication/owner/libowner.a $(UP_TO_REAP)
+UP_TO_REPLICATION = replication/libreplication.a replication/eviction/libeviction.a replication/owner/libowner.a $(UP_TO_REAP)
 UP_TO_STORE = src/store/libstore.a $(UP_TO_REPLICATION) $(SQLITE_LIBS) $(LZ4_LIBS) $(URING_LIBS) -lpthread
 UP_TO_NET = src/net/libnet.a $(UP_TO_REPLICATION) $(LIBEVENT_LIBS) $(SSL_LIBS) $(URING_LIBS) -lpthread
 UP_TO_SIM = src/sim/libsim.a $(EXEC_LIBS) $(UP_TO_STORE) $(LUA_LIBS) -lm
@@ -66,6 +66,7 @@ include replication/owner/local.mk
 include replication/repair/local.mk
 include replication/rebalance/local.mk
 include replication/reap/local.mk
+include replication/eviction/local.mk
 include replication/local.mk
 include src/net/local.mk
 include src/exec/local.mk

@@ -34,7 +34,8 @@
     X(RD_EAGAIN, "not accepted at this moment; it can be sent again at once")                      \
     X(RD_ELOADING, "the order of a large sorted set is still being read")                          \
     X(RD_ELOCKED, "another program holds the write lock of data.db")                               \
-    X(RD_ENOSPACE, "the disk is full: only writes that remove data are accepted")
+    X(RD_ENOSPACE, "the disk is full: only writes that remove data are accepted")                  \
+    X(RD_EMAXMEMORY, "command not allowed when used memory > 'maxmemory'")
 
 #define RD_ERR_ENUM(name, text) name,
 enum rd_err { RD_ERR_LIST(RD_ERR_ENUM) RD_ERR_COUNT };

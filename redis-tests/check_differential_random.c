@@ -66,7 +66,7 @@ static const struct difference {
     {"OBJECT REFCOUNT ", ":*", ":*", "Redis shares small integers that it has made itself"},
     {"OBJECT ENCODING ", "\"raw\"", "\"*\"", "Redis keeps a value as it was made, by APPEND, say"},
     {"OBJECT ENCODING ", "\"embstr\"", "\"int\"", "likewise, by INCRBYFLOAT"},
-    {"OBJECT FREQ ", "-ERR An LFU *", "-ERR An LFU *", "ours adds that there is no such policy"},
+    {"OBJECT FREQ ", "-ERR An LFU *", "-ERR An LFU *", "ours adds what to set"},
     {"OBJECT IDLETIME ", ":*", ":*", "since the last write, not the last access"},
     {"MEMORY USAGE ", ":*", ":*", "of other structures"},
     {"DUMP ", "\"*\"", "\"*\"", "7.2 writes another version; payloads_go_both_ways reads them"},

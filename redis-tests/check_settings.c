@@ -174,6 +174,24 @@ static void protected_mode(struct client *c) {
     }
 }
 
+/* check_cache.c has the rest. */
+static void maxmemory(struct client *c) {
+    expect(c, "+OK", "SET volatile 1 EX 1000");
+    set(c, "maxmemory", "1");
+    expect_soon(c, "-OOM *", "SET lasting 1");
+    set(c, "maxmemory", "0");
+    expect(c, "+OK", "SET lasting 1");
+}
+
+static void maxmemory_policy(struct client *c) {
+    expect(c, "+OK", "SET volatile 1 EX 1000");
+    set(c, "maxmemory-policy", "volatile-ttl");
+    set(c, "maxmemory", "1");
+    expect_soon(c, ":0", "EXISTS volatile");
+    set(c, "maxmemory", "0");
+    set(c, "maxmemory-policy", "noeviction");
+}
+
 /* One that has much of its own in memory has to go. */
 static void maxmemory_clients(struct client *c) {
     struct raw raw;
@@ -599,6 +617,8 @@ static const struct setting of_one[] = {
     {"notify-keyspace-events", notify_keyspace_events},
     {"tracking-table-max-keys", tracking_table_max_keys},
     {"latency-monitor-threshold", latency_monitor_threshold},
+    {"maxmemory", maxmemory},
+    {"maxmemory-policy", maxmemory_policy},
     {"appendfsync", appendfsync},
     {"tls-auth-clients", tls_auth_clients},
     {"tls-ca-cert-file", tls_ca_cert_file},

@@ -58,7 +58,7 @@ static const struct {
     {"--logfile /nonexistent/log --dir $d", 1, "redynamo-server: */nonexistent/log*"},
     {"--tls-port 6380", 1, "redynamo-server: *tls-port*"},
     {"--replicaof 127.0.0.1 6379", 1, "redynamo-server: *replicaof*"},
-    {"--maxmemory 100mb", 1, "redynamo-server: *maxmemory*"},
+    {"--maxmemory much", 1, "redynamo-server: *maxmemory*"},
     {"--user alice +nosuch --dir $d --port 0", 1, "redynamo-server: *+nosuch*Unknown command*"},
     {"--seed nowhere", 1, "redynamo-server: *seed*"},
     {"--bind 256.0.0.1 --dir $d --port 0", 1, "redynamo-server: *256.0.0.1*"},
@@ -126,7 +126,7 @@ START_TEST(all_mistakes_are_reported_at_once) {
     proc_temp_dir(dir);
     snprintf(file, sizeof file, "%.400s/bad.conf", dir);
     proc_write_file(file,
-                    "nosuch 1\ntimeout 5\ninclude /nonexistent.conf\nport x\nmaxmemory 1gb\n");
+                    "nosuch 1\ntimeout 5\ninclude /nonexistent.conf\nport x\nmaxmemory much\n");
     snprintf(arguments, sizeof arguments, "%s --neither 1 --nor 2", file);
     ck_assert_int_eq(run(&out, arguments), 1);
     ck_assert_msg(line_count(&out) == 6 &&

@@ -165,6 +165,9 @@ EXTRA_DIST += redis-tests/clients/redis_py_tls.py
 check_PROGRAMS += redis-tests/check_topology
 redis_tests_check_topology_LDADD = $(REDIS_TEST_LIBS)
 
+check_PROGRAMS += redis-tests/check_cache
+redis_tests_check_cache_LDADD = $(REDIS_TEST_LIBS)
+
 check_PROGRAMS += redis-tests/check_sentinel
 redis_tests_check_sentinel_LDADD = $(REDIS_TEST_LIBS)
 EXTRA_DIST += redis-tests/clients/sentinel.py redis-tests/clients/sentinel.js redis-tests/clients/sentinel.php

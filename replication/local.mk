@@ -16,6 +16,8 @@ replication_libreplication_a_SOURCES = \
 	replication/node_gossip.c \
 	replication/node_level.c \
 	replication/node_level.h \
+	replication/node_limit.c \
+	replication/node_limit.h \
 	replication/node_notices.c \
 	replication/node_old_keys.c \
 	replication/node_old_keys.h \

@@ -56,6 +56,7 @@ static void init_background(struct node *node, const struct cluster *cluster,
     husks_init(&node->husks, cluster, copies);
     expirations_init(&node->expirations, cluster->core, cluster->placement, copies->own,
                      &node->notices);
+    eviction_init(&node->eviction, &node->co, node->owners);
 }
 
 static enum rd_err init_self(struct node *node) {
@@ -160,6 +161,7 @@ void node_free(struct node **node) {
         return;
     assert(at->magic == NODE_MAGIC && !at->stepping);
     owners_free(at->owners);
+    eviction_free(&at->eviction);
     reap_free(&at->reap);
     husks_free(&at->husks);
     sweeps_free(&at->core.sweeps);
@@ -423,6 +425,8 @@ static void on_timer(struct node *node) {
     send_synced_answers(node);
     if (node->co.parked > 0)
         node->co.parked = requests_parked(&node->co);
+    if (node->next_tick_us <= now || eviction_due_us(&node->eviction) <= now)
+        eviction_run(&node->eviction, has_background(node) && node_is_open(node));
     if (node->next_tick_us <= now && node_is_stuck(node)) {
         node->next_tick_us = now + PEERS_TICK_US; /* the turn's end looks at the disk again */
         claim_tick(&node->claim);
@@ -477,48 +481,40 @@ static void on_timer(struct node *node) {
 
 /* A page of a scan goes to whoever asked for it. */
 static void on_scanned(struct node *node, const struct event *event) {
-    switch ((enum scan_user)(event->store_scanned.token >> SCAN_USER_SHIFT)) {
+    const uint64_t token = event->store_scanned.token;
+    const enum rd_err err = event->store_scanned.err;
+    const struct scanned_row *rows = event->store_scanned.rows;
+    const size_t count = event->store_scanned.count;
+    const bool end = event->store_scanned.end;
+    switch ((enum scan_user)(token >> SCAN_USER_SHIFT)) {
     case SCAN_KEYS:
-        if (!scan_jobs_scanned(&node->scan_jobs, event->store_scanned.token,
-                               event->store_scanned.err, event->store_scanned.rows,
-                               event->store_scanned.count, event->store_scanned.end))
+        if (!scan_jobs_scanned(&node->scan_jobs, token, err, rows, count, end))
             node->core.stats.late_answers++;
         break;
     case SCAN_HINTS:
-        hints_scanned(&node->hints, event->store_scanned.token & SCAN_NUMBER_MASK,
-                      event->store_scanned.err, event->store_scanned.rows,
-                      event->store_scanned.count, event->store_scanned.end);
+        hints_scanned(&node->hints, token & SCAN_NUMBER_MASK, err, rows, count, end);
         break;
     case SCAN_EXCHANGE:
-        exchange_scanned(&node->exchange, event->store_scanned.token, event->store_scanned.err,
-                         event->store_scanned.rows, event->store_scanned.count,
-                         event->store_scanned.end);
+        exchange_scanned(&node->exchange, token, err, rows, count, end);
         break;
     case SCAN_SCRUB:
-        scrub_scanned(&node->scrub, event->store_scanned.token, event->store_scanned.err,
-                      event->store_scanned.rows, event->store_scanned.count,
-                      event->store_scanned.end);
+        scrub_scanned(&node->scrub, token, err, rows, count, end);
         break;
     case SCAN_COUNT:
     case SCAN_REAP:
-        reap_scanned(&node->reap, event->store_scanned.token, event->store_scanned.err,
-                     event->store_scanned.rows, event->store_scanned.count,
-                     event->store_scanned.end);
+        reap_scanned(&node->reap, token, err, rows, count, end);
         break;
     case SCAN_HUSKS:
-        husks_scanned(&node->husks, event->store_scanned.token, event->store_scanned.err,
-                      event->store_scanned.rows, event->store_scanned.count,
-                      event->store_scanned.end);
+        husks_scanned(&node->husks, token, err, rows, count, end);
         break;
     case SCAN_LEFTOVERS:
-        leftovers_scanned(&node->leftovers, event->store_scanned.token, event->store_scanned.err,
-                          event->store_scanned.rows, event->store_scanned.count,
-                          event->store_scanned.end);
+        leftovers_scanned(&node->leftovers, token, err, rows, count, end);
         break;
     case SCAN_EXPIRATIONS:
-        expirations_scanned(&node->expirations, event->store_scanned.token,
-                            event->store_scanned.err, event->store_scanned.rows,
-                            event->store_scanned.count, event->store_scanned.end);
+        expirations_scanned(&node->expirations, token, err, rows, count, end);
+        break;
+    case SCAN_CENSUS:
+        eviction_scanned(&node->eviction, token, err, rows, count, end);
         break;
     case SCAN_NOBODY:
         node->core.stats.late_answers++;
@@ -587,6 +583,8 @@ static void on_turn_end(struct node *node) {
     size_t first = core->effects->count;
     size_t rows = replica_flush(&node->replica, batch.token, &bytes);
     rows += replica_flush(&node->hints.copies, batch.token, &bytes);
+    if (core->limit.bytes != 0)
+        eviction_note_writes(&node->eviction, first);
     if (expirations_wanted(&node->expirations))
         node_notice_rows(node, first);
     batch.users = must_store_users(node) && users_flush(&node->users);
@@ -771,6 +769,8 @@ uint64_t node_deadline_us(const struct node *node) {
         due = requests_due_us(&node->co);
     if (owners_due_us(node->owners) < due)
         due = owners_due_us(node->owners);
+    if (eviction_due_us(&node->eviction) < due)
+        due = eviction_due_us(&node->eviction);
     if (node->compares.due_us < due)
         due = node->compares.due_us;
     if (synced_answers_are_due(&node->synced_answers, due))

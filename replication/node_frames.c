@@ -307,6 +307,8 @@ static enum rd_err dispatch_to_clients(struct node *node, const struct link *lin
     case WIRE_DELAY:
         on_delay(node, link->member, msg);
         return RD_OK;
+    case WIRE_USAGE:
+        return reports_take(&node->eviction.reports, link->member, msg);
     case WIRE_DISK:
         node_on_disk(node, link->member, msg);
         return RD_OK;

@@ -14,6 +14,7 @@
 #include "replication/cluster/synced_answers.h"
 #include "replication/cluster/users.h"
 #include "replication/core/core.h"
+#include "replication/eviction/eviction.h"
 #include "replication/node.h"
 #include "replication/node_clock.h"
 #include "replication/node_time.h"
@@ -112,6 +113,7 @@ struct node {
     struct reap reap;
     struct husks husks;
     struct expirations expirations;
+    struct eviction eviction;
     struct transfer transfer;
     uint64_t tell_transfers_us; /* when the log hears next how far they are */
     struct leftovers leftovers;

@@ -96,7 +96,7 @@ bool identity_reserve(struct identity *identity, uint64_t generation) {
 /* ---- the age --------------------------------------------------------------------------------------- */
 
 static uint64_t half_grace_ms(const struct core *core) {
-    uint64_t half = core->conf.tombstone_grace_ms / 2;
+    uint64_t half = core_grace_ms(core) / 2;
     return half > SHORTEST_AGE_MS ? half : SHORTEST_AGE_MS;
 }
 

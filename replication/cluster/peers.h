@@ -83,11 +83,13 @@ struct peer {                         /* by member index */
     bool stops;             /* its process has said STOPPING (node_stop.h) */
     bool lets_go;           /* it has answered this node's STOPPING */
     struct watch watch;
-    enum watch_state said;  /* the state that the log has heard of */
-    uint64_t checked_us;    /* when peers_check_on probed it last */
-    uint64_t process;       /* that had the last ready link, */
-    uint64_t met_us;        /* and when it had its first one */
-    uint64_t full_until_us; /* its disk counts as full until then (node_disk.h) */
+    enum watch_state said;   /* the state that the log has heard of */
+    uint64_t checked_us;     /* when peers_check_on probed it last */
+    uint64_t process;        /* that had the last ready link, */
+    uint64_t met_us;         /* and when it had its first one */
+    uint64_t full_until_us;  /* its disk counts as full until then (node_disk.h) */
+    uint8_t limit_state;     /* bits of enum limit_state, as it has said last, */
+    uint64_t limit_until_us; /* which hold until then (eviction/reports.h) */
 
     struct latency_counts times; /* of its answers to reads and writes */
 };
@@ -282,6 +284,13 @@ static inline bool peers_is_full(const struct peers *peers, uint16_t member) {
         return peers->core->disk_state == DISK_FULL;
     return member < peers->peer_count &&
            peers->core->now.mono_us < peers->peers[member].full_until_us;
+}
+
+/* What is known of the member's `maxmemory`: bits of enum limit_state. */
+static inline uint8_t peers_limit_state(const struct peers *peers, uint16_t member) {
+    if (member == MEMBER_SELF)
+        return peers->core->limit.own_state;
+    return member < peers->peer_count ? peers->peers[member].limit_state : 0;
 }
 
 /* The protocol of the link over which a frame for `member` goes now: the newest that both know, from NODE_PROTOCOL_OLDEST to NODE_PROTOCOL_NEWEST; 0: there

@@ -8,6 +8,7 @@
 #include "base/bounds.h"
 #include "base/prng.h"
 #include "replication/core/effects.h"
+#include "replication/core/memory_limit.h"
 #include "replication/core/message.h"
 #include "replication/core/node_conf.h"
 #include "replication/core/node_stats.h"
@@ -75,7 +76,14 @@ struct core {
     struct rankings rankings;
     struct page_counts page_counts;
     struct lapse_times lapse_times;
+    struct memory_limit limit;
 };
+
+/* For how long a deletion is remembered at least. A cache cannot keep a row for each key that it has
+ * evicted, so there it is forgotten as soon as that is proved safe. */
+static inline uint64_t core_grace_ms(const struct core *core) {
+    return (core->limit.cluster_state & LIMIT_EVICTS) != 0 ? 0 : core->conf.tombstone_grace_ms;
+}
 
 /* How much longer than request-timeout what was asked at `since_us` may take, for large values and
  * slow disks. */
@@ -114,6 +122,7 @@ enum scan_user {
     SCAN_HUSKS,
     SCAN_LEFTOVERS,
     SCAN_EXPIRATIONS,
+    SCAN_CENSUS,
     SCAN_COUNT
 };
 #define SCAN_USER_SHIFT 56

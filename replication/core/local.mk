@@ -15,12 +15,15 @@ replication_core_libcore_a_SOURCES = \
 	replication/core/effects.h \
 	replication/core/flow.c \
 	replication/core/flow.h \
+	replication/core/key_usage.c \
+	replication/core/key_usage.h \
 	replication/core/latency.c \
 	replication/core/latency.h \
 	replication/core/lent.c \
 	replication/core/lent.h \
 	replication/core/level.c \
 	replication/core/level.h \
+	replication/core/memory_limit.h \
 	replication/core/message.h \
 	replication/core/notice.h \
 	replication/core/node_conf.h \

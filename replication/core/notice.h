@@ -24,7 +24,8 @@ enum notice_kind {
     NOTICE_SUBSCRIBERS_KNOWN, /* the other nodes have all counts up to `change` */
     NOTICE_CHANGED, /* a replica has another copy of each of `keys`, or its copy has expired */
     NOTICE_EXPIRED, /* `keys` have expired, and this node is the one to announce that */
-    NOTICE_FIELDS_EXPIRED /* the same of fields in the hashes `keys` */
+    NOTICE_FIELDS_EXPIRED, /* the same of fields in the hashes `keys` */
+    NOTICE_EVICTED         /* this node has evicted `keys` */
 };
 
 struct notice {

@@ -24,5 +24,5 @@ void rmw_place_change(struct rmw_place *place, const struct rmw_output *out, uin
     place->expires_ms = there ? out->expires_ms : 0;
     place->version = there ? place->version + step : 0;
     place->history += step;
-    place->written_ms = 0;
+    place->use.used_ms = 0;
 }

@@ -18,6 +18,7 @@
 #include "base/blob.h"
 #include "base/buf.h"
 #include "base/err.h"
+#include "replication/core/memory_limit.h"
 #include "replication/values/amount.h"
 #include "resp/slice.h"
 
@@ -35,7 +36,7 @@ struct rmw_place {
     struct elements *
         elements; /* of a collection, as `value`; borrowed. NULL: nothing here may become a collection */
     uint64_t expires_ms; /* of that key; 0: never */
-    uint64_t written_ms; /* when it was written; 0: just now */
+    struct key_use use;
     uint64_t
         version; /* names the write that made what was read (dot_name); 0: there is no such key */
     uint64_t
@@ -51,7 +52,7 @@ struct rmw_input {
     struct blob *value;       /* what a reader would see; NULL: there is no such string. Borrowed */
     struct elements *elements; /* the same of a collection, as of a place */
     uint64_t expires_ms;       /* of that key; 0: never */
-    uint64_t written_ms;       /* as of a place */
+    struct key_use use;
     struct rmw_place
         *places; /* of the keys that the order names, sorted; NULL: one key, as above */
     size_t place_count;

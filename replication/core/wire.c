@@ -177,6 +177,7 @@ static const struct form forms[WIRE_KINDS] = {
                               {NUM(subscribers.number)}},
     [WIRE_DISK] = {NAME_SINCE(WIRE_DISK_SINCE, "DISK"), {NUM(disk.full), NUM(disk.commit_ms)}},
     [WIRE_OWNERS] = {NAME_SINCE(WIRE_OWNERS_SINCE, "OWNERS"), {BYTES(owners.messages)}},
+    [WIRE_USAGE] = {NAME_SINCE(WIRE_USAGE_SINCE, "USAGE"), {NUM(usage.state), BYTES(usage.reads)}},
 };
 
 const char *wire_name(enum wire_kind kind) {

@@ -105,6 +105,8 @@ enum wire_kind {
     WIRE_DISK,
     /* owners of partitions, their followers and senders (owner/message.h), from 16 on */
     WIRE_OWNERS,
+    /* maxmemory, and keys that were read (eviction/reports.h), from 16 on */
+    WIRE_USAGE,
     WIRE_KINDS
 };
 
@@ -157,6 +159,7 @@ struct wire_hello {
 #define WIRE_SUBSCRIBERS_SINCE 15
 #define WIRE_DISK_SINCE 15
 #define WIRE_OWNERS_SINCE 16
+#define WIRE_USAGE_SINCE 16
 
 /* What a READ wants of a long collection: all, only RD_ETOOBIG, or that and its digest. */
 enum wire_brief { WIRE_WHOLE, WIRE_BRIEF, WIRE_BY_DIGEST };
@@ -426,6 +429,10 @@ struct wire_msg {
         struct {
             struct resp_slice messages;
         } owners;
+        struct {
+            uint64_t state;          /* bits of enum limit_state */
+            struct resp_slice reads; /* keys, as client_reply_add_key packs them */
+        } usage;
         struct {
             uint64_t process; /* that stops, as in its handshake */
         } stopping;           /* STOPPING, STOPPING-ANSWER */

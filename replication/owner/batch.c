@@ -10,6 +10,7 @@
 #include "replication/owner/pages.h"
 #include "replication/replica/new_object.h"
 #include "replication/requests/disk_space.h"
+#include "replication/requests/over_limit.h"
 #include "replication/requests/together.h"
 #include "replication/values/key_order.h"
 
@@ -183,6 +184,11 @@ static void compute_put(const struct batch *batch, struct command *command, stru
     rmw_place_change(&draft->place, &out, core_of(batch)->now.wall_us / 1000);
 }
 
+static bool is_outdated_eviction(const struct command *command, const struct draft *draft) {
+    return command->if_digest != 0 && draft_exists(draft) &&
+           (draft->has_changed || draft->digest != command->if_digest);
+}
+
 static enum rd_err compute(struct batch *batch, struct command *command, struct rmw_output *out) {
     struct draft *first = command->running.keys[0]->draft;
     switch (command->task) {
@@ -190,6 +196,8 @@ static enum rd_err compute(struct batch *batch, struct command *command, struct 
         command->result.existed = command->only_reads && draft_exists(first);
         return compute_order(batch, command, out);
     case TASK_PUT:
+        if (is_outdated_eviction(command, first))
+            return RD_EEXIST;
         compute_put(batch, command, first);
         return RD_OK;
     case TASK_ADOPT:
@@ -315,7 +323,7 @@ static bool only_restores(const struct batch *batch) {
     return true;
 }
 
-/* Errors: of the elements, RD_ENOSPACE, RD_EOLDNODES. */
+/* Errors: of the elements, RD_ENOSPACE, RD_EMAXMEMORY, RD_EOLDNODES. */
 static enum rd_err conclude_draft(struct batch *batch, struct draft *draft) {
     const struct coordinator *co = batch->owners->co;
     const enum rd_err err = draft_conclude(draft, co);
@@ -324,6 +332,9 @@ static enum rd_err conclude_draft(struct batch *batch, struct draft *draft) {
     if (disk_space_is_short(co) && draft_adds_data(draft) && !only_restores(batch) &&
         disk_space_refuses(co, batch->partition->number, batch->w))
         return RD_ENOSPACE;
+    if (over_limit_anywhere(co->core) && draft_adds_data(draft) && !only_restores(batch) &&
+        over_limit_refuses(co, batch->partition->number, draft->place.key))
+        return RD_EMAXMEMORY;
     if (birth_use_level(co->birth, (enum level)most(draft_level(draft), batch->level),
                         batch->owners->why))
         return RD_OK;

@@ -105,7 +105,7 @@ void command_pack(struct packer *packer, const struct command *command) {
     const struct blob *order = command->order;
     const bool has_options =
         (command->expires_ms | command->waits_us | command->behind_us | command->reserves_ms |
-         command->awaited_at | command->sweep_kind) != 0;
+         command->awaited_at | command->sweep_kind | command->if_digest) != 0;
     pack_number(packer, (order != NULL ? HAS_ORDER : 0) | (command->only_reads ? ONLY_READS : 0) |
                             (command->monotonic ? MONOTONIC : 0) |
                             (command->keeps_reply ? KEEPS_REPLY : 0) |
@@ -128,6 +128,7 @@ void command_pack(struct packer *packer, const struct command *command) {
     pack_number(packer, command->reserves_ms);
     pack_number(packer, command->awaited_at);
     pack_number(packer, command->sweep_kind);
+    pack_number(packer, command->if_digest);
 }
 
 static void unpack_options(struct unpacker *unpacker, struct command *out) {
@@ -137,6 +138,7 @@ static void unpack_options(struct unpacker *unpacker, struct command *out) {
     out->reserves_ms = (uint32_t)unpack_number(unpacker, UINT32_MAX);
     out->awaited_at = (uint8_t)unpack_number(unpacker, UINT8_MAX);
     out->sweep_kind = (uint8_t)unpack_number(unpacker, UINT8_MAX);
+    out->if_digest = unpack_number(unpacker, UINT64_MAX);
 }
 
 static bool is_well_formed(const struct command *command, bool has_order) {
@@ -144,6 +146,7 @@ static bool is_well_formed(const struct command *command, bool has_order) {
     return command->id != 0 && command->r != 0 && command->w != 0 && (has_order || !needs_order) &&
            (command->task == TASK_ORDER ||
             (!command->only_reads && buf_len(&command->others) == 0)) &&
+           (command->if_digest == 0 || (command->task == TASK_PUT && !has_order)) &&
            (command->task != TASK_SWEEP || page_kind_is_paged(command->sweep_kind));
 }
 

@@ -101,6 +101,7 @@ struct command {
     struct blob *order; /* a reference, or NULL */
     struct buf others;  /* this and the next ones as in struct client_request */
     uint64_t expires_ms;
+    uint64_t if_digest; /* not 0: an eviction, a TASK_PUT that deletes only this very object */
     uint64_t waits_us, behind_us;
     uint64_t connection;
     uint32_t reserves_ms;

@@ -93,11 +93,12 @@ enum rd_err draft_open(struct draft *draft, const struct working_set *keys, bool
     if (err != RD_OK)
         return err;
     draft->is_counter = counter_is_string(&draft->basis);
+    place->use.used_ms = winner != NULL ? collection_written_ms(&draft->basis, winner) : 0;
+    (void)memory_limit_find_use(&keys->co->core->limit, place->key, now_ms, &place->use);
     if (winner == NULL) {
         place->history = version_name(&draft->basis.version);
         return RD_OK;
     }
-    place->written_ms = collection_written_ms(&draft->basis, winner);
     if (winner->kind == KIND_STRING)
         return open_string(draft, now_ms);
     place->version = draft->digest != 0 ? draft->digest : collection_version(&draft->basis, winner);

@@ -1,4 +1,4 @@
-/* Sweeps and renewals, until they become commands. See duties.h. */
+/* Sweeps, renewals and evictions, until they become commands. See duties.h. */
 #include "replication/owner/duties.h"
 
 #include "replication/owner/sender.h"
@@ -29,28 +29,57 @@ static enum duty duty_of(const struct owners *owners, uint16_t partition) {
     return can ? DUTY_NOW : DUTY_LATER;
 }
 
-/* Submits the command if that is this node's duty now. */
-static enum duty begin(struct owners *owners, struct blob *key, enum task task, uint8_t kind) {
+/* A command on `key` that nobody waits for. NULL without memory. */
+static struct command *new_command(struct owners *owners, struct blob *key, enum task task) {
     const struct node_conf *conf = &owners->core->conf;
     const uint16_t slot = slot_of_key(conf->partitioner, key->bytes, key->len);
     const uint16_t partition = slot_partition(slot, conf->partitions);
-    const enum duty duty = duty_of(owners, partition);
-    if (duty != DUTY_NOW)
-        return duty;
     struct command *command =
         partition_open(owners, partition) != NULL ? command_new(&owners->commands) : NULL;
     if (command == NULL)
-        return DUTY_LATER;
+        return NULL;
     command->task = task;
-    command->sweep_kind = kind;
     command->key = blob_ref(key);
     command->slot = slot;
     command->partition = partition;
     command->r = (uint8_t)conf->r;
     command->w = (uint8_t)conf->w;
     command->sending.from.kind = FROM_NOBODY;
+    return command;
+}
+
+/* Submits the command if that is this node's duty now. */
+static enum duty begin(struct owners *owners, struct blob *key, enum task task, uint8_t kind) {
+    const struct resp_slice name = {key->bytes, key->len};
+    const enum duty duty = duty_of(owners, node_conf_partition(&owners->core->conf, name));
+    if (duty != DUTY_NOW)
+        return duty;
+    struct command *command = new_command(owners, key, task);
+    if (command == NULL)
+        return DUTY_LATER;
+    command->sweep_kind = kind;
     sender_submit(owners, command);
     return DUTY_NOW;
+}
+
+void owners_set_evicted(struct owners *owners, owners_evicted_fn *evicted, void *arg) {
+    owners->evicted = evicted;
+    owners->evicted_arg = arg;
+}
+
+void owners_evict(struct owners *owners, struct resp_slice key, uint64_t digest) {
+    struct blob *name = NULL;
+    struct command *command =
+        blob_new(key.data, key.len, &name) == RD_OK ? new_command(owners, name, TASK_PUT) : NULL;
+    blob_unref(name);
+    if (command == NULL) {
+        owners->evicted(owners->evicted_arg, key, digest, EVICTION_FAILED);
+        return;
+    }
+    command->if_digest = digest;
+    command->level = level_of_key(key);
+    command->r = command->w; /* as a DEL */
+    sender_submit(owners, command);
 }
 
 static void tick_sweeps(struct owners *owners) {

@@ -1,5 +1,6 @@
 /* Commands that a node gives itself, as the first home replica of a key, while all are online:
- * sweeps of dead elements in pages (core/sweeps.h), and renewals (core/renewals.h). */
+ * sweeps of dead elements in pages (core/sweeps.h), and renewals (core/renewals.h). Evictions
+ * (owners_evict) are begun here too, by any home replica. */
 #ifndef RD_REPLICATION_OWNER_DUTIES_H
 #define RD_REPLICATION_OWNER_DUTIES_H
 

@@ -55,6 +55,23 @@ void owners_continue(struct owners *owners, const struct client_request *client)
 bool owners_has_fresh(const struct owners *owners);
 bool owners_has_many(const struct owners *owners);
 
+enum eviction_outcome {
+    EVICTION_DONE,
+    EVICTION_ABSENT, /* the key was deleted before, or has expired */
+    EVICTION_FAILED  /* it has been written since, or too few replicas could be reached */
+};
+
+/* Is told how an eviction has ended. `key` is borrowed. */
+typedef void owners_evicted_fn(void *arg, struct resp_slice key, uint64_t digest,
+                               enum eviction_outcome outcome);
+
+/* Says who that is, before the first eviction. Borrows `arg`. */
+void owners_set_evicted(struct owners *owners, owners_evicted_fn *evicted, void *arg);
+
+/* Deletes `key` (copied) on all replicas, if its object has this digest, which is not 0. The
+ * outcome is told once, perhaps before this returns. */
+void owners_evict(struct owners *owners, struct resp_slice key, uint64_t digest);
+
 /* ---- events ---------------------------------------------------------------------------------- */
 
 /* Takes the messages of an OWNERS frame. Error: RD_EPROTO. */

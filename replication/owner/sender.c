@@ -254,6 +254,11 @@ static void end_chore(struct owners *owners, const struct command *command) {
             sweeps_add(&owners->core->sweeps, key, (enum kind)command->sweep_kind);
     } else if (command->task == TASK_RENEW && (err == RD_ENOQUORUM || err == RD_EUNKNOWN)) {
         renewals_add(&owners->core->renewals, key);
+    } else if (command->if_digest != 0) {
+        const enum eviction_outcome done =
+            command->result.existed ? EVICTION_DONE : EVICTION_ABSENT;
+        owners->evicted(owners->evicted_arg, key, command->if_digest,
+                        err != RD_OK ? EVICTION_FAILED : done);
     }
 }
 

@@ -6,6 +6,7 @@
 #include "replication/owner/liveness.h"
 #include "replication/owner/oplog.h"
 #include "replication/owner/outbox.h"
+#include "replication/owner/owners.h"
 
 struct candidacy;
 struct refresh;
@@ -134,6 +135,8 @@ struct owners {
     struct command *resting;               /* list */
     struct refresh *refreshes;             /* list, owned */
     char why[BIRTH_WHY_BYTES];             /* room for the sentence of RD_EOLDNODES */
+    owners_evicted_fn *evicted;
+    void *evicted_arg;
     struct pool spare_drafts;
     struct command_set commands;
     struct working_set keys;

@@ -13,7 +13,7 @@
 
 #define PAGE_BYTES 1048576
 #define ROW_COST 64
-#define LOW_DISK_GRACE_MS 60000   /* for a wrong clock to be set right, as with husks */
+#define CLOCK_GRACE_MS 60000      /* for a wrong clock to be set right, as with husks */
 #define PAUSE_US 5000000          /* between two passes; */
 #define SHORT_PAUSE_US 1000000    /* if something was forgotten: more may be due by now; */
 #define LONGEST_PAUSE_US 20000000 /* if the last ones came to nothing */
@@ -81,12 +81,15 @@ static void send_fence(struct reap *reap) {
 
 /* ---- the walk --------------------------------------------------------------------------------------- */
 
-/* The grace is for other members' old disks. A node without any need not let it fill its own. */
-static uint64_t due_before_ms(const struct reap *reap) {
+/* The grace is for other members' old disks. A node without any need not let it fill its own. A
+ * value that `expires` has some also in a cache. */
+static uint64_t due_before_ms(const struct reap *reap, bool expires) {
     uint64_t wall_ms = reap->core->now.wall_us / 1000;
-    uint64_t grace_ms = reap->core->conf.tombstone_grace_ms;
+    uint64_t grace_ms = core_grace_ms(reap->core);
+    if (expires)
+        grace_ms = most(grace_ms, least(reap->core->conf.tombstone_grace_ms, CLOCK_GRACE_MS));
     if (reap->members->count == 1 && reap->core->disk_state != DISK_OK)
-        grace_ms = least(grace_ms, LOW_DISK_GRACE_MS);
+        grace_ms = least(grace_ms, CLOCK_GRACE_MS);
     return wall_ms > grace_ms ? wall_ms - grace_ms : 1;
 }
 
@@ -97,8 +100,8 @@ static void spend_row(struct reap *reap, const struct scanned_row *row) {
 
 static void ask_page(struct reap *reap) {
     bool counting = reap->core->tombstones.counting;
-    due_walk_ask(&reap->walk, reap->core, counting ? INT64_MAX : due_before_ms(reap), SCAN_MAX_ROWS,
-                 PAGE_BYTES);
+    due_walk_ask(&reap->walk, reap->core, counting ? INT64_MAX : due_before_ms(reap, false),
+                 SCAN_MAX_ROWS, PAGE_BYTES);
 }
 
 /* The walk has met all rows, and the last round is over. */
@@ -142,7 +145,6 @@ static bool forget_at_once(struct reap *reap, const struct scanned_row *row,
 static bool take_row(struct reap *reap, const struct scanned_row *row) {
     const struct node_conf *conf = &reap->core->conf;
     uint16_t partition = slot_partition(row->slot, conf->partitions);
-    uint64_t before_ms = due_before_ms(reap);
     struct object object;
     bool taken = true;
     spend_row(reap, row);
@@ -150,6 +152,7 @@ static bool take_row(struct reap *reap, const struct scanned_row *row) {
     if (!(drives(reap, partition) || early) || row->value == NULL ||
         object_decode_stored(row->value, &object) != RD_OK)
         return true; /* not ours, or damaged: others see to that */
+    uint64_t before_ms = due_before_ms(reap, object.count > 0);
     /* A deletion's stamp may be from the future; the row knows since when it is here. */
     uint64_t gone_ms = object.count == 0 ? row->due_ms : shrink_gone_ms(&object);
     bool gone = gone_ms != 0 && gone_ms <= before_ms;
@@ -265,13 +268,13 @@ void reap_wake(struct reap *reap) {
 }
 
 void reap_slice(struct reap *reap) {
-    if (reap->core->disk_state != DISK_OK)
+    if (reap->core->disk_state != DISK_OK || reap_is_for_cache(reap))
         reap->next_slice_us = now_us(reap); /* the space is needed, however busy the machine is */
     reap->slice =
         REAP_SLICE * budget_pulse(reap->budget, &reap->next_slice_us, now_us(reap)) / 256 + 1;
     reap->busy = reap_part_slice(reap) || reap->walk.walking;
     if (reap->walk.walking && !reap->walk.scanning && reap_round_may_begin(reap) &&
-        budget_open(reap->budget, now_us(reap)))
+        reap_has_budget(reap))
         ask_page(reap);
 }
 

@@ -213,7 +213,7 @@ static void replace_item(struct reap *reap, struct reap_part *part, uint32_t ind
 /* Goes on with the step as far as it can without waiting. */
 static void pump(struct reap *reap, struct reap_part *part) {
     while (part->next < part->count && part->open < REAP_WINDOW && reap->slice > 0 &&
-           budget_open(reap->budget, now_us(reap))) {
+           reap_has_budget(reap)) {
         uint32_t index = part->next++;
         uint64_t asked = reap->replica->next_token;
         if (part->step == REAP_REPLACE)

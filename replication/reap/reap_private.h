@@ -128,4 +128,14 @@ void reap_wake(struct reap *reap);
 /* Encodes, counts and sends; false if `member` (another one) is out of reach or memory is out. */
 bool reap_say(struct reap *reap, uint16_t member, const struct wire_msg *msg);
 
+/* In a cache each new key leaves a tombstone, so forgetting must keep up with the clients. */
+static inline bool reap_is_for_cache(const struct reap *reap) {
+    return (reap->core->limit.cluster_state & LIMIT_EVICTS) != 0;
+}
+
+/* True if more work may begin now. */
+static inline bool reap_has_budget(struct reap *reap) {
+    return reap_is_for_cache(reap) || budget_open(reap->budget, reap->core->now.mono_us);
+}
+
 #endif

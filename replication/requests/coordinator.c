@@ -381,6 +381,9 @@ static void answer_peer(struct coordinator *co, const struct requester *from,
     if (msg.forward_answer.err == RD_ENOSPACE &&
         peers_protocol(co->peers, from->member) < WIRE_DISK_SINCE)
         msg.forward_answer.err = RD_EFULL; /* the one that it knows as -DISKFULL */
+    if (msg.forward_answer.err == RD_EMAXMEMORY &&
+        peers_protocol(co->peers, from->member) < WIRE_USAGE_SINCE)
+        msg.forward_answer.err = RD_EFULL;
     msg.forward_answer.handled = handled;
     if (reply != NULL) {
         msg.forward_answer.existed = reply->existed;

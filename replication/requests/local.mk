@@ -34,6 +34,7 @@ replication_requests_librequests_a_SOURCES = \
 	replication/requests/op_write.h \
 	replication/requests/op_write_targets.c \
 	replication/requests/op_write_targets.h \
+	replication/requests/over_limit.h \
 	replication/requests/read_repair.c \
 	replication/requests/read_repair.h \
 	replication/requests/requests.c \

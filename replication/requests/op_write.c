@@ -6,6 +6,7 @@
 #include "replication/replica/new_object.h"
 #include "replication/requests/coordinator.h"
 #include "replication/requests/disk_space.h"
+#include "replication/requests/over_limit.h"
 #include "replication/values/key_order.h"
 
 void op_write_release(struct request *request) {
@@ -232,6 +233,9 @@ static enum rd_err make_next(struct coordinator *co, struct request *request,
     if (disk_space_is_short(co) && op->round == 1 && !op->sent && order->value != NULL &&
         disk_space_refuses(co, request->partition, order->w))
         return RD_ENOSPACE;
+    if (over_limit_anywhere(co->core) && op->round == 1 && !op->sent && order->value != NULL &&
+        over_limit_refuses(co, request->partition, replica_name(entry).key))
+        return RD_EMAXMEMORY;
     if (order->value == NULL && object_winner(next, co->core->now.wall_us / 1000) != NULL)
         op->existed = true;
     enum rd_err err = new_object_make(co->core, &change, next, &op->dot);

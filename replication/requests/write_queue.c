@@ -7,6 +7,7 @@
 #include "replication/core/lent.h"
 #include "replication/replica/new_object.h"
 #include "replication/requests/coordinator.h"
+#include "replication/requests/over_limit.h"
 #include "replication/requests/write_begin.h"
 #include "replication/values/bundle.h"
 #include "replication/values/delta.h"
@@ -62,7 +63,7 @@ static bool let_wait(struct write_queue *queue, const struct client_request *cli
     /* where others are to be asked, and no row is in memory, it would wait for nothing */
     bool gains = write->alone || core->view.prefetch != NULL;
     if (!coordinator_is_home(co, partition) || !gains || core->store_err != RD_OK ||
-        core->disk_state == DISK_FULL ||
+        core->disk_state == DISK_FULL || over_limit_anywhere(core) ||
         blob_new(client->key, client->key_len, &write->key) != RD_OK)
         return false;
     assert(queue->waiting_count < WRITE_QUEUE_MAX);

@@ -143,6 +143,7 @@ src_server_clients_libclients_a_SOURCES = \
 	src/server/clients/dispatch.c src/server/clients/dispatch.h \
 	src/server/clients/invalidation.c src/server/clients/invalidation.h \
 	src/server/clients/key_timers.c src/server/clients/key_timers.h \
+	src/server/clients/key_reads.c src/server/clients/key_reads.h \
 	src/server/clients/keyspace.c src/server/clients/keyspace.h \
 	src/server/clients/call_order.c src/server/clients/call_order.h \
 	src/server/clients/call_count.c src/server/clients/call_requests.c \

@@ -39,6 +39,7 @@ struct server_counters {
     uint64_t errors_replied;
     uint64_t input_bytes, output_bytes;
     uint64_t keyspace_hits, keyspace_misses;
+    uint64_t evicted_keys;
     uint64_t query_limit_disconnects, output_limit_disconnects;
     uint64_t large_values_delayed;
 };

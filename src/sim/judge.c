@@ -65,6 +65,7 @@ bool judge_maybe_happened(const struct op *op) {
     case RD_EOLDNODES:
     case RD_ELOADING:
     case RD_ENOSPACE:
+    case RD_EMAXMEMORY:
         return false;
     default:
         return true;

@@ -65,6 +65,7 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/scenario_merged.c \
 	src/sim/scenario_share.c \
 	src/sim/stage.c src/sim/stage.h \
+	src/sim/scenario_cache.c \
 	src/sim/scenario_list_owners.c \
 	src/sim/scenario_takeovers.c \
 	src/sim/scenario_senders.c \

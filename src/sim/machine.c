@@ -231,6 +231,10 @@ static void count_notice(struct world_notices *counts, const struct notice *noti
     counts->changed += notice->kind == NOTICE_CHANGED;
     counts->all_changed += notice->kind == NOTICE_ALL_CHANGED;
     counts->expired += notice->kind == NOTICE_EXPIRED;
+    struct resp_slice key;
+    for (size_t at = 0;
+         notice->kind == NOTICE_EVICTED && client_reply_next_key(&notice->keys, &at, &key);)
+        counts->evicted++;
     counts->classes = notice->kind == NOTICE_CLASSES ? notice->classes : counts->classes;
 }
 

@@ -20,6 +20,7 @@ struct scenario {
 /* The lists that they are kept in. Static storage. */
 const struct scenario *scenario_list_core(size_t *count);
 const struct scenario *scenario_list_types(size_t *count);
+const struct scenario *scenario_list_cache(size_t *count);
 const struct scenario *scenario_list_owners(size_t *count);
 
 /* How many there are in all lists. */

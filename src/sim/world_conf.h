@@ -51,6 +51,7 @@ struct world_hooks {
 /* What a node has been told for its clients (EFF_NOTICE), over all its lives. */
 struct world_notices {
     uint64_t changed, all_changed, expired; /* how many notices of each kind */
+    uint64_t evicted;                       /* how many keys */
     uint64_t classes;                       /* of the last NOTICE_CLASSES */
 };
 

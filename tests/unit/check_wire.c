@@ -79,6 +79,7 @@ static const struct {
     [WIRE_SUBSCRIBERS_ACK] = {"SUBSCRIBERS-ACK", "n"},
     [WIRE_DISK] = {"DISK", "nn"},
     [WIRE_OWNERS] = {"OWNERS", "b"},
+    [WIRE_USAGE] = {"USAGE", "nb"},
 };
 
 static const char *const numbers[] = {"0", "1", "10", "4294967296", "18446744073709551615"};

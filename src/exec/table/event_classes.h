@@ -17,7 +17,7 @@ enum event_class {
     EVENTS_HASH = 1 << 4,      /* h */
     EVENTS_ZSET = 1 << 5,      /* z */
     EVENTS_EXPIRED = 1 << 6,   /* x */
-    EVENTS_EVICTED = 1 << 7,   /* e: accepted; nothing is ever evicted */
+    EVENTS_EVICTED = 1 << 7,   /* e */
     EVENTS_STREAM = 1 << 8,    /* t */
     EVENTS_MODULE = 1 << 9,    /* d: accepted; there are no modules */
     EVENTS_NEW = 1 << 10,      /* n */

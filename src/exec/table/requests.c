@@ -49,7 +49,7 @@ enum rd_err request_open_object(const struct read_caches *caches, struct resp_sl
         const bool is_string = winner->kind == KIND_STRING;
         op->value = is_string ? winner->value : NULL;
         op->expires_ms = is_string ? winner->expires_ms : lifetime_of_key(object, op->now_ms);
-        op->written_ms = collection_written_ms(object, winner);
+        op->use.used_ms = collection_written_ms(object, winner);
     }
     return RD_OK;
 }

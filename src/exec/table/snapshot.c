@@ -17,10 +17,18 @@ enum { PART_NAME, PART_FACTS, PART_VALUE, PART_INCREMENT, PART_ELEMENTS, KEY_PAR
 #define ELEMENT_PARTS PART_ELEMENTS
 
 /* Where the facts of a record stand. Those of an element end behind the flags. */
-enum { AT_EXPIRES = 0, AT_FLAGS = 8, AT_KIND, AT_VERSION, AT_WRITTEN = 18, KEY_FACTS = 26 };
+enum {
+    AT_EXPIRES = 0,
+    AT_FLAGS = 8,
+    AT_KIND,
+    AT_VERSION,
+    AT_USED = 18,
+    AT_FREQUENCY = 26,
+    KEY_FACTS
+};
 #define ELEMENT_FACTS AT_KIND
 
-enum { HAS_VALUE = 1, IS_CHANGED = 2, IS_REPLACED = 4 };
+enum { HAS_VALUE = 1, IS_CHANGED = 2, IS_REPLACED = 4, HAS_FREQUENCY = 8 };
 
 #define INCREMENT_BYTES (2 + AMOUNT_MAX_BYTES)
 
@@ -79,10 +87,12 @@ static enum rd_err put_place(const struct rmw_place *place, uint64_t version, bo
     bool has_value = place->value != NULL && (!changes || place->changed);
     bytes_put_u64(facts + AT_EXPIRES, place->expires_ms);
     facts[AT_FLAGS] = (uint8_t)((has_value ? HAS_VALUE : 0) | (place->changed ? IS_CHANGED : 0) |
-                                (elements != NULL && elements->replaced ? IS_REPLACED : 0));
+                                (elements != NULL && elements->replaced ? IS_REPLACED : 0) |
+                                (place->use.has_frequency ? HAS_FREQUENCY : 0));
     facts[AT_KIND] = (uint8_t)(elements != NULL ? elements->kind : KIND_STRING);
     bytes_put_u64(facts + AT_VERSION, version);
-    bytes_put_u64(facts + AT_WRITTEN, place->written_ms);
+    bytes_put_u64(facts + AT_USED, place->use.used_ms);
+    facts[AT_FREQUENCY] = place->use.frequency;
     if (has_value) {
         parts[PART_VALUE] = (struct resp_slice){place->value->bytes, place->value->len};
     }
@@ -190,7 +200,9 @@ static enum rd_err take_place(const struct record *record, bool changes, struct 
     blob_unref(place->value);
     place->value = NULL;
     place->expires_ms = bytes_get_u64(record->facts + AT_EXPIRES);
-    place->written_ms = bytes_get_u64(record->facts + AT_WRITTEN);
+    place->use = (struct key_use){.used_ms = bytes_get_u64(record->facts + AT_USED),
+                                  .has_frequency = (flags & HAS_FREQUENCY) != 0,
+                                  .frequency = record->facts[AT_FREQUENCY]};
     if (changes) {
         place->increment = record->increment;
         place->changed = true;

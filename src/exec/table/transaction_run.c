@@ -68,7 +68,7 @@ static enum rd_err apply(struct run *run, const struct command *row, const struc
                           .value = place != NULL ? place->value : NULL,
                           .elements = place != NULL ? place->elements : NULL,
                           .expires_ms = place != NULL ? place->expires_ms : 0,
-                          .written_ms = place != NULL ? place->written_ms : 0};
+                          .use = place != NULL ? place->use : (struct key_use){0}};
     buf_reset(&run->one, TRANSACTION_KEPT_BYTES);
     op.seed = next_seed(run, op.elements);
     /* MGET: a key that holds something else than a string counts as absent. */
@@ -380,7 +380,7 @@ static enum rd_err run_single_on_place(const struct transaction_tools *tools,
                                   .value = place->value,
                                   .elements = place->elements,
                                   .expires_ms = place->expires_ms,
-                                  .written_ms = place->written_ms};
+                                  .use = place->use};
     const enum rd_err err =
         in->place_count == 1 ? run_single(tools, &one, out, events) : RD_EREFUSED;
     if (err == RD_OK && out->change != RMW_KEEP) {

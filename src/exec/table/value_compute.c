@@ -65,7 +65,7 @@ enum rd_err value_compute(const struct command_table *commands, uint64_t max_byt
                           .elements = in->elements,
                           .seed = in->elements != NULL ? elements_next_seed(in->elements) : 0,
                           .expires_ms = in->expires_ms,
-                          .written_ms = in->written_ms};
+                          .use = in->use};
     err = value_run_on_key(command_value(row, in->elements), &op, command.proto, &out->reply);
     value_free_args(command.argv, command.room);
     if (err == RD_OK) {

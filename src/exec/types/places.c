@@ -26,7 +26,7 @@ uint32_t place_count(const struct value_op *op, size_t index) {
 
 void place_note_change(struct rmw_place *place) {
     place->changed = true;
-    place->written_ms = 0;
+    place->use.used_ms = 0;
     if (!value_collects(place->elements)) { /* a new life has no expiry */
         place->expires_ms = 0;
     }

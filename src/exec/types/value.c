@@ -92,7 +92,7 @@ void value_put(struct rmw_place *place, struct blob *blob, uint64_t expires_ms) 
     blob_unref(place->value);
     place->value = blob;
     place->expires_ms = blob != NULL ? expires_ms : 0;
-    place->written_ms = 0;
+    place->use.used_ms = 0;
     place->changed = true;
 }
 

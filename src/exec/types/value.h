@@ -38,7 +38,7 @@ struct value_op {
 
     struct blob *value;  /* what the key holds, borrowed; NULL: there is no such key */
     uint64_t expires_ms; /* 0: never */
-    uint64_t written_ms; /* when it was written; 0: just now */
+    struct key_use use;
 
     struct elements *
         elements; /* what it holds if it is no string: of commands on collections, which change it where it stands. Borrowed */

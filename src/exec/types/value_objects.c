@@ -36,14 +36,15 @@ void value_object(struct value_op *op) {
     } else if (strcmp(what, "refcount") == 0) {
         resp_write_int(&op->w, op->value != NULL ? refcount(op) : 1);
     } else if (strcmp(what, "idletime") == 0) {
-        bool old = op->written_ms != 0 && op->written_ms < op->now_ms;
-        uint64_t since_ms = old ? op->now_ms - op->written_ms : 0;
+        bool old = op->use.used_ms != 0 && op->use.used_ms < op->now_ms;
+        uint64_t since_ms = old ? op->now_ms - op->use.used_ms : 0;
         resp_write_int(&op->w, (int64_t)(since_ms / 1000));
+    } else if (op->use.has_frequency) {
+        resp_write_int(&op->w, op->use.frequency);
     } else {
         value_error(op,
                     "ERR An LFU maxmemory policy is not selected, access frequency not tracked. "
-                    "Redynamo has no such policy, since it never evicts keys. MONITOR shows which "
-                    "keys are used: see 'Hot keys' in doc/monitoring.md.");
+                    "Set maxmemory, and maxmemory-policy to allkeys-lfu or volatile-lfu.");
     }
 }
 

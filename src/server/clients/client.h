@@ -73,6 +73,7 @@ struct client {
     uint32_t r, w;            /* 0: the node's own */
     enum client_reply_mode reply_mode;
     bool no_evict;  /* maxmemory-clients does not close it */
+    bool no_touch;  /* its reads do not count for eviction */
     bool skip_next; /* CLIENT REPLY SKIP: the next command's reply is thrown away */
     char *name, *lib_name, *lib_version; /* owned; NULL: none */
     const struct command *last_command;  /* for CLIENT LIST */

@@ -52,6 +52,7 @@ void client_reset(struct client *client) {
     client->reply_mode = CLIENT_REPLY_ON;
     client->skip_next = false;
     client->no_evict = false;
+    client->no_touch = false;
     free(client->name);
     client->name = NULL;
 }
@@ -190,7 +191,8 @@ static void describe_flags(const struct client *client, char out[16]) {
         {'t', tracker != NULL},
         {'R', tracker != NULL && tracker->options.redirect != 0 && tracker->target == NULL},
         {'B', tracker != NULL && tracker->options.bcast},
-        {'e', client->no_evict}};
+        {'e', client->no_evict},
+        {'T', client->no_touch}};
     size_t len = 0;
     for (size_t i = 0; i < sizeof flags / sizeof *flags; i++) {
         if (flags[i].set) {

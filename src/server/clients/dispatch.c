@@ -12,6 +12,7 @@
 
 #include "exec/table/command_table.h"
 #include "exec/types/values.h"
+#include "replication/node_limit.h"
 #include "replication/values/database.h"
 #include "replication/values/slot.h"
 #include "server/clients/access.h"
@@ -19,8 +20,10 @@
 #include "server/clients/call_order.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
+#include "server/clients/key_reads.h"
 #include "server/clock.h"
 #include "server/config/config.h"
+#include "server/driver.h"
 #include "server/log.h"
 #include "server/server.h"
 
@@ -229,6 +232,9 @@ void dispatch(struct client *client, const struct resp_slice *argv, size_t argc)
         return;
     }
     client->last_command = call->row;
+    if (node_counts_reads(driver_node(client->clients->server->driver)) && keys.count > 0) {
+        key_reads_note(call, &keys);
+    }
     if (client->transaction.open && (call->row->flags & COMMAND_IN_MULTI) == 0) {
         queue(call, &keys);
         return;

@@ -61,6 +61,12 @@ void observers_on_notice(void *arg, const struct notice *notice) {
             keyspace_publish(clients, EVENTS_EXPIRED, resp_slice_text("expired"), key);
         }
         break;
+    case NOTICE_EVICTED:
+        for (size_t at = 0; client_reply_next_key(&notice->keys, &at, &key);) {
+            clients->server->counters.evicted_keys++;
+            keyspace_publish(clients, EVENTS_EVICTED, resp_slice_text("evicted"), key);
+        }
+        break;
     case NOTICE_FIELDS_EXPIRED:
         for (size_t at = 0; client_reply_next_key(&notice->keys, &at, &key);) {
             keyspace_publish(clients, EVENTS_HASH, resp_slice_text("hexpired"), key);

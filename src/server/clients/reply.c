@@ -71,6 +71,8 @@ const char *call_error_code(enum rd_err err) {
     case RD_EFULL:
     case RD_ENOSPACE:
         return "DISKFULL";
+    case RD_EMAXMEMORY:
+        return "OOM";
     case RD_EOVERLOADED:
         return "OVERLOADED";
     case RD_ECLUSTERDOWN:

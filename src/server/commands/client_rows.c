@@ -42,7 +42,7 @@ const struct command client_subcommands[CLIENT_SUBCOMMANDS] = {
      .syntax = "<enabled: ON|OFF>"},
     {"client|no-touch", cmd_client_no_touch, 3, .flags = ALWAYS, .acl = CONNECTION,
      .group = "connection", .since = "7.2.0", .complexity = "O(1)",
-     .summary = "Accepted, without effect: keys have no time of last access.",
+     .summary = "Keeps this connection's reads, except TOUCH, from counting for eviction.",
      .syntax = "<enabled: ON|OFF>"},
     {"client|pause", cmd_client_pause, -3, .flags = ADMIN, .acl = CONNECTION, .group = "connection",
      .since = "3.0.0", .complexity = "O(1)",

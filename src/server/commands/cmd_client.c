@@ -50,12 +50,15 @@ enum call_progress cmd_client_no_evict(struct call *call) {
     return call_ok(call);
 }
 
-/* Libraries send it as they connect. No command changes how long a value stays in memory by being
- * told so: there is nothing to switch. */
 enum call_progress cmd_client_no_touch(struct call *call) {
-    return call_arg_is(call, 2, "on") || call_arg_is(call, 2, "off")
-               ? call_ok(call)
-               : call_error(call, "ERR syntax error");
+    bool on = call_arg_is(call, 2, "on");
+    if (!on && !call_arg_is(call, 2, "off")) {
+        return call_error(call, "ERR syntax error");
+    }
+    if (call->client != NULL) {
+        call->client->no_touch = on;
+    }
+    return call_ok(call);
 }
 
 enum call_progress cmd_client_setinfo(struct call *call) {

@@ -9,6 +9,7 @@
 #include "exec/table/requests.h"
 #include "exec/table/value_compute.h"
 #include "exec/types/values.h"
+#include "replication/node_limit.h"
 #include "replication/values/anchors.h"
 #include "replication/values/hlc.h"
 #include "replication/values/object.h"
@@ -160,6 +161,10 @@ static enum call_progress read_reply(struct call *call, uint32_t part, struct cl
                             &elements) != RD_OK) {
         return call_fail(call, RD_ENOMEM, NULL);
     }
+    if (call->row->value == value_object) {
+        (void)memory_limit_find_use(node_limit(node), call->argv[call->row->first_key], op.now_ms,
+                                    &op.use);
+    }
     if (is_tracked(call)) {
         tracking_field_expires(
             call->clients, call->argv[call->row->first_key],
@@ -230,6 +235,16 @@ enum call_progress cmd_value_read(struct call *call) {
     }
     return call_keep_args(call) != RD_OK ? call_fail(call, RD_ENOMEM, NULL)
                                          : submit(call, &request);
+}
+
+/* Only the home replicas of a key know of its reads. */
+enum call_progress cmd_value_read_use(struct call *call) {
+    const struct node *node = driver_node(call_server(call)->driver);
+    struct key_use use = {0};
+    return node_counts_reads(node) &&
+                   !memory_limit_find_use(node_limit(node), call->argv[2], call_time_ms(call), &use)
+               ? read_at_home(call)
+               : cmd_value_read(call);
 }
 
 enum call_progress cmd_value_change(struct call *call) {

@@ -168,11 +168,9 @@ static const struct command_note notes[] = {
      "`COPY ... DB` is queued, but replies an error."},
     {"object|encoding", "Follows from the bytes alone. Redis also remembers that a value was "
                         "changed in place, and then says `raw`."},
-    {"object|freq",
-     "Always the error that Redis gives without an LFU policy: nothing is evicted here, so reads "
-     "are not counted. [Hot keys](monitoring.md#hot-keys) says how to find "
-     "the keys that are used most."},
-    {"object|idletime", "Reads are not noted: the seconds since the value was written."},
+    {"object|freq", "Needs [`maxmemory`](cache.md) as well as an LFU policy."},
+    {"object|idletime",
+     "Reads count only with [`maxmemory`](cache.md). Works with LFU policies too."},
     {"pfcount", ONE_SLOT " It never writes, so it does not cache the count in the value."},
     {"pfmerge", ONE_SLOT},
     {"psubscribe", "A pattern that needs a million steps or more for a name does not match it: "
@@ -236,7 +234,7 @@ static const struct command_note notes[] = {
     {"sunion", ONE_SLOT},
     {"sunionstore", ONE_SLOT},
     {"swapdb", "Always an error: the number of its database is part of each stored key."},
-    {"touch", "Reads are not noted: only counts the keys."},
+    {"touch", "Reads count only with [`maxmemory`](cache.md)."},
     {"unlink", "As `DEL`."},
     {"wait", "Counts the replicas beyond the coordinator that hold this connection's last write, "
              "or what came behind "

@@ -80,7 +80,7 @@ enum rd_err give_back_make(struct resp_slice key, struct resp_slice reply, bool 
 }
 
 bool give_back_try_again(struct give_back_tries *tries, enum rd_err err) {
-    if (err == RD_ENOSPACE || err == RD_EFULL) {
+    if (err == RD_ENOSPACE || err == RD_EFULL || err == RD_EMAXMEMORY) {
         tries->without_space++;
         return true;
     }

@@ -15,6 +15,7 @@
 #include "net/volley.h"
 #include "replication/node_clock.h"
 #include "replication/node_level.h"
+#include "replication/node_limit.h"
 #include "replication/node_ready.h"
 #include "replication/values/database.h"
 #include "server/allocator.h"
@@ -24,6 +25,7 @@
 #include "server/clients/tracking.h"
 #include "server/clock.h"
 #include "server/commands/info.h"
+#include "server/config/config_table.h"
 #include "store/open.h"
 
 #define CLOCK_WRONG_MS 1000 /* from so much on the log warns of a clock, too */
@@ -205,6 +207,13 @@ static void gather_members(const struct server *server, struct info_facts *facts
     facts->cluster.partitions_failing = readiness.partitions_failing;
 }
 
+static void gather_limit(const struct server *server, struct info_facts *facts) {
+    const struct memory_limit *limit = node_limit(driver_node(server->driver));
+    facts->limit.bytes = limit->bytes;
+    facts->limit.used_bytes = limit->usage.bytes;
+    facts->limit.policy = config_choice_name("maxmemory-policy", (int)limit->policy);
+}
+
 void info_gather(struct server *server, unsigned needs, struct info_facts *out) {
     *out = (struct info_facts){.counters = server->counters};
     out->process.run_id = server->run_id;
@@ -212,6 +221,7 @@ void info_gather(struct server *server, unsigned needs, struct info_facts *out) 
     driver_stats(server->driver, &out->driver);
     gather_load(server->clients, out);
     gather_disk(server, out);
+    gather_limit(server, out);
     gather_cluster(server, out);
     if ((needs & INFO_NEEDS_SYSTEM) != 0) {
         gather_system(server, out);

@@ -55,6 +55,10 @@ struct info_facts {
         int64_t frag_bytes, rss_bytes, overhead_bytes, total_bytes;
     } heap;
     struct {
+        uint64_t bytes, used_bytes;
+        const char *policy;
+    } limit;
+    struct {
         const char *engine, *appendfsync, *write_status;
         uint64_t saved_s, row_bytes;
         double hit_ratio;

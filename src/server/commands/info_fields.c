@@ -32,7 +32,6 @@
 #define LIST(prefix, which, its_help)                                                              \
     { .name = (prefix), .kind = INFO_LIST, .list = (which), .help = (its_help) }
 
-#define NO_EVICTION "Nothing is evicted: data may be larger than memory."
 #define NO_MASTER "Every node takes writes, and no replica follows a master."
 #define NO_SNAPSHOTS "There are no snapshots, and nothing forks."
 #define NO_REWRITE "Writes are always logged, and the log is never rewritten."
@@ -102,8 +101,10 @@ static const struct info_field memory_fields[] = {
     GAUGE("total_system_memory", memory.system, BYTES, "The memory of the machine.",
           .metric = "system_memory"),
     HUMAN("total_system_memory_human", memory.system),
-    FIXED("maxmemory", "0", NO_EVICTION),
-    FIXED("maxmemory_human", "0B", NO_EVICTION),
+    GAUGE("maxmemory", limit.bytes, BYTES, "The setting `maxmemory`; 0: there is no limit."),
+    HUMAN("maxmemory_human", limit.bytes),
+    GAUGE("maxmemory_used", limit.used_bytes, BYTES,
+          "The size of the keys and values that count towards it; 0 without a limit."),
     SHOWN("used_memory_peak_perc", heap.peak_percent, PERCENT,
           "`used_memory` as a share of `used_memory_peak`.", .decimals = 2),
     GAUGE("used_memory_overhead", memory.overhead, BYTES, "Memory in use for anything but rows.",
@@ -148,7 +149,7 @@ static const struct info_field memory_fields[] = {
           "Scripts that this node has in memory.", .metric = "cached_scripts"),
     FIXED("active_defrag_running", "0", INSIDE_REDIS),
     FIXED("lazyfree_pending_objects", "0", INSIDE_REDIS),
-    FIXED("maxmemory_policy", "noeviction", NO_EVICTION),
+    LABEL("maxmemory_policy", limit.policy, "The setting `maxmemory-policy`."),
     SHOWN("mem_fragmentation_ratio", heap.total_ratio, PLAIN,
           "`used_memory_rss` divided by `used_memory`.", .decimals = 2),
     SHOWN("mem_allocator", heap.allocator, PLAIN, "The name of the allocator."),
@@ -266,7 +267,9 @@ static const struct info_field stats_fields[] = {
             " of TLS."),
     COUNTER("expired_keys", node.expired_reaped, PLAIN,
             "Keys that had expired and were forgotten everywhere."),
-    FIXED("evicted_keys", "0", NO_EVICTION),
+    COUNTER(
+        "evicted_keys", counters.evicted_keys, PLAIN,
+        "Keys that this node has had evicted from all their replicas. Each counts at one node."),
     COUNTER("keyspace_hits", counters.keyspace_hits, PLAIN,
             "Reads of one key that found it. Not those of transactions, scripts, `XREAD`, "
             "`GEOSEARCH`, `SORT`, or commands that combine collections."),

@@ -136,6 +136,8 @@ struct config {
     /* The store. */
     int storage_engine;      /* enum store_engine */
     int storage_compression; /* enum store_compression */
+    int64_t max_data_bytes;  /* maxmemory; 0: no limit */
+    int eviction_policy;     /* enum eviction_policy */
     int appendfsync;         /* enum config_appendfsync */
     uint64_t cache_bytes;
     bool huge_pages;

@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "net/tls.h"
+#include "replication/core/key_usage.h"
 #include "replication/values/preflist.h"
 #include "store/conf.h"
 
@@ -48,6 +49,17 @@ static const struct config_choice fsyncs[] = {{"everysec", APPENDFSYNC_EVERYSEC}
                                               {"always", APPENDFSYNC_ALWAYS},
                                               {"no", APPENDFSYNC_NO},
                                               {NULL, 0}};
+static const struct config_choice policies[] = {{"noeviction", POLICY_NOEVICTION},
+                                                {"allkeys-lru", POLICY_ALLKEYS_LRU},
+                                                {"allkeys-lfu", POLICY_ALLKEYS_LFU},
+                                                {"allkeys-lrm", POLICY_ALLKEYS_LRM},
+                                                {"allkeys-random", POLICY_ALLKEYS_RANDOM},
+                                                {"volatile-lru", POLICY_VOLATILE_LRU},
+                                                {"volatile-lfu", POLICY_VOLATILE_LFU},
+                                                {"volatile-lrm", POLICY_VOLATILE_LRM},
+                                                {"volatile-random", POLICY_VOLATILE_RANDOM},
+                                                {"volatile-ttl", POLICY_VOLATILE_TTL},
+                                                {NULL, 0}};
 
 static const struct config_directive directives[] = {
     {"bind", CONFIG_ADDRESSES, CONFIG_AT_START, AT(bind), "127.0.0.1 -::1", 0, 64, NULL, "Network",
@@ -318,6 +330,13 @@ static const struct config_directive directives[] = {
      compressions, NULL,
      "Whether the engine blocks compresses the rows that it writes: lz4 (yes), none, or\n"
      "auto (once they take half of the machine's memory). Reads then take more processor time."},
+    {"maxmemory", CONFIG_BYTES, CONFIG_MUTABLE, AT(max_data_bytes), "0", 0, INT64_MAX, NULL, NULL,
+     "The size of the keys and values that this node may hold, in memory or on disk.\n"
+     "Give all nodes the same value. 0: no limit."},
+    {"maxmemory-policy", CONFIG_CHOICE, CONFIG_MUTABLE, AT(eviction_policy), "noeviction", 0, 0,
+     policies, NULL,
+     "Which keys are deleted on all replicas while a node is above maxmemory. With noeviction,\n"
+     "or if there are no such keys, writes that add data are refused."},
     {"cache-size", CONFIG_BYTES, CONFIG_AT_START, AT(cache_bytes), "256mb", 1 * MB, 1024 * GB, NULL,
      NULL, "Memory for hot objects; the data may be far larger."},
     {"huge-pages", CONFIG_BOOL, CONFIG_AT_START, AT(huge_pages), "no", 0, 0, NULL, NULL,
@@ -348,7 +367,6 @@ static const struct config_directive directives[] = {
 };
 
 #define NOT_YET "this version does not have it yet"
-#define NO_EVICTION "nothing is evicted; keys live on disk, cache-size bounds the memory for them"
 #define ON_DISK "all data is on disk all the time; 'appendfsync' says when it is synced"
 #define USE_SEED "there are no masters; name the other nodes with 'seed'"
 #define USE_SECRET "there are no masters; peers use 'cluster-secret'"
@@ -369,8 +387,6 @@ static const struct config_stranger strangers[] = {
     /* Shown because clients and tools ask. */
     FIXED("save", "", ON_DISK),
     FIXED("appendonly", "yes", ON_DISK),
-    {.name = "maxmemory", .kind = STRANGER_ONLY, .value = "0", .shown = "0", .why = NO_EVICTION},
-    FIXED("maxmemory-policy", "noeviction", NO_EVICTION),
 
     /* The names of Valkey, and of older releases of Redis. */
     ALIAS("commandlog-execution-slower-than", "slowlog-log-slower-than"),

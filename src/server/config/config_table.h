@@ -83,6 +83,9 @@ enum rd_err config_value_set(struct config *config, const struct config_directiv
                              const struct resp_slice *words, size_t count,
                              char reason[CONFIG_REASON_BYTES]);
 
+/* The name of one of the values of a CONFIG_CHOICE (both asserted). Static storage. */
+const char *config_choice_name(const char *directive, int value);
+
 /* Appends the value as CONFIG GET shows it. Error: RD_ENOMEM. */
 enum rd_err config_value_show(const struct config *config, const struct config_directive *directive,
                               struct buf *out);

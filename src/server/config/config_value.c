@@ -333,13 +333,13 @@ enum rd_err config_value_set(struct config *config, const struct config_directiv
 
 /* ---- to text -------------------------------------------------------------------------------------- */
 
-static enum rd_err show_choice(const struct config_directive *d, int value, struct buf *out) {
-    const struct config_choice *choice = d->choices;
+const char *config_choice_name(const char *directive, int value) {
+    const struct config_choice *choice = config_find(directive, strlen(directive))->choices;
     while (choice->name != NULL && choice->value != value) {
         choice++;
     }
     assert(choice->name != NULL);
-    return buf_printf(out, "%s", choice->name);
+    return choice->name;
 }
 
 static enum rd_err show_words(const struct config_words *words, struct buf *out) {
@@ -387,7 +387,7 @@ enum rd_err config_value_show(const struct config *config, const struct config_d
     case CONFIG_TEXT:
         return buf_printf(out, "%s", *(char *const *)value);
     case CONFIG_CHOICE:
-        return show_choice(d, *(const int *)value, out);
+        return buf_printf(out, "%s", config_choice_name(d->name, *(const int *)value));
     case CONFIG_EVENTS:
         return event_classes_show(*(const int64_t *)value, out);
     case CONFIG_ADDRESSES:

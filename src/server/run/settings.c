@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "replication/node.h"
+#include "replication/node_limit.h"
 #include "server/clients/client.h"
 #include "server/clients/observers.h"
 #include "server/config/doors.h"
@@ -80,6 +81,12 @@ static void take_grace(struct server *server) {
                              (uint64_t)server->config->tombstone_grace_s * 1000);
 }
 
+static void take_limit(struct server *server) {
+    store_set_limit(server->store, (uint64_t)server->config->max_data_bytes);
+    node_set_limit(driver_node(server->driver), (uint64_t)server->config->max_data_bytes,
+                   (enum eviction_policy)server->config->eviction_policy);
+}
+
 static void take_loglevel(struct server *server) {
     log_set_level(server->log, (enum log_level)server->config->loglevel);
     node_set_trace(driver_node(server->driver), server->config->loglevel == LOG_DEBUG);
@@ -131,6 +138,8 @@ static const struct {
     {"max-hints", NULL, take_handoff},
     {"handoff-rate", NULL, take_handoff},
     {"tombstone-grace", NULL, take_grace},
+    {"maxmemory", NULL, take_limit},
+    {"maxmemory-policy", NULL, take_limit},
     {"loglevel", NULL, take_loglevel},
     {"notify-keyspace-events", NULL, take_event_classes},
     {"requirepass", NULL, take_secrets},
@@ -217,6 +226,7 @@ static void on_undo(void *arg, const char *const *names, size_t count) {
 void settings_follow(struct server *server) {
     settings_tell_doors(server);
     give_event_classes(server, NOTICE_OWN_CLASSES);
+    take_limit(server);
     server->config->on_change = on_change;
     server->config->on_undo = on_undo;
     server->config->on_change_arg = server;

@@ -1,0 +1,232 @@
+/* A hash table of key records, and lists of them to draw samples from. See key_usage.h.
+ *
+ * Invariants: (1) `bytes`, `leaving_bytes` and the lists agree with the records, except between
+ * `take_out` and `put_back`; (2) each list has room for all records, so listing one cannot fail;
+ * (3) the key of a page has a record as long as the page counts. */
+#include "replication/core/key_usage.h"
+
+#include <stddef.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/bounds.h"
+#include "base/hash.h"
+#include "replication/values/page.h"
+
+#define FIRST_BUCKETS 64
+#define LOG_FACTOR 10 /* the default of Redis: a million uses reach the highest frequency */
+
+uint8_t key_record_frequency(const struct key_record *record, uint64_t wall_ms) {
+    const uint64_t idle_ms = wall_ms - least(wall_ms, record->used_ms);
+    return (uint8_t)(record->frequency - least(record->frequency, idle_ms / KEY_USAGE_DECAY_MS));
+}
+
+void key_record_use(struct key_record *record, uint64_t wall_ms, struct prng *prng) {
+    const uint64_t frequency = key_record_frequency(record, wall_ms);
+    const uint64_t above = frequency - least(frequency, KEY_USAGE_FIRST_FREQUENCY);
+    const bool rises = frequency < UINT8_MAX && prng_chance(prng, 1, above * LOG_FACTOR + 1);
+    record->frequency = (uint8_t)(frequency + rises);
+    record->used_ms = most(record->used_ms, wall_ms);
+}
+
+/* ---- the table ------------------------------------------------------------------------------- */
+
+static uint32_t hash_of(const struct key_usage *usage, struct resp_slice key) {
+    return (uint32_t)hash_xxh64(key.data, key.len, usage->seed);
+}
+
+static struct key_record **bucket_of(const struct key_usage *usage, uint32_t hash) {
+    return &usage->buckets[hash & (usage->bucket_count - 1)];
+}
+
+struct key_record *key_usage_find(const struct key_usage *usage, struct resp_slice key) {
+    if (usage->count == 0) {
+        return NULL;
+    }
+    const uint32_t hash = hash_of(usage, key);
+    struct key_record *record = *bucket_of(usage, hash);
+    while (record != NULL &&
+           (record->hash != hash || resp_slice_compare(key_record_name(record), key) != 0)) {
+        record = record->next;
+    }
+    return record;
+}
+
+static void link_record(struct key_usage *usage, struct key_record *record) {
+    struct key_record **bucket = bucket_of(usage, record->hash);
+    record->next = *bucket;
+    *bucket = record;
+}
+
+static bool grow(struct key_usage *usage) {
+    struct key_record **old = usage->buckets;
+    const uint32_t old_count = usage->bucket_count;
+    const uint32_t count = old_count == 0 ? FIRST_BUCKETS : 2 * old_count;
+    if (count < old_count) {
+        return false;
+    }
+    for (size_t i = 0; i < KEY_LISTS; i++) {
+        struct key_record **items =
+            realloc(usage->lists[i].items, count * sizeof(struct key_record *));
+        if (items == NULL) {
+            return false;
+        }
+        usage->lists[i].items = items;
+    }
+    struct key_record **buckets = calloc(count, sizeof(struct key_record *));
+    if (buckets == NULL) {
+        return false;
+    }
+    usage->buckets = buckets;
+    usage->bucket_count = count;
+    for (uint32_t i = 0; i < old_count; i++) {
+        for (struct key_record *record = old[i], *next; record != NULL; record = next) {
+            next = record->next;
+            link_record(usage, record);
+        }
+    }
+    free(old);
+    return true;
+}
+
+/* Finds the record, or adds one without a row. NULL without memory. */
+static struct key_record *open_record(struct key_usage *usage, struct resp_slice key) {
+    struct key_record *record = key_usage_find(usage, key);
+    if (record != NULL || (usage->count == usage->bucket_count && !grow(usage))) {
+        return record;
+    }
+    record = malloc(sizeof(*record) + key.len);
+    if (record == NULL) {
+        return NULL;
+    }
+    *record = (struct key_record){.hash = hash_of(usage, key),
+                                  .key_len = (uint32_t)key.len,
+                                  .list = KEYS_UNLISTED,
+                                  .is_page = page_is_key(key)};
+    if (key.len > 0) {
+        memcpy(record->key, key.data, key.len);
+    }
+    link_record(usage, record);
+    usage->count++;
+    return record;
+}
+
+static void drop_if_empty(struct key_usage *usage, struct key_record *record) {
+    if (record->row.bytes > 0 || record->page_bytes > 0 || usage->keeps_deleted) {
+        return;
+    }
+    struct key_record **at = bucket_of(usage, record->hash);
+    while (*at != record) {
+        at = &(*at)->next;
+    }
+    *at = record->next;
+    usage->count--;
+    free(record);
+}
+
+void key_usage_drop_deleted(struct key_usage *usage) {
+    usage->keeps_deleted = false;
+    for (uint32_t i = 0; i < usage->bucket_count; i++) {
+        for (struct key_record *record = usage->buckets[i], *next; record != NULL; record = next) {
+            next = record->next;
+            drop_if_empty(usage, record);
+        }
+    }
+}
+
+void key_usage_clear(struct key_usage *usage) {
+    for (uint32_t i = 0; i < usage->bucket_count; i++) {
+        for (struct key_record *record = usage->buckets[i], *next; record != NULL; record = next) {
+            next = record->next;
+            free(record);
+        }
+    }
+    free(usage->buckets);
+    for (size_t i = 0; i < KEY_LISTS; i++) {
+        free(usage->lists[i].items);
+    }
+    *usage = (struct key_usage){.seed = usage->seed};
+}
+
+/* ---- changes --------------------------------------------------------------------------------- */
+
+static void take_out(struct key_usage *usage, struct key_record *record) {
+    usage->bytes -= key_record_bytes(record);
+    usage->leaving_bytes -= record->is_leaving ? key_record_bytes(record) : 0;
+    if (record->list != KEYS_UNLISTED) {
+        struct key_records *list = &usage->lists[record->list];
+        struct key_record *last = list->items[--list->count];
+        list->items[record->position] = last;
+        last->position = record->position;
+        record->list = KEYS_UNLISTED;
+    }
+}
+
+static void put_back(struct key_usage *usage, struct key_record *record) {
+    usage->bytes += key_record_bytes(record);
+    usage->leaving_bytes += record->is_leaving ? key_record_bytes(record) : 0;
+    if (key_record_bytes(record) > 0 && !record->is_leaving) {
+        record->list = record->row.expires_ms != 0 ? KEYS_EXPIRING : KEYS_LASTING;
+        struct key_records *list = &usage->lists[record->list];
+        record->position = list->count;
+        list->items[list->count++] = record;
+    }
+    drop_if_empty(usage, record);
+}
+
+void key_usage_set_leaving(struct key_usage *usage, struct key_record *record, bool is_leaving) {
+    take_out(usage, record);
+    record->is_leaving = is_leaving;
+    put_back(usage, record);
+}
+
+static void set_row(struct key_usage *usage, struct key_record *record,
+                    const struct row_usage *row) {
+    take_out(usage, record);
+    record->is_leaving &= row->digest == record->row.digest;
+    record->row = *row;
+    record->is_stored = true;
+    put_back(usage, record);
+}
+
+void key_usage_forget(struct key_usage *usage, struct key_record *record) {
+    set_row(usage, record, &(struct row_usage){0});
+}
+
+/* False without memory. */
+static bool count_page(struct key_usage *usage, const struct key_record *page, uint64_t bytes) {
+    struct resp_slice name;
+    struct page_id id;
+    (void)page_parse(key_record_name(page), &name, &id);
+    struct key_record *collection = open_record(usage, name);
+    if (collection == NULL) {
+        return false;
+    }
+    take_out(usage, collection);
+    collection->page_bytes += bytes - page->row.bytes;
+    put_back(usage, collection);
+    return true;
+}
+
+enum rd_err key_usage_store(struct key_usage *usage, struct resp_slice key,
+                            const struct row_usage *row, struct prng *prng) {
+    if (row->bytes == 0 && !usage->keeps_deleted && key_usage_find(usage, key) == NULL) {
+        return RD_OK;
+    }
+    struct key_record *record = open_record(usage, key);
+    if (record == NULL) {
+        return RD_ENOMEM;
+    }
+    if (record->is_page && !count_page(usage, record, row->bytes)) {
+        drop_if_empty(usage, record);
+        return RD_ENOMEM;
+    }
+    if (record->row.bytes == 0) {
+        record->frequency = KEY_USAGE_FIRST_FREQUENCY;
+        record->used_ms = row->written_ms;
+    } else if (row->written_ms > record->row.written_ms) {
+        key_record_use(record, row->written_ms, prng);
+    }
+    set_row(usage, record, row);
+    return RD_OK;
+}

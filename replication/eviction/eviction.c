@@ -1,0 +1,172 @@
+/* How much is evicted, and when. See eviction.h. */
+#include "replication/eviction/eviction.h"
+
+#define MOST_OPEN 4096
+#define MOST_BEGUN 1024 /* in one run */
+#define SMALL_SHARE 64  /* of the limit: so much may always be leaving */
+
+/* The reads of keys that the scan has found are not known. The busiest show within this time. */
+#define LEARN_US 1000000
+
+static owners_evicted_fn on_outcome;
+
+void eviction_init(struct eviction *eviction, struct coordinator *co, struct owners *owners) {
+    *eviction = (struct eviction){
+        .core = co->core,
+        .co = co,
+        .owners = owners,
+        .census = {.core = co->core},
+        .reports = {.core = co->core, .peers = co->peers, .placement = co->placement},
+        .due_us = UINT64_MAX};
+    co->core->limit.usage.seed = co->core->conf.hash_secret;
+    owners_set_evicted(owners, on_outcome, eviction);
+}
+
+void eviction_free(struct eviction *eviction) {
+    if (eviction->core == NULL) {
+        return;
+    }
+    census_reset(&eviction->census);
+    reports_free(&eviction->reports);
+    victims_clear(&eviction->victims);
+    buf_free(&eviction->evicted);
+}
+
+static bool is_over(const struct memory_limit *limit) {
+    return limit->usage.bytes - limit->usage.leaving_bytes > limit->bytes;
+}
+
+static void update_state(struct memory_limit *limit) {
+    const bool is_full = is_over(limit) && victims_possible(limit) == 0;
+    const unsigned state = LIMIT_SET | (limit->policy != POLICY_NOEVICTION ? LIMIT_EVICTS : 0) |
+                           (is_full ? LIMIT_FULL : 0);
+    limit->own_state = (uint8_t)(limit->bytes != 0 ? state : 0);
+    limit->cluster_state |= limit->own_state;
+}
+
+void eviction_set_limit(struct eviction *eviction, uint64_t bytes, enum eviction_policy policy) {
+    struct memory_limit *limit = &eviction->core->limit;
+    limit->bytes = bytes;
+    limit->policy = policy;
+    victims_clear(&eviction->victims);
+    if (bytes == 0) {
+        census_reset(&eviction->census);
+    }
+    update_state(limit);
+    eviction->due_us = eviction->core->now.mono_us;
+}
+
+void eviction_note_writes(struct eviction *eviction, size_t first) {
+    struct core *core = eviction->core;
+    census_count_writes(&eviction->census, first);
+    update_state(&core->limit);
+    const bool can_evict = is_over(&core->limit) && (core->limit.own_state & LIMIT_FULL) == 0;
+    if (core->effects->count > first &&
+        (can_evict || core->limit.own_state != eviction->reports.told_state)) {
+        eviction->due_us = core->now.mono_us;
+    }
+}
+
+void eviction_scanned(struct eviction *eviction, uint64_t token, enum rd_err err,
+                      const struct scanned_row *rows, size_t count, bool end) {
+    const uint64_t now_us = eviction->core->now.mono_us;
+    census_scanned(&eviction->census, token, err, rows, count, end);
+    if (eviction->census.has_old_keys) {
+        eviction->not_before_us = now_us + LEARN_US;
+    }
+    eviction->due_us = now_us;
+}
+
+/* ---- evicting -------------------------------------------------------------------------------- */
+
+/* A key that stays counts as used, so that others are tried next. One that the owner does not have
+ * was deleted without this node, and repair will delete it here. */
+static void on_outcome(void *arg, struct resp_slice key, uint64_t digest,
+                       enum eviction_outcome outcome) {
+    struct eviction *eviction = arg;
+    struct core *core = eviction->core;
+    struct key_record *record = key_usage_find(&core->limit.usage, key);
+    eviction->open_count--;
+    eviction->due_us = core->now.mono_us;
+    if (outcome == EVICTION_DONE) {
+        (void)client_reply_add_key(&eviction->evicted, key); /* events may be lost */
+    }
+    if (record == NULL || !record->is_leaving || record->row.digest != digest) {
+        return;
+    }
+    if (outcome == EVICTION_DONE || outcome == EVICTION_ABSENT) {
+        key_usage_forget(&core->limit.usage, record);
+        return;
+    }
+    record->used_ms = most(record->used_ms, core->now.wall_us / 1000);
+    key_usage_set_leaving(&core->limit.usage, record, false);
+    eviction->not_before_us = most(eviction->not_before_us, core->now.mono_us + PEERS_TICK_US);
+}
+
+/* The other replicas see the same excess, and evict other keys at the same time. So each one takes
+ * only its share of a large excess, and looks again. */
+static bool may_begin(const struct eviction *eviction) {
+    const struct memory_limit *limit = &eviction->core->limit;
+    if (!is_over(limit) || eviction->open_count >= MOST_OPEN) {
+        return false;
+    }
+    const uint64_t share = (limit->usage.bytes - limit->bytes) / eviction->core->conf.n;
+    return limit->usage.leaving_bytes <= most(share, limit->bytes / SMALL_SHARE);
+}
+
+/* Rows of partitions that have moved away are about to be erased, and belong to others. */
+static void evict(struct eviction *eviction) {
+    struct core *core = eviction->core;
+    struct key_usage *usage = &core->limit.usage;
+    for (unsigned i = 0; i < MOST_BEGUN && may_begin(eviction); i++) {
+        struct key_record *record =
+            victims_take(&eviction->victims, &core->limit, core->now.wall_us / 1000, &core->prng);
+        if (record == NULL) {
+            return;
+        }
+        const struct resp_slice key = key_record_name(record);
+        if (!placement_is_home(eviction->co->placement, node_conf_partition(&core->conf, key))) {
+            record->used_ms = most(record->used_ms, core->now.wall_us / 1000);
+            continue;
+        }
+        key_usage_set_leaving(usage, record, true);
+        eviction->open_count++;
+        owners_evict(eviction->owners, key, record->row.digest);
+    }
+}
+
+/* Values that have expired keep their bytes for a minute (reap/husks.h). A node that evicts
+ * nothing stops counting them earlier, as far as samples find them. */
+static void forget_expired(struct core *core) {
+    struct key_usage *usage = &core->limit.usage;
+    const struct key_records *list = &usage->lists[KEYS_EXPIRING];
+    for (unsigned i = 0; i < MOST_BEGUN && list->count > 0 && is_over(&core->limit); i++) {
+        struct key_record *record = list->items[prng_below(&core->prng, list->count)];
+        if (expiry_passed(record->row.expires_ms, core->now.wall_us / 1000)) {
+            key_usage_forget(usage, record);
+        }
+    }
+}
+
+void eviction_run(struct eviction *eviction, bool may_evict) {
+    struct core *core = eviction->core;
+    struct census *census = &eviction->census;
+    eviction->due_us = UINT64_MAX;
+    if (core->limit.bytes != 0) {
+        census_run(census);
+        if (!census->is_complete) {
+            eviction->due_us = census->ask_us;
+        } else if (core->limit.policy == POLICY_NOEVICTION) {
+            forget_expired(core);
+        } else if (may_evict && eviction->not_before_us <= core->now.mono_us) {
+            evict(eviction);
+        }
+        update_state(&core->limit);
+    }
+    reports_run(&eviction->reports);
+    if (buf_len(&eviction->evicted) > 0) {
+        effects_push(core->effects, EFF_NOTICE)->notice =
+            (struct notice){.kind = NOTICE_EVICTED, .keys = eviction->evicted};
+        eviction->evicted = (struct buf){0};
+    }
+}

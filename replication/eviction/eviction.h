@@ -1,0 +1,60 @@
+/* Holds a node to its `maxmemory`.
+ *
+ *     census.h --> core/key_usage.h --> victims.h --> owners_evict
+ *     reports.h ------^
+ *
+ * A node that stores too much chooses among its own keys, and has the owner of each one delete it.
+ * That is a DEL like any other, so it reaches all replicas and no older value returns. It has one
+ * condition: the key must still be what this node has stored. So a key that was written, or has
+ * lost its TTL, since it was chosen stays.
+ *
+ * Each replica of a key may evict it, and no node waits for another. A node that cannot evict
+ * tells the others, and writes that add data to its partitions are refused (over_limit.h). */
+#ifndef RD_REPLICATION_EVICTION_EVICTION_H
+#define RD_REPLICATION_EVICTION_EVICTION_H
+
+#include "replication/eviction/census.h"
+#include "replication/eviction/reports.h"
+#include "replication/eviction/victims.h"
+#include "replication/owner/owners.h"
+
+struct eviction {
+    struct core *core; /* all three borrowed */
+    struct coordinator *co;
+    struct owners *owners;
+    struct census census;
+    struct reports reports;
+    struct victims victims;
+    uint32_t open_count;    /* evictions that owners have not answered */
+    uint64_t not_before_us; /* none begins until then */
+    uint64_t due_us;        /* when eviction_run has something to do; UINT64_MAX: at a tick */
+    struct buf evicted;     /* keys for the next NOTICE_EVICTED */
+};
+
+/* Starts without a limit. Borrows the arguments. */
+void eviction_init(struct eviction *eviction, struct coordinator *co, struct owners *owners);
+
+/* Frees what it owns. A zeroed one is ignored. */
+void eviction_free(struct eviction *eviction);
+
+/* Sets `maxmemory` (0: no limit) and its policy. May be called outside a step. */
+void eviction_set_limit(struct eviction *eviction, uint64_t bytes, enum eviction_policy policy);
+
+/* Looks at the rows that are about to be stored: the effects from index `first` on. */
+void eviction_note_writes(struct eviction *eviction, size_t first);
+
+/* A page of a scan with SCAN_CENSUS. */
+void eviction_scanned(struct eviction *eviction, uint64_t token, enum rd_err err,
+                      const struct scanned_row *rows, size_t count, bool end);
+
+/* Does what is due. To be called about each PEERS_TICK_US, and when eviction_due_us has come.
+ * `may_evict`: this node is a member of a founded cluster, and serves. */
+void eviction_run(struct eviction *eviction, bool may_evict);
+
+/* Monotonic; UINT64_MAX: the next tick will do. */
+static inline uint64_t eviction_due_us(const struct eviction *eviction) {
+    const uint64_t send_us = eviction->reports.send_us;
+    return send_us != 0 && send_us < eviction->due_us ? send_us : eviction->due_us;
+}
+
+#endif

@@ -1,0 +1,16 @@
+# replication/eviction: holds a node to its maxmemory.
+
+noinst_LIBRARIES += replication/eviction/libeviction.a
+replication_eviction_libeviction_a_SOURCES = \
+	replication/eviction/census.c \
+	replication/eviction/census.h \
+	replication/eviction/eviction.c \
+	replication/eviction/eviction.h \
+	replication/eviction/reports.c \
+	replication/eviction/reports.h \
+	replication/eviction/victims.c \
+	replication/eviction/victims.h
+
+check_PROGRAMS += tests/unit/check_key_usage
+tests_unit_check_key_usage_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
+tests_unit_check_key_usage_LDFLAGS = $(OOM_LDFLAGS)
