@@ -8,7 +8,7 @@
 
 /* Takeovers within STRIKE_US are one event, and one is forgiven after each CALM_US. */
 #define STRIKE_US 500000
-#define CALM_US 5000000
+#define CALM_US 2000000
 #define STRIKES_TO_DOUBLE 3
 #define MOST_STRIKES 6
 
