@@ -396,6 +396,7 @@ START_TEST(a_full_disk_takes_removals) {
     ck_assert_uint_eq(node_log_lines(&c->nodes[0], "The disk is full"), 1);
     give_space_back(&c->nodes[0]);
     await_full(&client, false);
+    WAIT_FOR(client_info(&client, "cluster_ready") == 1); /* the node hears of it from its store */
     expect(&client, "+OK", "SET later value");
     client_close(&client);
     end_with_disk(c);
@@ -477,19 +478,14 @@ START_TEST(three_full_disks_get_space_back) {
     add_collections(&client);
     const int written = fill_nodes(c, &client);
     expect_only_removals(&client);
-    bool was_full[3]; /* two are enough to refuse writes; the third has time with its space */
-    for (size_t i = 0; i < c->count; i++) {
-        was_full[i] = node_info(&c->nodes[i], "disk_full") == 1;
-    }
     for (int i = 0; i < written; i++) {
         expect(&client, ":1", "PEXPIRE large%d 1", i);
     }
     for (size_t i = 0; i < c->count; i++) {
-        client_close(&client);
-        client_open(&client, c->nodes[i].port);
-        WAIT_FOR(!was_full[i] || client_info(&client, "disk_available_bytes") > 2 << 20);
+        WAIT_FOR(node_info(&c->nodes[i], "disk_full") == 0);
     }
-    WAIT_FOR(strcmp(ask(&client, "SET later value"), "+OK") == 0);
+    /* A store may keep garbage until it needs the space. */
+    ck_assert_int_gt(fill_nodes(c, &client), written / 2);
     client_close(&client);
     cluster_stop(c);
     for (size_t i = 0; i < c->count; i++) {
