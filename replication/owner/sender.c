@@ -157,6 +157,8 @@ static void release(struct owners *owners, struct command *command) {
 /* Takes it out of all lists, and lets its successor go. */
 static void retire(struct owners *owners, struct command *command) {
     struct command *successor = command->sending.successor;
+    if (successor != NULL && successor->sending.started_us != 0 && command->result.err == RD_OK)
+        successor->sending.started_us = owners_now_us(owners); /* a long pipeline takes its time */
     sender_move(owners, command, COMMAND_FOREIGN);
     unlink_from_connection(owners, command);
     release(owners, successor);
@@ -394,7 +396,8 @@ static void expire(struct owners *owners, struct command *command) {
 
 static bool can_expire(const struct command *command) {
     const enum command_state state = command->sending.state;
-    return state == COMMAND_READY || state == COMMAND_SENT || state == COMMAND_UNFENCED;
+    return command->sending.predecessor == NULL &&
+           (state == COMMAND_READY || state == COMMAND_SENT || state == COMMAND_UNFENCED);
 }
 
 void sender_tick(struct owners *owners) {

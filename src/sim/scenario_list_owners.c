@@ -75,6 +75,8 @@ static const struct scenario scenarios[] = {
      scenario_script_finds_a_paged_key},
     {"long_batch_is_cut_short", "a pipeline of long commands does not silence its owner", 0,
      scenario_long_batch_is_cut_short},
+    {"long_pipeline_takes_its_time", "a command's time begins when the one before it is answered",
+     0, scenario_long_pipeline_takes_its_time},
 };
 
 const struct scenario *scenario_list_owners(size_t *count) {

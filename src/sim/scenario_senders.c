@@ -212,6 +212,29 @@ void scenario_long_batch_is_cut_short(struct cluster *model) {
     stage_end(&s, "0aaaaaaaaaaaa 0", NULL);
 }
 
+/* A pipeline takes several times request-timeout, though each of its commands is quick enough. */
+void scenario_long_pipeline_takes_its_time(struct cluster *model) {
+    struct world_conf conf = stage_conf(model, true);
+    struct op *ops[PIPELINED];
+    conf.node.request_timeout_ms = 100;
+    struct stage s = stage_begin(&conf);
+    s.connection = 1;
+    for (unsigned i = 0; i < PIPELINED; i++) {
+        ops[i] = stage_send(&s, s.d, "APPEND {k}x a");
+        ops[i]->computes_us = 30000;
+    }
+    for (unsigned i = 0; i < PIPELINED; i++) { /* the owner computes one every 15 ms */
+        while (ops[i]->computation_count == 0) {
+            (void)world_step(cluster_world(s.cluster), UINT64_MAX);
+        }
+        world_pause(cluster_world(s.cluster), s.a - 1);
+        cluster_elapse_ms(s.cluster, 15);
+        world_resume(cluster_world(s.cluster), s.a - 1);
+    }
+    expect_in_order(s.cluster, ops);
+    stage_end(&s, "0aaaaaaaaaaaa 0", NULL);
+}
+
 /* A drops an entry that B has, and computes again without an owner. */
 void scenario_lost_dots_not_burnt(struct cluster *model) {
     struct world_conf conf = stage_conf(model, true);
