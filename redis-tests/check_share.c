@@ -47,7 +47,8 @@ static void ask_node(const struct node *node, const char *command, const char *r
     client_close(&client);
 }
 
-/* Two nodes found a cluster, and a third joins. `program`: NULL, or the server of another release. */
+/* Two nodes found a cluster, and a third joins. `program`: NULL, or the server of another
+ * release. */
 static struct cluster *grow(const char *program) {
     struct cluster *c = cluster_make(NODES, SETTINGS);
     const struct cluster founders = {.count = 2, .nodes = {c->nodes[0], c->nodes[1]}};

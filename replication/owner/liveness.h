@@ -48,8 +48,8 @@ uint64_t liveness_patience_us(const struct liveness *liveness);
 /* About how long a round trip to `member` takes at least; 0: that is not known. */
 uint64_t liveness_distance_us(const struct liveness *liveness, uint16_t member);
 
-/* For how long `member` has owed an answer, beyond that; UINT64_MAX: it is suspect or has no link. The time in
- * which it moves large values, or has said that it computes, does not count. */
+/* For how long `member` has owed an answer, beyond that; UINT64_MAX: it is suspect or has no link.
+ * The time in which it moves large values, or has said that it computes, does not count. */
 uint64_t liveness_silence_us(const struct liveness *liveness, uint16_t member);
 
 /* The two grades of silence, as above. */

@@ -3,7 +3,8 @@
 
 #include "replication/replica/replica_private.h"
 
-/* Makes `next` the newest object; `digest`: its own, or 0. `owed`: what is owed with it has changed too. */
+/* Makes `next` the newest object; `digest`: its own, or 0. `owed`: what is owed with it has changed
+ * too. */
 static enum rd_err replace(struct replica *replica, struct replica_entry *entry,
                            struct object *next, struct blob *row, uint64_t digest, bool owed,
                            const struct asker *asker) {

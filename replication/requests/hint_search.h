@@ -30,8 +30,8 @@ struct hint_search {
 /* False if all members are homes of the partition, and always have been. */
 bool hint_search_is_needed(const struct coordinator *co, uint16_t partition);
 
-/* Starts a REQUEST_SEARCH that has just been opened. It ends with RD_OK if there is no hint, and may
- * do so at once. */
+/* Starts a REQUEST_SEARCH that has just been opened. It ends with RD_OK if there is no hint, and
+ * may do so at once. */
 void hint_search_start(struct coordinator *co, struct request *request);
 
 /* A member has answered. */

@@ -56,7 +56,8 @@ static void expect_end(struct cluster *c, const char *key, const char *text) {
     }
 }
 
-/* n3 loses its copy. For the next change it is sent the whole string, and deltas again after that. */
+/* n3 loses its copy. For the next change it is sent the whole string, and deltas again after
+ * that. */
 void scenario_long_string_changes_a_little(struct cluster *c) {
     char key[32];
     assert(c == NULL);

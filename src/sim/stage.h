@@ -13,8 +13,8 @@ struct stage {
     struct instant frozen;   /* the clocks of A, while it is frozen */
 };
 
-/* The configuration for a whole database, or the spread one. A bug that is planted in `model`, which
- * may be NULL, is planted here too. */
+/* The configuration for a whole database, or the spread one. A bug that is planted in `model`,
+ * which may be NULL, is planted here too. */
 struct world_conf stage_conf(struct cluster *model, bool is_whole);
 
 /* Forms the cluster. The keys {k}x and {k}y hold "0", and A owns their partition. */

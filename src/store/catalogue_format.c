@@ -4,7 +4,8 @@
 #include <assert.h>
 #include <stdio.h>
 
-/* Whether there are sorted runs (sections.h), and whether their blocks may be dense (block_map.h). */
+/* Whether there are sorted runs (sections.h), and whether their blocks may be dense
+ * (block_map.h). */
 enum runs { NO_RUNS, SPARSE_RUNS, DENSE_RUNS, RUN_KINDS };
 
 static const int formats[SQLITE_FILE_LEVELS][RUN_KINDS] = {

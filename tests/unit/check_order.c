@@ -1,5 +1,5 @@
-/* server/order: the scripts of a connection are in flight together, and one that is paused is always
- * resumed or continued. */
+/* server/order: the scripts of a connection are in flight together, and one that is paused is
+ * always resumed or continued. */
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>

@@ -123,7 +123,8 @@ END_TEST
 
 /* ---- sessions -------------------------------------------------------------------------------- */
 
-/* Sender, floor, last id, last returned one, length; then of each result its id, verdict, error, flags and length. */
+/* Sender, floor, last id, last returned one, length; then of each result its id, verdict, error,
+ * flags and length. */
 static const struct resp_slice good_update = BYTES("\7\1\3\0\6\3\0\0\0\1r");
 static const struct resp_slice bad_updates[] = {
     BYTES("\7\1\2\0\6\3\0\0\0\1r"),    /* a result behind the last id */

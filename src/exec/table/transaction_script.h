@@ -1,9 +1,9 @@
 /* Scripts as commands of a transaction.
  *
  * redis.call runs the same functions on the same places as any command, and the node finds those of
- * keys that the order does not name (found_places.h). Where they are only guessed, whatever comes of
- * the script is thrown away, and the answer asks for all of them. The order is then sent again, with
- * these keys. */
+ * keys that the order does not name (found_places.h). Where they are only guessed, whatever comes
+ * of the script is thrown away, and the answer asks for all of them. The order is then sent again,
+ * with these keys. */
 #ifndef RD_EXEC_TABLE_TRANSACTION_SCRIPT_H
 #define RD_EXEC_TABLE_TRANSACTION_SCRIPT_H
 

@@ -5,8 +5,8 @@
  * there. Invariant: such an order is resumed by its next request, or continued by `release`.
  *
  * An order that needs more than busy-reply-threshold is given up at the owner. It waits in the
- * server's list of long ones, of which a node runs one at a time, and then goes through these stages,
- * in which other connections' commands do not write in its partition:
+ * server's list of long ones, of which a node runs one at a time, and then goes through these
+ * stages, in which other connections' commands do not write in its partition:
  *
  *     STAGE_SNAPSHOT --> STAGE_BACKGROUND --> STAGE_APPLY --> reply
  *           ^              | more keys          | a plain write has changed a key meanwhile
@@ -450,7 +450,8 @@ static enum rd_err pack(const struct call *call, const struct resp_slice *key, s
     return err;
 }
 
-/* Without keys, or an owner of the database, there is nothing that another node would know better. */
+/* Without keys, or an owner of the database, there is nothing that another node would know
+ * better. */
 static enum call_progress compute_here(struct call *call) {
     struct rmw_input in = {.now_ms = call_time_ms(call)};
     struct rmw_output out = {0};
