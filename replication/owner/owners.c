@@ -20,8 +20,9 @@
 #include "replication/owner/takeover.h"
 #include "replication/owner/term.h"
 
-#define MANY_FRESH 64 /* commands: what they need is still in the processor's cache */
-#define LATE_US 30000 /* a tick that is so late shows that this node could not listen */
+#define MANY_FRESH 64      /* commands: what they need is still in the processor's cache */
+#define MESSAGES_AT_ONCE 8 /* their partitions come from memory together */
+#define LATE_US 30000      /* a tick that is so late shows that this node could not listen */
 
 /* ---- commands -------------------------------------------------------------------------------- */
 
@@ -56,6 +57,7 @@ static enum rd_err describe(const struct owners *owners, const struct client_req
     out->task = adopts ? TASK_ADOPT : client->op == CLIENT_WRITE ? TASK_PUT : TASK_ORDER;
     out->slot = slot_of_key(conf->partitioner, client->key, client->key_len);
     out->partition = slot_partition(out->slot, conf->partitions);
+    partition_prefetch(owners->partitions[out->partition]);
     out->order = blob_ref(client->value);
     out->expires_ms = client->expires_ms;
     out->level =
@@ -253,26 +255,33 @@ static enum rd_err dispatch(struct owners *owners, struct partition *partition, 
     }
 }
 
-static enum rd_err take_messages(struct owners *owners, uint16_t member,
-                                 struct resp_slice messages) {
-    struct unpacker unpacker = {.bytes = messages};
-    struct owner_message message;
+static enum rd_err take_message(struct owners *owners, uint16_t member,
+                                const struct owner_message *message) {
+    core_trace(owners->core, "partition %llu: %s of epoch %llu from member %u: %llu %llu %llu %llu",
+               (unsigned long long)message->partition, message_name(message->kind),
+               (unsigned long long)message->epoch, member, (unsigned long long)message->numbers[0],
+               (unsigned long long)message->numbers[1], (unsigned long long)message->numbers[2],
+               (unsigned long long)message->numbers[3]);
+    struct partition *partition = partition_open(owners, (uint16_t)message->partition);
+    owners->highest_epoch = most(owners->highest_epoch, message->epoch);
+    return partition != NULL ? dispatch(owners, partition, member, message) : RD_OK;
+}
+
+static enum rd_err take_messages(struct owners *owners, uint16_t member, struct resp_slice bytes) {
+    struct unpacker unpacker = {.bytes = bytes};
+    struct owner_message messages[MESSAGES_AT_ONCE];
     enum rd_err err = RD_OK;
     while (err == RD_OK && unpack_has_more(&unpacker)) {
-        if (!message_unpack(&unpacker, owners->core->conf.partitions, &message))
-            return RD_EPROTO;
-        core_trace(owners->core,
-                   "partition %llu: %s of epoch %llu from member %u: %llu %llu %llu %llu",
-                   (unsigned long long)message.partition, message_name(message.kind),
-                   (unsigned long long)message.epoch, member,
-                   (unsigned long long)message.numbers[0], (unsigned long long)message.numbers[1],
-                   (unsigned long long)message.numbers[2], (unsigned long long)message.numbers[3]);
-        struct partition *partition = partition_open(owners, (uint16_t)message.partition);
-        owners->highest_epoch = most(owners->highest_epoch, message.epoch);
-        if (partition != NULL)
-            err = dispatch(owners, partition, member, &message);
+        size_t count = 0;
+        while (count < MESSAGES_AT_ONCE && unpack_has_more(&unpacker) &&
+               message_unpack(&unpacker, owners->core->conf.partitions, &messages[count]))
+            partition_prefetch(owners->partitions[messages[count++].partition]);
+        for (size_t i = 0; count > 1 && i < count; i++)
+            partition_prefetch_parts(owners->partitions[messages[i].partition]);
+        for (size_t i = 0; i < count && err == RD_OK; i++)
+            err = take_message(owners, member, &messages[i]);
     }
-    return err;
+    return unpacker.has_failed ? RD_EPROTO : err;
 }
 
 /* A peer says BORN with the level before it sends what needs that level. */
@@ -377,6 +386,8 @@ static void run_partition(struct owners *owners, struct partition *partition) {
 
 bool owners_run(struct owners *owners) {
     bool has_run = false;
+    if (owners->fresh_count > 1)
+        sender_prepare(owners, owners->fresh_count);
     owners->fresh_count = 0;
     for (;; has_run = true) {
         if (buf_len(&owners->outbox.frames[MEMBER_SELF]) > 0) {
@@ -389,6 +400,7 @@ bool owners_run(struct owners *owners) {
         if (partition == NULL)
             break;
         owners->due = partition->next_due;
+        partition_prefetch(owners->due);
         partition->is_due = false;
         run_partition(owners, partition);
     }
@@ -427,15 +439,20 @@ static void tick(struct owners *owners) {
     const uint64_t now_us = owners_now_us(owners);
     if (now_us - owners->tick_us >= LATE_US)
         owners->liveness.late_us = now_us;
+    const bool was_busy = owners->busy_us >= BATCH_MOST_BUSY_US;
     owners->busy_us = 0;
     sender_tick(owners);
     refresh_tick(owners);
     executor_announce_delays(owners);
     for (struct partition **at = &owners->awaited; *at != NULL;) {
         struct partition *partition = *at;
-        tick_partition(owners, partition);
+        const bool is_late = was_busy || !partition->is_new; /* most are done before they are */
+        partition->is_new = false;
+        if (is_late)
+            tick_partition(owners, partition);
         if (partition->is_due || awaits_something(partition)) {
-            partition_make_due(owners, partition);
+            if (is_late)
+                partition_make_due(owners, partition);
             at = &partition->next_awaited;
         } else {
             *at = partition->next_awaited;
@@ -460,6 +477,11 @@ static void settle_orphan(struct owners *owners, struct partition *partition) {
 static bool tidy(struct owners *owners, struct partition *partition) {
     const struct route *route = &partition->route;
     const uint64_t now_us = owners_now_us(owners);
+    /* The next command says the same for nothing. Followers wait twice as long for it. */
+    const uint64_t active_us =
+        most(route->heard_us, partition->term != NULL ? partition->term->active_us : 0);
+    if (now_us - active_us < owners_timeout_us(owners))
+        return true;
     route_confirm(owners, partition);
     const bool is_restless = partition->term != NULL && !term_is_as_planned(partition->term);
     if (is_restless)

@@ -30,7 +30,7 @@ void partition_make_due(struct owners *owners, struct partition *partition) {
     owners->last_due = partition;
     if (partition->is_awaited)
         return;
-    partition->is_awaited = true;
+    partition->is_awaited = partition->is_new = true;
     partition->next_awaited = owners->awaited;
     owners->awaited = partition;
     owners->tick_us = least(owners->tick_us, owners_now_us(owners) + OWNERS_TICK_US);

@@ -11,8 +11,9 @@
 struct candidacy;
 struct refresh;
 
-#define OWNERS_TICK_US 12500    /* while something is awaited */
-#define OWNERS_SWEEP_US 250000  /* while something is to be tidied up */
+#define OWNERS_TICK_US 12500   /* while something is awaited */
+#define OWNERS_SWEEP_US 250000 /* while something is to be tidied up */
+#define CACHE_LINE_BYTES 64
 #define CONNECTION_BUCKETS 4096 /* a power of two */
 
 /* What a request that this folder has opened is for: `id` of its requester. `subject` is that. */
@@ -97,6 +98,7 @@ struct command_queue {
 struct partition {
     uint16_t number;
     bool is_due, is_awaited, is_untidy; /* it is in the list of that name */
+    bool is_new;                        /* it has become awaited since the last tick */
     struct partition *next_due, *next_awaited, *next_untidy;
     struct route route;
     struct command_queue queue; /* the commands of the term */
@@ -157,6 +159,25 @@ static inline uint64_t owners_timeout_us(const struct owners *owners) {
 
 /* The partition with that number, which is made if need be; NULL without memory. */
 struct partition *partition_open(struct owners *owners, uint16_t number);
+
+/* Keys that are spread over thousands of partitions find none of them in the processor's cache.
+ * These have memory bring one closer: first itself, and then what it points to. NULL is ignored. */
+static inline void partition_prefetch(const struct partition *partition) {
+    for (size_t at = 0; partition != NULL && at < sizeof(*partition); at += CACHE_LINE_BYTES)
+        __builtin_prefetch((const char *)partition + at);
+}
+
+static inline void partition_prefetch_parts(const struct partition *partition) {
+    if (partition == NULL)
+        return;
+    const size_t sessions = partition->log.sessions.count * sizeof(struct session);
+    const size_t term = sizeof(struct term) + partition->log.head.homes * sizeof(struct follower);
+    for (size_t at = 0; partition->term != NULL && at < term; at += CACHE_LINE_BYTES)
+        __builtin_prefetch((const char *)partition->term + at);
+    for (size_t at = 0; at < least(sessions, 4 * sizeof(struct session)); at += CACHE_LINE_BYTES)
+        __builtin_prefetch((const char *)partition->log.sessions.items + at);
+    __builtin_prefetch(partition->log.entries);
+}
 
 /* Has it looked at before this turn of the driver ends, and in the following ticks. */
 void partition_make_due(struct owners *owners, struct partition *partition);
