@@ -243,7 +243,7 @@ START_TEST(what_does_not_work_says_why) {
         cli(0, line, "*ERR unknown command '*`redynamo-tools export`*`redynamo-tools backup`*");
     }
     cli(0, "redis-cli -p %d BgSave", "ERR unknown command 'BgSave', *`redynamo-tools backup`*");
-    cli(0, "! redis-cli -p %d --hotkeys 2>&1", "*never evicts keys. MONITOR shows *");
+    cli(0, "! redis-cli -p %d --hotkeys 2>&1", "*LFU maxmemory policy is not selected*");
 }
 END_TEST
 

@@ -477,15 +477,15 @@ static void settle_orphan(struct owners *owners, struct partition *partition) {
 static bool tidy(struct owners *owners, struct partition *partition) {
     const struct route *route = &partition->route;
     const uint64_t now_us = owners_now_us(owners);
+    const bool is_restless = partition->term != NULL && !term_is_as_planned(partition->term);
+    if (is_restless)
+        tick_partition(owners, partition);
     /* The next command says the same for nothing. Followers wait twice as long for it. */
     const uint64_t active_us =
         most(route->heard_us, partition->term != NULL ? partition->term->active_us : 0);
     if (now_us - active_us < owners_timeout_us(owners))
         return true;
     route_confirm(owners, partition);
-    const bool is_restless = partition->term != NULL && !term_is_as_planned(partition->term);
-    if (is_restless)
-        tick_partition(owners, partition);
     if (partition->term != NULL)
         term_tidy(owners, partition);
     else if (partition->log.entries != NULL &&

@@ -3,6 +3,7 @@
 #ifndef RD_REPLICATION_OWNER_STATE_H
 #define RD_REPLICATION_OWNER_STATE_H
 
+#include "base/prefetch.h"
 #include "replication/owner/liveness.h"
 #include "replication/owner/oplog.h"
 #include "replication/owner/outbox.h"
@@ -161,22 +162,23 @@ static inline uint64_t owners_timeout_us(const struct owners *owners) {
 struct partition *partition_open(struct owners *owners, uint16_t number);
 
 /* Keys that are spread over thousands of partitions find none of them in the processor's cache.
- * These have memory bring one closer: first itself, and then what it points to. NULL is ignored. */
+ * This has memory bring one closer. NULL is ignored. */
 static inline void partition_prefetch(const struct partition *partition) {
     for (size_t at = 0; partition != NULL && at < sizeof(*partition); at += CACHE_LINE_BYTES)
-        __builtin_prefetch((const char *)partition + at);
+        prefetch_to_write((const char *)partition + at);
 }
 
+/* The same for what it points to, a little later. */
 static inline void partition_prefetch_parts(const struct partition *partition) {
     if (partition == NULL)
         return;
     const size_t sessions = partition->log.sessions.count * sizeof(struct session);
     const size_t term = sizeof(struct term) + partition->log.head.homes * sizeof(struct follower);
     for (size_t at = 0; partition->term != NULL && at < term; at += CACHE_LINE_BYTES)
-        __builtin_prefetch((const char *)partition->term + at);
+        prefetch_to_write((const char *)partition->term + at);
     for (size_t at = 0; at < least(sessions, 4 * sizeof(struct session)); at += CACHE_LINE_BYTES)
-        __builtin_prefetch((const char *)partition->log.sessions.items + at);
-    __builtin_prefetch(partition->log.entries);
+        prefetch_to_write((const char *)partition->log.sessions.items + at);
+    prefetch_to_write(partition->log.entries);
 }
 
 /* Has it looked at before this turn of the driver ends, and in the following ticks. */

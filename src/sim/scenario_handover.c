@@ -160,7 +160,8 @@ void scenario_handover_is_called_off(struct cluster *c) {
         places_key(i, key);
         appends[i] = cluster_append_later(c, 1, key, "w");
     }
-    cluster_elapse_ms(c, 10);
+    cluster_elapse_ms(c, 4);
+    cluster_expect_true(c, count_answered(appends) > 0, "those of other partitions are answered");
     cluster_expect_true(c, count_answered(appends) < PLACES_KEYS, "some wait for the handover");
     cluster_elapse_ms(c, 60);
     cluster_expect_true(c, count_answered(appends) == PLACES_KEYS, "but no longer than a tick");
