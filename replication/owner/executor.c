@@ -448,6 +448,9 @@ void executor_run_unfenced(struct owners *owners, struct partition *partition,
         choose_any(&batch);
         if (batch.count == 0)
             break;
+        /* The batch does not see this node's open entries, so no later owner may adopt them. */
+        if (partition->term == NULL && partition->log.own_dots > partition->log.applied)
+            oplog_forget(&owners->keys, &partition->log);
         oplog_burn_dots(owners->core, &partition->log);
         entry = compute(&batch, &goes_on);
         if (entry != NULL)

@@ -569,6 +569,7 @@ void scenario_set_before_the_first_round(struct cluster *model);
 void scenario_read_before_the_promise(struct cluster *model);
 void scenario_base_dies_with_its_owner(struct cluster *model);
 void scenario_long_pipeline_takes_its_time(struct cluster *model);
+void scenario_open_entry_meets_a_lone_pop(struct cluster *model);
 void scenario_far_owner_stays(struct cluster *model);
 void scenario_repeat_without_its_copies(struct cluster *model);
 void scenario_script_finds_a_paged_key(struct cluster *model);

@@ -77,6 +77,9 @@ static const struct scenario scenarios[] = {
      scenario_long_batch_is_cut_short},
     {"long_pipeline_takes_its_time", "a command's time begins when the one before it is answered",
      0, scenario_long_pipeline_takes_its_time},
+    {"open_entry_meets_a_lone_pop",
+     "a node that computes without an owner gives up its open entries", 0,
+     scenario_open_entry_meets_a_lone_pop},
 };
 
 const struct scenario *scenario_list_owners(size_t *count) {

@@ -235,6 +235,25 @@ void scenario_long_pipeline_takes_its_time(struct cluster *model) {
     stage_end(&s, "0aaaaaaaaaaaa 0", NULL);
 }
 
+/* A has computed a pop that no follower gets, and then serves another one without an owner. */
+void scenario_open_entry_meets_a_lone_pop(struct cluster *model) {
+    struct stage s = begin(model);
+    s.connection = 0;
+    stage_ask(&s, s.a, "RPUSH {k}jobs one two", "2");
+    cluster_lose_writes(s.cluster, s.a, s.b);
+    cluster_lose_writes(s.cluster, s.a, s.c);
+    struct op *open = stage_send(&s, s.a, "LPOP {k}jobs");
+    cluster_elapse_ms(s.cluster, 5);
+    cluster_isolate(s.cluster, s.a);
+    struct op *lone = stage_send(&s, s.a, "LPOP {k}jobs");
+    lone->r = lone->w = 1;
+    cluster_expect_reply(s.cluster, lone, "one");
+    (void)cluster_release(s.cluster);
+    cluster_heal_all(s.cluster);
+    cluster_expect_reply(s.cluster, open, "two");
+    stage_end(&s, "0 0", NULL);
+}
+
 /* A drops an entry that B has, and computes again without an owner. */
 void scenario_lost_dots_not_burnt(struct cluster *model) {
     struct world_conf conf = stage_conf(model, true);
