@@ -237,6 +237,14 @@ static uint64_t flush_began_us(const struct op *last) {
     return last->asked_us;
 }
 
+/* True if a power failure may have taken back one of the pages up to `last`. */
+static bool flush_has_lost_a_page(const struct op *last) {
+    while (last != NULL && last->outages == 0) {
+        last = last->seen;
+    }
+    return last != NULL;
+}
+
 /* What the pages of FLUSHALLs do to the write. They delete what they have read and nothing else: of a value that was not there any more they prove no
  * more than that R replicas know. */
 static void work_out_flushes(struct judge *judge, struct judged_write *write) {
@@ -251,7 +259,7 @@ static void work_out_flushes(struct judge *judge, struct judged_write *write) {
                           judge_acknowledged(page) ? EXCUSE_NONE : EXCUSE_UNKNOWN_OUTCOME);
         }
         if (!judge_acknowledged(page) || page->next_cursor != 0 || !judge_acknowledged(op) ||
-            op->answered_us >= flush_began_us(page)) {
+            op->answered_us >= flush_began_us(page) || flush_has_lost_a_page(page->seen)) {
             continue;
         }
         earliest(&write->superseded_us, page->answered_us);
