@@ -326,7 +326,6 @@ static bool prepare_cluster(struct owners *owners, struct route *route) {
     struct birth *birth = owners->co->birth;
     if (birth->state != BIRTH_BORN || !placement_is_known(owners->co->placement)) {
         birth_want(birth);
-        owners->awaits_store = true; /* a cluster is founded with a commit */
         return false;
     }
     if (birth_level(birth) >= LEVEL_OWNERS)

@@ -162,7 +162,7 @@ START_TEST(alone_it_is_born_with_its_first_write) {
     rig_committed(&rig, RD_OK);
     ck_assert_int_eq(stored_state(), BIRTH_BOUND);
     ck_assert_int_eq(state(), BIRTH_BORN);
-    rig_elapse(&rig, OWNERS_TICK_US / 1000 + 1);
+    rig_elapse(&rig, 2 * OWNERS_TICK_US / 1000 + 1);
     rig_load_all(&rig);
     rig_turn_end(&rig);
     ck_assert(!rig_replied(&rig, tag));
