@@ -37,11 +37,6 @@ static bool fits(const struct replay *replay, const struct source_command *comma
     return true;
 }
 
-/* These need no common slot, since they treat each key on its own. */
-static bool needs_one_slot(const struct source_command *command) {
-    return command->effect != SOURCE_DELETES && command->effect != SOURCE_REPLACES;
-}
-
 static void take_write(struct replay *replay, struct source_command *command) {
     char reason[SENDER_REASON_BYTES];
     const struct source_key last = command->keys[command->key_count - 1];
@@ -56,8 +51,9 @@ static void take_write(struct replay *replay, struct source_command *command) {
             replay_queue(replay, command);
             replay_flush(replay);
         }
-    } else if (replay->source == NULL && needs_one_slot(command) &&
+    } else if (replay->source == NULL && replay_reads_keys(command) &&
                !replay_is_in_one_slot(replay, command)) {
+        /* Other writes need no common slot, since they treat each key on its own. */
         if (flush_before(replay)) {
             replay_across_slots(replay, command);
         }

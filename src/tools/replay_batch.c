@@ -195,10 +195,9 @@ static void settle(struct replay *replay, const struct replay_step *step, uint64
         met_stale |= facts.is_stale;
         met_expired |= first_ms != 0 && first_ms <= expired_ms;
     }
-    bool reads = command->effect != SOURCE_DELETES && command->effect != SOURCE_REPLACES;
     bool is_doubtful = step->has_failed || command->reads_others ||
                        (command->is_relative && replay->is_late) ||
-                       (reads && (met_stale || met_expired));
+                       (replay_reads_keys(command) && (met_stale || met_expired));
     for (size_t i = 0; i < command->key_count; i++) {
         struct key_facts facts =
             facts_after(command, key_table_get(&replay->keys, command->keys[i]), first);

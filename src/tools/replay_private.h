@@ -4,6 +4,11 @@
 
 #include "tools/replay.h"
 
+/* False if a write replaces or deletes each of its keys, whatever that was. */
+static inline bool replay_reads_keys(const struct source_command *command) {
+    return command->effect != SOURCE_DELETES && command->effect != SOURCE_REPLACES;
+}
+
 /* The transfer that a failure stops. */
 static inline struct transfer *replay_transfer(struct replay *replay) {
     return &replay->importer.sender.transfer;
