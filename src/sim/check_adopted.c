@@ -90,8 +90,9 @@ static const struct sibling *winner_of(const struct ending *ending, const struct
     return object_winner(&read->object, wall_ms);
 }
 
-bool check_adopted_may_miss(const struct node_conf *conf, uint64_t set_us,
-                            const struct op *deletion) {
+/* True if a deletion may have met none of the replicas that have the value which was set at
+ * `set_us`. Then nothing is expected of the key. */
+static bool may_miss(const struct node_conf *conf, uint64_t set_us, const struct op *deletion) {
     return 2 * conf->w <= conf->n && deletion->asked_us < set_us + SECOND_US;
 }
 
@@ -110,7 +111,7 @@ static void touch(struct ending *ending, uint32_t k, bool deletes) {
     expected->set_us = deletes ? expected->set_us : world_now_us(ending->world);
     if (!op->answered || op->err != RD_OK) {
         expected->unsure = judge_maybe_happened(op) ? EXCUSE_UNKNOWN_OUTCOME : expected->unsure;
-    } else if (deletes && check_adopted_may_miss(&ending->plan->world.node, expected->set_us, op)) {
+    } else if (deletes && may_miss(&ending->plan->world.node, expected->set_us, op)) {
         expected->unsure = EXCUSE_SMALL_QUORUMS;
     } else if (!deletes || op->existed) { /* who deletes what is lost has changed nothing */
         blob_unref(expected->value);

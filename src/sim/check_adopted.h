@@ -14,11 +14,6 @@
 /* True if runs of this plan end so. */
 bool check_adopted_suits(const struct plan *plan);
 
-/* True if a deletion may have met none of the replicas that have the value which was set at
- * `set_us`. Then nothing is expected of the key. */
-bool check_adopted_may_miss(const struct node_conf *conf, uint64_t set_us,
-                            const struct op *deletion);
-
 /* Does all that with a calm world in which everybody runs, and leaves it with few machines.
  * Appends to `violation` (empty) if something is not as it should be. Returns how many objects came
  * back. */
