@@ -3,7 +3,7 @@
 #     scripts/package
 #     docker build -f Containerfile -t redynamo build/packages      # or podman, or buildah
 #
-# doc/install.md says how to run it.
+# doc/start/install.md says how to run it.
 ARG BASE=debian:12-slim
 FROM $BASE
 

@@ -1,5 +1,5 @@
-# Ready files for Prometheus, Grafana, HAProxy, Docker Compose and Kubernetes; see doc/monitoring.md,
-# doc/load-balancer.md and doc/containers.md.
+# Ready files for Prometheus, Grafana, HAProxy, Docker Compose and Kubernetes; see doc/operate/monitoring.md,
+# doc/operate/load-balancer.md and doc/start/containers.md.
 
 prometheusdir = $(pkgdatadir)/prometheus
 dist_prometheus_DATA = contrib/prometheus/prometheus.yml contrib/prometheus/redynamo-alerts.yml

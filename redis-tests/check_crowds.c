@@ -9,7 +9,7 @@
 #include "tests/lib/run.h"
 
 #define NODES 3
-#define ALLOWED 32 /* as doc/storage.md says */
+#define ALLOWED 32 /* as doc/internals/storage.md says */
 #define KEYS 6000
 #define PIPELINE 500
 

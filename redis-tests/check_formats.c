@@ -1,4 +1,4 @@
-/* A format means what its commit has written (doc/storage.md). This release reads a key of each
+/* A format means what its commit has written (doc/internals/storage.md). This release reads a key of each
  * type from files of that commit, which fixtures/make-types has made. With that commit's server in
  * $RD_OLD_SERVER, that one must also read what this release writes under the same number. */
 #include <stdio.h>

@@ -147,7 +147,7 @@ START_TEST(redis_benchmark) {
 }
 END_TEST
 
-/* ---- watching by hand, as doc/monitoring.md describes it ---- */
+/* ---- watching by hand, as doc/operate/monitoring.md describes it ---- */
 
 /* Three nodes with a key of each type. The hash is large. */
 static void start_with_all_types(void) {

@@ -77,7 +77,7 @@ START_TEST(every_example_works) {
     struct cluster *cluster = cluster_start(NODES, "");
     snprintf(pattern, sizeof pattern, "%s/README.md", top == NULL ? "." : top);
     ck_assert_int_eq(glob(pattern, 0, NULL, &pages), 0);
-    snprintf(pattern, sizeof pattern, "%s/doc/*.md", top == NULL ? "." : top);
+    snprintf(pattern, sizeof pattern, "%s/doc/*/*.md", top == NULL ? "." : top);
     ck_assert_int_eq(glob(pattern, GLOB_APPEND, NULL, &pages), 0);
     for (size_t i = 0; i < pages.gl_pathc; i++) {
         count += run_page(cluster, pages.gl_pathv[i]);

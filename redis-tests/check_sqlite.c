@@ -1,5 +1,5 @@
 /* A node with storage-engine sqlite, as its user sees it: through the sqlite3 shell while the node
- * runs, and through redynamo-tools. The examples of doc/sqlite.md are run as they stand there. */
+ * runs, and through redynamo-tools. The examples of doc/reference/sqlite.md are run as they stand there. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -51,7 +51,7 @@ static const char *behind(const char *line, const char *beginning) {
 
 /* Sends the page's commands if `sends`, and compares the output of each query with the page's. */
 static void follow_the_page(bool sends) {
-    FILE *page = fopen(proc_source("doc/sqlite.md"), "r");
+    FILE *page = fopen(proc_source("doc/reference/sqlite.md"), "r");
     struct buf sql = {0};
     struct buf rows = {0};
     char line[1024];

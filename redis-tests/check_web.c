@@ -226,7 +226,7 @@ START_TEST(manual_alerts_and_dashboard_name_real_metrics) {
              proc_port(), certificates, certificates);
     start(1, directives);
     ck_assert_int_eq(get("/metrics", ""), 200);
-    const char *texts[] = {read_both("doc/info.md", "doc/monitoring.md", &manual),
+    const char *texts[] = {read_both("doc/reference/info.md", "doc/operate/monitoring.md", &manual),
                            read_both("contrib/prometheus/*", "contrib/grafana/*", &contrib)};
     for (size_t i = 0; i < COUNT(texts); i++) {
         for (const char *at = texts[i]; next_metric(&at, name); count++) {

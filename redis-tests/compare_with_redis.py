@@ -383,8 +383,8 @@ def compare(ports):
 
 
 def undocumented(port):
-    """Commands of the redis-server that doc/commands.md neither describes nor lists as absent."""
-    with open(os.path.join(os.environ.get("TOP_SRCDIR", "."), "doc/commands.md"), encoding="utf-8") as file:
+    """Commands of the redis-server that doc/reference/commands.md neither describes nor lists as absent."""
+    with open(os.path.join(os.environ.get("TOP_SRCDIR", "."), "doc/reference/commands.md"), encoding="utf-8") as file:
         text = file.read()
     with connect(port) as sock:
         reply = run_line(sock, "COMMAND LIST").decode().split("\r\n")
@@ -393,7 +393,7 @@ def undocumented(port):
     containers = {name.split(" ")[0] for name in names if " " in name}
     missing = [name for name in missing if name not in containers or f"`{name} " not in text]
     for name in missing:
-        print(f"doc/commands.md says nothing about {name}")
+        print(f"doc/reference/commands.md says nothing about {name}")
     return missing
 
 

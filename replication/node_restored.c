@@ -27,7 +27,7 @@ static void warn_once(struct node *node, uint16_t awaited) {
     effects_log(node->core.effects, LOG_WARNING,
                 "This node was restored from a backup, and serves nothing while node %.8s may have "
                 "newer data: deleted keys could come back. Restore that node too, or see "
-                "doc/backup.md",
+                "doc/operate/backup.md",
                 hex);
 }
 

@@ -29,14 +29,14 @@ def make_nodes(bench: Bench, table: Table, keys: int) -> list[Group]:
 
 
 def cell(results: Results) -> str:
-    """As the table of doc/performance.md has it."""
+    """As the table of doc/reference/performance.md has it."""
     ours, theirs = ([result["ops_per_s"] for result in side] for side in results)
     ratio = statistics.median(a / b if b else 0 for a, b in zip(ours, theirs, strict=True))
     return f"{statistics.median(ours) / 1000:.0f}k / {statistics.median(theirs) / 1000:.0f}k = {ratio:.2f}"
 
 
 def engines(bench: Bench, table: Table) -> None:
-    """Measures, and ends with the rows of the table in doc/performance.md."""
+    """Measures, and ends with the rows of the table in doc/reference/performance.md."""
     o = bench.options
     rows: dict[str, list[str]] = {}
     for keys in o.engine_keys:

@@ -8,9 +8,9 @@ from servers import info, settle
 from speed import asker, fill, short
 
 MB = 1 << 20
-MEMTABLES = 224 * MB  # two of 112 MB: doc/storage.md
-MEMTABLES_MOST = 384 * MB  # while writes are faster than the merge: doc/sizing.md
-FIXED = 64 * MB  # what a node needs besides: doc/sizing.md
+MEMTABLES = 224 * MB  # two of 112 MB: doc/internals/storage.md
+MEMTABLES_MOST = 384 * MB  # while writes are faster than the merge: doc/operate/sizing.md
+FIXED = 64 * MB  # what a node needs besides: doc/operate/sizing.md
 VALUE_LARGE = 10000  # bytes
 WARM = 5  # reads for each key until the cache has found out which ones are hot
 

@@ -1,4 +1,4 @@
-# Three Redynamo nodes on one machine, at its ports 7001 to 7003; see doc/containers.md.
+# Three Redynamo nodes on one machine, at its ports 7001 to 7003; see doc/start/containers.md.
 # Needs the image of Containerfile, and secrets.conf beside this file.
 name: redynamo
 

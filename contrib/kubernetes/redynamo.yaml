@@ -1,4 +1,4 @@
-# Three Redynamo nodes in Kubernetes 1.26 or newer; see doc/containers.md.
+# Three Redynamo nodes in Kubernetes 1.26 or newer; see doc/start/containers.md.
 # Needs the image of Containerfile, and a Secret named redynamo with the key secrets.conf.
 
 # For applications: one address, which leads to the nodes that are ready.
@@ -120,7 +120,7 @@ spec:
           lifecycle:
             preStop:
               exec: {command: [sleep, "3"]}
-          # doc/sizing.md says what a node needs.
+          # doc/operate/sizing.md says what a node needs.
           resources:
             requests: {cpu: 500m, memory: 1Gi}
           securityContext:

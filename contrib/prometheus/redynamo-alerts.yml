@@ -10,7 +10,7 @@ groups:
         annotations:
           summary: "Prometheus cannot scrape {{ $labels.instance }}."
           description: "Restart the node, or replace it if its disk is lost. If it runs, check the address and the password."
-          manual: doc/restart.md
+          manual: doc/operate/restart.md
 
       - alert: RedynamoNotServing
         expr: redynamo_cluster_open == 0
@@ -20,7 +20,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} answers -CLUSTERDOWN."
           description: "The node has not met the other nodes yet, or was removed. Its log says which."
-          manual: doc/errors.md
+          manual: doc/reference/errors.md
 
       - alert: RedynamoMemberOffline
         expr: redynamo_peer_up == 0
@@ -30,7 +30,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} gets no answer from {{ $labels.peer }}."
           description: "Restart that node, or check the network between the two. Replace it if it is lost."
-          manual: doc/health.md#what-needs-attention
+          manual: doc/operate/health.md#what-needs-attention
 
       - alert: RedynamoQuorumFailures
         expr: rate(redynamo_quorum_failures_read_total[5m]) + rate(redynamo_quorum_failures_write_total[5m]) > 0
@@ -40,7 +40,7 @@ groups:
         annotations:
           summary: "Requests to {{ $labels.instance }} fail because too few replicas answer."
           description: "Find the members that are offline or slow."
-          manual: doc/faults.md
+          manual: doc/concepts/faults.md
 
       - alert: RedynamoReplicationLag
         expr: redynamo_peer_replication_lag_seconds > 3600
@@ -50,7 +50,7 @@ groups:
         annotations:
           summary: "{{ $labels.peer }} lacks writes that are {{ $value | humanizeDuration }} old."
           description: "{{ $labels.instance }} keeps them as hints. Bring the member back, or replace it."
-          manual: doc/health.md#hints
+          manual: doc/operate/health.md#hints
 
       - alert: RedynamoHintsAlmostFull
         expr: redynamo_hint_bytes / (redynamo_max_hint_bytes > 0) > 0.8
@@ -60,7 +60,7 @@ groups:
         annotations:
           summary: "Hints on {{ $labels.instance }} take {{ $value | humanizePercentage }} of max-hints."
           description: "Bring the offline members back, or raise max-hints."
-          manual: doc/sizing.md#hints
+          manual: doc/operate/sizing.md#hints
 
       - alert: RedynamoHintsLost
         expr: increase(redynamo_hints_dropped_total[15m]) + increase(redynamo_hints_refused_total[15m]) > 0
@@ -69,7 +69,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has dropped or refused hints."
           description: "Anti-entropy repairs the replicas later. Bring the offline members back, or raise max-hints."
-          manual: doc/sizing.md#hints
+          manual: doc/operate/sizing.md#hints
 
       - alert: RedynamoDiskAlmostFull
         expr: redynamo_disk_available_bytes / (redynamo_disk_total_bytes > 0) < 0.1
@@ -79,7 +79,7 @@ groups:
         annotations:
           summary: "Only {{ $value | humanizePercentage }} of the disk of {{ $labels.instance }} is left for new data."
           description: "Delete keys, enlarge the disk, or add a node."
-          manual: doc/sizing.md#disk
+          manual: doc/operate/sizing.md#disk
 
       - alert: RedynamoDiskFull
         expr: redynamo_disk_full == 1
@@ -89,7 +89,7 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} is full: it accepts only writes that remove data."
           description: "Delete keys, let them expire, or enlarge the disk."
-          manual: doc/sizing.md#a-full-disk
+          manual: doc/operate/sizing.md#a-full-disk
 
       - alert: RedynamoDiskRejectsWrites
         expr: redynamo_store_writable == 0
@@ -99,7 +99,7 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} takes no writes."
           description: "Free some space. The node's log has the error."
-          manual: doc/sizing.md#disk
+          manual: doc/operate/sizing.md#disk
 
       - alert: RedynamoDiskErrors
         expr: increase(redynamo_store_errors_total[15m]) + increase(redynamo_store_merge_errors_total[15m]) > 0
@@ -108,7 +108,7 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} has refused reads or writes."
           description: "Look into the logs of the node and of its machine."
-          manual: doc/health.md#what-needs-attention
+          manual: doc/operate/health.md#what-needs-attention
 
       - alert: RedynamoCorruptRows
         expr: increase(redynamo_corrupt_rows_total[1h]) > 0
@@ -117,7 +117,7 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} has given back damaged rows."
           description: "They are repaired from the other replicas. Replace the disk."
-          manual: doc/replace-node.md
+          manual: doc/operate/replace-node.md
 
       - alert: RedynamoTransferStalled
         expr: redynamo_transfers_pending > 0 and changes(redynamo_transfers_pending[30m]) == 0
@@ -127,7 +127,7 @@ groups:
         annotations:
           summary: "No partition has finished moving to or from {{ $labels.instance }} for 30 minutes."
           description: "DYNCLUSTER TRANSFERS shows what waits. Check that all members are up, and handoff-rate."
-          manual: doc/add-node.md#how-fast-data-moves
+          manual: doc/operate/add-node.md#how-fast-data-moves
 
       - alert: RedynamoClockWrong
         expr: abs(redynamo_clock_ahead_seconds) >= 1
@@ -137,7 +137,7 @@ groups:
         annotations:
           summary: "The clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} off."
           description: "Set that machine's clock and check its NTP service."
-          manual: doc/health.md#clocks
+          manual: doc/operate/health.md#clocks
 
       - alert: RedynamoSlowRequests
         expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(redynamo_command_duration_seconds_bucket{cmd=~"get|set"}[5m]))) > 0.1
@@ -147,7 +147,7 @@ groups:
         annotations:
           summary: "One in a hundred GETs and SETs on {{ $labels.instance }} takes over {{ $value | humanizeDuration }}."
           description: "Look for a slow disk or a slow member."
-          manual: doc/slow-requests.md
+          manual: doc/operate/slow-requests.md
 
       - alert: RedynamoClientsAlmostFull
         expr: redynamo_connected_clients / redynamo_max_clients > 0.9
@@ -157,7 +157,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of maxclients connected."
           description: "Look for an application that leaks connections, or raise maxclients."
-          manual: doc/sizing.md#what-clients-take
+          manual: doc/operate/sizing.md#what-clients-take
 
       - alert: RedynamoCertificateExpires
         expr: redynamo_tls_certificate_left_seconds < 14 * 86400
@@ -166,4 +166,4 @@ groups:
         annotations:
           summary: "The TLS certificate of {{ $labels.instance }} expires within two weeks, or has expired."
           description: "Renew it. The node need not be restarted."
-          manual: doc/tls.md#renew-a-certificate
+          manual: doc/operate/tls.md#renew-a-certificate

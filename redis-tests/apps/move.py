@@ -1,4 +1,4 @@
-"""Moves a Redis with a busy BullMQ application to three nodes, by the steps of doc/import.md.
+"""Moves a Redis with a busy BullMQ application to three nodes, by the steps of doc/from-redis/import.md.
 
 Then it kills the node that the application uses. Every job that was accepted must be done.
 """

@@ -50,7 +50,7 @@ class Metrics(ClusterTest):
     def test_each_metric_has_the_value_of_its_field(self) -> None:
         self.start_cluster()
         rows = re.findall(r"^\| `(\w+)` \| (\S*) \|.*\| (redynamo_\w+) \|$",
-                          (ROOT / "doc/info.md").read_text(), re.MULTILINE)
+                          (ROOT / "doc/reference/info.md").read_text(), re.MULTILINE)
         self.assertGreater(len(rows), 100)
         unequal = [(field, unit, metric) for field, unit, metric in rows
                    if metric.endswith("_total") or not re.search("mem|alloc|client|flight", field)]

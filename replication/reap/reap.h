@@ -1,5 +1,5 @@
 /* Reaping: what was deleted, or has expired, leaves no row, and vectors lose the entries that are of no use. By proof, not
- * by timer; `tombstone-grace` only adds waiting. The argument is in doc/forgetting.md.
+ * by timer; `tombstone-grace` only adds waiting. The argument is in doc/internals/forgetting.md.
  *
  *   walk over due rows --> WATCH --> settle --> CHECK --> REPLACE --> walk on
  *                          all        fences     all       the homes

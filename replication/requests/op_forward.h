@@ -5,7 +5,7 @@
  * It is forwarded again only if it was provably not handled: turned away, or its link broke before the frame left this node. Once it
  * may have been, the client is told that the
  * outcome is unknown (scenario double_coordination). So, other than a read, it cannot be hedged: a second coordinator would issue a
- * second dot, and the first one's write, late, would come beside or after whatever has replaced the second's (doc/faults.md).
+ * second dot, and the first one's write, late, would come beside or after whatever has replaced the second's (doc/concepts/faults.md).
  *
  * Therefore it is only sent to a home that has just answered something (peers_answers). Where none has, they are asked for a sign of life
  * first, and nothing is lost if none comes:

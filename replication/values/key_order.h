@@ -1,7 +1,7 @@
 /* The order of rows, be they objects or hints: that of stores and scans, and of all who compare lists of keys.
  *
  * By slot, so that a partition is one contiguous range; within a slot by a hash, and by bytes where hashes are equal. Slot and hash are
- * one number, the place, and a database finds a row by a small number much faster than by a key (doc/storage.md).
+ * one number, the place, and a database finds a row by a small number much faster than by a key (doc/internals/storage.md).
  * All nodes of a cluster must agree on it, and data on disk lies in it.
  */
 #ifndef RD_REPLICATION_VALUES_KEY_ORDER_H

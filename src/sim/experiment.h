@@ -1,7 +1,7 @@
 /* The papers' experiments: what quorums and repair buy, measured on the real replication code.
  *
  * An experiment runs simulated clusters at several settings, each with several seeds, and hands
- * over tables and plots. Which: experiment_list; how they are defined: doc/experiments.md. */
+ * over tables and plots. Which: experiment_list; how they are defined: doc/internals/experiments.md. */
 #ifndef RD_SIM_EXPERIMENT_H
 #define RD_SIM_EXPERIMENT_H
 

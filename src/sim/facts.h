@@ -41,46 +41,47 @@
 #define EXCUSES(X)                                                                                 \
     X(COPIES_DESTROYED, "W of its copies were destroyed", "README.md",                             \
       "as long as fewer than W of the replicas that")                                              \
-    X(POWER_FAILED, "its copies lost power before they were synced", "doc/guarantees.md",          \
+    X(POWER_FAILED, "its copies lost power before they were synced", "doc/concepts/guarantees.md", \
       "all W lose power within that second")                                                       \
     X(UNKNOWN_OUTCOME, "a request without an acknowledgement may have changed it",                 \
-      "doc/guarantees.md", "A write that was *not* acknowledged may appear later")                 \
-    X(FALLBACKS, "fallback replicas counted for a quorum", "doc/guarantees.md",                    \
+      "doc/concepts/guarantees.md", "A write that was *not* acknowledged may appear later")        \
+    X(FALLBACKS, "fallback replicas counted for a quorum", "doc/concepts/guarantees.md",           \
       "may be missed until its hints are delivered")                                               \
-    X(NO_OWNER, "no majority of the home replicas was in reach", "doc/guarantees.md",              \
+    X(NO_OWNER, "no majority of the home replicas was in reach", "doc/concepts/guarantees.md",     \
       "each side computes on what it has")                                                         \
     X(LOG_LOST, "two home replicas failed at once, and it was never acknowledged",                 \
-      "doc/guarantees.md", "may exist only on the replica that is out of reach")                   \
-    X(SMALL_QUORUMS, "the quorums need not meet", "doc/guarantees.md",                             \
+      "doc/concepts/guarantees.md", "may exist only on the replica that is out of reach")          \
+    X(SMALL_QUORUMS, "the quorums need not meet", "doc/concepts/guarantees.md",                    \
       "With a smaller R or W you get what the numbers say")                                        \
-    X(WRONG_CLOCKS, "the nodes' clocks differed", "doc/guarantees.md",                             \
+    X(WRONG_CLOCKS, "the nodes' clocks differed", "doc/concepts/guarantees.md",                    \
       "Clocks decide two things only")                                                             \
-    X(COPY_LOST, "a replica that had lost its copy counted for a quorum", "doc/backup.md",         \
+    X(COPY_LOST, "a replica that had lost its copy counted for a quorum", "doc/operate/backup.md", \
       "counts as a replica at once, though it lacks the writes")                                   \
     X(SET_READ_EARLY, "a SET was read and replaced before it was acknowledged",                    \
-      "doc/corner-cases.md", "the value may appear once more beside the one that replaced it")     \
+      "doc/reference/corner-cases.md",                                                             \
+      "the value may appear once more beside the one that replaced it")                            \
     X(LAST_WRITE_WINS, "last-write-wins: the newer value was being deleted",                       \
-      "doc/corner-cases.md", "the older value can be read once more")                              \
+      "doc/reference/corner-cases.md", "the older value can be read once more")                    \
     X(CONTEXT_UNKNOWN, "its context came from a write that only offline nodes may know",           \
-      "doc/corner-cases.md",                                                                       \
+      "doc/reference/corner-cases.md",                                                             \
       "is refused with `-NOQUORUM` while a node that may know it is offline")                      \
-    X(STORES_REFUSED, "a node had no room for hints, or its disk failed", "doc/sizing.md",         \
+    X(STORES_REFUSED, "a node had no room for hints, or its disk failed", "doc/operate/sizing.md", \
       "Writes that need it get `-NOQUORUM` or `-UNKNOWN`")                                         \
-    X(STILL_JOINING, "its node had only begun to join", "doc/corner-cases.md",                     \
+    X(STILL_JOINING, "its node had only begun to join", "doc/reference/corner-cases.md",           \
       "needs the home replicas for every write")                                                   \
-    X(TIME_RAN_OUT, "its time ran out while it waited for a node or a disk", "doc/health.md",      \
-      "had not begun when `request-timeout` ran out, may be refused")                              \
+    X(TIME_RAN_OUT, "its time ran out while it waited for a node or a disk",                       \
+      "doc/operate/health.md", "had not begun when `request-timeout` ran out, may be refused")     \
     X(COUNTER_JOINED,                                                                              \
       "a counter's parts were joined while only fallback replicas knew of a reset",                \
-      "doc/types.md", "while the parts of the counter were made one number")
+      "doc/concepts/types.md", "while the parts of the counter were made one number")
 
 /* The same for faults of the product that wait for a new design. Whoever replaces that code removes
  * the row. X(name, text, page of the manual, its words) */
 #define KNOWN_FAILURES(X)                                                                          \
     X(COUNT_OF_PAGES, "pages: an element that two sides have added is counted twice",              \
-      "doc/types.md", "An element that both sides added may be counted twice")                     \
+      "doc/concepts/types.md", "An element that both sides added may be counted twice")            \
     X(DELETION_OF_PAGES, "pages: a deletion of the key removes more or less than it has seen",     \
-      "doc/types.md",                                                                              \
+      "doc/concepts/types.md",                                                                     \
       "deleting or replacing the key removes additions that the command has not seen")
 
 #define FACTS_ENUM(name, text) FACT_##name,

@@ -1,4 +1,4 @@
-/* The judge: what the promises of doc/guarantees.md say about a history, worked out once for all
+/* The judge: what the promises of doc/concepts/guarantees.md say about a history, worked out once for all
  * checkers.
  *
  * It goes by what clients know: when each request was made and answered, which context it

@@ -8,7 +8,7 @@
 #include "store/start_watch.h"
 #include "store/types.h"
 
-/* The setting storage-engine; doc/storage.md compares them. */
+/* The setting storage-engine; doc/internals/storage.md compares them. */
 enum store_engine { STORE_ENGINE_BLOCKS, STORE_ENGINE_SQLITE, STORE_ENGINES };
 
 /* The setting storage-compression: for the sorted runs that the engine blocks writes. */

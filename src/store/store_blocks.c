@@ -1,4 +1,4 @@
-/* The blocks engine; see store_blocks.h and doc/storage.md.
+/* The blocks engine; see store_blocks.h and doc/internals/storage.md.
  *
  * A side is a memtable and the journal that holds the same commits (merger.h). One side is active; the other one is empty, or frozen and
  * being merged, or being emptied.

@@ -1,5 +1,5 @@
 /* The blocks engine: two journals, two memtables, an object cache, and one main table of blocks into which a thread merges; see
- * doc/storage.md.
+ * doc/internals/storage.md.
  *
  * Work is done inside the calls, so completions are ready when they return. A commit is one record of a journal. Each block of the
  * table has a checksum, verified at every read. One process at a time may have a folder open.

@@ -1,4 +1,4 @@
-/* What is wrong in a cluster, and what to do about it: the table of doc/health.md as a program. */
+/* What is wrong in a cluster, and what to do about it: the table of doc/operate/health.md as a program. */
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -34,7 +34,7 @@ static void advise_on_membership(struct advice *advice) {
     } else if (strcmp(member->state, "down") == 0) {
         say(advice,
             "is down. Start it. If it is lost, start an empty node and send that DYNCLUSTER "
-            "REPLACE %.8s (doc/replace-node.md).",
+            "REPLACE %.8s (doc/operate/replace-node.md).",
             member->id);
     } else if (strcmp(member->state, "up") != 0) {
         say(advice, "is not responding. Check its process, its load and the network.");
@@ -77,13 +77,13 @@ static void advise_on_service(struct advice *advice, int64_t members_up) {
 static void advise_on_disk(struct advice *advice) {
     const int64_t *figures = advice->member->figures;
     if (figures[FIGURE_DISK_FULL] > 0) {
-        say(advice, "has a full disk. Make space, or add a node (doc/sizing.md).");
+        say(advice, "has a full disk. Make space, or add a node (doc/operate/sizing.md).");
     } else if (figures[FIGURE_STORE_WRITABLE] == 0) {
         say(advice, "has a disk that rejects writes. Its log says why.");
     } else if (figures[FIGURE_DISK_FREE_BYTES] >= 0 &&
                figures[FIGURE_DISK_FREE_BYTES] <
                    LOW_RESERVES * figures[FIGURE_DISK_RESERVE_BYTES]) {
-        say(advice, "is low on disk space. Make space, or add a node (doc/sizing.md).");
+        say(advice, "is low on disk space. Make space, or add a node (doc/operate/sizing.md).");
     }
     if (figures[FIGURE_STORE_ERRORS] > 0) {
         say(advice,

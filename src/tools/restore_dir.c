@@ -53,7 +53,7 @@ enum rd_err restore_dir(const struct restore *restore, char reason[STORE_REASON_
                "after the backup can come back.\n");
     } else if (err == RD_OK && buf_len(&backup->holders) > NODE_ID_BYTES) {
         printf("Restore all other nodes too. While one of them may have newer data, this one "
-               "serves nothing, since it could bring deleted keys back (doc/backup.md).\n");
+               "serves nothing, since it could bring deleted keys back (doc/operate/backup.md).\n");
     }
     return err;
 }

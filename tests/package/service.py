@@ -123,7 +123,7 @@ def an_upgrade_leaves_the_node_running(m: Machine) -> None:
 
 
 def a_dir_elsewhere_needs_an_override(m: Machine) -> None:
-    """As doc/install.md says."""
+    """As doc/start/install.md says."""
     m.sh("printf 'port 7009\\ndir /srv/elsewhere\\n' >/etc/redynamo/node-7009.conf; chown redynamo /etc/redynamo/*")
     m.sh("! systemctl start redynamo@7009 && systemctl stop redynamo@7009")
     wait_for("the reason in the journal", lambda: "Read-only file system" in m.sh("journalctl -u redynamo@7009"))

@@ -322,7 +322,7 @@ START_TEST(each_command_of_redis_is_here_or_explained) {
 }
 END_TEST
 
-/* doc/commands.md and doc/info.md are what their tables say; UPDATE_DOCS=1 in the environment
+/* doc/reference/commands.md and doc/reference/info.md are what their tables say; UPDATE_DOCS=1 in the environment
  * writes them anew. */
 START_TEST(the_document_is_up_to_date) {
     struct buf wanted = {0}, found = {0};
@@ -330,7 +330,7 @@ START_TEST(the_document_is_up_to_date) {
     ck_assert_int_eq(_i == 0 ? command_markdown(command_rows(), &wanted) : info_markdown(&wanted),
                      RD_OK);
     const char *folder = getenv("TOP_SRCDIR");
-    snprintf(path, sizeof(path), "%s/doc/%s.md", folder == NULL ? "." : folder,
+    snprintf(path, sizeof(path), "%s/doc/reference/%s.md", folder == NULL ? "." : folder,
              _i == 0 ? "commands" : "info");
     if (getenv("UPDATE_DOCS") != NULL) {
         FILE *file = fopen(path, "we");

@@ -493,7 +493,7 @@ START_TEST(survives_failing_allocations) {
 }
 END_TEST
 
-/* 20 machines with 32 nodes each, as doc/many-cores.md has them. */
+/* 20 machines with 32 nodes each, as doc/operate/many-cores.md has them. */
 START_TEST(spreads_over_machines_with_many_nodes) {
     enum { MACHINES = 20, COUNT = 32 * MACHINES, PARTITIONS = 16384 };
     static struct ring_member members[COUNT];

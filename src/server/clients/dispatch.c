@@ -28,7 +28,7 @@
 #include "server/server.h"
 
 #define SHOWN_ARGUMENT_BYTES 128
-#define SEE_LIST " doc/commands.md lists all differences from Redis."
+#define SEE_LIST " doc/reference/commands.md lists all differences from Redis."
 #define HTTP_LOG_US 60000000 /* one complaint a minute */
 
 static int shown_len(const struct resp_slice *arg, size_t max) {

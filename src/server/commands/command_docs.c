@@ -267,7 +267,7 @@ void command_write_help(const struct command *container, struct resp_writer *w) 
     }
 }
 
-/* ---- doc/commands.md -------------------------------------------------------------------------------- */
+/* ---- doc/reference/commands.md -------------------------------------------------------------------------------- */
 
 /* What a command does otherwise than in Redis; NULL: nothing worth a word. */
 static const char *note_on(const struct command *row) {
@@ -398,7 +398,8 @@ enum rd_err command_markdown(const struct command_table *table, struct buf *out)
         {"connection", "Connections", ""},
         {"cluster", "Cluster-aware clients", ""},
         {"sentinel", "Sentinel clients",
-         "Every node [answers as a Sentinel](applications.md#surviving-the-loss-of-a-node). There "
+         "Every node [answers as a "
+         "Sentinel](../start/connect.md#surviving-the-loss-of-a-node). There "
          "is no failover to start or to configure.\n\n"},
         {"server", "The server", ""},
     };

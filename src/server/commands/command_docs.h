@@ -1,4 +1,4 @@
-/* The table as COMMAND, COMMAND DOCS, HELP and doc/commands.md show it. */
+/* The table as COMMAND, COMMAND DOCS, HELP and doc/reference/commands.md show it. */
 #ifndef RD_SERVER_COMMANDS_COMMAND_DOCS_H
 #define RD_SERVER_COMMANDS_COMMAND_DOCS_H
 

@@ -26,7 +26,7 @@
     "other."
 #define WAITING                                                                                    \
     "Elements may be added at any node. Who has waited longest is served first, with few "         \
-    "exceptions: see [Waiting](types.md#waiting-for-elements)."
+    "exceptions: see [Waiting](../concepts/types.md#waiting-for-elements)."
 #define LONG_PATTERN                                                                               \
     "A pattern of many thousand characters that would hold up other clients is an error."
 
@@ -40,9 +40,10 @@
     "is master."
 
 static const struct command_note notes[] = {
-    {"acl|deluser", "Deletes at all nodes; see [users](users.md)."},
+    {"acl|deluser", "Deletes at all nodes; see [users](../operate/users.md)."},
     {"acl|load", "Replaces the users of all nodes, and keeps the connections of those that stay."},
-    {"acl|setuser", "The change is stored, and holds at all nodes; see [users](users.md)."},
+    {"acl|setuser",
+     "The change is stored, and holds at all nodes; see [users](../operate/users.md)."},
     {"append", ONE_HOME},
     {"bitcount", "The whole value is read, whatever the range."},
     {"bitfield", ONE_HOME},
@@ -168,9 +169,9 @@ static const struct command_note notes[] = {
      "`COPY ... DB` is queued, but replies an error."},
     {"object|encoding", "Follows from the bytes alone. Redis also remembers that a value was "
                         "changed in place, and then says `raw`."},
-    {"object|freq", "Needs [`maxmemory`](cache.md) as well as an LFU policy."},
+    {"object|freq", "Needs [`maxmemory`](../operate/cache.md) as well as an LFU policy."},
     {"object|idletime",
-     "Reads count only with [`maxmemory`](cache.md). Works with LFU policies too."},
+     "Reads count only with [`maxmemory`](../operate/cache.md). Works with LFU policies too."},
     {"pfcount", ONE_SLOT " It never writes, so it does not cache the count in the value."},
     {"pfmerge", ONE_SLOT},
     {"psubscribe", "A pattern that needs a million steps or more for a name does not match it: "
@@ -222,7 +223,7 @@ static const struct command_note notes[] = {
                     "counts the time that it is busy with it."},
     {"smove", ONE_SLOT},
     {"sort", "The keys that `BY` and `GET` name, and the destination, must be in the slot of the "
-             "key: see [SORT with patterns](databases.md#sort-with-patterns)."},
+             "key: see [SORT with patterns](../from-redis/databases.md#sort-with-patterns)."},
     {"sort_ro", "As `SORT`."},
     {"spop", BOTH_SIDES},
     {"spublish", "Any node takes it, whatever the slot of the channel. The reply counts as that of "
@@ -234,7 +235,7 @@ static const struct command_note notes[] = {
     {"sunion", ONE_SLOT},
     {"sunionstore", ONE_SLOT},
     {"swapdb", "Always an error: the number of its database is part of each stored key."},
-    {"touch", "Reads count only with [`maxmemory`](cache.md)."},
+    {"touch", "Reads count only with [`maxmemory`](../operate/cache.md)."},
     {"unlink", "As `DEL`."},
     {"wait", "Counts the replicas beyond the coordinator that hold this connection's last write, "
              "or what came behind "
@@ -264,13 +265,13 @@ static const struct command_note notes[] = {
      "With the option `PEEK`, which Redis does not have, it replies only `last-generated-id`."},
     {"xread",
      ONE_SLOT " What repair brings from the other side of a partition may have a lower id than "
-              "the last one read: see [Streams](types.md#streams)."},
-    {"xreadgroup",
-     ONE_SLOT " During a partition both sides may deliver the same entry; afterwards the group "
-              "delivers what it has missed, also with lower ids: see [Consumer "
-              "groups](types.md#consumer-groups). With the option `PEEK`, which Redis does not "
-              "have, it only names the streams that have entries to deliver. Redis 8's option "
-              "`CLAIM` is not built yet: use `XAUTOCLAIM`."},
+              "the last one read: see [Streams](../concepts/types.md#streams)."},
+    {"xreadgroup", ONE_SLOT
+     " During a partition both sides may deliver the same entry; afterwards the group "
+     "delivers what it has missed, also with lower ids: see [Consumer "
+     "groups](../concepts/types.md#consumer-groups). With the option `PEEK`, which Redis does not "
+     "have, it only names the streams that have entries to deliver. Redis 8's option "
+     "`CLAIM` is not built yet: use `XAUTOCLAIM`."},
     {"xtrim", "`~` trims exactly, too."},
     {"zdiff", ONE_SLOT},
     {"zdiffstore", ONE_SLOT},
@@ -291,7 +292,8 @@ static const struct command_absence absences[] = {
      "to that node's log."},
     {"Replication and failover", "failover replicaof slaveof",
      "To move data here from Redis, run `redynamo-tools import --from "
-     "HOST:PORT --to HOST:PORT --follow` (doc/import.md). Nodes have no primaries: each partition "
+     "HOST:PORT --to HOST:PORT --follow` (doc/from-redis/import.md). Nodes have no primaries: each "
+     "partition "
      "has N "
      "home replicas, all of which take writes, and nothing fails over."},
     {"RDB files and the replication stream", "psync replconf sync",

@@ -1,4 +1,4 @@
-/* What doc/commands.md says beyond the command table: where a command differs from Redis 7.2 and
+/* What doc/reference/commands.md says beyond the command table: where a command differs from Redis 7.2 and
  * why, and which of Redis's commands are not here, and why not. At run time the reasons go into
  * errors, and users' rules may name what is not here.
  */

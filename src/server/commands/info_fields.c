@@ -197,7 +197,7 @@ static const struct info_field persistence_fields[] = {
           "The size of the file system that `dir` is on."),
     GAUGE("disk_free_bytes", store.disk_free_bytes, BYTES, "What is free there, as `df` shows it."),
     GAUGE("disk_reserve_bytes", store.disk_reserve_bytes, BYTES,
-          "What the node keeps so that it can [always delete](sizing.md#a-full-disk)."),
+          "What the node keeps so that it can [always delete](../operate/sizing.md#a-full-disk)."),
     GAUGE("disk_available_bytes", store.disk_available_bytes, BYTES,
           "What is left for new data: the free space, also inside the node's files, less the "
           "reserve."),

@@ -1,8 +1,8 @@
-/* The fields of INFO as one table. INFO, /metrics and doc/info.md are all made from it.
+/* The fields of INFO as one table. INFO, /metrics and doc/reference/info.md are all made from it.
  *
  * To add a field, add its row to info_fields.c. If its value is not in struct info_facts yet, add a
  * member and fill it in info_facts.c. Then UPDATE_DOCS=1 with tests/unit/check_command_table writes
- * doc/info.md again.
+ * doc/reference/info.md again.
  */
 #ifndef RD_SERVER_COMMANDS_INFO_FIELDS_H
 #define RD_SERVER_COMMANDS_INFO_FIELDS_H
@@ -86,7 +86,7 @@ const char *info_text(const struct info_field *field, const struct info_facts *f
 /* Writes the name of the metric of a counter or gauge, with its base unit but without "_total". */
 void info_metric_name(const struct info_field *field, char out[INFO_METRIC_BYTES]);
 
-/* Appends the text of doc/info.md. Error: RD_ENOMEM. */
+/* Appends the text of doc/reference/info.md. Error: RD_ENOMEM. */
 enum rd_err info_markdown(struct buf *out);
 
 #endif

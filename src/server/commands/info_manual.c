@@ -1,4 +1,4 @@
-/* Writes doc/info.md from the table of fields. */
+/* Writes doc/reference/info.md from the table of fields. */
 #include <string.h>
 
 #include "server/commands/info_fields.h"
@@ -6,8 +6,9 @@
 static const char introduction[] =
     "# All fields of INFO\n\n"
     "`INFO` describes the node that you ask, not the cluster. `INFO everything` shows all "
-    "sections.\n[health.md](health.md) says which fields to watch, and what to do.\n\n"
-    "The last column is the field's name in [`/metrics`](monitoring.md), where times are in "
+    "sections.\n[health.md](../operate/health.md) says which fields to watch, and what to do.\n\n"
+    "The last column is the field's name in [`/metrics`](../operate/monitoring.md), where times "
+    "are in "
     "seconds. A field whose metric ends in `_total`\ncounts since the node's start; the others "
     "say what is true now. Tools made for Redis find the fields that they look for:\nthose that "
     "have no meaning here are [always the same](#always-the-same).\n\n"
@@ -36,7 +37,7 @@ static enum rd_err put_row(const struct info_field *field, struct buf *out) {
     case INFO_LABEL:
         return buf_printf(out, "a label of redynamo_node_info |\n");
     case INFO_LIST:
-        return buf_printf(out, "[with labels](monitoring.md#metrics-with-labels) |\n");
+        return buf_printf(out, "[with labels](../operate/monitoring.md#metrics-with-labels) |\n");
     default:
         return buf_printf(out, "|\n");
     }

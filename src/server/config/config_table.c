@@ -275,7 +275,8 @@ static const struct config_directive directives[] = {
      "A hash, set, sorted set or list keeps so many elements in the object of its key, and\n"
      "further ones in pages; fewer, if they fill half of max-object-size. A lower number\n"
      "makes large keys quicker to repair and to move, but a key with pages is slower, and has\n"
-     "weaker promises during a partition: see doc/types.md. Below 8192 the pages get smaller\n"
+     "weaker promises during a partition: see doc/concepts/types.md. Below 8192 the pages get "
+     "smaller\n"
      "too, and commands reach their limits with fewer elements."},
     {"max-order-memory", CONFIG_BYTES, CONFIG_AT_START, AT(max_order_bytes), "1gb", 1 * MB,
      1024 * GB, NULL, NULL,

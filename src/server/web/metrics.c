@@ -1,4 +1,4 @@
-/* The metrics of a node. Those with labels are listed in doc/monitoring.md, by hand; a test holds
+/* The metrics of a node. Those with labels are listed in doc/operate/monitoring.md, by hand; a test holds
  * that list to this file. */
 #include "server/web/metrics.h"
 
