@@ -29,8 +29,9 @@ EXTRA_DIST += Containerfile debian scripts/package tests/package
 # floor do not see each other. A wrong dependency fails to link.
 UP_TO_BASE = base/libbase.a $(CRYPTO_LIBS) $(XXHASH_LIBS)
 UP_TO_RESP = resp/libresp.a $(UP_TO_BASE)
-UP_TO_VALUES = replication/values/libvalues.a $(UP_TO_RESP)
-UP_TO_ORMAP = replication/ormap/libormap.a $(UP_TO_VALUES)
+UP_TO_VERSION = replication/version/libversion.a $(UP_TO_RESP)
+UP_TO_COLLECTION = replication/collection/libcollection.a $(UP_TO_VERSION)
+UP_TO_VALUES = replication/values/libvalues.a $(UP_TO_COLLECTION)
 UP_TO_CORE = replication/core/libcore.a $(UP_TO_VALUES)
 UP_TO_CLUSTER = replication/cluster/libcluster.a $(UP_TO_CORE)
 UP_TO_REPLICA = replication/replica/libreplica.a $(UP_TO_CLUSTER)
@@ -56,8 +57,9 @@ include src/sim/local.mk
 include src/store/local.mk
 include base/local.mk
 include resp/local.mk
+include replication/version/local.mk
+include replication/collection/local.mk
 include replication/values/local.mk
-include replication/ormap/local.mk
 include replication/core/local.mk
 include replication/cluster/local.mk
 include replication/replica/local.mk

@@ -203,10 +203,10 @@ tests_unit_check_node_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 FUZZED_DECODERS = \
 	replication/cluster/certificate.c replication/cluster/layout.c replication/cluster/member.c \
 	replication/core/scan_page.c replication/core/wire.c \
-	replication/ormap/ormap_slice_codec.c \
+	replication/collection/ormap_slice_codec.c \
 	replication/owner/command.c replication/owner/entry.c replication/owner/message.c replication/owner/sessions.c \
 	replication/reap/reap_pack.c \
-	replication/values/btree_node.c replication/values/context.c replication/values/hint.c replication/values/object_codec.c
+	replication/collection/btree_node.c replication/values/context.c replication/values/hint.c replication/values/object_codec.c
 
 EXTRA_DIST += \
 	tests/fuzz/corpus/fuzz_node/nobody_has_a_place \

@@ -17,7 +17,7 @@
 #include "replication/requests/requests.h"
 #include "replication/requests/together.h"
 #include "replication/requests/write_begin.h"
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 
 #define PROBE_US 1000000 /* between two looks at a store that takes no writes */
 #define TELL_TRANSFERS_FIRST_US 5000000

@@ -11,7 +11,7 @@
 
 #include "base/text.h"
 #include "replication/node_private.h"
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 
 #define ROW_BYTES 16
 #define AHEAD_MS 1000

@@ -3,8 +3,8 @@
 
 #include <assert.h>
 
-#include "replication/values/bytes.h"
-#include "replication/values/varint.h"
+#include "replication/version/bytes.h"
+#include "replication/version/varint.h"
 
 static void say_one(struct peers *peers, const struct ack *ack) {
     struct wire_msg msg = {.kind = WIRE_WRITE_ANSWER};

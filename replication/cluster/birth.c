@@ -13,7 +13,7 @@
 #include <string.h>
 
 #include "base/text.h"
-#include "replication/values/varint.h"
+#include "replication/version/varint.h"
 
 #define MALFORMED "the certificate of its cluster cannot be decoded"
 #define RETRY_US 100000

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "replication/values/varint.h"
+#include "replication/version/varint.h"
 
 #define ROW_SYNCED 1  /* the node has taken another's places, and has been filled */
 #define ROW_MEMBERS 2 /* the members' last entries are there */

@@ -8,7 +8,7 @@
 #include <strings.h>
 
 #include "base/text.h"
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 
 /* How the nonce of a node ends that speaks more than the oldest protocol. That of an older one does
  * so by chance, once in 2^48 links: it dials again. */

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/bounds.h"
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 
 #define SHORTEST_AGE_MS 60000 /* a commit is on disk long before */
 #define AGE_SHIFT MEMBER_AGE_SHIFT

@@ -12,7 +12,7 @@
 
 #include "base/hash.h"
 #include "replication/values/ring.h"
-#include "replication/values/varint.h"
+#include "replication/version/varint.h"
 
 void layout_free(struct layout *layout) {
     free(layout->members);

@@ -9,8 +9,8 @@
 #include <string.h>
 
 #include "base/hash.h"
-#include "replication/values/bytes.h"
-#include "replication/values/varint.h"
+#include "replication/version/bytes.h"
+#include "replication/version/varint.h"
 
 void members_free(struct members *members) {
     free(members->items);

@@ -2,7 +2,7 @@
 #include "replication/cluster/notices.h"
 
 #include "replication/core/effects.h"
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 
 void notices_free(struct notices *notices) {
     buf_free(&notices->changed);

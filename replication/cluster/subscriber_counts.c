@@ -8,7 +8,7 @@
 #include <uthash.h>
 
 #include "base/hash.h"
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 
 enum { AT_KIND = 0, AT_COUNT = 1, AT_LENGTH = 5, AT_NAME = 9 }; /* in a packed count */
 

@@ -19,7 +19,7 @@
 #include "replication/core/watched.h"
 #include "replication/values/actors.h"
 #include "replication/values/cargo.h"
-#include "replication/values/hlc.h"
+#include "replication/version/hlc.h"
 #include "replication/values/instant.h"
 #include "replication/values/lapse_times.h"
 #include "replication/values/node_id.h"

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replication/values/varint.h"
+#include "replication/version/varint.h"
 
 void client_reply_release(struct client_reply *reply) {
     object_free(&reply->object);

@@ -12,6 +12,7 @@ static const struct {
     [LEVEL_FIRST] = {12, "0.1.0"},
     [LEVEL_ELEMENTS] = {14, "0.2.0"},
     [LEVEL_OWNERS] = {16, "0.2.0 (peer protocol 16)"},
+    [LEVEL_TREES] = {17, "0.3.0"},
 };
 
 enum level level_of_key(struct resp_slice key) {

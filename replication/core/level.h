@@ -32,6 +32,7 @@ enum level {
     LEVEL_ELEMENTS = 1, /* objects with named elements: hashes, sets, and others; and keys of
                          * databases above 0 */
     LEVEL_OWNERS = 2,   /* each partition has an owner that computes its commands */
+    LEVEL_TREES = 3,    /* collections lie in trees, and travel as slices */
     LEVELS
 };
 

@@ -19,7 +19,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "replication/core/memory_limit.h"
-#include "replication/values/amount.h"
+#include "replication/collection/amount.h"
 #include "resp/slice.h"
 
 struct elements;

@@ -5,7 +5,7 @@
 
 #include "base/hash.h"
 #include "replication/values/key_order.h"
-#include "replication/values/varint.h"
+#include "replication/version/varint.h"
 
 static struct resp_slice blob_slice(const struct blob *blob) {
     return (struct resp_slice){blob->bytes, blob->len};

@@ -39,6 +39,14 @@ struct peeked_row {
     uint64_t digest;    /* as the put said */
 };
 
+/* Rows of the trees of collections (collection/collection.h), as `space` of struct row_key says it.
+ * They are neither replicated nor in Merkle trees. Their slot is that of their collection, and
+ * their key is its tree id and their number, 8 bytes each, big-endian. */
+#define SPACE_TREE_NODES 4
+#define SPACE_DROPPED_NODES 5 /* one byte for each node that is to be erased with all below it */
+#define TREE_NODE_KEY_BYTES 16
+#define TREE_OF_HINT (UINT64_C(1) << 63) /* set in the id of a tree that belongs to a hint */
+
 /* Where an object's row is. */
 struct row_name {
     uint16_t slot;
@@ -71,6 +79,8 @@ struct store_view {
     unsigned leaves_per_slot;
     /* True if it can be told without waiting what the object row of `key` holds; false: it has to be read (EFF_STORE_GET). */
     bool (*peek)(void *arg, uint16_t slot, struct resp_slice key, struct peeked_row *out);
+    /* The same of a row of SPACE_TREE_NODES, which has no digest. NULL: all have to be read. */
+    bool (*peek_node)(void *arg, uint16_t slot, struct resp_slice key, struct peeked_row *out);
     /* So many rows, at most ROWS_PREFETCHED, are going to be peeked at: memory brings them closer,
      * all at once. NULL: it does not. `whole`: their values are read, not only their digests.
      * `elements`, unless NULL: for each the name that is likely to be looked for in it, or none. */

@@ -14,7 +14,7 @@
 
 static void show_string(struct draft *draft, const struct object *object,
                         const struct sibling *winner) {
-    draft->place.version = collection_version(object, winner);
+    draft->place.version = object_version_name(object, winner);
     draft->place.value = blob_ref(winner->value);
     draft->place.expires_ms = draft->change.was_ms = winner->expires_ms;
     draft->shown = blob_ref(winner->value);
@@ -64,14 +64,14 @@ static enum rd_err open_elements(struct draft *draft, const struct coordinator *
     const uint64_t now_ms = core->now.wall_us / 1000;
     lapse_times_offer(&core->lapse_times, &draft->basis, now_ms);
     const enum rd_err err =
-        collection_read(&draft->basis, winner, now_ms, unique, &draft->elements);
+        row_elements_read(&draft->basis, winner, now_ms, unique, &draft->elements);
     if (err != RD_OK)
         return err;
     score_orders_offer(&core->score_orders, draft->place.key, &draft->elements);
     draft->place.elements = &draft->elements;
     draft->elements.writer = new_object_writer(core, key->is_hint ? key->row : NULL);
     draft->elements.alone = co->members->count == 1;
-    draft->change = (struct collection_change){
+    draft->change = (struct row_change){
         .elements = &draft->elements,
         .alone = draft->elements.alone,
         .layering = {core->conf.max_object_bytes, core->conf.more_layer_room}};
@@ -93,7 +93,7 @@ enum rd_err draft_open(struct draft *draft, const struct working_set *keys, bool
     if (err != RD_OK)
         return err;
     draft->is_counter = counter_is_string(&draft->basis);
-    place->use.used_ms = winner != NULL ? collection_written_ms(&draft->basis, winner) : 0;
+    place->use.used_ms = winner != NULL ? object_written_ms(&draft->basis, winner) : 0;
     (void)memory_limit_find_use(&keys->co->core->limit, place->key, now_ms, &place->use);
     if (winner == NULL) {
         place->history = version_name(&draft->basis.version);
@@ -101,7 +101,7 @@ enum rd_err draft_open(struct draft *draft, const struct working_set *keys, bool
     }
     if (winner->kind == KIND_STRING)
         return open_string(draft, now_ms);
-    place->version = draft->digest != 0 ? draft->digest : collection_version(&draft->basis, winner);
+    place->version = draft->digest != 0 ? draft->digest : object_version_name(&draft->basis, winner);
     place->lapsed_ms = lapse_latest_ms(&draft->basis, now_ms);
     place->expires_ms = draft->change.was_ms = lifetime_of_key(&draft->basis, now_ms);
     return RD_OK;
@@ -126,7 +126,7 @@ void draft_open_absent(struct draft *draft, uint64_t unique) {
     draft->shown = NULL;
     draft->place =
         (struct rmw_place){.key = working_key_name(draft->key), .elements = &draft->elements};
-    draft->change = (struct collection_change){.elements = &draft->elements};
+    draft->change = (struct row_change){.elements = &draft->elements};
     elements_init(&draft->elements, KIND_STRING, unique);
 }
 

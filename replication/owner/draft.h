@@ -4,12 +4,12 @@
  * What has been computed is written in one of three ways: a string in the place of all there is; a
  * deletion of all there is; or a collection, of which only the elements that have changed take
  * notice. A string that has only been incremented, or is a counter and only gets another expiry, is
- * written like a collection (collection.h). */
+ * written like a collection (row_elements.h). */
 #ifndef RD_REPLICATION_OWNER_DRAFT_H
 #define RD_REPLICATION_OWNER_DRAFT_H
 
 #include "replication/owner/entry.h"
-#include "replication/values/collection.h"
+#include "replication/values/row_elements.h"
 
 struct large;
 
@@ -28,7 +28,7 @@ struct draft {
     struct object basis; /* the view */
     uint64_t digest;     /* of that */
     struct key_standing standing;
-    struct collection_change change;
+    struct row_change change;
     struct blob *shown;    /* a reference: the string that was read, then its new sum; or NULL */
     struct object adopted; /* what an old disk has, if that is to be merged */
     struct large *large;   /* owned by pages.h; NULL: its pages are not looked at */

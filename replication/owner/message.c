@@ -3,8 +3,8 @@
 
 #include <assert.h>
 
-#include "replication/values/bytes.h"
-#include "replication/values/varint.h"
+#include "replication/version/bytes.h"
+#include "replication/version/varint.h"
 
 #define LENGTH_BYTES 4
 #define HEAD_BYTES ((3 + MESSAGE_MOST_NUMBERS) * VARINT_MAX_BYTES + LENGTH_BYTES)

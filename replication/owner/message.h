@@ -10,7 +10,7 @@
 #include <stdint.h>
 
 #include "base/buf.h"
-#include "replication/values/varint.h"
+#include "replication/version/varint.h"
 #include "resp/slice.h"
 
 /* The numbers stand in frames. */

@@ -4,7 +4,7 @@
 #include "base/hash.h"
 #include "replication/replica/shrink.h"
 #include "replication/values/bundle.h"
-#include "replication/values/collection.h"
+#include "replication/values/row_elements.h"
 #include "replication/values/lifetime.h"
 #include "replication/values/object.h"
 #include "replication/values/slot.h"
@@ -117,7 +117,7 @@ static struct field_times times_of_fields(const struct object *object, const str
     if (bundle != NULL && bundle->first_ms > now_ms &&
         bundle->first_ms != lifetime_of_key(object, now_ms))
         return (struct field_times){.next_ms = bundle->first_ms}; /* as after each write */
-    if (collection_read(object, winner, since_ms + 1, 0, &fields) != RD_OK)
+    if (row_elements_read(object, winner, since_ms + 1, 0, &fields) != RD_OK)
         return times;
     for (uint32_t i = 0; i < elements_count(&fields); i++) {
         uint64_t at_ms = elements_at(&fields, i)->expires_ms;

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 
 #define WISH_HEAD 13 /* length, digest, flags */
 #define FENCE_BYTES (NODE_ID_BYTES + 16)

@@ -4,7 +4,7 @@
 
 #include "base/buf.h"
 #include "replication/values/node_id.h"
-#include "replication/values/version.h"
+#include "replication/version/version.h"
 #include "resp/slice.h"
 
 /* A key of a round: the object that all homes are to have, and whether all of it is to be forgotten. */

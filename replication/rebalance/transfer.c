@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 #include "replication/replica/hints.h"
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 
 #define OUTBOXES 16 /* members that are spoken to in one tick */
 

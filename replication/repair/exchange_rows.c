@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "replication/repair/exchange_private.h"
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 #include "replication/values/key_order.h"
 
 #define PAGE_ROWS SCAN_MAX_ROWS

@@ -5,7 +5,7 @@
 
 #include "base/hash.h"
 #include "replication/repair/exchange_private.h"
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 
 bool exchange_shares(const struct exchange *x, uint16_t partition, uint16_t member) {
     uint16_t homes[PREFLIST_MAX_N];

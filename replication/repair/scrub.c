@@ -5,7 +5,7 @@
 #include <assert.h>
 
 #include "replication/values/bundle.h"
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 #include "replication/values/object.h"
 #include "replication/values/page.h"
 

@@ -4,7 +4,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 
 #define PACKED_BYTES 16 /* the part and its count in eight, its hash in eight */
 

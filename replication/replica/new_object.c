@@ -142,12 +142,12 @@ static bool is_too_large(const struct core *core, const struct object *object,
            !works_off_a_stream(elements);
 }
 
-/* As collection_write, of a long collection, which would take milliseconds to be made and only then
+/* As row_elements_write, of a long collection, which would take milliseconds to be made and only then
  * be found too large. Beside its row an object counts its vector, which may get one more entry. */
 static enum rd_err write_within_limits(const struct core *core, const struct change *change,
                                        const struct dot *first, uint64_t stamp,
                                        struct object *object, struct dot *dot) {
-    struct collection_change limited = *change->elements;
+    struct row_change limited = *change->elements;
     const struct elements *elements = limited.elements;
     const uint64_t beside =
         sizeof(*object) + (object->version.count + UINT64_C(1)) * sizeof(*object->version.entries);
@@ -157,7 +157,7 @@ static enum rd_err write_within_limits(const struct core *core, const struct cha
             return RD_ETOOLARGE;
         limited.most_row_bytes = most(core->conf.max_object_bytes, beside + 1) - beside;
     }
-    return collection_write(object, &limited, first, stamp, core->now.wall_us / 1000, dot);
+    return row_elements_write(object, &limited, first, stamp, core->now.wall_us / 1000, dot);
 }
 
 /* Changes elements. What only removes some, or sets the key's expiry, is never refused. */
@@ -168,7 +168,7 @@ static enum rd_err write_elements(struct core *core, const struct change *change
     const bool is_long = object->bundle != NULL && object->bundle->row->len >= LONG_ROW_BYTES;
     enum rd_err err = is_long && !change->again
                           ? write_within_limits(core, change, &first, stamp, object, dot)
-                          : collection_write(object, change->elements, &first, stamp,
+                          : row_elements_write(object, change->elements, &first, stamp,
                                              core->now.wall_us / 1000, dot);
 #ifdef RD_PLANTED_BUGS
     spoil(core, object);

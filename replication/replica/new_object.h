@@ -8,7 +8,7 @@
 #define RD_REPLICATION_REPLICA_NEW_OBJECT_H
 
 #include "replication/core/core.h"
-#include "replication/values/collection.h"
+#include "replication/values/row_elements.h"
 #include "replication/values/context.h"
 #include "replication/values/object.h"
 
@@ -17,7 +17,7 @@ struct replica_entry;
 /* What is written. All borrowed. */
 struct change {
     struct blob *value;                       /* NULL: it is deleted, unless there are: */
-    const struct collection_change *elements; /* what changes in a collection; or NULL */
+    const struct row_change *elements; /* what changes in a collection; or NULL */
     const struct object
         *adopted; /* what an old disk has: it is merged, and nothing else is written */
     uint64_t expires_ms;

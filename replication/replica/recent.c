@@ -2,7 +2,7 @@
 #include "replication/replica/recent.h"
 
 #include "replication/values/bundle.h"
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 
 #define CHECKSUM_BYTES 8
 

@@ -3,7 +3,7 @@
 
 #include "replication/values/actors.h"
 
-#include "replication/values/hlc.h"
+#include "replication/version/hlc.h"
 #include "replication/values/lifetime.h"
 
 bool shrink_is_gone(const struct object *object, uint64_t wall_ms) {

@@ -12,9 +12,9 @@
 #include "base/prefetch.h"
 #include "replication/requests/coordinator.h"
 #include "replication/values/anchors.h"
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 #include "replication/values/slot.h"
-#include "replication/values/varint.h"
+#include "replication/version/varint.h"
 
 #define LONGEST_KEY 512 /* others are worth a request of their own */
 #define LONGEST_ROW (GLANCES_BYTES / 4)

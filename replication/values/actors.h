@@ -17,7 +17,7 @@
 #include <stdint.h>
 
 #include "base/prng.h"
-#include "replication/values/version.h"
+#include "replication/version/version.h"
 
 #define ACTORS_LOGGED (UINT32_C(1) << 31) /* epochs above this are those of logged changes */
 

@@ -9,7 +9,7 @@
 
 #include "base/bounds.h"
 #include "replication/values/bundle.h"
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 #include "replication/values/counter.h"
 
 #define NAME_BYTES (RESERVED_BYTES + 1 + 3 * 8)

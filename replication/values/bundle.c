@@ -25,10 +25,10 @@
 
 #include "base/bounds.h"
 #include "base/hash.h"
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 #include "replication/values/elements.h"
-#include "replication/values/hlc.h"
-#include "replication/values/varint.h"
+#include "replication/version/hlc.h"
+#include "replication/version/varint.h"
 
 #define CHECKSUM_BYTES 8
 #define OFFSET_BYTES 4

@@ -249,7 +249,7 @@ void bundle_expect(const struct blob *const *rows, const struct resp_slice *name
 
 /* ---- bundle_make.c --------------------------------------------------------------------------- */
 
-struct collection_change;
+struct row_change;
 struct counting;
 
 /* Encodes the siblings of `object` as a bundle; `*out` is NULL if they are none: not elements of
@@ -262,14 +262,14 @@ enum rd_err bundle_check(const struct object *object);
 /* As object_spread of an object with a bundle, but keeps only `wanted` elements from `first` on. */
 enum rd_err bundle_spread_some(struct object *object, uint32_t first, uint32_t wanted);
 
-/* True if bundle_write can make the change (collection.h): all that there is stays or is said
+/* True if bundle_write can make the change (row_elements.h): all that there is stays or is said
  * to go by its name. */
-bool bundle_takes(const struct object *object, const struct collection_change *change,
+bool bundle_takes(const struct object *object, const struct row_change *change,
                   const struct counting *counting, const struct dot *dot, uint64_t stamp,
                   uint64_t wall_ms);
 
-/* As collection_write, where bundle_takes says so. `counting`: the plan for this change. */
-enum rd_err bundle_write(struct object *object, const struct collection_change *change,
+/* As row_elements_write, where bundle_takes says so. `counting`: the plan for this change. */
+enum rd_err bundle_write(struct object *object, const struct row_change *change,
                          const struct counting *counting, const struct dot *dot, uint64_t stamp,
                          struct dot *last);
 
@@ -277,7 +277,7 @@ enum rd_err bundle_write(struct object *object, const struct collection_change *
 
 /* As bundle_write, with the same result in less time, for a change of one element.
  * RD_EAGAIN: it is not that simple, and nothing has changed. */
-enum rd_err bundle_write_one(struct object *object, const struct collection_change *change,
+enum rd_err bundle_write_one(struct object *object, const struct row_change *change,
                              const struct counting *counting, const struct dot *dot, uint64_t stamp,
                              struct dot *last);
 

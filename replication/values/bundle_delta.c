@@ -13,8 +13,8 @@
 #include <string.h>
 
 #include "replication/values/bundle_pen.h"
-#include "replication/values/bytes.h"
-#include "replication/values/varint.h"
+#include "replication/version/bytes.h"
+#include "replication/version/varint.h"
 
 #define ACTORS_AT 1 /* in a head: the vector, which begins with its length */
 #define SUM_BYTES 8

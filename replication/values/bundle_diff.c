@@ -5,7 +5,7 @@
  * they are the same memory, and are not even compared. */
 #include "base/bounds.h"
 #include "replication/values/bundle.h"
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 
 /* How many of the next `count` elements, which are of one piece in each, are the same in both. */
 static uint32_t count_same(const struct bundle_diff *diff, uint32_t count) {

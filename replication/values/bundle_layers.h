@@ -17,7 +17,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 
 #define LAYERS_PIECE_BYTES 12
 #define LAYERS_END_BYTES 28 /* of a layer, behind its pieces */

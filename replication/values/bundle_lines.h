@@ -5,7 +5,7 @@
 
 #include "replication/values/bundle_pen.h"
 #include "replication/values/bundle_tally.h"
-#include "replication/values/varint.h"
+#include "replication/version/varint.h"
 
 #define SHORTEST_WITH_DELTA 256
 #define HEAD_BYTES (1 + 1 + 8 + 8 * VARINT_MAX_BYTES) /* all but the vector and the EXPIREs */

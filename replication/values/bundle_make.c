@@ -9,8 +9,8 @@
 #include <string.h>
 
 #include "replication/values/bundle_lines.h"
-#include "replication/values/bytes.h"
-#include "replication/values/collection.h"
+#include "replication/version/bytes.h"
+#include "replication/values/row_elements.h"
 #include "replication/values/counting.h"
 #include "replication/values/lapse.h"
 #include "replication/values/packed.h"
@@ -113,7 +113,7 @@ struct edit {
 struct plan {
     const struct bundle *base; /* what may stay; NULL: nothing */
     const struct version *old; /* the vector of that */
-    const struct collection_change *change;
+    const struct row_change *change;
     const struct counting *counting;
     struct edit *edits; /* owned, unless they are few */
     struct edit *few;   /* room for FEW_EDITS */
@@ -170,7 +170,7 @@ static enum rd_err find_edits(struct plan *plan, const struct dot *dot, uint64_t
         if (edit->element->removed)
             continue;
         const struct dot own = {dot->actor, dot->counter + plan->put_count++};
-        edit->sibling = collection_sibling(plan->change, edit->element, &own, stamp);
+        edit->sibling = row_change_sibling(plan->change, edit->element, &own, stamp);
         edit->sibling.part = counted.part.data != NULL;
     }
     plan->kept = base == NULL ? 0 : base->count - plan->drop_count;
@@ -196,7 +196,7 @@ static void list_ttls(struct plan *plan) {
  * the last new dot; zeroed if there is none. Errors: RD_ENOMEM, RD_ETOOBIG. */
 static enum rd_err name_new(struct plan *plan, const struct dot *dot, uint64_t stamp,
                             struct dot *last) {
-    const struct collection_change *change = plan->change;
+    const struct row_change *change = plan->change;
     bool expires = change->expires_ms != change->was_ms && plan->kept > 0;
     uint32_t added = plan->put_count + expires;
     *last = (struct dot){0};
@@ -399,7 +399,7 @@ static enum rd_err write_plan(struct plan *plan, uint64_t deleted_stamp, struct 
     return RD_OK;
 }
 
-bool bundle_takes(const struct object *object, const struct collection_change *change,
+bool bundle_takes(const struct object *object, const struct row_change *change,
                   const struct counting *counting, const struct dot *dot, uint64_t stamp,
                   uint64_t wall_ms) {
     const struct elements *elements = change->elements;
@@ -498,7 +498,7 @@ static void empty(struct object *object) {
     object->count = 0;
 }
 
-enum rd_err bundle_write(struct object *object, const struct collection_change *change,
+enum rd_err bundle_write(struct object *object, const struct row_change *change,
                          const struct counting *counting, const struct dot *dot, uint64_t stamp,
                          struct dot *last) {
     const struct elements *elements = change->elements;

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "replication/values/bundle_lines.h"
-#include "replication/values/collection.h"
+#include "replication/values/row_elements.h"
 #include "replication/values/counting.h"
 
 struct one {
@@ -21,7 +21,7 @@ struct one {
     uint64_t most_row_bytes;
 };
 
-static bool is_usual(const struct bundle *old, const struct collection_change *change,
+static bool is_usual(const struct bundle *old, const struct row_change *change,
                      const struct counting *counting) {
     const struct elements *elements = change->elements;
     return old != NULL && !elements->replaced && elements_change_count(elements) == 1 &&
@@ -143,7 +143,7 @@ static enum rd_err carry_out(struct object *object, struct one *one) {
     return RD_OK;
 }
 
-enum rd_err bundle_write_one(struct object *object, const struct collection_change *change,
+enum rd_err bundle_write_one(struct object *object, const struct row_change *change,
                              const struct counting *counting, const struct dot *dot, uint64_t stamp,
                              struct dot *last) {
     if (!is_usual(object->bundle, change, counting))
@@ -165,7 +165,7 @@ enum rd_err bundle_write_one(struct object *object, const struct collection_chan
                    : find_newest(object, &one)))
         return RD_EAGAIN;
     if (one.puts) {
-        one.newest = collection_sibling(change, element, dot, stamp);
+        one.newest = row_change_sibling(change, element, dot, stamp);
         one.newest.part = counted.part.data != NULL;
         one.head.count++;
         one.head.names++;

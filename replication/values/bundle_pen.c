@@ -6,7 +6,7 @@
 
 #include "base/bounds.h"
 #include "base/hash.h"
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 
 #define CHECKSUM_BYTES 8
 #define OFFSET_BYTES 4

@@ -23,9 +23,9 @@
 
 #include "base/hash.h"
 #include "base/text.h"
-#include "replication/values/bytes.h"
-#include "replication/values/hlc.h"
-#include "replication/values/varint.h"
+#include "replication/version/bytes.h"
+#include "replication/version/hlc.h"
+#include "replication/version/varint.h"
 
 #define FORMAT 1
 #define MAC_BYTES 16

@@ -10,7 +10,7 @@
 #ifndef RD_REPLICATION_VALUES_CONTEXT_H
 #define RD_REPLICATION_VALUES_CONTEXT_H
 
-#include "replication/values/version.h"
+#include "replication/version/version.h"
 
 #define CONTEXT_KEY_BYTES 16
 #define CONTEXT_MAX_TOKEN_BYTES (4 * 1024 * 1024)

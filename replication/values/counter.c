@@ -8,10 +8,10 @@
 #include <string.h>
 
 #include "replication/values/bundle.h"
-#include "replication/values/bytes.h"
-#include "replication/values/hlc.h"
+#include "replication/version/bytes.h"
+#include "replication/version/hlc.h"
 #include "replication/values/packed.h"
-#include "replication/values/varint.h"
+#include "replication/version/varint.h"
 
 size_t part_write(const struct part *part, uint8_t *at) {
     uint8_t *tail = at + part->shown.len;

@@ -174,7 +174,7 @@ bool counting_is_ahead(const struct object *object, const struct context *contex
 
 struct planner {
     struct ledger ledger;
-    const struct collection_change *change;
+    const struct row_change *change;
     struct counting *out;
     uint64_t stamp;
     struct term *terms; /* owned: those that the change may be about, as terms_of sorts them */
@@ -242,7 +242,7 @@ static enum rd_err gather(struct planner *planner) {
 /* Adds a base: what the element was before its increments. It gets its dot later. */
 static void add_base(struct planner *planner, const struct element *element, uint64_t stamp,
                      struct counter *counter) {
-    const struct collection_change *change = planner->change;
+    const struct row_change *change = planner->change;
     struct counting *out = planner->out;
     uint8_t text[AMOUNT_TEXT_BYTES];
     struct amount base = {0};
@@ -251,7 +251,7 @@ static void add_base(struct planner *planner, const struct element *element, uin
     const struct resp_slice value = {text, amount_print(&base, planner->score, text)};
     (void)amount_parse(value, planner->score, &counter->base); /* as readers will */
     struct sibling *sibling = &out->added[out->added_count];
-    *sibling = collection_sibling(change, element, &(struct dot){.counter = 0}, stamp);
+    *sibling = row_change_sibling(change, element, &(struct dot){.counter = 0}, stamp);
     enum rd_err err = packed_new_kind(sibling->kind, element->name, value, &sibling->value);
     note(&planner->ledger, err);
     out->added_count += err == RD_OK;
@@ -367,7 +367,7 @@ static void plan_others(struct planner *planner, const struct term *terms, uint3
 }
 
 /* True if a changed element is to get a part. */
-static bool is_counted(const struct collection_change *change, const struct element *element) {
+static bool is_counted(const struct row_change *change, const struct element *element) {
     return element->increment != NULL && (!change->alone || change->elements->kind == KIND_STRING);
 }
 
@@ -417,7 +417,7 @@ static const struct sibling *floors_as_they_are(const struct ledger *ledger) {
 
 /* Decides on the floors that stay, and on those of a new EXPIRE. added[0] is free for them. */
 static void plan_floors(struct planner *planner) {
-    const struct collection_change *change = planner->change;
+    const struct row_change *change = planner->change;
     struct ledger *ledger = &planner->ledger;
     const struct object *object = ledger->object;
     struct counting *out = planner->out;
@@ -474,7 +474,7 @@ static void name_new(struct planner *planner, struct dot dot) {
 
 /* True if the change has anything to do with counters. */
 static bool is_about_counters(const struct planner *planner) {
-    const struct collection_change *change = planner->change;
+    const struct row_change *change = planner->change;
     bool any = planner->ledger.old.count > 0 || change->elements->kind == KIND_STRING ||
                change->expires_ms != change->was_ms;
     for (uint32_t i = 0; !any && i < planner->term_count; i++)
@@ -499,7 +499,7 @@ static enum rd_err make_room(struct planner *planner) {
 
 /* True of most changes, and seen without a ledger: no floor is there, no expiry changes, and no
  * part comes or goes. */
-static bool meets_no_counter(const struct bundle *bundle, const struct collection_change *change,
+static bool meets_no_counter(const struct bundle *bundle, const struct row_change *change,
                              uint64_t wall_ms) {
     const struct elements *elements = change->elements;
     if (bundle == NULL || floors_may_be_in(bundle, wall_ms) || bundle->names < bundle->count ||
@@ -521,7 +521,7 @@ static bool meets_no_counter(const struct bundle *bundle, const struct collectio
     return true;
 }
 
-enum rd_err counting_plan(const struct object *object, const struct collection_change *change,
+enum rd_err counting_plan(const struct object *object, const struct row_change *change,
                           const struct dot *dot, uint64_t stamp, uint64_t wall_ms,
                           struct counting *out) {
     const struct bundle *bundle = object->bundle;
@@ -553,7 +553,7 @@ enum rd_err counting_plan(const struct object *object, const struct collection_c
 /* ---- the usual increment --------------------------------------------------------------------- */
 
 /* The changed element, if the change only adds to the string that was read; else NULL. */
-static const struct element *lone_increment(const struct collection_change *change) {
+static const struct element *lone_increment(const struct row_change *change) {
     const struct elements *elements = change->elements;
     if (elements->kind != KIND_STRING || elements->replaced ||
         elements_change_count(elements) != 1 || change->expires_ms != change->was_ms)
@@ -575,7 +575,7 @@ static struct sibling *own_part(const struct object *object, const struct actor 
     return NULL;
 }
 
-enum rd_err counting_go_on(struct object *object, const struct collection_change *change,
+enum rd_err counting_go_on(struct object *object, const struct row_change *change,
                            const struct dot *dot, uint64_t stamp, uint64_t wall_ms) {
     const struct element *element = lone_increment(change);
     struct part part;
@@ -598,7 +598,7 @@ enum rd_err counting_go_on(struct object *object, const struct collection_change
     blob_unref(own->value);
     for (; own > object->siblings; own--) /* it becomes the newest */
         *own = own[-1];
-    *own = collection_sibling(change, element, dot, stamp);
+    *own = row_change_sibling(change, element, dot, stamp);
     own->value = value;
     own->part = true;
     return version_advance(&object->version, dot); /* it has that actor, so this cannot fail */

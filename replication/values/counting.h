@@ -13,7 +13,7 @@
 #ifndef RD_REPLICATION_VALUES_COUNTING_H
 #define RD_REPLICATION_VALUES_COUNTING_H
 
-#include "replication/values/collection.h"
+#include "replication/values/row_elements.h"
 #include "replication/values/floors.h"
 
 #define COUNTING_PARTS 4
@@ -42,15 +42,15 @@ struct counting {
 };
 
 /* Makes `*out` (overwritten) the plan for a change of `object`, from which it borrows nothing.
- * `dot`, `stamp`: as for collection_write. Free it with counting_free, also on error. Errors:
+ * `dot`, `stamp`: as for row_elements_write. Free it with counting_free, also on error. Errors:
  * RD_ENOMEM, RD_ETOOBIG. */
-enum rd_err counting_plan(const struct object *object, const struct collection_change *change,
+enum rd_err counting_plan(const struct object *object, const struct row_change *change,
                           const struct dot *dot, uint64_t stamp, uint64_t wall_ms,
                           struct counting *out);
 
-/* As collection_write, without a plan, where the writer goes on with its own part of a simple
+/* As row_elements_write, without a plan, where the writer goes on with its own part of a simple
  * counter (counter.h). RD_EAGAIN: it is another change, and nothing was done. */
-enum rd_err counting_go_on(struct object *object, const struct collection_change *change,
+enum rd_err counting_go_on(struct object *object, const struct row_change *change,
                            const struct dot *dot, uint64_t stamp, uint64_t wall_ms);
 
 /* Frees all; it is zeroed again. */

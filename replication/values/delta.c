@@ -16,8 +16,8 @@
 #include "base/bounds.h"
 #include "base/hash.h"
 #include "replication/values/bundle.h"
-#include "replication/values/bytes.h"
-#include "replication/values/varint.h"
+#include "replication/version/bytes.h"
+#include "replication/version/varint.h"
 
 #define STRING_FORMAT 16
 #define CHECKSUM_BYTES 8

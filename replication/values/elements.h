@@ -35,11 +35,9 @@
 
 #include "base/arena.h"
 #include "base/err.h"
-#include "replication/values/amount.h"
+#include "replication/collection/amount.h"
+#include "replication/collection/kind.h"
 #include "resp/slice.h"
-
-/* The numbers stand in rows and frames. 5 is KIND_TTL (object.h), which is no collection. */
-enum kind { KIND_STRING, KIND_HASH, KIND_SET, KIND_ZSET, KIND_LIST, KIND_STREAM = 6 };
 
 struct element {
     struct resp_slice name, value;

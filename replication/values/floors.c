@@ -7,8 +7,8 @@
 #include <stdlib.h>
 
 #include "replication/values/bundle.h"
-#include "replication/values/bytes.h"
-#include "replication/values/varint.h"
+#include "replication/version/bytes.h"
+#include "replication/version/varint.h"
 
 #define FLOOR_MAX_BYTES (8 + DOT_MAX_BYTES + AMOUNT_MAX_BYTES)
 

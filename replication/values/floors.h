@@ -13,7 +13,7 @@
 #ifndef RD_REPLICATION_VALUES_FLOORS_H
 #define RD_REPLICATION_VALUES_FLOORS_H
 
-#include "replication/values/amount.h"
+#include "replication/collection/amount.h"
 #include "replication/values/object.h"
 
 /* `key_expires_ms` of a sibling that has nothing but floors. */

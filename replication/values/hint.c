@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "replication/values/bundle.h"
-#include "replication/values/varint.h"
+#include "replication/version/varint.h"
 
 #define FORMAT 1
 #define FLAG_MUST 1u

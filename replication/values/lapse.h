@@ -8,7 +8,7 @@
 
 #include "base/buf.h"
 #include "replication/values/bundle.h"
-#include "replication/values/collection.h"
+#include "replication/values/row_elements.h"
 #include "replication/values/lifetime.h"
 
 /* When the first and the last of some elements expire; 0: never. Zeroed: there are none yet. */
@@ -40,7 +40,7 @@ void lapse_span_cover(struct lapse_span *span, const struct lapse_source *source
 
 /* True if no element that has expired at `wall_ms` would outlast the change. */
 static inline bool lapse_leaves_none(const struct bundle *bundle,
-                                     const struct collection_change *change, uint64_t wall_ms) {
+                                     const struct row_change *change, uint64_t wall_ms) {
     return bundle_is_alive(bundle, wall_ms) || change->names_lapsed;
 }
 

@@ -61,7 +61,7 @@ struct rankings;
 struct large_setup {
     struct resp_slice key;
     const struct object *head;
-    struct elements *elements; /* of the head, from collection_read */
+    struct elements *elements; /* of the head, from row_elements_read */
     enum kind kind;            /* whose pages are looked at */
     uint64_t wall_ms;
     uint32_t room;       /* how many elements the head takes; 0: all that are written */
@@ -99,7 +99,7 @@ enum rd_err large_new(const struct large_setup *setup, struct large **out);
 /* Frees it, and the view. What was put into the elements of pages is gone then. NULL is ignored. */
 void large_free(struct large *large);
 
-/* Gives it a page that has been read, with its elements from collection_read. Borrows both. */
+/* Gives it a page that has been read, with its elements from row_elements_read. Borrows both. */
 void large_add_page(struct large *large, struct page_id id, const struct object *object,
                     struct elements *elements);
 

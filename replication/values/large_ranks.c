@@ -6,7 +6,7 @@
 #include "replication/values/bundle.h"
 #include "replication/values/large_tree.h"
 #include "replication/values/ranks.h"
-#include "replication/values/score.h"
+#include "replication/collection/score.h"
 
 /* A page counts as so many members at least, so that one request does not read too many. */
 #define LEAST_WEIGHT 4

@@ -6,7 +6,7 @@
 #include "base/bounds.h"
 #include "replication/values/bundle.h"
 #include "replication/values/floors.h"
-#include "replication/values/varint.h"
+#include "replication/version/varint.h"
 
 #define AT_ONCE 64 /* elements of a bundle */
 
@@ -181,6 +181,10 @@ static bool are_strings_of_one_expiry(const struct object *object) {
 }
 
 uint64_t lifetime_early_ms(const struct object *object, uint64_t wall_ms) {
+    if (object->collection != NULL && object->collection->summary.kinds != 0) {
+        const uint64_t early_ms = object_count_values(object) == 0 ? collection_early_ms(object->collection) : 0;
+        return expiry_passed(early_ms, wall_ms) ? 0 : early_ms;
+    }
     const struct bundle *bundle = object->bundle;
     if (object->count < 2 || (bundle != NULL ? bundle->own > 0 : are_strings_of_one_expiry(object)))
         return 0;
@@ -194,10 +198,12 @@ uint64_t lifetime_early_ms(const struct object *object, uint64_t wall_ms) {
 uint64_t lifetime_last_ms(const struct object *object) {
     if (object->bundle != NULL)
         return object->bundle->last_ms;
-    if (are_strings_of_one_expiry(object))
+    if (object->collection == NULL && are_strings_of_one_expiry(object))
         return object->siblings[0].expires_ms;
     struct lifetimes lifetimes = lifetimes_of(object);
-    uint64_t last = 1;
+    uint64_t last = most(1, object->collection != NULL ? object->collection->expiry.last_ms : 0);
+    if (last == UINT64_MAX)
+        return 0;
     for (uint32_t i = 0; i < object->count; i++) {
         const struct sibling *sibling = &object->siblings[i];
         uint64_t over_ms = lifetime_ms(&lifetimes, sibling);

@@ -29,11 +29,6 @@ struct lifetimes {
     uint32_t count;
 };
 
-/* The earlier of two times, of which 0 is never. */
-static inline uint64_t lifetime_earlier(uint64_t a, uint64_t b) {
-    return a == 0 || (b != 0 && b < a) ? b : a;
-}
-
 /* Looks them up. */
 struct lifetimes lifetimes_of(const struct object *object);
 

@@ -2,13 +2,13 @@
 
 noinst_LIBRARIES += replication/values/libvalues.a
 replication_values_libvalues_a_SOURCES = \
+	replication/values/object_elements.c replication/values/object_elements.h \
+	replication/values/elements_tree.c replication/values/elements_tree.h \
+	replication/values/object_upgrade.c replication/values/object_upgrade.h \
 	replication/values/actors.c \
 	replication/values/actors.h \
 	replication/values/adoption.c \
 	replication/values/adoption.h \
-	replication/values/btree.c replication/values/btree.h replication/values/btree_apply.c \
-	replication/values/btree_memory.c replication/values/btree_memory.h \
-	replication/values/btree_node.c replication/values/btree_node.h \
 	replication/values/bundle_ahead.c \
 	replication/values/bundle.c \
 	replication/values/bundle.h \
@@ -17,8 +17,6 @@ replication_values_libvalues_a_SOURCES = \
 	replication/values/bundle_layers.c replication/values/bundle_layers.h \
 	replication/values/bundle_lines.h replication/values/bundle_make.c replication/values/bundle_one.c \
 	replication/values/bundle_merge.c \
-	replication/values/amount.c \
-	replication/values/amount.h \
 	replication/values/counter.c \
 	replication/values/counter.h \
 	replication/values/counting.c \
@@ -32,18 +30,15 @@ replication_values_libvalues_a_SOURCES = \
 	replication/values/bundle_tally.c \
 	replication/values/bundle_tally.h \
 	replication/values/bundle_walk.c \
-	replication/values/bytes.h \
 	replication/values/cargo.h \
-	replication/values/collection.c \
-	replication/values/collection.h \
+	replication/values/row_elements.c \
+	replication/values/row_elements.h \
 	replication/values/context.c \
 	replication/values/context.h \
 	replication/values/database.c \
 	replication/values/database.h \
 	replication/values/hint.c \
 	replication/values/hint.h \
-	replication/values/hlc.c \
-	replication/values/hlc.h \
 	replication/values/instant.h \
 	replication/values/anchors.c \
 	replication/values/anchors.h \
@@ -105,11 +100,7 @@ replication_values_libvalues_a_SOURCES = \
 	replication/values/seating.h \
 	replication/values/slot.c \
 	replication/values/slot.h \
-	replication/values/varint.c \
-	replication/values/varint.h \
-	replication/values/vector.c replication/values/vector.h \
-	replication/values/version.c \
-	replication/values/version.h
+	replication/version/version.h
 
 check_PROGRAMS += tests/unit/check_varint
 tests_unit_check_varint_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)

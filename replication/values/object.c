@@ -22,9 +22,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/bounds.h"
 #include "replication/values/bundle.h"
 #include "replication/values/floors.h"
-#include "replication/values/hlc.h"
+#include "replication/values/object_elements.h"
+#include "replication/version/hlc.h"
 
 /* Merges of up to this many siblings work on the stack. */
 #define SMALL_MERGE 16
@@ -71,6 +73,7 @@ static void unref_values(struct object *object) {
 }
 
 void object_free_all(struct object *object) {
+    collection_unref(object->collection);
     unref_values(object);
     if (object->siblings != NULL) {
         free(object->siblings);
@@ -119,6 +122,7 @@ enum rd_err object_copy(const struct object *from, struct object *to) {
         blob_ref(copy.siblings[i].value);
     }
     copy.count = from->count;
+    copy.collection = collection_ref(from->collection);
     *to = copy;
     return RD_OK;
 }
@@ -192,6 +196,9 @@ bool object_equal(const struct object *a, const struct object *b) {
     if (a->count != b->count || a->deleted_stamp != b->deleted_stamp ||
         !version_equal(&a->version, &b->version)) {
         return false;
+    }
+    if (a->collection != NULL || b->collection != NULL) {
+        return object_digest(a) == object_digest(b);
     }
     if (a->bundle != NULL || b->bundle != NULL) {
         return a->bundle == b->bundle || siblings_digest(a) == siblings_digest(b);
@@ -409,9 +416,17 @@ enum rd_err object_merge(struct object *into, const struct object *from,
         }
         return RD_OK;
     }
+    if (into->collection != NULL || from->collection != NULL) {
+        return object_merge_collections(into, from, result);
+    }
     if (into->bundle != NULL || from->bundle != NULL) {
         return merge_bundles(into, from, result);
     }
+    return object_merge_siblings(into, from, result);
+}
+
+enum rd_err object_merge_siblings(struct object *into, const struct object *from,
+                                  struct object_merge_result *result) {
     struct sibling small[SMALL_MERGE];
     struct sieve sieve = {.siblings = small, .size = into->count + from->count, .from = from};
     struct sibling *large = NULL;
@@ -699,13 +714,17 @@ uint64_t object_newest_stamp(const struct object *object) {
     if (bundle != NULL && bundle->ttl_count > 0 && newest < bundle->ttls[0].stamp) {
         newest = bundle->ttls[0].stamp;
     }
-    return newest > object->deleted_stamp ? newest : object->deleted_stamp;
+    if (object->collection != NULL) {
+        newest = most(newest, collection_newest_stamp(object->collection));
+    }
+    return most(newest, object->deleted_stamp);
 }
 
 uint64_t object_bytes(const struct object *object) {
     uint64_t bytes =
         sizeof *object + (uint64_t)object->version.count * sizeof *object->version.entries;
     const struct bundle *bundle = object->bundle;
+    bytes += object->collection != NULL ? object->collection->encoded.len : 0;
     if (bundle != NULL) { /* the same with and without layers */
         return bytes +
                bundle_plain_len(bundle_head(bundle).len, bundle_all_bytes(bundle), bundle->count);
@@ -735,6 +754,7 @@ enum rd_err object_context_after(const struct object *object, const struct conte
     for (uint32_t i = 0; object->bundle == NULL && i < object->count; i++) {
         count -= sibling_is_floors(&object->siblings[i]);
     }
+    count += object->collection != NULL && object->collection->summary.kinds != 0;
     bool alone = dot == NULL ? count == 0 : count == 1 && object_has_dot(object, dot);
     struct context after;
     enum rd_err err = alone ? object_context(object, &after) : context_copy(before, &after);

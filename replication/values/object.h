@@ -15,15 +15,16 @@
  * digest: each replica does it by itself, and nothing is repaired because one has and another has not.
  *
  * A collection (hash, set, sorted set, list, stream) is an object whose siblings have a kind and a name: one for each
- * element (collection.h). Merging takes no notice of that. When such a sibling goes depends on others (lifetime.h).
+ * element (row_elements.h). Merging takes no notice of that. When such a sibling goes depends on others (lifetime.h).
  */
 #ifndef RD_REPLICATION_VALUES_OBJECT_H
 #define RD_REPLICATION_VALUES_OBJECT_H
 
 #include "base/blob.h"
+#include "replication/collection/collection.h"
 #include "replication/values/context.h"
 #include "replication/values/elements.h"
-#include "replication/values/version.h"
+#include "replication/version/version.h"
 #include "resp/slice.h"
 
 /* What a sibling is: one of enum kind, whose numbers stand in rows and frames, or the expiry of a whole collection (lifetime.h). */
@@ -59,8 +60,9 @@ struct object {
     struct sibling *siblings; /* owned, newest first; NULL if there is a bundle */
     uint32_t count;           /* of the siblings, wherever they are */
     uint32_t cap;
-    uint64_t deleted_stamp; /* HLC; 0: never deleted */
-    struct bundle *bundle;  /* a reference: the siblings in one piece (bundle.h); or NULL */
+    uint64_t deleted_stamp;        /* HLC; 0: never deleted */
+    struct collection *collection; /* a reference: its elements (object_elements.h); or NULL */
+    struct bundle *bundle;         /* a reference: the siblings in one piece (bundle.h); or NULL */
 };
 
 /* What a decoder accepts at most; far above max-siblings, since limits bind clients and never
@@ -75,6 +77,7 @@ struct object_merge_result {
     bool changed;     /* `into` is now another object than before */
     bool from_behind; /* the result is not what `from` is: its sender has something to learn */
     bool dot_clash;   /* one dot had two stamps or expiries (damage); the greater was kept */
+    enum collection_lack lack; /* of object_join */
 };
 
 /* Frees all there is. For object_free. */
@@ -82,7 +85,7 @@ void object_free_all(struct object *object);
 
 /* Frees all; the object is empty and usable again. */
 static inline void object_free(struct object *object) {
-    if (object->cap > 0 || object->version.cap > 0) {
+    if (object->cap > 0 || object->version.cap > 0 || object->collection != NULL) {
         object_free_all(object);
     } else {
         *object = (struct object){0};
@@ -140,7 +143,7 @@ static inline int sibling_compare(const struct sibling *a, const struct sibling 
 /* True if all siblings are strings: there is nothing of a collection, or of a counter. */
 static inline bool object_is_plain(const struct object *object) {
     uint32_t i = 0;
-    if (object->bundle != NULL)
+    if (object->bundle != NULL || object->collection != NULL)
         return false;
     while (i < object->count && object->siblings[i].kind == KIND_STRING &&
            !object->siblings[i].part)
@@ -148,7 +151,10 @@ static inline bool object_is_plain(const struct object *object) {
     return i == object->count;
 }
 
-/* Joins `from` into `into`: a sibling stays if both have it, or if the other side's vector does not
+/* For those who have no store; object_join is for replicas. Of collections that have nodes only one
+ * is kept, so the result is exact only if it has none.
+ *
+ * Joins `from` into `into`: a sibling stays if both have it, or if the other side's vector does not
  * cover its dot. If one of them has a husk of it, `into` keeps what it has; of an element the value, for whose life was prolonged elsewhere. `result` may be NULL. Errors: RD_ENOMEM, RD_ETOOBIG (no decoder would take it), nothing changed. */
 enum rd_err object_merge(struct object *into, const struct object *from,
                          struct object_merge_result *result);
@@ -189,11 +195,6 @@ enum rd_err object_add(struct object *object, const struct sibling *const *sibli
 enum rd_err object_remove(struct object *object, const struct context *context, uint64_t stamp,
                           uint32_t *removed);
 
-/* True if what expires at `expires_ms` (0: never) has at `wall_ms`: as in Redis it is there until its last millisecond is over. */
-static inline bool expiry_passed(uint64_t expires_ms, uint64_t wall_ms) {
-    return expires_ms != 0 && expires_ms < wall_ms;
-}
-
 /* True if `sibling`, a string, has expired at `wall_ms`. A husk has, whatever the clock says. */
 static inline bool sibling_expired(const struct sibling *sibling, uint64_t wall_ms) {
     return sibling->value == NULL || expiry_passed(sibling->expires_ms, wall_ms);
@@ -205,7 +206,10 @@ uint32_t object_make_husks(struct object *object, uint64_t wall_ms);
 /* True if there is a sibling that is no husk, and holds something. */
 static inline bool object_has_value(const struct object *object) {
     uint32_t i = 0;
-    if (object->bundle != NULL)
+    const struct collection *collection = object->collection;
+    if (object->bundle != NULL ||
+        (collection != NULL && collection->form != COLLECTION_HUSK &&
+         (collection->summary.kinds != 0 || collection->form == COLLECTION_DELTA)))
         return true;
     while (i < object->count &&
            (object->siblings[i].value == NULL || object->siblings[i].kind == KIND_TTL))
@@ -263,6 +267,9 @@ enum rd_err object_context_after(const struct object *object, const struct conte
 /* A 64-bit digest over vector, dots, stamps, expiries and deletion stamp, never over value bytes.
  * The empty object's is 0. */
 uint64_t object_digest(const struct object *object);
+
+/* True if these bytes are the encoding of an object that has a collection. */
+bool object_row_has_collection(struct resp_slice row);
 
 /* Appends the canonical encoding: equal objects give equal bytes. It begins with a format byte and
  * ends with a checksum of all before it. Error: RD_ENOMEM. */

@@ -3,6 +3,7 @@
  * Encoding, integers as varints unless said otherwise:
  *   format byte 1; 2 if there are husks; 3 if there is something of a collection or counter;
  *   4 if that is all, and can be a bundle: then the rest is as bundle.c says
+ *   5 if it has a collection: siblings are as in format 3, and the collection follows them
  *   the vector (version_write)
  *   deletion stamp
  *   number of siblings, then each, newest first:
@@ -26,16 +27,18 @@
 
 #include "base/hash.h"
 #include "replication/values/bundle.h"
-#include "replication/values/bytes.h"
 #include "replication/values/floors.h"
-#include "replication/values/hlc.h"
 #include "replication/values/lapse.h"
+#include "replication/values/object_upgrade.h"
 #include "replication/values/packed.h"
-#include "replication/values/varint.h"
+#include "replication/version/bytes.h"
+#include "replication/version/hlc.h"
+#include "replication/version/varint.h"
 
 #define FORMAT 1
 #define FORMAT_HUSKS 2
 #define FORMAT_KINDS 3
+#define FORMAT_COLLECTION 5
 #define IS_PART 0x80
 #define CHECKSUM_BYTES 8
 #define MIN_SIBLING_BYTES (1 + 1 + 8 + 1 + 1)
@@ -101,6 +104,9 @@ uint64_t object_digest(const struct object *object) {
         digest_words(&digest, words, 3);
     }
     digest_word(&digest, object->deleted_stamp);
+    if (object->collection != NULL) {
+        digest_word(&digest, collection_digest(object->collection));
+    }
     if (!object_is_plain(object)) {
         return digest_of_elements(&digest, object);
     }
@@ -127,7 +133,7 @@ static size_t write_sibling_head(const struct object *object, const struct sibli
     bytes_put_u64(at + n, sibling->stamp);
     n += 8;
     n += varint_write(at + n, sibling->expires_ms);
-    if (format == FORMAT_KINDS) {
+    if (format >= FORMAT_KINDS) {
         at[n++] = (uint8_t)(sibling->kind | (sibling->part ? IS_PART : 0));
         n += varint_write(at + n, sibling->key_expires_ms);
     }
@@ -163,6 +169,10 @@ static size_t encoded_most(const struct object *object, uint8_t *format) {
         }
     }
     *format = kinds ? FORMAT_KINDS : husks ? FORMAT_HUSKS : FORMAT;
+    if (object->collection != NULL) {
+        *format = FORMAT_COLLECTION;
+        room += object->collection->encoded.len;
+    }
     return room;
 }
 
@@ -180,6 +190,10 @@ static size_t write_object(const struct object *object, uint8_t format, uint8_t 
     for (uint32_t i = 0; i < object->count; i++) {
         n += write_sibling(object, &object->siblings[i], format, at + n);
     }
+    if (object->collection != NULL) {
+        memcpy(at + n, object->collection->encoded.data, object->collection->encoded.len);
+        n += object->collection->encoded.len;
+    }
     bytes_put_u64(at + n, hash_xxh64(at, n, 0));
     return n + CHECKSUM_BYTES;
 }
@@ -192,7 +206,8 @@ static enum rd_err encode_bundle(const struct object *object, struct blob **out)
         *out = blob_ref(object->bundle->row);
         return RD_OK;
     }
-    return object_is_plain(object) ? RD_OK : bundle_encode(object, out);
+    return object_is_plain(object) || object->collection != NULL ? RD_OK
+                                                                 : bundle_encode(object, out);
 }
 
 enum rd_err object_encode(const struct object *object, struct buf *out) {
@@ -261,7 +276,8 @@ enum rd_err object_encode_blob(const struct object *object, struct blob **out) {
 
 /* How the values of an object are to be read. */
 struct manner {
-    bool bare; /* they get no bytes */
+    bool bare;       /* they get no bytes */
+    bool is_trusted; /* this program has encoded it */
     uint8_t format;
     struct blob *whole; /* that has the bytes, if large values may be parts of it */
 };
@@ -354,7 +370,7 @@ static enum rd_err read_sibling(const uint8_t *bytes, size_t len, size_t *at, st
     }
     uint64_t value_len;
     if (varint_get(bytes, len, at, &sibling.expires_ms) != RD_OK ||
-        (manner.format == FORMAT_KINDS && read_kind(bytes, len, at, &sibling) != RD_OK) ||
+        (manner.format >= FORMAT_KINDS && read_kind(bytes, len, at, &sibling) != RD_OK) ||
         varint_get(bytes, len, at, &value_len) != RD_OK) {
         return RD_EPROTO;
     }
@@ -412,6 +428,33 @@ static bool is_format_of(const struct object *object, uint8_t format) {
     return format == wanted;
 }
 
+/* True if the object's vector covers the clock of its collection. */
+static bool covers_clock(const struct object *object) {
+    const struct ormap_slices *clock = &object->collection->clock;
+    struct vector_room room;
+    bool covers = vector_of(&object->version, &room) == RD_OK && room.vector.len > 0;
+    for (size_t i = 0; covers && i < clock->count; i++) {
+        covers = vector_covers(room.vector, clock->items[i].context.vector);
+    }
+    vector_room_free(&room);
+    return covers;
+}
+
+static enum rd_err read_collection(struct resp_slice encoded, struct manner manner,
+                                   struct object *object) {
+    struct blob *bytes = blob_ref(manner.whole);
+    enum rd_err err = bytes != NULL ? RD_OK : blob_new(encoded.data, encoded.len, &bytes);
+    if (err == RD_OK) {
+        encoded.data = manner.whole != NULL ? encoded.data : bytes->bytes;
+        err = collection_decode(bytes, encoded, manner.is_trusted, &object->collection);
+    }
+    blob_unref(bytes);
+    return err == RD_OK && !manner.is_trusted &&
+                   (!covers_clock(object) || object_has_old_elements(object))
+               ? RD_EPROTO
+               : err;
+}
+
 /* Reads all behind the vector, and makes room for it once its size has been found possible. */
 static enum rd_err read_siblings(const uint8_t *bytes, size_t len, size_t at, struct manner manner,
                                  struct object *object) {
@@ -440,6 +483,11 @@ static enum rd_err read_siblings(const uint8_t *bytes, size_t len, size_t at, st
             return err;
         }
     }
+    if (manner.format == FORMAT_COLLECTION) {
+        const enum rd_err err =
+            read_collection((struct resp_slice){bytes + at, len - at}, manner, object);
+        return err == RD_OK ? refuse_double_dots(object) : err;
+    }
     if (at != len || (manner.format != FORMAT && !is_format_of(object, manner.format))) {
         return RD_EPROTO;
     }
@@ -456,13 +504,17 @@ static bool is_whole(const uint8_t *bytes, size_t len) {
                                           hash_xxh64(bytes, len - CHECKSUM_BYTES, 0);
 }
 
-static enum rd_err decode(const void *bytes, size_t len, bool bare, struct blob *whole,
-                          struct object *out) {
+bool object_row_has_collection(struct resp_slice row) {
+    return row.len > 0 && row.data[0] == FORMAT_COLLECTION;
+}
+
+static enum rd_err decode(const void *bytes, size_t len, struct manner manner, struct object *out) {
     const uint8_t *at = bytes;
-    if (len < MIN_OBJECT_BYTES || at[0] < FORMAT || at[0] > FORMAT_KINDS) {
+    if (len < MIN_OBJECT_BYTES || at[0] < FORMAT ||
+        (at[0] > FORMAT_KINDS && at[0] != FORMAT_COLLECTION)) {
         return RD_EPROTO;
     }
-    const struct manner manner = {.bare = bare, .format = at[0], .whole = whole};
+    manner.format = at[0];
     size_t body = len - CHECKSUM_BYTES;
     struct object object = {0};
     size_t taken;
@@ -511,7 +563,7 @@ enum rd_err object_decode(const void *bytes, size_t len, struct object *out) {
         return RD_ECORRUPT;
     }
     return is_bundle(bytes, len) ? copy_bundle(bytes, len, false, out)
-                                 : decode(bytes, len, false, NULL, out);
+                                 : decode(bytes, len, (struct manner){0}, out);
 }
 
 /* Takes name and value from each element, and makes an EXPIRE stay what it is. */
@@ -528,12 +580,29 @@ static enum rd_err make_bare(struct object *object, bool samples) {
     return err;
 }
 
+static enum rd_err make_outline(struct object *object) {
+    struct collection *copy = object->collection;
+    if (copy == NULL || copy->form != COLLECTION_COPY || copy->summary.kinds == 0) {
+        return RD_OK;
+    }
+    const enum rd_err err = collection_reduce(copy, COLLECTION_OUTLINE, &object->collection);
+    if (err == RD_OK) {
+        collection_unref(copy);
+    }
+    return err;
+}
+
 static enum rd_err decode_bare(const void *bytes, size_t len, bool samples, struct object *out) {
     if (!is_whole(bytes, len)) {
         return RD_ECORRUPT;
     }
     if (!is_bundle(bytes, len)) {
-        return decode(bytes, len, true, NULL, out);
+        enum rd_err err =
+            decode(bytes, len, (struct manner){.bare = true, .is_trusted = true}, out);
+        if (err == RD_OK && samples && (err = make_outline(out)) != RD_OK) {
+            object_free(out);
+        }
+        return err;
     }
     struct blob row = {.refs = 1, .len = (uint32_t)len, .bytes = (uint8_t *)bytes}; /* lent */
     struct object object;
@@ -564,8 +633,11 @@ enum rd_err object_digest_of_row(const void *bytes, size_t len, uint64_t *digest
     if (!is_whole(bytes, len)) {
         return RD_ECORRUPT;
     }
-    enum rd_err err = is_bundle(bytes, len) ? bundle_open(&row, false, &object)
-                                            : decode(bytes, len, true, NULL, &object);
+    enum rd_err err =
+        is_bundle(bytes, len)
+            ? bundle_open(&row, false, &object)
+            : decode(bytes, len, (struct manner){.bare = true, .is_trusted = true, .whole = &row},
+                     &object);
     if (err == RD_OK) {
         *digest = object_digest(&object);
         object_free(&object);
@@ -576,15 +648,17 @@ enum rd_err object_digest_of_row(const void *bytes, size_t len, uint64_t *digest
 
 enum rd_err object_decode_whole(const void *bytes, size_t len, struct object *out) {
     return is_bundle(bytes, len) ? copy_bundle(bytes, len, true, out)
-                                 : decode(bytes, len, false, NULL, out);
+                                 : decode(bytes, len, (struct manner){.is_trusted = true}, out);
 }
 
 enum rd_err object_decode_blob(struct blob *row, bool known_whole, struct object *out) {
     if (!known_whole && !is_whole(row->bytes, row->len)) {
         return RD_ECORRUPT;
     }
-    return is_bundle(row->bytes, row->len) ? open_bundle(row, known_whole, out)
-                                           : decode(row->bytes, row->len, false, row, out);
+    return is_bundle(row->bytes, row->len)
+               ? open_bundle(row, known_whole, out)
+               : decode(row->bytes, row->len,
+                        (struct manner){.is_trusted = known_whole, .whole = row}, out);
 }
 
 enum rd_err object_decode_stored(struct blob *row, struct object *out) {

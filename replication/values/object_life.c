@@ -101,8 +101,25 @@ static uint32_t make_husks_of_all(struct object *object, uint64_t wall_ms) {
     return made;
 }
 
+/* Without memory for it the elements stay. */
+static uint32_t make_husk_of_collection(struct object *object, uint64_t wall_ms) {
+    struct collection *copy = object->collection, *husk = NULL;
+    if (!object_has_expired(object, wall_ms))
+        return 0;
+    if (copy->form == COLLECTION_COPY && copy->summary.kinds != 0 &&
+        copy->roots[TREE_BACKLOG].len == 0 &&
+        collection_reduce(copy, COLLECTION_HUSK, &husk) == RD_OK) {
+        collection_unref(copy);
+        object->collection = husk;
+    }
+    return (husk != NULL) + make_husks_of_all(object, wall_ms);
+}
+
 uint32_t object_make_husks(struct object *object, uint64_t wall_ms) {
     uint32_t made = 0;
+    if (object->collection != NULL) {
+        return make_husk_of_collection(object, wall_ms);
+    }
     if (!object_is_plain(object)) {
         return make_husks_of_all(object, wall_ms);
     }
@@ -135,7 +152,26 @@ static const struct sibling *winner_of_mixed(const struct object *object, uint64
     return NULL;
 }
 
+static const struct sibling *winner_beside_collection(const struct object *object,
+                                                      uint64_t wall_ms) {
+    static const struct sibling of_kind[] = {[KIND_HASH].kind = KIND_HASH,
+                                             [KIND_SET].kind = KIND_SET,
+                                             [KIND_ZSET].kind = KIND_ZSET,
+                                             [KIND_LIST].kind = KIND_LIST,
+                                             [KIND_STREAM].kind = KIND_STREAM};
+    const struct collection *collection = object->collection;
+    const struct sibling *string = object->count > 0 ? winner_of_mixed(object, wall_ms) : NULL;
+    if (!collection_is_alive(collection, wall_ms) ||
+        !kind_is_collection(collection->summary.newest_kind) ||
+        (string != NULL && string->stamp >= collection->summary.newest_stamp))
+        return string;
+    return &of_kind[collection->summary.newest_kind];
+}
+
 const struct sibling *object_winner(const struct object *object, uint64_t wall_ms) {
+    if (object->collection != NULL) {
+        return winner_beside_collection(object, wall_ms);
+    }
     if (object->bundle != NULL) {
         return expiry_passed(object->bundle->last_ms, wall_ms) ? NULL : &object->bundle->newest;
     }
@@ -148,6 +184,9 @@ const struct sibling *object_winner(const struct object *object, uint64_t wall_m
 
 bool object_has_expired(const struct object *object, uint64_t wall_ms) {
     struct lifetimes lifetimes = {.count = 0};
+    if (object->collection != NULL && collection_is_alive(object->collection, wall_ms)) {
+        return false;
+    }
     if (object->bundle != NULL) {
         return expiry_passed(object->bundle->last_ms, wall_ms);
     }

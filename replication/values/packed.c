@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "replication/values/elements.h"
-#include "replication/values/varint.h"
+#include "replication/version/varint.h"
 
 enum rd_err packed_new(struct resp_slice name, struct resp_slice value, struct blob **out) {
     struct blob *blob;

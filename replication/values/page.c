@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "base/hash.h"
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 
 #define PREFIX_BYTES (DATABASE_HEAD_BYTES + 3 + 8)
 

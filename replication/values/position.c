@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 
 /* Inserted elements leave so much room between them. It can be halved 30 times before a path needs
  * another part. */

@@ -6,7 +6,7 @@
 #include <math.h>
 
 #include "base/err.h"
-#include "replication/values/score.h"
+#include "replication/collection/score.h"
 #include "resp/slice.h"
 
 struct zset_member {

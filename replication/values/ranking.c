@@ -10,7 +10,7 @@
 
 #include "base/hash.h"
 #include "replication/values/bundle.h"
-#include "replication/values/score.h"
+#include "replication/collection/score.h"
 
 #define NAME_OVERHEAD_BYTES 16 /* what the allocator adds, about */
 

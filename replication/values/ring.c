@@ -15,7 +15,7 @@
 #include <string.h>
 
 #include "base/hash.h"
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 
 #define RING_MAGIC 0x72696e67
 

@@ -3,7 +3,7 @@
 #include "replication/values/roster.h"
 
 #include "base/hash.h"
-#include "replication/values/varint.h"
+#include "replication/version/varint.h"
 
 /* No clock gets there, and a stamp below it can always be outbid. */
 #define STAMP_END (UINT64_C(1) << 63)

@@ -10,7 +10,7 @@
 #include <utlist.h>
 
 #include "base/hash.h"
-#include "replication/values/btree_memory.h"
+#include "replication/collection/btree_memory.h"
 #include "replication/values/bundle.h"
 #include "replication/values/counter.h"
 #include "replication/values/rank_changes.h"

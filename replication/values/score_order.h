@@ -34,7 +34,7 @@ struct score_orders {
 void score_orders_free(struct score_orders *orders);
 
 /* Lets score_order_of use `orders`, which must live as long as the elements, and stay in this
- * thread; NULL is fine. For elements that collection_read has just filled, of any kind. */
+ * thread; NULL is fine. For elements that row_elements_read has just filled, of any kind. */
 void score_orders_offer(struct score_orders *orders, struct resp_slice key,
                         struct elements *elements);
 

@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "base/hash.h"
-#include "replication/values/bytes.h"
-#include "replication/values/varint.h"
+#include "replication/version/bytes.h"
+#include "replication/version/varint.h"
 
 #define TAG_BYTES 8
 #define NOTE_HEAD_BYTES (STREAM_ID_BYTES + 4)

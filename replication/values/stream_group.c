@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 
 #define CURSOR_BYTES (8 + 2 * STREAM_ID_BYTES + 8)
 #define MARK_BYTES (8 + STREAM_ID_BYTES)

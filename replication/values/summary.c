@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 #include "replication/values/page.h"
 
 #define HEAD_BYTES 18

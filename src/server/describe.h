@@ -3,7 +3,7 @@
 #define RD_SERVER_DESCRIBE_H
 
 #include "replication/node.h"
-#include "replication/values/version.h"
+#include "replication/version/version.h"
 #include "resp/writer.h"
 
 /* Writes a node id as 40 hex digits. */

@@ -12,13 +12,13 @@ enum verb { PUT, REMOVE, GET, POP, DRAIN, DELETE, OTHER };
 #define SHARED_NAMES 4
 #define NEVER_MS UINT64_C(9000000000000000)
 
-struct collection {
+struct collection_app {
     enum fact fact;
     const char *remove, *get, *all, *look;
 };
 
-static const struct collection *collection_of(const struct app *app) {
-    static const struct collection ranking = {FACT_ZSET, "ZREM", "ZSCORE",
+static const struct collection_app *collection_of(const struct app *app) {
+    static const struct collection_app ranking = {FACT_ZSET, "ZREM", "ZSCORE",
                                               "ZRANGE @items 0 -1 WITHSCORES",
                                               "ZRANGE @items 0 4 REV WITHSCORES"},
                                    cart = {FACT_HASH, "HDEL", "HGET", "HGETALL @items",
@@ -60,7 +60,7 @@ static void put(struct step *step, enum fact fact) {
 }
 
 static void begin(struct step *step) {
-    const struct collection *type = collection_of(step->app);
+    const struct collection_app *type = collection_of(step->app);
     const uint64_t drawn = prng_below(step->prng, 100);
     if (drawn < 50) {
         for (uint64_t left = drawn < 8 ? 3 : 1; left > 0; left--) {

@@ -13,7 +13,7 @@
 #include "exec/table/transaction.h"
 #include "exec/table/value_compute.h"
 #include "replication/values/anchors.h"
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 #include "replication/values/elements.h"
 #include "resp/words.h"
 #include "sim/mem.h"

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replication/values/collection.h"
+#include "replication/values/row_elements.h"
 #include "sim/mem.h"
 #include "sim/reply.h"
 
@@ -33,7 +33,7 @@ void shown_text(struct cluster *c, const struct object *object, struct buf *out)
     const uint64_t wall_ms = shown_wall_ms(c);
     const struct sibling *winner = object_winner(object, wall_ms);
     struct elements elements;
-    mem_must(collection_read(object, winner, wall_ms, 0, &elements));
+    mem_must(row_elements_read(object, winner, wall_ms, 0, &elements));
     if (winner != NULL && winner->kind == KIND_STRING) {
         mem_append(out, winner->value->bytes, winner->value->len);
     }

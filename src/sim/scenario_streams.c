@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "replication/values/collection.h"
+#include "replication/values/row_elements.h"
 #include "replication/values/stream_group.h"
 #include "sim/mem.h"
 #include "sim/reply.h"
@@ -126,7 +126,7 @@ static void entries_text(struct cluster *c, const struct object *object, struct 
     struct elements elements;
     struct stream_group group;
     struct stream_pending pending;
-    mem_must(collection_read(object, object_winner(object, 0), 0, 0, &elements));
+    mem_must(row_elements_read(object, object_winner(object, 0), 0, 0, &elements));
     const struct stream_state state = stream_state(&elements);
     cluster_expect_true(c, group_open(&elements, &state, resp_slice_text("g"), &group),
                         "the group is there");

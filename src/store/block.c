@@ -4,7 +4,7 @@
 #include <assert.h>
 #include <string.h>
 
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 #include "replication/values/key_order.h"
 #include "replication/values/slot.h"
 #include "store/row.h"

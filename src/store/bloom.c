@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/hash.h"
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 
 #define PLACES_PER_BUCKET 16
 /* A block of a small run spans many older rows. If it is damaged, each wrong yes loses one. */

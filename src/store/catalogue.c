@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "base/hash.h"
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 #include "replication/values/key_order.h"
 #include "replication/values/slot.h"
 #include "store/block_file.h"

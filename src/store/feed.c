@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 #include "store/store_engine.h"
 #include "store/table_snapshot.h"
 #include "store/timing.h"

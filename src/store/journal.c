@@ -30,7 +30,7 @@
 
 #include "base/hash.h"
 #include "base/pages.h"
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 #include "store/disk.h"
 
 #define BLOCK_BYTES ((uint64_t)4096) /* what O_DIRECT wants, on most disks less */

@@ -1,7 +1,7 @@
 /* Which runs each section has; see manifest.h. */
 #include "store/manifest.h"
 
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 
 enum { SECTION_FIRST, SECTION_RUNS, SECTION_NUMBERS };
 enum { RUN_CHECKSUM, RUN_LEN, RUN_UNIT, RUN_GARBAGE, RUN_LOST, RUN_NUMBERS };

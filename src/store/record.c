@@ -11,7 +11,7 @@
 #include <assert.h>
 #include <string.h>
 
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 
 #define LONG 255u
 

@@ -17,8 +17,8 @@
 
 #include "base/bounds.h"
 #include "replication/values/bundle.h"
-#include "replication/values/bytes.h"
-#include "replication/values/varint.h"
+#include "replication/version/bytes.h"
+#include "replication/version/varint.h"
 
 #define CHECKSUM_BYTES 8
 #define NUMBER_BYTES 4

@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 
 #define HEAD_BYTES 16
 #define ENTRY_BYTES 25

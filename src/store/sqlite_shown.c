@@ -4,13 +4,13 @@
 #include "base/hash.h"
 #include "base/show.h"
 #include "replication/values/bundle.h"
-#include "replication/values/collection.h"
+#include "replication/values/row_elements.h"
 #include "replication/values/counter.h"
 #include "replication/values/database.h"
-#include "replication/values/hlc.h"
+#include "replication/version/hlc.h"
 #include "replication/values/lifetime.h"
 #include "replication/values/packed.h"
-#include "replication/values/score.h"
+#include "replication/collection/score.h"
 #include "replication/values/stream.h"
 #include "store/entry_text.h"
 #include "store/sqlite_file.h"
@@ -85,7 +85,7 @@ enum rd_err shown_read(struct blob *row, uint64_t wall_ms, struct shown *out) {
         out->expires_ms = out->winner->expires_ms;
     } else {
         out->expires_ms = lifetime_of_key(object, wall_ms);
-        err = collection_read(object, out->winner, wall_ms, 0, &out->elements);
+        err = row_elements_read(object, out->winner, wall_ms, 0, &out->elements);
     }
     if (err == RD_OK && object->bundle == NULL && object->count > 1) {
         const struct lifetimes lifetimes = lifetimes_of(object);

@@ -6,7 +6,7 @@
 #include "base/hash.h"
 #include "base/text.h"
 #include "replication/cluster/birth.h"
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 #include "replication/values/hint.h"
 #include "store/disk.h"
 #include "store/row.h"

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "base/hash.h"
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 #include "store/conf.h"
 #include "store/disk.h"
 #include "tools/backup.h"

@@ -10,7 +10,7 @@
 #include "exec/types/rdb_string.h"
 #include "replication/values/adoption.h"
 #include "replication/values/anchors.h"
-#include "replication/values/collection.h"
+#include "replication/values/row_elements.h"
 #include "replication/values/counter.h"
 #include "replication/values/database.h"
 #include "replication/values/lifetime.h"
@@ -178,7 +178,7 @@ static enum rd_err dump(const struct object *object, const struct sibling *winne
     if (winner->kind == KIND_STRING) {
         return rdb_dump(winner->value->bytes, winner->value->len, out);
     }
-    enum rd_err err = collection_read(object, winner, now_ms, 0, &elements);
+    enum rd_err err = row_elements_read(object, winner, now_ms, 0, &elements);
     if (err == RD_OK) {
         err = rdb_dump_elements(&elements, out);
         elements_free(&elements);
@@ -193,7 +193,7 @@ static enum rd_err write_in_pieces(struct job *job, const struct object *object,
                             .expires_ms = lifetime_of_key(object, now_ms),
                             .elements = &elements};
     enum pieces_state state = PIECES_UNSENT;
-    enum rd_err err = collection_read(object, winner, now_ms, 0, &elements);
+    enum rd_err err = row_elements_read(object, winner, now_ms, 0, &elements);
     if (err == RD_OK) {
         err = sender_add_pieces(&job->sender, &pieces, &state);
         pieces_free(&pieces);

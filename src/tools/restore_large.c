@@ -8,7 +8,7 @@
 #include <uthash.h>
 
 #include "replication/values/anchors.h"
-#include "replication/values/collection.h"
+#include "replication/values/row_elements.h"
 #include "replication/values/counter.h"
 #include "replication/values/floors.h"
 #include "replication/values/lifetime.h"
@@ -74,7 +74,7 @@ static enum rd_err send_head(struct sender *sender, struct large_key *key,
                              const struct object *head) {
     struct elements elements;
     enum rd_err err =
-        collection_read(head, object_winner(head, key->wall_ms), key->wall_ms, 0, &elements);
+        row_elements_read(head, object_winner(head, key->wall_ms), key->wall_ms, 0, &elements);
     if (err != RD_OK) {
         return err;
     }

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "base/hash.h"
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 #include "store/disk.h"
 
 #define HEAD_BYTES 16

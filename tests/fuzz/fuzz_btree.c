@@ -1,11 +1,11 @@
 /* The nodes of B+trees: whatever is accepted as a row or a root can be searched, copied and edited.
  * The last 8 bytes of a row are replaced by the right checksum, otherwise nothing would get past
  * it. */
-#include "replication/values/btree.h"
+#include "replication/collection/btree.h"
 
 #include "base/hash.h"
-#include "replication/values/btree_memory.h"
-#include "replication/values/bytes.h"
+#include "replication/collection/btree_memory.h"
+#include "replication/version/bytes.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -4,12 +4,12 @@
  *
  * The input is two lists of slices; its first byte is the length of the first one. All of it is
  * tried as a head, too, with the right checksum. */
-#include "replication/ormap/ormap.h"
+#include "replication/collection/ormap.h"
 
 #include "base/bounds.h"
 #include "base/hash.h"
-#include "replication/values/btree_memory.h"
-#include "replication/values/bytes.h"
+#include "replication/collection/btree_memory.h"
+#include "replication/version/bytes.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,7 +1,7 @@
 /* replication/acks: what a commit stores for one peer is acknowledged in one frame. */
 #include "replication/cluster/acks.h"
 
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 #include "tests/lib/node_rig_words.h"
 #include "tests/lib/run.h"
 #include "tests/unit/object_text.h"

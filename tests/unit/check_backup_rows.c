@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "base/prng.h"
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 #include "store/blocks_engine.h"
 #include "store/feed.h"
 #include "store/row.h"

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "replication/values/varint.h"
+#include "replication/version/varint.h"
 #include "tests/lib/node_rig_words.h"
 #include "tests/lib/run.h"
 

@@ -1,14 +1,14 @@
 /* replication/values/btree: trees of all shapes against an array; what a change reads and writes;
  * rows that are missing or damaged; memory that runs out. */
-#include "replication/values/btree.h"
+#include "replication/collection/btree.h"
 
 #include <stdio.h>
 
 #include "base/bounds.h"
 #include "base/prng.h"
-#include "replication/values/btree_memory.h"
-#include "replication/values/bytes.h"
-#include "replication/values/vector.h"
+#include "replication/collection/btree_memory.h"
+#include "replication/version/bytes.h"
+#include "replication/version/vector.h"
 #include "tests/lib/oom.h"
 #include "tests/lib/run.h"
 #include "tests/unit/must.h"

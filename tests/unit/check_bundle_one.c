@@ -4,7 +4,7 @@
 
 #include "base/prng.h"
 #include "replication/values/bundle_pen.h"
-#include "replication/values/collection.h"
+#include "replication/values/row_elements.h"
 #include "replication/values/counter.h"
 #include "replication/values/counting.h"
 #include "tests/lib/oom.h"
@@ -16,7 +16,7 @@
 
 struct write {
     struct elements elements;
-    struct collection_change change;
+    struct row_change change;
     struct dot dot;
     uint64_t stamp;
 };
@@ -46,9 +46,9 @@ static void begin(struct write *write, const struct object *object, uint64_t wri
                   uint64_t stamp) {
     const struct actor actor = {.incarnation = writer};
     const uint64_t expires_ms = lifetime_of_key(object, NOW_MS);
-    MUST(collection_read(object, object_winner(object, NOW_MS), NOW_MS, stamp, &write->elements) ==
+    MUST(row_elements_read(object, object_winner(object, NOW_MS), NOW_MS, stamp, &write->elements) ==
          RD_OK);
-    write->change = (struct collection_change){
+    write->change = (struct row_change){
         .elements = &write->elements, .was_ms = expires_ms, .expires_ms = expires_ms};
     write->dot = (struct dot){actor, version_get(&object->version, &actor) + 1};
     write->stamp = stamp;
@@ -108,7 +108,7 @@ static bool carry_out(struct object *object, const struct write *write) {
         bundle_takes(object, &write->change, &plan, &write->dot, write->stamp, NOW_MS) &&
         compare_ways(object, write, &plan);
     counting_free(&plan);
-    MUST(collection_write(object, &write->change, &write->dot, write->stamp, NOW_MS, &last) ==
+    MUST(row_elements_write(object, &write->change, &write->dot, write->stamp, NOW_MS, &last) ==
          RD_OK);
     return quick;
 }
@@ -222,7 +222,7 @@ static bool increment_both_ways(struct object *object, const struct write *write
     struct dot last;
     copy_with_a_dead_one(object, &general);
     MUST(counting_go_on(&general, &write->change, &write->dot, write->stamp, NOW_MS) == RD_EAGAIN);
-    MUST(collection_write(&general, &write->change, &write->dot, write->stamp, NOW_MS, &last) ==
+    MUST(row_elements_write(&general, &write->change, &write->dot, write->stamp, NOW_MS, &last) ==
          RD_OK);
     const struct dot foreign = {.actor = {.incarnation = 50}, .counter = 1};
     MUST(counting_go_on(object, &write->change, &foreign, write->stamp, NOW_MS) == RD_EAGAIN);
@@ -232,7 +232,7 @@ static bool increment_both_ways(struct object *object, const struct write *write
     const enum rd_err err =
         counting_go_on(object, &write->change, &write->dot, write->stamp, NOW_MS);
     MUST(err == (oom_stop() ? RD_ENOMEM : RD_EAGAIN));
-    MUST(collection_write(object, &write->change, &write->dot, write->stamp, NOW_MS, &last) ==
+    MUST(row_elements_write(object, &write->change, &write->dot, write->stamp, NOW_MS, &last) ==
          RD_OK);
     MUST(err == RD_EAGAIN || dot_compare(&last, &write->dot) == 0);
     expect_same(object, &general);

@@ -1,11 +1,11 @@
 /* replication/collection: what is shown of a collection, and what a write makes of one, on replicas
  * that merge in any order. */
-#include "replication/values/collection.h"
+#include "replication/values/row_elements.h"
 
 #include "base/hash.h"
 #include "base/prng.h"
 #include "replication/values/bundle.h"
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 #include "replication/values/lifetime.h"
 #include "replication/values/packed.h"
 #include "tests/lib/oom.h"
@@ -60,12 +60,12 @@ static enum rd_err try_write(struct site *site, enum kind kind, const char *text
     struct dot dot = next_dot(site), last;
     const struct sibling *winner = object_winner(&site->object, site->now_ms);
     uint64_t was_ms = winner == NULL ? 0 : lifetime_of_key(&site->object, site->now_ms);
-    struct collection_change change = {.elements = &elements,
+    struct row_change change = {.elements = &elements,
                                        .was_ms = was_ms,
                                        .layering = site->layering,
                                        .expires_ms =
                                            expires_ms == UINT64_MAX ? was_ms : expires_ms};
-    enum rd_err err = collection_read(&site->object, winner, site->now_ms, 7, &elements);
+    enum rd_err err = row_elements_read(&site->object, winner, site->now_ms, 7, &elements);
     if (err == RD_OK && elements.kind != kind) {
         MUST(elements_count(&elements) == 0);
         elements.kind = kind;
@@ -75,7 +75,7 @@ static enum rd_err try_write(struct site *site, enum kind kind, const char *text
     if (err == RD_OK)
         err = elements_error(&elements);
     if (err == RD_OK)
-        err = collection_write(&site->object, &change, &dot, site->now_ms, site->now_ms, &last);
+        err = row_elements_write(&site->object, &change, &dot, site->now_ms, site->now_ms, &last);
     elements_free(&elements);
     return err;
 }
@@ -198,7 +198,7 @@ static const char *shown(const struct site *site, uint64_t now_ms, char text[TEX
     if (winner != NULL && winner->kind == KIND_STRING)
         (void)snprintf(text + len, TEXT_BYTES - len, " %.*s", (int)winner->value->len,
                        (const char *)winner->value->bytes);
-    MUST(collection_read(&site->object, winner, now_ms, 7, &elements) == RD_OK);
+    MUST(row_elements_read(&site->object, winner, now_ms, 7, &elements) == RD_OK);
     for (uint32_t i = 0; i < elements_count(&elements); i++) {
         const struct element *at = elements_at(&elements, i);
         len += (size_t)snprintf(text + len, TEXT_BYTES - len, " %.*s=%.*s", (int)at->name.len,
@@ -750,8 +750,8 @@ START_TEST(names_with_several_siblings_count_once) {
     MUST(object_copy_spread(&all.object, &spread) == RD_OK);
     for (int round = 0; round < 20; round++) {
         struct elements lazy, eager;
-        MUST(collection_read(&all.object, object_winner(&all.object, 0), 0, 1, &lazy) == RD_OK);
-        MUST(collection_read(&spread, object_winner(&spread, 0), 0, 1, &eager) == RD_OK);
+        MUST(row_elements_read(&all.object, object_winner(&all.object, 0), 0, 1, &lazy) == RD_OK);
+        MUST(row_elements_read(&spread, object_winner(&spread, 0), 0, 1, &eager) == RD_OK);
         MUST(elements_find(&lazy, slice("n0300", 5)) != NULL && lazy.unlisted);
         MUST(elements_find(&lazy, slice("n0301", 5)) != NULL && lazy.living.uncounted > 0);
         must_behave_alike(&lazy, &eager, &prng);

@@ -4,7 +4,7 @@
 #include "base/hash.h"
 #include "base/prng.h"
 #include "base/text.h"
-#include "replication/values/hlc.h"
+#include "replication/version/hlc.h"
 #include "tests/lib/oom.h"
 #include "tests/lib/run.h"
 

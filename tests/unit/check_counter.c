@@ -9,7 +9,7 @@
 #include "base/prng.h"
 #include "replication/values/bundle.h"
 #include "replication/values/counting.h"
-#include "replication/values/score.h"
+#include "replication/collection/score.h"
 #include "replication/values/score_order.h"
 #include "tests/lib/oom.h"
 #include "tests/lib/run.h"
@@ -46,7 +46,7 @@ static const char *shown(const struct copy *copy, const char *name, char text[64
     OK(object_copy(&copy->object, &object));
     OK(counter_fold_string(&object, NOW_MS));
     const struct sibling *winner = object_winner(&object, NOW_MS);
-    OK(collection_read(&object, winner, NOW_MS, 0, &elements));
+    OK(row_elements_read(&object, winner, NOW_MS, 0, &elements));
     const struct element *element = elements_find(&elements, slice_of(name));
     text[0] = 0;
     if (winner != NULL && winner->kind == KIND_STRING)
@@ -104,11 +104,11 @@ static enum rd_err try_to_write(struct copy *copy, const char *name, const char 
                                 struct increment increment, uint64_t stamp) {
     struct object *object = &copy->object;
     struct elements elements;
-    const struct collection_change change = {.elements = &elements, .agreed = copy->agreed};
+    const struct row_change change = {.elements = &elements, .agreed = copy->agreed};
     const struct dot dot = next_dot(copy);
     struct dot last;
     uint8_t score[SCORE_BYTES];
-    enum rd_err err = collection_read(object, object_winner(object, NOW_MS), NOW_MS, 0, &elements);
+    enum rd_err err = row_elements_read(object, object_winner(object, NOW_MS), NOW_MS, 0, &elements);
     if (err != RD_OK)
         return err;
     elements.kind = copy->kind;
@@ -122,7 +122,7 @@ static enum rd_err try_to_write(struct copy *copy, const char *name, const char 
                                  0, &increment);
     err = elements_error(&elements);
     if (err == RD_OK && elements_change_count(&elements) > 0)
-        err = collection_write(object, &change, &dot, stamp, NOW_MS, &last);
+        err = row_elements_write(object, &change, &dot, stamp, NOW_MS, &last);
     elements_free(&elements);
     return err;
 }
@@ -331,7 +331,7 @@ static uint32_t floor_count(const struct copy *copy) {
 /* The lowest score by the order that is kept in memory; -1: there is none. */
 static int lowest_kept_score(struct score_orders *orders, const struct copy *copy) {
     struct elements elements;
-    OK(collection_read(&copy->object, object_winner(&copy->object, NOW_MS), NOW_MS, 0, &elements));
+    OK(row_elements_read(&copy->object, object_winner(&copy->object, NOW_MS), NOW_MS, 0, &elements));
     score_orders_offer(orders, slice_of("key"), &elements);
     MUST(elements.orders != NULL);
     (void)score_order_of(&elements); /* a key gets one when it is asked for again */

@@ -7,7 +7,7 @@
 
 #include "base/prng.h"
 #include "replication/values/bundle.h"
-#include "replication/values/collection.h"
+#include "replication/values/row_elements.h"
 #include "tests/lib/oom.h"
 #include "tests/lib/run.h"
 #include "tests/unit/must.h"
@@ -129,9 +129,9 @@ static void make_bundle(struct model *model, struct prng *prng, struct object *o
             put(model, &elements, i, 1 + i);
         }
     }
-    const struct collection_change change = {.elements = &elements};
+    const struct row_change change = {.elements = &elements};
     *out = (struct object){0};
-    MUST(collection_write(out, &change, &first, 1, 0, &last) == RD_OK && out->bundle != NULL);
+    MUST(row_elements_write(out, &change, &first, 1, 0, &last) == RD_OK && out->bundle != NULL);
     settle(model, &elements);
     elements_free(&elements);
 }
@@ -276,7 +276,7 @@ START_TEST(the_first_steps_are_like_all) {
     for (uint32_t round = 0; round < STEPS * STEPS; round++) {
         struct model model = begun;
         struct elements elements;
-        MUST(collection_read(&object, object_winner(&object, 0), 0, 1, &elements) == RD_OK);
+        MUST(row_elements_read(&object, object_winner(&object, 0), 0, 1, &elements) == RD_OK);
         step_near(&model, &elements, round / STEPS, _i == 1 ? 0 : NAMES - 3);
         step_near(&model, &elements, round % STEPS, _i == 1 ? 0 : NAMES - 3);
         for (uint32_t i = 0; _i > 0 && i < elements_change_count(&elements); i++) {
@@ -303,7 +303,7 @@ START_TEST(indexes_without_memory_are_an_error) {
     make_bundle(&model, &prng, &object);
     for (unsigned n = 1; n <= 4; n++) {
         struct elements elements;
-        MUST(collection_read(&object, object_winner(&object, 0), 0, 1, &elements) == RD_OK);
+        MUST(row_elements_read(&object, object_winner(&object, 0), 0, 1, &elements) == RD_OK);
         MUST(elements_put(&elements, resp_slice_text("new"), resp_slice_text("x"), 0) == RD_OK);
         const uint32_t count = elements_count(&elements);
         oom_fail_from(n);

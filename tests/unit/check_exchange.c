@@ -6,7 +6,7 @@
 #include "replication/node_private.h"
 #include "replication/reap/reap_pack.h"
 #include "replication/repair/exchange_private.h"
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 #include "tests/lib/node_rig_leaves.h"
 #include "tests/lib/node_rig_oom.h"
 #include "tests/lib/node_rig_words.h"

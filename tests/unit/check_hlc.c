@@ -1,5 +1,5 @@
 /* replication/hlc: never back, never behind the wall, never beyond what decoders take. */
-#include "replication/values/hlc.h"
+#include "replication/version/hlc.h"
 
 #include "base/prng.h"
 #include "tests/lib/run.h"

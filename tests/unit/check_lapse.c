@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/prng.h"
-#include "replication/values/collection.h"
+#include "replication/values/row_elements.h"
 #include "replication/values/lapse_times.h"
 #include "tests/lib/oom.h"
 #include "tests/lib/run.h"
@@ -32,7 +32,7 @@ struct command {
 };
 
 static enum rd_err read_at(const struct object *object, uint64_t now_ms, struct elements *out) {
-    enum rd_err err = collection_read(object, object_winner(object, now_ms), now_ms, 1, out);
+    enum rd_err err = row_elements_read(object, object_winner(object, now_ms), now_ms, 1, out);
     out->kind = KIND_HASH;
     return err;
 }
@@ -68,7 +68,7 @@ static enum rd_err try_run(struct object *object, const struct command *command,
     const uint64_t now_ms = command->now_ms;
     struct elements elements;
     struct dot last;
-    struct collection_change change = {.elements = &elements,
+    struct row_change change = {.elements = &elements,
                                        .layering = {layers ? UINT64_MAX : 0, 2000}};
     change.was_ms = object_winner(object, now_ms) != NULL ? lifetime_of_key(object, now_ms) : 0;
     enum rd_err err = read_at(object, now_ms, &elements);
@@ -80,7 +80,7 @@ static enum rd_err try_run(struct object *object, const struct command *command,
     change.expires_ms = !is_there ? 0 : command->expires ? command->key_ms : change.was_ms;
     if (err == RD_OK &&
         (elements_change_count(&elements) > 0 || change.expires_ms != change.was_ms))
-        err = collection_write(object, &change, &dot, now_ms << 16, now_ms, &last);
+        err = row_elements_write(object, &change, &dot, now_ms << 16, now_ms, &last);
     elements_free(&elements);
     return err;
 }

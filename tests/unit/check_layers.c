@@ -8,8 +8,8 @@
 
 #include "base/hash.h"
 #include "base/prng.h"
-#include "replication/values/collection.h"
-#include "replication/values/hlc.h"
+#include "replication/values/row_elements.h"
+#include "replication/version/hlc.h"
 #include "store/row_patch.h"
 #include "tests/lib/oom.h"
 #include "tests/lib/run.h"
@@ -32,7 +32,7 @@ static enum rd_err try_write(struct hash *hash, unsigned first, unsigned last, i
     struct elements elements;
     struct dot used;
     enum rd_err err =
-        collection_read(&hash->object, object_winner(&hash->object, 0), 0, 1, &elements);
+        row_elements_read(&hash->object, object_winner(&hash->object, 0), 0, 1, &elements);
     elements.kind = KIND_HASH;
     for (unsigned i = first; i < last && err == RD_OK; i++) {
         char text[16];
@@ -44,10 +44,10 @@ static enum rd_err try_write(struct hash *hash, unsigned first, unsigned last, i
             (void)elements_put(&elements, name, (struct resp_slice){value, (size_t)len}, 0);
         err = elements_error(&elements);
     }
-    const struct collection_change change = {.elements = &elements, .layering = hash->layering};
+    const struct row_change change = {.elements = &elements, .layering = hash->layering};
     hash->stamp += UINT64_C(1) << 20; /* more than a millisecond */
     if (err == RD_OK)
-        err = collection_write(&hash->object, &change, &dot, hash->stamp, 0, &used);
+        err = row_elements_write(&hash->object, &change, &dot, hash->stamp, 0, &used);
     elements_free(&elements);
     return err;
 }
@@ -157,7 +157,7 @@ START_TEST(a_layer_need_not_name_the_newest_element) {
         write_one(&hash, field, REMOVE);
         object_check(&hash.object);
         const struct sibling *winner = object_winner(&hash.object, 0);
-        MUST(collection_written_ms(&hash.object, winner) == hlc_wall_ms(hash.stamp));
+        MUST(object_written_ms(&hash.object, winner) == hlc_wall_ms(hash.stamp));
         others += hash.object.bundle->newest_at != field - 1;
     }
     ck_assert_uint_gt(others, 150);

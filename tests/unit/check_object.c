@@ -2,7 +2,7 @@
  * check_object_codec.c. */
 #include "replication/values/object.h"
 
-#include "replication/values/hlc.h"
+#include "replication/version/hlc.h"
 #include "tests/lib/oom.h"
 #include "tests/lib/run.h"
 #include "tests/unit/object_text.h"

@@ -5,7 +5,7 @@
 #include "base/prng.h"
 #include "base/text.h"
 #include "replication/values/delta.h"
-#include "replication/values/hlc.h"
+#include "replication/version/hlc.h"
 #include "tests/lib/oom.h"
 #include "tests/lib/run.h"
 #include "tests/unit/must.h"

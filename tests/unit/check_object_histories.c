@@ -4,7 +4,7 @@
 #include "replication/values/object.h"
 
 #include "base/prng.h"
-#include "replication/values/hlc.h"
+#include "replication/version/hlc.h"
 #include "tests/lib/run.h"
 #include "tests/unit/must.h"
 

@@ -2,8 +2,8 @@
  * peers. */
 #include <string.h>
 
-#include "replication/values/bytes.h"
-#include "replication/values/varint.h"
+#include "replication/version/bytes.h"
+#include "replication/version/varint.h"
 #include "tests/lib/node_rig.h"
 #include "tests/lib/node_rig_oom.h"
 #include "tests/lib/node_rig_words.h"

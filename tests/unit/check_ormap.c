@@ -1,4 +1,4 @@
-/* replication/ormap: what readers see; what writes, removals and repairs cost in a large
+/* replication/collection: what readers see; what writes, removals and repairs cost in a large
  * collection; malformed bytes; memory that runs out. */
 #include <stdio.h>
 

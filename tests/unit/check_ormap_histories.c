@@ -1,4 +1,4 @@
-/* replication/ormap: random histories of three replicas, compared after each step with objects that
+/* replication/collection: random histories of three replicas, compared after each step with objects that
  * are joined by object_merge and expire by lifetime.h.
  *
  * The reference has one object for each name and replica. It sends whole objects, folds no

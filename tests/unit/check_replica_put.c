@@ -252,7 +252,7 @@ static void remember_hash(const char *value) {
     struct object object = {0};
     struct dot last;
     const struct dot dot = {{7, 0}, 1};
-    const struct collection_change change = {.elements = &elements};
+    const struct row_change change = {.elements = &elements};
     char names[500][5];
     elements_init(&elements, KIND_HASH, 1);
     for (int i = 0; i < 500; i++) {
@@ -262,7 +262,7 @@ static void remember_hash(const char *value) {
                                       0),
                          RD_OK);
     }
-    ck_assert_int_eq(collection_write(&object, &change, &dot, 5, 5, &last), RD_OK);
+    ck_assert_int_eq(row_elements_write(&object, &change, &dot, 5, 5, &last), RD_OK);
     remember(NULL);
     ck_assert_int_eq(object_encode_blob(&object, &in_memory), RD_OK);
     row_digest = object_digest(&object);
@@ -293,9 +293,9 @@ END_TEST
 static enum rd_err change_fields(struct object *object, uint32_t first, uint32_t end) {
     struct elements elements;
     struct dot dot;
-    const struct collection_change fields = {.elements = &elements};
+    const struct row_change fields = {.elements = &elements};
     const struct change change = {.elements = &fields};
-    ck_assert_int_eq(collection_read(object, object_winner(object, 1), 1, 1, &elements), RD_OK);
+    ck_assert_int_eq(row_elements_read(object, object_winner(object, 1), 1, 1, &elements), RD_OK);
     elements.kind = KIND_HASH;
     for (uint32_t i = first; i < end; i++) {
         char name[16];

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "base/prng.h"
-#include "replication/values/collection.h"
+#include "replication/values/row_elements.h"
 #include "replication/values/hint.h"
 #include "store/store_blocks.h"
 #include "tests/lib/run.h"
@@ -35,7 +35,7 @@ static void write_fields(struct key *key, unsigned count) {
     const struct sibling *winner = object_winner(&key->object, 0);
     struct elements elements;
     struct dot last;
-    MUST(collection_read(&key->object, winner, 0, stamp, &elements) == RD_OK);
+    MUST(row_elements_read(&key->object, winner, 0, stamp, &elements) == RD_OK);
     elements.kind = KIND_HASH;
     for (unsigned i = 0; i < count; i++) {
         char text[64];
@@ -49,9 +49,9 @@ static void write_fields(struct key *key, unsigned count) {
             (void)elements_remove(&elements, name);
         }
     }
-    const struct collection_change change = {
+    const struct row_change change = {
         .elements = &elements, .layering.most_bytes = key->sort == LAYERED_HASH ? UINT64_MAX : 0};
-    MUST(collection_write(&key->object, &change, &dot, stamp, 0, &last) == RD_OK);
+    MUST(row_elements_write(&key->object, &change, &dot, stamp, 0, &last) == RD_OK);
     key->last = last;
     elements_free(&elements);
 }
@@ -131,12 +131,12 @@ static void edit_field(struct key *key, unsigned field, size_t len, uint64_t exp
     const struct resp_slice name = {(const uint8_t *)&field, sizeof field};
     struct elements elements;
     struct dot last;
-    MUST(collection_read(&key->object, object_winner(&key->object, 0), 0, 1, &elements) == RD_OK);
+    MUST(row_elements_read(&key->object, object_winner(&key->object, 0), 0, 1, &elements) == RD_OK);
     elements.kind = KIND_HASH;
     MUST(len > 0 ? elements_put(&elements, name, (struct resp_slice){value, len}, 0) == RD_OK
                  : elements_remove(&elements, name));
-    const struct collection_change change = {.elements = &elements, .expires_ms = expires_ms};
-    MUST(collection_write(&key->object, &change, &dot, dot.counter, 0, &last) == RD_OK);
+    const struct row_change change = {.elements = &elements, .expires_ms = expires_ms};
+    MUST(row_elements_write(&key->object, &change, &dot, dot.counter, 0, &last) == RD_OK);
     key->last.counter += 2;
     elements_free(&elements);
 }

@@ -6,7 +6,7 @@
 
 #include "base/prng.h"
 #include "replication/values/bundle.h"
-#include "replication/values/collection.h"
+#include "replication/values/row_elements.h"
 #include "replication/values/ranks.h"
 #include "tests/lib/oom.h"
 #include "tests/lib/run.h"
@@ -29,7 +29,7 @@ struct set {
 
 static void open_set(struct set *set, const char *key, struct elements *out) {
     const struct sibling *winner = object_winner(&set->object, NOW_MS);
-    MUST(collection_read(&set->object, winner, NOW_MS, 0, out) == RD_OK);
+    MUST(row_elements_read(&set->object, winner, NOW_MS, 0, out) == RD_OK);
     out->kind = KIND_ZSET;
     score_orders_offer(&set->orders, resp_slice_text(key), out);
 }
@@ -48,13 +48,13 @@ static void put(struct set *set, struct elements *elements, unsigned index, doub
 
 /* Writes the changes, and frees the elements. */
 static void store(struct set *set, struct elements *elements) {
-    const struct collection_change change = {.elements = elements,
+    const struct row_change change = {.elements = elements,
                                              .layering.most_bytes = UINT32_MAX};
     const struct actor actor = {1, 0};
     struct dot dot = {actor, version_get(&set->object.version, &actor) + 1}, last;
     const uint64_t stamp = object_newest_stamp(&set->object) + 1;
     if (elements_have_changed(elements))
-        MUST(collection_write(&set->object, &change, &dot, stamp, NOW_MS, &last) == RD_OK);
+        MUST(row_elements_write(&set->object, &change, &dot, stamp, NOW_MS, &last) == RD_OK);
     elements_free(elements);
 }
 

@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 #include "tests/lib/run.h"
 #include "tests/unit/object_text.h"
 

@@ -7,7 +7,7 @@
 
 #include "base/prng.h"
 #include "replication/values/bundle.h"
-#include "replication/values/collection.h"
+#include "replication/values/row_elements.h"
 #include "store/store_blocks.h"
 #include "tests/lib/run.h"
 #include "tests/lib/store_rig.h"
@@ -60,7 +60,7 @@ static void change(struct world *world, unsigned key, unsigned first, unsigned c
     const struct dot dot = {{.incarnation = 7}, world->counter + 1};
     struct elements elements;
     struct dot last;
-    MUST(collection_read(object, object_winner(object, 0), 0, dot.counter, &elements) == RD_OK);
+    MUST(row_elements_read(object, object_winner(object, 0), 0, dot.counter, &elements) == RD_OK);
     elements.kind = KIND_HASH;
     for (unsigned i = 0; i < FIELDS; i++) {
         const struct resp_slice name = elements_keep(&elements, &i, sizeof i);
@@ -72,8 +72,8 @@ static void change(struct world *world, unsigned key, unsigned first, unsigned c
             (void)elements_remove(&elements, name);
         }
     }
-    const struct collection_change written = {.elements = &elements};
-    MUST(collection_write(object, &written, &dot, dot.counter, 0, &last) == RD_OK);
+    const struct row_change written = {.elements = &elements};
+    MUST(row_elements_write(object, &written, &dot, dot.counter, 0, &last) == RD_OK);
     world->counter += FIELDS;
     elements_free(&elements);
 }

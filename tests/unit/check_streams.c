@@ -14,7 +14,7 @@
 #include "exec/types/value_kind.h"
 #include "replication/replica/new_object.h"
 #include "replication/values/bundle.h"
-#include "replication/values/collection.h"
+#include "replication/values/row_elements.h"
 #include "resp/words.h"
 #include "tests/lib/run.h"
 #include "tests/unit/must.h"
@@ -65,13 +65,13 @@ __attribute__((format(printf, 2, 3))) static const char *run(struct side *side, 
     MUST(resp_words_split(&words, (const uint8_t *)line, strlen(line), MOST_WORDS) == RD_OK);
     side->now_ms++;
     const struct sibling *winner = object_winner(&side->object, side->now_ms);
-    MUST(collection_read(&side->object, winner, side->now_ms, side->actor << 32 | side->now_ms,
+    MUST(row_elements_read(&side->object, winner, side->now_ms, side->actor << 32 | side->now_ms,
                          &elements) == RD_OK);
     elements.writer = side->actor << 32 | side->restarts;
     compute(side, &words, &elements);
     if (elements_change_count(&elements) > 0) {
-        const struct collection_change change = {.elements = &elements};
-        MUST(collection_write(&side->object, &change, &dot, side->now_ms, side->now_ms, &last) ==
+        const struct row_change change = {.elements = &elements};
+        MUST(row_elements_write(&side->object, &change, &dot, side->now_ms, side->now_ms, &last) ==
              RD_OK);
     }
     elements_free(&elements);
@@ -93,7 +93,7 @@ static void meet(struct side *a, struct side *b) {
 static struct stream_state state_of(const struct side *side, uint32_t *states) {
     struct elements elements;
     const struct sibling *winner = object_winner(&side->object, side->now_ms);
-    MUST(collection_read(&side->object, winner, side->now_ms, 1, &elements) == RD_OK);
+    MUST(row_elements_read(&side->object, winner, side->now_ms, 1, &elements) == RD_OK);
     struct stream_state state = stream_state(&elements);
     *states = stream_first(&elements);
     elements_free(&elements);
@@ -264,7 +264,7 @@ END_TEST
 static void dump(const struct side *side, struct buf *payload) {
     struct elements elements;
     const struct sibling *winner = object_winner(&side->object, side->now_ms);
-    MUST(collection_read(&side->object, winner, side->now_ms, 1, &elements) == RD_OK);
+    MUST(row_elements_read(&side->object, winner, side->now_ms, 1, &elements) == RD_OK);
     MUST(rdb_dump_elements(&elements, payload) == RD_OK);
     elements_free(&elements);
 }
@@ -276,8 +276,8 @@ static bool restore(const struct buf *payload, struct side *out) {
     *out = (struct side){.actor = 9, .now_ms = 2000};
     elements_init(&elements, KIND_STRING, 1);
     bool taken = rdb_restore_elements(resp_slice_of(payload), 1000, &elements) == RD_OK;
-    const struct collection_change change = {.elements = &elements};
-    MUST(!taken || collection_write(&out->object, &change, &dot, 1, 1, &last) == RD_OK);
+    const struct row_change change = {.elements = &elements};
+    MUST(!taken || row_elements_write(&out->object, &change, &dot, 1, 1, &last) == RD_OK);
     elements_free(&elements);
     return taken;
 }
@@ -366,7 +366,7 @@ static const char *run_on(struct side *side, struct elements *elements, const ch
 START_TEST(entries_of_one_write_share_a_run) {
     struct side side = {.actor = 1, .now_ms = 1000};
     struct elements elements;
-    MUST(collection_read(&side.object, NULL, side.now_ms, 1, &elements) == RD_OK);
+    MUST(row_elements_read(&side.object, NULL, side.now_ms, 1, &elements) == RD_OK);
     for (int i = 0; i < 100; i++) {
         run_on(&side, &elements, "XADD s * f v");
     }
@@ -380,7 +380,7 @@ START_TEST(a_full_stream_leaves_room_for_its_consumers) {
     struct side side = {.actor = 1, .now_ms = 1000};
     struct elements elements;
     uint32_t added = 0;
-    MUST(collection_read(&side.object, NULL, side.now_ms, 1, &elements) == RD_OK);
+    MUST(row_elements_read(&side.object, NULL, side.now_ms, 1, &elements) == RD_OK);
     elements.writer = side.actor;
     run_on(&side, &elements, "XGROUP CREATE s g 0 MKSTREAM");
     while (added < COLLECTION_MOST && run_on(&side, &elements, "XADD s * f v")[0] != '-') {
@@ -403,12 +403,12 @@ static void put_back(struct side *side, const struct object *copy) {
     struct dot dot = {actor, version_get(&side->object.version, &actor) + 1}, last;
     struct elements from, to;
     const uint64_t now_ms = ++side->now_ms;
-    MUST(collection_read(copy, object_winner(copy, now_ms), now_ms, 1, &from) == RD_OK);
-    MUST(collection_read(&side->object, object_winner(&side->object, now_ms), now_ms, 2, &to) ==
+    MUST(row_elements_read(copy, object_winner(copy, now_ms), now_ms, 1, &from) == RD_OK);
+    MUST(row_elements_read(&side->object, object_winner(&side->object, now_ms), now_ms, 2, &to) ==
          RD_OK);
     MUST(value_copy_place(&(struct rmw_place){.elements = &from},
                           &(struct rmw_place){.elements = &to}) == RD_OK);
-    MUST(collection_write(&side->object, &(struct collection_change){.elements = &to}, &dot, now_ms,
+    MUST(row_elements_write(&side->object, &(struct row_change){.elements = &to}, &dot, now_ms,
                           now_ms, &last) == RD_OK);
     elements_free(&from);
     elements_free(&to);

@@ -1,5 +1,5 @@
 /* replication/varint: one spelling for each number, nothing else accepted. */
-#include "replication/values/varint.h"
+#include "replication/version/varint.h"
 
 #include "base/prng.h"
 #include "tests/lib/oom.h"

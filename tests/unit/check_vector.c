@@ -1,5 +1,5 @@
 /* replication/values/vector: encoded version vectors against arrays of counters. */
-#include "replication/values/vector.h"
+#include "replication/version/vector.h"
 
 #include "base/bounds.h"
 #include "tests/lib/run.h"

@@ -1,9 +1,9 @@
 /* replication/version against the naive oracle: a vector is a set of dots, each marked one by
  * one. */
-#include "replication/values/version.h"
+#include "replication/version/version.h"
 
 #include "base/prng.h"
-#include "replication/values/varint.h"
+#include "replication/version/varint.h"
 #include "tests/lib/oom.h"
 #include "tests/lib/run.h"
 #include "tests/unit/must.h"

@@ -6,7 +6,7 @@
 
 #include "replication/node_private.h"
 #include "replication/values/bundle.h"
-#include "replication/values/collection.h"
+#include "replication/values/row_elements.h"
 #include "tests/lib/node_rig_words.h"
 #include "tests/lib/run.h"
 #include "tests/unit/object_text.h"
@@ -179,12 +179,12 @@ static void set_fields(struct object *hash, unsigned count, uint64_t counter) {
     const struct dot dot = {{.incarnation = 77}, counter};
     struct elements elements;
     struct dot last;
-    ck_assert_int_eq(collection_read(hash, object_winner(hash, 0), 0, 1, &elements), RD_OK);
+    ck_assert_int_eq(row_elements_read(hash, object_winner(hash, 0), 0, 1, &elements), RD_OK);
     elements.kind = KIND_HASH;
     for (unsigned i = 0; i < count; i++)
         (void)elements_put(&elements, (struct resp_slice){names + i, 1}, rig_slice("a value"), 0);
-    const struct collection_change change = {.elements = &elements};
-    ck_assert_int_eq(collection_write(hash, &change, &dot, counter, 0, &last), RD_OK);
+    const struct row_change change = {.elements = &elements};
+    ck_assert_int_eq(row_elements_write(hash, &change, &dot, counter, 0, &last), RD_OK);
     elements_free(&elements);
 }
 

@@ -1,10 +1,10 @@
-/* Three replicas of one collection (replication/ormap), with rows in memory. Whatever passes
+/* Three replicas of one collection (replication/collection), with rows in memory. Whatever passes
  * between them is encoded and decoded. Any error fails the test. */
 #ifndef RD_TESTS_ORMAP_RIG_H
 #define RD_TESTS_ORMAP_RIG_H
 
-#include "replication/ormap/ormap.h"
-#include "replication/values/btree_memory.h"
+#include "replication/collection/ormap.h"
+#include "replication/collection/btree_memory.h"
 
 #define RIG_REPLICAS 3
 

@@ -18,7 +18,7 @@
 #include "replication/node_clock.h"
 #include "replication/node_level.h"
 #include "replication/node_settled.h"
-#include "replication/values/collection.h"
+#include "replication/values/row_elements.h"
 #include "replication/values/database.h"
 #include "replication/values/key_order.h"
 #include "replication/values/lifetime.h"
@@ -257,13 +257,13 @@ static void answer_write(struct fake *fake, struct object *object,
 static void fill_place(struct fake *fake, const struct object *object, uint64_t now_ms,
                        struct elements *elements, struct rmw_place *place) {
     const struct sibling *winner = object_winner(object, now_ms);
-    ck_assert_int_eq(collection_read(object, winner, now_ms, ++fake->counter, elements), RD_OK);
+    ck_assert_int_eq(row_elements_read(object, winner, now_ms, ++fake->counter, elements), RD_OK);
     place->elements = elements;
     if (winner != NULL) {
         bool string = winner->kind == KIND_STRING;
         place->value = string ? blob_ref(winner->value) : NULL;
         place->expires_ms = string ? winner->expires_ms : lifetime_of_key(object, now_ms);
-        place->version = collection_version(object, winner);
+        place->version = object_version_name(object, winner);
     }
 }
 
@@ -274,12 +274,12 @@ static void store_place(struct fake *fake, struct object *object, uint64_t now_m
     uint64_t was_ms = lifetime_of_key(object, now_ms);
     bool there = elements_count(elements) > 0, puts = elements_change_count(elements) > 0;
     if (place->value == NULL && (puts || there) && (there || !elements->replaced)) {
-        const struct collection_change change = {
+        const struct row_change change = {
             .elements = elements, .was_ms = was_ms, .expires_ms = there ? place->expires_ms : 0};
         struct dot dot = next_dot(fake), last;
         if (puts || change.expires_ms != was_ms) {
             ck_assert_int_eq(
-                collection_write(object, &change, &dot, fake->counter << 16, now_ms, &last), RD_OK);
+                row_elements_write(object, &change, &dot, fake->counter << 16, now_ms, &last), RD_OK);
             fake->counter += elements_change_count(elements);
         }
         return;

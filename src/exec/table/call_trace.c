@@ -2,7 +2,7 @@
 #include "exec/table/call_trace.h"
 
 #include "exec/types/value.h"
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 
 #define DATABASE_BYTES 8
 

@@ -9,7 +9,7 @@
 #include "base/text.h"
 #include "exec/types/rdb_collection.h"
 #include "exec/types/values.h"
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 
 #define LONGEST_NAME 32
 

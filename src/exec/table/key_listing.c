@@ -12,7 +12,7 @@
 #include "exec/table/transaction_run.h"
 #include "exec/types/value_kind.h"
 #include "replication/core/client_op.h"
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 #include "replication/values/database.h"
 
 #define SYNTAX_ERROR "ERR syntax error"

@@ -6,7 +6,7 @@
 #include "exec/table/command.h"
 #include "exec/table/questions.h"
 #include "replication/core/client_op.h"
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 
 enum pubsub_shape pubsub_shape(const struct command *row) {
     if (strncmp(row->name, "pubsub|", strlen("pubsub|")) != 0) {

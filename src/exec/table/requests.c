@@ -4,7 +4,7 @@
 #include "exec/table/command_table.h"
 #include "exec/table/transaction.h"
 #include "exec/types/values.h"
-#include "replication/values/collection.h"
+#include "replication/values/row_elements.h"
 #include "replication/values/lapse_times.h"
 #include "replication/values/lifetime.h"
 #include "replication/values/score_order.h"
@@ -39,7 +39,7 @@ enum rd_err request_open_object(const struct read_caches *caches, struct resp_sl
                                 struct object *object, const struct sibling *winner,
                                 struct value_op *op, struct elements *elements) {
     lapse_times_offer(caches->lapse_times, object, op->now_ms);
-    const enum rd_err err = collection_read(object, winner, op->now_ms, op->seed, elements);
+    const enum rd_err err = row_elements_read(object, winner, op->now_ms, op->seed, elements);
     if (err != RD_OK) {
         return err;
     }
@@ -49,7 +49,7 @@ enum rd_err request_open_object(const struct read_caches *caches, struct resp_sl
         const bool is_string = winner->kind == KIND_STRING;
         op->value = is_string ? winner->value : NULL;
         op->expires_ms = is_string ? winner->expires_ms : lifetime_of_key(object, op->now_ms);
-        op->use.used_ms = collection_written_ms(object, winner);
+        op->use.used_ms = object_written_ms(object, winner);
     }
     return RD_OK;
 }

@@ -10,7 +10,7 @@
 #include "base/hash.h"
 #include "exec/table/transaction.h"
 #include "exec/types/value.h"
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 #include "replication/values/elements.h"
 
 enum { PART_NAME, PART_FACTS, PART_VALUE, PART_INCREMENT, PART_ELEMENTS, KEY_PARTS };

@@ -14,7 +14,7 @@
 #include "exec/types/collection_values.h"
 #include "exec/types/sort.h"
 #include "replication/core/client_op.h"
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 
 /* ---- the queue ------------------------------------------------------------------------------------- */
 

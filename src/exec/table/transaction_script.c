@@ -25,7 +25,7 @@
 #include "exec/types/sort.h"
 #include "exec/types/values.h"
 #include "replication/core/client_op.h"
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 #include "replication/values/database.h"
 #include "replication/values/elements.h"
 

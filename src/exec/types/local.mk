@@ -5,7 +5,7 @@ replication_values_libvalues_a_SOURCES += \
 	replication/values/elements_unlisted.c replication/values/elements_private.h \
 	replication/values/hll.c replication/values/hll.h \
 	replication/values/position.c replication/values/position.h \
-	replication/values/score.h \
+	replication/collection/score.h \
 	replication/values/score_order.c replication/values/score_order.h \
 	replication/values/stream.c replication/values/stream.h \
 	replication/values/stream_group.c replication/values/stream_group.h \

@@ -6,7 +6,7 @@
 #include "exec/types/collection_values.h"
 #include "exec/types/collections.h"
 #include "exec/types/zset_range.h"
-#include "replication/values/score.h"
+#include "replication/collection/score.h"
 
 static void write_score(struct value_op *op, const struct element *element) {
     resp_write_double(&op->w, zset_score(element));

@@ -12,7 +12,7 @@
 #include "exec/types/value_kind.h"
 #include "exec/types/zset_range.h"
 #include "replication/values/database.h"
-#include "replication/values/score.h"
+#include "replication/collection/score.h"
 
 enum aggregate { SUM, MIN, MAX };
 

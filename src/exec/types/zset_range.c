@@ -8,7 +8,7 @@
 #include "exec/types/collections.h"
 #include "replication/values/large.h"
 #include "replication/values/ranks.h"
-#include "replication/values/score.h"
+#include "replication/collection/score.h"
 
 #define LONGEST_BOUND 512 /* digits of a bound */
 

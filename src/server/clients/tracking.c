@@ -11,7 +11,7 @@
 
 #include "exec/types/values.h"
 #include "replication/node_clock.h"
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 #include "replication/values/database.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"

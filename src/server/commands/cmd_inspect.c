@@ -5,7 +5,7 @@
 
 #include "replication/node.h"
 #include "replication/values/counter.h"
-#include "replication/values/hlc.h"
+#include "replication/version/hlc.h"
 #include "replication/values/lifetime.h"
 #include "replication/values/object.h"
 #include "server/clients/call.h"

@@ -17,7 +17,7 @@
 #include "exec/types/values.h"
 #include "replication/node.h"
 #include "replication/values/anchors.h"
-#include "replication/values/collection.h"
+#include "replication/values/row_elements.h"
 #include "replication/values/database.h"
 #include "replication/values/lifetime.h"
 #include "server/clients/call.h"
@@ -139,7 +139,7 @@ static enum rd_err compose(struct call *call, const struct move *move, const str
                            struct transaction *out) {
     uint64_t now_ms = call_time_ms(call);
     struct elements elements;
-    enum rd_err err = collection_read(&move->object, winner, now_ms, 0, &elements);
+    enum rd_err err = row_elements_read(&move->object, winner, now_ms, 0, &elements);
     if (err != RD_OK) {
         return err;
     }
@@ -161,7 +161,7 @@ static enum call_progress write_copy(struct call *call) {
     if (winner == NULL) {
         return reply_number(call, 0);
     }
-    move->version = collection_version(&move->object, winner);
+    move->version = object_version_name(&move->object, winner);
     const struct resp_slice from = call->argv[1];
     struct transaction transaction = {0};
     enum rd_err err = node_seal(driver_node(call_server(call)->driver), from.data, from.len,

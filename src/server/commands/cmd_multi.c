@@ -7,7 +7,7 @@
 
 #include "exec/table/command_table.h"
 #include "replication/node_level.h"
-#include "replication/values/collection.h"
+#include "replication/values/row_elements.h"
 #include "server/clients/call.h"
 #include "server/clients/call_order.h"
 #include "server/clients/client.h"
@@ -255,7 +255,7 @@ static void note_version(struct call *call, size_t index, struct client_reply *r
     const struct resp_slice key = call->argv[call->row->first_key + index];
     const uint64_t most = config_transaction_bytes(call_server(call)->config);
     const uint64_t version =
-        winner != NULL ? collection_version(&reply->object, winner) : reply->number;
+        winner != NULL ? object_version_name(&reply->object, winner) : reply->number;
     const uint64_t since = version == 0 ? version_name(&reply->object.version) : now_ms;
     const enum rd_err err =
         (winner == NULL || winner->kind != KIND_STRING) &&

@@ -8,7 +8,7 @@
 #include "exec/table/command_table.h"
 #include "exec/table/pubsub_facts.h"
 #include "replication/cluster/subscriber_counts.h"
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"

@@ -14,7 +14,7 @@
 #include "exec/types/sort.h"
 #include "exec/types/value_kind.h"
 #include "replication/values/anchors.h"
-#include "replication/values/collection.h"
+#include "replication/values/row_elements.h"
 #include "server/clients/call.h"
 #include "server/commands/cmd_multi.h"
 #include "server/commands/cmd_value.h"
@@ -156,7 +156,7 @@ static enum rd_err take_value(struct call *call, struct wanted *wanted,
         winner->kind == KIND_HASH) {
         return RD_ETOOLARGE; /* the field may be in a page */
     }
-    enum rd_err err = collection_read(object, winner, call_time_ms(call), 0, &fields);
+    enum rd_err err = row_elements_read(object, winner, call_time_ms(call), 0, &fields);
     if (err == RD_OK && winner != NULL) {
         const struct resp_slice value = sort_value_of(
             &wanted->lookup, winner->kind == KIND_STRING ? winner->value : NULL, &fields);
@@ -272,7 +272,7 @@ static enum call_progress on_elements(struct call *call, uint32_t part,
     const struct sibling *winner = object_winner(&sorting->object, now_ms);
     sorting->string = winner != NULL && winner->kind == KIND_STRING ? winner->value : NULL;
     err = err != RD_OK ? err
-                       : collection_read(&sorting->object, winner, now_ms, 0, &sorting->elements);
+                       : row_elements_read(&sorting->object, winner, now_ms, 0, &sorting->elements);
     return err != RD_OK ? fail(call, err) : sort_here(call);
 }
 

@@ -11,7 +11,7 @@
 #include "exec/types/values.h"
 #include "replication/node_limit.h"
 #include "replication/values/anchors.h"
-#include "replication/values/hlc.h"
+#include "replication/version/hlc.h"
 #include "replication/values/object.h"
 #include "server/clients/call.h"
 #include "server/clients/client_list.h"

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "replication/node.h"
-#include "replication/values/collection.h"
+#include "replication/values/row_elements.h"
 #include "server/clients/call.h"
 #include "server/commands/options.h"
 #include "server/driver.h"
@@ -93,7 +93,7 @@ static enum rd_err take(struct call *call, const struct client_reply *reply) {
         return RD_OK; /* a later read has overtaken it */
     }
     const struct sibling *winner = object_winner(&reply->object, call_time_ms(call));
-    uint64_t version = winner != NULL ? collection_version(&reply->object, winner) : 0;
+    uint64_t version = winner != NULL ? object_version_name(&reply->object, winner) : 0;
     enum rd_err err = version == lease->version ? RD_OK : detour->value->take(call, reply, winner);
     if (err != RD_OK) {
         return err;

@@ -23,7 +23,7 @@ struct sibling;
 /* A node's right to use its copy. Zeroed: it has no copy. Times are monotonic. */
 struct lease {
     bool known;          /* there is a copy */
-    uint64_t version;    /* of the value that was copied (collection_version); 0: there was none */
+    uint64_t version;    /* of the value that was copied (object_version_name); 0: there was none */
     uint64_t read_us;    /* when the read began that brought it */
     uint64_t until_us;   /* the copy is trusted until then */
     uint64_t renew_us;   /* the first call from then on reads the value again */

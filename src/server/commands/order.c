@@ -23,7 +23,7 @@
 #include "exec/table/pubsub_facts.h"
 #include "exec/table/questions.h"
 #include "exec/types/value.h"
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 #include "replication/values/database.h"
 #include "replication/values/slot.h"
 #include "server/acl/describe.h"

@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "replication/values/collection.h"
+#include "replication/values/row_elements.h"
 #include "server/clients/call.h"
 #include "server/commands/options.h"
 #include "server/server.h"
@@ -31,7 +31,7 @@ static enum rd_err take_libraries(struct call *call, const struct client_reply *
                                   const struct sibling *winner) {
     struct library_set *copy = &call_server(call)->script_copies->library_set, fresh = {0};
     struct elements fields = {0};
-    enum rd_err err = collection_read(&reply->object, winner, call_time_ms(call), 0, &fields);
+    enum rd_err err = row_elements_read(&reply->object, winner, call_time_ms(call), 0, &fields);
     for (uint32_t i = 0; err == RD_OK && i < elements_count(&fields); i++) {
         err = library_set_add(&fresh, elements_at(&fields, i)->value);
         err = err == RD_EREFUSED ? RD_OK : err; /* one bad record must not hide the others */

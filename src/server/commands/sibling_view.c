@@ -3,7 +3,7 @@
 
 #include "exec/types/value_kind.h"
 #include "replication/values/packed.h"
-#include "replication/values/score.h"
+#include "replication/collection/score.h"
 
 /* False: it is a note of a stream, and no entry. */
 static bool show_element(const struct sibling *sibling, struct sibling_view *out) {

@@ -8,7 +8,7 @@
 
 #include "replication/cluster/birth.h"
 #include "replication/replica/shrink.h"
-#include "replication/values/bytes.h"
+#include "replication/version/bytes.h"
 #include "replication/values/hint.h"
 #include "server/clock.h"
 #include "server/store_wait.h"

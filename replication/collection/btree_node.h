@@ -1,0 +1,136 @@
+/* The nodes of a B+tree (btree.h): how they are encoded, searched and put together.
+ *
+ * A node is a sorted list of entries. In an inner node each entry is a child: its key is the lowest
+ * of the child's range, and its value describes the child. */
+#ifndef RD_REPLICATION_COLLECTION_BTREE_NODE_H
+#define RD_REPLICATION_COLLECTION_BTREE_NODE_H
+
+#include "base/blob.h"
+#include "resp/slice.h"
+
+#define BTREE_MOST_HEIGHT 48
+#define BTREE_SUMMARY_MAX_BYTES 96
+
+/* The keys from `low` up to, but without, `high`. An empty `high` is behind all keys, so a zeroed
+ * range has all of them. The range of one key ends at that key with a zero byte appended. */
+struct btree_range {
+    struct resp_slice low, high;
+};
+
+/* In a node the value lies directly behind the key. */
+struct btree_entry {
+    struct resp_slice key, value;
+};
+
+/* A view of a node, borrowed from its row or draft. Zeroed: a leaf without entries. */
+struct btree_node {
+    uint32_t height; /* 0: a leaf */
+    uint32_t count;
+    const uint8_t *index, *entries;
+    struct resp_slice high; /* where its range ends, if it was reached from the root */
+    struct blob *row;       /* NULL of the root and of a draft */
+};
+
+/* A subtree, as its parent knows it. Borrowed likewise. */
+struct btree_child {
+    struct btree_range range;
+    uint32_t height;
+    uint64_t count;            /* of the entries in its leaves. 0: it has no row */
+    uint64_t number, checksum; /* of its row; the number of the root is 0 */
+    uint32_t bytes;            /* btree_node_bytes of all its entries */
+    struct resp_slice summary, mark;
+};
+
+/* ---- ranges ---------------------------------------------------------------------------------- */
+
+/* True if `key` is below the end of a range. */
+static inline bool btree_is_below(struct resp_slice key, struct resp_slice high) {
+    return high.len == 0 || resp_slice_compare(key, high) < 0;
+}
+
+/* True if a range that ends at `high` ends no later than one that ends at `other`. */
+static inline bool btree_ends_by(struct resp_slice high, struct resp_slice other) {
+    return other.len == 0 || (high.len > 0 && resp_slice_compare(high, other) <= 0);
+}
+
+/* True if `outer` has all keys of `inner`. */
+static inline bool btree_range_contains(struct btree_range outer, struct btree_range inner) {
+    return resp_slice_compare(outer.low, inner.low) <= 0 && btree_ends_by(inner.high, outer.high);
+}
+
+/* The keys that two overlapping ranges share. */
+static inline struct btree_range btree_range_overlap(struct btree_range a, struct btree_range b) {
+    return (struct btree_range){resp_slice_compare(a.low, b.low) > 0 ? a.low : b.low,
+                                btree_ends_by(a.high, b.high) ? a.high : b.high};
+}
+
+/* Narrows `*count` sorted entries to those within `range`, and returns the first of these. */
+const struct btree_entry *btree_entries_within(const struct btree_entry *entries, size_t *count,
+                                               struct btree_range range);
+
+/* ---- reading --------------------------------------------------------------------------------- */
+
+/* True if these bytes, which may come from anywhere, are a node with the right checksum. */
+bool btree_node_is_valid(struct resp_slice row);
+
+/* The view of a valid row, and its checksum. */
+struct btree_node btree_node_of(struct resp_slice row);
+uint64_t btree_node_checksum(struct resp_slice row);
+
+/* The entry at `index` < node->count. */
+struct btree_entry btree_node_entry(const struct btree_node *node, uint32_t index);
+
+/* How many entries have a key below `key`; and how many are below the end of a range. */
+uint32_t btree_node_before(const struct btree_node *node, struct resp_slice key);
+uint32_t btree_node_before_end(const struct btree_node *node, struct resp_slice high);
+
+/* How many bytes the entries first..end-1 take, with their index. */
+size_t btree_node_bytes(const struct btree_node *node, uint32_t first, uint32_t end);
+
+/* How many entries the leaves have that are below the entries first..end-1, or are these. */
+uint64_t btree_node_total(const struct btree_node *node, uint32_t first, uint32_t end);
+
+/* Of an inner node: the index of the child whose range has `key`; the first one for lower keys. */
+uint32_t btree_node_child_for(const struct btree_node *node, struct resp_slice key);
+
+/* Likewise: the child at `index` < node->count. */
+struct btree_child btree_node_child(const struct btree_node *node, uint32_t index);
+
+/* Likewise: only its summary. */
+struct resp_slice btree_node_summary(const struct btree_node *node, uint32_t index);
+
+/* The description of a child, which is all but its range and height: whether any bytes are one,
+ * what a valid one says, how long it is, and how it is written. */
+bool btree_child_is_valid(struct resp_slice value);
+struct btree_child btree_child_read(struct resp_slice value);
+size_t btree_child_len(const struct btree_child *child);
+void btree_child_write(const struct btree_child *child, uint8_t *at);
+
+/* ---- writing. Errors: RD_ENOMEM, RD_ETOOBIG (4 GB); the draft is only to be freed then ------- */
+
+/* Entries on their way into nodes. Begins zeroed but for the height. All is copied into it. */
+struct btree_draft {
+    uint32_t height, count;
+    struct buf index, entries;
+};
+
+/* Frees its memory; it is empty again. */
+void btree_draft_free(struct btree_draft *draft);
+
+/* Its view, until it is next changed. */
+struct btree_node btree_draft_node(const struct btree_draft *draft);
+
+/* Appends an entry; a child; the entries first..end-1 of another node. */
+enum rd_err btree_draft_add(struct btree_draft *draft, const struct btree_entry *entry);
+enum rd_err btree_draft_add_child(struct btree_draft *draft, const struct btree_child *child);
+enum rd_err btree_draft_copy(struct btree_draft *draft, const struct btree_node *node,
+                             uint32_t first, uint32_t end);
+
+/* Removes its last entry. */
+void btree_draft_pop(struct btree_draft *draft);
+
+/* Encodes the entries first..end-1, one at least, as a new row. */
+enum rd_err btree_node_encode(const struct btree_node *node, uint32_t first, uint32_t end,
+                              struct blob **out);
+
+#endif

@@ -1,0 +1,321 @@
+/* Heads and deltas, and what they tell without a node being read. See collection.h.
+ *
+ * Encoding (ormap_bytes.h), behind the form as one byte:
+ *   a copy   its clock as a string; `last_number`, and unless that is 0 `tree_id` as a word; the
+ *            roots of scores and backlog as strings; the root of the elements
+ *   a husk   its clock as a string; when its last element expired, as a number; its summary
+ *   an outline  likewise
+ *   a delta  each list of slices as a string
+ * The object that it is part of has the checksum. */
+#include "base/bounds.h"
+#include "replication/collection/collection_private.h"
+#include "replication/version/hlc.h"
+
+#define NEVER UINT64_MAX
+
+void collection_forget_changes(struct collection *version) {
+    for (size_t i = 0; i < version->row_count; i++)
+        blob_unref(version->rows[i].row);
+    free(version->rows);
+    blob_unref(version->slices);
+    version->rows = NULL;
+    version->row_count = 0;
+    version->slices = NULL;
+}
+
+void collection_unref(struct collection *collection) {
+    while (collection != NULL && --collection->refs == 0) {
+        struct collection *base = collection->base;
+        collection_forget_changes(collection);
+        blob_unref(collection->bytes);
+        arena_free(&collection->arena);
+        free(collection);
+        collection = base;
+    }
+}
+
+/* ---- checking -------------------------------------------------------------------------------- */
+
+static bool is_clock(const struct ormap_slices *clock) {
+    for (size_t i = 0; i < clock->count; i++) {
+        const struct ormap_slice *range = &clock->items[i];
+        if (range->is_full || !resp_slice_equal(range->mark, range->context.vector))
+            return false;
+    }
+    return true;
+}
+
+static struct btree_node root_node(const struct collection *collection, enum collection_tree tree) {
+    const struct btree whole = {.root = collection->roots[tree]};
+    const struct btree_child top = btree_top(&whole);
+    struct btree_node node = {0};
+    (void)btree_open(&whole, &top, &node); /* a root needs no pager */
+    return node;
+}
+
+static bool is_valid_leaf(const struct collection *copy) {
+    const struct btree_node leaf = root_node(copy, TREE_ELEMENTS);
+    const struct btree_child top = collection_top(copy, TREE_ELEMENTS);
+    uint8_t bytes[BTREE_SUMMARY_MAX_BYTES];
+    for (uint32_t i = 0; i < leaf.count; i++) {
+        const struct btree_entry entry = btree_node_entry(&leaf, i);
+        if (!element_key_is_valid(entry.key) || !ormap_siblings_are_valid(entry.value, top.mark) ||
+            !ormap_siblings_are_valid(entry.value,
+                                      ormap_slices_at(&copy->clock, entry.key).context.vector))
+            return false;
+    }
+    const size_t len = leaf.count > 0 ? ormap_summary_write(&copy->clock, &leaf, bytes) : 0;
+    const struct ormap_summary sum = ormap_summary_read((struct resp_slice){bytes, len});
+    return sum.digest == copy->summary.digest && sum.kinds == copy->summary.kinds &&
+           sum.newest_kind == copy->summary.newest_kind && sum.actors == copy->summary.actors;
+}
+
+static bool are_valid_roots(const struct collection *copy) {
+    bool has_nodes = false;
+    for (unsigned tree = 0; tree < COLLECTION_TREES; tree++) {
+        if (!btree_root_is_valid(copy->roots[tree]))
+            return false;
+        has_nodes |= collection_top(copy, tree).height > 0;
+    }
+    return has_nodes == (copy->tree_id != 0) && has_nodes == (copy->last_number != 0) &&
+           (collection_top(copy, TREE_ELEMENTS).height > 0 || copy->roots[TREE_SCORES].len == 0);
+}
+
+static enum rd_err check_slices(struct resp_slice encoded) {
+    struct arena arena = {0};
+    struct ormap_slices slices;
+    const enum rd_err err = ormap_slices_decode(&arena, encoded, &slices);
+    arena_free(&arena);
+    return err;
+}
+
+static enum rd_err check_delta(const struct collection *delta) {
+    struct resp_slice rest = collection_parts(delta), part;
+    enum rd_err err = RD_OK;
+    while (err == RD_OK && rest.len > 0)
+        err = take_string(&rest, &part) ? check_slices(part) : RD_EPROTO;
+    return err;
+}
+
+static enum rd_err check_contents(const struct collection *collection) {
+    const struct ormap_summary *summary = &collection->summary;
+    if (!is_clock(&collection->clock) ||
+        (summary->kinds != 0 && !kind_is_collection(summary->newest_kind)) ||
+        summary->newest_stamp > HLC_MAX_STAMP)
+        return RD_EPROTO;
+    if (collection->form != COLLECTION_COPY)
+        return RD_OK;
+    if (collection_top(collection, TREE_ELEMENTS).height == 0 && !is_valid_leaf(collection))
+        return RD_EPROTO;
+    const struct btree_node backlog = root_node(collection, TREE_BACKLOG);
+    enum rd_err err = RD_OK;
+    for (uint32_t i = 0; err == RD_OK && backlog.height == 0 && i < backlog.count; i++)
+        err = check_slices(btree_node_entry(&backlog, i).value);
+    return err;
+}
+
+/* ---- decoding -------------------------------------------------------------------------------- */
+
+static void widen(struct ormap_times *times, uint64_t first_ms, uint64_t last_ms) {
+    times->first_ms = least(times->first_ms, first_ms);
+    times->last_ms = most(times->last_ms, last_ms);
+}
+
+static struct ormap_times times_of_leaf(const struct collection *copy) {
+    const struct btree_node leaf = root_node(copy, TREE_ELEMENTS);
+    struct ormap_times times = {NEVER, 0};
+    struct ormap_sibling sibling;
+    for (uint32_t i = 0; i < leaf.count; i++) {
+        struct btree_entry entry = btree_node_entry(&leaf, i);
+        const struct ormap_context context = ormap_slices_at(&copy->clock, entry.key).context;
+        while (ormap_sibling_next(&entry.value, &sibling)) {
+            const uint64_t ms = ormap_sibling_expires_ms(&sibling, &context);
+            widen(&times, ms != 0 ? ms : NEVER, ms != 0 ? ms : NEVER);
+        }
+    }
+    return times;
+}
+
+/* The summary may count an EXPIRE that no element goes by any more. In one leaf that is cheap to
+ * find out. */
+static struct ormap_times times_of(const struct collection *copy) {
+    const struct btree_child top = collection_top(copy, TREE_ELEMENTS);
+    struct ormap_times times = {NEVER, 0};
+    bool has_expiries = false;
+    for (size_t i = 0; top.count > 0 && i < copy->clock.count; i++) {
+        const struct ormap_context *context = &copy->clock.items[i].context;
+        const struct ormap_times some = ormap_summary_expiry(&top, context);
+        widen(&times, some.first_ms, some.last_ms);
+        has_expiries |= context->expiries.len > 0;
+    }
+    return has_expiries && times.first_ms != times.last_ms && top.height == 0 ? times_of_leaf(copy)
+                                                                              : times;
+}
+
+static bool take_roots(struct resp_slice rest, struct collection *copy) {
+    if (!take_number(&rest, &copy->last_number) ||
+        (copy->last_number != 0 && !take_word(&rest, &copy->tree_id)) ||
+        !take_string(&rest, &copy->roots[TREE_SCORES]) ||
+        !take_string(&rest, &copy->roots[TREE_BACKLOG]))
+        return false;
+    copy->roots[TREE_ELEMENTS] = rest;
+    return true;
+}
+
+static enum rd_err decode_head(struct collection *head, bool is_trusted) {
+    struct resp_slice rest = collection_parts(head);
+    if (!take_string(&rest, &head->encoded_clock))
+        return RD_EPROTO;
+    enum rd_err err = ormap_slices_decode_near(&head->arena, head->encoded_clock, &head->only_range,
+                                               &head->clock);
+    if (err != RD_OK)
+        return err;
+    if (head->form != COLLECTION_COPY) {
+        if (!take_number(&rest, &head->expiry.last_ms) || head->expiry.last_ms == 0 ||
+            (head->expiry.last_ms == NEVER && head->form == COLLECTION_HUSK))
+            return RD_EPROTO;
+        head->expiry.first_ms = head->expiry.last_ms;
+        head->summary = ormap_summary_read(rest);
+        return is_trusted ? RD_OK : check_contents(head);
+    }
+    if (!take_roots(rest, head) || (!is_trusted && !are_valid_roots(head)))
+        return RD_EPROTO;
+    head->summary = ormap_summary_read(collection_top(head, TREE_ELEMENTS).summary);
+    head->expiry = times_of(head);
+    return is_trusted ? RD_OK : check_contents(head);
+}
+
+enum rd_err collection_decode(struct blob *bytes, struct resp_slice encoded, bool is_trusted,
+                              struct collection **out) {
+    if (encoded.len == 0 || encoded.data[0] >= COLLECTION_FORMS)
+        return RD_EPROTO;
+    struct collection *collection = malloc(sizeof *collection);
+    if (collection == NULL)
+        return RD_ENOMEM;
+    *collection = (struct collection){.refs = 1,
+                                      .form = encoded.data[0],
+                                      .bytes = blob_ref(bytes),
+                                      .encoded = encoded,
+                                      .expiry.first_ms = NEVER};
+    enum rd_err err = RD_OK;
+    if (collection->form != COLLECTION_DELTA)
+        err = decode_head(collection, is_trusted);
+    else if (!is_trusted)
+        err = check_delta(collection);
+    if (err == RD_OK)
+        *out = collection;
+    else
+        collection_unref(collection);
+    return err;
+}
+
+/* ---- encoding -------------------------------------------------------------------------------- */
+
+static uint8_t *put_roots(uint8_t *at, const struct collection *fields) {
+    at = put_number(at, fields->last_number);
+    if (fields->last_number != 0)
+        at = put_word(at, fields->tree_id);
+    at = put_string(put_string(at, fields->roots[TREE_SCORES]), fields->roots[TREE_BACKLOG]);
+    return put_bytes(at, fields->roots[TREE_ELEMENTS]);
+}
+
+enum rd_err collection_encode(const struct collection *fields, struct collection **out) {
+    struct buf clock = {0};
+    struct blob *bytes = NULL;
+    size_t room = 1 + 5 * (size_t)VARINT_MAX_BYTES + BTREE_SUMMARY_MAX_BYTES;
+    for (unsigned tree = 0; tree < COLLECTION_TREES; tree++)
+        room += fields->roots[tree].len;
+    enum rd_err err = ormap_slices_encode(&fields->clock, &clock);
+    if (err == RD_OK)
+        err = blob_alloc(room + buf_len(&clock), &bytes);
+    if (err == RD_OK) {
+        bytes->bytes[0] = (uint8_t)fields->form;
+        uint8_t *at = put_string(bytes->bytes + 1, resp_slice_of(&clock));
+        if (fields->form != COLLECTION_COPY) {
+            at = put_number(at, fields->expiry.last_ms);
+            at += ormap_summary_encode(&fields->summary, at);
+        } else {
+            at = put_roots(at, fields);
+        }
+        blob_shorten(bytes, (size_t)(at - bytes->bytes));
+        err = collection_decode(bytes, (struct resp_slice){bytes->bytes, bytes->len}, true, out);
+    }
+    blob_unref(bytes);
+    buf_free(&clock);
+    return err;
+}
+
+/* ---- questions ------------------------------------------------------------------------------- */
+
+bool collection_has_vector(const struct collection *collection, struct resp_slice vector) {
+    const struct ormap_slices none = {0};
+    struct ormap_overlay at = {.left_list = &collection->clock, .right_list = &none};
+    while (ormap_overlay_next(&at))
+        if (!resp_slice_equal(at.left.context.vector, vector))
+            return false;
+    return true;
+}
+
+bool collection_is_blank(const struct collection *collection, struct resp_slice vector) {
+    const struct ormap_slices *clock = &collection->clock;
+    return collection->form == COLLECTION_COPY && collection->summary.kinds == 0 &&
+           collection->roots[TREE_BACKLOG].len == 0 && clock->count <= 1 &&
+           (clock->count == 0 || clock->items[0].context.expiries.len == 0) &&
+           collection_has_vector(collection, vector);
+}
+
+bool collection_has_actor(const struct collection *collection, const struct actor *actor) {
+    struct ormap_expiry expiry;
+    for (size_t i = 0; i < collection->clock.count; i++) {
+        struct resp_slice rest = collection->clock.items[i].context.expiries;
+        while (ormap_expiry_next(&rest, &expiry))
+            if (actor_compare(&expiry.dot.actor, actor) == 0)
+                return true;
+    }
+    return (collection->summary.actors & ormap_actor_bit(actor)) != 0;
+}
+
+uint64_t collection_digest(const struct collection *collection) {
+    const struct resp_slice bytes =
+        collection->form == COLLECTION_DELTA ? collection->encoded : collection->encoded_clock;
+    return hash_xxh64(bytes.data, bytes.len,
+                      collection->summary.digest +
+                          collection_top(collection, TREE_BACKLOG).checksum);
+}
+
+/* False: there is none. */
+static bool find_newest_expiry(const struct collection *collection, struct ormap_expiry *out) {
+    struct ormap_expiry expiry;
+    bool is_found = false;
+    for (size_t i = 0; i < collection->clock.count; i++) {
+        struct resp_slice rest = collection->clock.items[i].context.expiries;
+        if (ormap_expiry_next(&rest, &expiry) && (!is_found || expiry.stamp >= out->stamp)) {
+            *out = expiry;
+            is_found = true;
+        }
+    }
+    return is_found;
+}
+
+uint64_t collection_newest_stamp(const struct collection *collection) {
+    struct ormap_expiry expiry = {0};
+    (void)find_newest_expiry(collection, &expiry);
+    return most(expiry.stamp, collection->summary.newest_stamp);
+}
+
+uint64_t collection_expires_ms(const struct collection *collection) {
+    struct ormap_expiry expiry = {.expires_ms = collection->summary.newest_key_expires_ms};
+    (void)find_newest_expiry(collection, &expiry);
+    return expiry.expires_ms;
+}
+
+uint64_t collection_early_ms(const struct collection *collection) {
+    const struct ormap_times *times = &collection->expiry;
+    const unsigned kinds = collection->summary.kinds & ~(1u << KIND_HIDDEN);
+    struct ormap_expiry expiry;
+    if (times->first_ms >= times->last_ms || collection->summary.own.first_ms != NEVER ||
+        (kinds & (kinds - 1)) != 0 || !find_newest_expiry(collection, &expiry))
+        return 0;
+    return (expiry.expires_ms != 0 ? expiry.expires_ms : NEVER) == times->last_ms ? times->first_ms
+                                                                                  : 0;
+}

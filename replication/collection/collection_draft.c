@@ -1,0 +1,122 @@
+/* Putting a new version together. See collection_private.h. */
+#include "replication/collection/collection_private.h"
+
+void version_draft_begin(struct version_draft *draft, struct collection *base,
+                         const struct tree_access *access, struct arena *arena) {
+    *draft = (struct version_draft){.access = access, .arena = arena};
+    draft->version.clock = base->clock;
+    draft->version.tree_id = base->tree_id;
+    draft->version.last_number = base->last_number;
+    draft->version.base = base;
+    memcpy(draft->version.roots, base->roots, sizeof base->roots);
+}
+
+static int by_number(const void *left, const void *right) {
+    const struct btree_row *a = left, *b = right;
+    return (a->number > b->number) - (a->number < b->number);
+}
+
+/* Takes references of its own. */
+static enum rd_err add_rows(struct collection *version, const struct btree_row *rows,
+                            size_t count) {
+    if (count == 0)
+        return RD_OK;
+    struct btree_row *all = realloc(version->rows, (version->row_count + count) * sizeof *all);
+    if (all == NULL)
+        return RD_ENOMEM;
+    version->rows = all;
+    for (size_t i = 0; i < count; i++)
+        all[version->row_count++] =
+            (struct btree_row){rows[i].fate, rows[i].number, blob_ref(rows[i].row)};
+    qsort(all, version->row_count, sizeof *all, by_number);
+    return RD_OK;
+}
+
+static void set_root(struct version_draft *draft, enum collection_tree tree, struct blob *root) {
+    blob_unref(draft->roots[tree]);
+    draft->roots[tree] = blob_ref(root);
+    draft->version.roots[tree] =
+        root != NULL ? (struct resp_slice){root->bytes, root->len} : (struct resp_slice){0};
+}
+
+static enum rd_err highest_vector(struct arena *arena, const struct ormap_slices *clock,
+                                  struct resp_slice *out) {
+    enum rd_err err = RD_OK;
+    for (size_t i = 0; i < clock->count && err == RD_OK; i++)
+        err = vector_join(arena, clock->items[i].context.vector, *out, out);
+    return err;
+}
+
+enum rd_err version_draft_edit(struct version_draft *draft, enum collection_tree tree,
+                               const struct btree_edit *edits, size_t count) {
+    struct collection *version = &draft->version;
+    struct btree_summarizer summarizer = {ormap_summary_write, &version->clock, {0}};
+    struct collection_reader reader;
+    struct btree_update update = {0};
+    if (count == 0)
+        return RD_OK;
+    collection_read(version, draft->access, &reader);
+    enum rd_err err = highest_vector(draft->arena, &version->clock, &summarizer.highest_mark);
+    if (err == RD_OK)
+        err = btree_apply(&reader.trees[tree], edits, count,
+                          tree == TREE_ELEMENTS ? &summarizer : NULL, &update);
+    if (err == RD_OK)
+        err = add_rows(version, update.rows, update.count);
+    if (err == RD_OK) {
+        set_root(draft, tree, update.root);
+        version->last_number = update.last_number;
+    }
+    btree_update_free(&update);
+    return err;
+}
+
+enum rd_err version_draft_drop_tree(struct version_draft *draft, enum collection_tree tree) {
+    const struct btree whole = {.root = draft->version.roots[tree]};
+    const struct btree_child top = btree_top(&whole);
+    struct btree_node root = {0};
+    enum rd_err err = btree_open(&whole, &top, &root);
+    for (uint32_t i = 0; err == RD_OK && root.height > 0 && i < root.count; i++) {
+        const struct btree_child child = btree_node_child(&root, i);
+        const struct btree_row row = row_that_drops(&child);
+        err = add_rows(&draft->version, &row, child.number != 0);
+    }
+    set_root(draft, tree, NULL);
+    return err;
+}
+
+/* A tree that has shrunk to one leaf is dropped as a whole when the version is settled. */
+static void name_tree(struct version_draft *draft) {
+    struct collection *version = &draft->version;
+    bool has_nodes = false;
+    for (unsigned tree = 0; tree < COLLECTION_TREES; tree++)
+        has_nodes |= collection_top(version, tree).height > 0;
+    if (has_nodes) {
+        version->tree_id = version->tree_id != 0 ? version->tree_id : draft->access->unused_id;
+        assert(version->tree_id != 0);
+        return;
+    }
+    struct blob *slices = blob_ref(version->slices);
+    collection_forget_changes(version);
+    version->slices = slices;
+    version->tree_id = version->last_number = 0;
+}
+
+enum rd_err version_draft_finish(struct version_draft *draft, enum rd_err err,
+                                 struct collection **out) {
+    struct collection *version = &draft->version;
+    if (err == RD_OK) {
+        name_tree(draft);
+        err = collection_encode(version, out);
+    }
+    if (err == RD_OK && draft->access->unused_id != 0) {
+        (*out)->base = collection_ref(version->base);
+        (*out)->slices = version->slices;
+        (*out)->rows = version->rows;
+        (*out)->row_count = version->row_count;
+    } else {
+        collection_forget_changes(version);
+    }
+    for (unsigned tree = 0; tree < COLLECTION_TREES; tree++)
+        blob_unref(draft->roots[tree]);
+    return err;
+}

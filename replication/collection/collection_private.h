@@ -1,0 +1,76 @@
+/* What the files of collection.h share. */
+#ifndef RD_REPLICATION_COLLECTION_COLLECTION_PRIVATE_H
+#define RD_REPLICATION_COLLECTION_COLLECTION_PRIVATE_H
+
+#include "replication/collection/collection.h"
+#include "replication/collection/ormap_bytes.h"
+
+/* A version while it is made. It can be read like any other. */
+struct version_draft {
+    struct collection version;            /* borrows its base, and has no bytes */
+    struct blob *roots[COLLECTION_TREES]; /* references: those that are new */
+    const struct tree_access *access;
+    struct arena *arena;
+};
+
+/* The whole of one of its trees as a subtree. */
+static inline struct btree_child collection_top(const struct collection *collection,
+                                                enum collection_tree tree) {
+    return btree_top(&(const struct btree){.root = collection->roots[tree]});
+}
+
+/* The lists of slices of a delta, each as a string. */
+static inline struct resp_slice collection_parts(const struct collection *delta) {
+    return (struct resp_slice){delta->encoded.data + 1, delta->encoded.len - 1};
+}
+
+/* ---- collection.c ---------------------------------------------------------------------------- */
+
+/* Encodes form, clock, roots and numbers of `fields`, or of a husk summary and expiry, as a new
+ * collection without a base. Errors: RD_ENOMEM, RD_ETOOBIG. */
+enum rd_err collection_encode(const struct collection *fields, struct collection **out);
+
+/* Releases the rows and the slices of a version, but not its base. */
+void collection_forget_changes(struct collection *version);
+
+/* ---- collection_draft.c. Errors as in collection.h; the draft is only to be finished then ---- */
+
+/* Begins a version that is like `base`. Borrows all three. */
+void version_draft_begin(struct version_draft *draft, struct collection *base,
+                         const struct tree_access *access, struct arena *arena);
+
+/* Edits a tree. That of elements is summarized with the draft's clock. */
+enum rd_err version_draft_edit(struct version_draft *draft, enum collection_tree tree,
+                               const struct btree_edit *edits, size_t count);
+
+/* Empties a tree without reading it. */
+enum rd_err version_draft_drop_tree(struct version_draft *draft, enum collection_tree tree);
+
+/* Frees the draft. Unless `err` is one already, `*out` is the version. */
+enum rd_err version_draft_finish(struct version_draft *draft, enum rd_err err,
+                                 struct collection **out);
+
+/* The row that gets rid of a child of an inner node, which is not empty. */
+static inline struct btree_row row_that_drops(const struct btree_child *child) {
+    return (struct btree_row){child->height > 0 ? BTREE_DROP : BTREE_ERASE, child->number, NULL};
+}
+
+/* ---- collection_write.c, collection_send.c --------------------------------------------------- */
+
+/* Makes a copy with the same clock, and no elements. Error: RD_ENOMEM. */
+enum rd_err collection_drop_elements(const struct collection *copy, struct collection **out);
+
+/* All that a copy without nodes has, borrowed from it and from `arena`. Error: RD_ENOMEM. */
+enum rd_err collection_as_slices(struct arena *arena, const struct collection *copy,
+                                 struct ormap_slices *out);
+
+/* ---- collection_scores.c --------------------------------------------------------------------- */
+
+/* True if it is to have a tree of scores, and has none. */
+bool scores_are_missing(const struct collection *version);
+
+/* Makes the tree of scores follow `edits`, which were just made to the elements. */
+enum rd_err scores_update(struct version_draft *draft, const struct btree_edit *edits,
+                          size_t count);
+
+#endif

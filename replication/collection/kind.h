@@ -1,0 +1,20 @@
+/* The types of values. */
+#ifndef RD_REPLICATION_COLLECTION_KIND_H
+#define RD_REPLICATION_COLLECTION_KIND_H
+
+#include <stdbool.h>
+
+/* The numbers stand in rows and frames. 5 is KIND_TTL (values/object.h), which is no collection. */
+enum kind { KIND_STRING, KIND_HASH, KIND_SET, KIND_ZSET, KIND_LIST, KIND_STREAM = 6 };
+
+/* Entries of a collection that belong to no type, and that no command sees. They are what compat/
+ * has to remember of a key whose conversion has not ended. The name of each begins with the kind
+ * that it stands for, as one byte. */
+#define KIND_HIDDEN 7
+
+/* True if that number is the kind of a collection. */
+static inline bool kind_is_collection(unsigned kind) {
+    return (kind >= KIND_HASH && kind <= KIND_LIST) || kind == KIND_STREAM;
+}
+
+#endif

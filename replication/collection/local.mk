@@ -1,0 +1,55 @@
+# replication/collection: a collection of any size as a replicated value: its trees, clock and join.
+
+noinst_LIBRARIES += replication/collection/libcollection.a
+replication_collection_libcollection_a_SOURCES = \
+	replication/collection/amount.c replication/collection/amount.h \
+	replication/collection/btree.c replication/collection/btree.h \
+	replication/collection/btree_apply.c \
+	replication/collection/btree_memory.c replication/collection/btree_memory.h \
+	replication/collection/btree_node.c replication/collection/btree_node.h \
+	replication/collection/collection.c replication/collection/collection.h \
+	replication/collection/collection_draft.c \
+	replication/collection/collection_join.c \
+	replication/collection/collection_private.h \
+	replication/collection/collection_read.c \
+	replication/collection/collection_scores.c \
+	replication/collection/collection_send.c \
+	replication/collection/collection_settle.c \
+	replication/collection/collection_write.c \
+	replication/collection/element_key.h \
+	replication/collection/kind.h \
+	replication/collection/ormap.h \
+	replication/collection/ormap_bytes.h \
+	replication/collection/ormap_context.c replication/collection/ormap_context.h \
+	replication/collection/ormap_increment.c replication/collection/ormap_increment.h \
+	replication/collection/ormap_join.c \
+	replication/collection/ormap_repair.c \
+	replication/collection/ormap_sibling.c replication/collection/ormap_sibling.h \
+	replication/collection/ormap_slice.c replication/collection/ormap_slice.h \
+	replication/collection/ormap_slice_codec.c \
+	replication/collection/ormap_summary.c replication/collection/ormap_summary.h \
+	replication/collection/ormap_write.c \
+	replication/collection/score.h
+
+ORMAP_RIG = tests/unit/ormap_rig.c tests/unit/ormap_rig.h
+
+check_PROGRAMS += tests/unit/check_ormap
+tests_unit_check_ormap_SOURCES = tests/unit/check_ormap.c $(ORMAP_RIG)
+tests_unit_check_ormap_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+tests_unit_check_ormap_LDFLAGS = $(OOM_LDFLAGS)
+
+check_PROGRAMS += tests/unit/check_ormap_traps
+tests_unit_check_ormap_traps_SOURCES = tests/unit/check_ormap_traps.c $(ORMAP_RIG)
+tests_unit_check_ormap_traps_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+
+check_PROGRAMS += tests/unit/check_ormap_histories
+tests_unit_check_ormap_histories_SOURCES = tests/unit/check_ormap_histories.c $(ORMAP_RIG)
+tests_unit_check_ormap_histories_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+
+EXTRA_PROGRAMS += tests/fuzz/fuzz_ormap
+tests_fuzz_fuzz_ormap_LDADD = $(UP_TO_VALUES)
+tests_fuzz_fuzz_ormap_LDFLAGS = $(FUZZ_LDFLAGS)
+EXTRA_DIST += \
+	tests/fuzz/corpus/fuzz_ormap/deltas \
+	tests/fuzz/corpus/fuzz_ormap/head \
+	tests/fuzz/corpus/fuzz_ormap/repairs

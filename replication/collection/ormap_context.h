@@ -1,0 +1,67 @@
+/* The causal context of a range of names (ormap.h): which writes are known for them, and the
+ * EXPIREs among these that nothing has replaced.
+ *
+ * Expiry has these rules. A sibling goes by the newest EXPIRE that has seen it,
+ * and otherwise by the expiry that it inherited from its key when it was written.
+ *
+ * Results are parts of the arguments, or lie in `arena`. The only error is RD_ENOMEM. */
+#ifndef RD_REPLICATION_COLLECTION_ORMAP_CONTEXT_H
+#define RD_REPLICATION_COLLECTION_ORMAP_CONTEXT_H
+
+#include "replication/version/vector.h"
+
+/* Zeroed: nothing is known. All borrowed. */
+struct ormap_context {
+    struct resp_slice vector;
+    struct resp_slice expiries; /* encoded, the newest first */
+};
+
+/* An EXPIRE or a PERSIST. */
+struct ormap_expiry {
+    struct dot dot;
+    uint64_t stamp;
+    uint64_t expires_ms;   /* 0: never */
+    struct resp_slice saw; /* the vector that its writer had for these names */
+};
+
+/* The earlier of two times, of which 0 is never. */
+static inline uint64_t lifetime_earlier(uint64_t a, uint64_t b) {
+    return a == 0 || (b != 0 && b < a) ? b : a;
+}
+
+/* True if what expires at `expires_ms` (0: never) has at `wall_ms`. As in Redis it is there until
+ * its last millisecond is over. */
+static inline bool expiry_passed(uint64_t expires_ms, uint64_t wall_ms) {
+    return expires_ms != 0 && expires_ms < wall_ms;
+}
+
+/* True if both are well-formed and agree; they may come from anywhere. */
+bool ormap_context_is_valid(const struct ormap_context *context);
+
+/* True if they are the same. */
+bool ormap_context_equal(const struct ormap_context *a, const struct ormap_context *b);
+
+/* Joins two of the same names. An EXPIRE stays if both have it, or if the other has not seen it. */
+enum rd_err ormap_context_join(struct arena *arena, const struct ormap_context *a,
+                               const struct ormap_context *b, struct ormap_context *out);
+
+/* Reads the first of encoded EXPIREs, and shortens `*rest`. False: there is none. */
+bool ormap_expiry_next(struct resp_slice *rest, struct ormap_expiry *out);
+
+/* The EXPIRE that the sibling with that dot goes by. False: there is none. */
+bool ormap_expiry_of(const struct ormap_context *context, const struct dot *dot,
+                     struct ormap_expiry *out);
+
+/* Encodes one as all `expiries` of a context. */
+enum rd_err ormap_expiry_encode(struct arena *arena, const struct ormap_expiry *expiry,
+                                struct resp_slice *out);
+
+/* Those of `expiries` whose time has not passed at `now_ms`. */
+enum rd_err ormap_expiries_alive(struct arena *arena, struct resp_slice expiries, uint64_t now_ms,
+                                 struct resp_slice *out);
+
+/* The context with `vector` in place of its own, which covers the dots of its EXPIREs. */
+enum rd_err ormap_context_with_vector(struct arena *arena, const struct ormap_context *context,
+                                      struct resp_slice vector, struct ormap_context *out);
+
+#endif

@@ -1,0 +1,186 @@
+/* From slices to edits. See ormap.h.
+ *
+ * The slices are cut where the clock changes. Each part gives a range of the new clock, and edits
+ * of the tree. */
+#include "replication/collection/ormap.h"
+
+#include "replication/collection/ormap_bytes.h"
+
+struct join {
+    const struct ormap *map;
+    struct arena *arena;
+    struct ormap_update update; /* so far */
+    bool lacks_nodes;           /* it goes on, so that one attempt asks for all of them */
+};
+
+static enum rd_err add_edit(struct join *join, const struct ormap_slice *slice) {
+    struct ormap_update *update = &join->update;
+    update->edits =
+        array_with_room(join->arena, update->edits, update->edit_count, sizeof *update->edits);
+    if (update->edits == NULL)
+        return RD_ENOMEM;
+    update->edits[update->edit_count++] =
+        (struct btree_edit){slice->range, slice->elements, slice->count, slice->mark};
+    return RD_OK;
+}
+
+static enum rd_err add_to_clock(struct join *join, const struct ormap_slice *old,
+                                const struct ormap_context *context) {
+    const struct ormap_slice range = {
+        .range = old->range, .context = *context, .mark = context->vector};
+    join->update.has_new_clock |= !ormap_context_equal(&old->context, context);
+    return ormap_slices_add(join->arena, &join->update.clock, &range);
+}
+
+static enum rd_err finish(const struct join *join, enum rd_err err, struct ormap_update *out) {
+    if (err == RD_OK && join->lacks_nodes)
+        return RD_EAGAIN;
+    if (err == RD_OK)
+        *out = join->update;
+    return err;
+}
+
+/* True if `walk` has entered a leaf. An error other than a node on its way is put into `*err`. */
+static bool enter_leaf(struct join *join, struct btree_walk *walk, enum rd_err *err) {
+    const enum rd_err entered = btree_walk_enter(walk);
+    join->lacks_nodes |= entered == RD_EAGAIN;
+    *err = entered == RD_EAGAIN ? RD_OK : entered;
+    return entered == RD_OK && walk->is_leaf;
+}
+
+/* ---- elements -------------------------------------------------------------------------------- */
+
+static bool have_same_elements(const struct ormap_slice *a, const struct ormap_slice *b) {
+    bool are_same = a->count == b->count;
+    for (size_t i = 0; are_same && i < a->count; i++)
+        are_same = resp_slice_equal(a->elements[i].key, b->elements[i].key) &&
+                   resp_slice_equal(a->elements[i].value, b->elements[i].value);
+    return are_same;
+}
+
+/* A mark has to rise even if no element changes here: what was added and removed again may still be
+ * at a third replica, which learns of the removal only if the mark leads a repair to it. */
+static bool raises_mark(const struct ormap_slice *theirs, const struct ormap_context *mine,
+                        const struct btree_child *child) {
+    return !vector_covers(mine->vector, theirs->mark) && !vector_covers(child->mark, theirs->mark);
+}
+
+/* `walk` has entered a leaf, and `theirs` is cut to its part. */
+static enum rd_err join_leaf(struct join *join, const struct btree_walk *walk,
+                             const struct ormap_context *context,
+                             const struct ormap_slice *theirs) {
+    struct ormap_slice mine = {.range = walk->part, .context = *context}, joined;
+    enum rd_err err = ormap_slice_fill(join->arena, &mine, &walk->leaf, walk->first, walk->end);
+    if (err == RD_OK)
+        err = ormap_slice_join(join->arena, &mine, theirs, &joined);
+    if (err == RD_OK &&
+        (!have_same_elements(&mine, &joined) || raises_mark(theirs, context, &walk->child) ||
+         !resp_slice_equal(context->expiries, joined.context.expiries)))
+        err = add_edit(join, &joined);
+    return err;
+}
+
+static enum rd_err join_elements(struct join *join, const struct ormap_context *mine,
+                                 const struct ormap_slice *slice) {
+    struct btree_walk walk;
+    enum rd_err err = RD_OK;
+    btree_walk_begin(&walk, &join->map->tree, slice->range);
+    while (err == RD_OK && btree_walk_next(&walk)) {
+        const struct ormap_slice theirs = ormap_slice_cut(slice, walk.part);
+        const struct btree_child *child = &walk.child;
+        if (theirs.count == 0 && child->count > 0 &&
+            btree_range_contains(slice->range, child->range) &&
+            vector_covers_meet(theirs.context.vector, child->mark, mine->vector))
+            err = add_edit(join, &theirs);
+        else if (enter_leaf(join, &walk, &err))
+            err = join_leaf(join, &walk, mine, &theirs);
+    }
+    return err;
+}
+
+/* Subtrees that a new EXPIRE has seen only in part are written again: their summaries still have
+ * the times that it replaces. `saw`: as in struct ormap_expiry. */
+static enum rd_err refresh_summaries(struct join *join, const struct ormap_slice *mine,
+                                     struct resp_slice saw) {
+    struct btree_walk walk;
+    enum rd_err err = RD_OK;
+    btree_walk_begin(&walk, &join->map->tree, mine->range);
+    while (err == RD_OK && btree_walk_next(&walk)) {
+        struct ormap_slice same = {.range = walk.part};
+        if (walk.child.count == 0 ||
+            vector_covers_meet(saw, walk.child.mark, mine->context.vector) ||
+            !enter_leaf(join, &walk, &err))
+            continue;
+        err = ormap_slice_fill(join->arena, &same, &walk.leaf, walk.first, walk.end);
+        if (err == RD_OK)
+            err = add_edit(join, &same);
+    }
+    return err;
+}
+
+/* True if `theirs` brings an EXPIRE that has not seen all of `mine`. */
+static bool brings_concurrent_expiry(const struct ormap_context *mine,
+                                     const struct ormap_context *theirs, struct resp_slice *saw) {
+    struct ormap_expiry expiry;
+    for (struct resp_slice rest = theirs->expiries; ormap_expiry_next(&rest, &expiry);) {
+        *saw = expiry.saw;
+        if (!vector_has(mine->vector, &expiry.dot) && !vector_covers(expiry.saw, mine->vector))
+            return true;
+    }
+    return false;
+}
+
+/* ---- ranges ---------------------------------------------------------------------------------- */
+
+/* Between equal vectors the elements are joined, which mends copies that differ by a fault. */
+static bool is_ahead(const struct ormap_context *mine, const struct ormap_context *theirs) {
+    return vector_covers(mine->vector, theirs->vector) &&
+           !resp_slice_equal(mine->vector, theirs->vector);
+}
+
+static enum rd_err join_range(struct join *join, const struct ormap_slice *mine,
+                              const struct ormap_slice *theirs) {
+    struct ormap_context context = mine->context;
+    struct resp_slice saw;
+    enum rd_err err = RD_OK;
+    if (!ormap_slice_fits(theirs, context.vector)) {
+        join->update.has_gap = true;
+    } else if (!is_ahead(&mine->context, &theirs->context)) {
+        err = ormap_context_join(join->arena, &mine->context, &theirs->context, &context);
+        if (err == RD_OK && theirs->is_full)
+            err = join_elements(join, &mine->context, theirs);
+        else if (err == RD_OK && brings_concurrent_expiry(&mine->context, &theirs->context, &saw))
+            err = refresh_summaries(join, mine, saw);
+    }
+    return err == RD_OK ? add_to_clock(join, mine, &context) : err;
+}
+
+bool ormap_fits(const struct ormap_slices *clock, const struct ormap_slices *slices) {
+    struct ormap_overlay at = {.left_list = clock, .right_list = slices};
+    while (ormap_overlay_next(&at))
+        if (!ormap_slice_fits(&at.right, at.left.context.vector))
+            return false;
+    return true;
+}
+
+enum rd_err ormap_join(struct arena *arena, const struct ormap *map,
+                       const struct ormap_slices *slices, struct ormap_update *out) {
+    struct join join = {.map = map, .arena = arena};
+    struct ormap_overlay at = {.left_list = &map->clock, .right_list = slices};
+    enum rd_err err = RD_OK;
+    while (err == RD_OK && ormap_overlay_next(&at))
+        err = join_range(&join, &at.left, &at.right);
+    return finish(&join, err, out);
+}
+
+enum rd_err ormap_discard(struct arena *arena, const struct ormap *map, struct btree_range range,
+                          struct ormap_update *out) {
+    struct ormap_slice lost = {.range = range, .is_full = true};
+    const struct ormap_slices only = {&lost, 1};
+    struct join join = {.map = map, .arena = arena};
+    struct ormap_overlay at = {.left_list = &map->clock, .right_list = &only};
+    enum rd_err err = add_edit(&join, &lost);
+    while (err == RD_OK && ormap_overlay_next(&at))
+        err = add_to_clock(&join, &at.left, at.right.is_full ? &lost.context : &at.left.context);
+    return finish(&join, err, out);
+}

@@ -1,0 +1,191 @@
+/* The siblings of one name. See ormap_sibling.h.
+ *
+ * Encoding of one (ormap_bytes.h): its dot; its stamp as a word; `expires_ms`, `key_expires_ms` and
+ * `increments` as numbers; its value as a string. */
+#include "replication/collection/ormap_sibling.h"
+
+#include "replication/collection/ormap_bytes.h"
+#include "replication/version/hlc.h"
+
+#define SIBLING_MAX_BYTES (DOT_MAX_BYTES + 8 + 4 * VARINT_MAX_BYTES) /* beside its value */
+
+bool ormap_sibling_next(struct resp_slice *rest, struct ormap_sibling *out) {
+    struct resp_slice at = *rest;
+    if (at.len == 0 || !take_dot(&at, &out->dot) || !take_word(&at, &out->stamp) ||
+        !take_number(&at, &out->expires_ms) || !take_number(&at, &out->key_expires_ms) ||
+        !take_number(&at, &out->increments) || !take_string(&at, &out->value))
+        return false;
+    *rest = at;
+    return true;
+}
+
+static uint8_t *put_sibling(uint8_t *at, const struct ormap_sibling *sibling) {
+    at = put_word(at + dot_write(&sibling->dot, at), sibling->stamp);
+    at = put_number(put_number(at, sibling->expires_ms), sibling->key_expires_ms);
+    return put_string(put_number(at, sibling->increments), sibling->value);
+}
+
+uint64_t ormap_sibling_expires_ms(const struct ormap_sibling *sibling,
+                                  const struct ormap_context *context) {
+    struct ormap_expiry expiry = {.expires_ms = sibling->key_expires_ms};
+    (void)ormap_expiry_of(context, &sibling->dot, &expiry);
+    return lifetime_earlier(expiry.expires_ms, sibling->expires_ms);
+}
+
+/* `*rest`: what stands behind the amount. */
+static bool read_step(struct resp_slice value, struct amount *out, struct resp_slice *rest) {
+    size_t at = 0;
+    if (amount_read(value, &at, out) != RD_OK)
+        return false;
+    *rest = (struct resp_slice){value.data + at, value.len - at};
+    return rest->len == 0 || rest->len > sizeof(uint64_t);
+}
+
+struct amount ormap_sibling_step(const struct ormap_sibling *sibling) {
+    struct amount step;
+    struct resp_slice rest;
+    return sibling->increments > 0 && read_step(sibling->value, &step, &rest) ? step
+                                                                              : (struct amount){0};
+}
+
+bool ormap_siblings_are_valid(struct resp_slice siblings, struct resp_slice vector) {
+    struct ormap_sibling sibling;
+    struct dot last = {0};
+    struct amount step;
+    struct resp_slice rest;
+    for (; ormap_sibling_next(&siblings, &sibling); last = sibling.dot)
+        if (dot_compare(&last, &sibling.dot) >= 0 || !vector_has(vector, &sibling.dot) ||
+            sibling.stamp > HLC_MAX_STAMP || sibling.increments > sibling.dot.counter ||
+            (sibling.increments > 0 && !read_step(sibling.value, &step, &rest)))
+            return false;
+    return siblings.len == 0 && last.counter > 0;
+}
+
+enum rd_err ormap_siblings_encode(struct arena *arena, const struct ormap_sibling *siblings,
+                                  size_t count, struct resp_slice *out) {
+    size_t room = 0;
+    for (size_t i = 0; i < count; i++)
+        room += SIBLING_MAX_BYTES + siblings[i].value.len;
+    uint8_t *first = arena_alloc(arena, room), *at = first;
+    if (first == NULL)
+        return RD_ENOMEM;
+    for (size_t i = 0; i < count; i++)
+        at = put_sibling(at, &siblings[i]);
+    *out = bytes_between(first, at);
+    return RD_OK;
+}
+
+/* ---- the join -------------------------------------------------------------------------------- */
+
+/* One side of a join. */
+struct side {
+    struct resp_slice rest;
+    struct ormap_sibling sibling;
+    struct resp_slice bytes; /* of that sibling; empty: there is none left */
+};
+
+static void advance(struct side *side) {
+    const struct resp_slice before = side->rest;
+    (void)ormap_sibling_next(&side->rest, &side->sibling);
+    side->bytes = (struct resp_slice){before.data, before.len - side->rest.len};
+}
+
+/* Of two with one dot. Equally wide ones differ only after damage; all replicas choose alike. */
+static struct resp_slice wider_of(const struct side *a, const struct side *b) {
+    if (a->sibling.increments != b->sibling.increments)
+        return a->sibling.increments > b->sibling.increments ? a->bytes : b->bytes;
+    return resp_slice_compare(a->bytes, b->bytes) >= 0 ? a->bytes : b->bytes;
+}
+
+enum rd_err ormap_siblings_join(struct arena *arena, struct resp_slice a,
+                                struct resp_slice a_vector, struct resp_slice b,
+                                struct resp_slice b_vector, struct resp_slice *out) {
+    if (resp_slice_equal(a, b)) {
+        *out = a;
+        return RD_OK;
+    }
+    uint8_t *first = arena_alloc(arena, a.len + b.len), *at = first;
+    if (first == NULL)
+        return RD_ENOMEM;
+    struct side left = {.rest = a}, right = {.rest = b};
+    advance(&left);
+    advance(&right);
+    while (left.bytes.len > 0 || right.bytes.len > 0) {
+        const int order = left.bytes.len > 0 && right.bytes.len > 0
+                              ? dot_compare(&left.sibling.dot, &right.sibling.dot)
+                              : (right.bytes.len > 0) - (left.bytes.len > 0);
+        if (order == 0)
+            at = put_bytes(at, wider_of(&left, &right));
+        if (order < 0 && !vector_has(b_vector, &left.sibling.dot))
+            at = put_bytes(at, left.bytes);
+        if (order > 0 && !vector_has(a_vector, &right.sibling.dot))
+            at = put_bytes(at, right.bytes);
+        if (order <= 0)
+            advance(&left);
+        if (order >= 0)
+            advance(&right);
+    }
+    *out = bytes_between(first, at);
+    return RD_OK;
+}
+
+/* ---- for readers ----------------------------------------------------------------------------- */
+
+/* What the siblings of a name come to. */
+struct total {
+    struct ormap_sibling base, newest; /* the newest value, and the newest of all */
+    struct amount sum;
+    bool is_sum;
+};
+
+static struct total total_of(struct resp_slice siblings, bool is_score) {
+    struct total total = {0};
+    struct ormap_sibling sibling;
+    struct amount based;
+    while (ormap_sibling_next(&siblings, &sibling)) { /* of equal stamps the last dot wins */
+        total.newest = sibling.stamp >= total.newest.stamp ? sibling : total.newest;
+        if (sibling.increments > 0) {
+            const struct amount step = ormap_sibling_step(&sibling);
+            amount_add(&total.sum, &step);
+            total.is_sum = true;
+        } else if (sibling.stamp >= total.base.stamp) {
+            total.base = sibling;
+        }
+    }
+    if (total.is_sum && total.base.value.len > 0 &&
+        amount_parse(total.base.value, is_score, &based))
+        amount_add(&total.sum, &based);
+    else
+        total.is_sum = total.newest.increments > 0;
+    return total;
+}
+
+bool ormap_siblings_sum(struct resp_slice siblings, bool is_score, struct amount *out) {
+    const struct total total = total_of(siblings, is_score);
+    *out = total.sum;
+    return total.is_sum;
+}
+
+struct resp_slice ormap_siblings_value(struct resp_slice siblings, bool is_score,
+                                       uint8_t room[AMOUNT_TEXT_BYTES]) {
+    struct resp_slice rest = siblings;
+    struct ormap_sibling only;
+    if (ormap_sibling_next(&rest, &only) && rest.len == 0 && only.increments == 0)
+        return only.value;
+    const struct total total = total_of(siblings, is_score);
+    struct amount step;
+    uint64_t hash = 0;
+    if (!total.is_sum)
+        return total.base.value;
+    if (total.newest.increments > 0 && read_step(total.newest.value, &step, &rest) &&
+        take_word(&rest, &hash) && hash == amount_hash(&total.sum))
+        return rest;
+    return (struct resp_slice){room, amount_print(&total.sum, is_score, room)};
+}
+
+uint64_t ormap_siblings_own_expiry(struct resp_slice siblings) {
+    struct ormap_sibling sibling, newest = {0};
+    while (ormap_sibling_next(&siblings, &sibling))
+        newest = sibling.stamp >= newest.stamp ? sibling : newest;
+    return newest.expires_ms;
+}

@@ -1,0 +1,66 @@
+/* The siblings of one name (ormap.h): its concurrent values, and its increments.
+ *
+ * They are encoded one behind the other, in the order of their dots. A write gives all names that
+ * it changes the same dot, so a sibling is identified by name and dot.
+ *
+ * An increment is a sibling like any other: it is removed by what has seen it, and expires by what
+ * has seen it. So that they do not pile up, an actor *folds* neighbouring ones of its own into the
+ * last of them, which keeps its dot. Where one dot stands for more increments on one side of a join
+ * than on the other, the wider one wins.
+ *
+ * Redis rounds after each increment by a fraction. So where the sum would show otherwise, an
+ * increment also has a hash of the sum, as a word, and the value that its writer replied. That
+ * value is shown for as long as the sum is the same.
+ *
+ * Results are parts of the arguments, or lie in `arena`. The only error is RD_ENOMEM. */
+#ifndef RD_REPLICATION_COLLECTION_ORMAP_SIBLING_H
+#define RD_REPLICATION_COLLECTION_ORMAP_SIBLING_H
+
+#include "replication/collection/amount.h"
+#include "replication/collection/ormap_context.h"
+
+struct ormap_sibling {
+    struct dot dot;
+    uint64_t stamp;
+    uint64_t expires_ms;     /* its own; 0: never, or with the key */
+    uint64_t key_expires_ms; /* the expiry of the key when it was written; 0: never */
+    uint64_t increments;     /* 0: it is a value. Otherwise it is the sum of so many increments, */
+    struct resp_slice value; /* and this begins with an encoded amount. Borrowed */
+};
+
+/* Reads the first of encoded siblings, and shortens `*rest`. False: there is none. */
+bool ormap_sibling_next(struct resp_slice *rest, struct ormap_sibling *out);
+
+/* When it expires in the context of its name; 0: never. */
+uint64_t ormap_sibling_expires_ms(const struct ormap_sibling *sibling,
+                                  const struct ormap_context *context);
+
+/* What it adds, if it is an increment. */
+struct amount ormap_sibling_step(const struct ormap_sibling *sibling);
+
+/* True if these bytes, which may come from anywhere, are at least one sibling, and `vector` covers
+ * them all. */
+bool ormap_siblings_are_valid(struct resp_slice siblings, struct resp_slice vector);
+
+/* Encodes `count` siblings that are in order. */
+enum rd_err ormap_siblings_encode(struct arena *arena, const struct ormap_sibling *siblings,
+                                  size_t count, struct resp_slice *out);
+
+/* Joins what two sides have of one name, given their vectors for it. Each may be empty. */
+enum rd_err ormap_siblings_join(struct arena *arena, struct resp_slice a,
+                                struct resp_slice a_vector, struct resp_slice b,
+                                struct resp_slice b_vector, struct resp_slice *out);
+
+/* The number that a reader sees, before it is rounded. False: it is no sum. */
+bool ormap_siblings_sum(struct resp_slice siblings, bool is_score, struct amount *out);
+
+/* What a reader sees: the newest value plus all increments. A value that is no number hides the
+ * increments if it is newer than all of them, and counts as 0 otherwise. `is_score`: values are
+ * scores (values/score.h), and no texts. Borrowed from the siblings, or written into `room`. */
+struct resp_slice ormap_siblings_value(struct resp_slice siblings, bool is_score,
+                                       uint8_t room[AMOUNT_TEXT_BYTES]);
+
+/* The expiry of its own that a reader sees of an element: that of its newest sibling. */
+uint64_t ormap_siblings_own_expiry(struct resp_slice siblings);
+
+#endif

@@ -1,0 +1,219 @@
+/* The bytes of a list of slices. See ormap_slice.h.
+ *
+ * Encoding (ormap_bytes.h) of each slice; what the flags say is left out:
+ *   the flags, as a number
+ *   the low and the high end of its range, as strings
+ *   its context: vector and EXPIREs as strings
+ *   its mark, as a string
+ *   if it is full: the number of its elements; of each the name and the siblings, as strings
+ *
+ * So a delta has its context and its two marks once, and each changed name once. */
+#include "replication/collection/ormap_slice.h"
+
+#include "replication/collection/element_key.h"
+#include "replication/collection/ormap_bytes.h"
+#include "replication/collection/ormap_sibling.h"
+
+enum {
+    IS_FULL = 1,
+    IS_ONE_NAME = 2,     /* the high end is that name and a zero byte; no other name is written */
+    FOLLOWS = 4,         /* the low end is the high end of the slice before, or empty */
+    MEETS_ONE_NAME = 8,  /* the high end is the name of the next slice, which IS_ONE_NAME */
+    SAME_CONTEXT = 16,   /* as the slice before */
+    MARK_IS_VECTOR = 32, /* of its context */
+    SAME_MARK = 64,      /* as the last one that was written */
+    ALL_FLAGS = 127
+};
+
+#define FIXED_MAX_BYTES (7 * VARINT_MAX_BYTES) /* of a slice, beside strings and elements */
+#define ELEMENT_LEAST_BYTES 2
+
+/* What later slices refer to. */
+struct earlier {
+    struct resp_slice high, mark;
+    struct ormap_context context;
+};
+
+/* ---- encoding -------------------------------------------------------------------------------- */
+
+static bool is_one_name(const struct ormap_slice *slice) {
+    const struct resp_slice low = slice->range.low, high = slice->range.high;
+    return high.len == low.len + 1 && high.data[low.len] == 0 &&
+           resp_slice_equal(low, (struct resp_slice){high.data, low.len});
+}
+
+/* `next`: NULL behind the last one. */
+static unsigned flags_of(const struct ormap_slice *slice, const struct ormap_slice *next,
+                         const struct earlier *earlier) {
+    unsigned flags = slice->is_full ? IS_FULL : 0;
+    if (is_one_name(slice)) {
+        flags |= IS_ONE_NAME;
+    } else {
+        if (resp_slice_equal(slice->range.low, earlier->high))
+            flags |= FOLLOWS;
+        if (next != NULL && is_one_name(next) &&
+            resp_slice_equal(slice->range.high, next->range.low))
+            flags |= MEETS_ONE_NAME;
+    }
+    if (ormap_context_equal(&slice->context, &earlier->context))
+        flags |= SAME_CONTEXT;
+    if (resp_slice_equal(slice->mark, slice->context.vector))
+        return flags | MARK_IS_VECTOR;
+    return resp_slice_equal(slice->mark, earlier->mark) ? flags | SAME_MARK : flags;
+}
+
+static size_t room_for(const struct ormap_slice *slice) {
+    size_t room = FIXED_MAX_BYTES + slice->range.low.len + slice->range.high.len +
+                  slice->context.vector.len + slice->context.expiries.len + slice->mark.len;
+    for (size_t i = 0; i < slice->count; i++)
+        room += 2 * VARINT_MAX_BYTES + slice->elements[i].key.len + slice->elements[i].value.len;
+    return room;
+}
+
+static uint8_t *put_slice(uint8_t *at, const struct ormap_slice *slice, unsigned flags,
+                          struct earlier *earlier) {
+    const struct ormap_context *context = &slice->context;
+    at = put_number(at, flags);
+    if (!(flags & (IS_ONE_NAME | FOLLOWS)))
+        at = put_string(at, slice->range.low);
+    if (!(flags & MEETS_ONE_NAME))
+        at = put_string(at, slice->range.high);
+    if (!(flags & SAME_CONTEXT))
+        at = put_string(put_string(at, context->vector), context->expiries);
+    if (!(flags & (MARK_IS_VECTOR | SAME_MARK))) {
+        at = put_string(at, slice->mark);
+        earlier->mark = slice->mark;
+    }
+    if (flags & IS_FULL)
+        at = put_number(at, slice->count);
+    for (size_t i = 0; i < slice->count; i++) {
+        if (!(flags & IS_ONE_NAME))
+            at = put_string(at, slice->elements[i].key);
+        at = put_string(at, slice->elements[i].value);
+    }
+    earlier->high = slice->range.high;
+    earlier->context = *context;
+    return at;
+}
+
+enum rd_err ormap_slices_encode(const struct ormap_slices *list, struct buf *out) {
+    const size_t len_before = buf_len(out);
+    struct earlier earlier = {0};
+    for (size_t i = 0; i < list->count; i++) {
+        const struct ormap_slice *slice = &list->items[i];
+        const unsigned flags = flags_of(slice, i + 1 < list->count ? slice + 1 : NULL, &earlier);
+        uint8_t *at;
+        const enum rd_err err = buf_reserve(out, room_for(slice), &at);
+        if (err != RD_OK) {
+            buf_truncate(out, len_before);
+            return err;
+        }
+        buf_commit(out, (size_t)(put_slice(at, slice, flags, &earlier) - at));
+    }
+    return RD_OK;
+}
+
+/* ---- decoding -------------------------------------------------------------------------------- */
+
+static bool take_one_name(struct resp_slice *rest, struct btree_range *out) {
+    if (!take_string(rest, &out->high) || out->high.len == 0)
+        return false;
+    out->low = (struct resp_slice){out->high.data, out->high.len - 1};
+    return out->high.data[out->low.len] == 0;
+}
+
+static bool take_range(struct resp_slice *rest, uint64_t flags, const struct earlier *earlier,
+                       struct btree_range *out) {
+    if (flags & IS_ONE_NAME)
+        return !(flags & (FOLLOWS | MEETS_ONE_NAME)) && take_one_name(rest, out);
+    out->low = earlier->high;
+    return ((flags & FOLLOWS) || take_string(rest, &out->low)) &&
+           ((flags & MEETS_ONE_NAME) || take_string(rest, &out->high));
+}
+
+static bool take_vectors(struct resp_slice *rest, uint64_t flags, struct earlier *earlier,
+                         struct ormap_slice *out) {
+    struct ormap_context *context = &earlier->context;
+    if (!(flags & SAME_CONTEXT) &&
+        !(take_string(rest, &context->vector) && take_string(rest, &context->expiries) &&
+          ormap_context_is_valid(context)))
+        return false;
+    if (!(flags & (MARK_IS_VECTOR | SAME_MARK)) &&
+        !(take_string(rest, &earlier->mark) && vector_is_valid(earlier->mark)))
+        return false;
+    out->context = *context;
+    out->mark = flags & MARK_IS_VECTOR ? context->vector : earlier->mark;
+    return vector_covers(context->vector, out->mark);
+}
+
+static enum rd_err take_elements(struct arena *arena, struct resp_slice *rest, uint64_t flags,
+                                 struct ormap_slice *slice) {
+    uint64_t count = 0;
+    if (!take_number(rest, &count) || count > rest->len / ELEMENT_LEAST_BYTES)
+        return RD_EPROTO;
+    struct btree_entry *elements = arena_alloc(arena, count * sizeof *elements);
+    if (elements == NULL)
+        return RD_ENOMEM;
+    for (size_t i = 0; i < count; i++) {
+        struct btree_entry *element = &elements[i];
+        element->key = slice->range.low;
+        if (!((flags & IS_ONE_NAME) || take_string(rest, &element->key)) ||
+            (i > 0 && resp_slice_compare(elements[i - 1].key, element->key) >= 0) ||
+            !element_key_is_valid(element->key) || !take_string(rest, &element->value) ||
+            !ormap_siblings_are_valid(element->value, slice->mark))
+            return RD_EPROTO;
+    }
+    slice->is_full = true;
+    slice->elements = elements;
+    slice->count = count;
+    return RD_OK;
+}
+
+/* True if each range has a name, has its elements, and lies behind the one before. */
+static bool are_in_order(const struct ormap_slices *list) {
+    for (size_t i = 0; i < list->count; i++) {
+        const struct ormap_slice *slice = &list->items[i];
+        if (!btree_is_below(slice->range.low, slice->range.high) ||
+            ormap_slice_cut(slice, slice->range).count != slice->count ||
+            (i > 0 && btree_is_below(slice->range.low, slice[-1].range.high)))
+            return false;
+    }
+    return true;
+}
+
+enum rd_err ormap_slices_decode(struct arena *arena, struct resp_slice bytes,
+                                struct ormap_slices *out) {
+    return ormap_slices_decode_near(arena, bytes, NULL, out);
+}
+
+enum rd_err ormap_slices_decode_near(struct arena *arena, struct resp_slice bytes,
+                                     struct ormap_slice *room, struct ormap_slices *out) {
+    struct ormap_slices list = {0};
+    struct earlier earlier = {0};
+    uint64_t flags = 0;
+    while (bytes.len > 0) {
+        const bool ends_last = flags & MEETS_ONE_NAME;
+        struct ormap_slice slice = {0};
+        if (!take_number(&bytes, &flags) || flags > ALL_FLAGS ||
+            (ends_last && !(flags & IS_ONE_NAME)) ||
+            !take_range(&bytes, flags, &earlier, &slice.range) ||
+            !take_vectors(&bytes, flags, &earlier, &slice))
+            return RD_EPROTO;
+        const enum rd_err err =
+            flags & IS_FULL ? take_elements(arena, &bytes, flags, &slice) : RD_OK;
+        if (err != RD_OK)
+            return err;
+        const bool is_only = room != NULL && list.count == 0 && bytes.len == 0;
+        list.items = is_only ? room : array_with_room(arena, list.items, list.count, sizeof slice);
+        if (list.items == NULL)
+            return RD_ENOMEM;
+        if (ends_last)
+            list.items[list.count - 1].range.high = slice.range.low;
+        list.items[list.count++] = slice;
+        earlier.high = slice.range.high;
+    }
+    if ((flags & MEETS_ONE_NAME) || !are_in_order(&list))
+        return RD_EPROTO;
+    *out = list;
+    return RD_OK;
+}

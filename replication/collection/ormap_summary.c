@@ -1,0 +1,160 @@
+/* Summaries of subtrees. See ormap_summary.h.
+ *
+ * Encoding (ormap_bytes.h): digest, actors and stamp as words; the newest kind and the kinds, a byte
+ * each; the bytes and the five times as numbers. Those of ormap_times are written plus 1, which makes 0 of never. */
+#include "replication/collection/ormap_summary.h"
+
+#include "base/bounds.h"
+#include "base/hash.h"
+#include "replication/collection/element_key.h"
+#include "replication/collection/ormap_bytes.h"
+#include "replication/collection/ormap_sibling.h"
+
+#define NEVER UINT64_MAX
+
+static const struct ormap_summary nothing = {.own.first_ms = NEVER, .inherited.first_ms = NEVER};
+
+static struct ormap_times times_of(uint64_t expires_ms) {
+    const uint64_t ms = expires_ms == 0 ? NEVER : expires_ms;
+    return (struct ormap_times){ms, ms};
+}
+
+static void widen(struct ormap_times *times, struct ormap_times more) {
+    times->first_ms = least(times->first_ms, more.first_ms);
+    times->last_ms = most(times->last_ms, more.last_ms);
+}
+
+/* All replicas choose alike, in whatever order they add. */
+static bool is_newer(const struct ormap_summary *a, const struct ormap_summary *b) {
+    if (a->newest_stamp != b->newest_stamp)
+        return a->newest_stamp > b->newest_stamp;
+    return a->newest_kind != b->newest_kind ? a->newest_kind > b->newest_kind
+                                            : a->newest_key_expires_ms > b->newest_key_expires_ms;
+}
+
+static void add(struct ormap_summary *sum, const struct ormap_summary *more) {
+    sum->digest += more->digest;
+    sum->bytes += more->bytes;
+    sum->actors |= more->actors;
+    sum->kinds |= more->kinds;
+    if (is_newer(more, sum)) {
+        sum->newest_stamp = more->newest_stamp;
+        sum->newest_kind = more->newest_kind;
+        sum->newest_key_expires_ms = more->newest_key_expires_ms;
+    }
+    widen(&sum->own, more->own);
+    widen(&sum->inherited, more->inherited);
+}
+
+static bool take_times(struct resp_slice *rest, struct ormap_times *out) {
+    if (!take_number(rest, &out->first_ms) || !take_number(rest, &out->last_ms))
+        return false;
+    *out = (struct ormap_times){out->first_ms - 1, out->last_ms - 1};
+    return true;
+}
+
+static uint8_t *put_times(uint8_t *at, struct ormap_times times) {
+    return put_number(put_number(at, times.first_ms + 1), times.last_ms + 1);
+}
+
+struct ormap_summary ormap_summary_read(struct resp_slice bytes) {
+    struct ormap_summary read;
+    struct resp_slice kinds;
+    if (!take_word(&bytes, &read.digest) || !take_word(&bytes, &read.actors) ||
+        !take_word(&bytes, &read.newest_stamp) || !take_bytes(&bytes, 2, &kinds) ||
+        !take_number(&bytes, &read.bytes) || !take_number(&bytes, &read.newest_key_expires_ms) ||
+        !take_times(&bytes, &read.own) || !take_times(&bytes, &read.inherited))
+        return nothing;
+    read.newest_kind = kinds.data[0];
+    read.kinds = kinds.data[1];
+    return read;
+}
+
+size_t ormap_summary_encode(const struct ormap_summary *summary,
+                            uint8_t out[BTREE_SUMMARY_MAX_BYTES]) {
+    uint8_t *at = put_word(put_word(out, summary->digest), summary->actors);
+    at = put_word(at, summary->newest_stamp);
+    *at++ = summary->newest_kind;
+    *at++ = summary->kinds;
+    at = put_number(put_number(at, summary->bytes), summary->newest_key_expires_ms);
+    return (size_t)(put_times(put_times(at, summary->own), summary->inherited) - out);
+}
+
+/* Widens `*times` by those of the EXPIREs that siblings of the subtree may go by. True: all of
+ * them go by one. */
+static bool goes_by_expiries(const struct btree_child *child, const struct ormap_context *context,
+                             struct ormap_times *times) {
+    struct ormap_expiry expiry;
+    for (struct resp_slice rest = context->expiries; ormap_expiry_next(&rest, &expiry);) {
+        widen(times, times_of(expiry.expires_ms));
+        if (vector_covers_meet(expiry.saw, child->mark, context->vector))
+            return true;
+    }
+    return false;
+}
+
+struct ormap_times ormap_summary_expiry(const struct btree_child *child,
+                                        const struct ormap_context *context) {
+    const struct ormap_summary summary = ormap_summary_read(child->summary);
+    struct ormap_times key = nothing.inherited;
+    if (!goes_by_expiries(child, context, &key))
+        widen(&key, summary.inherited);
+    return (struct ormap_times){least(key.first_ms, summary.own.first_ms),
+                                least(key.last_ms, summary.own.last_ms)};
+}
+
+/* True if adding `times` would change `sum`. */
+static bool widens(const struct ormap_times *sum, struct ormap_times times) {
+    return times.first_ms < sum->first_ms || times.last_ms > sum->last_ms;
+}
+
+static void add_element(struct ormap_summary *sum, const struct ormap_slices *clock,
+                        struct btree_entry element) {
+    const uint8_t kind = element.key.len > 0 ? element.key.data[0] & KIND_HIDDEN : 0;
+    struct ormap_sibling sibling;
+    sum->digest +=
+        hash_xxh64(element.key.data, element.key.len + element.value.len, element.key.len);
+    sum->bytes += element.key.len + element.value.len;
+    while (ormap_sibling_next(&element.value, &sibling)) {
+        struct ormap_summary one = {.actors = ormap_actor_bit(&sibling.dot.actor),
+                                    .newest_stamp = sibling.stamp,
+                                    .newest_key_expires_ms = sibling.key_expires_ms,
+                                    .newest_kind = (uint8_t)element_key_kind(element.key),
+                                    .kinds = (uint8_t)(1u << kind),
+                                    .own = times_of(sibling.expires_ms),
+                                    .inherited = times_of(sibling.key_expires_ms)};
+        if (widens(&sum->inherited, one.inherited)) {
+            const struct ormap_slice range = ormap_slices_at(clock, element.key);
+            struct ormap_expiry expiry;
+            if (ormap_expiry_of(&range.context, &sibling.dot, &expiry))
+                one.inherited = nothing.inherited;
+        }
+        add(sum, &one);
+    }
+}
+
+static void add_child(struct ormap_summary *sum, const struct ormap_slices *clock,
+                      const struct btree_node *node, uint32_t index) {
+    struct ormap_summary one = ormap_summary_read(btree_node_summary(node, index));
+    if (widens(&sum->inherited, one.inherited)) {
+        const struct btree_child child = btree_node_child(node, index);
+        const struct ormap_slice range = ormap_slices_at(clock, child.range.low);
+        struct ormap_times unused = {0};
+        if (btree_range_contains(range.range, child.range) &&
+            goes_by_expiries(&child, &range.context, &unused))
+            one.inherited = nothing.inherited;
+    }
+    add(sum, &one);
+}
+
+size_t ormap_summary_write(const void *clock, const struct btree_node *node,
+                           uint8_t out[BTREE_SUMMARY_MAX_BYTES]) {
+    struct ormap_summary sum = nothing;
+    for (uint32_t i = 0; i < node->count; i++) {
+        if (node->height == 0)
+            add_element(&sum, clock, btree_node_entry(node, i));
+        else
+            add_child(&sum, clock, node, i);
+    }
+    return ormap_summary_encode(&sum, out);
+}

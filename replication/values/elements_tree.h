@@ -1,0 +1,25 @@
+/* Elements (elements.h) that are read from the trees of a collection (collection/collection.h).
+ *
+ * A node that is not in memory makes elements_error RD_EAGAIN: what was computed is to be thrown
+ * away, and computed again when the source has the node. */
+#ifndef RD_REPLICATION_VALUES_ELEMENTS_TREE_H
+#define RD_REPLICATION_VALUES_ELEMENTS_TREE_H
+
+#include "replication/values/object.h"
+
+/* Makes `*out` (overwritten) the elements that a reader sees of `object` at `now_ms`: none, if it
+ * shows a string or nothing. What has expired is purged from a private version first. Borrows
+ * `access->source` until elements_free, which is due also after an error. `unique`: as in
+ * elements_init. Errors: as in collection.h. */
+enum rd_err elements_open(const struct object *object, const struct tree_access *access,
+                          uint64_t now_ms, uint64_t unique, struct elements *out);
+
+/* That version; NULL if there are no elements in it. Borrowed until elements_free. */
+const struct collection *elements_collection(const struct elements *elements);
+
+/* Lists what has changed, for collection_write. All lies in `arena`, or is borrowed until
+ * elements_free. After elements_clear (`replaced`) these are all elements. Error: RD_ENOMEM. */
+enum rd_err elements_list_changes(const struct elements *elements, struct arena *arena,
+                                  struct ormap_change **changes, size_t *count);
+
+#endif

@@ -1,0 +1,174 @@
+/* Joins of objects that have a collection. See object_elements.h. */
+#include "replication/values/object_elements.h"
+
+#include "replication/values/object_upgrade.h"
+
+bool object_has_gaps(const struct object *object) {
+    struct vector_room room;
+    if (object->collection == NULL)
+        return false;
+    const bool has_gaps = vector_of(&object->version, &room) != RD_OK ||
+                          !collection_has_vector(object->collection, room.vector);
+    vector_room_free(&room);
+    return has_gaps;
+}
+
+enum rd_err object_collection(const struct object *object, struct collection **out) {
+    struct vector_room room;
+    if (object->collection != NULL) {
+        *out = collection_ref(object->collection);
+        return RD_OK;
+    }
+    enum rd_err err = vector_of(&object->version, &room);
+    if (err == RD_OK)
+        err = collection_new_blank(room.vector, out);
+    vector_room_free(&room);
+    return err;
+}
+
+/* Without memory a blank one stays, which means the same. */
+void object_set_collection(struct object *object, struct collection *collection) {
+    collection_unref(object->collection);
+    object->collection = collection;
+    if (collection->summary.kinds != 0 || collection->form != COLLECTION_COPY)
+        return;
+    struct vector_room room;
+    if (vector_of(&object->version, &room) == RD_OK &&
+        collection_is_blank(collection, room.vector)) {
+        collection_unref(collection);
+        object->collection = NULL;
+    }
+    vector_room_free(&room);
+}
+
+/* ---- joins ----------------------------------------------------------------------------------- */
+
+/* Merges the strings, and takes over `joined` as the collection, also on error. */
+static enum rd_err finish_join(struct object *into, const struct object *from,
+                               struct collection *joined, struct object_merge_result *result) {
+    struct object ours = *into, theirs = *from;
+    ours.collection = theirs.collection = NULL;
+    const enum rd_err err = object_merge_siblings(&ours, &theirs, result);
+    if (err != RD_OK) {
+        collection_unref(joined);
+        return err;
+    }
+    const uint64_t before = into->collection != NULL ? collection_digest(into->collection) : 0;
+    ours.collection = into->collection;
+    *into = ours;
+    object_set_collection(into, joined);
+    const uint64_t after = into->collection != NULL ? collection_digest(into->collection) : 0;
+    result->changed |= after != before;
+    result->from_behind |=
+        after != (from->collection != NULL ? collection_digest(from->collection) : 0);
+    return RD_OK;
+}
+
+/* Of two copies that cannot be joined without their nodes, the one that has all writes. If neither
+ * has, one that is not whole, so that readers know that they have not seen it all. */
+static struct collection *choose(struct collection *ours, struct collection *theirs) {
+    const bool ours_covers = ormap_slices_cover(&ours->clock, &theirs->clock);
+    const bool theirs_covers = ormap_slices_cover(&theirs->clock, &ours->clock);
+    if (theirs->form == COLLECTION_DELTA)
+        return ours;
+    if (ours_covers && theirs_covers && collection_digest(ours) != collection_digest(theirs))
+        return theirs->summary.bytes < ours->summary.bytes ? theirs : ours;
+    if (ours_covers || theirs_covers)
+        return ours_covers ? ours : theirs;
+    if (collection_is_whole(ours) != collection_is_whole(theirs))
+        return collection_is_whole(ours) ? theirs : ours;
+    return theirs->expiry.last_ms > ours->expiry.last_ms ? theirs : ours;
+}
+
+/* `access` NULL: as object_merge. */
+static enum rd_err join(struct object *into, const struct object *from,
+                        const struct tree_access *access, enum gap_policy policy,
+                        struct object_merge_result *result) {
+    const struct tree_access one_leaf = TREE_ACCESS_ONE_LEAF;
+    struct collection *ours = NULL, *theirs = NULL, *joined = NULL;
+    enum collection_lack lack = LACKS_NOTHING;
+    enum rd_err err = object_collection(into, &ours);
+    if (err == RD_OK)
+        err = object_collection(from, &theirs);
+    if (err == RD_OK && access == NULL && (object_has_nodes(into) || object_has_nodes(from)))
+        joined = collection_ref(choose(ours, theirs));
+    else if (err == RD_OK)
+        err = collection_join(ours, theirs, access != NULL ? access : &one_leaf, policy, &joined,
+                              &lack);
+    collection_unref(ours);
+    collection_unref(theirs);
+    if (err == RD_OK)
+        err = finish_join(into, from, joined, result);
+    result->lack = lack;
+    return err;
+}
+
+static enum rd_err join_upgraded(struct object *into, const struct object *from,
+                                 const struct tree_access *access, enum gap_policy policy,
+                                 struct object_merge_result *result) {
+    struct object_merge_result unused;
+    struct object upgraded = {0};
+    result = result != NULL ? result : &unused;
+    enum rd_err err = object_upgrade(into);
+    if (err == RD_OK && object_has_old_elements(from)) {
+        err = object_copy(from, &upgraded);
+        err = err == RD_OK ? object_upgrade(&upgraded) : err;
+        from = &upgraded;
+    }
+    if (err == RD_OK)
+        err = join(into, from, access, policy, result);
+    object_free(&upgraded);
+    return err;
+}
+
+enum rd_err object_join(struct object *into, const struct object *from,
+                        const struct tree_access *access, enum gap_policy policy,
+                        struct object_merge_result *result) {
+    if (into->collection == NULL && from->collection == NULL)
+        return object_merge(into, from, result);
+    return join_upgraded(into, from, access, policy, result);
+}
+
+enum rd_err object_merge_collections(struct object *into, const struct object *from,
+                                     struct object_merge_result *result) {
+    if (!object_is_empty(into) || object_is_delta(from) ||
+        from->collection->roots[TREE_BACKLOG].len > 0)
+        return join_upgraded(into, from, NULL, GAP_IS_TAKEN, result);
+    if (result != NULL)
+        *result = (struct object_merge_result){.changed = true};
+    object_free(into);
+    return object_copy(from, into);
+}
+
+/* ---- deltas ---------------------------------------------------------------------------------- */
+
+/* Takes over `delta`, unless `err` is one. */
+static enum rd_err with_delta(const struct object *object, enum rd_err err,
+                              struct collection *delta, struct object *out) {
+    if (err != RD_OK)
+        return err;
+    err = object_copy(object, out);
+    if (err == RD_OK)
+        object_set_collection(out, delta);
+    else
+        collection_unref(delta);
+    return err;
+}
+
+enum rd_err object_export(const struct object *object, const struct collection *since,
+                          struct object *out) {
+    struct collection *delta = NULL;
+    if (object->collection == NULL)
+        return object_copy(object, out);
+    const enum rd_err err = collection_export(object->collection, since, &delta);
+    return with_delta(object, err, delta, out);
+}
+
+enum rd_err object_diff(const struct object *object, const struct collection_query *query,
+                        const struct tree_access *access, struct object *out, struct buf *next) {
+    struct collection *delta = NULL;
+    if (!object_has_nodes(object))
+        return object_copy(object, out);
+    const enum rd_err err = collection_diff(object->collection, query, access, &delta, next);
+    return with_delta(object, err, delta, out);
+}

@@ -1,0 +1,57 @@
+/* Objects (object.h) that have a collection (collection/collection.h).
+ *
+ * Strings and elements of a key share one series of dots. The object's vector is that of its
+ * strings, and covers all ranges of the collection's clock. An object without a collection stands
+ * for one that has no elements, and that vector for all names; so it is never written out.
+ *
+ * Errors of all that take a `tree_access`: those of collection.h; then nothing has changed. */
+#ifndef RD_REPLICATION_VALUES_OBJECT_ELEMENTS_H
+#define RD_REPLICATION_VALUES_OBJECT_ELEMENTS_H
+
+#include "replication/values/object.h"
+
+/* True if not all of it is in its encoding: the rest is in the store of a replica. */
+static inline bool object_has_nodes(const struct object *object) {
+    return object->collection != NULL && !collection_is_whole(object->collection);
+}
+
+/* True if it is no copy of a key, but changes to one. */
+static inline bool object_is_delta(const struct object *object) {
+    return object->collection != NULL && object->collection->form == COLLECTION_DELTA;
+}
+
+/* True if the object knows of writes whose elements it lacks, or has lost. Also without memory. */
+bool object_has_gaps(const struct object *object);
+
+/* A new reference to its collection, or to the one that it stands for. Error: RD_ENOMEM. */
+enum rd_err object_collection(const struct object *object, struct collection **out);
+
+/* Takes over `collection` as the object's, whose vector must cover its clock. */
+void object_set_collection(struct object *object, struct collection *collection);
+
+/* As object_merge, but exact: `into` is a copy whose nodes `access` has. `result->lack` says what
+ * `from` has and could not give. `result` may be NULL. */
+enum rd_err object_join(struct object *into, const struct object *from,
+                        const struct tree_access *access, enum gap_policy policy,
+                        struct object_merge_result *result);
+
+/* Makes `*out` (overwritten) the delta that collection_export makes, with the strings of `object`.
+ * Errors: RD_ENOMEM, RD_ETOOBIG. */
+enum rd_err object_export(const struct object *object, const struct collection *since,
+                          struct object *out);
+
+/* The same with the delta of collection_diff. */
+enum rd_err object_diff(const struct object *object, const struct collection_query *query,
+                        const struct tree_access *access, struct object *out, struct buf *next);
+
+/* ---- for object.c ---------------------------------------------------------------------------- */
+
+/* As object_merge, of objects that have no collection. */
+enum rd_err object_merge_siblings(struct object *into, const struct object *from,
+                                  struct object_merge_result *result);
+
+/* As object_merge, where one of them has. */
+enum rd_err object_merge_collections(struct object *into, const struct object *from,
+                                     struct object_merge_result *result);
+
+#endif

@@ -1,0 +1,53 @@
+/* 64-bit integers as 8 bytes, big-endian: what stands on wires and disks where a varint would be
+ * longer. And where two strings of bytes begin to differ. */
+#ifndef RD_REPLICATION_VERSION_BYTES_H
+#define RD_REPLICATION_VERSION_BYTES_H
+
+#include <endian.h>
+#include <stdint.h>
+#include <string.h>
+
+/* Writes `value` at `at`, which has room for 8 bytes. */
+static inline void bytes_put_u64(uint8_t *at, uint64_t value) {
+    uint64_t big = htobe64(value);
+    memcpy(at, &big, sizeof big);
+}
+
+/* Reads the 8 bytes at `at`. */
+static inline uint64_t bytes_get_u64(const uint8_t *at) {
+    uint64_t big;
+    memcpy(&big, at, sizeof big);
+    return be64toh(big);
+}
+
+/* The same of 4 bytes, little-endian: what indexes are made of. */
+static inline void bytes_put_le32(uint8_t *at, uint32_t value) {
+    uint32_t little = htole32(value);
+    memcpy(at, &little, sizeof little);
+}
+
+/* Reads what bytes_put_le32 has written. */
+static inline uint32_t bytes_get_le32(const uint8_t *at) {
+    uint32_t little;
+    memcpy(&little, at, sizeof little);
+    return le32toh(little);
+}
+
+/* How many bytes are the same at the beginning of both, `len` at most. */
+static inline size_t bytes_common_len(const uint8_t *a, const uint8_t *b, size_t len) {
+    size_t at = 0;
+    for (size_t step = 32768; step >= 128; step /= 16) {
+        while (len - at >= step && memcmp(a + at, b + at, step) == 0) {
+            at += step;
+        }
+    }
+    while (len - at >= 8 && memcmp(a + at, b + at, 8) == 0) {
+        at += 8;
+    }
+    while (at < len && a[at] == b[at]) {
+        at++;
+    }
+    return at;
+}
+
+#endif

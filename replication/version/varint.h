@@ -1,0 +1,49 @@
+/* Unsigned LEB128 integers: 7 bits a byte, low bits first, shortest form only. */
+#ifndef RD_REPLICATION_VERSION_VARINT_H
+#define RD_REPLICATION_VERSION_VARINT_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/buf.h"
+#include "base/err.h"
+
+#define VARINT_MAX_BYTES 10
+
+/* Appends `value`. Error: RD_ENOMEM. */
+enum rd_err varint_put(struct buf *out, uint64_t value);
+
+/* Writes `value` at `at`, which has room for VARINT_MAX_BYTES, and returns how many bytes it
+ * took. */
+static inline size_t varint_write(uint8_t *at, uint64_t value) {
+    size_t len = 0;
+    for (; value >= 0x80; value >>= 7) {
+        at[len++] = (uint8_t)(value | 0x80);
+    }
+    at[len] = (uint8_t)value;
+    return len + 1;
+}
+
+/* varint_get for all values. */
+enum rd_err varint_get_long(const uint8_t *bytes, size_t len, size_t *at, uint64_t *out);
+
+/* Reads one value at *at (an index into `bytes`) and moves *at behind it. Error: RD_EPROTO (cut
+ * off, not shortest, over 64 bits), *at unchanged. */
+static inline enum rd_err varint_get(const uint8_t *bytes, size_t len, size_t *at, uint64_t *out) {
+    size_t next = *at; /* a copy, so that the caller's can stay in a register */
+    if (__builtin_expect(next < len && bytes[next] < 0x80, 1)) {
+        *out = bytes[next];
+        *at = next + 1;
+        return RD_OK;
+    }
+    if (next + 1 < len && (uint8_t)(bytes[next + 1] - 1) < 0x7f) { /* the last, and not 0 */
+        *out = (bytes[next] & 0x7fU) | (uint64_t)bytes[next + 1] << 7;
+        *at = next + 2;
+        return RD_OK;
+    }
+    enum rd_err err = varint_get_long(bytes, len, &next, out);
+    *at = next;
+    return err;
+}
+
+#endif
