@@ -280,7 +280,7 @@ START_TEST(counters_wait_for_the_operator) {
         ck_assert_int_eq(node_info(&c->nodes[i], "cluster_level"), 0);
     }
     expect(&client, "+OK", "DYNCLUSTER UPGRADED");
-    WAIT_FOR(node_info(&c->nodes[1], "cluster_level") == 2);
+    WAIT_FOR(node_info(&c->nodes[1], "cluster_level") == 3);
     expect(&client, ":5", "INCR count");
     client_close(&client);
     cluster_free(&c);
@@ -386,7 +386,7 @@ START_TEST(owners_wait_for_the_operator) {
     load_wait(&load, c, WRITES);
     load_stop(&load);
     for (int i = 0; i < NODES; i++) {
-        ck_assert_int_eq(node_info(&c->nodes[i], "cluster_level"), 2);
+        ck_assert_int_eq(node_info(&c->nodes[i], "cluster_level"), 3);
         load_verify(&load, &c->nodes[i]);
     }
     load_free(&load);

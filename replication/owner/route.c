@@ -321,7 +321,7 @@ static void refuse_by_level(struct owners *owners, struct route *route) {
     }
 }
 
-/* A cluster that never had an older release uses owners from its first command on. */
+/* A cluster that never had an older release uses owners and trees from its first command on. */
 static bool prepare_cluster(struct owners *owners, struct route *route) {
     struct birth *birth = owners->co->birth;
     if (birth->state != BIRTH_BORN || !placement_is_known(owners->co->placement)) {
@@ -330,7 +330,10 @@ static bool prepare_cluster(struct owners *owners, struct route *route) {
     }
     if (birth_level(birth) >= LEVEL_OWNERS)
         return true;
-    if (owners->co->members->count > 1 && birth_level_at_founding(birth) >= LEVEL_OWNERS)
+    const enum level founded = birth_level_at_founding(birth);
+    if (founded >= LEVEL_TREES)
+        (void)birth_use_level(birth, LEVEL_TREES, owners->why);
+    if (founded >= LEVEL_OWNERS && owners->co->members->count > 1)
         (void)birth_use_level(birth, LEVEL_OWNERS, owners->why);
     refuse_by_level(owners, route);
     return true;
