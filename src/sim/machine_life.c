@@ -100,7 +100,7 @@ enum rd_err machine_start(struct world *world, uint32_t i) {
     machine->timer_us = UINT64_MAX;
     struct store_view view = port_view(machine->disk.store);
     if (!world->conf.memory) {
-        view.peek = NULL;
+        view.peek = view.peek_node = NULL;
     }
     store_mem_set_resident(machine->disk.store, world->conf.resident);
     node_set_store_view(machine->node, &view);

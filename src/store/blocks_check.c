@@ -27,7 +27,8 @@ struct check {
         [SLOT_COUNT]; /* it may have had rows of this slot, so there is no use in comparing */
 };
 
-static const char *const spaces[STORE_SPACES] = {"objects", "hints", "meta", "leaves"};
+static const char *const spaces[STORE_SPACES] = {"objects", "hints", "meta",
+                                                 "leaves",  "nodes", "dropped nodes"};
 
 static void problem(struct check *check, const char *where, const char *what) {
     fprintf(check->report, "%s: %s\n", where, what);

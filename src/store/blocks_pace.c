@@ -39,14 +39,15 @@ static void move_row(struct store_blocks *engine, const struct mem_row *row) {
     const struct store_key at = mem_row_key(row);
     const struct row_value value = {
         .value = row->value, .digest = row->digest, .due_ms = row->due_ms, .live = row->live};
+    const bool is_read = row->space == STORE_OBJECTS || row->space == STORE_NODES;
     if (row->shares) {
         loan_repay(engine, shared_value_bytes(row->value));
         if (cache_drop(cache, &at, row->node.hash) || row->was_cached ||
-            (row->space == STORE_OBJECTS && cache_has_room(cache))) {
+            (is_read && cache_has_room(cache))) {
             cache_share(cache, &at, row->node.hash, &value);
         }
-    } else if (!cache_update(cache, &at, row->node.hash, &value) && row->value != NULL &&
-               row->space == STORE_OBJECTS && cache_has_room(cache)) {
+    } else if (!cache_update(cache, &at, row->node.hash, &value) && row->value != NULL && is_read &&
+               cache_has_room(cache)) {
         cache_add(cache, &at, row->node.hash, &value);
     }
 }

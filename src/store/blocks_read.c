@@ -191,7 +191,7 @@ bool engine_peek(struct store *store, const struct store_key *at, const struct b
     if (cached == NULL) {
         return peek_table(engine, at, place, out, digest);
     }
-    engine->shares = shared_bytes_pay(cached->bytes, cached->len);
+    engine->shares = shared_bytes_pay(at->space, cached->bytes, cached->len);
     *out = cached;
     return true;
 }

@@ -59,7 +59,7 @@ static enum rd_err apply_row(const struct replay *replay, const struct record_ro
 /* Makes put->whole, a new reference, if the record has a patch, or a value that is not copied. */
 static enum rd_err make_whole(const struct memtable *mem, struct mem_put *put, bool is_delta) {
     if (!put->patched) {
-        return shared_bytes_pay(put->value, put->value_len)
+        return shared_bytes_pay(put->at.space, put->value, put->value_len)
                    ? blob_new(put->value, put->value_len, &put->whole)
                    : RD_OK;
     }

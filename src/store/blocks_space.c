@@ -38,12 +38,21 @@ bool engine_is_far_behind(struct store_blocks *engine) {
            journal_bytes(&side->journal) >= engine->most_journal_bytes;
 }
 
+/* A node nearly fills a block. A merge rewrites that, and at most as many of its neighbours. */
+static uint64_t node_rewrite_bytes(struct store_blocks *engine) {
+    const uint64_t rows = engine_active(engine)->mem.node_count +
+                          (engine->frozen ? engine_other(engine)->mem.node_count : 0);
+    return least(engine->writer.space.flat_bytes[STORE_NODES], 2 * rows * BLOCK_LONG_BYTES);
+}
+
 /* Objects that may get sorted runs need not be rewritten as a whole. */
-static uint64_t rewrite_bytes(const struct store_blocks *engine) {
+static uint64_t rewrite_bytes(struct store_blocks *engine) {
     const struct table_space *space = &engine->writer.space;
-    uint64_t bytes = space->section_bytes;
+    uint64_t bytes = space->section_bytes + node_rewrite_bytes(engine);
     for (int i = 0; i < STORE_SPACES; i++) {
-        bytes += i == STORE_OBJECTS && engine->store.allows_runs ? 0 : space->flat_bytes[i];
+        const bool is_counted =
+            i == STORE_NODES || (i == STORE_OBJECTS && engine->store.allows_runs);
+        bytes += is_counted ? 0 : space->flat_bytes[i];
     }
     return bytes;
 }

@@ -27,21 +27,21 @@
 struct cache_entry {
     struct hash_node node; /* by row_place */
     uint64_t digest;
-    uint32_t words : 27; /* so many times 8 bytes of a value fit in front of it */
+    uint32_t words : 26; /* so many times 8 bytes of a value fit in front of it */
     uint32_t shares : 1; /* in place of a value the piece has a reference to one */
-    uint32_t space : 2;
+    uint32_t space : 3;
     uint32_t asked : 2; /* so many times may the hand come by; at most ASKED_MOST */
     uint16_t key_len, sub_len;
     uint8_t bytes[];
 };
 
-#define VALUE_MOST_BYTES (((size_t)1 << 30) - 8)
+#define VALUE_MOST_BYTES (((size_t)1 << 29) - 8)
 
 static size_t room_of(const struct cache_entry *entry) {
     return (size_t)8 * entry->words;
 }
 
-static_assert(STORE_SPACES <= 4, "a space has two bits");
+static_assert(STORE_SPACES <= 8, "a space has three bits");
 
 static struct blob *piece_of(const struct cache_entry *entry) {
     return (struct blob *)((uintptr_t)entry - room_of(entry) - sizeof(struct blob));

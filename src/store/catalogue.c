@@ -9,9 +9,9 @@
 #include <string.h>
 
 #include "base/hash.h"
-#include "replication/version/bytes.h"
 #include "replication/values/key_order.h"
 #include "replication/values/slot.h"
+#include "replication/version/bytes.h"
 #include "store/block_file.h"
 #include "store/catalogue_pages.h"
 
@@ -31,6 +31,7 @@ static const char schema[] =
 #define SLOT_BYTES (LEAVES_BYTES + ABOVE_BYTES)
 #define REF_BYTES 24
 #define PAGE_BYTES 4096
+#define LIST_SEED_FACTOR 4 /* part of the format: the number of spaces in format 8 */
 #define MERGED "merged"
 
 /* ---- opening --------------------------------------------------------------------------------------- */
@@ -160,7 +161,7 @@ enum rd_err catalogue_drop_due(struct catalogue *catalogue, const struct store_d
 /* ---- maps ------------------------------------------------------------------------------------------ */
 
 static uint64_t list_checksum(const uint8_t *bytes, size_t len, uint64_t id, int space) {
-    return hash_xxh64(bytes, len, id * STORE_SPACES + (uint64_t)space);
+    return hash_xxh64(bytes, len, id * LIST_SEED_FACTOR + (uint64_t)space);
 }
 
 /* Up to format 7 a block began with a page of PAGE_BYTES, and that is how its place is written down. One that begins in the middle has its length written as what it lacks to UINT32_MAX:

@@ -183,7 +183,7 @@ void memtable_clear(struct memtable *mem) {
     mem->used_count = 0;
     mem->chunks = NULL;
     mem->due = NULL;
-    mem->count = 0;
+    mem->count = mem->node_count = 0;
     mem->used_bytes = mem->shared_bytes = mem->collection_bytes = mem->patched_bytes = 0;
 }
 
@@ -354,18 +354,22 @@ static struct mem_row *insert(struct memtable *mem, const struct store_key *at, 
         (void)tree_at(mem, number);
     }
     mem->count++;
+    mem->node_count += at->space == STORE_NODES;
     for (int i = 0; i < 2 && mem->index.count < 2 * mem->count; i++) {
         (void)hash_index_grow(&mem->index);
     }
     return row;
 }
 
-/* Counts a shared value that comes (`sign` 1) or goes (-1). */
-static void count_shared(struct memtable *mem, const struct blob *value, int sign) {
+/* Counts the shared value of a row, which comes (`sign` 1) or goes (-1). */
+static void count_shared(struct memtable *mem, const struct mem_row *row, int sign) {
+    const struct blob *value = row->value;
     const uint64_t bytes = (uint64_t)sign * shared_value_bytes(value); /* wraps around, and back */
     mem->used_bytes += bytes;
     mem->shared_bytes += bytes;
-    mem->collection_bytes += value->bytes[0] == BUNDLE_FORMAT ? bytes : 0;
+    if (row_has_elements((enum store_space)row->space, value->bytes, value->len)) {
+        mem->collection_bytes += bytes;
+    }
 }
 
 /* The allocator waits for memory to learn the size of each. In a short loop it waits for many at
@@ -377,8 +381,9 @@ void memtable_end_puts(struct memtable *mem) {
     mem->replaced_count = 0;
 }
 
-static void give_up(struct memtable *mem, struct blob *value) {
-    count_shared(mem, value, -1);
+static void give_up(struct memtable *mem, const struct mem_row *row) {
+    struct blob *value = row->value;
+    count_shared(mem, row, -1);
     mem->replaced[mem->replaced_count++] = value;
     if (mem->replaced_count == MEMTABLE_REPLACED || value->len >= BLOB_LARGE_BYTES) {
         memtable_end_puts(mem);
@@ -387,7 +392,7 @@ static void give_up(struct memtable *mem, struct blob *value) {
 
 static void share(struct memtable *mem, struct mem_row *row, struct blob *value) {
     if (row->shares) {
-        give_up(mem, row->value); /* if it is the same, the caller has another reference */
+        give_up(mem, row); /* if it is the same, the caller has another reference */
     } else {
         assert(mem->shared.count < mem->shared.cap);
         row->shared_at = (uint32_t)mem->shared.count++;
@@ -396,17 +401,17 @@ static void share(struct memtable *mem, struct mem_row *row, struct blob *value)
         mem->shared_bytes += sizeof(struct blob *);
     }
     row->value = mem->shared.items[row->shared_at] = blob_ref(value);
-    count_shared(mem, value, 1);
+    count_shared(mem, row, 1);
 }
 
 static void unshare(struct memtable *mem, struct mem_row *row) {
-    give_up(mem, row->value);
+    give_up(mem, row);
     row->value = mem->shared.items[row->shared_at] = NULL;
     row->shares = false;
 }
 
 static void set_value(struct memtable *mem, struct mem_row *row, const struct mem_put *put) {
-    if (put->whole != NULL && (shared_value_pays(put->whole) ||
+    if (put->whole != NULL && (shared_value_pays(put->at.space, put->whole) ||
                                (put->at.space == STORE_HINTS && shared_hint_pays(put->whole)))) {
         assert(put->whole->len == put->value_len);
         share(mem, row, put->whole);

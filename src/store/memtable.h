@@ -56,6 +56,7 @@ struct mem_chunk;
 struct memtable {
     struct hash_index index; /* of all rows */
     size_t count;
+    size_t node_count;      /* of these rows, so many are of STORE_NODES */
     struct mem_list *lists; /* owned; by space and slot */
     uint32_t *used;         /* owned; which of the lists have rows, in no order */
     size_t used_count;

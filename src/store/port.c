@@ -6,6 +6,8 @@
 #include "store/shared_values.h"
 
 static_assert(ROWS_PREFETCHED <= STORE_PREFETCHED, "the node's rows are fetched at once");
+static_assert(SPACE_TREE_NODES == STORE_NODES && SPACE_DROPPED_NODES == STORE_DROPPED,
+              "the node's spaces are the store's");
 
 static struct store_key key_of(const struct row_key *at) {
     return (struct store_key){.space = (enum store_space)at->space,
@@ -94,19 +96,29 @@ static uint64_t leaf_share(void *arg, uint16_t slot, struct resp_slice key, uint
     return store_leaf_share(&at, digest);
 }
 
-static bool peek(void *arg, uint16_t slot, struct resp_slice key, struct peeked_row *out) {
-    const struct store_key at = object_row(slot, key);
+static bool peek_row(struct store *store, const struct store_key *at, struct peeked_row *out) {
     const struct blob *value;
-    if (!store_peek(arg, &at, &value, &out->digest)) {
+    if (!store_peek(store, at, &value, &out->digest)) {
         return false;
     }
     out->large = value != NULL && value->refs > 0 &&
-                         (value->len >= BLOB_LARGE_BYTES || shared_value_pays(value))
+                         (value->len >= BLOB_LARGE_BYTES || shared_value_pays(at->space, value))
                      ? (struct blob *)value
                      : NULL;
     out->bytes =
         value == NULL ? (struct resp_slice){0} : (struct resp_slice){value->bytes, value->len};
     return true;
+}
+
+static bool peek(void *arg, uint16_t slot, struct resp_slice key, struct peeked_row *out) {
+    const struct store_key at = object_row(slot, key);
+    return peek_row(arg, &at, out);
+}
+
+static bool peek_node(void *arg, uint16_t slot, struct resp_slice key, struct peeked_row *out) {
+    const struct store_key at = {
+        .space = STORE_NODES, .slot = slot, .key = key.data, .key_len = key.len};
+    return peek_row(arg, &at, out);
 }
 
 static void prefetch(void *arg, const struct row_name *rows, size_t count, bool whole,
@@ -136,6 +148,7 @@ struct store_view port_view(struct store *store) {
                                .leaf_of = leaf_of,
                                .leaf_share = leaf_share,
                                .peek = peek,
+                               .peek_node = peek_node,
                                .prefetch = prefetch,
                                .sync_behind = sync_behind,
                                .disk_state = disk_state,

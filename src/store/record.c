@@ -1,6 +1,6 @@
 /* One commit as the journal keeps it; see record.h. Numbers of 8 bytes, big-endian:
  *
- *   row: head: flags (8 bits), IS_DELTA and slot (16), length of the key or LONG (8),
+ *   row: head: flags (8 bits), IS_DELTA, HIGH_SPACE and slot (16), length of the key or LONG (8),
  *              length of the value (32)
  *        if LONG: length of the key; if HAS_SUB: length of the sub; objects only: old digest, new digest; if HAS_DUE: due time
  *        key, sub, value; if IS_PATCH in place of the value its patch (row_patch.h),
@@ -16,7 +16,7 @@
 #define LONG 255u
 
 enum {
-    SPACE = 3, /* the two lowest bits */
+    SPACE = 3, /* the two lowest bits of the space */
     ERASE = 4,
     WAS_LIVE = 8,
     IS_LIVE = 16,
@@ -26,9 +26,10 @@ enum {
 };
 
 #define IS_DELTA 0x8000u
+#define HIGH_SPACE 0x4000u /* the third bit of the space */
 
-static_assert(SLOT_COUNT <= IS_DELTA, "slots leave that bit");
-static_assert(STORE_SPACES <= SPACE + 1, "a space has two bits");
+static_assert(SLOT_COUNT <= HIGH_SPACE, "slots leave those bits");
+static_assert(STORE_SPACES <= 2 * (SPACE + 1), "a space has three bits");
 
 struct mem_put record_put(const struct batch_row *row) {
     const struct blob *value = row->now.value;
@@ -79,12 +80,13 @@ static uint8_t *put_bytes(uint8_t *to, const void *bytes, size_t len) {
 static inline uint8_t *put_head(uint8_t *to, const struct batch_row *row) {
     const struct store_key *at = &row->at;
     const struct blob *value = written(row);
-    unsigned flags = (unsigned)at->space | (value == NULL ? ERASE : 0) |
+    unsigned flags = ((unsigned)at->space & SPACE) | (value == NULL ? ERASE : 0) |
                      (row->was_live ? WAS_LIVE : 0) | (row->now.live ? IS_LIVE : 0) |
                      (at->sub_len > 0 ? HAS_SUB : 0) | (row->now.due_ms != 0 ? HAS_DUE : 0) |
                      (row->patch != NULL ? IS_PATCH : 0);
     uint64_t key_len = at->key_len < LONG ? at->key_len : LONG;
-    uint64_t slot = at->slot | (row->patch != NULL && row->patch == row->delta ? IS_DELTA : 0);
+    uint64_t slot = at->slot | ((unsigned)at->space > SPACE ? HIGH_SPACE : 0) |
+                    (row->patch != NULL && row->patch == row->delta ? IS_DELTA : 0);
     to = put_number(to, (uint64_t)flags << 56 | slot << 40 | key_len << 32 |
                             (value == NULL ? 0 : value->len));
     if (key_len == LONG) {
@@ -164,7 +166,8 @@ static uint64_t get_number(const uint8_t **at, const uint8_t *end, bool there) {
 static const uint8_t *get_row(const uint8_t *at, const uint8_t *end, struct record_row *out) {
     uint64_t head = get_number(&at, end, true);
     unsigned flags = (unsigned)(head >> 56);
-    bool object = (flags & SPACE) == STORE_OBJECTS;
+    unsigned space = (flags & SPACE) + ((head >> 40 & HIGH_SPACE) != 0 ? SPACE + 1 : 0);
+    bool object = space == STORE_OBJECTS;
     uint64_t key_len = head >> 32 & 255;
     uint64_t value_len = head & UINT32_MAX;
     key_len = key_len == LONG ? get_number(&at, end, true) : key_len;
@@ -173,13 +176,14 @@ static const uint8_t *get_row(const uint8_t *at, const uint8_t *end, struct reco
     uint64_t digest = get_number(&at, end, object);
     uint64_t due_ms = get_number(&at, end, (flags & HAS_DUE) != 0);
     bool is_delta = (flags & IS_PATCH) != 0 && (head >> 40 & IS_DELTA) != 0;
-    uint16_t slot = (uint16_t)(head >> 40 ^ (is_delta ? IS_DELTA : 0));
-    if (at == NULL || slot >= SLOT_COUNT || key_len > STORE_MAX_KEY_BYTES ||
-        sub_len > STORE_MAX_KEY_BYTES || (uint64_t)(end - at) < key_len + sub_len + value_len) {
+    uint16_t slot = (uint16_t)((head >> 40 & ~HIGH_SPACE) ^ (is_delta ? IS_DELTA : 0));
+    if (at == NULL || space >= STORE_SPACES || slot >= SLOT_COUNT ||
+        key_len > STORE_MAX_KEY_BYTES || sub_len > STORE_MAX_KEY_BYTES ||
+        (uint64_t)(end - at) < key_len + sub_len + value_len) {
         return NULL;
     }
     *out = (struct record_row){
-        .put = {.at = {.space = (enum store_space)(flags & SPACE),
+        .put = {.at = {.space = (enum store_space)space,
                        .slot = slot,
                        .key = at,
                        .key_len = (size_t)key_len,

@@ -1,7 +1,7 @@
 /* Values that memtables and the cache share with whoever wrote them, instead of copying them.
  *
  * These are very long values, for which memory would have to be brought and cleared first, and all
- * but the smallest collections. A collection is read and written again for each element that
+ * but the smallest collections and nodes of their trees. Such a row is read and written again for each element that
  * changes; shared, it is copied once for that and not three times, and leaves nothing behind when
  * it grows. */
 #ifndef RD_STORE_SHARED_VALUES_H
@@ -9,6 +9,7 @@
 
 #include "base/blob.h"
 #include "replication/values/bundle.h"
+#include "store/types.h"
 
 /* From this size on a value is shared. */
 #define SHARED_ANY_BYTES ((size_t)512 << 10)
@@ -20,9 +21,16 @@ struct shared_values {
     size_t count, cap;
 };
 
+/* True of a collection or a node. `len` is not 0. */
+static inline bool row_has_elements(enum store_space space, const uint8_t *bytes, size_t len) {
+    return space == STORE_NODES || bytes[0] == BUNDLE_FORMAT ||
+           object_row_has_collection((struct resp_slice){bytes, len});
+}
+
 /* True if a value with these bytes is to be shared. */
-static inline bool shared_bytes_pay(const uint8_t *bytes, size_t len) {
-    return len >= SHARED_COLLECTION_BYTES && (bytes[0] == BUNDLE_FORMAT || len >= SHARED_ANY_BYTES);
+static inline bool shared_bytes_pay(enum store_space space, const uint8_t *bytes, size_t len) {
+    return len >= SHARED_COLLECTION_BYTES &&
+           (len >= SHARED_ANY_BYTES || row_has_elements(space, bytes, len));
 }
 
 /* True of a blob that is no part of a much longer one. A row's room for layers does not count. */
@@ -31,8 +39,8 @@ static inline bool shared_value_is_snug(const struct blob *value) {
 }
 
 /* As shared_bytes_pay. A short part of a long blob is copied: it would keep all of that. */
-static inline bool shared_value_pays(const struct blob *value) {
-    return shared_bytes_pay(value->bytes, value->len) &&
+static inline bool shared_value_pays(enum store_space space, const struct blob *value) {
+    return shared_bytes_pay(space, value->bytes, value->len) &&
            (value->len >= SHARED_ANY_BYTES || shared_value_is_snug(value));
 }
 

@@ -6,6 +6,7 @@
 
 #include "base/hash.h"
 #include "base/prefetch.h"
+#include "replication/core/level.h"
 #include "replication/values/database.h"
 #include "replication/values/key_order.h"
 #include "store/disk.h"
@@ -38,7 +39,8 @@ struct known_id {
 #define HAS_PARTS "(coalesce(type, 'string') <> 'string' OR siblings > 0)" /* shown_has_parts */
 
 const char *rows_table(enum store_space space) {
-    static const char *const names[STORE_SPACES] = {"objects", "hints", "meta", "leaves"};
+    static const char *const names[STORE_SPACES] = {"objects", "hints", "meta",
+                                                    "leaves",  "nodes", "dropped"};
     return names[space];
 }
 
@@ -79,11 +81,34 @@ static char *sql_of(enum store_space space, int statement) {
     }
 }
 
+static enum rd_err provide_tree_tables(sqlite3 *db) {
+    int format = 0;
+    const enum rd_err err = sqlite_file_format(db, &format);
+    return err != RD_OK || format >= ROWS_FIRST_FORMAT + LEVEL_TREES
+               ? err
+               : sqlite_file_run(db, "PRAGMA temp_store=MEMORY;" SCHEMA_TREE_TABLES("TEMP "));
+}
+
+enum rd_err rows_put_level(struct sqlite_rows *rows, unsigned level) {
+    char sql[40];
+    int format = 0;
+    enum rd_err err = sqlite_file_format(rows->db, &format);
+    if (err == RD_OK && level >= LEVEL_TREES && format < ROWS_FIRST_FORMAT + LEVEL_TREES) {
+        err = sqlite_file_run(rows->db, SCHEMA_TREE_UPGRADE);
+    }
+    snprintf(sql, sizeof sql, "PRAGMA user_version=%u", ROWS_FIRST_FORMAT + level);
+    return err == RD_OK ? sqlite_file_run(rows->db, sql) : err;
+}
+
 static enum rd_err prepare(struct sqlite_rows *rows) {
-    enum rd_err err = sqlite_file_prepare(
-        rows->db, &rows->due,
-        "SELECT " COLUMNS ", value FROM objects WHERE (due_ms, place, name, sub) > (?4, ?1, ?2, ?3)"
-        " AND due_ms <= ?5 ORDER BY due_ms, place, name, sub");
+    enum rd_err err = provide_tree_tables(rows->db);
+    err = err != RD_OK
+              ? err
+              : sqlite_file_prepare(
+                    rows->db, &rows->due,
+                    "SELECT " COLUMNS
+                    ", value FROM objects WHERE (due_ms, place, name, sub) > (?4, ?1, ?2, ?3)"
+                    " AND due_ms <= ?5 ORDER BY due_ms, place, name, sub");
     for (int space = 0; space < STORE_SPACES; space++) {
         for (int i = 0; i < ROWS_STATEMENTS && err == RD_OK; i++) {
             char *sql = sql_of((enum store_space)space, i);

@@ -11,6 +11,7 @@
 #include "store/sqlite_shown.h"
 
 #define ROWS_PAGE_BYTES 1024
+#define ROWS_FIRST_FORMAT (SQLITE_FILE_ROWS_OFFSET + SQLITE_FILE_FORMAT) /* that of level 0 */
 
 /* Statements of each space. */
 enum {
@@ -51,6 +52,10 @@ struct sqlite_file_spec rows_spec(const struct store_conf *conf, const char *nam
 enum rd_err rows_open(struct sqlite_rows *rows, const struct store_conf *conf, const char *name,
                       enum sqlite_file_use use, char reason[STORE_REASON_BYTES]);
 void rows_close(struct sqlite_rows *rows);
+
+/* In the open transaction: gives the database the format of `level`, which is not below its own,
+ * and the tables and views of that. */
+enum rd_err rows_put_level(struct sqlite_rows *rows, unsigned level);
 
 /* Binds place, key and sub as parameters 1 to 3; `at` must outlive the steps. Returns SQLite's
  * result. */

@@ -6,8 +6,8 @@
 /* clang-format off */
 
 /* One table for each enum store_space. Long columns come last: rows are read from the start. */
-#define SCHEMA_SPACE(table, readable)                                                              \
-    "CREATE TABLE " table " (\n"                                                                   \
+#define SCHEMA_SPACE(temp, table, readable)                                                        \
+    "CREATE " temp "TABLE " table " (\n"                                                              \
     "  id INTEGER PRIMARY KEY,\n"                                                                  \
     "  place INTEGER, name BLOB, sub BLOB, -- slot and hash, and the key as it is stored\n"        \
     "  digest INTEGER, due_ms INTEGER, live INTEGER, checksum INTEGER,\n"                          \
@@ -26,11 +26,11 @@
     #sort " BETWEEN x'ffff00726564796e616d6f00fe01fd02' AND x'ffff00726564796e616d6f00fe01fd02ff'"
 
 #define SCHEMA_TABLES                                                                              \
-    SCHEMA_SPACE("objects",                                                                        \
+    SCHEMA_SPACE("", "objects",                                                                    \
         "  db INTEGER, shown_key, -- NULL: the key is name, as text\n"                             \
         "  type TEXT, -- NULL: deleted or expired, and not yet forgotten\n"                        \
         "  expires_ms INTEGER, siblings INTEGER,\n")                                               \
-    SCHEMA_SPACE("hints", "") SCHEMA_SPACE("meta", "") SCHEMA_SPACE("leaves", "")                  \
+    SCHEMA_SPACE("", "hints", "") SCHEMA_SPACE("", "meta", "") SCHEMA_SPACE("", "leaves", "")      \
     "CREATE INDEX objects_due ON objects (due_ms, place, name, sub) WHERE due_ms IS NOT NULL;\n"   \
     "CREATE INDEX objects_pages ON objects (" SCHEMA_OWNER(name) ") WHERE db = 16383;\n"          \
     "CREATE TABLE element_rows (\n"                                                                \
@@ -39,6 +39,12 @@
     "CREATE TABLE sibling_rows (\n"                                                                \
     "  object INTEGER, number INTEGER, sort BLOB, written_ms INTEGER, type TEXT, element, value,\n"\
     "  PRIMARY KEY (object, number)) WITHOUT ROWID;\n"
+
+/* What a database gets when it comes to LEVEL_TREES. Before that each connection has empty
+ * temporary tables in their place, so that its statements can be prepared. */
+#define SCHEMA_TREE_TABLES(temp) SCHEMA_SPACE(temp, "nodes", "") SCHEMA_SPACE(temp, "dropped", "")
+#define SCHEMA_TREE_UPGRADE                                                                        \
+    "DROP TABLE temp.nodes; DROP TABLE temp.dropped;\n" SCHEMA_TREE_TABLES("")
 
 /* Database 16383 is DATABASE_SCRIPTS, whose keys no client sees. */
 #define SCHEMA_VIEWS                                                                               \

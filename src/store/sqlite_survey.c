@@ -128,8 +128,8 @@ static enum rd_err make_copy(struct survey *survey, const struct store_conf *con
     survey->copy = &copy;
     enum rd_err err = sqlite_file_format(survey->rows->db, &format);
     err = err == RD_OK ? rows_open(&copy, conf, REBUILT_FILE, SQLITE_FILE_SERVE, reason) : err;
-    err = err == RD_OK ? sqlite_file_raise_format(copy.db, format) : err;
     err = err == RD_OK ? sqlite_file_run(copy.db, "BEGIN") : err;
+    err = err == RD_OK ? rows_put_level(&copy, (unsigned)(format - ROWS_FIRST_FORMAT)) : err;
     err = err == RD_OK ? copy_objects(survey) : err;
     for (int space = STORE_OBJECTS + 1; space < STORE_SPACES && err == RD_OK; space++) {
         err = copy_table(survey, (enum store_space)space);

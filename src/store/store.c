@@ -16,6 +16,8 @@
 #include <string.h>
 
 #include "base/prefetch.h"
+#include "replication/core/level.h"
+#include "replication/values/hint.h"
 #include "store/store_engine.h"
 #include "store/timing.h"
 
@@ -458,10 +460,26 @@ enum rd_err store_meta_get(struct store *store, const char *name, struct blob **
     return get_now(store, &at, true, out);
 }
 
+/* True of a row that releases before LEVEL_TREES cannot read. */
+static bool needs_trees(const struct store_put *put) {
+    struct resp_slice object;
+    if (put->at.space >= STORE_NODES || put->value == NULL) {
+        return put->at.space >= STORE_NODES;
+    }
+    if (put->at.space == STORE_HINTS) {
+        return hint_object_bytes(put->value, &object) == RD_OK && object_row_has_collection(object);
+    }
+    return put->at.space == STORE_OBJECTS &&
+           object_row_has_collection((struct resp_slice){put->value->bytes, put->value->len});
+}
+
 enum rd_err store_put(struct store *store, const struct store_put *put) {
     checked(store);
     key_check(&put->at);
     store->stats.puts++;
+    if (store->level < LEVEL_TREES && needs_trees(put)) {
+        store->level = LEVEL_TREES;
+    }
     return batch_put(&store->batch, put);
 }
 
@@ -646,9 +664,9 @@ void store_set_level(struct store *store, unsigned level) {
 }
 
 void store_report_summary(FILE *report, const uint64_t rows[STORE_SPACES], uint64_t problems) {
-    fprintf(report, "%llu objects, %llu hints, %llu meta rows, %llu leaves: %llu problems\n",
+    fprintf(report, "%llu objects, %llu hints, %llu meta rows, %llu tree nodes: %llu problems\n",
             (unsigned long long)rows[STORE_OBJECTS], (unsigned long long)rows[STORE_HINTS],
-            (unsigned long long)rows[STORE_META], (unsigned long long)rows[STORE_LEAVES],
+            (unsigned long long)rows[STORE_META], (unsigned long long)rows[STORE_NODES],
             (unsigned long long)problems);
 }
 

@@ -176,7 +176,8 @@ enum rd_err store_sync(struct store *store);
 bool store_sync_behind(struct store *store, uint64_t *ticket);
 
 /* What is committed from now on may need this level of the cluster (replication/core/level.h): no
- * commit succeeds before the folder has a format that releases refuse which do not understand it. */
+ * commit succeeds before the folder has a format that releases refuse which do not understand it.
+ * store_put does the same for a row that needs LEVEL_TREES. */
 void store_set_level(struct store *store, unsigned level);
 
 /* From now on the engine `blocks` may give a large table sorted runs, which release 0.1.0 cannot

@@ -214,8 +214,12 @@ static enum rd_err reserve(struct store_blocks *engine, const struct batch *batc
     size_t bytes = 0, largest = 0;
     for (size_t i = 0; i < batch->count; i++) {
         const struct batch_row *row = &batch->rows[i];
-        size_t room = memtable_room(row->at.key_len, row->at.sub_len,
-                                    row->now.value == NULL ? 0 : row->now.value->len);
+        const struct blob *value = row->now.value;
+        size_t len = value == NULL ? 0 : value->len;
+        if (value != NULL && shared_value_pays(row->at.space, value)) {
+            len = SHARED_ANY_BYTES; /* it takes no room in the arena either */
+        }
+        size_t room = memtable_room(row->at.key_len, row->at.sub_len, len);
         bytes += room;
         largest = room > largest ? room : largest;
     }

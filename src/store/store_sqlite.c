@@ -26,7 +26,6 @@
 #include "store/writable.h"
 
 #define LOG_BYTES ((uint64_t)64 << 20)
-#define FIRST_FORMAT (SQLITE_FILE_ROWS_OFFSET + SQLITE_FILE_FORMAT) /* that of level 0 */
 
 /* A reader that meets a commit half-way takes the write lock for a moment, and that is waited for.
  * A program that keeps it, as none should, stops the loop for so long only once. */
@@ -283,9 +282,7 @@ static enum rd_err transact(struct store_sqlite *engine, const struct batch *bat
     sqlite3_busy_timeout(db, engine->probe ? LOCK_RETRY_MS : LOCK_WAIT_MS);
     enum rd_err err = sqlite_file_finish(engine->begin_writing, SQLITE_OK);
     if (err == RD_OK && stamp) {
-        char sql[64];
-        snprintf(sql, sizeof sql, "PRAGMA user_version=%u", FIRST_FORMAT + engine->store.level);
-        err = sqlite_file_run(db, sql);
+        err = rows_put_level(&engine->rows, engine->store.level);
     }
     err = err == RD_OK ? rows_put(&engine->rows, batch->rows, batch->count) : err;
     err = err == RD_OK && syncs ? sqlite_file_finish(engine->count_synced, SQLITE_OK) : err;
@@ -400,7 +397,7 @@ static void sqlite_stats(const struct store *store, struct store_stats *out) {
                              "SELECT page_count - freelist_count"
                              " FROM pragma_page_count, pragma_freelist_count",
                              &pages);
-    out->format = FIRST_FORMAT + engine->stamped;
+    out->format = ROWS_FIRST_FORMAT + engine->stamped;
     out->row_bytes = (uint64_t)pages * ROWS_PAGE_BYTES;
     out->cache_bytes = engine->cache.bytes;
     out->cache_hits = engine->cache.hits;
@@ -499,7 +496,7 @@ static enum rd_err set_up(struct store_sqlite *engine, const struct store_conf *
     uint64_t page_bytes =
         conf->cache_bytes / 16 < PAGE_CACHE_BYTES ? conf->cache_bytes / 16 : PAGE_CACHE_BYTES;
     char sql[160];
-    int format = FIRST_FORMAT;
+    int format = ROWS_FIRST_FORMAT;
     engine->store.batch.secret = engine->store.under_way.secret = conf->secret;
     cache_init(&engine->cache, conf->cache_bytes - page_bytes, conf->secret);
     sqlite3_wal_hook(db, on_log, engine);
@@ -508,7 +505,7 @@ static enum rd_err set_up(struct store_sqlite *engine, const struct store_conf *
              (unsigned long long)page_bytes / 1024 + 256);
     enum rd_err err = sqlite_file_run(db, sql);
     err = err == RD_OK ? sqlite_file_format(db, &format) : err;
-    engine->stamped = engine->store.level = (unsigned)(format - FIRST_FORMAT);
+    engine->stamped = engine->store.level = (unsigned)(format - ROWS_FIRST_FORMAT);
     /* store_engine_in looks for the format in the database itself, not in the log. */
     if (err == RD_OK && disk_file_bytes(conf->dir, SQLITE_FILE_NAME) <= ROWS_PAGE_BYTES) {
         err = sqlite_file_run(db, "PRAGMA wal_checkpoint");

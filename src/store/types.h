@@ -14,6 +14,8 @@ enum store_space {
     STORE_HINTS = 1,   /* (slot, key, sub) -> merged object and targets owed */
     STORE_META = 2,    /* key -> node id, birth certificate, members ... ; slot 0, no sub */
     STORE_LEAVES = 3,  /* nothing: only corrections of leaves are put there, see store.h */
+    STORE_NODES = 4,   /* (slot, tree id and number) -> node of a collection: see store_port.h */
+    STORE_DROPPED = 5, /* likewise -> one byte: that node is to be erased, with all below it */
     STORE_SPACES
 };
 

@@ -345,7 +345,8 @@ START_TEST(other_spaces_are_guarded_too) {
     store_close(&rig.store);
     const char *report = check_report(3);
     ck_assert_ptr_nonnull(strstr(report, "hints: a block with rows of slots 3 to"));
-    ck_assert_ptr_nonnull(strstr(report, "0 objects, 0 hints, 0 meta rows, 0 leaves: 3 problems"));
+    ck_assert_ptr_nonnull(
+        strstr(report, "0 objects, 0 hints, 0 meta rows, 0 tree nodes: 3 problems"));
 }
 END_TEST
 
