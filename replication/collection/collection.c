@@ -59,7 +59,7 @@ static bool is_valid_leaf(const struct collection *copy) {
     uint8_t bytes[BTREE_SUMMARY_MAX_BYTES];
     for (uint32_t i = 0; i < leaf.count; i++) {
         const struct btree_entry entry = btree_node_entry(&leaf, i);
-        if (!element_key_is_valid(entry.key) || !ormap_siblings_are_valid(entry.value, top.mark) ||
+        if (!is_canonical_key(entry.key) || !ormap_siblings_are_valid(entry.value, top.mark) ||
             !ormap_siblings_are_valid(entry.value,
                                       ormap_slices_at(&copy->clock, entry.key).context.vector))
             return false;
@@ -100,7 +100,8 @@ static enum rd_err check_delta(const struct collection *delta) {
 static enum rd_err check_contents(const struct collection *collection) {
     const struct ormap_summary *summary = &collection->summary;
     if (!is_clock(&collection->clock) ||
-        (summary->kinds != 0 && !kind_is_collection(summary->newest_kind)) ||
+        (summary->kinds != 0 ? !kind_is_collection(summary->newest_kind)
+                             : summary->newest_kind != KIND_STRING) ||
         summary->newest_stamp > HLC_MAX_STAMP)
         return RD_EPROTO;
     if (collection->form != COLLECTION_COPY)
@@ -136,12 +137,12 @@ static struct ormap_times times_of_leaf(const struct collection *copy) {
     return times;
 }
 
-/* The summary may count an EXPIRE that no element goes by any more. In one leaf that is cheap to
- * find out. */
+/* The summary may count an EXPIRE that no element goes by any more, and does not say which element
+ * has which expiry of its own. In one leaf that is cheap to find out. */
 static struct ormap_times times_of(const struct collection *copy) {
     const struct btree_child top = collection_top(copy, TREE_ELEMENTS);
     struct ormap_times times = {NEVER, 0};
-    bool has_expiries = false;
+    bool has_expiries = copy->summary.own.first_ms != NEVER;
     for (size_t i = 0; top.count > 0 && i < copy->clock.count; i++) {
         const struct ormap_context *context = &copy->clock.items[i].context;
         const struct ormap_times some = ormap_summary_expiry(&top, context);

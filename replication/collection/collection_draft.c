@@ -47,6 +47,13 @@ static enum rd_err highest_vector(struct arena *arena, const struct ormap_slices
     return err;
 }
 
+/* btree_apply stops at the first node that it lacks, which would take one attempt for each. */
+static void ask_for_paths(const struct btree *tree, const struct btree_edit *edits, size_t count) {
+    struct resp_slice unused;
+    for (size_t i = 0; i < count; i++)
+        (void)btree_find(tree, edits[i].range.low, &unused);
+}
+
 enum rd_err version_draft_edit(struct version_draft *draft, enum collection_tree tree,
                                const struct btree_edit *edits, size_t count) {
     struct collection *version = &draft->version;
@@ -60,6 +67,8 @@ enum rd_err version_draft_edit(struct version_draft *draft, enum collection_tree
     if (err == RD_OK)
         err = btree_apply(&reader.trees[tree], edits, count,
                           tree == TREE_ELEMENTS ? &summarizer : NULL, &update);
+    if (err == RD_EAGAIN && tree == TREE_SCORES)
+        ask_for_paths(&reader.trees[tree], edits, count);
     if (err == RD_OK)
         err = add_rows(version, update.rows, update.count);
     if (err == RD_OK) {

@@ -202,30 +202,50 @@ static enum rd_err join_whole(struct joining *joining, const struct collection *
     return err;
 }
 
+static bool is_ahead(const struct collection *a, const struct collection *b) {
+    return ormap_slices_cover(&a->clock, &b->clock) && !ormap_slices_cover(&b->clock, &a->clock);
+}
+
+/* No husk yields to another: neither has elements to prolong. */
 static enum rd_err join_husk(struct joining *joining, const struct collection *husk) {
     const struct collection *copy = joining->copy;
     struct collection *next = NULL;
-    if (husk_yields(husk, &copy->clock))
+    enum rd_err err = RD_OK;
+    if (copy->form == COLLECTION_HUSK ? is_ahead(copy, husk) : husk_yields(husk, &copy->clock))
         return RD_OK;
-    if (ormap_slices_cover(&husk->clock, &copy->clock) && !has_same_clock(husk, copy) &&
-        copy->roots[TREE_BACKLOG].len == 0) {
-        const enum rd_err err = collection_reduce(husk, COLLECTION_HUSK, &next);
+    if (is_ahead(husk, copy) && copy->roots[TREE_BACKLOG].len == 0) {
+        err = collection_reduce(husk, COLLECTION_HUSK, &next);
         return go_on(joining, err, next);
     }
-    enum rd_err err = collection_drop_elements(husk, &next);
-    if (err == RD_OK)
-        err = join_whole(joining, next);
+    if (copy->form == COLLECTION_HUSK) {
+        err = collection_drop_elements(copy, &next);
+        err = go_on(joining, err, next);
+    }
+    if (err != RD_OK || (err = collection_drop_elements(husk, &next)) != RD_OK)
+        return err;
+    err = join_whole(joining, next);
     collection_unref(next);
     return err;
 }
 
-static enum collection_lack compare_with_head(const struct collection *copy,
-                                              const struct collection *head) {
-    if (!ormap_slices_cover(&copy->clock, &head->clock) || head->roots[TREE_BACKLOG].len > 0)
-        return LACKS_WRITES;
-    return has_same_clock(copy, head) && copy->summary.digest != head->summary.digest
-               ? LACKS_EQUAL
-               : LACKS_NOTHING;
+/* A husk yields before it asks, so that it is sent the elements that it has given up. A clock that
+ * is covered is joined, since its EXPIREs may differ. */
+static enum rd_err join_head(struct joining *joining, const struct collection *head) {
+    struct collection *next = NULL;
+    enum rd_err err = RD_OK;
+    if (joining->copy->form == COLLECTION_HUSK && husk_yields(joining->copy, &head->clock)) {
+        err = open_husk(joining->copy, &head->clock, &next);
+        err = go_on(joining, err, next);
+    }
+    const bool covers = ormap_slices_cover(&joining->copy->clock, &head->clock);
+    if (err == RD_OK && covers)
+        err = join_part(joining, &head->clock);
+    if (!covers || head->roots[TREE_BACKLOG].len > 0)
+        joining->lack = LACKS_WRITES;
+    else if (has_same_clock(joining->copy, head) &&
+             joining->copy->summary.digest != head->summary.digest)
+        joining->lack = LACKS_EQUAL;
+    return err;
 }
 
 static enum rd_err join_any(struct joining *joining, const struct collection *from) {
@@ -235,10 +255,7 @@ static enum rd_err join_any(struct joining *joining, const struct collection *fr
         return RD_OK;
     if (from->form == COLLECTION_HUSK)
         return join_husk(joining, from);
-    if (collection_is_whole(from))
-        return join_whole(joining, from);
-    joining->lack = compare_with_head(joining->copy, from);
-    return RD_OK;
+    return collection_is_whole(from) ? join_whole(joining, from) : join_head(joining, from);
 }
 
 enum rd_err collection_join(struct collection *into, const struct collection *from,

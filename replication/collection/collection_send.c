@@ -132,7 +132,7 @@ static enum rd_err add_backlog(struct piece *piece) {
     for (size_t bytes = 0; err == RD_OK && rank < count; rank++) {
         struct ormap_slices slices;
         err = btree_at(tree, &cursor, rank, &entry);
-        if (err == RD_OK && bytes >= piece->enough_bytes) {
+        if (err == RD_OK && bytes > 0 && bytes >= piece->enough_bytes) {
             piece->from = entry.key;
             return RD_OK;
         }

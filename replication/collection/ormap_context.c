@@ -58,6 +58,9 @@ static enum rd_err join_expiries(struct arena *arena, const struct ormap_context
     bool has_right = ormap_expiry_next(&right_rest, &right);
     while (has_left || has_right) {
         const int order = has_left && has_right ? compare(&left, &right) : has_right - has_left;
+        /* One side may have forgotten an actor that the EXPIRE saw. */
+        if (order == 0 && vector_join(arena, right.saw, left.saw, &left.saw) != RD_OK)
+            return RD_ENOMEM;
         if (order == 0 || (order < 0 && !vector_has(b->vector, &left.dot)))
             at = put_expiry(at, &left);
         if (order > 0 && !vector_has(a->vector, &right.dot))

@@ -99,17 +99,21 @@ static enum rd_err join_elements(struct join *join, const struct ormap_context *
 }
 
 /* Subtrees that a new EXPIRE has seen only in part are written again: their summaries still have
- * the times that it replaces. `saw`: as in struct ormap_expiry. */
+ * the times that it replaces. An inner node is written only with a leaf, so its first one always
+ * is. `saw`: as in struct ormap_expiry. */
 static enum rd_err refresh_summaries(struct join *join, const struct ormap_slice *mine,
                                      struct resp_slice saw) {
     struct btree_walk walk;
     enum rd_err err = RD_OK;
+    bool is_first = false;
     btree_walk_begin(&walk, &join->map->tree, mine->range);
     while (err == RD_OK && btree_walk_next(&walk)) {
         struct ormap_slice same = {.range = walk.part};
-        if (walk.child.count == 0 ||
-            vector_covers_meet(saw, walk.child.mark, mine->context.vector) ||
-            !enter_leaf(join, &walk, &err))
+        if (!is_first && (walk.child.count == 0 ||
+                          vector_covers_meet(saw, walk.child.mark, mine->context.vector)))
+            continue;
+        is_first = !enter_leaf(join, &walk, &err);
+        if (is_first)
             continue;
         err = ormap_slice_fill(join->arena, &same, &walk.leaf, walk.first, walk.end);
         if (err == RD_OK)
@@ -132,10 +136,13 @@ static bool brings_concurrent_expiry(const struct ormap_context *mine,
 
 /* ---- ranges ---------------------------------------------------------------------------------- */
 
-/* Between equal vectors the elements are joined, which mends copies that differ by a fault. */
-static bool is_ahead(const struct ormap_context *mine, const struct ormap_context *theirs) {
+/* Slices that are behind are passed over, or each would have all newer leaves read. Where that
+ * costs nothing they are joined: it mends a removal that took no dot. So are equal vectors. */
+static bool is_outdated(const struct join *join, const struct ormap_context *mine,
+                        const struct ormap_context *theirs) {
     return vector_covers(mine->vector, theirs->vector) &&
-           !resp_slice_equal(mine->vector, theirs->vector);
+           !resp_slice_equal(mine->vector, theirs->vector) &&
+           btree_top(&join->map->tree).height > 0;
 }
 
 static enum rd_err join_range(struct join *join, const struct ormap_slice *mine,
@@ -145,7 +152,7 @@ static enum rd_err join_range(struct join *join, const struct ormap_slice *mine,
     enum rd_err err = RD_OK;
     if (!ormap_slice_fits(theirs, context.vector)) {
         join->update.has_gap = true;
-    } else if (!is_ahead(&mine->context, &theirs->context)) {
+    } else if (!is_outdated(join, &mine->context, &theirs->context)) {
         err = ormap_context_join(join->arena, &mine->context, &theirs->context, &context);
         if (err == RD_OK && theirs->is_full)
             err = join_elements(join, &mine->context, theirs);

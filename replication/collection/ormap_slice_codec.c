@@ -10,7 +10,6 @@
  * So a delta has its context and its two marks once, and each changed name once. */
 #include "replication/collection/ormap_slice.h"
 
-#include "replication/collection/element_key.h"
 #include "replication/collection/ormap_bytes.h"
 #include "replication/collection/ormap_sibling.h"
 
@@ -159,7 +158,7 @@ static enum rd_err take_elements(struct arena *arena, struct resp_slice *rest, u
         element->key = slice->range.low;
         if (!((flags & IS_ONE_NAME) || take_string(rest, &element->key)) ||
             (i > 0 && resp_slice_compare(elements[i - 1].key, element->key) >= 0) ||
-            !element_key_is_valid(element->key) || !take_string(rest, &element->value) ||
+            !is_canonical_key(element->key) || !take_string(rest, &element->value) ||
             !ormap_siblings_are_valid(element->value, slice->mark))
             return RD_EPROTO;
     }

@@ -43,24 +43,44 @@ void object_set_collection(struct object *object, struct collection *collection)
 
 /* ---- joins ----------------------------------------------------------------------------------- */
 
-/* Merges the strings, and takes over `joined` as the collection, also on error. */
+/* The decoder does not compare the slices of a delta or a backlog with the vector of their object.
+ * Error: RD_EPROTO. */
+static enum rd_err check_clock(const struct object *into, const struct object *from,
+                               const struct ormap_slices *clock) {
+    struct dot dot;
+    for (size_t i = 0; i < clock->count; i++) {
+        const struct resp_slice vector = clock->items[i].context.vector;
+        for (size_t at = 0; at < vector.len;)
+            if (dot_read(vector.data, vector.len, &at, &dot) != RD_OK ||
+                !(version_covers(&from->version, &dot) || version_covers(&into->version, &dot)))
+                return RD_EPROTO;
+    }
+    return RD_OK;
+}
+
+static uint64_t digest_of(const struct object *object) {
+    return object->collection != NULL ? collection_digest(object->collection) : 0;
+}
+
+/* Merges the strings, and takes over `joined` as the collection, also on error. A new version is a
+ * change even with the same digest: its scores may have been built. */
 static enum rd_err finish_join(struct object *into, const struct object *from,
                                struct collection *joined, struct object_merge_result *result) {
-    struct object ours = *into, theirs = *from;
-    ours.collection = theirs.collection = NULL;
-    const enum rd_err err = object_merge_siblings(&ours, &theirs, result);
+    struct collection *old = into->collection;
+    struct object theirs = *from;
+    into->collection = theirs.collection = NULL;
+    enum rd_err err = check_clock(into, from, &joined->clock);
+    if (err == RD_OK)
+        err = object_merge_siblings(into, &theirs, result);
     if (err != RD_OK) {
+        into->collection = old;
         collection_unref(joined);
         return err;
     }
-    const uint64_t before = into->collection != NULL ? collection_digest(into->collection) : 0;
-    ours.collection = into->collection;
-    *into = ours;
     object_set_collection(into, joined);
-    const uint64_t after = into->collection != NULL ? collection_digest(into->collection) : 0;
-    result->changed |= after != before;
-    result->from_behind |=
-        after != (from->collection != NULL ? collection_digest(from->collection) : 0);
+    result->changed |= into->collection != old;
+    result->from_behind |= !object_is_delta(from) && digest_of(into) != digest_of(from);
+    collection_unref(old);
     return RD_OK;
 }
 
