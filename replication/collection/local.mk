@@ -46,6 +46,10 @@ check_PROGRAMS += tests/unit/check_ormap_histories
 tests_unit_check_ormap_histories_SOURCES = tests/unit/check_ormap_histories.c $(ORMAP_RIG)
 tests_unit_check_ormap_histories_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 
+check_PROGRAMS += tests/unit/check_ormap_versions
+tests_unit_check_ormap_versions_SOURCES = tests/unit/check_ormap_versions.c $(ORMAP_RIG)
+tests_unit_check_ormap_versions_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+
 EXTRA_PROGRAMS += tests/fuzz/fuzz_ormap
 tests_fuzz_fuzz_ormap_LDADD = $(UP_TO_VALUES)
 tests_fuzz_fuzz_ormap_LDFLAGS = $(FUZZ_LDFLAGS)

@@ -1,148 +1,176 @@
-/* The decoders of slices and heads. Whatever they accept encodes to something that they accept
- * again, and can be joined, read, purged, incremented and sent on. A second join changes nothing,
- * and a repair makes an equal copy.
+/* Objects that have a collection, in all its forms. Whatever the decoder accepts can be merged,
+ * joined, read, purged, incremented and sent on; and what comes of that is accepted again. A repair
+ * makes an equal copy.
  *
- * The input is two lists of slices; its first byte is the length of the first one. All of it is
- * tried as a head, too, with the right checksum. */
-#include "replication/collection/ormap.h"
-
+ * The input is two objects, each without its format byte and checksum, and a request for a piece of
+ * a repair. Its first four bytes are the lengths of the objects. */
 #include "base/bounds.h"
 #include "base/hash.h"
-#include "replication/collection/btree_memory.h"
-#include "replication/version/bytes.h"
+#include "replication/collection/ormap_bytes.h"
+#include "replication/values/object_elements.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static const struct btree_shape shape = {4096, 2};
+#define FORMAT_COLLECTION 5
 
-struct copy {
-    struct arena *arena;
-    struct btree_memory memory;
-    struct blob *head;
-    struct ormap map;
-};
+/* Nothing is ever settled: each version has its nodes from its bases. */
+static const struct tree_access access = {.shape = {COLLECTION_NODE_BYTES, 2}, .unused_id = 1};
 
 static void must(enum rd_err err) {
     assert(err == RD_OK);
 }
 
-static void copy_init(struct copy *copy, struct arena *arena) {
-    *copy = (struct copy){.arena = arena};
-    btree_memory_init(&copy->memory);
-    must(ormap_open(arena, (struct resp_slice){0}, &copy->memory.pager, shape, &copy->map));
+static bool take_object(struct resp_slice *rest, size_t len, struct object *out) {
+    struct resp_slice body = {0};
+    (void)take_bytes(rest, least(len, rest->len), &body);
+    uint8_t *row = malloc(1 + body.len + sizeof(uint64_t));
+    assert(row != NULL);
+    row[0] = FORMAT_COLLECTION;
+    uint8_t *end = put_bytes(row + 1, body);
+    end = put_word(end, hash_xxh64(row, 1 + body.len, 0));
+    const enum rd_err err = object_decode(row, (size_t)(end - row), out);
+    free(row);
+    return err == RD_OK;
 }
 
-static void copy_free(struct copy *copy) {
-    btree_memory_free(&copy->memory);
-    blob_unref(copy->head);
-}
-
-/* They are encoded and decoded on the way. Returns whether the copy has changed. */
-static bool take(struct copy *copy, const struct ormap_slices *slices) {
+/* What a peer makes of it. */
+static struct object sent(const struct object *object) {
     struct buf frame = {0};
-    struct ormap_slices decoded = {0};
-    struct ormap_update update = {0};
-    must(ormap_slices_encode(slices, &frame));
-    must(ormap_slices_decode(copy->arena, resp_slice_of(&frame), &decoded));
-    must(ormap_join(&copy->map, &decoded, &update));
-    const bool has_changed = update.head != NULL;
-    if (has_changed) {
-        const struct resp_slice head = {update.head->bytes, update.head->len};
-        assert(ormap_head_is_valid(head));
-        must(btree_memory_commit(&copy->memory, &update.nodes));
-        blob_unref(copy->head);
-        copy->head = blob_ref(update.head);
-        must(ormap_open(copy->arena, head, &copy->memory.pager, shape, &copy->map));
-    }
-    ormap_update_free(&update);
+    struct object decoded = {0};
+    must(object_encode(object, &frame));
+    must(object_decode(buf_data(&frame), buf_len(&frame), &decoded));
+    assert(object_digest(&decoded) == object_digest(object));
     buf_free(&frame);
-    return has_changed;
+    return decoded;
 }
 
-/* One that has not written yet, whatever the input claims. */
-static struct actor new_actor(const struct ormap *map) {
-    struct actor actor = {.incarnation = 2};
-    for (size_t i = 0; i < map->clock.count;) {
-        const bool is_known = vector_get(map->clock.items[i].context.vector, &actor) > 0;
-        actor.epoch += is_known;
-        i = is_known ? 0 : i + 1;
-    }
-    return actor;
+static void check_encoding(const struct object *object) {
+    struct object decoded = sent(object);
+    object_free(&decoded);
 }
 
-static void use(struct copy *copy) {
-    const struct actor actor = new_actor(&copy->map);
+/* Nodes that a head from elsewhere names are missing, which is damage. */
+static void read_all(const struct object *object) {
+    struct collection_reader reader;
+    struct collection_shown shown = {0};
     struct btree_cursor cursor = {0};
-    struct btree_entry element = {0};
-    struct ormap_slices delta = {0};
+    struct btree_entry element;
     uint8_t room[AMOUNT_TEXT_BYTES];
-    for (uint64_t rank = 0; rank < btree_top(&copy->map.tree).count; rank++) {
-        must(btree_at(&copy->map.tree, &cursor, rank, &element));
-        (void)ormap_siblings_value(element.value, rank % 2, room);
-    }
-    const struct ormap_change change = {ORMAP_INCREMENT, .name = element.key, .step.low = 1};
-    const struct ormap_write write = {.actor = actor,
+    if (object->collection == NULL)
+        return;
+    (void)collection_early_ms(object->collection);
+    (void)object_newest_stamp(object);
+    collection_read(object->collection, &access, &reader);
+    enum rd_err err = collection_show(&reader, &shown);
+    for (uint64_t i = 0; err == RD_OK && i < shown.count; i++)
+        if ((err = btree_at(reader.trees, &cursor, shown.first_rank + i, &element)) == RD_OK)
+            (void)ormap_siblings_value(element.value, i % 2, room);
+    assert(err == RD_OK || err == RD_ECORRUPT);
+}
+
+/* A delta may name writes that the vector of its object lacks. */
+static void join(struct object *into, const struct object *from, enum gap_policy policy) {
+    const enum rd_err err = object_join(into, from, &access, policy, NULL);
+    assert(err == RD_OK || err == RD_EPROTO);
+    check_encoding(into);
+    read_all(into);
+}
+
+static void write_to(struct object *object) {
+    const struct increment increment = increment_whole(1);
+    struct collection *copy = NULL, *purged = NULL, *written = NULL;
+    struct collection_reader reader;
+    struct btree_entry first = {0};
+    struct dot dot = {.counter = 1};
+    while (version_get(&object->version, &dot.actor) > 0)
+        dot.actor.epoch++;
+    must(object_collection(object, &copy));
+    must(collection_purge(copy, &dot, 100, &access, &purged));
+    collection_read(purged, &access, &reader);
+    if (btree_top(reader.trees).count > 0)
+        must(btree_at(reader.trees, &(struct btree_cursor){0}, 0, &first));
+    const struct ormap_change change = {ORMAP_INCREMENT, first.key, resp_slice_text("12345678"),
+                                        .increment = &increment};
+    const struct ormap_write write = {.dot = {dot.actor, 3},
                                       .stamp = 1,
                                       .changes = &change,
-                                      .count = 1,
-                                      .key_expires_ms = ormap_expires_ms(&copy->map)};
-    must(ormap_write(copy->arena, &copy->map, &write, &delta));
-    take(copy, &delta);
-    must(ormap_purge(copy->arena, &copy->map, &actor, 2, 100, &delta));
-    take(copy, &delta);
+                                      .count = first.key.len > 0,
+                                      .key_expires_ms = collection_expires_ms(purged),
+                                      .is_agreed = true};
+    must(collection_write(purged, element_key_kind(first.key), &write, &access, &written));
+    must(version_advance(&object->version, &write.dot));
+    object_set_collection(object, written);
+    check_encoding(object);
+    collection_unref(purged);
+    collection_unref(copy);
 }
 
-static void try_slices(struct arena *arena, struct resp_slice first, struct resp_slice second) {
-    struct ormap_slices lists[2] = {{0}}, hint;
-    struct ormap_diff all = {0};
-    struct copy copy, other;
-    if (ormap_slices_decode(arena, first, &lists[0]) != RD_OK ||
-        ormap_slices_decode(arena, second, &lists[1]) != RD_OK)
-        return;
-    copy_init(&copy, arena);
-    copy_init(&other, arena);
+static void repair_from(const struct object *object) {
+    struct object other = {0};
+    struct buf position = {0};
+    do {
+        const struct collection_query query = {{0}, resp_slice_of(&position), 1};
+        struct object piece = {0};
+        struct buf next = {0};
+        must(object_diff(object, &query, &access, &piece, &next));
+        struct object decoded = sent(&piece);
+        join(&other, &decoded, GAP_STOPS);
+        buf_free(&position);
+        position = next;
+        object_free(&decoded);
+        object_free(&piece);
+    } while (buf_len(&position) > 0);
+    const struct collection *copy = object->collection;
+    assert(copy == NULL || copy->form != COLLECTION_COPY || copy->summary.kinds == 0 ||
+           copy->roots[TREE_BACKLOG].len > 0 ||
+           other.collection->summary.digest == copy->summary.digest);
+    object_free(&other);
+}
+
+/* `request`: its position as a string, and a clock. */
+static void answer(const struct object *object, struct resp_slice request) {
+    struct collection_query query = {.enough_bytes = 100};
+    struct object piece = {0};
+    struct buf next = {0};
+    (void)take_string(&request, &query.position);
+    query.clock = request;
+    const enum rd_err err = object_diff(object, &query, &access, &piece, &next);
+    assert(err == RD_OK || err == RD_EPROTO);
+    if (err == RD_OK)
+        check_encoding(&piece);
+    object_free(&piece);
+    buf_free(&next);
+}
+
+static void merge_without_a_store(const struct object sides[2]) {
+    struct object merged = {0};
     for (size_t i = 0; i < 2; i++) {
-        take(&copy, &lists[i]);
-        const bool has_changed_again = take(&copy, &lists[i]);
-        assert(!has_changed_again);
+        const enum rd_err err = object_merge(&merged, &sides[i], NULL);
+        assert(err == RD_OK || err == RD_EPROTO);
+        read_all(&sides[i]);
+        read_all(&merged);
     }
-    must(ormap_diff(arena, &copy.map, &other.map.clock, (struct resp_slice){0}, SIZE_MAX, &all));
-    take(&other, &all.slices);
-    assert(ormap_digest(&other.map) == ormap_digest(&copy.map));
-    if (ormap_slices_merge(arena, &lists[0], &lists[1], &hint) == RD_OK)
-        take(&other, &hint);
-    use(&copy);
-    copy_free(&copy);
-    copy_free(&other);
-}
-
-static void try_head(struct arena *arena, struct resp_slice bytes) {
-    struct btree_memory memory;
-    struct ormap map;
-    uint8_t *head = arena_alloc(arena, bytes.len + sizeof(uint64_t));
-    assert(head != NULL);
-    memcpy(head, bytes.data, bytes.len);
-    bytes_put_u64(head + bytes.len, hash_xxh64(head, bytes.len, 0));
-    bytes = (struct resp_slice){head, bytes.len + sizeof(uint64_t)};
-    btree_memory_init(&memory);
-    if (!ormap_head_is_valid(bytes) ||
-        ormap_open(arena, bytes, &memory.pager, shape, &map) != RD_OK)
-        return;
-    const struct actor actor = new_actor(&map);
-    struct ormap_slices delta;
-    const enum rd_err err = ormap_purge(arena, &map, &actor, 1, ormap_expires_ms(&map) + 1, &delta);
-    assert(err == RD_OK || err == RD_ECORRUPT);
-    (void)ormap_digest(&map);
+    object_free(&merged);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
-    if (size == 0)
+    struct resp_slice rest = {data, size}, lengths;
+    struct object sides[2] = {0};
+    if (!take_bytes(&rest, 4, &lengths))
         return 0;
-    struct arena arena = {0};
-    const size_t len = least(data[0], size - 1);
-    try_slices(&arena, (struct resp_slice){data + 1, len},
-               (struct resp_slice){data + 1 + len, size - 1 - len});
-    try_head(&arena, (struct resp_slice){data, size});
-    arena_free(&arena);
+    bool is_any = take_object(&rest, data[0] | data[1] << 8, &sides[0]);
+    is_any |= take_object(&rest, data[2] | data[3] << 8, &sides[1]);
+    for (enum gap_policy policy = GAP_STOPS; is_any && policy <= GAP_IS_TAKEN; policy++) {
+        struct object copy = {0};
+        join(&copy, &sides[0], policy);
+        join(&copy, &sides[1], policy);
+        answer(&copy, rest);
+        repair_from(&copy);
+        write_to(&copy);
+        object_free(&copy);
+    }
+    merge_without_a_store(sides);
+    object_free(&sides[0]);
+    object_free(&sides[1]);
     return 0;
 }

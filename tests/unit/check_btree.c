@@ -1,4 +1,4 @@
-/* replication/values/btree: trees of all shapes against an array; what a change reads and writes;
+/* replication/collection/btree: trees of all shapes against an array; what a change reads and writes;
  * rows that are missing or damaged; memory that runs out. */
 #include "replication/collection/btree.h"
 
@@ -28,6 +28,7 @@ struct rig {
     struct blob *root;
     unsigned loads, failing_load; /* the one with that number fails; 0: none */
     size_t writes;
+    struct btree_range damaged; /* what on_damage was told */
 
     unsigned size;
     char (*keys)[KEY_BYTES + 1];
@@ -47,10 +48,14 @@ static enum rd_err load(struct btree_pager *pager, uint64_t number, struct blob 
     return rig->memory.pager.load(&rig->memory.pager, number, out);
 }
 
+static void on_damage(struct btree_pager *pager, struct btree_range range) {
+    ((struct rig *)pager)->damaged = range;
+}
+
 static struct rig *rig_new(unsigned size, struct btree_shape shape) {
     struct rig *rig = calloc(1, sizeof *rig);
     MUST(rig != NULL);
-    *rig = (struct rig){.pager.load = load,
+    *rig = (struct rig){.pager = {.load = load, .on_damage = on_damage},
                         .tree = {.pager = &rig->pager, .shape = shape},
                         .size = size,
                         .keys = calloc(size, sizeof *rig->keys),
@@ -112,7 +117,7 @@ static void edit(struct rig *rig, unsigned first, unsigned end, unsigned step, s
 }
 
 static enum rd_err try_commit(struct rig *rig) {
-    static const struct btree_summarizer summarizer = {summarize, NULL};
+    static const struct btree_summarizer summarizer = {.summarize = summarize};
     struct btree_update update = {0};
     rig->loads = 0;
     enum rd_err err = btree_apply(&rig->tree, rig->edits, rig->edit_count, &summarizer, &update);
@@ -151,7 +156,7 @@ static size_t check_subtree(struct rig *rig, const struct btree_child *child, un
     MUST(node.row == NULL ||
          btree_node_is_valid((struct resp_slice){node.row->bytes, node.row->len}));
     MUST(node.count <= most(rig->tree.shape.node_entries, node.height > 0 ? 3 : 0));
-    MUST(child->bytes <= rig->tree.shape.node_bytes || node.count <= (node.height > 0 ? 3 : 1));
+    MUST(child->bytes <= rig->tree.shape.node_bytes || node.count <= (node.height > 0 ? 15 : 1));
     for (uint32_t i = 0; node.height > 0 && i < node.count; i++) {
         const struct btree_child below = btree_node_child(&node, i);
         MUST(i > 0 || resp_slice_equal(below.range.low, child->range.low));
@@ -334,8 +339,8 @@ START_TEST(an_old_row_is_noticed_and_its_range_named) {
         .rows = &old, .count = 1, .last_number = rig->pager.last_number};
     MUST(btree_memory_commit(&rig->memory, &lost_write) == RD_OK);
     ck_assert_int_eq(btree_find(&rig->tree, key_of(rig, 20), &value), RD_ECORRUPT);
-    ck_assert(resp_slice_equal(rig->pager.failed.low, leaf_with(rig, 20).range.low));
-    ck_assert(resp_slice_equal(rig->pager.failed.high, leaf_with(rig, 20).range.high));
+    ck_assert(resp_slice_equal(rig->damaged.low, leaf_with(rig, 20).range.low));
+    ck_assert(resp_slice_equal(rig->damaged.high, leaf_with(rig, 20).range.high));
     ck_assert_int_eq(btree_find(&rig->tree, key_of(rig, 30), &value), RD_OK);
     blob_unref(old.row);
     rig_free(rig);

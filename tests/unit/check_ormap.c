@@ -4,7 +4,6 @@
 
 #include "tests/lib/oom.h"
 #include "tests/lib/run.h"
-#include "tests/unit/must.h"
 #include "tests/unit/ormap_rig.h"
 
 #define MANY 20000
@@ -26,18 +25,19 @@ static void end(void) {
 }
 
 static uint64_t count_of(struct replica *replica) {
-    const struct ormap map = replica_map(replica);
-    return btree_top(&map.tree).count;
+    return btree_top(replica_tree(replica, TREE_ELEMENTS)).count;
 }
 
 static uint64_t digest_of(struct replica *replica) {
-    const struct ormap map = replica_map(replica);
-    return ormap_digest(&map);
+    return object_digest(&replica->object);
 }
 
 static uint64_t expiry_of(struct replica *replica) {
-    const struct ormap map = replica_map(replica);
-    return ormap_expires_ms(&map);
+    return collection_expires_ms(replica_copy(replica));
+}
+
+static struct resp_slice key_of(const char *name) {
+    return rig_key(rig, KIND_LIST, name);
 }
 
 static void exchange(void) {
@@ -49,23 +49,21 @@ static void exchange(void) {
 /* Writes the names 00000, 00001 and so on. */
 static struct resp_slice fill(struct replica *replica, unsigned count, uint64_t key_expires_ms) {
     struct ormap_change *changes = arena_calloc(&rig->arena, count, sizeof *changes);
-    char *names = arena_calloc(&rig->arena, count, NAME_BYTES);
-    MUST(changes != NULL && names != NULL);
-    for (unsigned i = 0; i < count; i++, names += NAME_BYTES) {
-        snprintf(names, NAME_BYTES, "%05u", i % 100000);
-        changes[i] =
-            (struct ormap_change){ORMAP_PUT, resp_slice_text(names), .value = resp_slice_text("1")};
+    char name[NAME_BYTES];
+    MUST(changes != NULL);
+    for (unsigned i = 0; i < count; i++) {
+        snprintf(name, sizeof name, "%05u", i % 100000);
+        changes[i] = (struct ormap_change){ORMAP_PUT, key_of(name), .value = resp_slice_text("1")};
     }
-    return replica_write(replica, (struct ormap_write){.changes = changes,
-                                                       .count = count,
-                                                       .clears = true,
-                                                       .key_expires_ms = key_expires_ms});
+    return replica_write(
+        replica, KIND_LIST,
+        (struct ormap_write){
+            .changes = changes, .count = count, .clears = true, .key_expires_ms = key_expires_ms});
 }
 
 static void fill_two(uint64_t key_expires_ms) {
     ck_assert(replica_take(two, fill(one, MANY, key_expires_ms)));
-    const struct ormap map = replica_map(two);
-    ck_assert_uint_eq(btree_top(&map.tree).height, HEIGHT);
+    ck_assert_uint_eq(btree_top(replica_tree(two, TREE_ELEMENTS)).height, HEIGHT);
 }
 
 /* ---- what readers see ------------------------------------------------------------------------ */
@@ -103,11 +101,11 @@ START_TEST(of_concurrent_values_the_newer_is_shown) {
 END_TEST
 
 START_TEST(the_key_has_the_newest_expiry) {
-    struct ormap_change change = {ORMAP_PUT, resp_slice_text("new"), .value = resp_slice_text("1")};
+    struct ormap_change change = {ORMAP_PUT, key_of("new"), .value = resp_slice_text("1")};
     fill(one, 1, 100);
     ck_assert_uint_eq(expiry_of(one), 100);
     exchange();
-    replica_write(one,
+    replica_write(one, KIND_LIST,
                   (struct ormap_write){
                       .changes = &change, .count = 1, .sets_expiry = true, .key_expires_ms = 300});
     two->clock_stamp = 100;
@@ -126,20 +124,19 @@ START_TEST(the_digest_is_of_the_contents_and_not_of_the_tree) {
     const struct resp_slice delta = fill(one, 50, 0);
     rig->shape = RIG_TINY;
     replica_take(two, delta);
-    ck_assert(one->memory.count == 0 && two->memory.count > 25);
+    ck_assert(one->row_count == 0 && two->row_count > 25);
     ck_assert_uint_eq(digest_of(one), digest_of(two));
     three->actor = one->actor; /* a fault: the same clock with other elements */
     fill(three, 49, 0);
     ck_assert_uint_ne(digest_of(one), digest_of(three));
-    ck_assert_uint_eq(replica_repair(three, one), 0);
-    replica_take(one, replica_diff(three, NULL, &(struct resp_slice){0}, SIZE_MAX));
+    ck_assert_int_eq(replica_join(one, replica_head(three), GAP_STOPS), LACKS_EQUAL);
+    replica_repair(three, one);
     ck_assert_uint_eq(digest_of(one), digest_of(three));
 }
 END_TEST
 
 static bool covers(struct replica *replica, struct replica *other) {
-    const struct ormap left = replica_map(replica), right = replica_map(other);
-    return ormap_slices_cover(&left.clock, &right.clock);
+    return ormap_slices_cover(&replica_copy(replica)->clock, &replica_copy(other)->clock);
 }
 
 START_TEST(a_clock_covers_another_only_in_all_ranges) {
@@ -153,11 +150,10 @@ END_TEST
 /* ---- increments ------------------------------------------------------------------------------ */
 
 static unsigned sibling_count(struct replica *replica, const char *name) {
-    const struct ormap map = replica_map(replica);
     struct resp_slice siblings = {0};
     struct ormap_sibling sibling;
     unsigned count = 0;
-    MUST(btree_find(&map.tree, resp_slice_text(name), &siblings) == RD_OK);
+    MUST(btree_find(replica_tree(replica, TREE_ELEMENTS), key_of(name), &siblings) == RD_OK);
     while (ormap_sibling_next(&siblings, &sibling))
         count++;
     return count;
@@ -194,6 +190,59 @@ START_TEST(increments_without_reports_are_limited) {
 }
 END_TEST
 
+/* Adds a fraction to "n" as Redis does, whose reply is `shown`. */
+static void add_real(struct replica *replica, enum increment_from from, long double step,
+                     const char *shown) {
+    struct increment increment = increment_real(step, strtold(shown, NULL));
+    const struct ormap_change change = {ORMAP_INCREMENT, key_of("n"), resp_slice_text(shown),
+                                        .increment = &increment};
+    increment.from = from;
+    replica_write(replica, KIND_LIST, (struct ormap_write){.changes = &change, .count = 1});
+}
+
+/* The large step swallows the digits of the small one in Redis, and so it does here. */
+START_TEST(fractions_show_what_their_writer_has_replied) {
+    replica_put(one, "n", "0.1");
+    add_real(one, INCREMENT_FROM_READ, 1e20L, "100000000000000000000");
+    add_real(one, INCREMENT_FROM_READ, -1e20L, "0");
+    exchange();
+    ck_assert_str_eq(replica_show(two), "n=0");
+    replica_put(one, "n", "10");
+    exchange();
+    add_real(one, INCREMENT_FROM_READ, 0.5L, "10.5");
+    add_real(two, INCREMENT_FROM_READ, 0.25L, "10.25");
+    exchange();
+    ck_assert_str_eq(replica_show(one), "n=10.75");
+}
+END_TEST
+
+/* One transaction sets or removes a counter that holds 100, and increments it. */
+START_TEST(an_increment_may_follow_a_change_of_the_same_write) {
+    replica_put(one, "n", "100");
+    exchange();
+    add_real(one, _i == 0 ? INCREMENT_FROM_WRITTEN : INCREMENT_FROM_NOTHING, 2,
+             _i == 0 ? "7" : "2");
+    replica_add(two, "n", 10);
+    exchange();
+    ck_assert_str_eq(replica_show(two), _i == 0 ? "n=17" : "n=12");
+}
+END_TEST
+
+START_TEST(increments_of_ended_actors_become_one_value) {
+    for (unsigned i = 0; i <= ORMAP_FOREIGN_INCREMENTS; i++) {
+        replica_add(one, "n", 1);
+        replica_restart(one, false);
+    }
+    exchange();
+    one->is_agreed = two->is_agreed = true;
+    replica_add(one, "n", 10);
+    ck_assert_uint_eq(sibling_count(one, "n"), 2);
+    replica_add(two, "n", 100); /* it makes such a value too */
+    exchange();
+    ck_assert_str_eq(replica_show(one), "n=115");
+}
+END_TEST
+
 /* ---- costs ----------------------------------------------------------------------------------- */
 
 START_TEST(a_write_costs_a_path_and_a_short_delta) {
@@ -201,10 +250,10 @@ START_TEST(a_write_costs_a_path_and_a_short_delta) {
     const struct resp_slice delta = replica_put(one, "10000", "2");
     two->loads = 0;
     ck_assert(replica_take(two, delta));
-    ck_assert_uint_le(delta.len, 80);
+    ck_assert_uint_le(delta.len, 120);
     ck_assert_uint_le(two->loads, 2 * HEIGHT); /* to join, and to write */
-    const struct blob *head = two->head;
-    ck_assert(replica_take(two, delta) && two->head == head);
+    two->written = 0;
+    ck_assert(replica_take(two, delta) && two->written == 0);
     two->loads = 0;
     ck_assert(replica_take(two, replica_expire(one, 100)));
     ck_assert_uint_eq(two->loads, 0);
@@ -213,20 +262,20 @@ END_TEST
 
 /* DEL, trimming and expiry, at a replica that has added something meanwhile. */
 START_TEST(what_is_removed_is_not_read) {
-    const struct ormap_change trim = {ORMAP_REMOVE_RANGE, .high = resp_slice_text("19990")};
+    const struct ormap_change trim = {ORMAP_REMOVE_RANGE, .high = key_of("19990")};
     fill_two(0);
     replica_put(two, "10000+", "1");
     one->loads = two->loads = 0;
     if (_i == 2)
         replica_take(two, replica_expire(one, 100));
-    replica_take(two, _i == 0 ? replica_delete(one)
-                      : _i == 1
-                          ? replica_write(one, (struct ormap_write){.changes = &trim, .count = 1})
-                          : replica_purge(one, 101));
+    replica_take(two, _i == 0   ? replica_delete(one)
+                      : _i == 1 ? replica_write(one, KIND_LIST,
+                                                (struct ormap_write){.changes = &trim, .count = 1})
+                                : replica_purge(one, 101));
     ck_assert_uint_le(one->loads, _i == 1 ? 3 * HEIGHT : 0);
-    ck_assert_uint_le(two->loads, 5 * HEIGHT);
+    ck_assert_uint_le(two->loads, 6 * HEIGHT);
     ck_assert_uint_eq(count_of(two), _i == 1 ? 11 : 1);
-    ck_assert_uint_le(two->memory.count, 2 * HEIGHT);
+    ck_assert_uint_le(two->row_count, 2 * HEIGHT);
 }
 END_TEST
 
@@ -240,13 +289,14 @@ START_TEST(an_old_removal_that_comes_again_reads_nothing) {
 END_TEST
 
 START_TEST(summaries_lead_to_what_has_expired) {
-    const struct ormap_change change = {ORMAP_PUT, resp_slice_text("10000"), .expires_ms = 150};
+    const struct ormap_change change = {ORMAP_PUT, key_of("10000"), .expires_ms = 150};
     fill_two(100);
     replica_expire(one, 200); /* what the elements have inherited counts no more */
-    replica_write(one, (struct ormap_write){.changes = &change, .count = 1, .key_expires_ms = 200});
+    replica_write(one, KIND_LIST,
+                  (struct ormap_write){.changes = &change, .count = 1, .key_expires_ms = 200});
     one->loads = 0;
     ck_assert(replica_purge(one, 150).len == 0 && one->loads == 0);
-    ck_assert_uint_le(replica_purge(one, 151).len, 120);
+    ck_assert_uint_le(replica_purge(one, 151).len, 160);
     ck_assert(one->loads <= 3 * HEIGHT && count_of(one) == MANY - 1);
 }
 END_TEST
@@ -260,7 +310,7 @@ START_TEST(a_repair_sends_what_differs) {
     ck_assert_uint_le(one->loads, 3 * HEIGHT);
     ck_assert_uint_eq(digest_of(one), digest_of(two));
     ck_assert_uint_eq(replica_repair(one, two), 0);
-    ck_assert_uint_eq(replica_map(two).clock.count, 1);
+    ck_assert_uint_eq(replica_copy(two)->clock.count, 1);
 }
 END_TEST
 
@@ -268,8 +318,11 @@ END_TEST
 
 static enum rd_err send_slices(struct ormap_slice *items, size_t count) {
     struct ormap_slices decoded;
-    return ormap_slices_decode(&rig->arena, rig_encode(rig, &(struct ormap_slices){items, count}),
-                               &decoded);
+    struct buf bytes = {0};
+    MUST(ormap_slices_encode(&(struct ormap_slices){items, count}, &bytes) == RD_OK);
+    const enum rd_err err = ormap_slices_decode(&rig->arena, resp_slice_of(&bytes), &decoded);
+    buf_free(&bytes);
+    return err;
 }
 
 START_TEST(malformed_slices_are_refused) {
@@ -289,78 +342,74 @@ START_TEST(malformed_slices_are_refused) {
     bad[5].mark = later.items[0].context.vector;   /* the vector does not cover it */
     bad[6].context.expiries = later.items[0].context.expiries;
     bad[7].context.vector.len--;
-    bad[8].context.stamp = UINT64_MAX;
+    bad[8].elements =
+        (struct btree_entry[]){{resp_slice_text("\3wrong hash"), elements[0].value}, elements[1]};
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)
         ck_assert_msg(send_slices(&bad[i], 1) == RD_EPROTO, "case %zu", i);
 }
 END_TEST
 
-START_TEST(a_damaged_head_is_refused) {
-    fill(one, 3, 0);
-    for (size_t at = 0; at < one->head->len; at++) {
-        MUST(!ormap_head_is_valid((struct resp_slice){one->head->bytes, at}));
-        one->head->bytes[at] ^= 1;
-        MUST(!ormap_head_is_valid((struct resp_slice){one->head->bytes, one->head->len}));
-        one->head->bytes[at] ^= 1;
-    }
+START_TEST(a_delta_beyond_the_vector_of_its_object_is_refused) {
+    struct object delta = rig_object(replica_put(one, "a", "1")), into = {0};
+    delta.version.entries[0].counter--;
+    ck_assert_int_eq(object_join(&into, &delta, replica_access(two), GAP_STOPS, NULL), RD_EPROTO);
+    ck_assert(object_is_empty(&into));
+    object_free(&delta);
 }
 END_TEST
 
-/* A write, a purge and a repair become one hint, which is sent and joined. `*sum`: of the head. */
-static enum rd_err use_everything(struct arena *arena, const struct ormap *map,
-                                  const struct ormap *other, uint64_t *sum) {
-    const struct ormap_change changes[] = {{ORMAP_PUT, .name = resp_slice_text("00003")},
-                                           {ORMAP_INCREMENT, .name = resp_slice_text("00007")}};
-    const struct ormap_write write = {.actor = one->actor,
-                                      .stamp = 99,
-                                      .changes = changes,
-                                      .count = 2,
-                                      .sets_expiry = true,
-                                      .reports = &map->clock,
-                                      .report_count = 1};
-    struct ormap_slices slices = {0}, purge = {0};
-    struct ormap_diff diff = {0};
-    struct ormap_update update = {0};
-    struct buf frame = {0};
-    enum rd_err err = ormap_write(arena, map, &write, &slices);
-    err = err != RD_OK ? err : ormap_purge(arena, map, &three->actor, 99, 101, &purge);
-    err = err != RD_OK
-              ? err
-              : ormap_diff(arena, map, &other->clock, (struct resp_slice){0}, SIZE_MAX, &diff);
-    err = err != RD_OK ? err : ormap_slices_merge(arena, &slices, &purge, &slices);
-    err = err != RD_OK ? err : ormap_slices_merge(arena, &diff.slices, &slices, &slices);
-    err = err != RD_OK ? err : ormap_slices_encode(&slices, &frame);
-    err = err != RD_OK ? err : ormap_slices_decode(arena, resp_slice_of(&frame), &slices);
-    err = err != RD_OK ? err : ormap_join(other, &slices, &update);
+/* A write, a purge and the pieces of a repair go to `two`, and the write to a hint. */
+static enum rd_err use_everything(const struct tree_access *access[2],
+                                  const struct ormap_write *write, uint64_t *sum) {
+    const struct collection_query query = {replica_copy(two)->encoded_clock, {0}, SIZE_MAX};
+    const struct dot purger = {three->actor, 1};
+    struct collection *made[8] = {0}, *copy = replica_copy(one);
+    enum collection_lack lack;
+    struct buf next = {0};
+    enum rd_err err = collection_write(copy, KIND_ZSET, write, access[0], &made[0]);
+    err = err != RD_OK ? err : collection_purge(made[0], &purger, 101, access[0], &made[1]);
+    err = err != RD_OK ? err : collection_export(made[1], copy, &made[2]);
+    err = err != RD_OK ? err : collection_diff(copy, &query, access[0], &made[3], &next);
+    for (unsigned i = 0; i < 2 && err == RD_OK; i++)
+        err = collection_join(i == 0 ? replica_copy(two) : made[4], made[3 - i], access[1],
+                              GAP_STOPS, &made[4 + i], &lack);
+    err = err != RD_OK ? err : collection_clear(made[5], (struct resp_slice){0}, &made[6]);
     if (err == RD_OK)
-        *sum = btree_node_checksum((struct resp_slice){update.head->bytes, update.head->len});
-    ormap_update_free(&update);
-    buf_free(&frame);
+        err = collection_join(replica_copy(two), made[2], access[1], GAP_IS_KEPT, &made[7], &lack);
+    if (err == RD_OK)
+        *sum = collection_digest(made[5]) + collection_digest(made[6]);
+    for (size_t i = 0; i < sizeof made / sizeof(struct collection *); i++)
+        collection_unref(made[i]);
+    buf_free(&next);
     return err;
 }
 
-/* The arena is filled so far that each of the first allocations from it needs a new chunk once. */
+static void put_member(struct replica *replica, char letter, uint64_t expires_ms) {
+    const struct ormap_change change = {ORMAP_PUT, rig_key(rig, KIND_ZSET, (char[]){letter, 0}),
+                                        resp_slice_text("12345678"), .expires_ms = expires_ms};
+    replica_write(replica, KIND_ZSET, (struct ormap_write){.changes = &change, .count = 1});
+}
+
 START_TEST(lack_of_memory_is_an_error_and_no_other_result) {
+    const struct increment increment = increment_whole(1);
+    const struct ormap_change change = {ORMAP_INCREMENT, rig_key(rig, KIND_ZSET, "c"),
+                                        resp_slice_text("87654321"), .increment = &increment};
+    struct ormap_write write = {.changes = &change, .count = 1, .sets_expiry = true};
     uint64_t expected = 0, sum = 0;
     rig->shape = RIG_TINY;
-    replica_take(two, fill(one, 12, 0));
-    replica_expire(one, 100);
-    replica_put(two, "00005", "2");
-    replica_add(one, "00007", 1);
-    replica_add(one, "00007", 1);
-    const struct ormap map = replica_map(one), other = replica_map(two);
-    MUST(use_everything(&rig->arena, &map, &other, &expected) == RD_OK);
-    for (unsigned used = 0; used < 250; used += test_is_slow() ? 25 : 1) {
-        enum rd_err err = RD_ENOMEM;
-        for (unsigned n = 1; err != RD_OK && (used == 0 || n < 8); n++) {
-            struct arena arena = {0};
-            for (unsigned i = 0; i < used; i++)
-                MUST(arena_alloc(&arena, 1) != NULL);
-            oom_fail_at(n);
-            err = use_everything(&arena, &map, &other, &sum);
-            MUST(oom_stop() ? err == RD_ENOMEM : err == RD_OK && sum == expected);
-            arena_free(&arena);
-        }
+    for (char letter = 'a'; letter < 'm'; letter++)
+        put_member(one, letter, letter % 4 == 0 ? 100 : 0);
+    exchange();
+    put_member(one, 'x', 0);
+    put_member(two, 'y', 0);
+    replica_prepare(one, &one->object, &write);
+    const struct tree_access *access[] = {replica_access(one), replica_access(two)};
+    MUST(use_everything(access, &write, &expected) == RD_OK);
+    for (unsigned n = 1, has_failed = true; has_failed; n++) {
+        oom_fail_at(n);
+        const enum rd_err err = use_everything(access, &write, &sum);
+        has_failed = oom_stop();
+        MUST(err == RD_OK ? sum == expected : has_failed && err == RD_ENOMEM);
     }
 }
 END_TEST
@@ -377,13 +426,16 @@ int main(void) {
     tcase_add_test(tcase, a_clock_covers_another_only_in_all_ranges);
     tcase_add_test(tcase, increments_that_all_have_are_folded);
     tcase_add_loop_test(tcase, increments_without_reports_are_limited, 0, 4);
+    tcase_add_test(tcase, fractions_show_what_their_writer_has_replied);
+    tcase_add_loop_test(tcase, an_increment_may_follow_a_change_of_the_same_write, 0, 2);
+    tcase_add_test(tcase, increments_of_ended_actors_become_one_value);
     tcase_add_test(tcase, a_write_costs_a_path_and_a_short_delta);
     tcase_add_loop_test(tcase, what_is_removed_is_not_read, 0, 3);
     tcase_add_test(tcase, an_old_removal_that_comes_again_reads_nothing);
     tcase_add_test(tcase, summaries_lead_to_what_has_expired);
     tcase_add_test(tcase, a_repair_sends_what_differs);
     tcase_add_test(tcase, malformed_slices_are_refused);
-    tcase_add_test(tcase, a_damaged_head_is_refused);
+    tcase_add_test(tcase, a_delta_beyond_the_vector_of_its_object_is_refused);
     tcase_add_test(tcase, lack_of_memory_is_an_error_and_no_other_result);
     suite_add_tcase(suite, tcase);
     return test_run(suite);

@@ -1,7 +1,6 @@
 /* replication/collection: the shortest history for each way in which slices, marks and folding can go
  * wrong. A test is named after the fault that it would show. Leaves have two elements. */
 #include "tests/lib/run.h"
-#include "tests/unit/must.h"
 #include "tests/unit/ormap_rig.h"
 
 #define SIX "a=0 b=0 c=0 d=0 e=0 f=0"
@@ -27,8 +26,10 @@ static void repair_all(void) {
 
 static void all_come_to(const char *shown) {
     repair_all();
-    for (unsigned i = 0; i < RIG_REPLICAS; i++)
+    for (unsigned i = 0; i < RIG_REPLICAS; i++) {
         ck_assert_str_eq(replica_show(&rig->replicas[i]), shown);
+        replica_check(&rig->replicas[i]);
+    }
 }
 
 static void put_each(struct replica *replica, const char *letters, const char *value) {
@@ -80,7 +81,7 @@ START_TEST(repair_raises_the_whole_clock) {
     struct resp_slice name = {0};
     put_each(one, "abcdef", "0");
     replica_take(two, replica_diff(one, two, &name, 1));
-    ck_assert(name.len > 0 && !replica_take(two, replica_map(one).encoded_clock));
+    ck_assert(name.len > 0 && !replica_take(two, replica_head(one)));
     replica_repair(two, one);
     all_come_to(SIX);
 }
@@ -134,12 +135,10 @@ START_TEST(leaves_merge_across_vectors) {
     begin_with_six();
     replica_put(one, "d", "1"); /* it is lost */
     replica_take(two, replica_put(one, "c", "1"));
-    replica_write(
-        two,
-        (struct ormap_write){
-            .changes = (struct ormap_change[]){{ORMAP_REMOVE_RANGE, .high = resp_slice_text("c")},
-                                               {ORMAP_REMOVE_RANGE, .name = resp_slice_text("e")}},
-            .count = 2});
+    const struct ormap_change trims[] = {
+        {ORMAP_REMOVE_RANGE, .high = rig_key(rig, KIND_LIST, "c")},
+        {ORMAP_REMOVE_RANGE, .name = rig_key(rig, KIND_LIST, "e")}};
+    replica_write(two, KIND_LIST, (struct ormap_write){.changes = trims, .count = 2});
     replica_repair(two, three);
     ck_assert_str_eq(replica_show(three), "c=1 d=0");
     all_come_to("c=1 d=1");
@@ -254,34 +253,32 @@ END_TEST
 
 /* Each subtree in turn: inner nodes and leaves. */
 START_TEST(damage_keeps_the_vector) {
-    struct ormap_update update = {0};
+    struct collection_reader reader;
     struct btree_walk walk;
     put_each(one, "abcdefghij", "0");
     repair_all();
     const char *before = replica_show(one);
-    const struct ormap map = replica_map(one);
-    btree_walk_begin(&walk, &map.tree, (struct btree_range){0});
+    collection_read(replica_copy(one), replica_access(one), &reader);
+    btree_walk_begin(&walk, &reader.trees[TREE_ELEMENTS], (struct btree_range){0});
     for (int i = 0; btree_walk_next(&walk) && i <= _i; i++)
         MUST(btree_walk_enter(&walk) == RD_OK);
     one->damaged = walk.child.number;
     ck_assert_int_eq(btree_walk_enter(&walk), RD_ECORRUPT);
-    ck_assert_int_eq(ormap_discard(&map, one->pager.failed, &update), RD_OK);
-    replica_commit(one, &update);
+    replica_discard(one);
     ck_assert_str_ne(replica_show(one), before);
     all_come_to(before);
 }
 END_TEST
 
-/* Dropped rows may be erased at any later time. */
+/* Dropped rows may be erased at any later time. The rig refuses to write one of them again. */
 START_TEST(row_number_used_again) {
     put_each(one, "abcdef", "0");
-    const uint64_t last_old = one->pager.last_number;
+    const uint64_t old_id = replica_copy(one)->tree_id;
     replica_delete(one);
+    ck_assert_uint_eq(one->row_count, 0);
     put_each(one, "abcdef", "0");
-    for (uint64_t number = 1; number <= last_old; number++) {
-        one->damaged = number;
-        ck_assert_str_eq(replica_show(one), SIX);
-    }
+    ck_assert_uint_ne(replica_copy(one)->tree_id, old_id);
+    all_come_to(SIX);
 }
 END_TEST
 
