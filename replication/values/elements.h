@@ -1,18 +1,14 @@
 /* What a reader sees of a collection, and what a command changes in it: a hash, set, sorted set,
- * list or stream as elements with names, sorted by name, bytewise.
+ * list or stream as elements with names.
  *
- * Whoever loads a key fills one of what is alive in it, runs the command, and walks over what
- * has changed:
+ * The owner of a key opens them (elements_tree.h), runs commands on them, and writes what has
+ * changed. Made by elements_init they are a collection in memory, as for the result of a union.
  *
- *     elements_init(&e, KIND_HASH, dot_name(&dot));
- *     err = elements_add(&e, name, value, expires_ms);    // for each sibling with a name
- *     ...the command: elements_find, elements_put, elements_remove...
- *     err = elements_error(&e);
- *     if (e.replaced) { ...all that was there is gone... }
- *     for (i = 0; i < elements_change_count(&e); i++) {
- *         const struct element *change = elements_change_at(&e, i);    // put, or removed
- *     }
- *     elements_free(&e);
+ * They have the order of their keys (collection/element_key.h): hashes, sets and sorted sets that
+ * of a hash of the name, lists and streams that of the name. Each access costs O(log n).
+ *
+ * What cannot be read counts as absent, or is shown as an empty element, and elements_error says
+ * why. So a command need not check each call, but no loop may depend on making progress then.
  *
  * What the elements of each kind are:
  *
@@ -56,6 +52,13 @@ struct ranks;
 struct score_orders;
 
 struct elements;
+struct elements_state;
+
+/* No more can be added. Two sides of a partition can both reach it, and still be counted. */
+#define ELEMENTS_MOST INT32_MAX
+
+/* Of the elements that were last returned, so many are valid. */
+#define ELEMENTS_BORROWED 4
 
 /* A search of a list for a value, from one of its ends. */
 struct list_search {
@@ -140,17 +143,20 @@ struct elements {
     uint64_t unique; /* given from outside: no other write has it. For positions of lists */
     uint64_t writer; /* likewise: this write has seen all earlier ones with that number; 0: none */
     bool alone;      /* likewise: there is no other node, whose removal a write could meet */
-    bool replaced;   /* elements_clear was called: the changes begin after it */
-    bool copied;     /* set by a command that takes them all, to be stored under another key */
-    bool examined;   /* set by any command that works on them as a collection */
-    bool consumed;   /* elements_clear came after that: they may have gone elsewhere first */
-    uint32_t seeds;  /* so many have been given out */
+    bool has_gaps; /* likewise: the replica has only a part of some write, so some may be missing */
+    bool replaced; /* elements_clear was called: the changes begin after it */
+    bool copied;   /* set by a command that takes them all, to be stored under another key */
+    bool examined; /* set by any command that works on them as a collection */
+    bool consumed; /* elements_clear came after that: they may have gone elsewhere first */
+    uint32_t seeds;                 /* so many have been given out */
     struct elements_source *source; /* borrowed: it has more of them; or NULL */
     struct score_orders *orders;    /* see score_orders_offer; or NULL */
     uint64_t key_hash;              /* for them */
     struct rank_changes *reordered; /* see elements_follow_order; or NULL */
     struct elements_effort effort;
-    /* The rest is private to elements.c. */
+    bool has_trees; /* false: they are those of an old row (elements_old.h) */
+    /* The rest is private. */
+    struct elements_state *state; /* in `bytes`; or NULL */
     struct element_index living, changes;
     struct bundle *bundle;  /* a reference: what has not been looked at yet is in there; or NULL */
     struct floors *floors;  /* of the counters in the bundle, in `bytes`; or NULL */
@@ -169,6 +175,9 @@ struct elements {
 /* Makes `*elements` (overwritten) an empty collection. Nothing is allocated. */
 void elements_init(struct elements *elements, enum kind kind, uint64_t unique);
 
+/* The same, with `has_trees`. */
+void elements_init_trees(struct elements *elements, enum kind kind, uint64_t unique);
+
 /* Frees all; `elements` is empty and usable again. It may be zeroed. */
 void elements_free(struct elements *elements);
 
@@ -177,11 +186,11 @@ void elements_free(struct elements *elements);
 /* How many elements there are. */
 uint32_t elements_count(const struct elements *elements);
 
-/* False if it is known without a search that none of those at hand has an expiry of its own. */
-bool elements_may_expire(const struct elements *elements);
+/* No element expires by an expiry of its own before this; 0: none has one. */
+uint64_t elements_first_expiry_ms(const struct elements *elements);
 
-/* The element with that index, by name; asserts index < elements_count. Borrowed until the next
- * change; what its slices point to stays until elements_free. */
+/* The element with that index; asserts index < elements_count. Borrowed until the next change, and
+ * see ELEMENTS_BORROWED; what its slices point to stays until elements_free. */
 const struct element *elements_at(const struct elements *elements, uint32_t index);
 
 /* For those who draw by chance, which reads far less of a large collection. `drawn`: `count` random
@@ -202,8 +211,8 @@ static inline uint64_t elements_next_seed(struct elements *elements) {
  * have to be read first. Then elements_error is set, and the command will be computed again. */
 bool elements_have_all(const struct elements *elements);
 
-/* The same before elements_at is called for `count` indexes from `first` on. Of a long list only
- * these are read. It holds until the next such call, also while elements among them come and go. */
+/* The same before elements_at is called for `count` indexes from `first` on. All nodes that they
+ * need are asked for at once. */
 bool elements_have_range(const struct elements *elements, uint32_t first, uint32_t count);
 
 /* The same for the order of a sorted set that has a source with `rank`; then `*out` is filled. */
@@ -212,9 +221,11 @@ bool elements_have_ranks(const struct elements *elements, struct ranks *out);
 /* The element of that name, or NULL. Borrowed likewise, and only until the next call. */
 const struct element *elements_find(const struct elements *elements, struct resp_slice name);
 
-/* The index of the first element whose name is not below `name`; elements_count if there is
- * none. */
+/* How many elements come before the one of that name, which need not be there. */
 uint32_t elements_index(const struct elements *elements, struct resp_slice name);
+
+/* Of a hash, set or sorted set: how many have an element_name_hash below `hash`. */
+uint32_t elements_index_of_hash(const struct elements *elements, uint64_t hash);
 
 /* The difference of elements_index of `to` and of `from`, which is not above it. Looks only at the
  * elements in between. */
@@ -224,7 +235,7 @@ uint32_t elements_between(const struct elements *elements, struct resp_slice fro
 /* Adds an element, or writes the one of that name anew: also where it is the same as before,
  * since a write that meets a concurrent removal is to win. Borrows the bytes until
  * elements_free: those of the command live long enough, others go through elements_keep. Errors:
- * RD_ENOMEM, RD_ETOOBIG (4 billion elements), see elements_error. */
+ * RD_ENOMEM, RD_ETOOBIG (ELEMENTS_MOST), see elements_error. */
 enum rd_err elements_put(struct elements *elements, struct resp_slice name, struct resp_slice value,
                          uint64_t expires_ms);
 
@@ -240,6 +251,9 @@ enum rd_err elements_increment(struct elements *elements, struct resp_slice name
 
 /* Removes the element of that name; false if there is none. */
 bool elements_remove(struct elements *elements, struct resp_slice name);
+
+/* Removes `count` elements from the index `first` on, without reading them. */
+void elements_remove_range(struct elements *elements, uint32_t first, uint32_t count);
 
 /* Removes all, whatever is there, also what this node has not been shown: what SET and DEL do.
  * The kind is free then. */
@@ -298,9 +312,14 @@ bool elements_are_those_of_bundle(const struct elements *elements);
  * them is to be used. */
 enum rd_err elements_error(const struct elements *elements);
 
-/* Each name that was put or removed, once, by name. What came and went again between two looks
- * is not told. Borrowed until the next change. */
+/* How many elements were put, and how many elements or ranges removed. What came and went again is
+ * not counted. */
 uint32_t elements_change_count(const struct elements *elements);
+
+/* The last element, if it has been put; else NULL. Borrowed until the next change. */
+const struct element *elements_last_put(const struct elements *elements);
+
+/* Only without `has_trees`: each such change, by name. Borrowed until the next change. */
 const struct element *elements_change_at(const struct elements *elements, uint32_t index);
 
 /* True if there is such a change, or they have been cleared. False of NULL. */
@@ -312,7 +331,7 @@ static inline bool elements_have_changed(const struct elements *elements) {
 uint32_t elements_change_place(const struct elements *elements, const struct element *change,
                                const struct bundle *bundle, bool *found);
 
-/* Forgets what has changed, as after it was stored. */
+/* Forgets what has changed, as after it was stored. Not for elements that were opened. */
 void elements_settle(struct elements *elements);
 
 #endif

@@ -1,20 +1,201 @@
-/* See elements_tree.h. */
+/* From a collection to elements, and from their edits to a write. See elements_tree.h. */
 #include "replication/values/elements_tree.h"
+
+#include "replication/values/elements_state.h"
+
+/* ---- opening --------------------------------------------------------------------------------- */
+
+/* The version is never stored or sent, so neither its dot nor the id of its tree matter. Without
+ * an id it would not keep the nodes that it changes. */
+static enum rd_err purge_privately(struct collection *copy, const struct tree_access *access,
+                                   uint64_t now_ms, struct collection **out) {
+    const struct dot dot = {.actor = {.incarnation = UINT64_MAX}, .counter = 1};
+    struct tree_access private_access = *access;
+    private_access.unused_id = UINT64_MAX;
+    return collection_purge(copy, &dot, now_ms, &private_access, out);
+}
+
+static bool has_gaps(const struct collection *copy) {
+    return copy->clock.count > 0 &&
+           !collection_has_vector(copy, copy->clock.items[0].context.vector);
+}
+
+static enum rd_err open_collection(struct collection *copy, const struct tree_access *access,
+                                   uint64_t now_ms, struct elements *out) {
+    struct elements_state *state = elements_need_state(out);
+    struct collection_shown shown;
+    if (state == NULL)
+        return RD_ENOMEM;
+    enum rd_err err = RD_OK;
+    if (collection_has_expired_part(copy, now_ms))
+        err = purge_privately(copy, access, now_ms, &state->collection);
+    else
+        state->collection = collection_ref(copy);
+    if (err != RD_OK)
+        return err;
+    collection_read(state->collection, access, &state->reader);
+    if ((err = collection_show(&state->reader, &shown)) != RD_OK)
+        return err;
+    if (shown.count >= UINT32_MAX)
+        return RD_ETOOBIG;
+    const uint64_t first_expiry_ms = state->collection->summary.own.first_ms;
+    struct element_base *base = &state->by_name.base;
+    out->kind = state->kind = base->kind = shown.kind;
+    base->tree = &state->reader.trees[TREE_ELEMENTS];
+    base->first_rank = shown.first_rank;
+    base->count = (uint32_t)shown.count;
+    out->has_gaps = has_gaps(copy);
+    state->first_expiry_ms = first_expiry_ms != UINT64_MAX ? first_expiry_ms : 0;
+    return RD_OK;
+}
 
 enum rd_err elements_open(const struct object *object, const struct tree_access *access,
                           uint64_t now_ms, uint64_t unique, struct elements *out) {
-    (void)access, (void)now_ms;
-    elements_init(out, KIND_STRING, unique);
-    return object->collection == NULL ? RD_OK : RD_EREFUSED;
+    elements_init_trees(out, KIND_STRING, unique);
+    const struct sibling *winner =
+        object->collection != NULL ? object_winner(object, now_ms) : NULL;
+    if (winner == NULL || !kind_is_collection(winner->kind))
+        return RD_OK;
+    const enum rd_err err = open_collection(object->collection, access, now_ms, out);
+    elements_note(out, err);
+    return err;
 }
 
 const struct collection *elements_collection(const struct elements *elements) {
-    (void)elements;
-    return NULL;
+    const struct elements_state *state = elements->state;
+    return state != NULL && state->by_name.base.kind != KIND_STRING ? state->collection : NULL;
+}
+
+/* ---- writes that have arrived in part -------------------------------------------------------- */
+
+static bool is_covered_everywhere(const struct collection *version, const struct dot *dot) {
+    const struct ormap_slices none = {0};
+    struct ormap_overlay at = {.left_list = &version->clock, .right_list = &none};
+    while (ormap_overlay_next(&at))
+        if (!vector_has(at.left.context.vector, dot))
+            return false;
+    return true;
+}
+
+bool elements_is_behind_gap(const struct elements *elements, uint32_t index) {
+    if (!elements->has_gaps || elements_collection(elements) == NULL ||
+        index >= elements_count(elements))
+        return false;
+    struct elements_state *state = elements_state(elements);
+    const struct overlay_slot slot = overlay_slot_at(&state->by_name, index);
+    struct btree_entry entry;
+    struct ormap_sibling sibling;
+    if (slot.edit != NULL ||
+        !elements_check(elements, element_base_entry(&state->by_name.base, slot.rank, &entry)))
+        return false;
+    while (ormap_sibling_next(&entry.value, &sibling))
+        if (!is_covered_everywhere(state->collection, &sibling.dot))
+            return true;
+    return false;
+}
+
+/* ---- listing changes ------------------------------------------------------------------------- */
+
+struct lister {
+    struct elements_state *state;
+    struct arena *arena;
+    struct ormap_change *changes;
+    size_t count;
+    uint32_t end_rank; /* in the base, behind the last change */
+};
+
+static struct resp_slice key_of(const struct lister *lister, const struct ordered_element *at) {
+    uint8_t *room = arena_alloc(lister->arena, SCORE_BYTES + at->element.name.len);
+    return room != NULL ? ordered_element_key(lister->state->kind, at, room)
+                        : (struct resp_slice){0};
+}
+
+static enum rd_err append(struct lister *lister, struct ormap_change change, uint32_t rank,
+                          uint32_t removed) {
+    change.adjoins = lister->count > 0 && lister->end_rank == rank;
+    lister->changes[lister->count++] = change;
+    lister->end_rank = rank + removed;
+    return change.name.data != NULL ? RD_OK : RD_ENOMEM;
+}
+
+static enum rd_err list_put(struct lister *lister, const struct element_edit *edit) {
+    const struct element *put = &edit->put.element;
+    const struct ormap_change change = {.kind =
+                                            put->increment != NULL ? ORMAP_INCREMENT : ORMAP_PUT,
+                                        .name = key_of(lister, &edit->put),
+                                        .value = put->value,
+                                        .increment = put->increment,
+                                        .expires_ms = put->expires_ms};
+    return append(lister, change, edit->rank, edit->removed);
+}
+
+static enum rd_err list_removed_names(struct lister *lister, uint32_t rank, uint32_t count) {
+    const struct ordered_element *all = lister->state->by_name.base.array;
+    enum rd_err err = RD_OK;
+    for (uint32_t i = rank; i < rank + count && err == RD_OK; i++)
+        err = append(lister,
+                     (struct ormap_change){.kind = ORMAP_REMOVE, .name = key_of(lister, &all[i])},
+                     i, 1);
+    return err;
+}
+
+/* Reads only the first and the last of them. */
+static enum rd_err list_removal(struct lister *lister, uint32_t rank, uint32_t count) {
+    struct element_base *base = &lister->state->by_name.base;
+    struct btree_entry first, last;
+    if (base->array != NULL)
+        return list_removed_names(lister, rank, count);
+    const enum rd_err first_err = element_base_entry(base, rank, &first);
+    const enum rd_err err = element_base_entry(base, rank + count - 1, &last);
+    if (first_err != RD_OK || err != RD_OK)
+        return first_err != RD_OK ? first_err : err;
+    struct ormap_change change = {.kind = ORMAP_REMOVE, .name = first.key};
+    if (count > 1) {
+        change.kind = ORMAP_REMOVE_RANGE;
+        change.high = (struct resp_slice){arena_copy(lister->arena, last.key.data, last.key.len),
+                                          last.key.len + 1};
+        if (change.high.data == NULL)
+            return RD_ENOMEM;
+    }
+    return append(lister, change, rank, count);
+}
+
+/* Lists edit `*number` with the removals that continue it, and moves `*number` behind them. */
+static enum rd_err list_next(struct lister *lister, uint32_t *number) {
+    const struct edit_list *edits = &lister->state->by_name.edits;
+    const struct element_edit *edit = edit_list_at(edits, (*number)++);
+    uint32_t count = edit->removed;
+    if (edit->puts)
+        return list_put(lister, edit);
+    for (; *number < edit_list_sums(edits).edits; ++*number) {
+        const struct element_edit *next = edit_list_at(edits, *number);
+        if (next->puts || next->rank != edit->rank + count)
+            break;
+        count += next->removed;
+    }
+    return list_removal(lister, edit->rank, count);
 }
 
 enum rd_err elements_list_changes(const struct elements *elements, struct arena *arena,
                                   struct ormap_change **changes, size_t *count) {
-    (void)elements, (void)arena, (void)changes, (void)count;
-    return RD_EREFUSED;
+    struct lister lister = {.state = elements_state(elements), .arena = arena};
+    if (elements_change_count(elements) == 0) {
+        *changes = NULL;
+        *count = 0;
+        return RD_OK;
+    }
+    const struct overlay *overlay = &lister.state->by_name;
+    const struct edit_sums sums = edit_list_sums(&overlay->edits);
+    const size_t most = (size_t)sums.edits + (overlay->base.array != NULL ? sums.removed : 0);
+    lister.changes = arena_alloc(arena, most * sizeof *lister.changes);
+    enum rd_err result = lister.changes != NULL ? RD_OK : RD_ENOMEM;
+    for (uint32_t i = 0; i < sums.edits && (result == RD_OK || result == RD_EAGAIN);) {
+        const enum rd_err err = list_next(&lister, &i);
+        result = err != RD_OK ? err : result;
+    }
+    if (result == RD_OK) {
+        *changes = lister.changes;
+        *count = lister.count;
+    }
+    return result;
 }

@@ -18,8 +18,14 @@ enum rd_err elements_open(const struct object *object, const struct tree_access 
 const struct collection *elements_collection(const struct elements *elements);
 
 /* Lists what has changed, for collection_write. All lies in `arena`, or is borrowed until
- * elements_free. After elements_clear (`replaced`) these are all elements. Error: RD_ENOMEM. */
+ * elements_free. After elements_clear (`replaced`) these are all elements. Only elements
+ * that were opened have removals of ranges, of which the two ends are read. Errors: as in
+ * collection.h. */
 enum rd_err elements_list_changes(const struct elements *elements, struct arena *arena,
                                   struct ormap_change **changes, size_t *count);
+
+/* True if the write of the element with that index, or an earlier write of the same actor, may have
+ * put others that are missing. */
+bool elements_is_behind_gap(const struct elements *elements, uint32_t index);
 
 #endif

@@ -3,6 +3,12 @@
 noinst_LIBRARIES += replication/values/libvalues.a
 replication_values_libvalues_a_SOURCES = \
 	replication/values/object_elements.c replication/values/object_elements.h \
+	replication/values/edit_list.c replication/values/edit_list.h \
+	replication/values/element_base.c replication/values/element_base.h \
+	replication/values/overlay.c replication/values/overlay.h \
+	replication/values/elements_ranks.c replication/values/elements_ranks.h \
+	replication/values/elements_old.c replication/values/elements_old.h \
+	replication/values/elements_state.h \
 	replication/values/elements_tree.c replication/values/elements_tree.h \
 	replication/values/object_upgrade.c replication/values/object_upgrade.h \
 	replication/values/actors.c \
@@ -210,6 +216,9 @@ tests_unit_check_btree_LDFLAGS = $(OOM_LDFLAGS)
 
 check_PROGRAMS += tests/unit/check_vector
 tests_unit_check_vector_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
+
+check_PROGRAMS += tests/unit/check_elements_tree
+tests_unit_check_elements_tree_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
 
 check_PROGRAMS += tests/unit/check_score_order
 tests_unit_check_score_order_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)

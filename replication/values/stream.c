@@ -192,9 +192,8 @@ uint64_t stream_run_of(const struct element *entry) {
 }
 
 bool stream_has_grown(const struct elements *elements) {
-    uint32_t count = elements_change_count(elements);
-    const struct element *last = count > 0 ? elements_change_at(elements, count - 1) : NULL;
-    return last != NULL && !last->removed && last->name.len == STREAM_ID_BYTES;
+    const struct element *last = elements_last_put(elements);
+    return last != NULL && last->name.len == STREAM_ID_BYTES;
 }
 
 bool stream_remove(struct elements *elements, struct stream_id id) {

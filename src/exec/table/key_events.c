@@ -338,17 +338,12 @@ uint64_t key_events_field_expiry(const struct command *row, const struct resp_sl
         return 0;
     }
     bool names_fields = argc > 2 && (row->flags & COMMAND_FAST) != 0; /* HGET, but not HSCAN */
-    if (!names_fields && elements->source != NULL) {
-        return elements->source->first_ms;
+    if (!names_fields) {
+        return elements_first_expiry_ms(elements);
     }
-    if (!names_fields && !elements_may_expire(elements)) {
-        return 0;
-    }
-    size_t count = names_fields ? argc - 2 : elements_count(elements);
     uint64_t first_ms = 0;
-    for (size_t i = 0; i < count; i++) {
-        const struct element *field = names_fields ? elements_find(elements, argv[2 + i])
-                                                   : elements_at(elements, (uint32_t)i);
+    for (size_t i = 2; i < argc; i++) {
+        const struct element *field = elements_find(elements, argv[i]);
         if (field != NULL && field->expires_ms != 0 &&
             (first_ms == 0 || field->expires_ms < first_ms)) {
             first_ms = field->expires_ms;
