@@ -31,7 +31,8 @@ UP_TO_BASE = base/libbase.a $(CRYPTO_LIBS) $(XXHASH_LIBS)
 UP_TO_RESP = resp/libresp.a $(UP_TO_BASE)
 UP_TO_VERSION = replication/version/libversion.a $(UP_TO_RESP)
 UP_TO_COLLECTION = replication/collection/libcollection.a $(UP_TO_VERSION)
-UP_TO_VALUES = replication/values/libvalues.a $(UP_TO_COLLECTION)
+UP_TO_COMPAT = compat/libcompat.a $(UP_TO_COLLECTION)
+UP_TO_VALUES = replication/values/libvalues.a $(UP_TO_COMPAT)
 UP_TO_CORE = replication/core/libcore.a $(UP_TO_VALUES)
 UP_TO_CLUSTER = replication/cluster/libcluster.a $(UP_TO_CORE)
 UP_TO_REPLICA = replication/replica/libreplica.a $(UP_TO_CLUSTER)
@@ -59,6 +60,7 @@ include base/local.mk
 include resp/local.mk
 include replication/version/local.mk
 include replication/collection/local.mk
+include compat/local.mk
 include replication/values/local.mk
 include replication/core/local.mk
 include replication/cluster/local.mk
@@ -82,7 +84,7 @@ include contrib/local.mk
 include bench/local.mk
 
 # What the server is made of; see configure.ac.
-base/%.o resp/%.o replication/%.o src/exec/%.o src/net/%.o src/server/%.o src/store/%.o: CFLAGS += $(LTO_CFLAGS)
+base/%.o resp/%.o compat/%.o replication/%.o src/exec/%.o src/net/%.o src/server/%.o src/store/%.o: CFLAGS += $(LTO_CFLAGS)
 
 # In a link -fno-lto wins even against a later -flto=auto. tests/linked checks the result.
 %/redynamo-server: NO_LTO =
@@ -99,7 +101,7 @@ src/exec/%.o src/server/%.o src/net/%.o src/tools/%.o src/sim/check%.o src/sim/f
 # besides what it compares with what, by calls that would cost the simulator a third of its speed anywhere else.
 if FUZZERS_ENABLED
 base/%.o replication/%.o: AM_CFLAGS += $(FUZZ_COUNTERS)
-resp/%.o tests/fuzz/%.o src/exec/lua/json_%.o $(FUZZED_DECODERS:.c=.o): AM_CFLAGS += $(FUZZ_CFLAGS)
+resp/%.o compat/%.o tests/fuzz/%.o src/exec/lua/json_%.o $(FUZZED_DECODERS:.c=.o): AM_CFLAGS += $(FUZZ_CFLAGS)
 fuzzers: $(filter tests/fuzz/%,$(EXTRA_PROGRAMS))
 else
 fuzzers:

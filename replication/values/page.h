@@ -9,51 +9,12 @@
 #ifndef RD_REPLICATION_VALUES_PAGE_H
 #define RD_REPLICATION_VALUES_PAGE_H
 
-#include "base/buf.h"
+#include "compat/page_key.h"
 #include "replication/values/database.h"
 #include "replication/values/elements.h"
 
-#define PAGE_HASH_BITS 48 /* few enough for clients that take a cursor for a double */
-#define PAGE_FAN_BITS 4
-#define PAGE_FAN (1u << PAGE_FAN_BITS)
-#define PAGE_MOST_DEPTH (PAGE_HASH_BITS / PAGE_FAN_BITS)
-
-struct page_id {
-    uint8_t kind;   /* one that page_kind_is_paged */
-    uint8_t depth;  /* 0: the root */
-    uint64_t first; /* the lowest hash that belongs to it */
-};
-
-/* True of the kinds of collections that can have pages. */
-static inline bool page_kind_is_paged(unsigned kind) {
-    return kind >= KIND_HASH && kind <= KIND_LIST;
-}
-
 /* The hash of an element's name. It is also its place in the order of HSCAN and its kin. */
 uint64_t page_hash(struct resp_slice name);
-
-/* How many hashes belong to a page at `depth`. */
-static inline uint64_t page_width(unsigned depth) {
-    return UINT64_C(1) << (PAGE_HASH_BITS - depth * PAGE_FAN_BITS);
-}
-
-/* Which child of a page at `depth` < PAGE_MOST_DEPTH the hash belongs to. */
-static inline unsigned page_branch(uint64_t hash, unsigned depth) {
-    return (unsigned)(hash / page_width(depth + 1) % PAGE_FAN);
-}
-
-/* Appends the key of a page of the collection `owner`. Error: RD_ENOMEM. */
-enum rd_err page_key(struct resp_slice owner, struct page_id id, struct buf *out);
-
-/* True if `key` is that of a page; then `*owner` (which borrows it) and `*id` are filled. */
-bool page_parse(struct resp_slice key, struct resp_slice *owner, struct page_id *id);
-
-/* True if `key` is that of a page. */
-static inline bool page_is_key(struct resp_slice key) {
-    struct resp_slice owner;
-    struct page_id id;
-    return database_of(key) == DATABASE_SCRIPTS && page_parse(key, &owner, &id);
-}
 
 /* ---- names of elements ----------------------------------------------------------------------- */
 

@@ -9,7 +9,8 @@
 #include <string.h>
 
 #include "base/hash.h"
-#include "replication/values/page.h"
+#include "compat/page_key.h"
+#include "replication/values/database.h"
 
 #define SLOT_BITS 14
 

@@ -1,0 +1,18 @@
+# compat: reads what release 0.2.0 has stored of collections, and converts it.
+
+noinst_LIBRARIES += compat/libcompat.a
+compat_libcompat_a_SOURCES = \
+	compat/hidden.h \
+	compat/old_bundle.c compat/old_bundle.h \
+	compat/old_counter.c compat/old_counter.h \
+	compat/old_patch.c compat/old_patch.h \
+	compat/old_row.c compat/old_row.h \
+	compat/page.c compat/page.h \
+	compat/page_key.c compat/page_key.h \
+	compat/translate.c compat/translate.h
+
+SHOWN_TEXT = tests/unit/shown_text.c tests/unit/shown_text.h
+
+check_PROGRAMS += tests/unit/check_translate
+tests_unit_check_translate_SOURCES = tests/unit/check_translate.c $(SHOWN_TEXT)
+tests_unit_check_translate_LDADD = $(TEST_LIBS) $(UP_TO_VALUES)
