@@ -81,6 +81,15 @@ static enum rd_err init_self(struct node *node) {
     return RD_OK;
 }
 
+static void init_trees(struct node *node, const struct cluster *cluster) {
+    node->tree_cache.core = &node->core;
+    dropped_trees_init(&node->dropped_trees, &node->tree_cache);
+    node->pulls =
+        (struct pulls){.cluster = *cluster, .own = &node->replica, .kept = &node->hints.copies};
+    node->replica.tree_cache = node->hints.copies.tree_cache = &node->tree_cache;
+    node->replica.pulls = &node->pulls;
+}
+
 static enum rd_err init_parts(struct node *node, const struct node_conf *conf, char reason[256]) {
     struct core *core = &node->core;
     const struct cluster cluster = {.core = core,
@@ -116,6 +125,7 @@ static enum rd_err init_parts(struct node *node, const struct node_conf *conf, c
     node->replica.mirror = copies.mirror;
     scan_jobs_init(&node->scan_jobs, core);
     hints_init(&node->hints, &cluster, &node->replica);
+    init_trees(node, &cluster);
     op_compare_init(&node->compares, &node->co);
     write_queue_init(&node->writes, &node->co, node_take_later, node);
     init_background(node, &cluster, &copies);
@@ -177,10 +187,13 @@ void node_free(struct node **node) {
     leftovers_free(&at->leftovers);
     write_queue_free(&at->writes);
     node_together_free(at);
+    pulls_free(&at->pulls);
     if (at->replica.core != NULL)
         replica_free(&at->replica);
     scan_jobs_free(&at->scan_jobs);
     hints_free(&at->hints);
+    dropped_trees_free(&at->dropped_trees);
+    tree_cache_free(&at->tree_cache);
     op_compare_free(&at->compares);
     coordinator_free(&at->co);
     exchange_free(&at->exchange);
@@ -290,6 +303,7 @@ static bool tell_lost(struct node *node) {
     op_compare_lost(&node->compares, member);
     birth_lost(&node->birth, member);
     hints_lost(&node->hints, member);
+    pulls_lost(&node->pulls, member);
     exchange_lost(&node->exchange, member);
     transfer_lost(&node->transfer, member);
     messages_lost(&node->messages, member);
@@ -382,11 +396,20 @@ static void tick_background(struct node *node) {
 /* Those that the clients' requests have held back go on, for a bit. Hints first: what they bring no exchange has to find. */
 static void next_slice(struct node *node) {
     budget_next_slice(&node->budget, node->core.now.mono_us);
+    pulls_tick(&node->pulls);
     hints_tick(&node->hints);
     if (has_background(node)) {
         exchange_tick(&node->exchange);
         scrub_tick(&node->scrub);
     }
+}
+
+static void tick_trees(struct node *node) {
+    replica_tick(&node->replica);
+    replica_tick(&node->hints.copies);
+    pulls_tick(&node->pulls);
+    if (birth_level(&node->birth) >= LEVEL_TREES)
+        dropped_trees_tick(&node->dropped_trees);
 }
 
 static void read_on(struct node *node) {
@@ -458,6 +481,7 @@ static void on_timer(struct node *node) {
         requests_review(&node->co, peers_take_turned(&node->peers));
         /* Who waits only for the disk, or for the node that a place goes to, has no deadline. */
         replica_give_up(&node->replica, (uint64_t)node->core.conf.request_timeout_ms * 1000);
+        tick_trees(node);
         hints_tick(&node->hints);
         if (has_background(node))
             tick_background(node);
@@ -516,10 +540,22 @@ static void on_scanned(struct node *node, const struct event *event) {
     case SCAN_CENSUS:
         eviction_scanned(&node->eviction, token, err, rows, count, end);
         break;
+    case SCAN_DROPPED:
+        dropped_trees_scanned(&node->dropped_trees, token & SCAN_NUMBER_MASK, err, rows, count,
+                              end);
+        break;
     case SCAN_NOBODY:
         node->core.stats.late_answers++;
         break;
     }
+}
+
+static void on_got(struct node *node, uint64_t token, enum rd_err err, struct blob *value) {
+    if ((token & TREE_CACHE_TOKEN) != 0)
+        tree_cache_got(&node->tree_cache, token, err, value);
+    else
+        replica_got((token & REPLICA_HINT_TOKEN) != 0 ? &node->hints.copies : &node->replica, token,
+                    err, value);
 }
 
 /* Emits the birth's row as part of a batch. */
@@ -583,6 +619,7 @@ static void on_turn_end(struct node *node) {
     size_t first = core->effects->count;
     size_t rows = replica_flush(&node->replica, batch.token, &bytes);
     rows += replica_flush(&node->hints.copies, batch.token, &bytes);
+    rows += dropped_trees_flush(&node->dropped_trees);
     if (core->limit.bytes != 0)
         eviction_note_writes(&node->eviction, first);
     if (expirations_wanted(&node->expirations))
@@ -624,6 +661,8 @@ static void on_stored(struct node *node, uint64_t token, enum rd_err err, bool s
     node_note_store(node, err == RD_OK && batch.sync && !synced ? RD_EIO : err);
     if (batch.users)
         users_stored(&node->users, err == RD_OK);
+    tree_cache_stored(&node->tree_cache, err);
+    dropped_trees_stored(&node->dropped_trees, err);
     replica_stored(&node->replica, token, err);
     replica_stored(&node->hints.copies, token, err);
     owners_on_commit(node->owners);
@@ -703,9 +742,7 @@ static void on_other_event(struct node *node, const struct event *event) {
         peers_moves(&node->peers, event->moves.link);
         break;
     case EV_STORE_GOT:
-        replica_got((event->store_got.token & REPLICA_HINT_TOKEN) != 0 ? &node->hints.copies
-                                                                       : &node->replica,
-                    event->store_got.token, event->store_got.err, event->store_got.value);
+        on_got(node, event->store_got.token, event->store_got.err, event->store_got.value);
         break;
     case EV_STORE_DONE:
         on_stored(node, event->store_done.token, event->store_done.err, event->store_done.synced);
@@ -750,6 +787,8 @@ void node_step(struct node *node, struct instant now, const struct event *event,
     if (!is_inflow)
         owners_flush(node->owners);
     together_join(effects);
+    if (event->kind == EV_TURN_END && node->tree_cache.count > 0)
+        tree_cache_trim(&node->tree_cache);
     node->core.turns += event->kind == EV_TURN_END; /* all that was sent until here leaves now */
     node->core.effects = NULL;
     node->stepping = false;
@@ -791,5 +830,5 @@ bool node_has_dirty_rows(const struct node *node) {
            (!write_queue_is_empty(&node->writes) || must_store_identity(node) ||
             must_store_birth(node) || must_store_users(node) || replica_dirty(&node->replica) ||
             replica_dirty(&node->hints.copies) || scrub_dirty(&node->scrub) ||
-            syncs_wanted(&node->co.syncs));
+            dropped_trees_are_dirty(&node->dropped_trees) || syncs_wanted(&node->co.syncs));
 }

@@ -131,6 +131,11 @@ bool node_glance(struct node *node, struct instant now, struct client_request *r
 bool node_open_collection(struct node *node, struct instant now, struct client_request *request,
                           struct object *out);
 
+/* How to read the object of `key` that node_open_collection has just returned, until the node is
+ * next called. A tree node that memory does not have is not fetched: after RD_EAGAIN, or any other
+ * error, the read is to be submitted as a command. */
+struct tree_access node_tree_access(struct node *node, struct resp_slice key);
+
 /* All frames that were asked for so far leave now, or may. Behind EV_TURN_END that goes without saying. */
 void node_frames_leave(struct node *node);
 

@@ -307,6 +307,9 @@ static enum rd_err dispatch_to_clients(struct node *node, const struct link *lin
     case WIRE_DELAY:
         on_delay(node, link->member, msg);
         return RD_OK;
+    case WIRE_PULL:
+    case WIRE_PULL_ANSWER:
+        return pulls_on_frame(&node->pulls, link->member, msg);
     case WIRE_USAGE:
         return reports_take(&node->eviction.reports, link->member, msg);
     case WIRE_DISK:
@@ -516,6 +519,10 @@ void node_on_replica_answer(struct node *node, const struct replica_answer *answ
     case ASKER_LEFTOVERS:
         leftovers_answer(&node->leftovers, answer);
         break;
+    case ASKER_PULL:
+        pulls_on_replica_answer(&node->pulls, answer);
+        break;
+    case ASKER_SCRUB:
     case ASKER_NONE:
     case ASKER_GATHER:
         break; /* the replica answers neither */

@@ -11,6 +11,7 @@
 
 #include "replication/node_private.h"
 #include "replication/values/bundle.h"
+#include "replication/values/object_elements.h"
 #include "replication/values/slot.h"
 
 /* Finds the row in memory, if it alone may answer the read. */
@@ -62,12 +63,33 @@ bool node_open_collection(struct node *node, struct instant now, struct client_r
     struct peeked_row row;
     assert(node->magic == NODE_MAGIC && !node->stepping && request->op == CLIENT_READ);
     if (!peek_alone(node, now, request, &row) ||
-        (row.bytes.len > 0 && (row.bytes.data[0] != BUNDLE_FORMAT ||
-                               recent_open(&node->replica.recent, &row, out) != RD_OK)))
+        (row.bytes.len > 0 &&
+         ((row.bytes.data[0] != BUNDLE_FORMAT && !object_row_has_collection(row.bytes)) ||
+          recent_open(&node->replica.recent, &row, out) != RD_OK)))
         return false;
+    if (out->collection != NULL && (out->count > 0 || object_has_gaps(out))) {
+        object_free(out);
+        return false;
+    }
     hlc_seen(&node->core.hlc, object_newest_stamp(out));
     budget_note_client(&node->budget, now.mono_us);
     return true;
+}
+
+static enum rd_err peek_tree_node(struct tree_source *source, uint64_t tree_id, uint64_t number,
+                                  struct blob **out) {
+    const struct tree_peeker *peeker = (struct tree_peeker *)source;
+    return tree_cache_load(peeker->cache, NULL,
+                           &(const struct node_name){tree_id, number, peeker->slot}, out);
+}
+
+struct tree_access node_tree_access(struct node *node, struct resp_slice key) {
+    tree_cache_evict(&node->tree_cache);
+    node->peeker =
+        (struct tree_peeker){.source.load = peek_tree_node,
+                             .cache = &node->tree_cache,
+                             .slot = slot_of_key(node->core.conf.partitioner, key.data, key.len)};
+    return tree_cache_access(&node->tree_cache, &node->peeker.source, false);
 }
 
 bool node_read_at_once(struct node *node, struct client_request *request) {

@@ -27,7 +27,9 @@
 #include "replication/rebalance/replace.h"
 #include "replication/rebalance/transfer.h"
 #include "replication/repair/exchange.h"
+#include "replication/replica/dropped_trees.h"
 #include "replication/replica/hints.h"
+#include "replication/replica/pulls.h"
 #include "replication/replica/replica.h"
 #include "replication/requests/coordinator.h"
 #include "replication/requests/op_compare.h"
@@ -97,6 +99,14 @@ struct node {
     struct users users;
     struct replica replica;
     struct hints hints;
+    struct tree_cache tree_cache;
+    struct tree_peeker {
+        struct tree_source source; /* first */
+        struct tree_cache *cache;
+        uint16_t slot;
+    } peeker; /* see node_tree_access */
+    struct dropped_trees dropped_trees;
+    struct pulls pulls;
     struct placement placement;
     struct owners *owners; /* owned */
     struct coordinator co;

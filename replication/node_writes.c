@@ -14,6 +14,7 @@
 #include "replication/requests/together.h"
 #include "replication/values/bundle.h"
 #include "replication/values/delta.h"
+#include "replication/values/object_elements.h"
 
 /* A delta waits for its row only while fewer frames wait for theirs. See also is_clogged. */
 #define MOST_WAITING 16
@@ -231,13 +232,16 @@ struct together_write {
     struct object sent;
     struct hint_owed owed;
     struct blob *delta; /* a reference, of which `sent` is still to be made; or NULL */
+    struct blob *key;   /* a reference */
+    struct replica_join join;
 };
 
 struct together_writes {
     struct together_writes *prev, *next; /* the oldest first */
     uint64_t name;
     uint64_t since_us;
-    bool hints; /* they are kept for others */
+    bool hints;       /* they are kept for others */
+    uint32_t awaited; /* so many of their keys lack nodes, or writes of other replicas */
     size_t count;
     struct together_write items[];
 };
@@ -246,6 +250,7 @@ static void writes_free(struct together_writes *writes) {
     for (size_t i = 0; i < writes->count; i++) {
         object_free(&writes->items[i].sent);
         blob_unref(writes->items[i].delta);
+        blob_unref(writes->items[i].key);
     }
     free(writes);
 }
@@ -313,15 +318,66 @@ static void merge_all(struct node *node, struct together_writes *writes,
         replica_take_back(to, entries[i - 1], err);
 }
 
+/* Tries the joins of collections with nodes, so that none of them has to wait when all are merged.
+ * Errors: RD_EAGAIN: some are awaited; or of replica_join. */
+static enum rd_err try_joins(struct node *node, struct together_writes *writes,
+                             struct replica_entry **entries) {
+    struct replica *to = writes->hints ? &node->hints.copies : &node->replica;
+    const struct asker asker = {.kind = ASKER_TOGETHER, .id = writes->name};
+    enum rd_err err = RD_OK;
+    for (size_t i = 0; i < writes->count && err == RD_OK; i++) {
+        struct together_write *write = &writes->items[i];
+        const struct object *held = replica_held(entries[i]);
+        struct replica_joined joined;
+        if (!object_has_nodes(held) && !object_has_nodes(&write->sent) &&
+            !object_is_delta(&write->sent))
+            continue;
+        err = replica_join(to, entries[i], held, &write->sent, &write->join, &joined);
+        if (err == RD_OK)
+            object_free(&joined.object);
+        if (err == RD_EAGAIN && (err = replica_await(to, entries[i], &asker)) == RD_OK)
+            writes->awaited++;
+    }
+    return err == RD_OK && writes->awaited > 0 ? RD_EAGAIN : err;
+}
+
+/* Error: RD_ENOMEM. */
+static enum rd_err ask_for_copies(struct node *node, const struct together_writes *writes) {
+    const struct asker asker = {.kind = ASKER_TOGETHER, .id = writes->name};
+    struct blob **keys = malloc(writes->count * sizeof(struct blob *));
+    if (keys == NULL)
+        return RD_ENOMEM;
+    for (size_t i = 0; i < writes->count; i++)
+        keys[i] = writes->items[i].key;
+    const enum rd_err err = replica_gather(writes->hints ? &node->hints.copies : &node->replica,
+                                           keys, writes->count, &asker);
+    free(keys);
+    return err;
+}
+
+static bool is_overdue(const struct node *node, const struct together_writes *writes) {
+    return node->core.now.mono_us - writes->since_us >
+           2 * core_timeout_us(&node->core, writes->since_us);
+}
+
 void node_together_gathered(struct node *node, const struct replica_answer *answer) {
     struct together_writes *writes;
+    enum rd_err err = answer->err;
     assert(answer->asker.kind == ASKER_TOGETHER);
     DL_SEARCH_SCALAR(node->together, writes, name, answer->asker.id);
     if (writes == NULL)
         return;
+    if (answer->step != REPLICA_GATHERED) {
+        if (--writes->awaited > 0)
+            return;
+        err = is_overdue(node, writes) ? RD_ELOADING : ask_for_copies(node, writes);
+        if (err == RD_OK)
+            return;
+    } else if (err == RD_OK && (err = try_joins(node, writes, answer->entries)) == RD_EAGAIN) {
+        return;
+    }
     DL_DELETE(node->together, writes);
-    enum rd_err err =
-        answer->err != RD_OK ? answer->err : prepare_all(node, writes, answer->entries);
+    err = err != RD_OK ? err : prepare_all(node, writes, answer->entries);
     if (err != RD_OK)
         refuse(node, writes, 0, err);
     else
@@ -330,7 +386,7 @@ void node_together_gathered(struct node *node, const struct replica_answer *answ
 }
 
 static enum rd_err read_all(struct node *node, uint16_t member, const struct wire_msg *list,
-                            struct together_writes *writes, struct blob **keys) {
+                            struct together_writes *writes) {
     enum rd_err err = RD_OK;
     for (size_t i = 0; i < writes->count && err != RD_EPROTO; i++) {
         struct together_write *write = &writes->items[i];
@@ -347,7 +403,8 @@ static enum rd_err read_all(struct node *node, uint16_t member, const struct wir
         if (one == RD_OK && hint != writes->hints)
             one = RD_EPROTO; /* all are of one slot */
         if (one == RD_OK)
-            one = blob_new(list[i].write.key.data, list[i].write.key.len, &keys[i]);
+            one = blob_new(list[i].write.key.data, list[i].write.key.len, &write->key);
+        write->join = replica_join_of(&write->asker);
         if (err == RD_OK || one == RD_EPROTO)
             err = one; /* those behind it are read all the same: they get an answer, too */
     }
@@ -356,13 +413,10 @@ static enum rd_err read_all(struct node *node, uint16_t member, const struct wir
 
 /* Takes `writes` over, and asks for the copies of their keys. Error: RD_ENOMEM, and they are still
  * the caller's. */
-static enum rd_err gather(struct node *node, struct together_writes *writes,
-                          struct blob *const *keys) {
-    const struct asker asker = {.kind = ASKER_TOGETHER, .id = ++node->together_name};
-    const enum rd_err err = replica_gather(writes->hints ? &node->hints.copies : &node->replica,
-                                           keys, writes->count, &asker);
-    writes->name = asker.id;
+static enum rd_err gather(struct node *node, struct together_writes *writes) {
+    writes->name = ++node->together_name;
     writes->since_us = node->core.now.mono_us;
+    const enum rd_err err = ask_for_copies(node, writes);
     if (err == RD_OK)
         DL_APPEND(node->together, writes);
     return err;
@@ -381,9 +435,7 @@ static bool has_room_to_wait(const struct node *node) {
 /* True if many frames wait, and the sender of the first has given up long ago. A busy disk gets any
  * number of them, but one that hangs must not fill the memory, or slow down every step. */
 static bool is_clogged(const struct node *node) {
-    const struct together_writes *oldest = node->together;
-    return !has_room_to_wait(node) && node->core.now.mono_us - oldest->since_us >
-                                          2 * core_timeout_us(&node->core, oldest->since_us);
+    return !has_room_to_wait(node) && is_overdue(node, node->together);
 }
 
 enum rd_err node_take_later(void *arg, const struct arrived_write *write) {
@@ -395,7 +447,8 @@ enum rd_err node_take_later(void *arg, const struct arrived_write *write) {
     writes->count = 1;
     writes->items[0].asker = write->asker;
     writes->items[0].delta = blob_ref(write->row);
-    const enum rd_err err = gather(arg, writes, &write->key);
+    writes->items[0].key = blob_ref(write->key);
+    const enum rd_err err = gather(arg, writes);
     if (err != RD_OK)
         writes_free(writes);
     return err;
@@ -404,17 +457,13 @@ enum rd_err node_take_later(void *arg, const struct arrived_write *write) {
 static enum rd_err take_together(struct node *node, uint16_t member, const struct wire_msg *list,
                                  size_t count) {
     struct together_writes *writes = calloc(1, sizeof(*writes) + count * sizeof(writes->items[0]));
-    struct blob **keys = calloc(count, sizeof(*keys));
-    enum rd_err err = writes == NULL || keys == NULL ? RD_ENOMEM : RD_OK;
+    enum rd_err err = writes == NULL ? RD_ENOMEM : RD_OK;
     if (err == RD_OK) {
         writes->count = count;
-        err = read_all(node, member, list, writes, keys);
+        err = read_all(node, member, list, writes);
     }
     if (err == RD_OK)
-        err = is_clogged(node) ? RD_EIO : gather(node, writes, keys);
-    for (size_t i = 0; keys != NULL && i < count; i++)
-        blob_unref(keys[i]);
-    free(keys);
+        err = is_clogged(node) ? RD_EIO : gather(node, writes);
     if (err == RD_OK)
         return RD_OK;
     if (writes != NULL) {

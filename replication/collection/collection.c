@@ -284,6 +284,13 @@ uint64_t collection_digest(const struct collection *collection) {
                           collection_top(collection, TREE_BACKLOG).checksum);
 }
 
+uint64_t collection_node_bytes(const struct collection *collection) {
+    struct resp_slice backlog = collection_top(collection, TREE_BACKLOG).summary;
+    uint64_t bytes = 0;
+    (void)take_word(&backlog, &bytes);
+    return collection->tree_id != 0 ? bytes + collection->summary.bytes : 0;
+}
+
 /* False: there is none. */
 static bool find_newest_expiry(const struct collection *collection, struct ormap_expiry *out) {
     struct ormap_expiry expiry;

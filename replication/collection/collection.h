@@ -130,6 +130,9 @@ static inline bool collection_is_alive(const struct collection *collection, uint
 /* A digest of clock, elements and backlog, whatever the shape of the trees. A husk keeps it. */
 uint64_t collection_digest(const struct collection *collection);
 
+/* About how many bytes its nodes take, without those of the scores. */
+uint64_t collection_node_bytes(const struct collection *collection);
+
 /* The highest stamp of its elements and EXPIREs. */
 uint64_t collection_newest_stamp(const struct collection *collection);
 
@@ -177,6 +180,11 @@ enum rd_err collection_show(const struct collection_reader *reader, struct colle
 
 /* The score that readers see of a member with these siblings, and by which it is ordered. */
 double element_score(struct resp_slice siblings);
+
+/* When the last of the elements expired that have at `now_ms`; 0: none has. Reads the nodes that
+ * collection_purge reads. */
+enum rd_err collection_lapsed_ms(const struct collection_reader *reader, uint64_t now_ms,
+                                 uint64_t *out);
 
 /* Loads the nodes that have the entries with the ranks first..first+count-1. After RD_EAGAIN it has
  * asked for all that it knows of; one more attempt is needed for each level of the tree. */

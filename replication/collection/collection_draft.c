@@ -54,10 +54,24 @@ static void ask_for_paths(const struct btree *tree, const struct btree_edit *edi
         (void)btree_find(tree, edits[i].range.low, &unused);
 }
 
+/* The summary of a backlog is how many bytes it has, as a word. */
+static size_t summarize_backlog(const void *arg, const struct btree_node *node,
+                                uint8_t out[BTREE_SUMMARY_MAX_BYTES]) {
+    uint64_t sum = node->height == 0 ? btree_node_bytes(node, 0, node->count) : 0;
+    (void)arg;
+    for (uint32_t i = 0; node->height > 0 && i < node->count; i++) {
+        struct resp_slice summary = btree_node_summary(node, i);
+        uint64_t bytes = 0;
+        sum += take_word(&summary, &bytes) ? bytes : 0;
+    }
+    return (size_t)(put_word(out, sum) - out);
+}
+
 enum rd_err version_draft_edit(struct version_draft *draft, enum collection_tree tree,
                                const struct btree_edit *edits, size_t count) {
     struct collection *version = &draft->version;
-    struct btree_summarizer summarizer = {ormap_summary_write, &version->clock, {0}};
+    struct btree_summarizer summarizer = {
+        tree == TREE_BACKLOG ? summarize_backlog : ormap_summary_write, &version->clock, {0}};
     struct collection_reader reader;
     struct btree_update update = {0};
     if (count == 0)
@@ -66,7 +80,7 @@ enum rd_err version_draft_edit(struct version_draft *draft, enum collection_tree
     enum rd_err err = highest_vector(draft->arena, &version->clock, &summarizer.highest_mark);
     if (err == RD_OK)
         err = btree_apply(&reader.trees[tree], edits, count,
-                          tree == TREE_ELEMENTS ? &summarizer : NULL, &update);
+                          tree != TREE_SCORES ? &summarizer : NULL, &update);
     if (err == RD_EAGAIN && tree == TREE_SCORES)
         ask_for_paths(&reader.trees[tree], edits, count);
     if (err == RD_OK)

@@ -71,6 +71,42 @@ enum rd_err collection_show(const struct collection_reader *reader, struct colle
     return err;
 }
 
+static uint64_t lapsed_in_leaf(const struct btree_walk *walk, const struct ormap_context *context,
+                               uint64_t now_ms) {
+    struct ormap_sibling sibling;
+    uint64_t last_ms = 0;
+    for (uint32_t i = walk->first; i < walk->end; i++) {
+        struct resp_slice rest = btree_node_entry(&walk->leaf, i).value;
+        while (ormap_sibling_next(&rest, &sibling)) {
+            const uint64_t ms = ormap_sibling_expires_ms(&sibling, context);
+            last_ms = most(last_ms, ms < now_ms ? ms : 0);
+        }
+    }
+    return last_ms;
+}
+
+enum rd_err collection_lapsed_ms(const struct collection_reader *reader, uint64_t now_ms,
+                                 uint64_t *out) {
+    const struct ormap_slices *clock = &reader->collection->clock;
+    struct btree_walk walk;
+    enum rd_err err = RD_OK;
+    *out = 0;
+    for (size_t i = 0; i < clock->count; i++) {
+        const struct ormap_slice *at = &clock->items[i];
+        btree_walk_begin(&walk, &reader->trees[TREE_ELEMENTS], at->range);
+        while (err == RD_OK && btree_walk_next(&walk)) {
+            const struct ormap_times times = ormap_summary_expiry(&walk.child, &at->context);
+            if (walk.child.count == 0 || times.first_ms >= now_ms)
+                continue;
+            if (times.last_ms < now_ms)
+                *out = most(*out, times.last_ms);
+            else if ((err = btree_walk_enter(&walk)) == RD_OK && walk.is_leaf)
+                *out = most(*out, lapsed_in_leaf(&walk, &at->context, now_ms));
+        }
+    }
+    return err;
+}
+
 /* ---- many nodes at once ---------------------------------------------------------------------- */
 
 enum rd_err collection_load_ranks(const struct btree *tree, uint64_t first, uint64_t count) {

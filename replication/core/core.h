@@ -19,13 +19,13 @@
 #include "replication/core/watched.h"
 #include "replication/values/actors.h"
 #include "replication/values/cargo.h"
-#include "replication/version/hlc.h"
 #include "replication/values/instant.h"
 #include "replication/values/lapse_times.h"
 #include "replication/values/node_id.h"
 #include "replication/values/page_counts.h"
 #include "replication/values/ranking.h"
 #include "replication/values/score_order.h"
+#include "replication/version/hlc.h"
 
 /* How many rows of this node are tombstones: counted once after a start, by a pass over the rows that are due, and kept up to date. */
 struct tombstones {
@@ -123,6 +123,7 @@ enum scan_user {
     SCAN_LEFTOVERS,
     SCAN_EXPIRATIONS,
     SCAN_CENSUS,
+    SCAN_DROPPED,
     SCAN_COUNT
 };
 #define SCAN_USER_SHIFT 56

@@ -66,7 +66,10 @@ struct node_conf {
     uint64_t ranking_bytes;   /* for the order of sorted sets that have pages (values/ranking.h) */
     uint64_t max_object_bytes;
     uint32_t more_layer_room; /* for the simulator: see struct layering (values/bundle_layers.h) */
-    uint32_t max_requests;    /* in flight; above it clients get RD_EOVERLOADED */
+    /* For the simulator: so many entries a node of a collection's tree has at most; 0: any that fit. */
+    uint32_t tree_node_entries;
+    uint64_t tree_cache_bytes; /* of such nodes in memory; 0: the default */
+    uint32_t max_requests;     /* in flight; above it clients get RD_EOVERLOADED */
     bool read_repair;
     bool sloppy_quorum;      /* acknowledgements of fallbacks may count */
     bool hinted_handoff;     /* what homes miss is kept for them */

@@ -178,6 +178,12 @@ static const struct form forms[WIRE_KINDS] = {
     [WIRE_DISK] = {NAME_SINCE(WIRE_DISK_SINCE, "DISK"), {NUM(disk.full), NUM(disk.commit_ms)}},
     [WIRE_OWNERS] = {NAME_SINCE(WIRE_OWNERS_SINCE, "OWNERS"), {BYTES(owners.messages)}},
     [WIRE_USAGE] = {NAME_SINCE(WIRE_USAGE_SINCE, "USAGE"), {NUM(usage.state), BYTES(usage.reads)}},
+    [WIRE_PULL] = {NAME_SINCE(WIRE_PULL_SINCE, "PULL"),
+                   {NUM(pull.id), BYTES(pull.key), BYTES(pull.clock), BYTES(pull.position),
+                    NUM(pull.hint)}},
+    [WIRE_PULL_ANSWER] = {NAME_SINCE(WIRE_PULL_SINCE, "PULL-ANSWER"),
+                          {NUM(pull_answer.id), NUM(pull_answer.err), BYTES(pull_answer.object),
+                           BYTES(pull_answer.position)}},
 };
 
 const char *wire_name(enum wire_kind kind) {
@@ -432,6 +438,7 @@ bool wire_may_be_overtaken(const struct blob *frame) {
     case WIRE_TOGETHER:
     case WIRE_FORWARD:
     case WIRE_FORWARD_ANSWER:
+    case WIRE_PULL_ANSWER:
         return true;
     default:
         return false;

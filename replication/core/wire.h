@@ -107,6 +107,9 @@ enum wire_kind {
     WIRE_OWNERS,
     /* maxmemory, and keys that were read (eviction/reports.h), from 16 on */
     WIRE_USAGE,
+    /* pieces of a collection (replica/pulls.h), from 17 on */
+    WIRE_PULL,
+    WIRE_PULL_ANSWER,
     WIRE_KINDS
 };
 
@@ -160,6 +163,7 @@ struct wire_hello {
 #define WIRE_DISK_SINCE 15
 #define WIRE_OWNERS_SINCE 16
 #define WIRE_USAGE_SINCE 16
+#define WIRE_PULL_SINCE 17
 
 /* What a READ wants of a long collection: all, only RD_ETOOBIG, or that and its digest. */
 enum wire_brief { WIRE_WHOLE, WIRE_BRIEF, WIRE_BY_DIGEST };
@@ -433,6 +437,17 @@ struct wire_msg {
             uint64_t state;          /* bits of enum limit_state */
             struct resp_slice reads; /* keys, as client_reply_add_key packs them */
         } usage;
+        struct {
+            uint64_t id;
+            struct resp_slice key;
+            struct resp_slice clock, position; /* as in struct collection_query */
+            uint64_t hint;                     /* 1: wanted is what the receiver keeps for others */
+        } pull;
+        struct {
+            uint64_t id, err;
+            struct resp_slice object;   /* a delta, or a copy without nodes */
+            struct resp_slice position; /* of the next piece; empty: this is the last */
+        } pull_answer;
         struct {
             uint64_t process; /* that stops, as in its handshake */
         } stopping;           /* STOPPING, STOPPING-ANSWER */

@@ -22,11 +22,17 @@
 #define MOST_OBJECTS_WRITTEN 3
 #define MOST_BYTES_WRITTEN (UINT64_C(512) << 20)
 
+/* Attempts that have lacked nodes. A few are usual, one for each level of a tree. A script that
+ * needs each element to find the next would take one for each leaf. */
+#define USUAL_NODE_ATTEMPTS 8
+#define MOST_READ_AHEAD_SHIFT 14
+
 #define FEW_KEYS 16 /* their places fit on the stack */
 
 #define TOO_MUCH_WRITTEN                                                                           \
     "a key would have too many elements or exceed max-object-size, or the changed keys together "  \
     "would exceed three times that size"
+#define TOO_MUCH_CHANGED "one command, transaction or script can change 512 MB of elements at most"
 #define NEVER_ENDS                                                                                 \
     "the script was given up: each time it ran it needed further keys; pass its keys to EVAL"
 #define TOO_MANY_UNFENCED                                                                          \
@@ -68,6 +74,7 @@ static enum rd_err open_draft(struct batch *batch, struct draft *draft,
         draft_open(draft, &batch->owners->keys, batch->term != NULL, unique_number(batch));
     draft->standing = readiness_standing(draft->key, clearance, draft->digest, batch->w);
     draft->change.agreed = draft->standing.is_agreed;
+    draft->is_purged &= batch->term != NULL; /* another side may have prolonged it */
     return err;
 }
 
@@ -84,6 +91,10 @@ static void close_drafts(struct batch *batch, bool is_last) {
         pool_give(&batch->owners->spare_drafts, draft);
     }
     batch->drafts = NULL;
+}
+
+static bool needs_pages(const struct batch *batch, const struct draft *draft) {
+    return !draft->has_trees && !draft->lacks_nodes && pages_are_needed(batch, draft);
 }
 
 /* The first time that a command is seen to have pages, it asks for more (readiness.h). */
@@ -106,7 +117,7 @@ static enum rd_err open_drafts(struct batch *batch) {
                 if (err != RD_OK)
                     return err;
             }
-            if (sees_pages && (command->task == TASK_SWEEP || pages_are_needed(batch, key->draft)))
+            if (sees_pages && (command->task == TASK_SWEEP || needs_pages(batch, key->draft)))
                 note_pages(batch, command);
         }
     }
@@ -138,9 +149,9 @@ static enum rd_err find_place(void *arg, struct resp_slice name, struct rmw_plac
         const enum rd_err err = open_draft(batch, key->draft, clearance);
         if (err != RD_OK)
             return err;
-        is_ready = !batch->has_pages && !pages_are_needed(batch, key->draft);
+        is_ready = !batch->has_pages && !needs_pages(batch, key->draft);
     }
-    if (!is_new && key->draft->large == NULL && pages_are_needed(batch, key->draft))
+    if (!is_new && key->draft->large == NULL && needs_pages(batch, key->draft))
         is_ready = false; /* it was opened for a SET or DEL, which need no pages */
     if (is_new && !is_ready)
         draft_open_absent(key->draft, unique_number(batch));
@@ -266,7 +277,10 @@ static bool run_command(struct batch *batch) {
     if (command->task == TASK_ORDER)
         command->result.bytes = out.reply;
     command->result.verdict = is_paused && command->connection != 0 ? VERDICT_PAUSED : VERDICT_DONE;
-    if (err == RD_OK && !out.is_void && !batch->lacks_keys)
+    for (uint32_t i = 0; i < command->running.key_count; i++)
+        batch->lacks_nodes |= command->running.keys[i]->draft != NULL &&
+                              draft_lacks_nodes(command->running.keys[i]->draft);
+    if (err == RD_OK && !out.is_void && !batch->lacks_keys && !batch->lacks_nodes)
         note_waiters(batch, command);
     const bool is_client = command->task == TASK_ORDER || command->task == TASK_PUT;
     const enum rd_err noted =
@@ -287,7 +301,7 @@ static void cut_short(struct batch *batch) {
     batch->spoiled = batch->count;
 }
 
-/* With pages all commands run in any case, so that one attempt finds the pages of all. */
+/* Where nodes are missing all commands run in any case, so that one attempt asks for those of all. */
 static void run_commands(struct batch *batch) {
     for (batch->current = 0; batch->current < batch->count; batch->current++) {
         if (batch->commands[batch->current]->running.is_skipped || run_command(batch)) {
@@ -296,7 +310,7 @@ static void run_commands(struct batch *batch) {
             continue;
         }
         batch->spoiled = (uint32_t)least(batch->spoiled, batch->current);
-        if (!batch->has_pages || batch->lacks_keys)
+        if (!(batch->has_pages || batch->lacks_nodes) || batch->lacks_keys)
             break;
     }
     for (struct draft *draft = batch->drafts; draft != NULL; draft = draft->next)
@@ -354,12 +368,23 @@ static uint64_t age_us(const struct batch *batch) {
     return core->now.wall_us - running->wall_us;
 }
 
+static struct draft_making describe_making(const struct batch *batch) {
+    const struct term *term = batch->term;
+    struct draft_making making = {.is_logged = term != NULL && batch->homes->count > 1,
+                                  .age_us = age_us(batch),
+                                  .log = term != NULL ? &batch->partition->log : NULL,
+                                  .stored_by_all = batch->partition->log.stored};
+    for (uint8_t place = 0; term != NULL && place < term->homes.count; place++)
+        if (place != term->place)
+            making.stored_by_all = least(making.stored_by_all, term->followers[place].stored);
+    return making;
+}
+
 static enum rd_err make_changes(struct batch *batch, struct entry *entry) {
     const uint64_t one = core_of(batch)->conf.max_object_bytes;
     const uint64_t all = least(MOST_OBJECTS_WRITTEN * one, MOST_BYTES_WRITTEN);
-    const struct draft_making making = {batch->term != NULL && batch->homes->count > 1,
-                                        age_us(batch)};
-    uint64_t bytes = 0, string_bytes = 0, room = one;
+    const struct draft_making making = describe_making(batch);
+    uint64_t bytes = 0, changed_bytes = 0, string_bytes = 0, room = one;
     for (struct draft *draft = batch->drafts; draft != NULL; draft = draft->next) {
         if (!draft->writes) {
             if (!is_written_back(batch, draft) || object_bytes(&draft->basis) > room)
@@ -369,14 +394,19 @@ static enum rd_err make_changes(struct batch *batch, struct entry *entry) {
         struct key_change *change = &entry->changes[entry->count++];
         const enum rd_err err = draft_make(draft, &batch->owners->keys, &making, change);
         if (err != RD_OK) {
+            batch->lacks_nodes |= draft->lacks_nodes;
             batch->why = err == RD_ETOOLARGE && draft->collects ? TOO_MUCH_WRITTEN : NULL;
             return err;
         }
         bytes += draft->writes ? change->row->len + change->name->len : 0;
+        changed_bytes += change->has_nodes && change->delta != NULL ? change->delta->len : 0;
         string_bytes += draft->writes && !draft->collects ? change->row->len : 0;
         entry->bytes += sizeof(*change) + change->name->len +
                         (change->delta != NULL ? change->delta->len : change->row->len);
     }
+    batch->why = TOO_MUCH_CHANGED;
+    if (changed_bytes > MOST_BYTES_WRITTEN)
+        return RD_ETOOLARGE;
     batch->why = TOO_MUCH_WRITTEN;
     return entry->count > 1 && (bytes > all || string_bytes > one) ? RD_ETOOLARGE : RD_OK;
 }
@@ -454,6 +484,8 @@ static enum rd_err attempt(struct batch *batch, struct entry **out) {
     if (err != RD_OK || batch->must_repeat)
         return err;
     run_commands(batch);
+    if (batch->lacks_nodes)
+        return RD_OK;
     err = batch->lacks_keys ? RD_OK : pages_close(batch);
     if (err != RD_OK || batch->must_repeat ||
         (batch->spoiled < batch->count && repeats_spoiled(batch)))
@@ -465,12 +497,32 @@ static enum rd_err attempt(struct batch *batch, struct entry **out) {
     return make_entry(batch, out);
 }
 
+/* Error: as of working_key_await. */
+static enum rd_err await_nodes(const struct batch *batch) {
+    const struct working_set *keys = &batch->owners->keys;
+    const uint32_t attempts = ++batch_leader(batch)->running.node_attempts;
+    enum rd_err err = RD_OK;
+    for (const struct draft *draft = batch->drafts; draft != NULL && err == RD_OK;
+         draft = draft->next) {
+        if (!draft_lacks_nodes(draft))
+            continue;
+        if (attempts > USUAL_NODE_ATTEMPTS)
+            draft_read_ahead(draft, keys,
+                             UINT64_C(4)
+                                 << least(attempts - USUAL_NODE_ATTEMPTS, MOST_READ_AHEAD_SHIFT));
+        err = working_key_await(keys, draft->key);
+    }
+    return err;
+}
+
 struct entry *batch_compute(struct batch *batch, bool *is_stuck) {
     struct partition *partition = batch->partition;
     struct entry *entry = NULL;
     memset(&batch->drafts, 0, sizeof(*batch) - offsetof(struct batch, drafts));
     batch->spoiled = batch->count;
-    const enum rd_err err = attempt(batch, &entry);
+    enum rd_err err = attempt(batch, &entry);
+    if (batch->lacks_nodes)
+        err = await_nodes(batch);
     close_drafts(batch, err != RD_OK || entry != NULL);
     *is_stuck = false;
     if (err != RD_OK && batch->computed_count > 1) {

@@ -31,6 +31,7 @@ struct batch {
     uint32_t current;    /* the command that runs */
     uint32_t spoiled;    /* the first one whose changes are to be thrown away; `count`: none */
     bool lacks_keys;     /* the one that runs has looked at a key that is not ready */
+    bool lacks_nodes;    /* a draft does: all is computed again when they have come */
     bool has_pages;      /* a draft has `large` */
     bool must_repeat;    /* it has to be computed again, with more pages or in another way */
     bool fears_hints;    /* only because a hint may still come has a key kept its anchors */

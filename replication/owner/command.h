@@ -82,6 +82,7 @@ struct running {
     uint64_t queued_us;      /* and monotonic */
     uint16_t member;         /* its sender, or the relay of that */
     uint8_t attempts;        /* that lacked keys */
+    uint32_t node_attempts;  /* so often it has lacked nodes of a collection */
     uint8_t rereads;         /* since pages were last added */
     enum hints_found hints;
     enum rd_err err; /* of acquiring its keys: then it has none */

@@ -1,14 +1,19 @@
 /* From a view to a place, and from a place to a new object. See draft.h. */
 #include "replication/owner/draft.h"
 
+#include "replication/owner/oplog.h"
 #include "replication/replica/new_object.h"
 #include "replication/values/counter.h"
 #include "replication/values/delta.h"
+#include "replication/values/elements_tree.h"
 #include "replication/values/hll.h"
 #include "replication/values/lapse.h"
 #include "replication/values/lifetime.h"
+#include "replication/values/object_upgrade.h"
 #include "replication/values/page.h"
 #include "replication/values/stream.h"
+
+#define SHORT_ROW_BYTES 400 /* about twice the shortest delta of a collection */
 
 /* ---- opening --------------------------------------------------------------------------------- */
 
@@ -22,10 +27,11 @@ static void show_string(struct draft *draft, const struct object *object,
 
 /* The same of a basis that is a simple counter, without copying the object. Errors: as
  * counter_fold_simple. */
-static enum rd_err show_simple_counter(struct draft *draft, uint64_t now_ms) {
-    struct object folded = draft->basis;
+static enum rd_err show_simple_counter(struct draft *draft, const struct object *strings,
+                                       uint64_t now_ms) {
+    struct object folded = *strings;
     struct sibling sum;
-    const enum rd_err err = counter_fold_simple(&draft->basis, now_ms, &sum);
+    const enum rd_err err = counter_fold_simple(strings, now_ms, &sum);
     if (err != RD_OK)
         return err;
     folded.siblings = &sum;
@@ -36,16 +42,16 @@ static enum rd_err show_simple_counter(struct draft *draft, uint64_t now_ms) {
 }
 
 /* Fills the place with the string that the basis shows, which may be a counter. */
-static enum rd_err open_string(struct draft *draft, uint64_t now_ms) {
-    if (draft->basis.count == 1 && !draft->is_counter) {
-        show_string(draft, &draft->basis, draft->basis.siblings);
+static enum rd_err open_string(struct draft *draft, const struct object *strings, uint64_t now_ms) {
+    if (strings->count == 1 && !draft->is_counter) {
+        show_string(draft, strings, strings->siblings);
         return RD_OK;
     }
-    enum rd_err err = show_simple_counter(draft, now_ms);
+    enum rd_err err = show_simple_counter(draft, strings, now_ms);
     if (err != RD_EAGAIN)
         return err;
     struct object folded = {0};
-    err = object_copy(&draft->basis, &folded);
+    err = object_copy(strings, &folded);
     if (err == RD_OK && draft->is_counter)
         err = counter_fold_string(&folded, now_ms);
     if (err == RD_OK)
@@ -57,54 +63,113 @@ static enum rd_err open_string(struct draft *draft, uint64_t now_ms) {
     return err;
 }
 
-static enum rd_err open_elements(struct draft *draft, const struct coordinator *co,
-                                 const struct sibling *winner, uint64_t unique) {
-    struct core *core = co->core;
-    const struct working_key *key = draft->key;
+static enum rd_err read_old_elements(struct draft *draft, struct core *core, uint64_t unique) {
     const uint64_t now_ms = core->now.wall_us / 1000;
     lapse_times_offer(&core->lapse_times, &draft->basis, now_ms);
-    const enum rd_err err =
-        row_elements_read(&draft->basis, winner, now_ms, unique, &draft->elements);
+    const enum rd_err err = row_elements_read(&draft->basis, object_winner(&draft->basis, now_ms),
+                                              now_ms, unique, &draft->elements);
+    if (err == RD_OK)
+        score_orders_offer(&core->score_orders, draft->place.key, &draft->elements);
+    return err;
+}
+
+static enum rd_err open_elements(struct draft *draft, const struct working_set *keys,
+                                 uint64_t unique) {
+    const struct coordinator *co = keys->co;
+    struct core *core = co->core;
+    const struct working_key *key = draft->key;
+    const struct tree_access access = working_key_access(keys, key);
+    draft->has_trees = draft->basis.collection != NULL || birth_level(co->birth) >= LEVEL_TREES;
+    enum rd_err err =
+        draft->has_trees ? object_upgrade(&draft->basis) : read_old_elements(draft, core, unique);
     if (err != RD_OK)
         return err;
-    score_orders_offer(&core->score_orders, draft->place.key, &draft->elements);
+    if (draft->has_trees)
+        err = elements_open(&draft->basis, &access, core->now.wall_us / 1000, unique,
+                            &draft->elements);
     draft->place.elements = &draft->elements;
     draft->elements.writer = new_object_writer(core, key->is_hint ? key->row : NULL);
     draft->elements.alone = co->members->count == 1;
-    draft->change = (struct row_change){
-        .elements = &draft->elements,
-        .alone = draft->elements.alone,
-        .layering = {core->conf.max_object_bytes, core->conf.more_layer_room}};
-    return RD_OK;
+    draft->change =
+        (struct row_change){.elements = &draft->elements,
+                            .alone = draft->elements.alone,
+                            .layering = {core->conf.max_object_bytes, core->conf.more_layer_room}};
+    return err;
 }
 
-enum rd_err draft_open(struct draft *draft, const struct working_set *keys, bool with_overlay,
-                       uint64_t unique) {
+static enum rd_err show_collection(struct draft *draft, const struct working_set *keys) {
+    const struct collection *stored = draft->basis.collection;
     const uint64_t now_ms = keys->co->core->now.wall_us / 1000;
     struct rmw_place *place = &draft->place;
-    place->key = working_key_name(draft->key);
-    draft->is_page = page_is_key(place->key);
-    enum rd_err err =
-        working_set_view(keys, draft->key, with_overlay, &draft->basis, &draft->digest);
-    if (err != RD_OK)
-        return err;
-    const struct sibling *winner = object_winner(&draft->basis, now_ms);
-    err = open_elements(draft, keys->co, winner, unique);
-    if (err != RD_OK)
-        return err;
-    draft->is_counter = counter_is_string(&draft->basis);
+    place->version = draft->digest;
+    place->expires_ms = draft->change.was_ms =
+        collection_expires_ms(elements_collection(&draft->elements));
+    draft->was_count = elements_count(&draft->elements);
+    if (!collection_has_expired_part(stored, now_ms))
+        return RD_OK;
+    const struct tree_access access = working_key_access(keys, draft->key);
+    struct collection_reader reader;
+    collection_read(stored, &access, &reader);
+    draft->is_purged = collection_has_nodes(stored);
+    return collection_lapsed_ms(&reader, now_ms, &place->lapsed_ms);
+}
+
+/* Fills the place with what the basis shows. */
+static enum rd_err show(struct draft *draft, const struct working_set *keys) {
+    const uint64_t now_ms = keys->co->core->now.wall_us / 1000;
+    struct rmw_place *place = &draft->place;
+    struct object strings = draft->basis;
+    strings.collection = NULL;
+    const bool has_elements =
+        draft->basis.collection != NULL && elements_count(&draft->elements) > 0;
+    const struct sibling *winner = object_winner(has_elements ? &draft->basis : &strings, now_ms);
+    draft->is_counter = counter_is_string(&strings);
     place->use.used_ms = winner != NULL ? object_written_ms(&draft->basis, winner) : 0;
     (void)memory_limit_find_use(&keys->co->core->limit, place->key, now_ms, &place->use);
+    if (has_elements)
+        return show_collection(draft, keys);
     if (winner == NULL) {
         place->history = version_name(&draft->basis.version);
         return RD_OK;
     }
     if (winner->kind == KIND_STRING)
-        return open_string(draft, now_ms);
-    place->version = draft->digest != 0 ? draft->digest : object_version_name(&draft->basis, winner);
+        return open_string(draft, &strings, now_ms);
+    place->version =
+        draft->digest != 0 ? draft->digest : object_version_name(&draft->basis, winner);
     place->lapsed_ms = lapse_latest_ms(&draft->basis, now_ms);
     place->expires_ms = draft->change.was_ms = lifetime_of_key(&draft->basis, now_ms);
     return RD_OK;
+}
+
+enum rd_err draft_open(struct draft *draft, const struct working_set *keys, bool with_overlay,
+                       uint64_t unique) {
+    draft->place.key = working_key_name(draft->key);
+    draft->is_page = page_is_key(draft->place.key);
+    enum rd_err err =
+        working_set_view(keys, draft->key, with_overlay, &draft->basis, &draft->digest);
+    if (err == RD_OK)
+        err = open_elements(draft, keys, unique);
+    if (err == RD_OK)
+        err = show(draft, keys);
+    if (!replica_lacks_nodes(err))
+        return err;
+    draft_open_absent(draft, unique);
+    draft->lacks_nodes = true;
+    return RD_OK;
+}
+
+bool draft_lacks_nodes(const struct draft *draft) {
+    return draft->lacks_nodes || (object_has_nodes(&draft->basis) &&
+                                  replica_lacks_nodes(elements_error(&draft->elements)));
+}
+
+void draft_read_ahead(const struct draft *draft, const struct working_set *keys, uint64_t count) {
+    const struct tree_access access = working_key_access(keys, draft->key);
+    struct collection_reader reader;
+    if (!object_has_nodes(&draft->basis))
+        return;
+    collection_read(draft->basis.collection, &access, &reader);
+    collection_load_ahead(&reader, count);
 }
 
 bool draft_exists(const struct draft *draft) {
@@ -188,7 +253,7 @@ static bool is_about_elements(const struct draft *draft) {
 /* True if the collection was emptied and then used as another kind, of which the key may have
  * hidden elements from a conflict. A bundle has only one kind. */
 static bool changes_its_kind(const struct draft *draft, uint64_t now_ms) {
-    if (draft->basis.bundle != NULL || draft->basis.count < 2)
+    if (draft->has_trees || draft->basis.bundle != NULL || draft->basis.count < 2)
         return false;
     const struct sibling *winner = object_winner(&draft->basis, now_ms);
     return winner != NULL && winner->kind != KIND_STRING && winner->kind != draft->elements.kind;
@@ -197,8 +262,12 @@ static bool changes_its_kind(const struct draft *draft, uint64_t now_ms) {
 enum rd_err draft_conclude(struct draft *draft, const struct coordinator *co) {
     struct rmw_place *place = &draft->place;
     draft->writes = draft->adopts;
-    if (!place->changed)
+    if (!place->changed) {
+        draft->change.expires_ms = draft->change.was_ms;
+        draft->collects = draft->is_purged && !draft->adopts;
+        draft->writes |= draft->collects;
         return elements_error(&draft->elements);
+    }
     const bool is_there = place->value != NULL || elements_count(&draft->elements) > 0;
     draft->change.expires_ms = is_there ? place->expires_ms : 0;
     if (changes_its_kind(draft, co->core->now.wall_us / 1000))
@@ -208,8 +277,9 @@ enum rd_err draft_conclude(struct draft *draft, const struct coordinator *co) {
         take_counter(draft);
     else if (is_there && place->value == NULL && !draft->collects)
         place->changed = false; /* what was changed is as before: an EXPIRE to the same time */
-    const bool has_something_to_delete =
-        draft->basis.count > 0 || replica_is_damaged(draft->key->row);
+    const bool has_something_to_delete = draft->basis.count > 0 ||
+                                         draft->basis.collection != NULL ||
+                                         replica_is_damaged(draft->key->row);
     draft->writes =
         draft->collects || (place->changed && (place->value != NULL || has_something_to_delete));
     return elements_error(&draft->elements);
@@ -259,12 +329,56 @@ static void remember_dots(struct core *core, const struct working_key *key) {
         core_renew_names(core, held, &key->reading->seen);
 }
 
+/* Increments are plain values on a single node. */
+static enum rd_err list_changes(const struct draft *draft, struct arena *arena,
+                                struct ormap_write *out, bool *has_increments) {
+    struct ormap_change *changes = NULL;
+    const enum rd_err err = elements_list_changes(&draft->elements, arena, &changes, &out->count);
+    for (size_t i = 0; err == RD_OK && i < out->count; i++) {
+        if (changes[i].kind == ORMAP_INCREMENT && draft->change.alone)
+            changes[i].kind = ORMAP_PUT;
+        *has_increments |= changes[i].kind == ORMAP_INCREMENT;
+    }
+    out->changes = changes;
+    return err;
+}
+
+/* A collection that is or was empty begins anew, and so loses its EXPIREs. */
+static enum rd_err describe_change(const struct draft *draft, const struct working_set *keys,
+                                   const struct draft_making *making, struct arena *arena,
+                                   struct collection_change *out) {
+    const struct elements *elements = &draft->elements;
+    const struct collection *stored = draft->basis.collection;
+    const bool has_hidden = stored != NULL && (stored->summary.kinds & 1u << KIND_HIDDEN) != 0;
+    const bool is_empty = draft->was_count == 0 || elements_count(elements) == 0;
+    struct ormap_write *write = &out->write;
+    bool has_increments = false;
+    *out = (struct collection_change){.kind = elements->kind,
+                                      .access = working_key_access(keys, draft->key)};
+    write->clears = elements->replaced || (is_empty && !has_hidden);
+    write->key_expires_ms = draft->change.expires_ms;
+    write->sets_expiry =
+        !write->clears && (is_empty || draft->change.expires_ms != draft->change.was_ms);
+    write->is_agreed = draft->standing.is_agreed;
+    const enum rd_err err = list_changes(draft, arena, write, &has_increments);
+    if (has_increments && making->log != NULL && draft->standing.missing == 0)
+        write->stable_counter =
+            most(oplog_first_counter_after(making->log, making->stored_by_all, draft->key), 1) - 1;
+    return err;
+}
+
 static enum rd_err change_object(const struct draft *draft, const struct working_set *keys,
                                  const struct draft_making *making, struct key_change *out) {
     const struct working_key *key = draft->key;
     struct core *core = keys->co->core;
+    const bool writes_trees =
+        draft->collects && draft->has_trees && draft->elements.kind != KIND_STRING;
+    struct collection_change trees;
+    struct arena arena = {0};
     const struct change change = {.value = draft->place.value,
-                                  .elements = draft->collects ? &draft->change : NULL,
+                                  .elements =
+                                      draft->collects && !writes_trees ? &draft->change : NULL,
+                                  .collection = writes_trees ? &trees : NULL,
                                   .adopted = draft->adopts ? &draft->adopted : NULL,
                                   .expires_ms = draft->change.expires_ms,
                                   .hint = key->is_hint ? key->row : NULL,
@@ -278,7 +392,33 @@ static enum rd_err change_object(const struct draft *draft, const struct working
     remember_dots(core, key);
     if (draft->adopts && replica_has_forgotten(core, key->row, &draft->adopted.version))
         core_begin_incarnation(core); /* replicas that are lost may know later dots */
-    return new_object_make(core, &change, &out->object, &out->dot);
+    enum rd_err err = writes_trees ? describe_change(draft, keys, making, &arena, &trees) : RD_OK;
+    if (err == RD_OK)
+        err = new_object_make(core, &change, &out->object, &out->dot);
+    out->first_counter = version_get(&draft->basis.version, &out->dot.actor) + 1;
+    arena_free(&arena);
+    return err;
+}
+
+/* A collection that has just got nodes is sent with all that it had before, and so is one that
+ * other replicas' answers have gone into: neither need be in this node's row. A short one is sent
+ * whole unless that is much longer, since a follower need not join it then. */
+static enum rd_err make_collection_delta(const struct draft *draft, struct key_change *out) {
+    const struct key_reading *reading = draft->key->reading;
+    const struct collection *since = draft->basis.collection;
+    if (out->has_nodes &&
+        (!collection_has_nodes(since) || (reading != NULL && !object_is_empty(&reading->seen))))
+        since = NULL;
+    if (!out->has_nodes &&
+        (since == NULL || collection_has_nodes(since) || out->object.collection->base == NULL ||
+         out->row->len < SHORT_ROW_BYTES))
+        return RD_OK;
+    const enum rd_err err = key_change_export(out, since, &out->delta);
+    if (err == RD_OK && !out->has_nodes && 2 * (size_t)out->delta->len > out->row->len) {
+        blob_unref(out->delta);
+        out->delta = NULL;
+    }
+    return err;
 }
 
 enum rd_err draft_make(struct draft *draft, const struct working_set *keys,
@@ -287,7 +427,6 @@ enum rd_err draft_make(struct draft *draft, const struct working_set *keys,
     *out = (struct key_change){.name = blob_ref(draft->key->name),
                                .key = draft->key,
                                .base_digest = draft->digest,
-                               .digest = draft->digest,
                                .form = writes ? FORM_WHOLE : FORM_DIGEST,
                                .wakes = find_wakes(draft)};
     draft->key->refs++;
@@ -295,13 +434,15 @@ enum rd_err draft_make(struct draft *draft, const struct working_set *keys,
     if (err == RD_OK && writes)
         err = change_object(draft, keys, making, out);
     if (err == RD_OK)
-        err = object_encode_blob(&out->object, &out->row);
-    if (err != RD_OK || !writes)
+        err = key_change_describe(out);
+    draft->lacks_nodes = replica_lacks_nodes(err);
+    if (err != RD_OK || !writes || draft->change.alone)
         return err;
-    out->digest = object_digest(&out->object);
-    if (!draft->adopts && !draft->change.alone && out->digest != draft->digest)
+    if (out->object.collection != NULL)
+        err = make_collection_delta(draft, out);
+    else if (!draft->adopts && out->digest != draft->digest)
         out->delta = delta_make(&draft->basis, &out->object);
     if (out->delta != NULL)
         out->form = FORM_DELTA;
-    return RD_OK;
+    return err;
 }

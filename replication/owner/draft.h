@@ -12,6 +12,7 @@
 #include "replication/values/row_elements.h"
 
 struct large;
+struct oplog;
 
 /* What is known of the other home replicas' copies of a key. */
 struct key_standing {
@@ -41,6 +42,10 @@ struct draft {
     bool writes;       /* it has a new object */
     bool collects;     /* its elements are written, which stay beside whatever there is */
     bool adopts;
+    bool has_trees;           /* its collection, if it has or gets one, lies in trees */
+    bool lacks_nodes;         /* it could not be opened, and is shown as absent */
+    bool is_purged;           /* some of a large collection has expired, which is worth a write */
+    uint64_t was_count;       /* of its elements */
     struct elements elements; /* of `basis`, and what the commands have changed in them */
 };
 
@@ -51,6 +56,12 @@ enum rd_err draft_open(struct draft *draft, const struct working_set *keys, bool
 
 /* Makes it that of an absent key, for a command whose result is going to be thrown away. */
 void draft_open_absent(struct draft *draft, uint64_t unique);
+
+/* True if it lacks nodes of its collection: what has been computed on it is to be thrown away. */
+bool draft_lacks_nodes(const struct draft *draft);
+
+/* Has more nodes fetched than its commands have asked for, about `count`. */
+void draft_read_ahead(const struct draft *draft, const struct working_set *keys, uint64_t count);
 
 /* True if a reader would see the key now. */
 bool draft_exists(const struct draft *draft);
@@ -68,6 +79,9 @@ enum level draft_level(const struct draft *draft);
 struct draft_making {
     bool is_logged;  /* it waits in a log before it gets into the row */
     uint64_t age_us; /* as in struct change */
+    /* Set if the key's followers are known to have nothing that the owner lacks: */
+    const struct oplog *log;
+    uint64_t stored_by_all; /* the last entry of it */
 };
 
 /* Makes the new object, which takes a reference to the key; unless it `writes`, that is the view.

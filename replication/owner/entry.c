@@ -8,6 +8,7 @@
 #include "replication/owner/sessions.h"
 #include "replication/values/bundle.h"
 #include "replication/values/delta.h"
+#include "replication/values/object_elements.h"
 
 static struct resp_slice bytes_of(const struct blob *blob) {
     return (struct resp_slice){blob->bytes, blob->len};
@@ -22,6 +23,7 @@ struct entry *entry_new(uint16_t partition, size_t room) {
 
 void key_change_let_go(struct working_set *keys, struct key_change *change) {
     object_free(&change->object);
+    object_free(&change->sent);
     if (change->key == NULL)
         return;
     if (change->key->overlay == &change->object)
@@ -47,6 +49,35 @@ void entry_free(struct working_set *keys, struct entry *entry) {
 
 /* ---- packing --------------------------------------------------------------------------------- */
 
+enum rd_err key_change_describe(struct key_change *change) {
+    blob_unref(change->row);
+    change->row = NULL;
+    change->digest = object_digest(&change->object);
+    change->has_nodes = object_has_nodes(&change->object);
+    return object_encode_blob(&change->object, &change->row);
+}
+
+enum rd_err key_change_export(const struct key_change *change, const struct collection *since,
+                              struct blob **out) {
+    struct object delta;
+    enum rd_err err = object_export(&change->object, since, &delta);
+    if (err != RD_OK)
+        return err;
+    err = object_encode_blob(&delta, out);
+    object_free(&delta);
+    return err;
+}
+
+/* All of a collection with nodes is what this node's row has, which the receiver can pull, and the
+ * changes that are not in that yet. */
+static void pack_whole(struct packer *packer, const struct key_change *change) {
+    struct blob *changes = NULL;
+    if (object_has_nodes(&change->object) && key_change_export(change, NULL, &changes) != RD_OK)
+        packer->has_failed = true;
+    pack_bytes(packer, bytes_of(changes != NULL ? changes : change->row));
+    blob_unref(changes);
+}
+
 uint64_t key_change_bit(const struct key_change *change) {
     return UINT64_C(1) << hash_xxh64(change->name->bytes, change->name->len, 0) % 64;
 }
@@ -58,8 +89,10 @@ void key_change_pack(struct packer *packer, const struct key_change *change, enu
     pack_number(packer, form);
     pack_bytes(packer, bytes_of(change->name));
     pack_number(packer, form == FORM_DIGEST ? change->digest : change->base_digest);
-    if (form != FORM_DIGEST)
-        pack_bytes(packer, bytes_of(form == FORM_DELTA ? change->delta : change->row));
+    if (form == FORM_DELTA)
+        pack_bytes(packer, bytes_of(change->delta));
+    else if (form == FORM_WHOLE)
+        pack_whole(packer, change);
 }
 
 void entry_pack(struct packer *packer, const struct entry *entry, uint64_t whole) {
@@ -72,7 +105,7 @@ void entry_pack(struct packer *packer, const struct entry *entry, uint64_t whole
 /* ---- unpacking ------------------------------------------------------------------------------- */
 
 static enum rd_err unpack_object(struct key_change *change, struct resp_slice bytes) {
-    if (change->form == FORM_DELTA)
+    if (change->form == FORM_DELTA && !object_row_has_collection(bytes))
         return delta_is(bytes) ? blob_new(bytes.data, bytes.len, &change->delta) : RD_EPROTO;
     enum rd_err err = blob_new(bytes.data, bytes.len, &change->row);
     if (err == RD_OK)
@@ -80,6 +113,12 @@ static enum rd_err unpack_object(struct key_change *change, struct resp_slice by
     if (err != RD_OK)
         return err == RD_ENOMEM ? err : RD_EPROTO;
     change->digest = object_digest(&change->object);
+    if (!object_is_delta(&change->object) && !object_has_nodes(&change->object))
+        return change->form == FORM_WHOLE ? RD_OK : RD_EPROTO;
+    change->sent = change->object;
+    change->object = (struct object){0};
+    change->delta = blob_ref(change->row);
+    change->form = FORM_DELTA;
     return RD_OK;
 }
 
@@ -139,37 +178,68 @@ enum pin_state entry_pin_state(const struct entry *entry) {
     return PIN_LOADED;
 }
 
-/* Errors: RD_ENOMEM, RD_EAGAIN. */
-static enum rd_err resolve_change(const struct working_set *keys, struct key_change *change) {
+/* Makes the change's object of `view`, and of the delta or head of a collection. */
+static enum rd_err join_sent(const struct working_set *keys, struct key_change *change,
+                             const struct object *view) {
+    struct replica_joined joined;
+    const enum rd_err err = replica_join(keys->co->replica, change->key->row, view, &change->sent,
+                                         &change->join, &joined);
+    if (err == RD_OK)
+        change->object = joined.object;
+    return err == RD_ELOADING ? RD_EREFUSED : err;
+}
+
+static enum rd_err patch(struct key_change *change, const struct object *view) {
+    const enum rd_err err = delta_patch(view, bytes_of(change->delta), &change->object);
+    if (err == RD_OK && change->object.bundle != NULL)
+        change->object.bundle->delta = blob_ref(change->delta); /* for the journal */
+    return err == RD_OK || err == RD_ENOMEM ? err : RD_EREFUSED;
+}
+
+/* Errors: RD_ENOMEM; replica_lacks_nodes; any other: it does not fit. */
+static enum rd_err resolve_change(const struct working_set *keys, bool resets,
+                                  struct key_change *change) {
     struct object view;
     uint64_t digest;
-    enum rd_err err = working_set_view(keys, change->key, true, &view, &digest);
+    object_free(&change->object); /* of an earlier attempt */
+    /* What only the log has that is being replaced must not get into a collection. */
+    const bool with_overlay = !resets || change->sent.collection == NULL;
+    enum rd_err err = working_set_view(keys, change->key, with_overlay, &view, &digest);
     if (err != RD_OK)
         return err;
     if (change->form == FORM_DIGEST) {
         change->object = view;
-        err = digest == change->base_digest && digest != 0 ? RD_OK : RD_EAGAIN;
+        err = digest == change->base_digest && digest != 0 ? RD_OK : RD_EREFUSED;
     } else {
-        err = delta_patch(&view, bytes_of(change->delta), &change->object);
+        const bool is_collection = change->sent.collection != NULL;
+        err = is_collection ? join_sent(keys, change, &view) : patch(change, &view);
+        change->base_digest = is_collection ? digest : change->base_digest;
         object_free(&view);
-        if (err == RD_OK && change->object.bundle != NULL)
-            change->object.bundle->delta = blob_ref(change->delta); /* for the journal */
     }
     if (err != RD_OK)
-        return err == RD_ENOMEM ? err : RD_EAGAIN;
-    change->digest = object_digest(&change->object);
-    return object_encode_blob(&change->object, &change->row) == RD_OK ? RD_OK : RD_ENOMEM;
+        return err;
+    return key_change_describe(change) == RD_OK ? RD_OK : RD_ENOMEM;
 }
 
-enum rd_err entry_resolve(const struct working_set *keys, struct entry *entry, uint64_t *whole) {
+enum rd_err entry_resolve(const struct working_set *keys, struct entry *entry, uint16_t sender,
+                          uint64_t *whole) {
+    bool waits = false;
     *whole = 0;
     for (uint32_t i = 0; i < entry->count; i++) {
         struct key_change *change = &entry->changes[i];
-        const enum rd_err err = change->form == FORM_WHOLE ? RD_OK : resolve_change(keys, change);
+        change->join.sender = sender;
+        change->join.needs_sender = true;
+        enum rd_err err = change->form == FORM_WHOLE
+                              ? RD_OK
+                              : resolve_change(keys, entry->resets.id != 0, change);
+        if (replica_lacks_nodes(err) && (err = working_key_await(keys, change->key)) == RD_OK)
+            waits = true;
         if (err == RD_ENOMEM)
             return err;
         if (err != RD_OK)
             *whole |= key_change_bit(change);
     }
-    return *whole == 0 ? RD_OK : RD_EAGAIN;
+    if (*whole != 0)
+        return RD_EAGAIN;
+    return waits ? RD_ELOADING : RD_OK;
 }

@@ -10,7 +10,7 @@
 /* The numbers stand in frames. */
 enum change_form {
     FORM_WHOLE,  /* the encoded object */
-    FORM_DELTA,  /* what differs from the object before (delta.h) */
+    FORM_DELTA,  /* what differs from the object before (delta.h, object_export) */
     FORM_DIGEST, /* nothing: the receiver is expected to have the object */
     FORMS
 };
@@ -20,13 +20,17 @@ enum change_wakes { WAKES_NOBODY, WAKES_ONE, WAKES_ALL };
 /* The new object of one key. All pointers are references, or NULL. */
 struct key_change {
     struct blob *name;
-    struct working_key *key; /* until the change is applied */
-    struct object object;    /* likewise; empty while it has only arrived */
-    struct blob *row;        /* the encoding of the object */
+    struct working_key *key;  /* until the change is applied */
+    struct object object;     /* likewise; empty while it has only arrived */
+    struct object sent;       /* a delta or head that has arrived, until `object` is made of it */
+    struct replica_join join; /* of that */
+    struct blob *row;         /* the encoding of the object */
     struct blob *delta;
     uint64_t base_digest, digest;
-    struct dot dot; /* the last one that it has taken; zeroed: none */
+    struct dot dot;         /* the last one that it has taken; zeroed: none */
+    uint64_t first_counter; /* of the dots that it has taken of a collection; 0: not known */
     enum change_form form;
+    bool has_nodes;          /* `row` is only a head */
     enum change_wakes wakes; /* of those who wait for the key (awaited.h) */
 };
 
@@ -70,6 +74,14 @@ void key_change_let_go(struct working_set *keys, struct key_change *change);
 /* Frees an entry that has no commands any more. NULL is ignored. */
 void entry_free(struct working_set *keys, struct entry *entry);
 
+/* Makes `row`, `digest` and `has_nodes` those of the change's object. Errors: RD_ENOMEM,
+ * RD_ETOOBIG. */
+enum rd_err key_change_describe(struct key_change *change);
+
+/* Encodes object_export of the change's object. Errors likewise. */
+enum rd_err key_change_export(const struct key_change *change, const struct collection *since,
+                              struct blob **out);
+
 /* The bit by which an acknowledgement asks for the whole object of a key. */
 uint64_t key_change_bit(const struct key_change *change);
 
@@ -87,8 +99,10 @@ enum rd_err entry_unpack(struct working_set *keys, uint16_t partition, struct re
 /* PIN_LOADED if the rows of all its keys are. */
 enum pin_state entry_pin_state(const struct entry *entry);
 
-/* Makes the objects of an entry that has arrived, whose rows are loaded. Errors: RD_ENOMEM;
- * RD_EAGAIN: some changes do not fit this node's views, and `*whole` has their bits. */
-enum rd_err entry_resolve(const struct working_set *keys, struct entry *entry, uint64_t *whole);
+/* Makes the objects of an entry that has arrived, whose rows are loaded. What a row lacks
+ * for a collection is pulled from `sender`. Errors: RD_ENOMEM; RD_ELOADING: a row is PIN_LOADING
+ * again; RD_EAGAIN: some changes do not fit this node's views, and `*whole` has their bits. */
+enum rd_err entry_resolve(const struct working_set *keys, struct entry *entry, uint16_t sender,
+                          uint64_t *whole);
 
 #endif

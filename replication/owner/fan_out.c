@@ -43,6 +43,11 @@ static enum rd_err open_write(struct owners *owners, struct entry *entry, struct
     write->key = change->name;
     write->row = change->row;
     write->delta = change->form == FORM_DELTA ? change->delta : NULL;
+    if (write->delta != NULL &&
+        object_row_has_collection((struct resp_slice){write->delta->bytes, write->delta->len})) {
+        write->row = change->has_nodes ? change->delta : change->row; /* either can be merged */
+        write->delta = NULL;
+    }
     write->dot = change->dot;
     const enum rd_err err = op_write_open_made(owners->co, &from, write, out);
     entry->unanswered += err == RD_OK;

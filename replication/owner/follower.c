@@ -112,7 +112,10 @@ static enum rd_err accept_next(struct owners *owners, struct partition *partitio
     uint64_t whole;
     if (state != PIN_LOADED)
         return state == PIN_LOADING ? RD_EAGAIN : RD_EIO;
-    if (entry_resolve(&owners->keys, entry, &whole) != RD_OK) {
+    const enum rd_err resolved = entry_resolve(&owners->keys, entry, following->leader, &whole);
+    if (resolved == RD_ELOADING)
+        return RD_EAGAIN;
+    if (resolved != RD_OK) {
         follower_drop_arrived(owners, partition);
         following->rejected = following->attempt;
         following->whole = whole;

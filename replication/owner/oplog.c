@@ -1,6 +1,8 @@
 /* A replica's log. See oplog.h. */
 #include "replication/owner/oplog.h"
 
+#include "replication/values/object_elements.h"
+
 #include <assert.h>
 #include <stdlib.h>
 
@@ -12,7 +14,8 @@ void oplog_append(struct oplog *log, struct entry *entry, bool is_own) {
     assert(entry->index == log->last + 1);
     for (uint32_t i = 0; i < entry->count; i++) {
         struct key_change *change = &entry->changes[i];
-        working_key_overlay(change->key, &change->object, change->digest, is_own);
+        working_key_overlay(change->key, &change->object, change->digest,
+                            is_own || change->sent.collection != NULL);
     }
     DL_APPEND(log->entries, entry);
     log->unapplied = log->unapplied != NULL ? log->unapplied : entry;
@@ -82,6 +85,39 @@ void oplog_free(struct working_set *keys, struct oplog *log) {
 
 /* ---- applying -------------------------------------------------------------------------------- */
 
+/* A join of collections with nodes may have to wait for these, so it is made before any change of
+ * the entry is applied. */
+static enum rd_err prepare_change(const struct working_set *keys, struct key_change *change) {
+    struct working_key *key = change->key;
+    struct object rebased;
+    if ((!change->has_nodes && !object_has_nodes(replica_held(key->row))) ||
+        (replica_digest(key->row) == change->base_digest &&
+         replica_can_read(key->row, &change->object)))
+        return RD_OK;
+    const enum rd_err err = working_key_rebase(keys, key, &change->object, &rebased);
+    if (err != RD_OK)
+        return err;
+    object_free(&change->object);
+    change->object = rebased;
+    change->base_digest = replica_digest(key->row);
+    key->is_covered = false;
+    return key_change_describe(change);
+}
+
+/* Error besides those of the rows: RD_ELOADING, one is PIN_LOADING again. */
+static enum rd_err prepare_entry(const struct working_set *keys, struct entry *entry) {
+    enum rd_err result = RD_OK;
+    for (uint32_t i = 0; i < entry->count; i++) {
+        enum rd_err err = prepare_change(keys, &entry->changes[i]);
+        if (replica_lacks_nodes(err) &&
+            (err = working_key_await(keys, entry->changes[i].key)) == RD_OK)
+            result = RD_ELOADING;
+        if (err != RD_OK)
+            return err;
+    }
+    return result;
+}
+
 /* Mostly the row is the object that the change was made of, and needs no merge. */
 static enum rd_err apply_change(struct replica *replica, struct entry *entry,
                                 struct key_change *change) {
@@ -130,7 +166,10 @@ enum rd_err oplog_apply(struct working_set *keys, struct oplog *log) {
         const enum pin_state state = entry_pin_state(log->unapplied);
         if (state == PIN_LOADING)
             break;
-        err = state == PIN_LOADED ? apply_entry(keys, log->unapplied) : RD_EIO;
+        err = state == PIN_LOADED ? prepare_entry(keys, log->unapplied) : RD_EIO;
+        if (err == RD_ELOADING)
+            break;
+        err = err == RD_OK ? apply_entry(keys, log->unapplied) : err;
         if (err != RD_OK)
             return err;
         log->applied = log->unapplied->index;
@@ -160,6 +199,19 @@ struct entry *oplog_find(const struct oplog *log, uint64_t index) {
     while (entry != NULL && entry->index != index)
         entry = entry->next;
     return entry;
+}
+
+uint64_t oplog_first_counter_after(const struct oplog *log, uint64_t index,
+                                   const struct working_key *key) {
+    uint64_t counter = UINT64_MAX;
+    for (const struct entry *entry = log->entries != NULL ? log->entries->prev : NULL;
+         entry != NULL && entry->index > index; entry = entry != log->entries ? entry->prev : NULL)
+        for (uint32_t i = 0; i < entry->count; i++)
+            if (resp_slice_equal(working_key_name(key),
+                                 (struct resp_slice){entry->changes[i].name->bytes,
+                                                     entry->changes[i].name->len}))
+                counter = entry->changes[i].first_counter;
+    return counter;
 }
 
 struct dated_change {

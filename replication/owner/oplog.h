@@ -61,6 +61,11 @@ void oplog_settle(struct working_set *keys, struct oplog *log, uint64_t index);
 /* The entry with that index, or NULL. */
 struct entry *oplog_find(const struct oplog *log, uint64_t index);
 
+/* The `first_counter` of the key's first change behind the entry `index`; UINT64_MAX: there is
+ * none. */
+uint64_t oplog_first_counter_after(const struct oplog *log, uint64_t index,
+                                   const struct working_key *key);
+
 /* Appends the log as one packed entry: all sessions, and the newest change of each key. The changes
  * are digests, but for those whose bits are among `whole`. */
 void oplog_pack(struct packer *packer, const struct oplog *log, uint64_t whole);

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "replication/values/object_elements.h"
 #include "replication/values/page.h"
 
 #define MOST_OPEN_READS 4096
@@ -215,6 +216,8 @@ static enum rd_err take_object(struct key_reading *reading, const struct working
     const uint64_t known = reading->serial != 0 ? reading->report.digest : own;
     reading->has_news = reply->report.digest != known;
     reading->report = reply->report;
+    if (object_has_nodes(&reply->object)) /* the row has it all now (op_read_for_command) */
+        return RD_OK;
     return object_merge(&reading->seen, &reply->object, NULL);
 }
 

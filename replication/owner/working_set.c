@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/hash.h"
+#include "replication/values/object_elements.h"
 
 #define FIRST_BUCKETS 256
 
@@ -127,22 +128,44 @@ void working_set_release(struct working_set *set, struct working_key *key) {
     free_key(set, key);
 }
 
+enum rd_err working_key_await(const struct working_set *set, const struct working_key *key) {
+    const struct asker asker = {.kind = ASKER_OWNERS, .partition = key->partition};
+    return replica_await(working_set_replica(set, key), key->row, &asker);
+}
+
+/* Where the row has lost a part, the changes are taken as far as they fit. That leaves a gap, for
+ * which the other replicas are read. */
+enum rd_err working_key_rebase(const struct working_set *set, const struct working_key *key,
+                               const struct object *changed, struct object *out) {
+    const struct object *held = replica_held(key->row);
+    const struct tree_access access = working_key_access(set, key);
+    const bool is_whole = !object_has_nodes(changed);
+    struct object changes = {0};
+    enum rd_err err = is_whole ? RD_OK : object_export(changed, NULL, &changes);
+    if (err == RD_OK)
+        err = object_copy(held, out);
+    if (err == RD_OK && (err = object_join(out, is_whole ? changed : &changes, &access,
+                                           GAP_IS_TAKEN, NULL)) != RD_OK)
+        object_free(out);
+    object_free(&changes);
+    return err;
+}
+
 enum rd_err working_set_view(const struct working_set *set, const struct working_key *key,
                              bool with_overlay, struct object *out, uint64_t *digest) {
-    const struct object *held = replica_held(key->row);
     const struct object *overlay = with_overlay ? key->overlay : NULL;
     const struct object *seen = key->reading != NULL ? &key->reading->seen : NULL;
     const bool lacks_row =
-        overlay != NULL && !(key->is_covered && key->covered_digest == replica_digest(key->row));
+        overlay != NULL && !(key->is_covered && key->covered_digest == replica_digest(key->row) &&
+                             replica_can_read(key->row, overlay));
     *digest = overlay != NULL ? key->overlay_digest : replica_digest(key->row);
-    enum rd_err err = object_copy(overlay != NULL ? overlay : held, out);
+    enum rd_err err = lacks_row
+                          ? working_key_rebase(set, key, overlay, out)
+                          : object_copy(overlay != NULL ? overlay : replica_held(key->row), out);
     if (err != RD_OK || (!lacks_row && (seen == NULL || object_is_empty(seen))))
         return err;
-    if (lacks_row)
-        err = object_merge(out, held, NULL);
-    if (err == RD_OK && seen != NULL)
-        err = object_merge(out, seen, NULL);
-    if (err != RD_OK) {
+    const struct tree_access access = working_key_access(set, key);
+    if (seen != NULL && (err = object_join(out, seen, &access, GAP_IS_TAKEN, NULL)) != RD_OK) {
         object_free(out);
         return err;
     }

@@ -85,8 +85,23 @@ static inline struct resp_slice working_key_name(const struct working_key *key) 
     return (struct resp_slice){key->name->bytes, key->name->len};
 }
 
+/* How its collection is read, in this step. */
+static inline struct tree_access working_key_access(const struct working_set *set,
+                                                    const struct working_key *key) {
+    return replica_tree_access(working_set_replica(set, key), key->row);
+}
+
+/* After replica_lacks_nodes: its row is PIN_LOADING until its partition is due again. Errors as of
+ * replica_await. */
+enum rd_err working_key_await(const struct working_set *set, const struct working_key *key);
+
+/* Makes `*out` (overwritten) the join of a key's row, which is loaded, and `changed`, which was
+ * made of an earlier one. Errors: of object_join. */
+enum rd_err working_key_rebase(const struct working_set *set, const struct working_key *key,
+                               const struct object *changed, struct object *out);
+
 /* Makes `*out` (overwritten) the view of a key whose row is loaded, with or without the overlay.
- * Error: RD_ENOMEM. */
+ * Errors: as of working_key_rebase. */
 enum rd_err working_set_view(const struct working_set *set, const struct working_key *key,
                              bool with_overlay, struct object *out, uint64_t *digest);
 

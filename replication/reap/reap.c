@@ -10,6 +10,7 @@
 #include <utlist.h>
 
 #include "replication/replica/shrink.h"
+#include "replication/values/object_elements.h"
 
 #define PAGE_BYTES 1048576
 #define ROW_COST 64
@@ -156,7 +157,8 @@ static bool take_row(struct reap *reap, const struct scanned_row *row) {
     /* A deletion's stamp may be from the future; the row knows since when it is here. */
     uint64_t gone_ms = object.count == 0 ? row->due_ms : shrink_gone_ms(&object);
     bool gone = gone_ms != 0 && gone_ms <= before_ms;
-    bool crowded = object.count > 0 && shrink_idle_entries(&object) > conf->n;
+    bool crowded = object_has_gaps(&object) || ((object.count > 0 || object.collection != NULL) &&
+                                                shrink_idle_entries(&object) > conf->n);
     if (gone || (row->due_ms <= before_ms && crowded)) {
         reap->any = true;
         if (early && gone) {

@@ -76,7 +76,8 @@ enum rd_err reap_round_add(struct reap_round *round, struct resp_slice key, uint
                            const struct object *object, bool gone) {
     assert(reap_round_has_room(round, key.len));
     struct reap_key added = {.digest = object_digest(object), .partition = partition, .gone = gone};
-    added.expired = gone && object->count > 0;
+    added.expired = gone && (object->count > 0 || (object->collection != NULL &&
+                                                   object->collection->summary.kinds != 0));
     added.agreed = true;
     enum rd_err err = blob_new(key.data, key.len, &added.key);
     if (err == RD_OK && !gone)

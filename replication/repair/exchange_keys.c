@@ -11,6 +11,7 @@
 #include "replication/core/question.h"
 #include "replication/repair/exchange_private.h"
 #include "replication/values/database.h"
+#include "replication/values/object_elements.h"
 
 #define KEY_COST 128
 #define KEY_US 40 /* of processor time that mending one takes, on both sides */
@@ -144,8 +145,10 @@ static struct blob *own_name(const struct exchange *x, struct blob *key) {
 }
 
 static bool merge_own(struct exchange *x, struct exchange_key *key, const struct object *merged) {
-    const struct asker asker = {
-        .kind = ASKER_EXCHANGE, .id = key_id(x->session, key), .repair = true};
+    const struct asker asker = {.kind = ASKER_EXCHANGE,
+                                .member = x->session->member,
+                                .id = key_id(x->session, key),
+                                .repair = true};
     struct object copy;
     struct blob *name = own_name(x, key->key);
     const bool merges = name != NULL && object_copy(merged, &copy) == RD_OK &&
@@ -192,17 +195,20 @@ static void mend(struct exchange *x, struct exchange_key *key, uint64_t theirs,
     }
     if (x->core->conf.conflict_resolution == CONFLICT_LAST_WRITE_WINS)
         object_keep_newest(&merged);
+    /* Of collections with nodes each side is given the other's head, and pulls what it lacks. */
+    const bool pulls = object != NULL && !object_is_empty(&key->own) &&
+                       (object_has_nodes(object) || object_has_nodes(&key->own));
     uint64_t digest = object_digest(&merged);
-    bool here = digest != object_digest(&key->own) || (key->own_damaged && digest != 0);
-    bool there = digest != theirs && digest != 0 && belongs_there(x, key);
+    bool here = pulls || digest != object_digest(&key->own) || (key->own_damaged && digest != 0);
+    bool there = (pulls || (digest != theirs && digest != 0)) && belongs_there(x, key);
     key->storing = 1; /* so that an answer which comes at once does not end it too early */
     key->state = KEY_STORING;
     if (key->own_damaged && here) /* its leaf still counts the row as it was */
         scrub_want(x->scrub,
                    slot_of_key(x->core->conf.partitioner, key->key->bytes, key->key->len));
-    const bool merges = here && merge_own(x, key, &merged);
+    const bool merges = here && merge_own(x, key, pulls ? object : &merged);
     key->storing += merges;
-    key->sent = there && send_merged(x, key, &merged);
+    key->sent = there && send_merged(x, key, pulls ? &key->own : &merged);
     key->storing += key->sent;
     s->failed |= (here && !merges) || (there && !key->sent);
     s->mended += here || there;

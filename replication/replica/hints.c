@@ -10,6 +10,7 @@
 #include <assert.h>
 
 #include "replication/core/question.h"
+#include "replication/values/object_elements.h"
 
 #define SPACE_HINTS 1
 #define PAGE_ROWS 128
@@ -262,6 +263,7 @@ static bool take_row(struct hints *hints, const struct scanned_row *row) {
     if (err == RD_ENOMEM)
         return false;
     bool done = true;
+    bytes += object_node_bytes(&object);
     if (row->err == RD_ENOTFOUND) { /* the page has ended among hints that were delivered */
         budget_work(hints->budget, SCAN_PASSED_US);
     } else if (err != RD_OK) {

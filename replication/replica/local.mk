@@ -2,6 +2,11 @@
 
 noinst_LIBRARIES += replication/replica/libreplica.a
 replication_replica_libreplica_a_SOURCES = \
+	replication/replica/dropped_trees.c replication/replica/dropped_trees.h \
+	replication/replica/new_collection.c replication/replica/new_collection.h \
+	replication/replica/pulls.c replication/replica/pulls.h \
+	replication/replica/replica_trees.c \
+	replication/replica/tree_cache.c replication/replica/tree_cache.h \
 	replication/replica/copies.h \
 	replication/replica/hint_receipts.c replication/replica/hint_receipts.h \
 	replication/replica/hint_ledger.c \

@@ -6,6 +6,7 @@
 #include "replication/replica/replica.h"
 #include "replication/values/bundle.h"
 #include "replication/values/counting.h"
+#include "replication/values/object_upgrade.h"
 #include "replication/values/page.h"
 #include "replication/values/stream.h"
 
@@ -58,7 +59,8 @@ static uint64_t new_stamp(struct core *core, const struct change *change, uint64
     if (!change->computed && newest < HLC_MAX_STAMP - PLAIN_LEAD)
         hlc_seen(&core->hlc, newest + PLAIN_LEAD);
     uint64_t stamp = hlc_next(&core->hlc, core->now.wall_us);
-    if (!change->computed || (change->value == NULL && change->elements == NULL))
+    if (!change->computed ||
+        (change->value == NULL && change->elements == NULL && change->collection == NULL))
         return stamp;
     struct hlc then = {.last = newest > change->behind_stamp ? newest : change->behind_stamp};
     return hlc_next(&then, core->now.wall_us > early_us ? core->now.wall_us - early_us : 0);
@@ -77,6 +79,8 @@ static enum rd_err remove_seen(const struct change *change, uint64_t stamp, stru
 
 static struct dot next_dot(struct core *core, const struct change *change,
                            const struct object *object, const struct context *context) {
+    if (change->actor != NULL)
+        return (struct dot){*change->actor, version_get(&object->version, change->actor) + 1};
     if (change->logged && !RD_PLANTED(core, OWNER_SHARES_ITS_ACTOR))
         return actors_next_logged(&core->actors, &core->prng, &object->version);
     return change->hint != NULL ? fallback_dot(core, change->hint, object, context)
@@ -169,7 +173,7 @@ static enum rd_err write_elements(struct core *core, const struct change *change
     enum rd_err err = is_long && !change->again
                           ? write_within_limits(core, change, &first, stamp, object, dot)
                           : row_elements_write(object, change->elements, &first, stamp,
-                                             core->now.wall_us / 1000, dot);
+                                               core->now.wall_us / 1000, dot);
 #ifdef RD_PLANTED_BUGS
     spoil(core, object);
     spoil_counters(core, object, &first.actor);
@@ -230,32 +234,94 @@ static enum rd_err replace_counters(struct core *core, const struct change *chan
     return err;
 }
 
-enum rd_err new_object_make(struct core *core, const struct change *change, struct object *object,
-                            struct dot *dot) {
+/* Of an object without a collection. */
+static enum rd_err write_siblings(struct core *core, const struct change *change, uint64_t stamp,
+                                  struct object *object, struct dot *dot) {
     static const struct context none;
     const struct context *context = change->context != NULL ? change->context : &none;
+    if (change->elements != NULL)
+        return write_elements(core, change, stamp, object, dot);
+    if (!object_is_plain(object))
+        return replace_counters(core, change, context, stamp, object, dot);
+    if (change->value == NULL)
+        return remove_seen(change, stamp, object);
+    *dot = next_dot(core, change, object, context);
+    return write_string(change, dot, stamp, object);
+}
+
+/* A context that this copy does not cover may be about elements that it has never had. */
+static bool involves_collection(const struct change *change, const struct object *object) {
+    return object->collection != NULL || change->collection != NULL ||
+           (change->value == NULL && change->context != NULL && !object_has_old_elements(object) &&
+            !version_descends(&object->version, &change->context->version));
+}
+
+/* A vector that covers a dot covers the earlier ones of its actor. So a write that leaves some
+ * elements takes a new actor, and so does one whose copy lacks earlier writes of its own. */
+static struct actor choose_actor(struct core *core, const struct change *change,
+                                 const struct object *object, bool leaves_elements) {
+    static const struct context none;
+    const struct context *context = change->context != NULL ? change->context : &none;
+    if (leaves_elements)
+        return actors_fresh(&core->actors, &core->prng).actor;
+    const struct dot next = next_dot(core, change, object, context);
+    if (new_collection_may_continue(object, &next))
+        return next.actor;
+    core_begin_incarnation(core);
+    return next_dot(core, change, object, context).actor;
+}
+
+/* Strings are written as if there were no collection. Each write that changes one takes a dot, also
+ * a deletion, so that equal clocks mean equal elements. */
+static enum rd_err write_beside_collection(struct core *core, const struct change *change,
+                                           uint64_t stamp, struct object *object, struct dot *dot) {
+    const struct context *context = change->context;
+    const bool leaves_elements = context != NULL && object->collection != NULL &&
+                                 !version_descends(&context->version, &object->version);
+    const struct actor actor = choose_actor(core, change, object, leaves_elements);
+    const uint64_t counter = version_get(&object->version, &actor);
+    const bool had_elements = object->collection != NULL;
+    struct collection *copy = NULL;
+    struct change strings = *change;
+    strings.actor = &actor;
+    enum rd_err err = object_collection(object, &copy);
+    collection_unref(object->collection);
+    object->collection = NULL;
+    if (err == RD_OK && (change->collection == NULL || object->count > 0))
+        err = write_siblings(core, &strings, stamp, object, dot);
+    struct dot last = {actor, version_get(&object->version, &actor)};
+    last.counter += change->collection != NULL || last.counter == counter;
+    if (err == RD_OK && change->collection != NULL) {
+        err = new_collection_write(object, copy, change->collection, stamp,
+                                   core->now.wall_us / 1000, &last);
+    } else if (err == RD_OK) {
+        const struct version *all = change->computed ? NULL : &object->version;
+        err = new_collection_remove(object, copy, leaves_elements ? &context->version : all, &last);
+        if (change->value == NULL && change->elements == NULL && had_elements)
+            object->deleted_stamp = most(object->deleted_stamp, stamp);
+    }
+    if (change->value == NULL)
+        *dot = last;
+    collection_unref(copy);
+    return err;
+}
+
+enum rd_err new_object_make(struct core *core, const struct change *change, struct object *object,
+                            struct dot *dot) {
     uint64_t newest = object_newest_stamp(object);
     uint32_t before = object->count;
     if (newest < change->newest_stamp)
         newest = change->newest_stamp;
-    hlc_seen(&core->hlc, context->stamp);
+    hlc_seen(&core->hlc, change->context != NULL ? change->context->stamp : 0);
     hlc_seen(&core->hlc, newest);
     if (RD_PLANTED(core, LWW_BY_WALL_CLOCK))
         core->hlc.last = 0;
     if (change->adopted != NULL)
         return adopt(core, change->adopted, object, dot);
     uint64_t stamp = new_stamp(core, change, newest);
-    if (change->elements != NULL)
-        return write_elements(core, change, stamp, object, dot);
-    enum rd_err err;
-    if (!object_is_plain(object)) {
-        err = replace_counters(core, change, context, stamp, object, dot);
-    } else if (change->value == NULL) {
-        err = remove_seen(change, stamp, object);
-    } else {
-        *dot = next_dot(core, change, object, context);
-        err = write_string(change, dot, stamp, object);
-    }
+    enum rd_err err = involves_collection(change, object)
+                          ? write_beside_collection(core, change, stamp, object, dot)
+                          : write_siblings(core, change, stamp, object, dot);
     if (change->value == NULL)
         return err;
     if (err == RD_OK && core->conf.conflict_resolution == CONFLICT_LAST_WRITE_WINS)

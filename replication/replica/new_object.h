@@ -8,22 +8,25 @@
 #define RD_REPLICATION_REPLICA_NEW_OBJECT_H
 
 #include "replication/core/core.h"
-#include "replication/values/row_elements.h"
+#include "replication/replica/new_collection.h"
 #include "replication/values/context.h"
 #include "replication/values/object.h"
+#include "replication/values/row_elements.h"
 
 struct replica_entry;
 
 /* What is written. All borrowed. */
 struct change {
-    struct blob *value;                       /* NULL: it is deleted, unless there are: */
-    const struct row_change *elements; /* what changes in a collection; or NULL */
+    struct blob *value;                         /* NULL: it is deleted, unless there are: */
+    const struct row_change *elements;          /* what changes in a collection; or NULL */
+    const struct collection_change *collection; /* the same, of a collection in trees */
     const struct object
         *adopted; /* what an old disk has: it is merged, and nothing else is written */
     uint64_t expires_ms;
     const struct context *context; /* what it replaces; NULL: all there is */
     uint64_t newest_stamp; /* of the key, if the object comes without its siblings; else 0 */
     const struct replica_entry *hint; /* the copy of a node that stands in for the homes; or NULL */
+    const struct actor *actor;        /* private: who writes; NULL: that is still to be chosen */
     bool computed;                    /* by a read-modify-write, */
     uint64_t behind_stamp;            /* which wants its stamp behind this one, */
     uint64_t age_us;                  /* and has read the key so long ago */

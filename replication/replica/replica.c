@@ -156,6 +156,8 @@ static void entry_free(struct replica *replica, struct replica_entry *entry) {
         entry->first = waiter->next;
         replica_waiter_free(replica, waiter);
     }
+    if (entry->trees != NULL)
+        replica_trees_free(replica, entry);
     object_free(&entry->held);
 #ifdef RD_PLANTED_BUGS
     object_free(&entry->durable);
@@ -205,6 +207,7 @@ static void gather_free(struct replica *replica, struct replica_gather *gather) 
 }
 
 void replica_free(struct replica *replica) {
+    replica->has_due = false;
     for (struct replica_answer answer; replica_next(replica, &answer);)
         ; /* entries that only answers name go with them */
     while (replica->gathers != NULL)
@@ -327,6 +330,15 @@ enum rd_err replica_unpack(struct replica_entry *entry) {
     return RD_OK;
 }
 
+static bool open_row(struct replica *replica, struct replica_entry *entry,
+                     const struct peeked_row *row) {
+    if (recent_open(&replica->recent, row, &entry->held) == RD_OK &&
+        replica_trees_loaded(replica, entry) == RD_OK)
+        return true;
+    object_free(&entry->held);
+    return false;
+}
+
 /* Loads a new entry's object: at once if the store has it in memory. */
 static void begin_load(struct replica *replica, struct replica_entry *entry) {
     const struct store_view *view = &replica->core->view;
@@ -336,7 +348,7 @@ static void begin_load(struct replica *replica, struct replica_entry *entry) {
         replica_ask_store(replica, entry);
     else if (row.bytes.data == NULL)
         replica_loaded(replica, entry, RD_ENOTFOUND, 0);
-    else if (recent_open(&replica->recent, &row, &entry->held) == RD_OK)
+    else if (open_row(replica, entry, &row))
         replica_loaded(replica, entry, RD_OK, row.digest);
     else
         replica_ask_store(replica, entry); /* whatever is wrong shows there too */
@@ -389,7 +401,7 @@ struct waiter *replica_waiter(struct replica *replica, enum replica_step step,
                               const struct asker *asker) {
     struct waiter *waiter = pool_take(&replica->spare_waiters, sizeof(*waiter));
     if (waiter != NULL)
-        *waiter = (struct waiter){.step = step, .asker = *asker};
+        *waiter = (struct waiter){.step = step, .asker = *asker, .join = replica_join_of(asker)};
     return waiter;
 }
 
@@ -408,6 +420,8 @@ bool replica_has_forgotten(const struct core *core, const struct replica_entry *
 }
 
 void replica_mark_changed(struct replica *replica, struct replica_entry *entry, uint64_t digest) {
+    if (entry->held.collection != NULL || entry->trees != NULL)
+        (void)replica_trees_settle(replica, entry); /* without memory the flush tries again */
     entry->digest = digest;
     entry->logged = false;
     blob_unref(entry->row);
@@ -445,8 +459,37 @@ static bool has_won(const struct object *held, const struct object *sent) {
  * milliseconds to find. */
 static bool wants_report(const struct waiter *waiter) {
     const struct asker *asker = &waiter->asker;
-    return waiter->sent.bundle == NULL ||
+    return (waiter->sent.bundle == NULL && waiter->sent.collection == NULL) ||
            (asker->kind == ASKER_PEER && question_origin(asker->id) == QUESTION_REQUEST);
+}
+
+struct replica_join replica_join_of(const struct asker *asker) {
+    const enum question_origin origin =
+        asker->kind == ASKER_PEER ? question_origin(asker->id) : QUESTION_NOBODY;
+    const bool is_delivery = asker->kind == ASKER_HINTS || origin == QUESTION_HINT;
+    return (struct replica_join){.sender = asker->member,
+                                 .is_from_hint = asker->from_hint || is_delivery,
+                                 .is_background = asker->repair || is_delivery};
+}
+
+/* `*is_new`: the collection is another version, even if it has the same digest. Error besides those
+ * of object_merge: as of replica_join. */
+static enum rd_err join_sent(struct replica *replica, struct replica_entry *entry,
+                             struct waiter *waiter, struct object_merge_result *result,
+                             bool *is_new) {
+    struct replica_joined joined;
+    if (entry->held.collection == NULL && waiter->sent.collection == NULL)
+        return object_merge(&entry->held, &waiter->sent, result);
+    const enum rd_err err =
+        replica_join(replica, entry, &entry->held, &waiter->sent, &waiter->join, &joined);
+    if (err != RD_OK)
+        return err;
+    *is_new = joined.object.collection != entry->held.collection;
+    *result = joined.result;
+    object_free(&entry->held);
+    entry->held = joined.object;
+    hlc_seen(&replica->core->hlc, object_newest_stamp(&entry->held));
+    return RD_OK;
 }
 
 /* Merges what a waiter brought into the loaded object. What it does not cover is counted before
@@ -460,13 +503,14 @@ static enum rd_err merge_sent(struct replica *replica, struct replica_entry *ent
                                           : replica_hint_admit(replica, entry, waiter);
     if (err != RD_OK)
         return err;
-    if (replica_has_forgotten(core, entry, &waiter->sent.version)) {
+    if (waiter->stalled_us == 0 && replica_has_forgotten(core, entry, &waiter->sent.version)) {
         replica_renew_names(replica, entry, &waiter->sent);
     }
     uint64_t before = entry->digest;
     if (RD_PLANTED(core, HINT_BLIND_PUT) && question_origin(waiter->asker.id) == QUESTION_HINT)
         object_free(&entry->held);
-    err = object_merge(&entry->held, &waiter->sent, &result);
+    bool is_new = false;
+    err = join_sent(replica, entry, waiter, &result, &is_new);
     if (err != RD_OK)
         return err;
     bool owed = entry->hint != NULL && replica_hint_join(replica, entry, waiter);
@@ -488,7 +532,7 @@ static enum rd_err merge_sent(struct replica *replica, struct replica_entry *ent
     hlc_seen(&core->hlc, object_newest_stamp(&waiter->sent));
     bool lost = entry->load_err == RD_ECORRUPT && !object_is_empty(&entry->held);
     uint64_t digest = object_digest(&entry->held);
-    if (digest != before || lost || owed) {
+    if (digest != before || lost || owed || is_new) {
         core->stats.antientropy_keys_repaired += waiter->asker.repair;
         entry->load_err = RD_OK;
         replica_mark_changed(replica, entry, digest);
@@ -506,7 +550,12 @@ static bool serve(struct replica *replica, struct replica_entry *entry, struct w
         return true;
     }
     if (waiter->step == REPLICA_STORED && waiter->has_sent && !waiter->loaded) {
-        *err = merge_sent(replica, entry, waiter);
+        /* a delta rests on the one before, which may be waiting for nodes */
+        *err = object_is_delta(&waiter->sent) && replica_awaits_nodes(entry)
+                   ? RD_EAGAIN
+                   : merge_sent(replica, entry, waiter);
+        if (*err == RD_EAGAIN)
+            return true;
         object_free(&waiter->sent);
         if (*err == RD_EOVERLOADED && RD_PLANTED(replica->core, HINT_DROPPED_AT_CAP)) {
             *err = RD_OK;
@@ -544,7 +593,8 @@ void replica_admit(struct replica *replica, struct replica_entry *entry, struct 
         return;
     }
     if (entry->loaded && serve(replica, entry, waiter, &err)) {
-        replica_answer(replica, entry, waiter, err);
+        if (err != RD_EAGAIN || (err = replica_stall(replica, entry, waiter)) != RD_OK)
+            replica_answer(replica, entry, waiter, err);
         return;
     }
     if (entry->loaded && !entry->dirty)
@@ -645,6 +695,7 @@ enum rd_err replica_gather(struct replica *replica, struct blob *const *keys, si
 }
 
 void replica_touch_gathers(struct replica *replica) {
+    replica_touch_stalled(replica);
     for (struct replica_gather *at = replica->gathers; at != NULL; at = at->next)
         for (size_t i = 0; i < at->count; i++)
             watched_touch(&replica->core->watched, at->entries[i]->key);
@@ -700,6 +751,8 @@ bool replica_next(struct replica *replica, struct replica_answer *out) {
         replica->taken = NULL;
         replica_unpin(replica, entry);
     }
+    while (replica->has_due)
+        replica_serve_due(replica);
     while (replica->answer_count > 0) {
         *out = replica->answers[replica->answer_head++];
         replica->answer_count--;
@@ -754,6 +807,19 @@ enum rd_err replica_merge(struct replica *replica, struct blob *key, struct obje
     return replica_ask(replica, key, waiter);
 }
 
+enum rd_err replica_merge_piece(struct replica *replica, struct replica_entry *entry,
+                                struct object *piece, const struct asker *asker) {
+    struct waiter *waiter = replica_waiter(replica, REPLICA_STORED, asker);
+    if (waiter == NULL) {
+        object_free(piece);
+        return RD_ENOMEM;
+    }
+    waiter->sent = *piece;
+    waiter->has_sent = waiter->join.takes_what_fits = true;
+    *piece = (struct object){0};
+    return replica_ask(replica, entry->key, waiter);
+}
+
 enum rd_err replica_merge_loaded(struct replica *replica, struct replica_entry *entry,
                                  struct object *sent, const struct hint_owed *owed,
                                  const struct asker *asker) {
@@ -769,6 +835,7 @@ enum rd_err replica_merge_loaded(struct replica *replica, struct replica_entry *
             waiter->hint = &hint;
         }
         watched_touch(&replica->core->watched, entry->key);
+        waiter->join.takes_what_fits = true;
         err = merge_sent(replica, entry, waiter);
         waiter->hint = NULL;
         object_free(&waiter->sent);

@@ -24,6 +24,7 @@
 #include "replication/replica/hint_ledger.h"
 #include "replication/replica/mirror.h"
 #include "replication/replica/recent.h"
+#include "replication/replica/tree_cache.h"
 
 /* Who asked, and so where the answer goes. */
 enum asker_kind {
@@ -40,6 +41,8 @@ enum asker_kind {
     ASKER_OWNERS,    /* a command or an entry of `partition` needs the row (owner/owners.h) */
     ASKER_ENTRY,     /* `entry` of a log is being applied */
     ASKER_TOGETHER,  /* writes of a peer that belong together (together.h): `id` names them */
+    ASKER_PULL,      /* either side of a pull (pulls.h): `id` names it */
+    ASKER_SCRUB,     /* the check of a collection's nodes (scrub.h) */
     ASKER_GATHER     /* the replica's own: see replica_gather */
 };
 
@@ -60,6 +63,7 @@ struct asker {
     bool brief;      /* ASKER_PEER that reads: it wants no long collection */
     bool by_digest;  /* ASKER_PEER that reads: the digest of a long collection will do */
     bool repair;     /* a merge by anti-entropy: counted if it changes the copy */
+    bool from_hint;  /* a merge of what `member` keeps for others */
     bool removes;    /* ASKER_PEER that writes: a full disk takes it, whatever its size */
     uint64_t epoch;  /* ASKER_PEER that writes: birth->epoch when the frame came */
 };
@@ -92,16 +96,20 @@ struct replica_answer {
 #define REPLICA_LOST 1024 /* a power of two */
 
 struct replica {
-    struct core *core;                /* borrowed */
-    struct hint_ledger *ledger;       /* borrowed; NULL: these are the node's own copies */
-    struct mirror *mirror;            /* borrowed; set by node among these */
-    uint8_t space;                    /* of its rows, as struct row_key says it */
-    bool bound;                       /* some of the dirty entries are (replica_bind) */
-    struct replica_entry **buckets;   /* by hash of the key; the entries are owned */
-    uint32_t *births;                 /* owned, as many: see replica_is_crowded */
-    uint32_t bucket_count;            /* a power of two, or 0 */
-    struct replica_entry *loading;    /* list, in the order in which the store was asked */
-    struct replica_entry *dirty;      /* list */
+    struct core *core;              /* borrowed */
+    struct hint_ledger *ledger;     /* borrowed; NULL: these are the node's own copies */
+    struct mirror *mirror;          /* borrowed; set by node among these */
+    struct tree_cache *tree_cache;  /* borrowed; NULL: collections stay one leaf */
+    struct pulls *pulls;            /* borrowed; NULL: nobody is asked for what a merge lacks */
+    struct entry_trees *waiting;    /* list: entries on which somebody waits for nodes or a pull */
+    bool has_due;                   /* one of them can go on */
+    uint8_t space;                  /* of its rows, as struct row_key says it */
+    bool bound;                     /* some of the dirty entries are (replica_bind) */
+    struct replica_entry **buckets; /* by hash of the key; the entries are owned */
+    uint32_t *births;               /* owned, as many: see replica_is_crowded */
+    uint32_t bucket_count;          /* a power of two, or 0 */
+    struct replica_entry *loading;  /* list, in the order in which the store was asked */
+    struct replica_entry *dirty;    /* list */
     struct replica_entry *committing; /* list: rows in batches that are not done */
     struct replica_answer *answers;   /* queue, owned */
     size_t answer_head, answer_count, answer_cap;
@@ -198,7 +206,8 @@ void replica_mark_logged(struct replica *replica, struct replica_entry *entry, b
 /* True if a loaded entry has a change that is not on disk, and has not come from a log. */
 bool replica_has_unlogged_write(const struct replica_entry *entry);
 
-/* True if the row of a loaded entry was damaged, and has not been written since. */
+/* True if the row of a loaded entry was damaged, and has not been written since; or if its
+ * collection lacks a part of the writes that it knows of. */
 bool replica_is_damaged(const struct replica_entry *entry);
 
 /* As replica_replace, for who knows the digest of `next`. */
@@ -249,7 +258,7 @@ enum rd_err replica_take(struct replica *replica, struct blob *key, uint16_t slo
                          struct object *sent, struct blob *row, const struct asker *asker);
 
 /* Of those that are changed together: merges `sent` (taken over, zeroed, also on error) into a loaded entry at once; among hints it is owed to those in
- * `owed`, else that is NULL. Answers as replica_merge. Errors: RD_ENOMEM, RD_EOVERLOADED, RD_ETOOBIG: nothing changed. */
+ * `owed`, else that is NULL. Answers as replica_merge. What fits of a delta is taken. Errors: RD_ENOMEM, RD_EOVERLOADED, RD_ETOOBIG, RD_EAGAIN (replica_join has not been tried first): nothing changed. */
 enum rd_err replica_merge_loaded(struct replica *replica, struct replica_entry *entry,
                                  struct object *sent, const struct hint_owed *owed,
                                  const struct asker *asker);
@@ -352,8 +361,69 @@ bool replica_next(struct replica *replica, struct replica_answer *out);
 /* True if there is nothing for replica_next to do: most steps see so at once. */
 static inline bool replica_is_quiet(const struct replica *replica) {
     return replica->answer_count == 0 && replica->taken == NULL && replica->gathers == NULL &&
-           replica->taken_gather == NULL;
+           replica->taken_gather == NULL && !replica->has_due;
 }
+
+/* ---- collections with nodes (replica_trees.c). Entries are loaded ------------------------------ */
+
+/* False after a failed commit, until its row has been read again. */
+bool replica_is_loaded(const struct replica_entry *entry);
+
+/* One more pin, until replica_unpin. */
+void replica_pin_again(struct replica_entry *entry);
+
+/* How to read, in this step, the held object and those for which replica_can_read. A node that is
+ * not in memory is fetched, and a damaged one is discarded: see replica_lacks_nodes. */
+struct tree_access replica_tree_access(struct replica *replica, struct replica_entry *entry);
+
+/* True if `object` has no nodes, or was made of what the entry holds. */
+bool replica_can_read(const struct replica_entry *entry, const struct object *object);
+
+/* True of an error of such reading after which one is to replica_await, and try again. */
+static inline bool replica_lacks_nodes(enum rd_err err) {
+    return err == RD_EAGAIN || err == RD_ECORRUPT;
+}
+
+/* Answers as replica_load when nodes have come or a pull has ended, or after a while. Until an
+ * ASKER_OWNERS is answered the entry is PIN_LOADING. Errors: RD_ENOMEM, RD_EOVERLOADED. */
+enum rd_err replica_await(struct replica *replica, struct replica_entry *entry,
+                          const struct asker *asker);
+
+/* Where an object has come from, and who has been asked for what it lacks. Begins zeroed but for
+ * the first four. */
+struct replica_join {
+    uint16_t sender;   /* MEMBER_SELF: no other node */
+    bool is_from_hint; /* it is what the sender keeps for others */
+    bool is_background;
+    bool needs_sender; /* nobody else is asked, and a delta is never taken in part */
+    bool takes_what_fits;
+    uint8_t tried;
+    uint64_t sender_pull;
+};
+
+struct replica_joined {
+    struct object object; /* owned */
+    struct object_merge_result result;
+};
+
+/* The join of a write that `asker` has brought. */
+struct replica_join replica_join_of(const struct asker *asker);
+
+/* Makes `*out` (overwritten) the join of `sent` and `base`, which can be read. What the own copy
+ * lacks for that is pulled into it first; a hint keeps such a delta for later. Errors: RD_EAGAIN
+ * (replica_await, and call again with the same `join`), RD_ELOADING (nobody in reach has what it
+ * lacks), RD_ENOMEM, RD_ETOOBIG, RD_EIO. */
+enum rd_err replica_join(struct replica *replica, struct replica_entry *entry,
+                         const struct object *base, const struct object *sent,
+                         struct replica_join *join, struct replica_joined *out);
+
+/* For pulls.c: as replica_merge, of a piece; and the end of the pull into an entry. */
+enum rd_err replica_merge_piece(struct replica *replica, struct replica_entry *entry,
+                                struct object *piece, const struct asker *asker);
+void replica_on_pulled(struct replica *replica, struct replica_entry *entry, bool is_complete);
+
+/* Has those who wait try again, or gives up on them. To be called about each PEERS_TICK_US. */
+void replica_tick(struct replica *replica);
 
 /* Asserts the invariants. */
 void replica_check(const struct replica *replica);

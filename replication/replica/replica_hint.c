@@ -65,7 +65,8 @@ static enum rd_err bytes_with(const struct replica_entry *entry, const struct hi
     if (err == RD_OK)
         err = hint_encode(owed, &merged, &bytes);
     if (err == RD_OK)
-        *out = buf_len(&bytes);
+        *out = buf_len(&bytes) + object_node_bytes(&merged) +
+               (object_has_nodes(&merged) && object_is_delta(sent) ? object_bytes(sent) : 0);
     buf_free(&bytes);
     object_free(&merged);
     return err;
@@ -142,6 +143,8 @@ void replica_hint_strike(struct replica *replica, struct replica_entry *entry,
     replica->core->stats.hints_delivered += wanted->owed.count == 0;
     if (owed->count == 0)
         *owed = (struct hint_owed){0};
+    if (owed->count == 0 && entry->held.collection != NULL)
+        object_free(&entry->held); /* its nodes go with its row */
     replica_mark_dirty(replica, entry);
 }
 
@@ -158,7 +161,7 @@ enum rd_err replica_hint_loaded(struct replica_entry *entry, struct blob *row) {
     if (err == RD_OK) {
         keep_row(hint, row);
         hint->counted = hint->owed;
-        hint->counted_bytes = row->len;
+        hint->counted_bytes = row->len + object_node_bytes(&entry->held);
     }
     return err;
 }
@@ -191,7 +194,7 @@ enum rd_err replica_hint_row(struct replica *replica, struct replica_entry *entr
         cargo_add(&replica->core->cargo, replica->core->now.mono_us, cargo_of(replica, entry, row));
     }
     keep_row(hint, row);
-    uint64_t len = row == NULL ? 0 : row->len;
+    uint64_t len = row == NULL ? 0 : row->len + object_node_bytes(&entry->held);
     hint_ledger_change(replica->ledger, entry->slot, entry->key, &hint->counted,
                        hint->counted_bytes, &hint->owed, len);
     hint->counted = hint->owed;

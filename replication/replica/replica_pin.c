@@ -30,7 +30,7 @@ struct replica_entry *replica_pin(struct replica *replica, struct blob *key, uin
 enum pin_state replica_pin_state(const struct replica_entry *entry) {
     if (entry->detached)
         return PIN_FAILED;
-    return entry->loaded ? PIN_LOADED : PIN_LOADING;
+    return entry->loaded && !entry->holds_up_owners ? PIN_LOADED : PIN_LOADING;
 }
 
 void replica_set_overlaid(struct replica_entry *entry, bool is_overlaid) {
@@ -48,5 +48,14 @@ bool replica_has_unlogged_write(const struct replica_entry *entry) {
 }
 
 bool replica_is_damaged(const struct replica_entry *entry) {
-    return entry->load_err == RD_ECORRUPT;
+    return entry->load_err == RD_ECORRUPT ||
+           (entry->held.collection != NULL && entry->hint == NULL && object_has_gaps(&entry->held));
+}
+
+bool replica_is_loaded(const struct replica_entry *entry) {
+    return entry->loaded && !entry->detached;
+}
+
+void replica_pin_again(struct replica_entry *entry) {
+    entry->pins++;
 }

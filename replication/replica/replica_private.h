@@ -8,6 +8,7 @@
 #include "replication/values/bundle.h"
 #include "replication/values/hll.h"
 #include "replication/values/lifetime.h"
+#include "replication/values/object_elements.h"
 
 /* What a waiter wants of a hint: that it is owed to more nodes, or, once delivered, to one less. */
 struct waiter_hint {
@@ -40,6 +41,8 @@ struct waiter {
     struct version met; /* MERGE with something uncovered: of the object right after it */
     bool has_sent, has_snapshot;
     struct object sent;           /* a merge that waits for the load; or the snapshot of a read */
+    struct replica_join join;     /* of `sent` */
+    uint64_t stalled_us;          /* when it was first stalled (replica_trees.c); 0: never */
     struct waiter_hint *hint;     /* owned; NULL among the node's own copies */
     struct waiter_shrink *shrink; /* owned; NULL: it wants nothing forgotten */
     bool husks;                   /* it wants husks, */
@@ -52,13 +55,14 @@ struct replica_entry {
     struct blob *key; /* owned reference */
     uint16_t slot;
     bool loaded, dirty;
-    bool bound;     /* dirty, and changed together with others (replica_bind) */
-    bool overlaid;  /* see replica_set_overlaid */
-    bool logged;    /* see replica_mark_logged */
-    bool detached;  /* no longer in the hash: only answers name it */
-    bool crowded;   /* the store had no row, and too many others at its place */
-    bool born;      /* it is counted among the births: */
-    uint64_t place; /* key_place; 0: not known yet */
+    bool bound;           /* dirty, and changed together with others (replica_bind) */
+    bool holds_up_owners; /* see replica_await */
+    bool overlaid;        /* see replica_set_overlaid */
+    bool logged;          /* see replica_mark_logged */
+    bool detached;        /* no longer in the hash: only answers name it */
+    bool crowded;         /* the store had no row, and too many others at its place */
+    bool born;            /* it is counted among the births: */
+    uint64_t place;       /* key_place; 0: not known yet */
     enum rd_err
         load_err; /* RD_OK, RD_ENOTFOUND, or RD_ECORRUPT: the row was damaged and counts as lost */
     uint64_t token;                                    /* of the store read under way */
@@ -83,6 +87,7 @@ struct replica_entry {
     struct replica_gather *changing; /* a peer's write that is about to change it, or NULL; */
     struct waiter *readers;          /* list, the newest first: they wait for that */
     struct replica_entry *next_dirty;
+    struct entry_trees *trees;         /* owned; NULL: it has had nothing to do with nodes */
     struct entry_hint *hint;           /* owned; NULL among the node's own copies */
     struct replica_entry *prev, *next; /* of the committing list, while last_batch is not 0 */
 #ifdef RD_PLANTED_BUGS
@@ -105,6 +110,11 @@ static inline enum rd_err replica_admit_to_disk(const struct replica *replica,
     if (replica->core->disk_state != DISK_FULL || waiter->asker.removes ||
         !object_has_value(sent) || version_descends(&held->version, &sent->version))
         return RD_OK;
+    if (sent->collection != NULL) /* how much a delta adds is known only afterwards */
+        return object_is_delta(sent) || held->collection == NULL ||
+                       sent->collection->summary.bytes > held->collection->summary.bytes
+                   ? RD_EFULL
+                   : RD_OK;
     if (held->bundle != NULL && sent->bundle != NULL)
         return sent->bundle->names < held->bundle->names ||
                        bundle_all_bytes(sent->bundle) <= bundle_all_bytes(held->bundle)
@@ -184,6 +194,37 @@ enum rd_err replica_unpack(struct replica_entry *entry);
 /* Makes the entry of `key` if need be, and begins to load it. Error: RD_ENOMEM. */
 enum rd_err replica_open(struct replica *replica, struct blob *key, uint16_t slot, uint64_t hash,
                          struct replica_entry **out);
+
+/* ---- replica_trees.c ------------------------------------------------------------------------- */
+
+/* To be called before replica_loaded: the nodes of `held` are the stored ones. Error: RD_ENOMEM. */
+enum rd_err replica_trees_loaded(struct replica *replica, struct replica_entry *entry);
+
+/* Gives the cache the nodes in which `held` differs from what it has. Error: RD_ENOMEM, nothing
+ * changed. */
+enum rd_err replica_trees_settle(struct replica *replica, struct replica_entry *entry);
+
+/* Emits them, and returns about how many bytes. */
+uint64_t replica_trees_flush(struct replica *replica, struct replica_entry *entry);
+
+/* Takes them back: the row is going to be read again. */
+void replica_trees_fail(struct replica *replica, struct replica_entry *entry);
+
+/* Frees `entry->trees`, which is not NULL. */
+void replica_trees_free(struct replica *replica, struct replica_entry *entry);
+
+/* Has a waiter admitted again later. Errors as replica_await; it is still the caller's then. */
+enum rd_err replica_stall(struct replica *replica, struct replica_entry *entry,
+                          struct waiter *waiter);
+
+/* True if somebody is stalled until nodes have come. */
+bool replica_awaits_nodes(const struct replica_entry *entry);
+
+/* Admits those that can go on. */
+void replica_serve_due(struct replica *replica);
+
+/* Counts the keys on which somebody is stalled as touched (watched.h). */
+void replica_touch_stalled(struct replica *replica);
 
 /* ---- replica_store.c ------------------------------------------------------------------------- */
 
@@ -267,8 +308,9 @@ void replica_hint_failed(struct replica *replica, struct replica_entry *entry);
 static inline void replica_note_lifetimes(const struct replica *replica, struct resp_slice key,
                                           const struct object *object) {
     struct core *core = replica->core;
-    if (object->count > 1 && (lifetime_early_ms(object, core->now.wall_us / 1000) != 0 ||
-                              hll_expires_in_part(object, core->now.wall_us / 1000)))
+    if ((object->count > 1 || object->collection != NULL) &&
+        (lifetime_early_ms(object, core->now.wall_us / 1000) != 0 ||
+         hll_expires_in_part(object, core->now.wall_us / 1000)))
         renewals_add(&core->renewals, key);
 }
 

@@ -248,6 +248,8 @@ static bool follows_row(struct replica *replica, struct resp_slice key, const st
     const uint16_t slot = past->slot;
     struct peeked_row row;
     bool good;
+    if (sent->collection != NULL)
+        return false;
     if (sent->count == 1 && object_is_plain(sent)) {
         good = past_of_row(replica, key, slot, past) && follows(core, sent, &past->object);
     } else if (anchors_are_involved(key, sent) || /* see describe_collection */
@@ -257,6 +259,8 @@ static bool follows_row(struct replica *replica, struct resp_slice key, const st
                object_decode_string_past(row.bytes.data, row.bytes.len, &past->object)) {
         note_row(replica, &row, past);
         good = follows(core, sent, &past->object);
+    } else if (object_row_has_collection(row.bytes)) {
+        return false;
     } else if (sent->bundle != NULL) {
         note_row(replica, &row, past);
         good = bundle_follows(sent->bundle, row.bytes, &past->object.version) &&
@@ -265,8 +269,8 @@ static bool follows_row(struct replica *replica, struct resp_slice key, const st
         note_row(replica, &row, past);
         good = sent->count <= FEW_SIBLINGS && !object_is_plain(sent) &&
                recent_open(&replica->recent, &row, &past->object) == RD_OK &&
-               past->object.count <= FEW_SIBLINGS && object_has_value(&past->object) &&
-               follows(core, sent, &past->object);
+               past->object.collection == NULL && past->object.count <= FEW_SIBLINGS &&
+               object_has_value(&past->object) && follows(core, sent, &past->object);
     }
     object_free(&past->object);
     return good;

@@ -91,6 +91,8 @@ void replica_got(struct replica *replica, uint64_t token, enum rd_err err, struc
                                   : object_decode_stored(value, &entry->held);
         if (err == RD_EPROTO || err == RD_ETOOBIG)
             err = RD_ECORRUPT;
+        if (err == RD_OK && (err = replica_trees_loaded(replica, entry)) != RD_OK)
+            object_free(&entry->held);
     }
     if (err == RD_ECORRUPT)
         lost_row(replica, entry);
@@ -214,6 +216,13 @@ static void describe_row(struct replica *replica, struct replica_entry *entry, u
                     entry->stored_due_ms, 1);
 }
 
+static uint64_t flush_nodes(struct replica *replica, struct replica_entry *entry) {
+    const uint64_t bytes = replica_trees_flush(replica, entry);
+    if (bytes >= CARGO_LEAST_BYTES)
+        cargo_add(&replica->core->cargo, replica->core->now.mono_us, bytes);
+    return bytes;
+}
+
 /* Emits one entry's row. */
 static enum rd_err flush_entry(struct replica *replica, struct replica_entry *entry, uint64_t batch,
                                uint64_t *bytes) {
@@ -224,10 +233,16 @@ static enum rd_err flush_entry(struct replica *replica, struct replica_entry *en
         replica_husk(replica, entry);
         due = due_ms(replica, entry);
     }
-    enum rd_err err =
-        entry->hint != NULL ? replica_hint_row(replica, entry, &value) : object_row(entry, &value);
+    enum rd_err err = entry->held.collection != NULL || entry->trees != NULL
+                          ? replica_trees_settle(replica, entry)
+                          : RD_OK;
+    if (err == RD_OK)
+        err = entry->hint != NULL ? replica_hint_row(replica, entry, &value)
+                                  : object_row(entry, &value);
     if (err != RD_OK)
         return err;
+    if (entry->trees != NULL)
+        *bytes += flush_nodes(replica, entry);
     struct effect *effect = effects_push(replica->core->effects, EFF_STORE_PUT);
     effect->store_put.at = (struct row_key){replica->space, entry->slot, blob_ref(entry->key)};
     effect->store_put.value = value;
@@ -285,6 +300,7 @@ static void fail_entry(struct replica *replica, struct replica_entry *entry, enu
     blob_unref(entry->row);
     entry->row = NULL;
     object_free(&entry->held);
+    replica_trees_fail(replica, entry);
     entry->digest = 0;
     if (entry->hint != NULL)
         replica_hint_failed(replica, entry);

@@ -3,8 +3,9 @@
 
 #include "replication/values/actors.h"
 
-#include "replication/version/hlc.h"
 #include "replication/values/lifetime.h"
+#include "replication/values/object_elements.h"
+#include "replication/version/hlc.h"
 
 bool shrink_is_gone(const struct object *object, uint64_t wall_ms) {
     return !object_is_empty(object) && object_has_expired(object, wall_ms);
@@ -16,12 +17,12 @@ static bool has_living_dot(const struct object *object, const struct actor *acto
     while ((sibling = object_next(object, &walk)) != NULL)
         if (actor_compare(&sibling->dot.actor, actor) == 0)
             return true;
-    return false;
+    return object->collection != NULL && collection_has_actor(object->collection, actor);
 }
 
 uint32_t shrink_idle_entries(const struct object *object) {
     uint32_t idle[2] = {0, 0};
-    if (object->version.count <= object->count)
+    if (object->version.count <= object->count && object->collection == NULL)
         return 0; /* not worth a look */
     for (uint32_t i = 0; i < object->version.count; i++) {
         const struct actor *actor = &object->version.entries[i].actor;
@@ -55,7 +56,8 @@ static uint64_t last_expiry_ms(const struct object *object) {
 static uint64_t next_expiry_ms(const struct object *object) {
     uint64_t next = 0;
     const struct sibling *only = object->count == 1 ? object->siblings : NULL;
-    if (only != NULL && only->kind == KIND_STRING && (!only->part || only->value != NULL))
+    if (only != NULL && object->collection == NULL && only->kind == KIND_STRING &&
+        (!only->part || only->value != NULL))
         return only->expires_ms;
     if (!object_is_plain(object))
         return last_expiry_ms(object);
@@ -65,10 +67,15 @@ static uint64_t next_expiry_ms(const struct object *object) {
     return next != 0 ? next : last_expiry_ms(object);
 }
 
+static bool is_tombstone(const struct object *object) {
+    return object->count == 0 &&
+           (object->collection == NULL || object->collection->summary.kinds == 0);
+}
+
 uint64_t shrink_gone_ms(const struct object *object) {
     if (object_is_empty(object))
         return 0;
-    return object->count == 0 ? stamp_ms(object->deleted_stamp) : last_expiry_ms(object);
+    return is_tombstone(object) ? stamp_ms(object->deleted_stamp) : last_expiry_ms(object);
 }
 
 /* The time of a stamp, or now if that is yet to come. */
@@ -78,9 +85,11 @@ static uint64_t past_ms(uint64_t ms, uint64_t wall_ms) {
 
 uint64_t shrink_due_ms(const struct object *object, uint32_t n, uint64_t grace_ms,
                        uint64_t wall_ms) {
-    if (object->count == 0)
+    if (is_tombstone(object))
         return object_is_empty(object) ? 0 : past_ms(shrink_gone_ms(object), wall_ms);
     uint64_t expiry = next_expiry_ms(object);
+    if (object_has_gaps(object)) /* if nobody can fill them, a round of reaping closes them */
+        return 1;
     uint32_t idle = object->version.count <= n ? 0 : shrink_idle_entries(object);
     if (idle <= n)
         return expiry;
@@ -137,7 +146,22 @@ static bool fits(const struct object *object, const struct version *kept) {
     while ((sibling = object_next(object, &walk)) != NULL)
         if (!version_covers(kept, &sibling->dot))
             return false;
+    for (uint32_t i = 0; object->collection != NULL && i < object->version.count; i++) {
+        const struct actor *actor = &object->version.entries[i].actor;
+        if (version_get(kept, actor) == 0 && collection_has_actor(object->collection, actor))
+            return false;
+    }
     return true;
+}
+
+static enum rd_err with_vector(struct collection *copy, const struct version *kept,
+                               struct collection **out) {
+    struct vector_room room;
+    enum rd_err err = vector_of(kept, &room);
+    if (err == RD_OK)
+        err = collection_set_vector(copy, room.vector, out);
+    vector_room_free(&room);
+    return err;
 }
 
 enum rd_err shrink_apply(struct object *object, const struct version *kept, uint64_t wall_ms) {
@@ -151,11 +175,18 @@ enum rd_err shrink_apply(struct object *object, const struct version *kept, uint
     if (!fits(object, kept))
         return RD_EREFUSED;
     enum rd_err err = object_spread(object);
+    struct collection *shrunk = NULL;
+    if (err == RD_OK && object->collection != NULL)
+        err = with_vector(object->collection, kept, &shrunk);
     if (err == RD_OK)
         err = version_copy(kept, &copy);
-    if (err != RD_OK)
+    if (err != RD_OK) {
+        collection_unref(shrunk);
         return err;
+    }
     version_free(&object->version);
     object->version = copy;
+    if (shrunk != NULL)
+        object_set_collection(object, shrunk);
     return RD_OK;
 }

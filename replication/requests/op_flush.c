@@ -34,20 +34,34 @@ static enum rd_err make_room(struct op_flush *op) {
     return RD_OK;
 }
 
-enum rd_err op_flush_add(struct coordinator *co, struct request *request, struct blob *key,
-                         struct object *held, bool live) {
-    struct op_flush *op = &request->scan.deletion;
-    struct core *core = co->core;
+/* Elements are removed by a write with a dot. This node may have no copy of the key that would
+ * remember one, so it is a new actor's. */
+static enum rd_err remove_all(struct core *core, struct object *held) {
+    const bool has_elements = held->collection != NULL;
     struct context all;
-    assert(op->count < 1u << ITEM_BITS);
-    enum rd_err err = make_room(op);
-    if (err == RD_OK)
-        err = object_context(held, &all);
+    enum rd_err err = object_context(held, &all);
     if (err != RD_OK)
         return err;
     hlc_seen(&core->hlc, object_newest_stamp(held));
-    err = object_remove(held, &all, hlc_next(&core->hlc, core->now.wall_us), NULL);
+    const uint64_t stamp = hlc_next(&core->hlc, core->now.wall_us);
+    collection_unref(held->collection);
+    held->collection = NULL;
+    err = object_remove(held, &all, stamp, NULL);
     context_free(&all);
+    if (err != RD_OK || !has_elements)
+        return err;
+    const struct dot dot = actors_fresh(&core->actors, &core->prng);
+    held->deleted_stamp = stamp;
+    return version_advance(&held->version, &dot);
+}
+
+enum rd_err op_flush_add(struct coordinator *co, struct request *request, struct blob *key,
+                         struct object *held, bool live) {
+    struct op_flush *op = &request->scan.deletion;
+    assert(op->count < 1u << ITEM_BITS);
+    enum rd_err err = make_room(op);
+    if (err == RD_OK)
+        err = remove_all(co->core, held);
     if (err != RD_OK)
         return err;
     struct flush_item *item = &op->items[op->count++];

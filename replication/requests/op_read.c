@@ -7,6 +7,7 @@
 #include "replication/requests/read_repair.h"
 #include "replication/values/bundle.h"
 #include "replication/values/counter.h"
+#include "replication/values/object_elements.h"
 
 #define SHORTEST_HEDGE_US 1000
 
@@ -16,7 +17,18 @@
 /* A collection that has not been written for so long, and a request-timeout, is not busy. */
 #define QUIET_MS 2000
 
+static bool row_has_nodes(struct resp_slice row) {
+    struct blob lent = {.refs = 1, .len = (uint32_t)row.len, .bytes = (uint8_t *)row.data};
+    struct object object = {0};
+    const bool has_nodes =
+        object_decode_blob(&lent, true, &object) == RD_OK && object_has_nodes(&object);
+    object_free(&object);
+    return has_nodes;
+}
+
 bool op_read_is_long(struct resp_slice row) {
+    if (object_row_has_collection(row))
+        return row.len >= LONG_BYTES || row_has_nodes(row);
     return row.len >= LONG_BYTES && row.data[0] == BUNDLE_FORMAT;
 }
 
@@ -350,6 +362,7 @@ static void reply_when_repaired(struct coordinator *co, struct request *request)
 }
 
 #define NOT_REPAIRED "a replica that was behind could not be repaired"
+#define NOT_CAUGHT_UP "this replica is behind on the key, and has not caught up yet"
 
 /* R have answered, and one or more with a digest only. */
 static void finish_by_digest(struct coordinator *co, struct request *request) {
@@ -403,6 +416,8 @@ static void finish_for_command(struct coordinator *co, struct request *request) 
 static void finish(struct coordinator *co, struct request *request) {
     struct op_read *op = &request->read;
     assert(!request->replied && !op->repairing);
+    if (op->absorbing > 0)
+        return;
     settle(co, op);
     if (op->for_command) {
         finish_for_command(co, request);
@@ -431,9 +446,22 @@ static void finish(struct coordinator *co, struct request *request) {
     close_if_complete(co, request);
 }
 
+static void go_on(struct coordinator *co, struct request *request, bool failed);
+
+static void on_absorbed(struct coordinator *co, struct request *request, bool ok) {
+    if (!ok)
+        coordinator_fail(co, request, RD_ENOQUORUM, NOT_CAUGHT_UP);
+    else if (--request->read.absorbing == 0)
+        go_on(co, request, false);
+}
+
 void op_read_repaired(struct coordinator *co, struct request *request, uint16_t member, bool ok) {
     struct op_read *op = &request->read;
     struct read_home *home = find_home(op, member);
+    if (op->absorbing > 0 && member == MEMBER_SELF) {
+        on_absorbed(co, request, ok);
+        return;
+    }
     if (!op->repairing || home == NULL || !home->repairing)
         return;
     home->repairing = false;
@@ -530,6 +558,32 @@ static bool take(struct coordinator *co, struct op_read *op, struct read_home *h
     return true;
 }
 
+static bool absorb(struct coordinator *co, struct request *request, const struct object *object,
+                   const struct read_home *from) {
+    struct asker asker = request_asker(request, 0);
+    struct object copy;
+    asker.member = from != NULL ? from->member : MEMBER_SELF;
+    asker.from_hint = from != NULL && from->fallback;
+    if (object_copy(object, &copy) != RD_OK ||
+        replica_merge(co->replica, request->key, &copy, &asker) != RD_OK)
+        return false;
+    request->read.absorbing++;
+    return true;
+}
+
+/* Collections with nodes can be joined only in a store. So a home replica that is to compute on one
+ * merges the answers into its own copy. False: there is no memory. */
+static bool absorb_for_command(struct coordinator *co, struct request *request,
+                               const struct read_home *home, const struct object *answer) {
+    const struct op_read *op = &request->read;
+    const bool had_nodes = object_has_nodes(&op->merged);
+    if (!op->for_command || answer == NULL || !(had_nodes || object_has_nodes(answer)) ||
+        !coordinator_is_home(co, request->partition))
+        return true;
+    return (had_nodes || object_is_empty(&op->merged) || absorb(co, request, &op->merged, NULL)) &&
+           ((home->member == MEMBER_SELF && !home->fallback) || absorb(co, request, answer, home));
+}
+
 void op_read_answer(struct coordinator *co, struct request *request,
                     const struct read_answer *answer) {
     struct op_read *op = &request->read;
@@ -551,7 +605,7 @@ void op_read_answer(struct coordinator *co, struct request *request,
         return;
     if (answer->object != NULL && home->member != MEMBER_SELF)
         coordinator_carries(co, home->member, object_bytes(answer->object));
-    bool good = take(co, op, home, answer);
+    bool good = absorb_for_command(co, request, home, answer->object) && take(co, op, home, answer);
     count(co, request, home, good);
 }
 
@@ -694,8 +748,8 @@ void op_read_expired(struct coordinator *co, struct request *request) {
     }
     if (request->replied)
         close_if_complete(co, request);
-    else if (op->repairing)
-        coordinator_fail(co, request, RD_ENOQUORUM, NOT_REPAIRED);
+    else if (op->repairing || op->absorbing > 0)
+        coordinator_fail(co, request, RD_ENOQUORUM, op->repairing ? NOT_REPAIRED : NOT_CAUGHT_UP);
     else
         fail(co, request);
 }
@@ -706,7 +760,7 @@ static bool waits_for(const struct read_home *home) {
 
 void op_read_check(const struct request *request) {
     const struct op_read *op = &request->read;
-    bool waits = false;
+    bool waits = op->absorbing > 0;
     assert(op->healthy <= op->home_count && op->home_count <= op->count);
     assert(op->count <= READ_MAX_NODES && op->wanted <= op->home_count);
     assert(!op->repairing || (op->monotonic && !op->for_command && !request->replied));

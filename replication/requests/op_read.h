@@ -73,6 +73,7 @@ struct op_read {
     bool brief, by_digest;
     bool for_command, is_turn; /* see op_read_for_command */
     bool ask_all;              /* this read checks all homes */
+    uint8_t absorbing;         /* so many answers are being merged into the own copy */
     uint64_t own_digest;       /* of the own copy; 0: none, or not read yet */
     uint64_t withheld;         /* the last such digest that was answered; 0: none */
     uint64_t hedge_delay_us;

@@ -8,6 +8,7 @@
 #include "replication/requests/disk_space.h"
 #include "replication/requests/over_limit.h"
 #include "replication/values/key_order.h"
+#include "replication/values/object_elements.h"
 
 void op_write_release(struct request *request) {
     object_free(&request->write.seen);
@@ -188,19 +189,31 @@ static bool is_overtaken(const struct coordinator *co, const struct request *req
     return version_covers(&object->version, dot) && !object_has_dot(object, dot);
 }
 
+/* For clear_beside. */
+static enum rd_err clear_elements_beside(struct coordinator *co, const struct request *request,
+                                         const struct replica_entry *entry, struct object *next) {
+    const struct change change = {.context = &request->write.met,
+                                  .hint = request->write.standing_in ? entry : NULL,
+                                  .again = true};
+    struct dot dot;
+    return new_object_make(co->core, &change, next, &dot);
+}
+
 /* The second round of a plain write whose value has been replaced meanwhile: it must not come back. What its first
  * round met beside it still goes; what came behind it, and so may be what replaced it, stays.
  *
  * The newest sibling stays too, if it is newer than the write. It may be all that is left of the
  * writes that have replaced this one, and its own coordinator would take it for replaced. */
 static enum rd_err clear_beside(struct coordinator *co, struct request *request,
-                                struct object *next) {
+                                const struct replica_entry *entry, struct object *next) {
     struct core *core = co->core;
     enum rd_err err = object_spread(next);
     if (err != RD_OK)
         return err;
     if (next->count > 0 && next->siblings[0].stamp >= request->write.stamp)
         version_retreat(&request->write.met.version, &next->siblings[0].dot);
+    if (next->collection != NULL)
+        return clear_elements_beside(co, request, entry, next);
     hlc_seen(&core->hlc, object_newest_stamp(next));
     return object_remove(next, &request->write.met, hlc_next(&core->hlc, core->now.wall_us), NULL);
 }
@@ -316,19 +329,34 @@ static void refuse(struct coordinator *co, struct request *request, enum rd_err 
         coordinator_fail(co, request, err, "%s; nothing was written", rd_err_text(err));
 }
 
+/* True if `next` is not all that `held` is to become: it may leave elements that it does not have,
+ * or the backlog of a hint. */
+static bool must_be_joined(const struct op_write *op, const struct object *held,
+                           const struct object *next) {
+    return held->collection != NULL && !object_has_nodes(next) &&
+           (held->collection->roots[TREE_BACKLOG].len > 0 ||
+            (!op->is_made && next->collection != NULL));
+}
+
 enum rd_err op_write_store(struct coordinator *co, struct request *request,
                            struct replica_entry *entry, struct object *next) {
     struct op_write *op = &request->write;
     struct asker asker = request_asker(request, op->round);
     struct hint_owed owed;
+    const bool joins = must_be_joined(op, replica_held(entry), next);
+    if (!op->standing_in && joins)
+        return replica_merge(co->replica, request->key, next, &asker);
     if (!op->standing_in)
-        return replica_replace(co->replica, entry, next, own_row(co, request), &asker);
+        return replica_replace(co->replica, entry, next,
+                               object_has_nodes(next) ? NULL : own_row(co, request), &asker);
     write_targets_own(co, request, &owed);
     bool adds = request->order.value != NULL || op->is_made;
     if (adds && op->dot.counter > 0 && version_get(&next->version, &op->dot.actor) > 0) {
         owed.has_own = true;
         owed.own = op->dot.actor;
     }
+    if (joins)
+        return replica_keep(co->hints, request->key, next, &owed, &asker);
     return replica_replace_owing(co->hints, entry, next, &owed, &asker);
 }
 
@@ -365,7 +393,7 @@ static enum rd_err plan(struct coordinator *co, struct request *request,
     remember(co, request, entry);
     enum rd_err err = gather_known(request, held, next);
     if (err == RD_OK && op->round > 1 && is_overtaken(co, request, next))
-        err = clear_beside(co, request, next);
+        err = clear_beside(co, request, entry, next);
     else if (err == RD_OK)
         err = make_next(co, request, entry, 0, next);
     if (err == RD_OK && !is_blind(request))

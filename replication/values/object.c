@@ -754,7 +754,7 @@ enum rd_err object_context_after(const struct object *object, const struct conte
     for (uint32_t i = 0; object->bundle == NULL && i < object->count; i++) {
         count -= sibling_is_floors(&object->siblings[i]);
     }
-    count += object->collection != NULL && object->collection->summary.kinds != 0;
+    count += object->collection != NULL;
     bool alone = dot == NULL ? count == 0 : count == 1 && object_has_dot(object, dot);
     struct context after;
     enum rd_err err = alone ? object_context(object, &after) : context_copy(before, &after);

@@ -15,6 +15,11 @@ static inline bool object_has_nodes(const struct object *object) {
     return object->collection != NULL && !collection_is_whole(object->collection);
 }
 
+/* About how many bytes those take that are in this node's store. */
+static inline uint64_t object_node_bytes(const struct object *object) {
+    return object->collection != NULL ? collection_node_bytes(object->collection) : 0;
+}
+
 /* True if it is no copy of a key, but changes to one. */
 static inline bool object_is_delta(const struct object *object) {
     return object->collection != NULL && object->collection->form == COLLECTION_DELTA;

@@ -1,0 +1,62 @@
+/* How a replica catches up on a collection that has nodes (collection/collection.h).
+ *
+ *     this node                                   the source
+ *     PULL: the key, its clock, a position  --->  collection_diff
+ *     merges and stores the piece           <---  PULL-ANSWER: a delta, the next position
+ *
+ * One piece is on its way at a time, and a pull can stop anywhere. Pulls are begun by merges that
+ * lack something (replica_join), so read repair, anti-entropy, transfers and hints all use them. */
+#ifndef RD_REPLICATION_REPLICA_PULLS_H
+#define RD_REPLICATION_REPLICA_PULLS_H
+
+#include "replication/cluster/cluster.h"
+#include "replication/core/wire.h"
+#include "replication/replica/replica.h"
+
+/* Whom a pull asks, and for what. */
+struct pull_source {
+    uint16_t member;    /* may be this node, for its hint */
+    bool is_hint;       /* what that member keeps for others, and not its own copy */
+    bool wants_all;     /* also the leaves that the clock says are equal */
+    bool is_background; /* nobody waits, so it heeds handoff-rate */
+};
+
+struct pulls {
+    struct cluster cluster;       /* borrowed */
+    struct replica *own, *kept;   /* borrowed: this node's copies, and its hints */
+    struct pull *running;         /* list, owned */
+    struct pull_request *serving; /* list, owned: of others, while their nodes are read */
+    uint32_t running_count, serving_count;
+    uint64_t last_id;
+};
+
+/* Frees all; nobody is answered. To be called before the replicas are freed. */
+void pulls_free(struct pulls *pulls);
+
+/* Lists the other home replicas of a slot that can be asked, and returns how many there are. */
+size_t pulls_list_homes(const struct pulls *pulls, uint16_t slot, uint16_t *out);
+
+/* Begins a pull into a loaded entry of the node's own copies. It ends with replica_on_pulled, in a
+ * later step. False: it could not begin. */
+bool pulls_begin(struct pulls *pulls, struct replica_entry *entry,
+                 const struct pull_source *source);
+
+/* Somebody has come to wait for the pull into that entry. */
+void pulls_hurry(struct pulls *pulls, const struct replica_entry *entry);
+
+/* True if a key of the partition is being pulled. */
+bool pulls_are_running(const struct pulls *pulls, uint16_t partition);
+
+/* A PULL or PULL-ANSWER has come. Error: RD_EPROTO. */
+enum rd_err pulls_on_frame(struct pulls *pulls, uint16_t member, const struct wire_msg *msg);
+
+/* A replica has answered an ASKER_PULL. */
+void pulls_on_replica_answer(struct pulls *pulls, const struct replica_answer *answer);
+
+/* A member has lost a link: what it was asked is not awaited. */
+void pulls_lost(struct pulls *pulls, uint16_t member);
+
+/* To be called about each PEERS_TICK_US, and when the budget has a new slice. */
+void pulls_tick(struct pulls *pulls);
+
+#endif
