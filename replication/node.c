@@ -48,6 +48,7 @@ static enum rd_err check_conf(const struct node_conf *conf, char reason[256]) {
 static void init_background(struct node *node, const struct cluster *cluster,
                             const struct copies *copies) {
     scrub_init(&node->scrub, cluster);
+    node->scrub.trees.replica = copies->own;
     exchange_init(&node->exchange, cluster, copies, &node->scrub);
     reap_init(&node->reap, cluster, copies, &node->co, &node->exchange);
     replace_init(&node->replace, cluster, &node->exchange);

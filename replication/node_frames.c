@@ -523,6 +523,8 @@ void node_on_replica_answer(struct node *node, const struct replica_answer *answ
         pulls_on_replica_answer(&node->pulls, answer);
         break;
     case ASKER_SCRUB:
+        tree_scrub_on_answer(&node->scrub.trees, answer);
+        break;
     case ASKER_NONE:
     case ASKER_GATHER:
         break; /* the replica answers neither */

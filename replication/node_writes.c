@@ -24,6 +24,9 @@ void node_answer_write(struct node *node, const struct asker *asker, enum rd_err
     struct buf vector = {0};
     struct blob *bytes = NULL;
     struct wire_msg msg = {.kind = WIRE_WRITE_ANSWER};
+    if (question_origin(asker->id) == QUESTION_MIRROR && err == RD_ELOADING &&
+        transfer_fills_again(&node->transfer, asker->partition))
+        err = RD_OK;
     if (question_origin(asker->id) == QUESTION_MIRROR && err == RD_OK &&
         peers_protocol(&node->peers, asker->member) >= WIRE_SYNC_SINCE &&
         !transfer_will_sync(&node->transfer, asker->partition)) {

@@ -5,6 +5,7 @@
 #include "replication/eviction/census.h"
 
 #include "replication/values/lifetime.h"
+#include "replication/values/object_elements.h"
 #include "replication/values/page.h"
 
 #define SPACE_OBJECTS 0
@@ -37,8 +38,9 @@ static uint64_t written_ms(uint64_t stamp, uint64_t wall_ms) {
     return least(hlc_wall_ms(stamp), wall_ms);
 }
 
-static void read_times(const struct object *object, uint64_t wall_ms, struct row_usage *row) {
+static void read_object(const struct object *object, uint64_t wall_ms, struct row_usage *row) {
     const struct sibling *winner = object_winner(object, wall_ms);
+    row->bytes += object_node_bytes(object);
     row->written_ms = written_ms(object_newest_stamp(object), wall_ms);
     if (winner == NULL) {
         row->expires_ms = LONG_AGO_MS;
@@ -73,7 +75,7 @@ static enum rd_err count_write(struct core *core, const struct effect *put) {
         if (err != RD_OK) {
             return err;
         }
-        read_times(&object, wall_ms, &row);
+        read_object(&object, wall_ms, &row);
         object_free(&object);
     }
     return key_usage_store(&core->limit.usage, key, &row, &core->prng);
@@ -109,7 +111,7 @@ static enum rd_err count_scanned(struct census *census, const struct scanned_row
     struct row_usage row = {.bytes = scanned->key.len + scanned->value->len,
                             .digest = object_digest(&object)};
     if (scanned->is_live) {
-        read_times(&object, core->now.wall_us / 1000, &row);
+        read_object(&object, core->now.wall_us / 1000, &row);
     }
     object_free(&object);
     census->has_old_keys = true;

@@ -2,11 +2,12 @@
 #include "replication/reap/expirations.h"
 
 #include "base/hash.h"
+#include "replication/reap/field_times.h"
 #include "replication/replica/shrink.h"
 #include "replication/values/bundle.h"
-#include "replication/values/row_elements.h"
 #include "replication/values/lifetime.h"
-#include "replication/values/object.h"
+#include "replication/values/object_elements.h"
+#include "replication/values/row_elements.h"
 #include "replication/values/slot.h"
 
 #define PAGE_BYTES 262144
@@ -103,12 +104,6 @@ static uint64_t end_ms(const struct object *object) {
                                                         : shrink_gone_ms(object);
 }
 
-/* Of the fields of a hash that were alive after some time: when the last has expired (0: none
- * has), and when the next will (UINT64_MAX: never). */
-struct field_times {
-    uint64_t last_ms, next_ms;
-};
-
 static struct field_times times_of_fields(const struct object *object, const struct sibling *winner,
                                           uint64_t since_ms, uint64_t now_ms) {
     const struct bundle *bundle = object->bundle;
@@ -130,17 +125,32 @@ static struct field_times times_of_fields(const struct object *object, const str
     return times;
 }
 
+/* Without `access` no node is read. If one is needed, the key gets a deadline that has passed. */
+static void find_times(const struct collection *hash, const struct tree_access *access,
+                       uint64_t since_ms, uint64_t now_ms, struct field_times *out) {
+    const struct tree_access no_store = TREE_ACCESS_ONE_LEAF;
+    struct collection_reader reader;
+    collection_read(hash, access != NULL ? access : &no_store, &reader);
+    if (field_times_find(&reader, since_ms, now_ms, out) != RD_OK)
+        *out = (struct field_times){.next_ms = access == NULL ? since_ms + 1 : UINT64_MAX};
+}
+
 /* Reports a hash of which fields have expired after `since_ms`, and notes when the next will. */
 static void look_at_fields(struct expirations *expirations, const struct row_name *row,
-                           const struct object *object, uint64_t since_ms) {
+                           const struct object *object, const struct tree_access *access,
+                           uint64_t since_ms) {
     if (!events_wanted(expirations) || object_is_plain(object) ||
+        (object->collection != NULL && object->collection->summary.own.first_ms == UINT64_MAX) ||
         (object->bundle != NULL && object->bundle->own == 0))
         return;
     const struct sibling *winner = object_winner(object, since_ms + 1);
     if (winner == NULL || winner->kind != KIND_HASH || !is_first_home(expirations, row->slot))
         return;
-    const struct field_times times =
-        times_of_fields(object, winner, since_ms, passed_ms(expirations));
+    struct field_times times;
+    if (object->collection != NULL)
+        find_times(object->collection, access, since_ms, passed_ms(expirations), &times);
+    else
+        times = times_of_fields(object, winner, since_ms, passed_ms(expirations));
     if (times.last_ms > since_ms && object_winner(object, times.last_ms) != NULL &&
         is_first_time(expirations, ~hash_key(expirations, row), times.last_ms))
         (void)client_reply_add_key(&expirations->thinned, row->key);
@@ -184,9 +194,10 @@ struct deadline {
 
 /* The object may be another one than that which got the deadline. */
 static void look_at_noted(struct expirations *expirations, const struct row_name *row,
-                          const struct object *object, struct deadline deadline) {
+                          const struct object *object, const struct tree_access *access,
+                          struct deadline deadline) {
     if (deadline.of_field)
-        look_at_fields(expirations, row, object, deadline.at_ms - 1);
+        look_at_fields(expirations, row, object, access, deadline.at_ms - 1);
     else
         report(expirations, row, object, deadline.at_ms);
 }
@@ -202,12 +213,13 @@ static void look_again(struct expirations *expirations, struct blob *key,
         .kind = ASKER_EXPIRY, .member = MEMBER_SELF, .id = deadline.at_ms << 1 | deadline.of_field};
     struct peeked_row now;
     struct object object;
-    if (view->peek == NULL || !view->peek(view->arg, row.slot, row.key, &now)) {
+    if (view->peek == NULL || !view->peek(view->arg, row.slot, row.key, &now) ||
+        (deadline.of_field && object_row_has_nodes(now.bytes))) {
         notices_changed(expirations->notices, row.key, 0);
         if (events_wanted(expirations) && is_first_home(expirations, row.slot))
             expirations->loading += replica_load(expirations->replica, key, &asker) == RD_OK;
     } else if (now.bytes.data != NULL && open_peeked(&now, &object) == RD_OK) {
-        look_at_noted(expirations, &row, &object, deadline);
+        look_at_noted(expirations, &row, &object, NULL, deadline);
         object_free(&object);
     }
 }
@@ -229,12 +241,30 @@ static void look_at_deadlines(struct expirations *expirations) {
     expirations_flush(expirations);
 }
 
+/* True if the answer will come again, when the leaves with expired fields are in memory. */
+static bool awaits_nodes(struct expirations *expirations, const struct replica_answer *answer,
+                         uint64_t since_ms) {
+    const struct tree_access access = replica_tree_access(expirations->replica, answer->entry);
+    struct collection_reader reader;
+    struct field_times times;
+    if (!replica_is_loaded(answer->entry) || !object_has_nodes(replica_held(answer->entry)))
+        return false;
+    collection_read(replica_held(answer->entry)->collection, &access, &reader);
+    return replica_lacks_nodes(
+               field_times_find(&reader, since_ms, passed_ms(expirations), &times)) &&
+           replica_await(expirations->replica, answer->entry, &answer->asker) == RD_OK;
+}
+
 void expirations_loaded(struct expirations *expirations, const struct replica_answer *answer) {
     const struct deadline deadline = {answer->asker.id >> 1, (answer->asker.id & 1) != 0};
+    if (answer->err == RD_OK && deadline.of_field &&
+        awaits_nodes(expirations, answer, deadline.at_ms - 1))
+        return;
     expirations->loading--;
-    if (answer->err == RD_OK) {
+    if (answer->err == RD_OK && replica_is_loaded(answer->entry)) {
         const struct row_name row = replica_name(answer->entry);
-        look_at_noted(expirations, &row, replica_held(answer->entry), deadline);
+        const struct tree_access access = replica_tree_access(expirations->replica, answer->entry);
+        look_at_noted(expirations, &row, replica_held(answer->entry), &access, deadline);
     }
     look_at_deadlines(expirations);
 }
@@ -282,7 +312,7 @@ static void look_at_new_fields(struct expirations *expirations, const struct row
     if (object_glance(value->bytes, value->len, passed_ms(expirations), &seen) == RD_OK ||
         object_decode_blob(value, true, &object) != RD_OK)
         return;
-    look_at_fields(expirations, row, &object, passed_ms(expirations));
+    look_at_fields(expirations, row, &object, NULL, passed_ms(expirations));
     object_free(&object);
 }
 

@@ -2,6 +2,7 @@
 
 noinst_LIBRARIES += replication/reap/libreap.a
 replication_reap_libreap_a_SOURCES = \
+	replication/reap/field_times.c replication/reap/field_times.h \
 	replication/reap/expirations.c \
 	replication/reap/expirations.h \
 	replication/reap/husks.c \

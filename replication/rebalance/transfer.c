@@ -455,6 +455,18 @@ static bool has_synced(const struct transfer *transfer, struct passing *passing)
     return core_is_synced(transfer->core, &passing->sync);
 }
 
+bool transfer_fills_again(struct transfer *transfer, uint16_t partition) {
+    if (!transfer_will_sync(transfer, partition))
+        return false;
+    struct passing *passing = &transfer->passing[partition];
+    if (passing->taking == TAKING_OPEN) {
+        passing->taken =
+            exchange_begun(transfer->exchange, mirror_from(&transfer->mirror, partition)) + 1;
+        passing->sync = 0;
+    }
+    return true;
+}
+
 /* One step of a place that this node gets. */
 static void take_on(struct transfer *transfer, uint16_t partition, struct outboxes *boxes) {
     struct passing *passing = &transfer->passing[partition];

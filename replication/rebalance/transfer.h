@@ -126,6 +126,10 @@ static inline bool transfer_will_sync(const struct transfer *transfer, uint16_t 
            (passing->taking == TAKING_OPEN && !passing->is_last_sync);
 }
 
+/* A mirrored write has found this node far behind on its key. True if it may be acknowledged all
+ * the same, since the partition is still being filled: that is then done once more. */
+bool transfer_fills_again(struct transfer *transfer, uint16_t partition);
+
 /* How many places are still to come to this node or to leave it. */
 uint32_t transfer_pending(const struct transfer *transfer);
 

@@ -2,6 +2,7 @@
 
 noinst_LIBRARIES += replication/repair/librepair.a
 replication_repair_librepair_a_SOURCES = \
+	replication/repair/tree_scrub.c replication/repair/tree_scrub.h \
 	replication/repair/exchange.c \
 	replication/repair/exchange.h \
 	replication/repair/exchange_keys.c \

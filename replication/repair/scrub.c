@@ -5,9 +5,9 @@
 #include <assert.h>
 
 #include "replication/values/bundle.h"
-#include "replication/version/bytes.h"
 #include "replication/values/object.h"
 #include "replication/values/page.h"
+#include "replication/version/bytes.h"
 
 #define PAGE_ROWS 128
 #define PAGE_BYTES 65536
@@ -28,6 +28,7 @@ static void begin_again(struct scrub *scrub) {
 }
 
 void scrub_free(struct scrub *scrub) {
+    tree_scrub_free(&scrub->trees);
     begin_again(scrub);
     while (scrub->found_count > 0)
         blob_unref(scrub->found[--scrub->found_count]);
@@ -118,6 +119,10 @@ void scrub_tick(struct scrub *scrub) {
     if (scrub->busy || scrub->mends != 0 || scrub->mending || core->view.leaves == NULL ||
         core->store_err != RD_OK || !budget_open(scrub->budget, core->now.mono_us))
         return;
+    tree_scrub_go_on(&scrub->trees);
+    if (scrub->trees.count > 0 && scrub->wanted_count == 0 &&
+        !(scrub->is_wanted && scrub->after != NULL))
+        return;                 /* the walk waits for the trees that it has met */
     if (scrub->after != NULL) { /* in the middle of a slot, behind a pause */
         ask_page(scrub);
         return;
@@ -225,6 +230,8 @@ void scrub_scanned(struct scrub *scrub, uint64_t token, enum rd_err err,
         if (scrub_digest(&rows[i], &digest)) {
             scrub->counted[leaf] ^= view->leaf_share(view->arg, scrub->slot, rows[i].key, digest);
             note_root(scrub, &rows[i]);
+            if (scrub->trees.replica != NULL)
+                tree_scrub_add(&scrub->trees, &rows[i]);
         } else {
             scrub->damaged[leaf] = true;
             note_damaged(scrub, rows[i].key);

@@ -11,6 +11,7 @@
 #include "replication/cluster/placement.h"
 #include "replication/core/budget.h"
 #include "replication/core/core.h"
+#include "replication/repair/tree_scrub.h"
 
 #define SCRUB_LEAVES 16 /* at most, of a slot */
 #define SCRUB_WANTED 64
@@ -40,6 +41,7 @@ struct scrub {
     uint64_t mended;        /* leaves set right so far */
     struct blob *found[16]; /* damaged keys that nobody has taken yet; owned */
     uint32_t found_count;
+    struct tree_scrub trees; /* its `replica` is set by the node; NULL: nodes are not read */
 };
 
 /* Starts at the first slot. */

@@ -119,14 +119,6 @@ bool pulls_begin(struct pulls *pulls, struct replica_entry *entry,
     return false;
 }
 
-bool pulls_are_running(const struct pulls *pulls, uint16_t partition) {
-    for (const struct pull *pull = pulls->running; pull != NULL; pull = pull->next)
-        if (slot_partition(replica_name(pull->entry).slot, core_of(pulls)->conf.partitions) ==
-            partition)
-            return true;
-    return false;
-}
-
 static struct pull *find_pull(const struct pulls *pulls, uint64_t id, enum pull_state state) {
     struct pull *pull = NULL;
     DL_SEARCH_SCALAR(pulls->running, pull, id, id);

@@ -44,9 +44,6 @@ bool pulls_begin(struct pulls *pulls, struct replica_entry *entry,
 /* Somebody has come to wait for the pull into that entry. */
 void pulls_hurry(struct pulls *pulls, const struct replica_entry *entry);
 
-/* True if a key of the partition is being pulled. */
-bool pulls_are_running(const struct pulls *pulls, uint16_t partition);
-
 /* A PULL or PULL-ANSWER has come. Error: RD_EPROTO. */
 enum rd_err pulls_on_frame(struct pulls *pulls, uint16_t member, const struct wire_msg *msg);
 

@@ -213,7 +213,7 @@ void replica_trees_fail(struct replica *replica, struct replica_entry *entry);
 /* Frees `entry->trees`, which is not NULL. */
 void replica_trees_free(struct replica *replica, struct replica_entry *entry);
 
-/* Has a waiter admitted again later. Errors as replica_await; it is still the caller's then. */
+/* Has a waiter admitted again later. Errors as replica_await, or RD_ELOADING for a merge that has waited long enough; it is still the caller's then. */
 enum rd_err replica_stall(struct replica *replica, struct replica_entry *entry,
                           struct waiter *waiter);
 

@@ -5,12 +5,14 @@
  * entry are served again, in their order, when its nodes have come or its pull has ended. */
 #include <utlist.h>
 
+#include "replication/core/question.h"
 #include "replication/replica/pulls.h"
 #include "replication/replica/replica_private.h"
 #include "replication/values/object_elements.h"
 
 #define MOST_STALLED 1024
-#define MOST_DAMAGES 4096 /* of one entry; beyond that its disk counts as failed */
+#define MIRROR_WAIT_SHARE 4 /* of request-timeout */
+#define MOST_DAMAGES 4096   /* of one entry; beyond that its disk counts as failed */
 
 struct entry_trees {
     struct tree_user user; /* first: the cache knows its address */
@@ -23,7 +25,7 @@ struct entry_trees {
     bool is_listed, is_due; /* among the replica's `waiting`, which pins it; to be served again */
     struct entry_trees *prev, *next;
     bool is_pulling, has_pulled_all;
-    uint64_t pulls_ended;
+    uint64_t pulls_ended, pull_began_us;
     bool is_damaged; /* this node is to be discarded: */
     enum collection_tree damaged_tree;
     struct buf damaged_range;
@@ -172,6 +174,21 @@ void replica_trees_free(struct replica *replica, struct replica_entry *entry) {
 
 /* ---- waiting --------------------------------------------------------------------------------- */
 
+/* Whoever has sent a write has given up on it by then; its pull goes on. A client waits for a
+ * mirrored one, so that does not wait for a long pull (transfer_fills_again). */
+static bool is_late(const struct entry_trees *trees, const struct waiter *waiter) {
+    const struct core *core = trees->replica->core;
+    const struct asker *asker = &waiter->asker;
+    if (!waiter->has_sent || asker->kind == ASKER_PULL)
+        return false;
+    if (asker->kind == ASKER_PEER && question_origin(asker->id) == QUESTION_MIRROR &&
+        trees->is_pulling &&
+        core->now.mono_us - trees->pull_began_us >=
+            (uint64_t)core->conf.request_timeout_ms * 1000 / MIRROR_WAIT_SHARE)
+        return true;
+    return core->now.mono_us >= waiter->stalled_us + core_timeout_us(core, waiter->stalled_us);
+}
+
 enum rd_err replica_stall(struct replica *replica, struct replica_entry *entry,
                           struct waiter *waiter) {
     struct entry_trees *trees = open_trees(replica, entry);
@@ -182,6 +199,8 @@ enum rd_err replica_stall(struct replica *replica, struct replica_entry *entry,
         return RD_EOVERLOADED;
     if (waiter->stalled_us == 0)
         waiter->stalled_us = most(replica->core->now.mono_us, 1);
+    if (is_late(trees, waiter))
+        return RD_ELOADING;
     LL_PREPEND(trees->stalled, waiter);
     trees->stalled_count++;
     entry->holds_up_owners |= is_owners;
@@ -291,26 +310,9 @@ void replica_serve_due(struct replica *replica) {
     }
 }
 
-/* Whoever has sent a write has long given up on it. Its pull goes on. */
-static void give_up_on_late(struct entry_trees *trees) {
-    const struct core *core = trees->replica->core;
-    for (struct waiter **at = &trees->stalled; *at != NULL;) {
-        struct waiter *waiter = *at;
-        if (!waiter->has_sent || waiter->asker.kind == ASKER_PULL ||
-            core->now.mono_us < waiter->stalled_us + core_timeout_us(core, waiter->stalled_us)) {
-            at = &waiter->next;
-            continue;
-        }
-        *at = waiter->next;
-        trees->stalled_count--;
-        replica_answer(trees->replica, trees->entry, waiter, RD_ELOADING);
-    }
-}
-
 void replica_tick(struct replica *replica) {
     for (struct entry_trees *trees = replica->waiting; trees != NULL; trees = trees->next) {
-        give_up_on_late(trees);
-        if (trees->user.loading == 0)
+        if (trees->user.loading == 0 || trees->stalled_count >= MOST_STALLED)
             make_due(trees);
     }
 }
@@ -365,6 +367,7 @@ static enum rd_err pull(struct replica *replica, struct replica_entry *entry,
             return RD_ENOTFOUND;
         join->tried++;
         source.wants_all = lack == LACKS_EQUAL;
+        trees->pull_began_us = replica->core->now.mono_us;
         trees->is_pulling = pulls_begin(replica->pulls, entry, &source);
         const bool is_sender =
             source.member == join->sender && source.is_hint == join->is_from_hint;

@@ -17,18 +17,9 @@
 /* A collection that has not been written for so long, and a request-timeout, is not busy. */
 #define QUIET_MS 2000
 
-static bool row_has_nodes(struct resp_slice row) {
-    struct blob lent = {.refs = 1, .len = (uint32_t)row.len, .bytes = (uint8_t *)row.data};
-    struct object object = {0};
-    const bool has_nodes =
-        object_decode_blob(&lent, true, &object) == RD_OK && object_has_nodes(&object);
-    object_free(&object);
-    return has_nodes;
-}
-
 bool op_read_is_long(struct resp_slice row) {
     if (object_row_has_collection(row))
-        return row.len >= LONG_BYTES || row_has_nodes(row);
+        return row.len >= LONG_BYTES || object_row_has_nodes(row);
     return row.len >= LONG_BYTES && row.data[0] == BUNDLE_FORMAT;
 }
 

@@ -274,7 +274,9 @@ static enum rd_err merge_copies(struct op_scan *op, uint16_t slot, struct resp_s
         err = object_decode(bytes.data, bytes.len, &copy);
         if (err != RD_OK)
             return err == RD_ENOMEM ? err : RD_OK; /* checked by its sender: nothing to go by */
-        out->held |= copy.count > 0;
+        const unsigned kinds = copy.collection != NULL ? copy.collection->summary.kinds : 0;
+        out->held |= copy.count > 0 || kinds != 0;
+        out->kinds |= kinds & ~(1u << KIND_HIDDEN);
         out->differ |= last.data != NULL && resp_slice_compare(last, bytes) != 0;
         last = bytes;
         out->kinds |= copy.bundle != NULL ? 1u << copy.bundle->kind : 0;

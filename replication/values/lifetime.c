@@ -117,6 +117,10 @@ static uint64_t expiry_of_newest(const struct object *object, const struct lifet
 }
 
 uint64_t lifetime_of_key(const struct object *object, uint64_t wall_ms) {
+    const struct sibling *winner =
+        object->collection != NULL ? object_winner(object, wall_ms) : NULL;
+    if (winner != NULL && winner->kind != KIND_STRING)
+        return collection_expires_ms(object->collection);
     const struct bundle *bundle = object->bundle;
     if (bundle != NULL && bundle->ttl_count == 0 && bundle_is_alive(bundle, wall_ms))
         return bundle->newest.key_expires_ms;
@@ -182,7 +186,8 @@ static bool are_strings_of_one_expiry(const struct object *object) {
 
 uint64_t lifetime_early_ms(const struct object *object, uint64_t wall_ms) {
     if (object->collection != NULL && object->collection->summary.kinds != 0) {
-        const uint64_t early_ms = object_count_values(object) == 0 ? collection_early_ms(object->collection) : 0;
+        const uint64_t early_ms =
+            object_count_values(object) == 0 ? collection_early_ms(object->collection) : 0;
         return expiry_passed(early_ms, wall_ms) ? 0 : early_ms;
     }
     const struct bundle *bundle = object->bundle;

@@ -3,6 +3,16 @@
 
 #include "replication/values/object_upgrade.h"
 
+bool object_row_has_nodes(struct resp_slice row) {
+    struct blob lent = {.refs = 1, .len = (uint32_t)row.len, .bytes = (uint8_t *)row.data};
+    struct object object = {0};
+    const bool has_nodes = object_row_has_collection(row) &&
+                           object_decode_blob(&lent, true, &object) == RD_OK &&
+                           object_has_nodes(&object);
+    object_free(&object);
+    return has_nodes;
+}
+
 bool object_has_gaps(const struct object *object) {
     struct vector_room room;
     if (object->collection == NULL)

@@ -15,6 +15,9 @@ static inline bool object_has_nodes(const struct object *object) {
     return object->collection != NULL && !collection_is_whole(object->collection);
 }
 
+/* The same of a row that is known to be whole. False without memory. */
+bool object_row_has_nodes(struct resp_slice row);
+
 /* About how many bytes those take that are in this node's store. */
 static inline uint64_t object_node_bytes(const struct object *object) {
     return object->collection != NULL ? collection_node_bytes(object->collection) : 0;
