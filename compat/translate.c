@@ -10,7 +10,7 @@
 
 /* What values/object_codec.c decodes: a row like one of OLD_FORMAT_KINDS, with a collection before
  * its checksum. */
-#define FORMAT_COLLECTION 5
+#define FORMAT_COLLECTION 7
 #define MOST_STRINGS 65536
 #define SIBLING_MAX_BYTES (1 + 8 + 5 * VARINT_MAX_BYTES) /* beside its value */
 

@@ -3,7 +3,7 @@
  * Encoding, integers as varints unless said otherwise:
  *   format byte 1; 2 if there are husks; 3 if there is something of a collection or counter;
  *   4 if that is all, and can be a bundle: then the rest is as bundle.c says
- *   5 if it has a collection: siblings are as in format 3, and the collection follows them
+ *   7 if it has a collection: siblings are as in format 3, and the collection follows them
  *   the vector (version_write)
  *   deletion stamp
  *   number of siblings, then each, newest first:
@@ -38,7 +38,7 @@
 #define FORMAT 1
 #define FORMAT_HUSKS 2
 #define FORMAT_KINDS 3
-#define FORMAT_COLLECTION 5
+#define FORMAT_COLLECTION 7 /* 5 and 6 are deltas of bundles, which travel in place of objects */
 #define IS_PART 0x80
 #define CHECKSUM_BYTES 8
 #define MIN_SIBLING_BYTES (1 + 1 + 8 + 1 + 1)

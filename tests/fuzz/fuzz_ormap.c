@@ -11,7 +11,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-#define FORMAT_COLLECTION 5
+#define FORMAT_COLLECTION 7
 
 /* Nothing is ever settled: each version has its nodes from its bases. */
 static const struct tree_access access = {.shape = {COLLECTION_NODE_BYTES, 2}, .unused_id = 1};
