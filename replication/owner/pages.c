@@ -70,6 +70,8 @@ static bool has_anchors(const struct batch *batch, const struct draft *draft) {
 }
 
 static bool overflows(const struct batch *batch, const struct draft *draft) {
+    if (draft->has_trees)
+        return false;
     const uint32_t room = room_of(batch, draft);
     return large_is_needed(&draft->elements, room > 0 && is_heavy(batch, draft) ? 1 : room);
 }
