@@ -115,6 +115,7 @@ static enum rd_err unpack_object(struct key_change *change, struct resp_slice by
     change->digest = object_digest(&change->object);
     if (!object_is_delta(&change->object) && !object_has_nodes(&change->object))
         return change->form == FORM_WHOLE ? RD_OK : RD_EPROTO;
+    change->join.is_all_it_has = change->form == FORM_WHOLE;
     change->sent = change->object;
     change->object = (struct object){0};
     change->delta = blob_ref(change->row);

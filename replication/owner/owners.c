@@ -371,6 +371,8 @@ void owners_tick_background(struct owners *owners) {
 static void run_partition(struct owners *owners, struct partition *partition) {
     struct homes homes;
     homes_find(owners->co, partition->number, &homes);
+    if (partition->candidacy != NULL)
+        takeover_advance(owners, partition);
     route_advance(owners, partition, &homes);
     if (partition->term == NULL)
         follower_advance(owners, partition);
@@ -534,7 +536,7 @@ static bool is_busy(void *arg, uint16_t number) {
     struct partition *partition = owners->partitions[number];
     if (partition == NULL)
         return false;
-    takeover_abandon(partition);
+    takeover_abandon(owners, partition);
     if (partition->term != NULL)
         tick_partition(owners, partition);
     return partition->term != NULL || partition->unfenced.first != NULL ||
@@ -611,7 +613,7 @@ struct owners *owners_new(struct coordinator *co) {
 
 static void free_partition(struct owners *owners, struct partition *partition) {
     struct entry *entry, *next;
-    takeover_abandon(partition);
+    takeover_abandon(owners, partition);
     follower_drop_arrived(owners, partition);
     oplog_free(&owners->keys, &partition->log);
     DL_FOREACH_SAFE(partition->unfenced_entries, entry, next) {

@@ -31,6 +31,9 @@ struct candidacy {
     struct vote asked_with;             /* the own log, when the others were asked */
     struct vote best;                   /* the newest of theirs, */
     struct buf best_log;                /* packed, if it is newer than that */
+    uint16_t best_member;               /* who has it */
+    struct entry *first;                /* owned: the first entry, while it waits for rows; */
+    struct vote first_of;               /* it was made of that log */
     uint16_t askers[MOST_ASKERS];       /* who has sent a WANT */
     uint8_t asker_count;
 };
@@ -45,9 +48,10 @@ static bool is_newer(const struct owners *owners, const struct vote *a, const st
     return a->head.epoch > b->head.epoch;
 }
 
-void takeover_abandon(struct partition *partition) {
+void takeover_abandon(struct owners *owners, struct partition *partition) {
     if (partition->candidacy == NULL)
         return;
+    entry_free(&owners->keys, partition->candidacy->first);
     buf_free(&partition->candidacy->best_log);
     free(partition->candidacy);
     partition->candidacy = NULL;
@@ -92,7 +96,8 @@ static struct entry *make_first_entry(struct owners *owners, const struct partit
                            resp_slice_of(is_own ? &own : &candidacy->best_log), &entry);
     buf_free(&own);
     for (uint32_t i = 0; entry != NULL && i < entry->count; i++) {
-        if (entry->changes[i].form != FORM_WHOLE) {
+        entry->changes[i].join.takes_what_fits = is_own; /* nobody else is to be asked */
+        if (entry->changes[i].form != FORM_WHOLE && entry->changes[i].sent.collection == NULL) {
             entry_free(&owners->keys, entry);
             return NULL;
         }
@@ -100,17 +105,49 @@ static struct entry *make_first_entry(struct owners *owners, const struct partit
     return entry;
 }
 
-/* Of a log that cannot be adopted only changes are taken that are known to be committed. */
-static enum rd_err adopt(struct owners *owners, struct partition *partition,
-                         const struct vote *best, bool is_own, bool goes_on) {
-    const struct candidacy *candidacy = partition->candidacy;
-    struct oplog *log = &partition->log;
+static bool has_to_be_joined(const struct entry *entry) {
+    for (uint32_t i = 0; i < entry->count; i++)
+        if (entry->changes[i].form != FORM_WHOLE)
+            return true;
+    return false;
+}
+
+/* Makes `candidacy->first`. Of a log that cannot be adopted only changes are taken that are known
+ * to be committed. Collections with nodes are joined with this node's rows, which pull what they
+ * lack from the replica that has the log. Errors: RD_ELOADING, it has to wait; any other. */
+static enum rd_err prepare_first_entry(struct owners *owners, struct partition *partition,
+                                       const struct vote *best, bool is_own, bool goes_on) {
+    struct candidacy *candidacy = partition->candidacy;
+    const struct vote *old = &candidacy->first_of;
     const bool has_changes = best->head.id != 0 && (goes_on || best->commit >= best->last) &&
                              !RD_PLANTED(owners->core, HALF_A_TRANSACTION);
-    const bool keeps_dots = is_own && goes_on && log->own_dots > log->applied;
-    struct entry *entry = make_first_entry(owners, partition, is_own, has_changes);
+    uint64_t unfit;
+    if (candidacy->first == NULL || !has_changes || old->head.epoch != best->head.epoch ||
+        old->last != best->last) {
+        entry_free(&owners->keys, candidacy->first);
+        candidacy->first = make_first_entry(owners, partition, is_own, has_changes);
+        candidacy->first_of = *best;
+    }
+    struct entry *entry = candidacy->first;
     if (entry == NULL)
         return RD_ENOMEM;
+    if (!has_to_be_joined(entry))
+        return RD_OK;
+    const enum pin_state state = entry_pin_state(entry);
+    if (state != PIN_LOADED)
+        return state == PIN_LOADING ? RD_ELOADING : RD_EIO;
+    entry->resets = best->head;
+    return entry_resolve(&owners->keys, entry, is_own ? MEMBER_SELF : candidacy->best_member,
+                         &unfit);
+}
+
+static enum rd_err adopt(struct owners *owners, struct partition *partition,
+                         const struct vote *best, bool is_own, bool goes_on) {
+    struct candidacy *candidacy = partition->candidacy;
+    struct oplog *log = &partition->log;
+    const bool keeps_dots = is_own && goes_on && log->own_dots > log->applied;
+    struct entry *entry = candidacy->first;
+    candidacy->first = NULL;
     entry->index = best->last + 1;
     entry->resets = (struct log_head){goes_on ? best->head.id : prng_u64(&owners->core->prng) | 1,
                                       candidacy->epoch, candidacy->homes.count};
@@ -133,7 +170,10 @@ static void become_owner(struct owners *owners, struct partition *partition,
     const struct candidacy *candidacy = partition->candidacy;
     struct node_stats *stats = &owners->core->stats;
     const bool is_change = best->head.id != 0 && best->head.epoch != partition->owned_epoch;
-    if (adopt(owners, partition, best, is_own, goes_on) == RD_OK &&
+    const enum rd_err err = prepare_first_entry(owners, partition, best, is_own, goes_on);
+    if (err == RD_ELOADING)
+        return;
+    if (err == RD_OK && adopt(owners, partition, best, is_own, goes_on) == RD_OK &&
         term_begin(owners, partition, &candidacy->homes, candidacy->processes) == RD_OK) {
         core_trace(owners->core, "partition %u: epoch %llu begins here%s", partition->number,
                    (unsigned long long)candidacy->epoch, goes_on ? "" : ", with a new log");
@@ -146,7 +186,7 @@ static void become_owner(struct owners *owners, struct partition *partition,
         for (uint8_t i = 0; i < candidacy->asker_count; i++)
             name_owner(owners, partition, candidacy->askers[i], MEMBER_SELF);
     }
-    takeover_abandon(partition);
+    takeover_abandon(owners, partition);
 }
 
 /* The candidate's own promise is the last. Until then it goes on following, in case the owner
@@ -164,7 +204,7 @@ static void try_to_win(struct owners *owners, struct partition *partition) {
         return;
     if (partition->following.promised >= candidacy->epoch ||
         is_newer(owners, &candidacy->asked_with, &own)) {
-        takeover_abandon(partition);
+        takeover_abandon(owners, partition);
         return;
     }
     for (uint8_t place = 0; place < homes->count; place++) {
@@ -223,7 +263,7 @@ static bool stand(struct owners *owners, struct partition *partition, uint16_t a
     struct homes homes;
     homes_find(owners->co, partition->number, &homes);
     if (!may_own(owners, &homes)) {
-        takeover_abandon(partition);
+        takeover_abandon(owners, partition);
         return false;
     }
     if (partition->candidacy != NULL) {
@@ -272,12 +312,21 @@ void takeover_tick(struct owners *owners, struct partition *partition) {
     const uint64_t limit_us =
         owners_timeout_us(owners) + core_delay_us(owners->core, candidacy->begun_us);
     if (is_outdated(owners, candidacy) || owners_now_us(owners) - candidacy->begun_us >= limit_us) {
-        takeover_abandon(partition);
+        takeover_abandon(owners, partition);
         return;
     }
     if (owners_now_us(owners) - candidacy->begun_us >= OWNERS_TICK_US)
         ask_for_promises(owners, partition);
     try_to_win(owners, partition);
+}
+
+void takeover_advance(struct owners *owners, struct partition *partition) {
+    if (partition->candidacy->first == NULL)
+        return;
+    if (is_outdated(owners, partition->candidacy))
+        takeover_abandon(owners, partition);
+    else
+        try_to_win(owners, partition);
 }
 
 static enum rd_err on_promise(struct owners *owners, struct partition *partition, uint16_t member,
@@ -293,7 +342,7 @@ static enum rd_err on_promise(struct owners *owners, struct partition *partition
     if (candidacy == NULL || candidacy->epoch != message->epoch)
         return RD_OK;
     if (is_outdated(owners, candidacy)) {
-        takeover_abandon(partition);
+        takeover_abandon(owners, partition);
         return RD_OK;
     }
     const uint8_t place = homes_place(&candidacy->homes, member);
@@ -307,6 +356,7 @@ static enum rd_err on_promise(struct owners *owners, struct partition *partition
         buf_free(&candidacy->best_log);
         candidacy->best_log = packed;
         candidacy->best = vote;
+        candidacy->best_member = member;
     }
     candidacy->promised |= UINT32_C(1) << place;
     candidacy->log_ids[place] = vote.head.id;
@@ -395,7 +445,7 @@ bool takeover_admits(struct owners *owners, struct partition *partition, uint16_
     }
     if (epoch != following->promised) {
         term_end(owners, partition);
-        takeover_abandon(partition);
+        takeover_abandon(owners, partition);
         follower_promise(owners, partition, epoch, member);
     }
     return true;
@@ -438,7 +488,7 @@ static void on_owner(struct owners *owners, struct partition *partition, uint16_
         return;
     for (uint8_t i = 0; i < candidacy->asker_count; i++)
         say(owners, partition, candidacy->askers[i], MESSAGE_DECLINE, 0, 0);
-    takeover_abandon(partition);
+    takeover_abandon(owners, partition);
 }
 
 static void on_refuse(struct owners *owners, struct partition *partition, uint16_t member,
@@ -450,7 +500,7 @@ static void on_refuse(struct owners *owners, struct partition *partition, uint16
     if (candidacy == NULL || candidacy->epoch != message->epoch)
         return;
     const struct candidacy old = *candidacy;
-    takeover_abandon(partition);
+    takeover_abandon(owners, partition);
     (void)stand(owners, partition, MEMBER_NONE, old.is_invited);
     for (uint8_t i = 0; partition->candidacy != NULL && i < old.asker_count; i++)
         add_asker(partition->candidacy, old.askers[i]);

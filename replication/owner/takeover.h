@@ -31,10 +31,13 @@ bool takeover_admits(struct owners *owners, struct partition *partition, uint16_
 /* Becomes a candidate if it can, so that a log which its owner has left is settled. */
 void takeover_begin(struct owners *owners, struct partition *partition);
 
+/* Goes on with a candidacy that has waited for rows or nodes. */
+void takeover_advance(struct owners *owners, struct partition *partition);
+
 /* Asks again, or gives up. */
 void takeover_tick(struct owners *owners, struct partition *partition);
 
 /* Ends the candidacy, if there is one. */
-void takeover_abandon(struct partition *partition);
+void takeover_abandon(struct owners *owners, struct partition *partition);
 
 #endif

@@ -390,12 +390,13 @@ enum rd_err replica_await(struct replica *replica, struct replica_entry *entry,
                           const struct asker *asker);
 
 /* Where an object has come from, and who has been asked for what it lacks. Begins zeroed but for
- * the first four. */
+ * the first five. */
 struct replica_join {
     uint16_t sender;   /* MEMBER_SELF: no other node */
     bool is_from_hint; /* it is what the sender keeps for others */
     bool is_background;
     bool needs_sender; /* nobody else is asked, and a delta is never taken in part */
+    bool is_all_it_has; /* but for this: if the sender's own copy lacks it too, what fits is taken */
     bool takes_what_fits;
     uint8_t tried;
     uint64_t sender_pull;

@@ -409,11 +409,13 @@ enum rd_err replica_join(struct replica *replica, struct replica_entry *entry,
         (has_pulled_sender(entry->trees, join) && lacks_only_what_no_clock_tells(base, sent)))
         return err;
     object_free(&out->object);
-    err = pull(replica, entry, sent, out->result.lack, join);
-    if (err != RD_ENOTFOUND)
-        return err;
-    if (join->needs_sender || object_has_nodes(sent))
-        return RD_ELOADING;
+    if (!join->is_all_it_has || !has_pulled_sender(entry->trees, join)) {
+        err = pull(replica, entry, sent, out->result.lack, join);
+        if (err != RD_ENOTFOUND)
+            return err;
+        if (join->needs_sender || object_has_nodes(sent))
+            return RD_ELOADING;
+    }
     join->takes_what_fits = true;
     return join_by(replica, entry, base, sent, GAP_IS_TAKEN, out);
 }
